@@ -38,6 +38,9 @@ POLICY_COVERAGE ?= 95
 
 POLICY_TREES := policies $(sort $(dir $(wildcard bundles/*/.manifest)))
 
+# Tests with this word in their names take minutes on real servers: `make e2e` runs them, `make test` does not.
+LONG := WholeLife
+
 say = @printf '\n== %s\n' '$(1)'
 
 ##@ Start here
@@ -68,16 +71,16 @@ images: build ## Pack both programs as container images, without a container eng
 
 .PHONY: test
 test: FUZZTIME = 10s
-test: servers test-unit fuzz test-policy test-controllers test-e2e ## All tests: unit, property, fuzz, policy, controllers and config on a real API server, end to end
+test: servers test-unit fuzz test-policy test-controllers test-e2e ## All tests: unit, property, fuzz, policy, controllers and config on a real API server, a short life of each real system
 
 .PHONY: servers
-servers: ## Install the real databases that tests run, where apt-get may be used; else say which are missing
+servers: ## Install the real databases that tests run, by apt-get, micromamba and Maven; else say which are missing
 	@.ci/install
 
 .PHONY: test-unit
 test-unit: ## Unit and property tests, and the simulated world: no API server
 	$(call say,unit and property tests)
-	@go test -timeout 30m $(TESTFLAGS) $$(.ci/packages unit)
+	@go test -timeout 30m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages unit)
 	@cd test/tools/images && go test ./...
 	$(call say,the decision under the race detector)
 	@go test -race -timeout 20m ./acm/internal/evaluator ./acm/internal/decision ./acm/internal/facts ./acm/internal/decisionlog ./acm/internal/shadow \
@@ -87,7 +90,7 @@ test-unit: ## Unit and property tests, and the simulated world: no API server
 .PHONY: race
 race: ## All of the ACM under the race detector, with the real databases: 20 minutes
 	$(call say,the whole ACM under the race detector)
-	@go test -race -p 1 -timeout 30m ./acm/...
+	@go test -race -p 1 -timeout 30m -skip $(LONG) ./acm/...
 
 .PHONY: fuzz
 fuzz: ## Feed odd requests, bundles, manifests, facts and reasons to the ACM (FUZZTIME=30s for each)
@@ -117,13 +120,14 @@ mutate: ## Change every condition of the policies in turn: some Rego test must f
 .PHONY: test-controllers
 test-controllers: controlplane ## Controllers, collectors, node agent, CRD rules and manifests on the real API server
 	$(call say,tests on the real API server (two packages at a time: each starts a control plane))
-	@go test -p 2 -timeout 40m $(TESTFLAGS) $$(.ci/packages apiserver)
+	@go test -p 2 -timeout 40m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages apiserver)
 
 .PHONY: test-oldest
 test-oldest: export ASSENT_KUBERNETES = oldest
+test-oldest: export ASSENT_APP = etcd
 test-oldest: controlplane ## A real etcd through the main job and every operation on the oldest Kubernetes that the operator starts on (not part of test: it builds that first)
 	$(call say,tests on the oldest Kubernetes)
-	@go test -count=1 -timeout 20m -run 'TheMainJob|EveryOperation' $(TESTFLAGS) ./test/e2e
+	@go test -count=1 -timeout 20m -run 'TheMainJob|^Test$(LONG)' $(TESTFLAGS) ./test/e2e
 
 .PHONY: test-released
 test-released: controlplane ## The released operator with today's ACM and the other way round, on a real etcd (not part of test: it builds them from git)
@@ -141,14 +145,15 @@ test-config: controlplane ## Only the manifests: kustomize, CRD rules, and what 
 	@go test -timeout 10m $(TESTFLAGS) ./test/install/...
 
 .PHONY: test-e2e
-test-e2e: controlplane ## The demo's scenarios and each real system's whole life as tests: real Kubernetes, operator and ACM under their own accounts
+test-e2e: controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
-	@go test -p 1 -parallel 2 -count=1 -timeout 60m $(TESTFLAGS) $$(.ci/packages e2e)
+	@without=$$(.ci/install --missing); [[ -z $$without ]] || echo "left out, since their servers are missing (make servers): $$without"; \
+		ASSENT_WITHOUT=$$without go test -p 1 -parallel 2 -count=1 -timeout 60m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages e2e)
 
 .PHONY: e2e
-e2e: controlplane ## One real system through its whole life under load, told as it happens, with a table of its decisions (APP=etcd, galera, rabbitmq, redis, redis-cluster, zookeeper or all)
+e2e: servers controlplane ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, opensearch, patroni, rabbitmq, redis, redis-cluster, zookeeper or all)
 	$(call say,end to end: $(APP))
-	@go test -v -p 1 -parallel 2 -count=1 -timeout 60m -run '(?i)$(if $(filter all,$(APP)),.,$(subst -,,$(APP)))' $(if $(filter redis,$(APP)),-skip RedisCluster) $(TESTFLAGS) ./test/e2e
+	@.ci/life '$(APP)' $(TESTFLAGS)
 
 .PHONY: simulate
 simulate: ## Random faults, stale reads and answers against the whole chain in memory (SEEDS=1000, or SEED=17 for one)

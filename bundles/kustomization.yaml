@@ -94,3 +94,28 @@ configMapGenerator:
       - galera/stop_test.rego
       - galera/recovery.rego
       - recorded.json=galera/apps/galera_test/recorded/data.json
+  - name: assent-bundle-mongodb
+    files:
+      - mongodb/.manifest
+      - mongodb/data.json
+      - mongodb/policy.rego
+      - mongodb/policy_test.rego
+      - mongodb/stop_test.rego
+      - recorded.json=mongodb/apps/mongodb_test/recorded/data.json
+  - name: assent-bundle-mysql
+    files:
+      - mysql/.manifest
+      - mysql/data.json
+      - mysql/policy.rego
+      - mysql/policy_test.rego
+      - mysql/stop_test.rego
+      - mysql/recovery.rego
+      - recorded.json=mysql/apps/mysql_test/recorded/data.json
+  - name: assent-bundle-patroni
+    files:
+      - patroni/.manifest
+      - patroni/data.json
+      - patroni/policy.rego
+      - patroni/policy_test.rego
+      - patroni/stop_test.rego
+      - recorded.json=patroni/apps/patroni_test/recorded/data.json

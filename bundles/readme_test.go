@@ -61,6 +61,7 @@ func TestEveryCommandOfTheGuidesWorksInOrder(t *testing.T) {
 	follow(t, "README.md", environment)
 	dir := follow(t, "RECIPES.md", environment)
 	requireConfigMap(t, dir, "assent-bundle-shop", filepath.Join(dir, "shop"))
+	follow(t, "SYSTEMS.md", environment)
 	follow(t, "../policies/README.md", environment)
 	follow(t, "../policies/checks/README.md", environment)
 }

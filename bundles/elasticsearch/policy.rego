@@ -149,6 +149,25 @@ defer contains r if {
 }
 
 # METADATA
+# title: An excluded node stays excluded while it waits
+# description: Its agent takes the exclusion back once nobody asks for it, and the shards would return.
+# custom:
+#   codes: [elasticsearch.stays_excluded]
+# related_resources:
+#   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
+defer contains r if {
+	input.operation.leaves == true
+	input.target.custom.agent
+	excluded
+	not acm.clear
+	r := {
+		"code": "elasticsearch.stays_excluded",
+		"message": sprintf("%s gets no shards while the step waits", [input.operation.pod]),
+		"need": {"action": "allocation.exclude", "subject": input.operation.pod, "parameters": {"setting": setting, "value": name}},
+	}
+}
+
+# METADATA
 # title: Go
 # description: Every check has answered and none objects.
 approve if acm.clear

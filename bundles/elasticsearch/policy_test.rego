@@ -168,6 +168,20 @@ test_op_15_a_node_is_excluded_and_empty_before_it_leaves if {
 	testing.expect(on("es3_drained", object.union(scale_in("es-3"), empty)), "defer", {"elasticsearch.not_excluded"})
 }
 
+test_an_agent_keeps_the_exclusion_while_the_step_waits if {
+	agent := {"pods": {"es-3": {"groups": {"agent": "elasticsearch"}}}}
+	busy := {"in_flight": {"es-1": {"type": "deployment"}}}
+	"elasticsearch.stays_excluded" in on("es3_drained", object.union_n([scale_in("es-3"), agent, busy])).codes
+	testing.expect(on("es3_drained", object.union(scale_in("es-3"), agent)), "approve", set())
+	every other in [
+		on("es3_drained", object.union(scale_in("es-3"), busy)),
+		on("es3_drained", object.union_n([deploy("es-3"), agent, busy])),
+		on("green", object.union_n([scale_in("es-3"), agent, busy])),
+	] {
+		not "elasticsearch.stays_excluded" in other.codes
+	}
+}
+
 test_a_node_that_is_down_gets_no_shards_anyway if {
 	empty := {"raw": {"elasticsearch": {"excluded": []}}}
 	testing.expect(on("es3_drained", object.union_n([scale_in("es-3"), empty, lost("es-3")])), "approve", set())

@@ -98,6 +98,15 @@ spec:
             - name: bundle-etcd
               mountPath: /bundles/etcd
               readOnly: true
+            - name: bundle-mongodb
+              mountPath: /bundles/mongodb
+              readOnly: true
+            - name: bundle-mysql
+              mountPath: /bundles/mysql
+              readOnly: true
+            - name: bundle-patroni
+              mountPath: /bundles/patroni
+              readOnly: true
             - name: bundle-rabbitmq
               mountPath: /bundles/rabbitmq
               readOnly: true
@@ -160,6 +169,62 @@ spec:
                       path: apps/etcd_test/majority_lost/data.json
                     - key: three_steady.json
                       path: apps/etcd_test/three_steady/data.json
+        - name: bundle-mongodb
+          projected:
+            sources:
+              - configMap:
+                  name: assent-bundle-mongodb
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: stop_test.rego
+                      path: stop_test.rego
+                    - key: recorded.json
+                      path: apps/mongodb_test/recorded/data.json
+        - name: bundle-mysql
+          projected:
+            sources:
+              - configMap:
+                  name: assent-bundle-mysql
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: stop_test.rego
+                      path: stop_test.rego
+                    - key: recovery.rego
+                      path: recovery.rego
+                    - key: recorded.json
+                      path: apps/mysql_test/recorded/data.json
+        - name: bundle-patroni
+          projected:
+            sources:
+              - configMap:
+                  name: assent-bundle-patroni
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: stop_test.rego
+                      path: stop_test.rego
+                    - key: recorded.json
+                      path: apps/patroni_test/recorded/data.json
         - name: bundle-rabbitmq
           projected:
             sources:

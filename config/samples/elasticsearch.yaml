@@ -1,4 +1,5 @@
 # Three Elasticsearch nodes on a cluster with a pod network and DNS: kubectl apply -f config/samples/elasticsearch.yaml
+# Beside each node runs its agent (`acm agent elasticsearch`), which moves the shards off a node that is to leave.
 # Security is off to keep the sample short. With it on, give the ACM a user: see bundles/elasticsearch/README.md.
 apiVersion: assent.dev/v1alpha1
 kind: LiStatefulSet
@@ -13,6 +14,8 @@ spec:
     metadata:
       labels:
         app: elasticsearch
+        # The policy asks only pods with this label for what an agent does.
+        agent.assent.dev/for: elasticsearch
     spec:
       terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
@@ -91,6 +94,43 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /usr/share/elasticsearch/data
+        - name: agent
+          image: assent/acm:dev
+          command: [/acm]
+          args:
+            - agent
+            - elasticsearch
+            - --pod=$(POD_NAME)
+            - --server=127.0.0.1:9200
+            - --pod-annotations=/etc/podinfo/annotations
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+          resources:
+            requests:
+              cpu: 10m
+              memory: 32Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: podinfo
+              mountPath: /etc/podinfo
+      volumes:
+        - name: podinfo
+          downwardAPI:
+            items:
+              - path: annotations
+                fieldRef:
+                  fieldPath: metadata.annotations
   volumeClaimTemplates:
     - name: data
       spec:

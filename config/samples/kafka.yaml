@@ -14,11 +14,11 @@ spec:
   identity: Index
   template:
     metadata:
-      labels:
-        app: kafka
       annotations:
         # The number of the pod with index 0, so that the policy knows what a broker holds that is down.
         assent.dev/kafka-first-id: "0"
+      labels:
+        app: kafka
     spec:
       terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false

@@ -5,7 +5,12 @@ resources:
   - elasticsearch.yaml
   - etcd.yaml
   - galera.yaml
+  - kafka-apart.yaml
   - kafka.yaml
+  - mongodb.yaml
+  - mysql.yaml
+  - opensearch.yaml
+  - postgres.yaml
   - rabbitmq.yaml
   - redis-cluster.yaml
   - redis.yaml

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"context"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +13,7 @@ import (
 
 // TestALabeledStatefulSetOfEtcdUnderLoad is the first half of `make demo`.
 func TestALabeledStatefulSetOfEtcdUnderLoad(t *testing.T) {
+	t.Parallel()
 	live(t, scenario.PlainEtcd(), scenario.Nodes(), (*scenario.Run).GuardedLives)
 }
 
@@ -21,13 +21,7 @@ func TestALabeledStatefulSetOfEtcdUnderLoad(t *testing.T) {
 // build on each other, as they do for a user.
 func TestOP03_DI11_DI12_GR01_TheMainJobOnARealEtcdCluster(t *testing.T) {
 	t.Parallel()
-	root, err := filepath.Abs("../..")
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), longestRun)
-	defer cancel()
-	r, err := scenario.Start(ctx, scenario.Options{Dir: t.TempDir(), Root: root, Out: t.Output()})
-	require.NoError(t, err)
-	defer r.Close()
+	ctx, r := start(t, scenario.Options{})
 	parts := []struct {
 		name string
 		run  func(context.Context) error

@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"context"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,17 +13,11 @@ import (
 	"assent.dev/assent/test/localnode"
 )
 
-// TestOP14_OP24_OP25_DI08_EtcdMembersComeAndGoUnderLoad scales a real etcd out and in again. Nobody but the agents beside the members
+// TestOP14_OP24_OP25_DI08_EtcdMembersComeAndGoInTheirWholeLife scales a real etcd out and in again. Nobody but the agents beside the members
 // touches its member list, and they do it because pods are told to.
-func TestOP14_OP24_OP25_DI08_EtcdMembersComeAndGoUnderLoad(t *testing.T) {
-	root, err := filepath.Abs("../..")
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), longestRun)
-	defer cancel()
+func TestOP14_OP24_OP25_DI08_EtcdMembersComeAndGoInTheirWholeLife(t *testing.T) {
 	nodes := append(scenario.Nodes(), localnode.Node{Name: "n-a2", Zone: "a"}, localnode.Node{Name: "n-b2", Zone: "b"})
-	r, err := scenario.Start(ctx, scenario.Options{Dir: t.TempDir(), Root: root, Out: t.Output(), Nodes: nodes})
-	require.NoError(t, err)
-	defer r.Close()
+	ctx, r := start(t, scenario.Options{Nodes: nodes})
 	require.Empty(t, r.Needs(), "the first members need nothing")
 
 	require.NoError(t, r.Scale(ctx, 5))

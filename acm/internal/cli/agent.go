@@ -31,10 +31,11 @@ func agentCommand(env Env) *cobra.Command {
 		Short: "Run beside an application's members and prepare what policies ask for",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return errors.New("say for which system: acm agent etcd, galera, redis or redis-cluster")
+			return errors.New("say for which system: acm agent elasticsearch, etcd, galera, mongodb, mysql, patroni, redis or redis-cluster")
 		},
 	}
 	cmd.AddCommand(etcdAgentCommand(env), galeraAgentCommand(env), redisAgentCommand(env), redisClusterAgentCommand(env), installCommand())
+	cmd.AddCommand(elasticsearchAgentCommand(env), mongodbAgentCommand(env), mysqlAgentCommand(env), patroniAgentCommand(env))
 	return cmd
 }
 

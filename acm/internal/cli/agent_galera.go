@@ -5,25 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"syscall"
 
 	"github.com/spf13/cobra"
-	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/agent/galera"
 )
-
-// serviceAccount is where Kubernetes mounts the token of a pod's account.
-const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 func galeraAgentCommand(env Env) *cobra.Command {
 	o := galera.Options{Clock: clock.RealClock{}}
@@ -55,30 +45,10 @@ func galeraAgentCommand(env Env) *cobra.Command {
 	f.StringVar(&o.Address, "address", "", "this pod's IP address")
 	f.StringSliceVar(&o.Peers, "peers", nil, "names or addresses of the members; the set's headless Service names all of them")
 	f.StringVar(&o.FirstSQL, "first-sql", "", "file with statements for a cluster that begins without data")
-	f.StringVar(&account, "service-account", serviceAccount, "directory with the token of an account that may evict this pod")
+	addAccountFlag(cmd, &account)
 	addPodInfoFlag(cmd, &o.PodInfo)
 	needFlags(cmd, "pod", "data-dir", "address", "peers")
 	return cmd
-}
-
-// evict asks for this pod to be made anew. That it has to wait is the usual answer.
-func evict(ctx context.Context, account, pod string) error {
-	namespace, err := os.ReadFile(filepath.Join(account, "namespace"))
-	if err != nil {
-		return fmt.Errorf("reading the pod's account: %w", err)
-	}
-	client, err := kubernetes.NewForConfig(&rest.Config{
-		Host:            "https://" + net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")),
-		BearerTokenFile: filepath.Join(account, "token"), TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(account, "ca.crt")},
-	})
-	if err != nil {
-		return fmt.Errorf("making the Kubernetes client: %w", err)
-	}
-	err = client.PolicyV1().Evictions(string(namespace)).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: string(namespace)}})
-	if err != nil && !apierrors.IsTooManyRequests(err) {
-		return fmt.Errorf("evicting pod %s: %w", pod, err)
-	}
-	return nil
 }
 
 func installCommand() *cobra.Command {

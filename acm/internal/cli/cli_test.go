@@ -310,7 +310,7 @@ func TestTimeZonesOfPoliciesNeedNoFiles(t *testing.T) {
 func TestEveryFlagForAuthorsShowsAnExample(t *testing.T) {
 	for _, sub := range command(Env{}).Commands() {
 		switch sub.Name() {
-		case "new", "eval", "explain", "replay", "preview":
+		case "new", "collect", "eval", "explain", "replay", "preview":
 			sub.Flags().VisitAll(func(f *pflag.Flag) {
 				if f.Value.Type() != "bool" {
 					require.Contains(t, f.Usage, "for example ", "%s --%s", sub.Name(), f.Name)

@@ -143,12 +143,8 @@ func (o *serveOptions) check() error {
 	if len(o.mask) > 0 && o.decisionLog == "" && o.console == "" {
 		return errors.New("--decision-log-mask hides facts from a log that is not written; add --decision-log FILE")
 	}
-	if o.secrets != "" {
-		if info, err := os.Stat(o.secrets); err != nil {
-			return fmt.Errorf("--secrets wants a directory: %w", err)
-		} else if !info.IsDir() {
-			return fmt.Errorf("--secrets is %s, which is a file; want the directory with a folder <namespace>/<application>", o.secrets)
-		}
+	if err := checkSecrets(o.secrets); err != nil {
+		return err
 	}
 	if err := decisionlog.CheckMask(o.mask, slices.Collect(maps.Keys(kinds(o.secrets)))); err != nil {
 		return fmt.Errorf("--decision-log-mask: %w", err)

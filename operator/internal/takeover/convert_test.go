@@ -115,7 +115,7 @@ func TestTheSetMakesThePodsAndClaimsThatTheStatefulSetMade(t *testing.T) {
 metadata: {labels: {app.kubernetes.io/instance: shop}, annotations: {meta.helm.sh/release-name: shop}}
 spec:
   updateStrategy: {type: OnDelete}
-  template: {metadata: {labels: {assent.dev/policy: etcd}}, spec: {hostname: ignored, subdomain: ignored}}`)
+  template: {metadata: {labels: {assent.dev/policy: etcd}, annotations: {assent.dev/kafka-port: "9093"}}, spec: {hostname: ignored, subdomain: ignored}}`)
 	add(&v.budgets.Items, "spec: {maxUnavailable: 1, selector: {matchLabels: {app: db}}}")
 	for _, claim := range []string{"data-db-5, labels: {app: db}", "data-db-6", "data-db-1-copy, labels: {app: db}", "data-db-01, labels: {app: db}"} {
 		add(&v.claims.Items, "metadata: {name: "+claim+"}")
@@ -134,7 +134,7 @@ identity: Index
 paused: Rollout
 eviction: {pdb: None}
 retention: {whenScaled: Delete, whenDeleted: Retain}
-template: {metadata: {labels: {app: db}}, spec: {containers: [{name: main, resources: {}}]}}
+template: {metadata: {annotations: {assent.dev/kafka-port: "9093"}, labels: {app: db}}, spec: {containers: [{name: main, resources: {}}]}}
 volumeClaimTemplates: [{name: data, labels: {backup: daily, app: db}}]`), &j.Set.Spec)
 	require.Equal(t, map[string]string{"team": "a"}, j.Set.Labels)
 	require.Equal(t, map[string]int32{"data-db-1": 1, "data-db-2": 2, "data-db-5": 5}, j.Claims)

@@ -92,7 +92,7 @@ func leaveSet(v *view) step {
 		pods = append(pods, patch(pod, func(p *corev1.Pod) {
 			release(p, s.UID)
 			delete(p.Labels, appsv1.StatefulSetRevisionLabel)
-			p.Annotations = foreign(p.Annotations)
+			p.Annotations = usersAnnotations(p.Annotations)
 		})...)
 	}
 	for _, writes := range [][]write{append(claims, labels...), append(services, pods...), withoutFinalizer(v.set)} {

@@ -6,6 +6,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 const (
@@ -33,6 +35,13 @@ type origin struct {
 func foreign(all map[string]string) map[string]string {
 	rest := maps.Clone(all)
 	maps.DeleteFunc(rest, func(k, _ string) bool { return strings.HasPrefix(k, reservedPrefix) })
+	return rest
+}
+
+// usersAnnotations copies a pod's annotations without the operator's. The settings of collectors stay.
+func usersAnnotations(all map[string]string) map[string]string {
+	rest := maps.Clone(all)
+	maps.DeleteFunc(rest, func(k, _ string) bool { return strings.HasPrefix(k, reservedPrefix) && !v1alpha1.IsSetting(k) })
 	return rest
 }
 

@@ -114,12 +114,13 @@ func takeOptions(old *appsv1.StatefulSet, policy string, spec *v1alpha1.LiStatef
 func toTemplate(old *appsv1.StatefulSet, r *report) ([]byte, error) {
 	t := old.Spec.Template.DeepCopy()
 	t.Spec.Hostname, t.Spec.Subdomain = "", "" // the StatefulSet controller overwrites both (initIdentity); here they would hold
-	for _, key := range slices.Sorted(maps.Keys(merged(t.Labels, t.Annotations))) {
-		if strings.HasPrefix(key, reservedPrefix) {
+	keys := slices.Sorted(maps.Keys(merged(t.Labels, t.Annotations)))
+	t.Labels, t.Annotations = foreign(t.Labels), usersAnnotations(t.Annotations)
+	for _, key := range keys {
+		if _, kept := merged(t.Labels, t.Annotations)[key]; !kept {
 			r.note("The template loses %s: such names are the operator's own.", key)
 		}
 	}
-	t.Labels, t.Annotations = foreign(t.Labels), foreign(t.Annotations)
 	raw, err := json.Marshal(t)
 	if err != nil {
 		return nil, fmt.Errorf("converting spec.template: %w", err)

@@ -2,7 +2,6 @@ package load
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -84,14 +83,7 @@ func rowsOf(ctx context.Context, member, prefix string) (map[string]string, erro
 		return nil, err
 	}
 	found := map[string]string{}
-	for rows.Next() {
-		var key, value string
-		if err := rows.Scan(&key, &value); err != nil {
-			return nil, errors.Join(err, rows.Close())
-		}
-		found[key] = value
-	}
-	return found, errors.Join(rows.Err(), rows.Close())
+	return found, scanInto(found, rows)
 }
 
 func (t *table) Follow(members []string) {

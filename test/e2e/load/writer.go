@@ -146,3 +146,18 @@ func (w *Writer) Check(ctx context.Context) (Report, error) {
 	}
 	return r, nil
 }
+
+// patiently tries to prepare a store until that works. Members that are Ready may not take writes yet.
+func patiently(prepare func(context.Context) error) error {
+	var failed error
+	err := wait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 3*time.Minute, true, func(ctx context.Context) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, readWithin)
+		defer cancel()
+		failed = prepare(ctx)
+		return failed == nil, nil
+	})
+	if err != nil {
+		return errors.Join(err, failed)
+	}
+	return nil
+}

@@ -1,10 +1,12 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -17,8 +19,10 @@ import (
 
 // Application is a stateful system to run the product on.
 type Application struct {
-	// Name of its set, its bundle and the container that is the member.
+	// Name of its set, and of the container that is the member.
 	Name string
+	// Bundle and Application are the names of its bundle and its application, where they are not Name.
+	Bundle, Application string
 	// Port at which clients reach a member.
 	Port int
 	// Manifest gives its set in the network, the first two numbers of its addresses such as 127.16. Root is the repository.
@@ -29,7 +33,7 @@ type Application struct {
 	Others func(root, network string) ([]client.Object, error)
 	// Beside starts what the members need beside Kubernetes; nil when they need nothing.
 	Beside func(network string) (stop func(), err error)
-	// Policies changes the copied bundles for the network, where they name addresses.
+	// Policies changes the copied bundles for the network, where they name addresses; nil when they name none.
 	Policies func(bundles, network string) error
 	// Member connects to one member, to ask who leads and who votes.
 	Member func(address string) (record.Member, error)
@@ -39,9 +43,18 @@ type Application struct {
 	Elects bool
 	// AnyLeads: it does not matter who leads, since every member does for something, so leaders may be stopped in any order.
 	AnyLeads bool
-	// Voters is how many vote in a set of so many pods.
+	// Voters is how many vote in a set of so many pods; nil when members do not vote.
 	Voters func(replicas int) int
+	// Election is how long it may be without a leader; ten seconds by default.
+	Election time.Duration
+	// Large: its servers need much memory and time. They are asked and written to less often, and no other large one runs
+	// beside them.
+	Large bool
 }
+
+func (a Application) bundle() string { return cmp.Or(a.Bundle, a.Name) }
+
+func (a Application) application() string { return cmp.Or(a.Application, a.Name) }
 
 // Etcd is what the demo shows.
 func Etcd() Application {
@@ -58,10 +71,26 @@ func etcdManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 
 // sample is config/samples/NAME.yaml on the nodes of this machine, after the changes that the application needs there.
 func sample(root, name, network string, changes ...[2]string) (*v1alpha1.LiStatefulSet, error) {
-	return manifest(filepath.Join(root, "config", "samples", name+".yaml"), append([][2]string{
-		{"    metadata:\n", "    metadata:\n      annotations:\n        localnode.assent.dev/subnet: " + network + ".0.0/16\n"},
+	return manifest(filepath.Join(root, "config", "samples", name+".yaml"), append(local(network+".0.0/16"), changes...)...)
+}
+
+// local gives a sample's pods addresses in the subnet, and volumes on this machine.
+func local(subnet string) [][2]string {
+	return [][2]string{
+		{"\n    metadata:\n", "\n    metadata:\n      annotations:\n        localnode.assent.dev/subnet: " + subnet + "\n"},
 		{"accessModes: [ReadWriteOnce]\n", "accessModes: [ReadWriteOnce]\n        storageClassName: local-dirs\n"},
-	}, changes...)...)
+	}
+}
+
+// serviceAccount is where a pod finds its token. Pods here learn the real folder only from an argument with this path.
+const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+// image is the script that stands in for the entry point of a system's image.
+func image(root, name string) string { return filepath.Join(root, "test", "e2e", "images", name) }
+
+// peers stands in for a headless Service: the first four pods' addresses, with the port.
+func peers(network string, port int) string {
+	return fmt.Sprintf("%[1]s.0.1:%[2]d,%[1]s.0.2:%[2]d,%[1]s.0.3:%[2]d,%[1]s.0.4:%[2]d", network, port)
 }
 
 // stableAddress has a replacement of a sample's pod come back where the first one was, as behind its DNS name.

@@ -2,6 +2,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,8 @@ type Options struct {
 	Application Application
 	// Released is the program that runs in its released version; empty: none.
 	Released stack.Program
+	// Programs is a folder in which the operator and the ACM are built already; empty: the run builds them.
+	Programs string
 }
 
 // Nodes on which the members run: one in each zone.
@@ -71,15 +74,18 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := stack.Start(ctx, stack.Options{Dir: o.Dir, Root: o.Root, Released: o.Released, Nodes: o.Nodes, Out: o.Out, Bundles: []string{"default", o.Application.Name}, Policies: func(bundles string) error {
-		return o.Application.Policies(bundles, addresses.prefix)
-	}})
+	so := stack.Options{Dir: o.Dir, Root: o.Root, Released: o.Released, Programs: o.Programs, Nodes: o.Nodes, Out: o.Out, Bundles: []string{"default", o.Application.bundle()}}
+	if o.Application.Policies != nil {
+		so.Policies = func(bundles string) error { return o.Application.Policies(bundles, addresses.prefix) }
+	}
+	s, err := stack.Start(ctx, so)
 	if err != nil {
 		addresses.free()
 		return nil, err
 	}
 	r := &Run{demo: &demo{o: o, app: o.Application, s: s, addresses: addresses}}
 	if err := r.begin(ctx); err != nil {
+		err = r.explained(ctx, err)
 		r.Close()
 		return nil, err
 	}
@@ -96,7 +102,11 @@ func (d *demo) begin(ctx context.Context) error {
 		return err
 	}
 	members := func() map[string]string { return d.rec.Addresses(d.app.Port) }
-	d.quorum = record.WatchQuorum(ctx, members, d.app.Member, 100*time.Millisecond)
+	ask, write := 100*time.Millisecond, 10*time.Millisecond
+	if d.app.Large {
+		ask, write = 300*time.Millisecond, 50*time.Millisecond
+	}
+	d.quorum = record.WatchQuorum(ctx, members, d.app.Member, ask)
 	if err := until(ctx, time.Minute, "a member to say that it leads", func(context.Context) error {
 		if d.leader() == "" {
 			return errors.New("none does")
@@ -111,7 +121,7 @@ func (d *demo) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.writer = load.Start(ctx, store, addresses, 10*time.Millisecond)
+	d.writer = load.Start(ctx, store, addresses, write)
 	d.rec.Say("-- a client begins to write, all the time")
 	return nil
 }
@@ -172,6 +182,8 @@ type Run struct {
 	resumed Resumed
 	// restarted counts the pods that the take-over or the way back restarted.
 	restarted int
+	// parts of a life that have run.
+	parts []part
 }
 
 // Stack gives the parts, to explore.
@@ -209,6 +221,7 @@ func (r *Run) result(report load.Report) (Result, error) {
 	res := Result{
 		Load: report, MostDownByUs: r.rec.MostDownByUs(), Resumed: r.resumed, RestartedByTakeOver: r.restarted,
 		Samples: r.quorum.Samples(), Leaderless: r.quorum.LongestLeaderless(), Took: time.Since(r.begun),
+		NoVoters: r.app.Voters == nil, Election: cmp.Or(r.app.Election, electionLimit),
 	}
 	res.Spare, res.Counted = r.quorum.Spare()
 	res.readHandovers(r.rec.Handovers())

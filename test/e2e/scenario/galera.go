@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -20,7 +19,7 @@ import (
 // Galera is config/samples/galera.yaml: MariaDB servers, each with its agent.
 func Galera() Application {
 	return Application{
-		Name: "galera", Port: 3306, Manifest: galeraManifest, Others: galeraConfig, Policies: func(string, string) error { return nil },
+		Name: "galera", Port: 3306, Manifest: galeraManifest, Others: galeraConfig,
 		Member: record.Galera, Store: load.Galera, Elects: true, AnyLeads: true, Voters: func(replicas int) int { return replicas },
 	}
 }
@@ -29,7 +28,7 @@ func Galera() Application {
 func galeraManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 	return sample(root, "galera", network,
 		[2]string{"galera.$(POD_NAMESPACE).svc", fmt.Sprintf("%[1]s.0.1,%[1]s.0.2,%[1]s.0.3,%[1]s.0.4,%[1]s.0.5", network) +
-			"\n            - --pod-annotations=/etc/podinfo/annotations\n            - --service-account=/var/run/secrets/kubernetes.io/serviceaccount"},
+			"\n            - --pod-annotations=/etc/podinfo/annotations\n            - --service-account=" + serviceAccount},
 		[2]string{"[/acm]", "[acm]"},
 		// All pods share one network, so each receives its copy at a port of its own.
 		[2]string{"            - --bind-address=$(POD_IP)\n", "            - --bind-address=$(POD_IP)\n            - --wsrep-sst-receive-address=$(POD_IP):444$(ASSENT_INDEX)\n"},
@@ -45,18 +44,12 @@ func galeraConfig(root, _ string) ([]client.Object, error) {
 
 // GaleraLives are what a cluster goes through.
 func (r *Run) GaleraLives() []Life {
-	scaled := func(ctx context.Context) error {
-		if err := r.Scale(ctx, 4); err != nil {
-			return err
-		}
-		return r.Scale(ctx, 3)
-	}
 	return []Life{
 		{"DI11 a rolling update takes one member at a time", r.RollingUpdate, 0},
 		{"DI12 a member lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 0},
 		{"DI08 kubectl drain empties a member's node, and uncordon brings it back", r.Drain, 0},
 		{"DI20 the most advanced member begins the cluster after a full outage", r.FullOutage, 0},
-		{"OP14 a member joins and leaves again", scaled, 0},
+		r.comesAndGoes(),
 		{"NL01 a node is lost for good and its member replaced", r.NodeLost, 0},
 	}
 }
@@ -92,22 +85,7 @@ func (r *Run) FullOutage(ctx context.Context) error {
 	if err := r.leftApart(ctx, members, lost, held, newest); err != nil {
 		return err
 	}
-	for _, node := range r.o.Nodes {
-		if err := r.s.Nodes.Node(node.Name).PowerOn(ctx); err != nil {
-			return err
-		}
-	}
-	r.rec.Say("-- all nodes have power again")
-	if err := until(ctx, time.Minute, "the outage to be seen", func(ctx context.Context) error {
-		lss, err := r.set(ctx)
-		if err == nil && lss.Status.AvailableReplicas > 0 {
-			err = errors.New("a member is called available")
-		}
-		return err
-	}); err != nil {
-		return err
-	}
-	if err := r.whole(ctx); err != nil {
+	if err := r.powerOn(ctx); err != nil {
 		return err
 	}
 	began[newest]++
@@ -116,25 +94,6 @@ func (r *Run) FullOutage(ctx context.Context) error {
 		err = fmt.Errorf("the members have begun a cluster so many times: %v, want %v, since %s had the most rows", now, began, newest)
 	}
 	return err
-}
-
-// writesOn waits until more rows are acknowledged.
-func (r *Run) writesOn(ctx context.Context) error {
-	before := r.writer.Acknowledged()
-	return until(ctx, time.Minute, "the others to write on", func(context.Context) error {
-		if now := r.writer.Acknowledged(); now < before+50 {
-			return fmt.Errorf("%d rows more", now-before)
-		}
-		return nil
-	})
-}
-
-// powerOff takes the power from the pods' nodes.
-func (r *Run) powerOff(members map[string]member, pods ...string) {
-	for _, pod := range pods {
-		r.rec.Say("-- %s loses power with its node; %d rows are acknowledged", pod, r.writer.Acknowledged())
-		r.s.Nodes.Node(members[pod].node).PowerOff()
-	}
 }
 
 // hold has a member stand still while the others write on, until it is released or lost. It sends clients away, who would wait.

@@ -31,6 +31,7 @@ type Life struct {
 // Lives are all operations, in an order in which each finds the nodes that it needs.
 func (r *Run) Lives() []Life {
 	return []Life{
+		{"DI11 a rolling update takes one member at a time and the leader last", r.LeaderLast, 1},
 		{"OP05 two canaries at once, each at a Revision of its own", r.Canaries, 1},
 		{"OP09 a canary becomes the baseline and is not restarted for it", r.Promotion, 1},
 		{"an update in place restarts the process and keeps the pod", r.InPlace, 1},
@@ -62,6 +63,7 @@ func (r *Run) Live(ctx context.Context, l Life) error {
 	if err != nil {
 		return err
 	}
+	r.parts = append(r.parts, part{result, l.Name, time.Since(begun), report.Acknowledged - written, r.Moves(), r.outage})
 	if r.app.AnyLeads || r.app.Elects && len(result.StoppedLeading) == 1 {
 		result.StoppedLeading = nil
 	}
@@ -196,8 +198,7 @@ func (r *Run) kubectl(ctx context.Context, command string) error {
 
 // indexOf is the number in a name such as etcd-2 or etcd-2-i1.
 func indexOf(pod string) int32 {
-	number, _, _ := strings.Cut(strings.TrimPrefix(pod, "etcd-"), "-")
-	n, err := strconv.ParseInt(number, 10, 32)
+	n, err := strconv.ParseInt(strings.Split(pod, "-")[1], 10, 32)
 	if err != nil {
 		panic(err) // all names here have one
 	}

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -225,7 +226,21 @@ func (r *Run) moved(ctx context.Context, before map[string]member, nodes ...stri
 }
 
 // NodeLost cuts the power of a node with a member for good. Silence alone does nothing; that its Node is deleted does.
-func (r *Run) NodeLost(ctx context.Context) error {
+func (r *Run) NodeLost(ctx context.Context) error { return r.lose(ctx, "n-a1") }
+
+// LeaderLost is NodeLost for the leader's node. It ends once writes go on.
+func (r *Run) LeaderLost(ctx context.Context) error {
+	leader, err := r.pod(ctx, r.leader())
+	if err != nil {
+		return err
+	}
+	if err := r.lose(ctx, leader.Spec.NodeName); err != nil {
+		return err
+	}
+	return errors.Join(r.writesOn(ctx), r.Collected(ctx))
+}
+
+func (r *Run) lose(ctx context.Context, node string) error {
 	before, err := r.members(ctx)
 	if err != nil {
 		return err
@@ -233,7 +248,6 @@ func (r *Run) NodeLost(ctx context.Context) error {
 	if err := r.addNodes(ctx, "n-c1"); err != nil {
 		return err
 	}
-	const node = "n-a1"
 	r.rec.Say("-- node %s loses power for good", node)
 	machine := r.s.Nodes.Node(node)
 	machine.PowerOff()
@@ -283,7 +297,7 @@ func (r *Run) claims(ctx context.Context, before map[string]member, nodes []stri
 
 // wholeWith waits until the set is whole and the cluster has exactly these voters, all of them up.
 func (r *Run) wholeWith(ctx context.Context, voters int) error {
-	if err := r.whole(ctx); err != nil {
+	if err := r.whole(ctx); err != nil || r.app.Voters == nil {
 		return err
 	}
 	return until(ctx, time.Minute, fmt.Sprintf("%d voters", voters), func(context.Context) error {

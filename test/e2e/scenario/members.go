@@ -22,6 +22,9 @@ func (r *Run) Scale(ctx context.Context, replicas int32) error {
 	if err := r.replicas(ctx, replicas); err != nil {
 		return err
 	}
+	if r.app.Voters == nil {
+		return r.whole(ctx)
+	}
 	return r.wholeWith(ctx, r.app.Voters(int(replicas)))
 }
 

@@ -19,7 +19,7 @@ import (
 func RabbitMQ() Application {
 	return Application{
 		Name: "rabbitmq", Port: 5672, Manifest: rabbitmqManifest, Others: rabbitmqConfig, Beside: startPortMapper,
-		Policies: func(string, string) error { return nil }, Member: record.RabbitMQ, Store: load.RabbitMQ,
+		Member: record.RabbitMQ, Store: load.RabbitMQ,
 		Elects: true, AnyLeads: true, Voters: func(replicas int) int { return replicas },
 	}
 }

@@ -20,7 +20,7 @@ import (
 func Redis() Application {
 	logging.Disable() // refused connections are what a run is about
 	return Application{
-		Name: "redis", Port: 6379, Manifest: redisManifest, Policies: func(string, string) error { return nil }, Member: record.Redis, Store: load.Redis,
+		Name: "redis", Port: 6379, Manifest: redisManifest, Member: record.Redis, Store: load.Redis,
 		Voters: func(int) int { return 3 },
 	}
 }

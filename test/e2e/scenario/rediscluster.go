@@ -17,7 +17,7 @@ import (
 func RedisCluster() Application {
 	logging.Disable() // as for Redis
 	return Application{
-		Name: "redis-cluster", Port: 6379, Manifest: redisClusterManifest, Policies: func(string, string) error { return nil },
+		Name: "redis-cluster", Port: 6379, Manifest: redisClusterManifest,
 		Member: record.RedisCluster, Store: load.RedisCluster, Voters: func(int) int { return 3 },
 	}
 }

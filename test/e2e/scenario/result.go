@@ -26,8 +26,10 @@ type Result struct {
 	Spare   int
 	Counted bool
 	Samples int
-	// Leaderless is the longest time in which no member named a leader.
-	Leaderless time.Duration
+	// NoVoters: members do not vote, so there is no quorum to watch.
+	NoVoters bool
+	// Leaderless is the longest time in which no member named a leader, and Election how long that may be.
+	Leaderless, Election time.Duration
 	// Handovers are requests to a leader to hand leadership over before it is stopped; Early are those that were made while
 	// another member still waited for the same revision.
 	Handovers int
@@ -73,14 +75,14 @@ func (r Result) Safe() error {
 	if r.MostDownByUs > 1 {
 		all = append(all, fmt.Errorf("%d members were down at once by us, want 1", r.MostDownByUs))
 	}
-	if r.Samples == 0 || !r.Counted {
+	if r.Samples == 0 || !r.Counted && !r.NoVoters {
 		all = append(all, errors.New("no member ever told its status and the voters, so the quorum was not watched"))
 	}
 	if r.Spare < 0 {
 		all = append(all, fmt.Errorf("%d voters too few were up at one time for a quorum", -r.Spare))
 	}
-	if r.Leaderless > electionLimit {
-		all = append(all, fmt.Errorf("for %s no member named a leader, %s are allowed for an election", r.Leaderless, electionLimit))
+	if r.Leaderless > r.Election {
+		all = append(all, fmt.Errorf("for %s no member named a leader, %s are allowed for an election", r.Leaderless, r.Election))
 	}
 	if len(r.Early) > 0 {
 		all = append(all, fmt.Errorf("the leader was asked to hand over while others waited: %s", strings.Join(r.Early, "; ")))
@@ -115,7 +117,7 @@ func (r Result) Print(out io.Writer) {
 	row("longest time without an acknowledgement", r.Load.LongestGap.Round(10*time.Millisecond).String(), "")
 	row("most members down at once by us", fmt.Sprint(r.MostDownByUs), "1")
 	row("fewest voters up at once, beyond a majority", fmt.Sprintf("%d, in %d looks", r.Spare, r.Samples), ">= 0: quorum never lost")
-	row("longest time without a leader", r.Leaderless.Round(10*time.Millisecond).String(), fmt.Sprintf("< %s", electionLimit))
+	row("longest time without a leader", r.Leaderless.Round(10*time.Millisecond).String(), fmt.Sprintf("< %s", r.Election))
 	row("leaders asked to hand over before they were stopped", fmt.Sprint(r.Handovers), "> 0")
 	row("... while another member waited", fmt.Sprint(len(r.Early)), "0")
 	row("members stopped by us while they led", fmt.Sprint(len(r.StoppedLeading)), "0")

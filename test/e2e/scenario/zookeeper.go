@@ -21,7 +21,7 @@ import (
 // ZooKeeper is config/samples/zookeeper.yaml.
 func ZooKeeper() Application {
 	return Application{
-		Name: "zookeeper", Port: 2181, Manifest: zookeeperManifest, Policies: func(string, string) error { return nil },
+		Name: "zookeeper", Port: 2181, Manifest: zookeeperManifest,
 		Member: record.ZooKeeper, Store: load.ZooKeeper, Elects: true, Voters: func(replicas int) int { return replicas },
 	}
 }

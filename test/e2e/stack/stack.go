@@ -166,10 +166,8 @@ func (s *Stack) build(ctx context.Context) (err error) {
 		if _, err := os.Stat(filepath.Join(s.bin, string(p))); err == nil && s.o.Programs != "" {
 			continue
 		}
-		cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", s.bin+string(os.PathSeparator), "./"+string(p))
-		cmd.Dir = s.sourceOf(p)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("running %s in %s: %w\n%s", strings.Join(cmd.Args, " "), cmd.Dir, err, out)
+		if err := Build(ctx, s.sourceOf(p), s.bin, p); err != nil {
+			return err
 		}
 	}
 	for _, name := range s.o.Bundles {
@@ -181,6 +179,19 @@ func (s *Stack) build(ctx context.Context) (err error) {
 		return nil
 	}
 	return s.o.Policies(s.BundlesDir)
+}
+
+// Build builds programs from the source in root, into the folder.
+func Build(ctx context.Context, root, dir string, programs ...Program) error {
+	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", dir+string(os.PathSeparator))
+	for _, p := range programs {
+		cmd.Args = append(cmd.Args, "./"+string(p))
+	}
+	cmd.Dir = root
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("running %s in %s: %w\n%s", strings.Join(cmd.Args, " "), cmd.Dir, err, out)
+	}
+	return nil
 }
 
 func (s *Stack) startControlPlane(ctx context.Context) error {
@@ -385,12 +396,7 @@ func (s *Stack) Kubectl(ctx context.Context, args ...string) (string, error) {
 
 // BuildPlugin builds kubectl-assent, and gives the folder that kubectl needs on its PATH.
 func (s *Stack) BuildPlugin(ctx context.Context) (string, error) {
-	build := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", s.bin+string(os.PathSeparator), "./operator/cmd/kubectl-assent")
-	build.Dir = s.o.Root
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building kubectl-assent: %w\n%s", err, out)
-	}
-	return s.bin, nil
+	return s.bin, Build(ctx, s.o.Root, s.bin, "operator/cmd/kubectl-assent")
 }
 
 // Plugin builds kubectl-assent and runs it through the stock kubectl. It returns what is said to people, without the YAML.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -47,19 +48,10 @@ func (k *cluster) elect() {
 		}
 	}
 	for pod, a := range k.answers {
-		if a.Value != nil && a.Value.master == a.Value.id && wins(a.Value.id, named) {
+		if a.Value != nil && a.Value.master == a.Value.id && election.Wins(a.Value.id, named) {
 			k.master = pod
 		}
 	}
-}
-
-func wins(id string, named map[string]int) bool {
-	for other, n := range named {
-		if other != id && n >= named[id] {
-			return false
-		}
-	}
-	return true
 }
 
 // podAt names a node by its pod. A node without a known pod keeps its own name, which is its pod's name by default.

@@ -19,5 +19,6 @@
 // The user needs the cluster privilege monitor. The cluster state then has all shards, whatever the user's rights on
 // single indices.
 //
-// Sources: Elasticsearch's REST API reference, on the cluster state and on cluster-level shard allocation filtering.
+// Sources: Elasticsearch's REST API reference, on the cluster state and on cluster-level shard allocation filtering; and
+// runs against OpenSearch 3.5.
 package elasticsearch

@@ -37,3 +37,13 @@ func (t *Tracker) Lose() *facts.Election {
 	*t = Tracker{}
 	return nil
 }
+
+// Wins says whether more members name this one as their leader than any other.
+func Wins(id string, named map[string]int) bool {
+	for other, n := range named {
+		if other != id && n >= named[id] {
+			return false
+		}
+	}
+	return named[id] > 0
+}

@@ -1,7 +1,6 @@
 package galera
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -11,22 +10,19 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
-
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/galera"
+	"assent.dev/assent/acm/internal/mysql"
 )
 
 const (
 	annotations = "assent.dev/"
 	// arbitratorAnnotation is "true" on pods that run garbd, which looks like a member that joins for ever.
 	arbitratorAnnotation = "assent.dev/galera-arbitrator"
-	// defaultUser is who asks where no Secret names anybody. It needs no rights.
-	defaultUser = "assent"
 )
 
 // Collector asks the members of one cluster.
@@ -104,15 +100,10 @@ var questions = []string{
 
 // status reads the status variables, and whether clients are refused.
 func (c *Collector) status(ctx context.Context, address string) (map[string]string, error) {
-	config, err := c.config(address)
+	db, err := mysql.Open(address, c.secrets, c.namespace)
 	if err != nil {
 		return nil, err
 	}
-	connector, err := mysql.NewConnector(config)
-	if err != nil {
-		return nil, fmt.Errorf("connecting: %w", err)
-	}
-	db := sql.OpenDB(connector)
 	defer func() { _ = db.Close() }() // nothing to be done about a connection that will not be closed
 	status := map[string]string{}
 	for _, question := range questions {
@@ -141,16 +132,4 @@ func read(ctx context.Context, db *sql.DB, question string, into map[string]stri
 		return fmt.Errorf("reading the status: %w", err)
 	}
 	return nil
-}
-
-func (c *Collector) config(address string) (*mysql.Config, error) {
-	config := mysql.NewConfig()
-	config.Net, config.Addr, config.Logger = "tcp", address, &mysql.NopLogger{}
-	user, password, err1 := c.secrets.Login("")
-	secure, err2 := c.secrets.TLS().Config()
-	config.User, config.Passwd = cmp.Or(user, defaultUser), password
-	if host, _, err := net.SplitHostPort(address); err == nil && secure != nil {
-		config.TLS = credentials.For(secure, host, c.namespace)
-	}
-	return config, errors.Join(err1, err2)
 }

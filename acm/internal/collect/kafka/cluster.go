@@ -73,20 +73,11 @@ func (k *cluster) take(node int32, pod string) {
 	}
 }
 
-// replaced exchanges the host name of a pod that is gone for the name of its newest replacement, which keeps the host
-// name and the node.
+// replaced exchanges the host name of a pod that is gone for the name of its replacement, which keeps the node.
 func (k *cluster) replaced(hosts []string) []string {
 	hosts = slices.Compact(slices.Clone(hosts))
 	for i, host := range hosts {
-		label, newest := match.Label(host), -1
-		if p := k.pods.Get(label); p != nil && !p.Missing() {
-			continue
-		}
-		for name, p := range k.pods.All() {
-			if fmt.Sprintf("%s-%d", p.Set, p.Index) == label && !p.Missing() && p.Incarnation > newest {
-				hosts[i], newest = name, p.Incarnation
-			}
-		}
+		hosts[i] = match.Replacement(k.pods, host)
 	}
 	return hosts
 }

@@ -30,5 +30,5 @@
 //   - raw.kafka.complete: how many complete copies a pod has of partitions with no replica in sync. A copy is complete
 //     if it is eligible to lead, or last was (Kafka 4.1 and newer).
 //
-// Sources: Kafka's protocol guide, KIP-595, KIP-836 and KIP-966.
+// Sources: Kafka's protocol guide, KIP-595, KIP-836 and KIP-966, and runs against Kafka 4.3.
 package kafka

@@ -67,7 +67,7 @@ func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod
 	ready := condition(p, corev1.PodReady)
 	f := &facts.Pod{
 		Set: p.Labels[labelSet], Index: index, Incarnation: incarnation, Revision: p.Labels[labelRevision],
-		Node: p.Spec.NodeName, Zone: zone, Groups: groupsOf(p, groups), Phase: string(p.Status.Phase),
+		Node: p.Spec.NodeName, Zone: zone, Groups: Groups(p.Labels, groups), Phase: string(p.Status.Phase),
 		Ready:       ready != nil && ready.Status == corev1.ConditionTrue,
 		Terminating: p.DeletionTimestamp != nil,
 		UID:         string(p.UID), ResourceVersion: p.ResourceVersion, IP: p.Status.PodIP,
@@ -96,13 +96,13 @@ func condition(p *corev1.Pod, t corev1.PodConditionType) *corev1.PodCondition {
 	return nil
 }
 
-// groupsOf names the pod's group in each grouping; a pod that lacks a label is in none.
-func groupsOf(p *corev1.Pod, groups map[string][]string) map[string]string {
+// Groups names a pod's group in each grouping; a pod that lacks a label is in none.
+func Groups(podLabels map[string]string, groups map[string][]string) map[string]string {
 	out := map[string]string{}
 	for grouping, labels := range groups {
 		values := make([]string, 0, len(labels))
 		for _, label := range labels {
-			if value, ok := p.Labels[label]; ok {
+			if value, ok := podLabels[label]; ok {
 				values = append(values, value)
 			}
 		}

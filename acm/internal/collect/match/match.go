@@ -2,6 +2,7 @@
 package match
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -108,4 +109,19 @@ func ByAddress[M any, ID comparable](podOf map[ID]string, pods *facts.Table[fact
 			podOf[ids[0]] = pod
 		}
 	}
+}
+
+// Replacement returns the name of the newest replacement if the address is the host name of a pod that is gone. With
+// identity: Index a replacement keeps the host name. Any other address is returned as it is.
+func Replacement(pods *facts.Table[facts.Pod], address string) string {
+	label, newest := Label(address), -1
+	if p := pods.Get(label); p != nil && !p.Missing() {
+		return address
+	}
+	for name, p := range pods.All() {
+		if fmt.Sprintf("%s-%d", p.Set, p.Index) == label && !p.Missing() && p.Incarnation > newest {
+			address, newest = name, p.Incarnation
+		}
+	}
+	return address
 }

@@ -2,6 +2,7 @@
 package web
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,6 +88,36 @@ func (c *Client) Text(ctx context.Context, url, accept string) ([]byte, error) {
 		return nil, err
 	}
 	request.Header.Set("Accept", accept)
+	return c.do(request)
+}
+
+// Send is for agents: it changes something, with a body as JSON unless that is nil. The error is a Status when the
+// server says no.
+func (c *Client) Send(ctx context.Context, method, url string, body any) error {
+	var text bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&text).Encode(body); err != nil {
+			return err
+		}
+	}
+	request, err := http.NewRequestWithContext(ctx, method, url, &text)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	_, err = c.do(request)
+	return err
+}
+
+// Refusal returns the Status in an error if it has one of the codes, else nil.
+func Refusal(err error, codes ...int) *Status {
+	if status, ok := errors.AsType[*Status](err); ok && slices.Contains(codes, status.Code) {
+		return status
+	}
+	return nil
+}
+
+func (c *Client) do(request *http.Request) ([]byte, error) {
 	if err := c.identify(request); err != nil {
 		return nil, err
 	}

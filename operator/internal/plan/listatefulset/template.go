@@ -12,6 +12,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	kjson "sigs.k8s.io/json"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 // Template is a pod template that can be used.
@@ -58,7 +60,7 @@ func check(path string, t *corev1.PodTemplateSpec) error {
 		values map[string]string
 	}{{"labels", t.Labels}, {"annotations", t.Annotations}} {
 		for _, k := range slices.Sorted(maps.Keys(m.values)) {
-			if strings.HasPrefix(k, reservedPrefix) {
+			if strings.HasPrefix(k, reservedPrefix) && !(m.field == "annotations" && v1alpha1.IsSetting(k)) {
 				return fmt.Errorf("%s.metadata.%s[%s]: names under %s are the operator's own; choose another", path, m.field, k, reservedPrefix)
 			}
 		}

@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"assent.dev/assent/acm/internal/agent"
+	"assent.dev/assent/acm/internal/agent/elasticsearch"
+	"assent.dev/assent/acm/internal/agent/mongodb"
+	"assent.dev/assent/acm/internal/agent/mysql"
+	"assent.dev/assent/acm/internal/agent/patroni"
+)
+
+// sidecarCommand has the flags that these agents share. Addresses are checked before the agent runs, which would only
+// log the mistake for ever.
+func sidecarCommand(env Env, use, short string, o *agent.Sidecar, run func(context.Context) error) *cobra.Command {
+	o.Loop = agentLoop(env)
+	cmd := &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkAddresses("server", o.Server); err != nil {
+				return err
+			}
+			ctx, stop := untilTold(cmd)
+			defer stop()
+			return run(ctx)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.Pod, "pod", "", "this pod's name")
+	f.StringVar(&o.Server, "server", "", "HOST:PORT of the server in this pod")
+	f.StringVar((*string)(&o.Secrets), "secrets", "", "folder with username, password, ca.crt, tls.crt and tls.key, as far as the servers want them")
+	f.StringVar(&o.Namespace, "namespace", os.Getenv("POD_NAMESPACE"), "this pod's; a server may show a certificate for any Service there")
+	addPodInfoFlag(cmd, &o.PodInfo)
+	needFlags(cmd, "pod", "server")
+	return cmd
+}
+
+func checkAddresses(flag string, addresses ...string) error {
+	for _, address := range addresses {
+		if host, port, err := net.SplitHostPort(address); err != nil || host == "" || port == "" {
+			return fmt.Errorf("--%s is %q, want HOST:PORT; an IPv6 address needs brackets", flag, address)
+		}
+	}
+	return nil
+}
+
+func addMemberFlags(cmd *cobra.Command, peers *[]string, readiness *string) {
+	cmd.Flags().StringSliceVar(peers, "peers", nil, "HOST:PORT of the servers; the set's headless Service names all of them")
+	cmd.Flags().StringVar(readiness, "readiness", "", "address at which to answer the pod's readiness probe over HTTP; empty: none")
+	needFlags(cmd, "peers")
+}
+
+func patroniAgentCommand(env Env) *cobra.Command {
+	var o agent.Sidecar
+	return sidecarCommand(env, "patroni --pod NAME --server HOST:PORT", "Switch over before Patroni's leader is stopped", &o, func(ctx context.Context) error {
+		patroni.Run(ctx, o)
+		return nil
+	})
+}
+
+func elasticsearchAgentCommand(env Env) *cobra.Command {
+	var o elasticsearch.Options
+	cmd := sidecarCommand(env, "elasticsearch --pod NAME --server HOST:PORT", "Move the shards off a node of Elasticsearch or OpenSearch that is to leave, and undo that afterwards",
+		&o.Sidecar, func(ctx context.Context) error {
+			elasticsearch.Run(ctx, o)
+			return nil
+		})
+	cmd.Aliases = []string{"opensearch"}
+	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long the need to leave must be gone to count as canceled")
+	return cmd
+}
+
+func mysqlAgentCommand(env Env) *cobra.Command {
+	var o mysql.Options
+	var account string
+	cmd := sidecarCommand(env, "mysql --pod NAME --server HOST:PORT --peers HOST:PORT,... --secrets DIR", "Keep a MySQL server in its replication group, and move the primary before it is stopped",
+		&o.Sidecar, func(ctx context.Context) error {
+			if err := checkAddresses("peers", o.Peers...); err != nil {
+				return err
+			}
+			o.Evict = func(ctx context.Context) error { return evict(ctx, account, o.Pod) }
+			return mysql.Run(ctx, o)
+		})
+	addMemberFlags(cmd, &o.Peers, &o.Readiness)
+	addAccountFlag(cmd, &account)
+	needFlags(cmd, "secrets")
+	return cmd
+}
+
+func mongodbAgentCommand(env Env) *cobra.Command {
+	var o mongodb.Options
+	cmd := sidecarCommand(env, "mongodb --pod NAME --server HOST:PORT --host HOST:PORT --replica-set NAME --peers HOST:PORT,...",
+		"Add and remove the members of a replica set, and step down before the primary is stopped", &o.Sidecar, func(ctx context.Context) error {
+			if err := cmp.Or(checkAddresses("host", o.Host), checkAddresses("peers", o.Peers...)); err != nil {
+				return err
+			}
+			return mongodb.Run(ctx, o)
+		})
+	f := cmd.Flags()
+	f.StringVar(&o.Host, "host", "", "HOST:PORT at which members and clients reach the server, also after its pod was replaced")
+	f.StringVar(&o.ReplicaSet, "replica-set", "", "mongod's --replSet")
+	f.DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long the need to leave must be gone to count as canceled")
+	addMemberFlags(cmd, &o.Peers, &o.Readiness)
+	needFlags(cmd, "host", "replica-set")
+	return cmd
+}

@@ -1,0 +1,165 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/collect"
+	k8s "assent.dev/assent/acm/internal/collect/kubernetes"
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/evaluator"
+	"assent.dev/assent/acm/internal/facts"
+)
+
+// collectTimeout bounds the whole command. Each collector has shorter limits of its own.
+const collectTimeout = time.Minute
+
+type collectOptions struct {
+	bundle, namespace, application, kubeconfig, secrets, output string
+	pods                                                        []string
+	annotations, labels                                         map[string]string
+}
+
+func collectCommand() *cobra.Command {
+	var o collectOptions
+	cmd := &cobra.Command{
+		Use:   "collect --bundle DIR (--pod NAME=HOST[:PORT]... | --application NAME)",
+		Short: "Run a bundle's collectors once, and show the facts and what is unknown",
+		Long: `Run a bundle's collectors once, as serve would. Print the facts, and what is unknown and why. No ACM has to run.
+
+With --pod, each named server counts as a pod that runs and is ready. A port is that of the bundle's collectors; a
+second port of a system is an --annotation. Without --pod, the pods of --application are read from Kubernetes. Their IP
+addresses must be reachable from here; if they are not, forward their ports and use --pod.
+
+-o json prints the facts as "acm eval --facts" reads them. The exit code is 1 when a collector fails as a whole.`,
+		Example: "  acm collect --bundle bundles/etcd --pod etcd-0=127.0.0.1:2379\n" +
+			"  acm collect --bundle ledger --namespace shop --application ledger -o json > facts.json",
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), cmd.OutOrStdout()) },
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle, for example bundles/etcd")
+	f.StringSliceVar(&o.pods, "pod", nil, "a server, for example db-0=127.0.0.1:2379; repeat it, or separate several with commas")
+	f.StringToStringVar(&o.annotations, "annotation", nil, "an annotation of every --pod, for example assent.dev/sentinel-port=26379")
+	f.StringToStringVar(&o.labels, "label", nil, "a label of every --pod, for the manifest's groups, for example tier=hot")
+	f.StringVar(&o.namespace, "namespace", "default", "the application's namespace, for example shop")
+	f.StringVar(&o.application, "application", "", "the application's name, for example ledger; with --pod it defaults to the name of the first pod's set")
+	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig, for example ~/.kube/config; empty: $KUBECONFIG, or the cluster it runs in")
+	f.StringVar(&o.secrets, "secrets", "", "directory with a folder <namespace>/<application> of credentials, as for serve, for example secrets")
+	f.StringVarP(&o.output, "output", "o", "table", "table or json, for example -o json")
+	needFlags(cmd, "bundle")
+	cmd.MarkFlagsOneRequired("pod", "application")
+	return cmd
+}
+
+func (o *collectOptions) run(ctx context.Context, out io.Writer) error {
+	if err := cmp.Or(checkOutput(o.output), checkSecrets(o.secrets)); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, collectTimeout)
+	defer cancel()
+	policy, _, err := loadPolicy(ctx, o.bundle, time.Second)
+	if err != nil {
+		return err
+	}
+	read := o.named
+	if len(o.pods) == 0 {
+		read = o.listed
+	}
+	pods, err := read(ctx, policy.Manifest())
+	if err != nil {
+		return err
+	}
+	found := collect.Once(ctx, kinds(o.secrets), clock.RealClock{}, decision.ApplicationRef{Namespace: o.namespace, Name: o.application}, policy.Manifest(), pods)
+	if o.output == "json" {
+		err = printJSON(out, found)
+	} else {
+		err = printFacts(out, found)
+	}
+	for name, source := range found.Collectors() {
+		if !source.OK {
+			err = errors.Join(err, fmt.Errorf("collector %s: %s", name, source.Error))
+		}
+	}
+	return err
+}
+
+// listed are the application's pods in Kubernetes.
+func (o *collectOptions) listed(ctx context.Context, m evaluator.Manifest) (facts.Changes, error) {
+	config, err := restConfig(o.kubeconfig)
+	if err != nil {
+		return facts.Changes{}, err
+	}
+	client, err := kubernetes.NewForConfig(config)
+	if err != nil {
+		return facts.Changes{}, fmt.Errorf("making the Kubernetes client: %w", err)
+	}
+	pods, err := k8s.List(ctx, client, o.namespace, o.application, m.Groups)
+	if err == nil && len(pods.Pods) == 0 {
+		err = fmt.Errorf("namespace %s has no pod with the label assent.dev/application=%s; check --namespace, or name servers with --pod", o.namespace, o.application)
+	}
+	return pods, err
+}
+
+// podName is a set's name and an index, perhaps with a replacement number.
+var podName = regexp.MustCompile(`^([a-z0-9][-a-z0-9.]*)-([0-9]{1,6})(?:-i([0-9]{1,6}))?$`)
+
+// named are the servers of --pod.
+func (o *collectOptions) named(ctx context.Context, m evaluator.Manifest) (facts.Changes, error) {
+	pods := map[string]*facts.Pod{}
+	for _, given := range o.pods {
+		name, address, _ := strings.Cut(strings.TrimSpace(given), "=")
+		parts := podName.FindStringSubmatch(name)
+		if parts == nil || address == "" {
+			return facts.Changes{}, fmt.Errorf("--pod is %q, want a name with an index and an address, such as db-0=127.0.0.1:2379", given)
+		}
+		if pods[name] != nil {
+			return facts.Changes{}, fmt.Errorf("--pod names %s twice; give each server a name of its own", name)
+		}
+		p := &facts.Pod{Set: parts[1], Groups: k8s.Groups(o.labels, m.Groups), Phase: "Running", Ready: true, Available: true, Annotations: map[string]string{}}
+		p.Index, _ = strconv.Atoi(parts[2])       //nolint:errcheck // digits
+		p.Incarnation, _ = strconv.Atoi(parts[3]) //nolint:errcheck // digits, or none for 0
+		maps.Copy(p.Annotations, o.annotations)
+		if err := locate(ctx, p, address, m); err != nil {
+			return facts.Changes{}, fmt.Errorf("--pod %s: %w", given, err)
+		}
+		pods[name], o.application = p, cmp.Or(o.application, p.Set)
+	}
+	return facts.Changes{Pods: pods}, nil
+}
+
+// locate gives the pod its IP address, and the port as the annotations that the manifest's collectors read.
+func locate(ctx context.Context, p *facts.Pod, address string, m evaluator.Manifest) error {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		host = strings.Trim(address, "[]")
+	} else if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return fmt.Errorf("the port is %q, want a number from 1 to 65535", port)
+	}
+	found, err := net.DefaultResolver.LookupIP(ctx, "ip", host)
+	if err != nil {
+		return err
+	}
+	// A local server mostly listens on 127.0.0.1 alone, and localhost may begin with ::1.
+	p.IP = found[max(0, slices.IndexFunc(found, func(ip net.IP) bool { return ip.To4() != nil }))].String()
+	for collector := range m.Collectors {
+		if key := "assent.dev/" + strings.TrimSuffix(collector, "-cluster") + "-port"; port != "" && p.Annotations[key] == "" {
+			p.Annotations[key] = port
+		}
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+package collecttest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/facts"
+)
+
+// Application is the one that these tests collect for. Its pods are db-0, db-1 and so on.
+var Application = decision.ApplicationRef{Namespace: "default", Name: "db"}
+
+// Recorder is a collector that remembers the last answers. So quick tests can use what real servers have said.
+type Recorder[T any] struct {
+	*ask.Each[T]
+	last map[string]ask.Answer[T]
+}
+
+// NewRecorder makes a collector of the kind.
+func NewRecorder[T any](t *testing.T, kind collect.Kind) *Recorder[T] {
+	r := &Recorder[T]{Each: kind(Application, nil).(*ask.Each[T])}
+	t.Cleanup(r.Close)
+	return r
+}
+
+// Collect is the collector's own.
+func (r *Recorder[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+	r.last = ask.Pods(ctx, s, r.Question)
+	return r.Facts(s, r.last, now), nil
+}
+
+// Keep returns the last answers. With -record it writes them to testdata/<name>.json.
+func (r *Recorder[T]) Keep(t *testing.T, name string) map[string]ask.Answer[T] {
+	t.Helper()
+	if *record {
+		text, err := json.MarshalIndent(r.last, "", "  ")
+		require.NoError(t, err)
+		require.NoError(t, os.MkdirAll("testdata", 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join("testdata", name+".json"), append(text, '\n'), 0o644))
+	}
+	return r.last
+}
+
+// Replay gives the answers that a Recorder has kept to a new collector.
+type Replay[T any] struct {
+	Kind collect.Kind
+	// Network is that of the Cluster that was recorded.
+	Network string
+}
+
+// replayedAt is when replayed facts are collected, in Unix seconds.
+const replayedAt = 1_764_547_200
+
+// Facts are those of one case. Change may edit the answers first; it may be nil.
+func (r Replay[T]) Facts(t *testing.T, name string, change func(map[string]ask.Answer[T])) *facts.Facts {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", name+".json"))
+	require.NoError(t, err)
+	var answers map[string]ask.Answer[T]
+	require.NoError(t, json.Unmarshal(text, &answers))
+	if change != nil {
+		change(answers)
+	}
+	pods := map[string]*facts.Pod{}
+	for pod := range answers {
+		pods[pod] = r.pod(t, pod)
+	}
+	return NewRecorder[T](t, r.Kind).Facts(facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), answers, time.Unix(replayedAt, 0))
+}
+
+func (r Replay[T]) pod(t *testing.T, name string) *facts.Pod {
+	index, err := strconv.Atoi(strings.TrimPrefix(name, Application.Name+"-"))
+	require.NoError(t, err)
+	return &facts.Pod{
+		Set: Application.Name, Index: index, Revision: "r1", Node: fmt.Sprint("node-", index), Groups: map[string]string{},
+		Phase: "Running", Ready: true, Available: true, Since: replayedAt - 3600, IP: fmt.Sprintf("%s.%d", r.Network, index+1),
+	}
+}
+
+// ForBundle compares the facts of all cases with those that the bundle's tests evaluate: see Recorded. Ready stands for
+// the sample's readiness probe.
+func (r Replay[T]) ForBundle(t *testing.T, bundle string, ready func(*facts.Member) bool) {
+	t.Helper()
+	files, err := filepath.Glob("testdata/*.json")
+	require.NoError(t, err)
+	found, pods := map[string]*facts.Facts{}, map[string]map[string]*facts.Pod{}
+	for _, file := range files {
+		name := strings.TrimSuffix(filepath.Base(file), ".json")
+		found[name], pods[name] = r.Facts(t, name, nil), map[string]*facts.Pod{}
+		for pod, m := range found[name].Members {
+			p := r.pod(t, pod)
+			if !ready(m) {
+				p.Ready, p.Available, p.Since = false, false, replayedAt-30
+			}
+			pods[name][pod] = p
+		}
+	}
+	Recorded(t, bundle, pods, found, replayedAt)
+}
+
+// Is says whether a fact is known to be true.
+func Is(fact *bool) bool { return fact != nil && *fact }
+
+// IsNot says whether a fact is known to be false.
+func IsNot(fact *bool) bool { return fact != nil && !*fact }
+
+// CaughtUp is how many members are known to be caught up.
+func CaughtUp(f *facts.Facts) int {
+	n := 0
+	for _, m := range f.Members {
+		if Is(m.CaughtUp) {
+			n++
+		}
+	}
+	return n
+}
+
+// Leader is the pod that leads; empty when none does, or that is unknown.
+func Leader(f *facts.Facts) string {
+	if f.Election == nil {
+		return ""
+	}
+	return f.Election.Leader
+}
+
+// Raw is a key of the raw facts.
+func Raw(f *facts.Facts, key string) any { return f.Raw.(map[string]any)[key] }

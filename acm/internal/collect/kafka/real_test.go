@@ -1,0 +1,97 @@
+package kafka
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	ct "assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/certs"
+	"assent.dev/assent/test/servers"
+)
+
+// realCluster has three brokers, which want TLS and SCRAM of their clients, and db-3, a controller that wants nothing.
+func realCluster(t *testing.T, folder string) *ct.Cluster {
+	home, err := servers.Dir("kafka")
+	require.NoError(t, err)
+	dir, authority := t.TempDir(), certs.New(t, "kafka")
+	authority.Issue(folder, "assent")
+	authority.Issue(dir, "db.default.svc")
+	key, err := exec.Command("cat", filepath.Join(dir, certs.Key), filepath.Join(dir, certs.Certificate)).Output()
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(dir+"/store.pem", key, 0o600))
+	c := &ct.Cluster{T: t, Set: "db", Network: "127.0.74"}
+	c.Command = func(i int) *exec.Cmd {
+		cmd := exec.Command("../../../../test/e2e/images/kafka", home, c.Address(i), "--add-scram", "SCRAM-SHA-512=[name=assent,password=secret]")
+		cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "CLUSTER_ID=bXktc2FtcGxlLWNsdXN0ZQ", fmt.Sprint("KAFKA_NODE_ID=", i), "KAFKA_LOG_DIRS="+filepath.Join(dir, c.Pod(i)),
+			"KAFKA_CONTROLLER_QUORUM_VOTERS=3@"+c.Address(3)+":9093", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
+			"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,CLIENT:SASL_SSL")
+		if i == 3 {
+			cmd.Env = append(cmd.Env, "KAFKA_PROCESS_ROLES=controller", "KAFKA_LISTENERS=CONTROLLER://:9093")
+			return cmd
+		}
+		cmd.Env = append(cmd.Env, "KAFKA_PROCESS_ROLES=broker", "KAFKA_LISTENERS=CLIENT://:9092,INTERNAL://:9094", "KAFKA_INTER_BROKER_LISTENER_NAME=INTERNAL",
+			"KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512", "KAFKA_SSL_KEYSTORE_TYPE=PEM", "KAFKA_SSL_KEYSTORE_LOCATION="+dir+"/store.pem",
+			"KAFKA_LISTENER_NAME_CLIENT_SCRAM___SHA___512_SASL_JAAS_CONFIG=org.apache.kafka.common.security.scram.ScramLoginModule required;")
+		return cmd
+	}
+	return c
+}
+
+func TestKafkaAnswersThroughItsWholeLife(t *testing.T) {
+	secrets, folder := ct.Login(t, "assent", "secret")
+	c := realCluster(t, string(folder))
+	c.Collector = Kind(secrets)(ct.Application, nil)
+	defer c.Collector.Close()
+	all := map[string]*facts.Pod{}
+	for name, p := range c.Pods(0, 1, 2, 3).Pods().All() {
+		all[name] = p
+	}
+	all["db-3"].Annotations = map[string]string{portAnnotation: "9093", securityAnnotation: "PLAINTEXT"}
+	pods := facts.NewStore(nil).Apply(facts.Changes{Pods: all})
+	c.Start(3, 0, 1, 2)
+	f := c.Until("a cluster", pods, func(f *facts.Facts) bool {
+		return ct.CaughtUp(f) == 4 && ct.Healthy(f) == 4 && f.Shards != nil && len(ct.Raw(f, "nodes").(map[string]any)) == 4
+	})
+	require.Equal(t, "db-3", ct.Leader(f), "Metadata calls some broker the controller")
+	require.Equal(t, facts.RoleObserver, f.Members["db-0"].Role)
+
+	admin := newClient(listener{address: c.Address(2) + ":9092"}, "default", folder)
+	defer admin.Close()
+	create := kmsg.NewPtrCreateTopicsRequest()
+	for name, replicas := range map[string][]int32{"pair": {0, 1}, "single": {2}} {
+		create.Topics = append(create.Topics, kmsg.CreateTopicsRequestTopic{
+			Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+			Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: minInSync, Value: new("2")}},
+		})
+	}
+	created, err := create.RequestWith(t.Context(), admin)
+	require.NoError(t, err)
+	for _, topic := range created.Topics {
+		require.NoError(t, kerr.ErrorForCode(topic.ErrorCode))
+	}
+	inSync := func(n int) func(*facts.Facts) bool {
+		return func(f *facts.Facts) bool { return len(f.Shards) == 2 && len(f.Shards["pair-0"].InSync) == n }
+	}
+	f = c.Until("two topics", pods, inSync(2))
+	require.Equal(t, 2, f.Shards["pair-0"].MinInSync)
+	require.Equal(t, 1, f.Shards["single-0"].MinInSync, "more than there are replicas counts as all of them")
+
+	t.Log("both brokers of a partition stop, and nobody is in sync")
+	c.Stop(0, 1)
+	f = c.Until("an empty list", pods, inSync(0))
+	require.Equal(t, map[string]any{"db-0": 1.0, "db-1": 1.0}, ct.Raw(f, "complete"))
+	c.Start(0)
+	c.Until("an eligible replica to lead", pods, func(f *facts.Facts) bool { return inSync(1)(f) && f.Shards["pair-0"].Leader == "db-0" })
+
+	t.Log("brokers answer although no controller does")
+	c.Kill(3)
+	c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Is(f.Members["db-2"].Healthy) })
+}

@@ -1,0 +1,24 @@
+// Package mongodb asks each member of a MongoDB replica set (5.0 and newer) for its status, its configuration and its
+// backups. The port is 27017, the manifest's "port", or the pod's annotation assent.dev/mongodb-port.
+//
+// Facts, and where they come from:
+//
+//   - role: leader is the primary of the highest term, while it reaches a majority of the voters. A member in its
+//     initial sync is a learner. A server that is no member is an observer.
+//   - voter: the member has a vote in the primary's configuration; without a primary, in the newest one. A member
+//     without a pod is called by its host.
+//   - healthy: the server answers and, if it is a member, the primary reaches it. False when the pod does not run or
+//     refuses connections. A time-out is unknown.
+//   - caught_up: the member is the primary, a secondary or an arbiter, by its own word and by the primary's.
+//   - lag: seconds by which the primary sees the member behind, less secondaryDelaySecs.
+//   - shards: one, called data, on the members that vote and have data; unknown without a primary. min_in_sync is
+//     writeMajorityCount.
+//   - raw.mongodb.members: {state, lag} by pod, of those that answer.
+//   - raw.mongodb.hosts: the host of each pod that the configuration lists; absent when no member answers.
+//   - raw.mongodb.backups: what shows a running backup, by pod: fsyncLock, a backup cursor, or a connection of mongodump.
+//
+// The user needs the role clusterMonitor.
+//
+// Sources: MongoDB's manual on replSetGetStatus, replSetGetConfig, currentOp and serverStatus, and runs against MongoDB
+// 8.3.
+package mongodb

@@ -1,0 +1,36 @@
+package mysql
+
+import (
+	"context"
+	"time"
+
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/election"
+	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/mysql"
+)
+
+const (
+	defaultPort    = 3306
+	portAnnotation = "assent.dev/mysql-port"
+)
+
+// Kind makes collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
+// tls.key for TLS. Without them the user is assent, and has no password.
+func Kind(dir string) collect.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
+		port, secrets := collect.Port(settings, defaultPort), credentials.Of(dir, a)
+		var tracker election.Tracker
+		return &ask.Each[mysql.State]{
+			Question: func(ctx context.Context, p *facts.Pod) (*mysql.State, error) {
+				return mysql.Ask(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
+			},
+			Facts: func(_ *facts.Snapshot, answers map[string]ask.Answer[mysql.State], now time.Time) *facts.Facts {
+				return newGroup(answers).facts(&tracker, decision.Unix(now))
+			},
+		}
+	}
+}

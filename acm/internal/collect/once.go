@@ -1,0 +1,35 @@
+package collect
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/evaluator"
+	"assent.dev/assent/acm/internal/facts"
+)
+
+// Once runs each collector of a manifest one time, on the given pods and nodes. Every collector has to be in kinds.
+func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a decision.ApplicationRef, m evaluator.Manifest, pods facts.Changes) *facts.Snapshot {
+	store := facts.NewStore(nil)
+	pods.At = decision.Unix(clk.Now())
+	pods.Reports = []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: pods.At}}
+	store.Apply(pods)
+	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
+		if name == facts.Kubernetes {
+			continue
+		}
+		collector, began := kinds[name](a, m.Collectors[name].Settings), clk.Now()
+		found, err := collector.Collect(ctx, store.Snapshot(), began)
+		collector.Close()
+		report := facts.Report{Collector: name, AsOf: decision.Unix(began), OK: true, Facts: found}
+		if err != nil {
+			report = facts.Report{Collector: name, Error: err.Error()}
+		}
+		store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{report}})
+	}
+	return store.Snapshot()
+}

@@ -1,0 +1,104 @@
+package patroni
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/collect/ask"
+	ct "assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/facts"
+)
+
+// The answers in testdata are those of real servers: TestPatroniAnswersThroughItsWholeLife writes them with -record.
+var replay = ct.Replay[member]{Kind: Kind(""), Network: network}
+
+type answers = map[string]ask.Answer[member]
+
+func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
+	replay.ForBundle(t, "patroni", func(m *facts.Member) bool { return ct.Is(m.Healthy) })
+}
+
+func TestOnlyASynchronousStandbyCouldTakeOver(t *testing.T) {
+	f := replay.Facts(t, "steady", func(a answers) { a["db-2"].Value.Tags.NoFailover = nil })
+	require.Equal(t, []any{"db-1"}, ct.Raw(f, "candidates"))
+	require.Equal(t, 2, f.Shards["data"].MinInSync)
+	f = replay.Facts(t, "steady", func(a answers) { a["db-0"].Value.Settings.Synchronous = "off" })
+	require.Equal(t, []any{"db-1"}, ct.Raw(f, "candidates"), "db-2 has the tag nofailover")
+	require.Equal(t, 1, f.Shards["data"].MinInSync, "strict means nothing then")
+}
+
+func TestAReplicaThatStreamsMayReplayNothing(t *testing.T) {
+	m := replay.Facts(t, "replay_paused", nil).Members["db-2"]
+	require.True(t, ct.IsNot(m.CaughtUp))
+	require.Greater(t, *m.Lag, float64(1<<20))
+}
+
+func TestARunningReplicaOnAnotherTimelineIsNoCopy(t *testing.T) {
+	f := replay.Facts(t, "wrong_timeline", func(a answers) { require.Equal(t, "running", a["db-2"].Value.State) })
+	require.Equal(t, []any{"db-2"}, ct.Raw(f, "detached"))
+	require.Equal(t, []string{"db-0", "db-1"}, f.Shards["data"].InSync)
+	require.Nil(t, f.Members["db-2"].Lag)
+	require.Equal(t, []any{"db-2"}, ct.Raw(replay.Facts(t, "wrong_timeline", func(a answers) { a["db-2"].Value.Timeline = 1 }), "detached"))
+	require.Equal(t, []any{"db-2"}, ct.Raw(replay.Facts(t, "steady", func(a answers) { a["db-2"].Value.Timeline = 2 }), "detached"))
+}
+
+func TestARunningReplicaThatNobodySendsToIsNoCopy(t *testing.T) {
+	require.Equal(t, 1, ct.CaughtUp(replay.Facts(t, "steady", func(a answers) { a["db-0"].Value.Senders = nil })))
+	cascading := replay.Facts(t, "steady", func(a answers) {
+		a["db-0"].Value.Senders, a["db-1"].Value.Senders = a["db-0"].Value.Senders[:1], a["db-0"].Value.Senders[1:]
+	})
+	require.Equal(t, 3, ct.CaughtUp(cascading))
+}
+
+func TestDI21_APrimaryWithoutTheLockDoesNotLead(t *testing.T) {
+	f := replay.Facts(t, "steady", func(a answers) { a["db-2"].Value.Role, a["db-2"].Value.Timeline = "primary", 2 })
+	require.Equal(t, "db-0", ct.Leader(f))
+	require.Equal(t, []any{"db-0", "db-2"}, ct.Raw(f, "primaries"))
+	require.Empty(t, ct.Leader(replay.Facts(t, "steady", func(a answers) { a["db-0"].Value.State = "crashed" })), "nor does the lock alone")
+}
+
+func TestDI11_WithoutALeaderNobodyIsCaughtUp(t *testing.T) {
+	f := replay.Facts(t, "leader_gone", nil)
+	require.True(t, f.Election.InProgress)
+	require.Zero(t, ct.CaughtUp(f))
+	require.Nil(t, f.Shards)
+}
+
+func TestAMemberThatCopiesItsDataIsNotDown(t *testing.T) {
+	for state, healthy := range map[string]*bool{"creating replica": nil, "starting": nil, "start failed": new(false), "stopped": new(false)} {
+		m := replay.Facts(t, "steady", func(a answers) { a["db-2"].Value.State = state }).Members["db-2"]
+		require.Equal(t, healthy, m.Healthy, state)
+		require.True(t, ct.IsNot(m.CaughtUp), state)
+	}
+}
+
+func TestTheStatusCodeTellsWhoHoldsTheLock(t *testing.T) {
+	const status = `{"state": "running", "role": "master", "timeline": null, "xlog": {"location": 5}}`
+	for _, c := range []struct {
+		code      int
+		body, err string
+	}{{200, status, ""}, {503, status, ""}, {503, "<h1>proxy</h1>", "503"}, {200, "{}", "no state"}, {503, "{}", "no state"}} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/config" {
+				fmt.Fprint(w, `{"synchronous_mode": "quorum", "synchronous_node_count": "2"}`)
+				return
+			}
+			w.WriteHeader(c.code)
+			fmt.Fprint(w, c.body)
+		}))
+		m, err := look(t.Context(), web.New("", ""), strings.TrimPrefix(server.URL, "http://"))
+		server.Close()
+		if c.err != "" {
+			require.ErrorContains(t, err, c.err)
+			continue
+		}
+		require.NoError(t, err)
+		require.Equal(t, c.code == 200, m.Settings != nil)
+	}
+}

@@ -1,0 +1,25 @@
+// Package patroni asks Patroni 2.1 or newer, in each pod, how its PostgreSQL is. The port of the REST interface is
+// 8008, the manifest's "port", or the pod's annotation assent.dev/patroni-port. A member's name must be its pod's name.
+//
+// Facts, and where they come from:
+//
+//   - role: leader holds the leader lock (/leader answers 200) and runs as a primary or as the leader of a standby
+//     cluster. Of several, the one on the highest timeline leads. Other running members are followers.
+//   - healthy: PostgreSQL runs. False when the pod does not run, refuses connections, or PostgreSQL has stopped. A
+//     time-out is unknown. So is a member that starts or copies its data; that member is not caught up.
+//   - caught_up: the member leads; or it streams from a member, is on the leader's timeline, and replays.
+//   - lag: bytes of the write-ahead log that the leader has and the member has not replayed.
+//   - shards: one, called data; unknown without a leader. min_in_sync is 1, or with synchronous_mode_strict the leader
+//     and synchronous_node_count standbys.
+//   - raw.patroni.members: {state, role, timeline, lag} by pod, of those that answer.
+//   - raw.patroni.primaries: the pods that run as a primary, with or without the lock.
+//   - raw.patroni.detached: the running replicas that are on another timeline than the leader, or that nobody sends to.
+//   - raw.patroni.candidates: the pods that a switchover could go to. They are caught up, have no tag nofailover, and
+//     in synchronous mode they are synchronous standbys.
+//   - raw.patroni.synchronous_mode: whether it is on. raw.patroni.synchronous: the standbys that commits wait for.
+//   - raw.patroni.paused: Patroni neither fails over nor starts PostgreSQL.
+//
+// There are no voters: Patroni's store elects the leader.
+//
+// Sources: Patroni's api.py, and runs against Patroni 3.0 with PostgreSQL 15.
+package patroni

@@ -1,0 +1,157 @@
+# METADATA
+# title: MongoDB replica set
+# description: >
+#   A primary and its secondaries, which elect by majority. Thresholds are in data.json; what the checks do is in
+#   policies/README.md.
+package apps.mongodb
+
+import data.acm
+
+# METADATA
+# title: Why not in this form
+# description: What the checks deny.
+deny contains r if some r in acm.deny
+
+# METADATA
+# title: Why not now
+# description: What the checks defer.
+defer contains r if some r in acm.defer
+
+# An old volume needs no rule here. Its server is added again and catches up, or stays RECOVERING if the log is too short.
+# https://www.mongodb.com/docs/manual/tutorial/resync-replica-set-member/
+
+# METADATA
+# title: A backup is not cut off
+# description: The step waits for own.backup_grace_seconds at most, since a lock may have been forgotten.
+# custom:
+#   codes: [mongodb.backup]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/core/backups/
+defer contains r if {
+	input.target.goes_down == true
+	backup
+	r := {"code": "mongodb.backup", "message": sprintf("a backup of %s runs (%s)", [input.operation.pod, backup])}
+}
+
+backup := data.facts.raw.mongodb.backups[input.operation.pod] if {
+	input.now < input.operation.waiting_since + input.options.own.backup_grace_seconds
+}
+
+# METADATA
+# title: An initial sync ends first
+# description: It begins again when its source is away for long, and a new member is no copy before its end.
+# custom:
+#   codes: [mongodb.initial_sync]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/core/replica-set-sync/
+defer contains r if {
+	input.target.goes_down == true
+	count(syncing) > 0
+	r := {"code": "mongodb.initial_sync", "message": sprintf("still in the initial sync: %s", [concat(", ", syncing)])}
+}
+
+syncing := {pod |
+	some pod, member in data.facts.raw.mongodb.members
+	pod != input.operation.pod
+	member.state == "STARTUP2"
+}
+
+# METADATA
+# title: Secondaries apply the log first
+# description: >
+#   SECONDARY says nothing of that. Writes with w: majority wait for a secondary that is behind.
+# custom:
+#   codes: [mongodb.lagging]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/tutorial/troubleshoot-replica-sets/
+defer contains r if {
+	input.target.goes_down == true
+	count(behind) > 0
+	r := {
+		"code": "mongodb.lagging",
+		"message": sprintf("more than %v seconds behind: %s", [input.options.own.max_lag_seconds, concat(", ", behind)]),
+	}
+}
+
+behind := {pod |
+	some pod, member in data.facts.raw.mongodb.members
+	pod != input.operation.pod
+	member.lag > input.options.own.max_lag_seconds
+}
+
+# METADATA
+# title: The primary steps down first
+# description: >
+#   It refuses unless a secondary has all writes. On a signal it would stop all the same. Only pods with an agent are
+#   asked, and only when nothing else holds the step up, so that leadership moves once.
+# custom:
+#   codes: [leader.transfer_first]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/reference/command/replSetStepDown/
+defer contains r if {
+	input.target.custom.agent
+	unhindered
+	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
+	r.code == "leader.transfer_first"
+}
+
+# METADATA
+# title: A member is removed before its pod goes
+# description: >
+#   Otherwise it counts as a voter that is down for ever. So data.json switches the checks of voters and copies off for
+#   a scale-in; the removal keeps a majority, and the primary. With replicas 0 all stay members.
+# custom:
+#   codes: [mongodb.still_member]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/tutorial/remove-replica-set-member/
+defer contains object.union(r, removal) if {
+	input.operation.type == "scale-in"
+	not data.acm.checks.stop.whole
+	not removed
+	r := {
+		"code": "mongodb.still_member",
+		"message": sprintf("%s may still be a member of the replica set; without an agent, remove it with rs.remove()", [input.operation.pod]),
+	}
+}
+
+removed if {
+	hosts := data.facts.raw.mongodb.hosts
+	not hosts[input.operation.pod]
+}
+
+# METADATA
+# title: When to ask for the removal
+# description: It takes the member out of service, so nothing else may hold the step up.
+default removal := {}
+
+removal := {"need": {"action": "member.remove", "subject": input.operation.pod, "parameters": {"host": data.facts.raw.mongodb.hosts[input.operation.pod]}}} if {
+	unhindered
+	input.target.is_leader == false
+}
+
+# METADATA
+# title: Nothing else holds the step up
+# description: Neither a check nor a rule above.
+unhindered if {
+	acm.clear
+	not backup
+	count(syncing | behind) == 0
+}
+
+# METADATA
+# title: Go
+# description: Every check has answered and none objects.
+approve if acm.clear
+
+# METADATA
+# title: What is worth knowing
+# description: Notes of the checks.
+warn contains r if some r in acm.warn
+
+# METADATA
+# title: The replica set begins
+# description: Only now may an empty server begin one. Later it would hide the data of the others.
+parameters["mongodb-begins"] := "true" if {
+	input.application.bootstrapping == true
+	input.operation.index == 0
+}

@@ -1,0 +1,101 @@
+# METADATA
+# title: MySQL Group Replication
+# description: >
+#   One primary and its secondaries, which agree by majority. How a group begins is in recovery.rego. Thresholds are in
+#   data.json; what the checks do is in policies/README.md.
+package apps.mysql
+
+import data.acm
+
+# METADATA
+# title: Why not in this form
+# description: What the checks deny.
+deny contains r if some r in acm.deny
+
+# METADATA
+# title: Why not now
+# description: What the checks defer.
+defer contains r if some r in acm.defer
+
+# METADATA
+# title: There are two groups
+# description: Each has transactions that the other lacks, so a person has to say which one stays.
+# custom:
+#   codes: [mysql.two_groups]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-bootstrap.html
+deny contains r if {
+	input.operation.takes_down == true
+	data.facts.raw.mysql.split == true
+	r := {
+		"code": "mysql.two_groups",
+		"message": sprintf("there are two groups among %s; compare their rows and stop the wrong one", [concat(", ", data.facts.raw.mysql.group)]),
+		"retry_after": 60,
+	}
+}
+
+# METADATA
+# title: This policy is for one primary
+# description: With several there is no leader, and every step would wait for one without saying why.
+# custom:
+#   codes: [mysql.multi_primary]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-multi-primary-mode.html
+deny contains r if {
+	input.target.goes_down == true
+	data.facts.raw.mysql.single_primary == false
+	r := {
+		"code": "mysql.multi_primary",
+		"message": "the group allows several primaries, and this policy is for one; run SELECT group_replication_switch_to_single_primary_mode()",
+		"retry_after": 60,
+	}
+}
+
+# METADATA
+# title: Secondaries apply their queues first
+# description: ONLINE says nothing of that. A new primary takes no writes until its queue is empty.
+# custom:
+#   codes: [mysql.lagging]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-configuring-consistency-guarantees.html
+defer contains r if {
+	input.target.goes_down == true
+	count(behind) > 0
+	r := {
+		"code": "mysql.lagging",
+		"message": sprintf("more than %v transactions behind: %s", [input.options.own.max_queued_transactions, concat(", ", behind)]),
+	}
+}
+
+behind := {pod |
+	some pod, member in data.facts.raw.mysql.members
+	pod != input.operation.pod
+	member.lag > input.options.own.max_queued_transactions
+}
+
+# METADATA
+# title: The primary moves before it is stopped
+# description: >
+#   Running transactions end first that way. Only pods with an agent are asked, and only when nothing else holds the
+#   step up, so that leadership moves once.
+# custom:
+#   codes: [leader.transfer_first]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-change-primary.html
+defer contains r if {
+	input.target.custom.agent
+	acm.clear
+	count(behind) == 0
+	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
+	r.code == "leader.transfer_first"
+}
+
+# METADATA
+# title: Go
+# description: Every check has answered and none objects.
+approve if acm.clear
+
+# METADATA
+# title: What is worth knowing
+# description: Notes of the checks.
+warn contains r if some r in acm.warn

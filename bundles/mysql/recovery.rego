@@ -1,0 +1,109 @@
+# How a group begins. When no member is in a group, the member with all transactions has to begin one, and the others
+# join it. Its agent (`acm agent mysql`) evicts its own pod. The approval of that eviction carries the bootstrap
+# parameter.
+package apps.mysql
+
+# METADATA
+# title: The bootstrap parameter
+# description: >
+#   For this one start. It names the position that the member told. The agent follows only if that is still so.
+parameters["mysql-bootstrap"] := data.facts.raw.mysql.positions[input.operation.pod] if {
+	asks_to_begin
+	all_told
+	data.facts.raw.mysql.first == input.operation.pod
+}
+
+# METADATA
+# title: The first pod of all begins
+# description: >
+#   No pod has ever been available, so nobody has data. With several sets, several pods have index 0; they ask as after
+#   an outage.
+parameters["mysql-bootstrap"] := "new" if {
+	input.application.bootstrapping == true
+	input.operation.joins == true
+	input.operation.index == 0
+	count(input.application.sets) == 1
+}
+
+# METADATA
+# title: All positions are compared first
+# description: A member that has not told its position may have the most transactions.
+# custom:
+#   codes: [mysql.position_unknown]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
+defer contains r if {
+	asks_to_begin
+	not all_told
+	r := {
+		"code": "mysql.position_unknown",
+		"message": sprintf(
+			"there is no group, and it is not known how far the data of %s is; if that is lost for good: kubectl annotate pod %s assent.dev/mysql-bootstrap=%s",
+			[concat(", ", untold), input.operation.pod, object.get(data.facts.raw, ["mysql", "positions", input.operation.pod], "POSITION")],
+		),
+	}
+}
+
+# METADATA
+# title: The most advanced member begins
+# description: A member with transactions that the group lacks can never join it.
+# custom:
+#   codes: [mysql.not_most_advanced]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
+defer contains r if {
+	asks_to_begin
+	data.facts.raw.mysql.first != input.operation.pod
+	r := {
+		"code": "mysql.not_most_advanced",
+		"message": sprintf("%s begins the group, and %s joins it", [data.facts.raw.mysql.first, input.operation.pod]),
+	}
+}
+
+# METADATA
+# title: No member has all transactions
+# description: Somebody wrote to a member outside the group. A person has to say whose rows count.
+# custom:
+#   codes: [mysql.diverged]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
+deny contains r if {
+	asks_to_begin
+	not data.facts.raw.mysql.first
+	r := {
+		"code": "mysql.diverged",
+		"message": "no member has all transactions of the others; compare their gtid_executed, and give those whose rows do not count an empty volume",
+		"retry_after": 60,
+	}
+}
+
+# METADATA
+# title: All data is gone
+# description: There has been a group, and no member has a transaction. An empty group would hide the loss.
+# custom:
+#   codes: [mysql.no_data]
+# related_resources:
+#   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
+deny contains r if {
+	asks_to_begin
+	all_told
+	data.facts.raw.mysql.positions[data.facts.raw.mysql.first] == "new"
+	input.application.bootstrapping == false
+	r := {
+		"code": "mysql.no_data",
+		"message": "there has been a group and no member has data; restore a backup, or delete the set and begin anew",
+		"retry_after": 60,
+	}
+}
+
+# METADATA
+# title: The pod's agent asks to begin the group
+# description: It does so by an eviction, while somebody answers and nobody is in a group.
+asks_to_begin if {
+	input.operation.cause == "eviction"
+	data.facts.raw.mysql.group == []
+}
+
+all_told if untold == []
+
+untold := object.get(data.facts.raw, ["mysql", "untold"], ["any member"])

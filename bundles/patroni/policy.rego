@@ -1,0 +1,151 @@
+# METADATA
+# title: PostgreSQL with Patroni
+# description: >
+#   A leader that holds a lock, and replicas that stream its log. Thresholds are in data.json; what the checks do is in
+#   policies/README.md.
+package apps.patroni
+
+import data.acm
+
+# METADATA
+# title: Why not in this form
+# description: What the checks deny.
+deny contains r if some r in acm.deny
+
+# METADATA
+# title: Why not now
+# description: What the checks defer.
+defer contains r if some r in acm.defer
+
+# An old volume needs no rule here. Patroni starts it as a replica, and lets no member lead that is too far behind.
+# https://patroni.readthedocs.io/en/latest/replication_modes.html
+
+# METADATA
+# title: Two primaries
+# description: One of them has no lock, and Patroni is about to demote it. What it takes meanwhile is lost.
+# custom:
+#   codes: [patroni.two_primaries]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/watchdog.html
+defer contains r if {
+	input.target.goes_down == true
+	primaries := data.facts.raw.patroni.primaries
+	count(primaries) > 1
+	r := {"code": "patroni.two_primaries", "message": sprintf("%s run as primaries; Patroni demotes all but one", [concat(" and ", primaries)])}
+}
+
+# METADATA
+# title: Nothing goes while Patroni is paused
+# description: It would not fail over, and would not start PostgreSQL in the new pod.
+# custom:
+#   codes: [patroni.paused]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/pause.html
+defer contains r if {
+	input.target.goes_down == true
+	data.facts.raw.patroni.paused == true
+	r := {"code": "patroni.paused", "message": "Patroni is paused and would not start PostgreSQL again; when the maintenance is over: patronictl resume"}
+}
+
+# METADATA
+# title: A replica on another timeline is no copy
+# description: >
+#   It runs, is Ready, and may be at a higher position than the leader. But it has none of the leader's new rows.
+# custom:
+#   codes: [patroni.wrong_timeline]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/rest_api.html#reinitialize-endpoint
+defer contains r if {
+	input.target.goes_down == true
+	astray := [pod | some pod in data.facts.raw.patroni.detached; pod != input.operation.pod]
+	count(astray) > 0
+	r := {
+		"code": "patroni.wrong_timeline",
+		"message": sprintf("not following the leader's timeline: %s; if that lasts, copy the data anew with patronictl reinit", [concat(", ", astray)]),
+	}
+}
+
+# METADATA
+# title: Replicas replay the log first
+# description: The default is that of Patroni's maximum_lag_on_failover.
+# custom:
+#   codes: [patroni.lagging]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/dynamic_configuration.html
+defer contains r if {
+	input.target.goes_down == true
+	count(behind) > 0
+	r := {
+		"code": "patroni.lagging",
+		"message": sprintf("more than %v bytes behind: %s", [input.options.own.max_lag_bytes, concat(", ", behind)]),
+	}
+}
+
+behind := {pod |
+	some pod, member in data.facts.raw.patroni.members
+	pod != input.operation.pod
+	member.lag > input.options.own.max_lag_bytes
+}
+
+# METADATA
+# title: The leader stays until somebody could take over
+# description: >
+#   In synchronous mode only a synchronous standby can, and for a moment after each change there is none.
+# custom:
+#   codes: [patroni.no_candidate]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/replication_modes.html
+defer contains r if {
+	input.target.goes_down == true
+	input.target.is_leader == true
+	input.target.groups.application[0].size > 1
+	data.facts.raw.patroni.candidates == []
+	r := {
+		"code": "patroni.no_candidate",
+		"message": "no replica could take over; one must stream, have no tag nofailover, and in synchronous mode be a synchronous standby",
+	}
+}
+
+# METADATA
+# title: A switchover comes first
+# description: >
+#   Patroni picks the replica, and checks it before the leader stops. Only pods with an agent are asked, and only when
+#   nothing else holds the step up, so that leadership moves once.
+# custom:
+#   codes: [leader.transfer_first]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/rest_api.html#switchover-and-failover-endpoints
+defer contains r if {
+	input.target.custom.agent
+	acm.clear
+	count(behind) == 0
+	data.facts.raw.patroni.paused == false
+	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
+	r.code == "leader.transfer_first"
+}
+
+# METADATA
+# title: Go
+# description: Every check has answered and none objects.
+approve if acm.clear
+
+# METADATA
+# title: What is worth knowing
+# description: Notes of the checks.
+warn contains r if some r in acm.warn
+
+# METADATA
+# title: The last synchronous standby goes
+# description: >
+#   Unless synchronous_mode_strict is on, Patroni lets the leader commit alone then. With it on, the check shards
+#   objects.
+# custom:
+#   codes: [patroni.unprotected]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/replication_modes.html
+warn contains r if {
+	input.target.goes_down == true
+	input.operation.pod in data.facts.raw.patroni.synchronous
+	input.target.groups.application[0].size == 2
+	r := {"code": "patroni.unprotected", "message": "no other replica can become synchronous; until this one is back, commits are on the leader alone"}
+}

@@ -1,0 +1,29 @@
+// Package servers finds the real databases that .ci/install gets from conda-forge and Maven Central.
+package servers
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// Dir is the folder of kafka, mongodb, mysql or opensearch: below $ASSENT_CACHE/servers, else below assent/servers in the
+// user's cache folder.
+func Dir(name string) (string, error) {
+	base, err := os.UserCacheDir()
+	dir := filepath.Join(cmp.Or(os.Getenv("ASSENT_CACHE"), filepath.Join(base, "assent")), "servers", name)
+	if _, missing := os.Stat(dir); missing != nil {
+		return "", fmt.Errorf("the real server of %s is needed; `make servers` installs it: %w", name, cmp.Or(err, missing))
+	}
+	return dir, nil
+}
+
+// NotAsRoot goes before a command that refuses to run as root. A user namespace gives it another user ID, and leaves
+// it root's files.
+func NotAsRoot() []string {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	return []string{"unshare", "--user", "--map-user=65534", "--map-group=65534"}
+}
