@@ -71,6 +71,7 @@ images: build ## Pack both programs as container images, without a container eng
 
 .PHONY: test
 test: FUZZTIME = 10s
+test: export ASSENT_SEEDS = 40
 test: servers test-unit fuzz test-policy test-controllers test-e2e ## All tests: unit, property, fuzz, policy, controllers and config on a real API server, a short life of each real system
 
 .PHONY: servers

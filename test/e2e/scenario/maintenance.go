@@ -228,8 +228,12 @@ func (r *Run) moved(ctx context.Context, before map[string]member, nodes ...stri
 // NodeLost cuts the power of a node with a member for good. Silence alone does nothing; that its Node is deleted does.
 func (r *Run) NodeLost(ctx context.Context) error { return r.lose(ctx, "n-a1") }
 
-// LeaderLost is NodeLost for the leader's node. It ends once writes go on.
+// LeaderLost is NodeLost for the leader's node. It begins once all copies are in sync: Ready does not say that,
+// and no policy is asked before a node is lost. It ends once writes go on.
 func (r *Run) LeaderLost(ctx context.Context) error {
+	if err := r.Collected(ctx); err != nil {
+		return err
+	}
 	leader, err := r.pod(ctx, r.leader())
 	if err != nil {
 		return err

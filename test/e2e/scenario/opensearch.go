@@ -36,7 +36,8 @@ func opensearchManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 		[2]string{shipped, "          command: [" + strings.Join(command, ", ") + "]\n" + shipped},
 		[2]string{"          env:\n", "          env:\n            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}\n"},
 		[2]string{"opensearch.$(POD_NAMESPACE).svc", fmt.Sprintf("%[1]s.0.1,%[1]s.0.2,%[1]s.0.3", network)},
-		[2]string{"127.0.0.1:9200", "$(POD_IP):9200"},
+		[2]string{"=127.0.0.1:9200", "=$(POD_IP):9200"},
+		[2]string{"//127.0.0.1:9200", "//'$POD_IP':9200"},
 		[2]string{"[/acm]", "[acm]"},
 	)
 }

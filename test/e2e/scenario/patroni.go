@@ -44,7 +44,15 @@ func patroniConfig(root, _ string) ([]client.Object, error) {
 
 // PatroniLives are what a cluster goes through.
 func (r *Run) PatroniLives() []Life {
-	return r.leaderLives(Life{"nobody else is restarted while a replica is on the wrong timeline", r.wrongTimeline, 0}, r.comesAndGoes())
+	lives := r.leaderLives(Life{"nobody else is restarted while a replica is on the wrong timeline", r.wrongTimeline, 0}, r.comesAndGoes())
+	// For a moment after each change there is no synchronous standby, and nobody could replace a lost leader.
+	lives[len(lives)-1].Run = func(ctx context.Context) error {
+		if _, _, err := r.standbys(ctx); err != nil {
+			return err
+		}
+		return r.LeaderLost(ctx)
+	}
+	return lives
 }
 
 // patroni sends a request to a pod's Patroni, with the sample's login.
@@ -52,24 +60,30 @@ func (r *Run) patroni(ctx context.Context, pod, method, path, body string) (int,
 	return record.JSON(ctx, method, "http://agent:change-me@"+r.rec.Addresses(r.app.Port)[pod]+path, body, nil)
 }
 
-// wrongTimeline promotes the asynchronous replica behind Patroni's back. Without pg_rewind it returns as a replica that
-// is Ready, and never gets another row.
-func (r *Run) wrongTimeline(ctx context.Context) error {
-	var astray, standby string
-	if err := until(ctx, settled, "a synchronous and an asynchronous replica", func(ctx context.Context) error {
-		astray, standby = "", ""
+// standbys waits until Patroni's store names a synchronous replica, and there is another one.
+func (r *Run) standbys(ctx context.Context) (standby, other string, err error) {
+	err = until(ctx, settled, "a synchronous and an asynchronous replica", func(ctx context.Context) error {
+		other, standby = "", ""
 		for _, pod := range r.Pods() {
-			for path, role := range map[string]*string{"/async": &astray, "/sync": &standby} {
+			for path, role := range map[string]*string{"/async": &other, "/sync": &standby} {
 				if _, err := r.patroni(ctx, pod, http.MethodGet, path, ""); err == nil {
 					*role = pod
 				}
 			}
 		}
-		if astray == "" || standby == "" {
-			return fmt.Errorf("they are %q and %q", standby, astray)
+		if other == "" || standby == "" {
+			return fmt.Errorf("they are %q and %q", standby, other)
 		}
 		return nil
-	}); err != nil {
+	})
+	return standby, other, err
+}
+
+// wrongTimeline promotes the asynchronous replica behind Patroni's back. Without pg_rewind it returns as a replica that
+// is Ready, and never gets another row.
+func (r *Run) wrongTimeline(ctx context.Context) error {
+	standby, astray, err := r.standbys(ctx)
+	if err != nil {
 		return err
 	}
 	members, err := r.members(ctx)

@@ -96,6 +96,10 @@ type collected struct {
 	Members map[string]struct {
 		CaughtUp bool `json:"caught_up"`
 	}
+	Shards map[string]struct {
+		Replicas []string
+		InSync   []string `json:"in_sync"`
+	}
 	Election struct{ Leader string }
 }
 
@@ -106,7 +110,7 @@ func (r *Run) collect(ctx context.Context, more ...string) (string, error) {
 	}, more...)...)
 }
 
-// Collected waits until `acm collect` finds every pod caught up, and the leader that the run itself has seen.
+// Collected waits until `acm collect` finds every pod and copy caught up, and the leader that the run itself has seen.
 func (r *Run) Collected(ctx context.Context) error {
 	return until(ctx, settled, "acm collect to agree", func(ctx context.Context) error {
 		var found collected
@@ -115,6 +119,9 @@ func (r *Run) Collected(ctx context.Context) error {
 			err = json.Unmarshal([]byte(text), &found)
 		}
 		behind := slices.ContainsFunc(r.Pods(), func(pod string) bool { return !found.Members[pod].CaughtUp })
+		for _, s := range found.Shards {
+			behind = behind || len(s.InSync) < len(s.Replicas)
+		}
 		if err != nil || behind || !r.app.AnyLeads && found.Election.Leader != r.leader() {
 			return fmt.Errorf("want all caught up and %s leading: %w\n%s", r.leader(), err, text)
 		}
