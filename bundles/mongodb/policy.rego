@@ -29,8 +29,8 @@ defer contains r if some r in acm.defer
 #   - ref: https://www.mongodb.com/docs/manual/core/backups/
 defer contains r if {
 	input.target.goes_down == true
-	backup
-	r := {"code": "mongodb.backup", "message": sprintf("a backup of %s runs (%s)", [input.operation.pod, backup])}
+	kind := backup
+	r := {"code": "mongodb.backup", "message": sprintf("a backup of %s runs (%s)", [input.operation.pod, kind])}
 }
 
 backup := data.facts.raw.mongodb.backups[input.operation.pod] if {
@@ -92,7 +92,6 @@ defer contains r if {
 	input.target.custom.agent
 	unhindered
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
-	r.code == "leader.transfer_first"
 }
 
 # METADATA

@@ -87,7 +87,6 @@ defer contains r if {
 	acm.clear
 	count(behind) == 0
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
-	r.code == "leader.transfer_first"
 }
 
 # METADATA

@@ -121,7 +121,6 @@ defer contains r if {
 	count(behind) == 0
 	data.facts.raw.patroni.paused == false
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
-	r.code == "leader.transfer_first"
 }
 
 # METADATA

@@ -262,7 +262,7 @@ func TestEvalWarnsOfPodsThatTheFactsDoNotKnow(t *testing.T) {
 
 func TestTheAgentSaysWhatItLacks(t *testing.T) {
 	for want, args := range map[string][]string{
-		"say for which system: acm agent elasticsearch, etcd":                       {"agent"},
+		"say for which system: acm agent elasticsearch, etcd":        {"agent"},
 		"--endpoints is needed":                                      {"agent", "etcd"},
 		`required flag(s) "data-dir" not set`:                        {"agent", "etcd", "init", "--name", "a"},
 		"reading the pod's annotations: open /nowhere: no such file": {"agent", "etcd", "init", "--name", "a", "--data-dir", "d", "--pod-annotations", "/nowhere"},

@@ -27,23 +27,28 @@ type cluster struct {
 }
 
 func (c *cluster) handler(t *testing.T) http.Handler {
+	check := func(err error) {
+		if err != nil {
+			t.Error(err)
+		}
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /_nodes/_local/http", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"nodes": {"own": {"name": "es-3"}}}`) })
 	mux.HandleFunc("GET /_cluster/state/nodes", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"nodes": {"%s": {}}}`, strings.Join(c.members, `": {}, "`))
 	})
 	mux.HandleFunc("GET /_cluster/settings", func(w http.ResponseWriter, _ *http.Request) {
-		require.NoError(t, json.NewEncoder(w).Encode(c.settings))
+		check(json.NewEncoder(w).Encode(c.settings))
 	})
 	mux.HandleFunc("PUT /_cluster/settings", func(_ http.ResponseWriter, r *http.Request) {
-		require.NoError(t, json.NewDecoder(r.Body).Decode(&c.settings))
+		check(json.NewDecoder(r.Body).Decode(&c.settings))
 		for _, layer := range []map[string]any{c.Persistent, c.Transient} {
 			maps.DeleteFunc(layer, func(_ string, value any) bool { return value == nil })
 		}
 	})
 	mux.HandleFunc("PUT /_nodes/{id}/shutdown", func(_ http.ResponseWriter, r *http.Request) {
 		var body struct{ Type string }
-		require.NoError(t, json.NewDecoder(r.Body).Decode(&body))
+		check(json.NewDecoder(r.Body).Decode(&body))
 		c.shutdowns[r.PathValue("id")] = body.Type
 	})
 	mux.HandleFunc("DELETE /_nodes/{id}/shutdown", func(w http.ResponseWriter, r *http.Request) {
