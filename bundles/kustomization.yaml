@@ -51,6 +51,8 @@ configMapGenerator:
       - elasticsearch/policy_test.rego
       - elasticsearch/stop_test.rego
       - recorded.json=elasticsearch/apps/elasticsearch_test/recorded/data.json
+      - elasticsearch/real_test.rego
+      - real.json=elasticsearch/apps/elasticsearch_test/real/data.json
   - name: assent-bundle-kafka
     files:
       - kafka/.manifest
@@ -59,6 +61,8 @@ configMapGenerator:
       - kafka/policy_test.rego
       - kafka/stop_test.rego
       - recorded.json=kafka/apps/kafka_test/recorded/data.json
+      - kafka/real_test.rego
+      - real.json=kafka/apps/kafka_test/real/data.json
   - name: assent-bundle-rabbitmq
     files:
       - rabbitmq/.manifest

@@ -299,6 +299,10 @@ spec:
                       path: stop_test.rego
                     - key: recorded.json
                       path: apps/elasticsearch_test/recorded/data.json
+                    - key: real_test.rego
+                      path: real_test.rego
+                    - key: real.json
+                      path: apps/elasticsearch_test/real/data.json
         - name: bundle-kafka
           projected:
             sources:
@@ -317,6 +321,10 @@ spec:
                       path: stop_test.rego
                     - key: recorded.json
                       path: apps/kafka_test/recorded/data.json
+                    - key: real_test.rego
+                      path: real_test.rego
+                    - key: real.json
+                      path: apps/kafka_test/real/data.json
         - name: bundle-redis
           projected:
             sources:

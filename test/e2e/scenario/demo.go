@@ -178,8 +178,9 @@ type Run struct {
 	*demo
 	begun time.Time
 	// outage: in this part all members were lost on purpose, so nobody is blamed for the majority.
-	outage  bool
-	resumed Resumed
+	// stopped: the user stopped them, so nobody is blamed for who went when, either.
+	outage, stopped bool
+	resumed         Resumed
 	// restarted counts the pods that the take-over or the way back restarted.
 	restarted int
 	// parts of a life that have run.

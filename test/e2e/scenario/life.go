@@ -70,6 +70,9 @@ func (r *Run) Live(ctx context.Context, l Life) error {
 	if r.outage {
 		r.outage, result.Spare, result.Leaderless = false, 0, 0
 	}
+	if r.stopped {
+		r.stopped, result.MostDownByUs, result.StoppedLeading, result.Handovers = false, 0, nil, 0
+	}
 	all := []error{result.Safe()}
 	if result.Handovers > l.Handovers {
 		all = append(all, fmt.Errorf("leaders were asked %d times to hand over, want at most %d", result.Handovers, l.Handovers))

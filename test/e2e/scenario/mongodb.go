@@ -41,7 +41,7 @@ func mongodbManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 
 // MongoDBLives are what a replica set goes through.
 func (r *Run) MongoDBLives() []Life {
-	return r.leaderLives(Life{"a secondary is not restarted during its backup", r.backedUp, 0}, r.comesAndGoes())
+	return r.leaderLives(Life{"a secondary is not restarted during its backup", r.backedUp, 0}, r.comesAndGoes(), r.stopsAndReturns())
 }
 
 // backedUp locks a secondary as for a snapshot of its disk, and asks for its restart.

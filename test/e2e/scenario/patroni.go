@@ -44,7 +44,7 @@ func patroniConfig(root, _ string) ([]client.Object, error) {
 
 // PatroniLives are what a cluster goes through.
 func (r *Run) PatroniLives() []Life {
-	lives := r.leaderLives(Life{"nobody else is restarted while a replica is on the wrong timeline", r.wrongTimeline, 0}, r.comesAndGoes())
+	lives := r.leaderLives(Life{"nobody else is restarted while a replica is on the wrong timeline", r.wrongTimeline, 0}, r.comesAndGoes(), r.stopsAndReturns())
 	// For a moment after each change there is no synchronous standby, and nobody could replace a lost leader.
 	lives[len(lives)-1].Run = func(ctx context.Context) error {
 		if _, _, err := r.standbys(ctx); err != nil {

@@ -31,23 +31,7 @@ func (r *Run) Stopped(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.rec.Say("-- the user sets replicas to 0")
-	if err := r.edit(ctx, func(lss *v1alpha1.LiStatefulSet) error {
-		// The guard refuses to remove most pods without a confirmation.
-		metav1.SetMetaDataAnnotation(&lss.ObjectMeta, v1alpha1.AnnotationConfirmReplicas, fmt.Sprintf("0@%d", lss.Generation))
-		lss.Spec.Replicas = new(int32(0))
-		return nil
-	}); err != nil {
-		return err
-	}
-	if err := until(ctx, settled, "all members to stop", func(ctx context.Context) error {
-		left, err := r.members(ctx)
-		if err != nil || len(left) == 0 {
-			return err
-		}
-		lss, err := r.set(ctx)
-		return errors.Join(err, fmt.Errorf("%d pods run; %s: %s", len(left), lss.Status.Summary.State, lss.Status.Summary.WaitingFor))
-	}); err != nil {
+	if err := r.stop(ctx); err != nil {
 		return err
 	}
 	if err := r.backInPart(ctx); err != nil {
@@ -68,6 +52,27 @@ func (r *Run) Stopped(ctx context.Context) error {
 		return fmt.Errorf("the members were %v and are %v", ids, after)
 	}
 	return errors.Join(err, r.sameVolumes(ctx, before))
+}
+
+// stop scales the set to 0, and waits until no pod is left.
+func (r *Run) stop(ctx context.Context) error {
+	r.rec.Say("-- the user sets replicas to 0")
+	if err := r.edit(ctx, func(lss *v1alpha1.LiStatefulSet) error {
+		// The guard refuses to remove most pods without a confirmation.
+		metav1.SetMetaDataAnnotation(&lss.ObjectMeta, v1alpha1.AnnotationConfirmReplicas, fmt.Sprintf("0@%d", lss.Generation))
+		lss.Spec.Replicas = new(int32(0))
+		return nil
+	}); err != nil {
+		return err
+	}
+	return until(ctx, settled, "all members to stop", func(ctx context.Context) error {
+		left, err := r.members(ctx)
+		if err != nil || len(left) == 0 {
+			return err
+		}
+		lss, err := r.set(ctx)
+		return errors.Join(err, fmt.Errorf("%d pods run; %s: %s", len(left), lss.Status.Summary.State, lss.Status.Summary.WaitingFor))
+	})
 }
 
 // backInPart starts one member of three, which has no majority, and then a second one.

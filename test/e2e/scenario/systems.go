@@ -43,6 +43,24 @@ func (r *Run) comesAndGoes() Life {
 	}, 0}
 }
 
+// stopsAndReturns is replicas: 0 and back. Nobody serves meanwhile, and every write has to be there afterwards.
+func (r *Run) stopsAndReturns() Life {
+	return Life{"all members are stopped, and come back with their data", func(ctx context.Context) error {
+		r.outage, r.stopped = true, true
+		before, err := r.members(ctx)
+		if err != nil {
+			return err
+		}
+		if err := r.stop(ctx); err != nil {
+			return err
+		}
+		if err := r.Scale(ctx, int32(len(before))); err != nil {
+			return err
+		}
+		return errors.Join(r.Collected(ctx), r.writesOn(ctx), r.sameVolumes(ctx, before))
+	}, 0}
+}
+
 // restart asks for one pod to be made anew.
 func (r *Run) restart(ctx context.Context, pod, id string) error {
 	r.rec.Say("-- the user asks for a restart of %s", pod)
@@ -110,7 +128,7 @@ func (r *Run) collect(ctx context.Context, more ...string) (string, error) {
 	}, more...)...)
 }
 
-// Collected waits until `acm collect` finds every pod and copy caught up, and the leader that the run itself has seen.
+// Collected waits until `acm collect` finds every pod and copy caught up, and no other leader than the run has seen.
 func (r *Run) Collected(ctx context.Context) error {
 	return until(ctx, settled, "acm collect to agree", func(ctx context.Context) error {
 		var found collected
@@ -122,7 +140,7 @@ func (r *Run) Collected(ctx context.Context) error {
 		for _, s := range found.Shards {
 			behind = behind || len(s.InSync) < len(s.Replicas)
 		}
-		if err != nil || behind || !r.app.AnyLeads && found.Election.Leader != r.leader() {
+		if err != nil || behind || found.Election.Leader != "" && found.Election.Leader != r.leader() {
 			return fmt.Errorf("want all caught up and %s leading: %w\n%s", r.leader(), err, text)
 		}
 		return nil

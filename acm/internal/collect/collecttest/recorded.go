@@ -20,6 +20,16 @@ var record = flag.Bool("record", false, "write the facts that the tests of bundl
 // -record writes them. A case without facts has only pods.
 func Recorded(t *testing.T, bundle string, pods map[string]map[string]*facts.Pod, found map[string]*facts.Facts, now float64) {
 	t.Helper()
+	text, file := casesOf(t, bundle, pods, found, now), casesFile(bundle, "recorded")
+	if *record {
+		write(t, file, text)
+	}
+	have, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.JSONEq(t, string(text), string(have), "what the collector finds has changed; run this test with -record and look at the difference")
+}
+
+func casesOf(t *testing.T, bundle string, pods map[string]map[string]*facts.Pod, found map[string]*facts.Facts, now float64) []byte {
 	cases := map[string]any{}
 	for name, f := range found {
 		reports := []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: now}}
@@ -31,14 +41,16 @@ func Recorded(t *testing.T, bundle string, pods map[string]map[string]*facts.Pod
 	}
 	text, err := json.MarshalIndent(cases, "", "  ")
 	require.NoError(t, err)
-	file := filepath.Join("../../../../bundles", bundle, "apps", strings.ReplaceAll(bundle, "-", "_")+"_test", "recorded", "data.json")
-	if *record {
-		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
-		require.NoError(t, os.WriteFile(file, append(text, '\n'), 0o644))
-	}
-	have, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.JSONEq(t, string(text), string(have), "what the collector finds has changed; run this test with -record and look at the difference")
+	return text
+}
+
+func casesFile(bundle, folder string) string {
+	return filepath.Join("../../../../bundles", bundle, "apps", strings.ReplaceAll(bundle, "-", "_")+"_test", folder, "data.json")
+}
+
+func write(t *testing.T, file string, text []byte) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(t, os.WriteFile(file, append(text, '\n'), 0o644))
 }
 
 // PodsOf returns a pod for each answer. Only its name is known.
@@ -48,4 +60,21 @@ func PodsOf[A any](answers map[string]A) *facts.Table[facts.Pod] {
 		pods[pod] = &facts.Pod{}
 	}
 	return facts.TableOf(pods)
+}
+
+// Observed is for a collector whose answers cannot be replayed. With -record it writes the facts of real servers to
+// bundles/<bundle>/apps/<policy>_test/real/data.json, for the bundle's tests. A pod is ready while its member is healthy.
+func Observed(t *testing.T, bundle string, found map[string]*facts.Facts) {
+	t.Helper()
+	if !*record {
+		return
+	}
+	pods := map[string]map[string]*facts.Pod{}
+	for name, f := range found {
+		pods[name] = podsFor(t, f, "", func(m *facts.Member) bool { return Is(m.Healthy) })
+		if f.Election != nil {
+			f.Election.Since = replayedAt - 3600
+		}
+	}
+	write(t, casesFile(bundle, "real"), casesOf(t, bundle, pods, found, replayedAt))
 }

@@ -47,8 +47,7 @@ func (r *Recorder[T]) Keep(t *testing.T, name string) map[string]ask.Answer[T] {
 	if *record {
 		text, err := json.MarshalIndent(r.last, "", "  ")
 		require.NoError(t, err)
-		require.NoError(t, os.MkdirAll("testdata", 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join("testdata", name+".json"), append(text, '\n'), 0o644))
+		write(t, filepath.Join("testdata", name+".json"), text)
 	}
 	return r.last
 }
@@ -75,17 +74,17 @@ func (r Replay[T]) Facts(t *testing.T, name string, change func(map[string]ask.A
 	}
 	pods := map[string]*facts.Pod{}
 	for pod := range answers {
-		pods[pod] = r.pod(t, pod)
+		pods[pod] = podOf(t, pod, r.Network)
 	}
 	return NewRecorder[T](t, r.Kind).Facts(facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), answers, time.Unix(replayedAt, 0))
 }
 
-func (r Replay[T]) pod(t *testing.T, name string) *facts.Pod {
+func podOf(t *testing.T, name, network string) *facts.Pod {
 	index, err := strconv.Atoi(strings.TrimPrefix(name, Application.Name+"-"))
 	require.NoError(t, err)
 	return &facts.Pod{
 		Set: Application.Name, Index: index, Revision: "r1", Node: fmt.Sprint("node-", index), Groups: map[string]string{},
-		Phase: "Running", Ready: true, Available: true, Since: replayedAt - 3600, IP: fmt.Sprintf("%s.%d", r.Network, index+1),
+		Phase: "Running", Ready: true, Available: true, Since: replayedAt - 3600, IP: fmt.Sprintf("%s.%d", network, index+1),
 	}
 }
 
@@ -98,16 +97,23 @@ func (r Replay[T]) ForBundle(t *testing.T, bundle string, ready func(*facts.Memb
 	found, pods := map[string]*facts.Facts{}, map[string]map[string]*facts.Pod{}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".json")
-		found[name], pods[name] = r.Facts(t, name, nil), map[string]*facts.Pod{}
-		for pod, m := range found[name].Members {
-			p := r.pod(t, pod)
-			if !ready(m) {
-				p.Ready, p.Available, p.Since = false, false, replayedAt-30
-			}
-			pods[name][pod] = p
-		}
+		found[name] = r.Facts(t, name, nil)
+		pods[name] = podsFor(t, found[name], r.Network, ready)
 	}
 	Recorded(t, bundle, pods, found, replayedAt)
+}
+
+// podsFor has a pod for each member. One that is not ready has been so for half a minute.
+func podsFor(t *testing.T, f *facts.Facts, network string, ready func(*facts.Member) bool) map[string]*facts.Pod {
+	pods := map[string]*facts.Pod{}
+	for pod, m := range f.Members {
+		p := podOf(t, pod, network)
+		if !ready(m) {
+			p.Ready, p.Available, p.Since = false, false, replayedAt-30
+		}
+		pods[pod] = p
+	}
+	return pods
 }
 
 // Is says whether a fact is known to be true.

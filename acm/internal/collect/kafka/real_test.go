@@ -80,18 +80,23 @@ func TestKafkaAnswersThroughItsWholeLife(t *testing.T) {
 	inSync := func(n int) func(*facts.Facts) bool {
 		return func(f *facts.Facts) bool { return len(f.Shards) == 2 && len(f.Shards["pair-0"].InSync) == n }
 	}
-	f = c.Until("two topics", pods, inSync(2))
+	f = c.Until("two topics", pods, func(f *facts.Facts) bool { return inSync(2)(f) && ct.CaughtUp(f) == 4 })
+	found := map[string]*facts.Facts{"steady": f}
 	require.Equal(t, 2, f.Shards["pair-0"].MinInSync)
 	require.Equal(t, 1, f.Shards["single-0"].MinInSync, "more than there are replicas counts as all of them")
 
 	t.Log("both brokers of a partition stop, and nobody is in sync")
 	c.Stop(0, 1)
-	f = c.Until("an empty list", pods, inSync(0))
+	f = c.Until("an empty list", pods, func(f *facts.Facts) bool {
+		return inSync(0)(f) && ct.IsNot(f.Members["db-0"].Healthy) && ct.IsNot(f.Members["db-1"].Healthy)
+	})
+	found["eligible"] = f
 	require.Equal(t, map[string]any{"db-0": 1.0, "db-1": 1.0}, ct.Raw(f, "complete"))
 	c.Start(0)
 	c.Until("an eligible replica to lead", pods, func(f *facts.Facts) bool { return inSync(1)(f) && f.Shards["pair-0"].Leader == "db-0" })
 
 	t.Log("brokers answer although no controller does")
 	c.Kill(3)
-	c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Is(f.Members["db-2"].Healthy) })
+	found["no_controller"] = c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Is(f.Members["db-2"].Healthy) })
+	ct.Observed(t, "kafka", found)
 }

@@ -1,0 +1,25 @@
+# What the policy says on the facts of real servers: see README.md.
+package apps.kafka_test.real_servers
+
+import data.acm.testing
+import data.apps.kafka_test as policy
+
+on(name, operation) := policy.judge(testing.world(object.union_n([
+	{"application": "db", "policy": "kafka", "operation": operation},
+	testing.recorded(data.apps.kafka_test.real[name]),
+])))
+
+test_a_topic_with_one_replica_and_a_higher_minimum_holds_nobody_up if {
+	testing.expect(on("steady", {"type": "deployment", "pod": "db-2"}), "approve", set())
+}
+
+test_di_09_a_topic_that_needs_both_of_its_replicas_holds_up_both if {
+	testing.expect(on("steady", {"type": "deployment", "pod": "db-0"}), "defer", {"shards.unsatisfiable"})
+}
+
+test_nl_02_eligible_replicas_are_restarted_and_not_left_behind if {
+	testing.expect(on("eligible", {"type": "deployment", "pod": "db-0"}), "approve", set())
+	"kafka.complete_copy" in on("eligible", {"type": "swap", "stage": "remove", "pod": "db-0"}).codes
+}
+
+test_di_11_no_broker_goes_without_a_controller if on("no_controller", {"type": "deployment", "pod": "db-2"}).verdict == "defer"
