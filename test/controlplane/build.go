@@ -30,8 +30,8 @@ func removeLitter(dir string) error {
 	return nil
 }
 
-// obtain builds a program under a temporary name and gives it its own when it is whole.
-func obtain(ctx context.Context, out io.Writer, dir string, p program, turn string) error {
+// obtain borrows, downloads or builds a program under a temporary name, and gives it its own when it is whole.
+func obtain(ctx context.Context, out io.Writer, releases *downloader, dir string, p program, turn string) error {
 	work, err := os.MkdirTemp(dir, litter)
 	if err != nil {
 		return fmt.Errorf("making a build folder: %w", err)
@@ -41,8 +41,10 @@ func obtain(ctx context.Context, out io.Writer, dir string, p program, turn stri
 		return err
 	}
 	built := filepath.Join(work, p.name)
-	if err := build(ctx, out, filepath.Join(modules, p.module), built, p, turn); err != nil {
-		return errors.Join(err, os.RemoveAll(work))
+	if !borrow(ctx, out, p, built) && !releases.fetch(ctx, out, p, built, turn) {
+		if err := build(ctx, out, filepath.Join(modules, p.module), built, p, turn); err != nil {
+			return errors.Join(err, os.RemoveAll(work))
+		}
 	}
 	if err := os.Rename(built, filepath.Join(dir, p.name)); err != nil {
 		return fmt.Errorf("keeping %s: %w", p.name, err)

@@ -78,8 +78,8 @@ func CacheDir() (string, error) {
 	return filepath.Join(base, "assent", "controlplane"), nil
 }
 
-// Ensure returns a folder that holds the named programs (all of them when none is named), building what is
-// missing. Progress goes to out; nil is silence. It is safe for several processes at once: the others wait and say
+// Ensure returns a folder that holds the named programs (all of them when none is named), downloading or
+// building what is missing. Progress goes to out; nil is silence. It is safe for several processes at once: the others wait and say
 // so. Programs found in $KUBEBUILDER_ASSETS are used instead of built ones. A name it does not know is an error.
 func Ensure(ctx context.Context, out io.Writer, names ...string) (string, error) {
 	if len(names) == 0 {
@@ -123,9 +123,13 @@ func buildMissing(ctx context.Context, out io.Writer, dir string, programs []pro
 	if err := removeLitter(dir); err != nil {
 		return err
 	}
+	releases, err := newDownloader()
+	if err != nil {
+		return err
+	}
 	todo := missing(dir, programs)
 	for i, p := range todo {
-		if err := obtain(ctx, out, dir, p, fmt.Sprintf("%d of %d", i+1, len(todo))); err != nil {
+		if err := obtain(ctx, out, releases, dir, p, fmt.Sprintf("%d of %d", i+1, len(todo))); err != nil {
 			return err
 		}
 	}

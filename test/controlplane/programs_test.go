@@ -28,6 +28,8 @@ func giveAssets(t *testing.T, programs map[string]string) {
 	}
 	t.Setenv("KUBEBUILDER_ASSETS", assets)
 	t.Setenv("ASSENT_CACHE", t.TempDir())
+	t.Setenv("ASSENT_DOWNLOADS", "off")
+	t.Setenv("CONDA_PREFIX", "")
 }
 
 // fakeGo puts a go command in front of the real one and the cache into an empty folder. The fake writes down which
@@ -44,6 +46,8 @@ until [ -e `+gate+` ]; do sleep 0.05; done
 printf '#!/bin/sh\necho built %s\n' "$1" >"$out"; chmod +x "$out"`)
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	t.Setenv("ASSENT_CACHE", t.TempDir())
+	t.Setenv("ASSENT_DOWNLOADS", "off")
+	t.Setenv("CONDA_PREFIX", "")
 	calls = func() []string {
 		text, err := os.ReadFile(log)
 		if err != nil {
