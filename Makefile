@@ -1,5 +1,5 @@
-# Everything a developer or a build machine runs. Only Go, git and make have to be there: tools and Kubernetes itself are built
-# from Go modules and cached, and `make test` installs what else it runs, or says what is missing.
+# Everything a developer or a build machine runs. Only Go, git and make have to be there: tools and Kubernetes itself are downloaded
+# or built from Go modules, and cached; and `make test` installs what else it runs, or says what is missing.
 
 SHELL := /usr/bin/env bash
 .SHELLFLAGS := -euo pipefail -c
@@ -29,6 +29,7 @@ FLEET_SETS ?= 1000
 BENCHFLAGS ?=
 REPOSITORY ?= assent
 TAG       ?= dev
+VERSION   ?= 0.0.0
 PUSH      ?=
 APP       ?= all
 ONLY      ?=
@@ -50,7 +51,9 @@ help: ## Show these targets
 	@awk 'BEGIN {FS = ":.*## "} /^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: controlplane ## A real etcd as a labeled StatefulSet, then as a LiStatefulSet: updates, a drain, outages (KEEP=1: leave it running)
+demo: ## A real etcd as a labeled StatefulSet, then as a LiStatefulSet: updates, a drain, outages (KEEP=1: leave it running)
+	$(call say,the programs of Kubernetes that the demo needs (fetched once and then cached))
+	@go run ./test/controlplane/cmd/controlplane build etcd kube-apiserver kube-controller-manager kube-scheduler kubectl
 	$(call say,running the demo on a local Kubernetes with three real etcd members)
 	@go run ./test/e2e/cmd/demo $(if $(KEEP),--keep)
 
@@ -66,6 +69,12 @@ build: ## Build the operator, the ACM and the kubectl plugin into bin/
 images: build ## Pack both programs as container images, without a container engine (REPOSITORY=registry.example.com/assent TAG=1.0 PUSH=1: send them there)
 	$(call say,images of the operator and the ACM)
 	@cd test/tools/images && go run . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push) $(CURDIR)/bin/operator $(CURDIR)/bin/acm
+
+.PHONY: chart
+chart: ## Write the Helm chart into bin/chart, from config/ (VERSION=1.0.0 REPOSITORY=registry.example.com/assent TAG=1.0)
+	$(call say,the Helm chart)
+	@rm -rf bin/chart
+	@go run ./test/chart/cmd/chart --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'
 
 ##@ Test
 
@@ -121,7 +130,8 @@ mutate: ## Change every condition of the policies in turn: some Rego test must f
 .PHONY: test-controllers
 test-controllers: controlplane ## Controllers, collectors, node agent, CRD rules and manifests on the real API server
 	$(call say,tests on the real API server (two packages at a time: each starts a control plane))
-	@go test -p 2 -timeout 40m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages apiserver)
+	@skip=$(LONG); [[ $$(.ci/install --missing) != *helm* ]] || { skip+='|^TestHelm'; echo 'left out, since Helm is missing (make servers): its tests'; }; \
+		go test -p 2 -timeout 40m -skip "$$skip" $(TESTFLAGS) $$(.ci/packages apiserver)
 
 .PHONY: test-oldest
 test-oldest: export ASSENT_KUBERNETES = oldest
@@ -143,12 +153,12 @@ try-charts: controlplane ## Roll and drain the labeled StatefulSet of each rende
 .PHONY: test-config
 test-config: controlplane ## Only the manifests: kustomize, CRD rules, and what the granted roles allow
 	$(call say,manifests on the real API server)
-	@go test -timeout 10m $(TESTFLAGS) ./test/install/...
+	@go test -timeout 10m $(TESTFLAGS) ./test/install/... ./test/chart/...
 
 .PHONY: test-e2e
 test-e2e: controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
-	@without=$$(.ci/install --missing); [[ -z $$without ]] || echo "left out, since their servers are missing (make servers): $$without"; \
+	@without=$$(.ci/install --missing | sed s/helm//); [[ -z $$without ]] || echo "left out, since their servers are missing (make servers): $$without"; \
 		ASSENT_WITHOUT=$$without go test -p 1 -parallel 2 -count=1 -timeout 60m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages e2e)
 
 .PHONY: e2e
@@ -268,8 +278,8 @@ format: ## Format Go, Rego and the protocol in place
 ##@ Surroundings
 
 .PHONY: controlplane
-controlplane: ## Build etcd, Kubernetes and kwok once (8 to 18 minutes on two cores) and cache them outside the tree
-	$(call say,control plane programs (built once and then cached))
+controlplane: ## Download or build etcd, Kubernetes and kwok once, and cache them outside the tree (building takes 8 to 18 minutes on two cores)
+	$(call say,control plane programs (fetched once and then cached))
 	@go run ./test/controlplane/cmd/controlplane build
 
 .PHONY: pictures

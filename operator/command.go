@@ -12,6 +12,7 @@ import (
 
 	"assent.dev/assent/operator/internal/acm"
 	"assent.dev/assent/operator/internal/webhook/certificate"
+	"assent.dev/assent/proto/telemetry/buildinfo"
 )
 
 // options are the flags.
@@ -44,6 +45,7 @@ func command() (*cobra.Command, *options) {
 Manager (ACM) that the set names; without an approval it does nothing but put back what is missing.
 
 Without --acm-tls-cert, --acm-tls-key and --acm-tls-ca connections to ACMs are not encrypted: keep them on one machine.`,
+		Version:      buildinfo.Version(),
 		SilenceUsage: true,
 		Args:         cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {

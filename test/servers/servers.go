@@ -1,4 +1,4 @@
-// Package servers finds the real databases that .ci/install gets from conda-forge and Maven Central.
+// Package servers finds the real databases, and Helm, that .ci/install gets from conda-forge and Maven Central.
 package servers
 
 import (
@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 )
 
-// Dir is the folder of kafka, mongodb, mysql or opensearch: below $ASSENT_CACHE/servers, else below assent/servers in the
+// Dir is the folder of helm, kafka, mongodb, mysql or opensearch: below $ASSENT_CACHE/servers, else below assent/servers in the
 // user's cache folder.
 func Dir(name string) (string, error) {
 	base, err := os.UserCacheDir()
 	dir := filepath.Join(cmp.Or(os.Getenv("ASSENT_CACHE"), filepath.Join(base, "assent")), "servers", name)
 	if _, missing := os.Stat(dir); missing != nil {
-		return "", fmt.Errorf("the real server of %s is needed; `make servers` installs it: %w", name, cmp.Or(err, missing))
+		return "", fmt.Errorf("the real %s is needed; `make servers` installs it: %w", name, cmp.Or(err, missing))
 	}
 	return dir, nil
 }
