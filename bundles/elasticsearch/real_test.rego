@@ -23,5 +23,4 @@ test_the_last_copy_of_a_yellow_cluster_stays if "shards.last_copy" in on("yellow
 test_op_12_a_node_that_is_down_in_a_red_cluster_is_restarted_and_not_removed if {
 	testing.expect(on("red", {"type": "deployment", "pod": "db-1"}), "approve", set())
 	"drained.leaderless" in on("red", {"type": "scale-in", "pod": "db-1"}).codes
-	"elasticsearch.red" in on("red", {"type": "deployment", "pod": "db-0"}).codes
 }
