@@ -19,6 +19,9 @@ import (
 type options struct {
 	acms              []string
 	acmTLS            acm.Files
+	acmSecret         string
+	acmHosts          []string
+	askSecret         string
 	cluster           string
 	namespace         string
 	guardKinds        []string
@@ -44,7 +47,7 @@ func command() (*cobra.Command, *options) {
 		Long: `The operator turns LiStatefulSets into pods. Before it adds, replaces or removes one, it asks the Application Cluster
 Manager (ACM) that the set names; without an approval it does nothing but put back what is missing.
 
-Without --acm-tls-cert, --acm-tls-key and --acm-tls-ca connections to ACMs are not encrypted: keep them on one machine.`,
+Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: keep them on one machine.`,
 		Version:      buildinfo.Version(),
 		SilenceUsage: true,
 		Args:         cobra.NoArgs,
@@ -56,7 +59,10 @@ Without --acm-tls-cert, --acm-tls-key and --acm-tls-ca connections to ACMs are n
 	}
 	f := c.Flags()
 	f.StringArrayVar(&o.acms, "acm", nil, `an ACM as name=address, repeatable; a set names one in spec.acm ("default" if it does not)`)
-	f.StringVar(&o.acmTLS.Certificate, "acm-tls-cert", "", "file with the certificate (PEM) to show to ACMs; rotated files count from the next connection on (default: no TLS)")
+	f.StringVar(&o.acmSecret, "acm-secret", "", "keep a certificate in this Secret for the ACM behind the Service of the same name, and speak TLS with it (default: none)")
+	f.StringArrayVar(&o.acmHosts, "acm-host", nil, "a further name or IP address of that ACM, repeatable (default: only the Service)")
+	f.StringVar(&o.askSecret, "ask-secret", "", "keep a certificate in this Secret with which people may read from that ACM (default: none)")
+	f.StringVar(&o.acmTLS.Certificate, "acm-tls-cert", "", "file with the certificate (PEM) to show to all ACMs, in place of --acm-secret; rotated files count from the next connection on")
 	f.StringVar(&o.acmTLS.Key, "acm-tls-key", "", "file with its key")
 	f.StringVar(&o.acmTLS.CA, "acm-tls-ca", "", "file with the authorities that sign the ACMs' certificates")
 	c.MarkFlagsRequiredTogether("acm-tls-cert", "acm-tls-key", "acm-tls-ca")
@@ -64,7 +70,7 @@ Without --acm-tls-cert, --acm-tls-key and --acm-tls-ca connections to ACMs are n
 	f.StringVar(&o.namespace, "namespace", "", "only look at this namespace (default: all)")
 	f.StringArrayVar(&o.guardKinds, "guard-kind", nil, "a kind besides StatefulSet that the label assent.dev/policy guards, as Kind.group, repeatable")
 	f.BoolVar(&o.leaderElect, "leader-elect", false, "of several replicas, let one act")
-	f.StringVar(&o.leaderNamespace, "leader-election-namespace", "assent-system", "the operator's own namespace, of the leader's Lease and the webhooks' Secret")
+	f.StringVar(&o.leaderNamespace, "leader-election-namespace", "assent-system", "the operator's own namespace, of the leader's Lease and the Secrets with certificates")
 	f.StringVar(&o.metricsAddress, "metrics-bind-address", ":8080", `address for Prometheus metrics ("0": none)`)
 	f.StringVar(&o.healthAddress, "health-probe-bind-address", ":8081", `address for /healthz and /readyz ("0": none)`)
 	f.StringVar(&o.webhookAddress, "webhook-bind-address", "0", `address for the API server's questions, such as :9443 ("0": none)`)
@@ -100,6 +106,9 @@ func (o *options) addresses() (map[string]string, error) {
 func (o *options) check() error {
 	if o.evaluateTimeout < 100*time.Millisecond || o.evaluateTimeout > 30*time.Second {
 		return fmt.Errorf("--evaluate-timeout %s: want 100ms to 30s", o.evaluateTimeout)
+	}
+	if o.acmSecret == "" && (o.askSecret != "" || len(o.acmHosts) > 0) {
+		return fmt.Errorf("--ask-secret and --acm-host: needs --acm-secret, for example --acm-secret assent-acm")
 	}
 	if o.leaderElect && o.leaderNamespace == "" {
 		return fmt.Errorf("--leader-election-namespace: needed with --leader-elect")

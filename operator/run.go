@@ -59,15 +59,19 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	if err != nil {
 		return err
 	}
-	connections, closeAll, err := acm.Dial(addresses, o.acmTLS, log.WithName("acm"))
+	mgr, err := newManager(config, o, lease, r)
 	if err != nil {
 		return err
 	}
-	mgr, err := newManager(config, o, lease, r)
+	keeper, security, err := addCertificates(mgr, o)
 	if err != nil {
-		return errors.Join(err, closeAll())
+		return fmt.Errorf("adding the certificates: %w", err)
 	}
-	if err := addWebhooks(mgr, o, r.nodes, connections); err != nil {
+	connections, closeAll, err := acm.Dial(addresses, security, log.WithName("acm"))
+	if err != nil {
+		return err
+	}
+	if err := addWebhooks(mgr, o, r.nodes, keeper, connections); err != nil {
 		return errors.Join(err, closeAll())
 	}
 	m, err := metrics.New(ctrlmetrics.Registry)

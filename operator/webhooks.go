@@ -20,18 +20,13 @@ import (
 )
 
 // addWebhooks serves them in every replica, leading or not. A replica is ready only when it can answer.
-func addWebhooks(mgr ctrl.Manager, o *options, nodes bool, acms acm.Connections) error {
+func addWebhooks(mgr ctrl.Manager, o *options, nodes bool, keeper *certificate.Keeper, acms acm.Connections) error {
 	if o.webhookAddress == "0" {
 		return nil
 	}
 	host, port, err := o.webhookListener()
 	if err != nil {
 		return err
-	}
-	keeper := &certificate.Keeper{
-		Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{}, Random: random(),
-		Log: mgr.GetLogger().WithName("webhook"), Namespace: o.leaderNamespace, Name: o.webhookName,
-		Names: append([]string{fmt.Sprintf("%s.%s.svc", o.webhookName, o.leaderNamespace)}, o.webhookHosts...),
 	}
 	server := webhook.NewServer(webhook.Options{Host: host, Port: port, TLSOpts: []func(*tls.Config){
 		func(c *tls.Config) { c.GetCertificate = keeper.Certificate },
@@ -47,7 +42,7 @@ func addWebhooks(mgr ctrl.Manager, o *options, nodes bool, acms acm.Connections)
 		}
 		return server.StartedChecker()(r)
 	}
-	if err := errors.Join(mgr.Add(server), mgr.Add(keeper), mgr.AddReadyzCheck("webhooks", answers)); err != nil {
+	if err := errors.Join(mgr.Add(server), mgr.AddReadyzCheck("webhooks", answers)); err != nil {
 		return fmt.Errorf("adding the webhooks: %w", err)
 	}
 	return nil

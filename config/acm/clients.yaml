@@ -8,3 +8,8 @@ clients:
     clusters: ["*"]
     namespaces: ["*"]
     read_only: true
+  # People with the Role assent-ask.
+  assent-ask:
+    clusters: ["*"]
+    namespaces: ["*"]
+    read_only: true

@@ -20,6 +20,9 @@ spec:
       labels:
         app.kubernetes.io/name: assent-acm
         app.kubernetes.io/part-of: assent
+      annotations:
+        # Where kubectl assent finds its certificate.
+        assent.dev/ask-secret: assent-ask
     spec:
       serviceAccountName: assent-acm
       priorityClassName: system-cluster-critical
@@ -48,6 +51,10 @@ spec:
             - --health=:8081
             - --peers=$(ACM_SERVICE).$(POD_NAMESPACE).svc:50051
             - --decision-log=-
+            - --tls-cert=/tls/tls.crt
+            - --tls-key=/tls/tls.key
+            - --tls-ca=/tls/ca.crt
+            - --clients=/clients/clients.yaml
           env:
             - name: POD_NAMESPACE
               valueFrom:
@@ -92,6 +99,12 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
+            - name: tls
+              mountPath: /tls
+              readOnly: true
+            - name: clients
+              mountPath: /clients
+              readOnly: true
             - name: bundle-default
               mountPath: /bundles/default
               readOnly: true
@@ -129,6 +142,17 @@ spec:
               mountPath: /bundles/kafka
               readOnly: true
       volumes:
+        # The kubelet starts no container while a listed key is missing. So the first pods wait for the operator, and do not crash.
+        - name: tls
+          secret:
+            secretName: assent-acm
+            items:
+              - {key: tls.crt, path: tls.crt}
+              - {key: tls.key, path: tls.key}
+              - {key: ca.crt, path: ca.crt}
+        - name: clients
+          configMap:
+            name: assent-acm-clients
         - name: bundle-default
           projected:
             sources:

@@ -15,4 +15,3 @@ spec:
     - name: grpc
       port: 50051
       targetPort: grpc
-      appProtocol: kubernetes.io/h2c

@@ -6,6 +6,9 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: assent-system
 configurations: [names.yaml]
+labels:
+  - pairs: {app.kubernetes.io/version: dev}
+    includeTemplates: true
 resources:
   - namespace.yaml
   - resource_quota.yaml

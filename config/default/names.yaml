@@ -5,6 +5,13 @@ nameReference:
     fieldSpecs:
       - path: spec/template/spec/containers/env/value
         kind: Deployment
+  - kind: Secret
+    version: v1
+    fieldSpecs:
+      - path: spec/template/spec/containers/env/value
+        kind: Deployment
+      - path: spec/template/metadata/annotations/assent.dev\/ask-secret
+        kind: Deployment
   - kind: MutatingWebhookConfiguration
     group: admissionregistration.k8s.io
     fieldSpecs:

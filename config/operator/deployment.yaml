@@ -46,6 +46,8 @@ spec:
             - --health-probe-bind-address=:8081
             - --webhook-bind-address=:9443
             - --webhook-name=$(WEBHOOK_NAME)
+            - --acm-secret=$(ACM_SERVICE)
+            - --ask-secret=$(ASK_SECRET)
           env:
             - name: POD_NAMESPACE
               valueFrom:
@@ -56,11 +58,13 @@ spec:
               value: "200"
             - name: GOMEMLIMIT
               value: "800MiB"
-            # Names of Services. Each is a value by itself, so that kustomize changes it with the Service: ../default/names.yaml.
+            # Each name is a value by itself, so that kustomize changes it with its object: ../default/names.yaml.
             - name: ACM_SERVICE
               value: assent-acm
             - name: WEBHOOK_NAME
               value: assent-operator-webhook
+            - name: ASK_SECRET
+              value: assent-ask
           ports:
             - name: metrics
               containerPort: 8080

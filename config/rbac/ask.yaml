@@ -1,5 +1,5 @@
 # Lets kubectl assent open a port-forward to the ACM, for roles, rules, facts and previews. Nobody has it until you bind it.
-# It reaches every port of every pod in this namespace. Without TLS, the ACM then answers about all namespaces.
+# It reaches every port of every pod in this namespace. The ACM then answers about all namespaces, and approves nothing.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -13,3 +13,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/portforward]
     verbs: [get, create]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [assent-ask]
+    verbs: [get]

@@ -20,8 +20,7 @@ func TestRenderedChartsAreGuardedByTheirLabel(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, files, "CHARTS: want a folder with the output of helm template as .yaml files")
 	cp, c, _ := guarded(t)
-	_, address := startACM(t, cp)
-	startOperator(t, cp, "default", address)
+	startPrograms(t, cp, "default")
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			text, err := os.ReadFile(file)

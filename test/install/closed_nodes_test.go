@@ -22,8 +22,7 @@ import (
 func TestA07_PodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.T) {
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
-	acm, address := startACM(t, cp)
-	operator := startOperator(t, cp, "default", address)
+	acm, operator := startPrograms(t, cp, "default")
 	set := wrap.LiStatefulSet("default", "closed").Replicas(2).Obj()
 	require.NoError(t, c.Create(t.Context(), set))
 	t.Cleanup(func() { require.NoError(t, c.Delete(context.Background(), set)) })

@@ -17,8 +17,7 @@ import (
 func TestDI06_KubectlDrainEmptiesANodeThroughThePolicy(t *testing.T) {
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
-	acm, address := startACM(t, cp)
-	operator := startOperator(t, cp, "default", address)
+	acm, operator := startPrograms(t, cp, "default")
 	key := client.ObjectKey{Namespace: "default", Name: "drained"}
 	set := lifeSet(key)
 	unstructured.RemoveNestedField(set.Object, "spec", "volumeClaimTemplates")

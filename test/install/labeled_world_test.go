@@ -58,7 +58,7 @@ func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string) *pro
 	write(t, filepath.Join(bundles, "gate"), ".manifest", `{"roots": ["apps/gate"], "rego_version": 1, "metadata": {"assent": {
 		"contract": "v1", "collectors": {"kubernetes": {"max_age_seconds": 10}}, "groups": {"go": {"labels": ["go"]}}}}}`)
 	require.NoError(t, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
-	return run(t, cp, deployment(t, build(t, "default"), "assent-acm"), "assent-acm."+namespace+".svc:50051", address, ":50051", address, "=/bundles", "="+bundles)
+	return startACM(t, cp, address, bundles)
 }
 
 // tenant is a namespace with four nodes of its own, named <namespace>-0 to -3, and a person with kubectl.

@@ -102,7 +102,7 @@ images:
 	for _, o := range objects {
 		there[o.GetKind()+" "+o.GetNamespace()+"/"+o.GetName()] = true
 	}
-	const webhook = "team-assent-operator-webhook-eu"
+	const webhook, ask = "team-assent-operator-webhook-eu", "team-assent-ask-eu"
 	for _, name := range []string{
 		"Namespace /platform", "Service platform/team-assent-acm-eu", "Service platform/" + webhook, "Secret platform/" + webhook,
 		"MutatingWebhookConfiguration /" + webhook, "ValidatingWebhookConfiguration /" + webhook,
@@ -115,7 +115,11 @@ images:
 	args := expanded(operator.Containers[0], "platform")
 	require.Contains(t, args, "--acm=default=dns:///team-assent-acm-eu.platform.svc:50051")
 	require.Contains(t, args, "--webhook-name="+webhook)
-	acm := deployment(t, objects, "team-assent-acm-eu").Spec.Template.Spec.Containers[0]
+	require.Subset(t, args, []string{"--acm-secret=team-assent-acm-eu", "--ask-secret=" + ask})
+	pod := deployment(t, objects, "team-assent-acm-eu").Spec.Template
+	require.Equal(t, ask, pod.Annotations["assent.dev/ask-secret"])
+	require.Equal(t, "team-assent-acm-eu", pod.Spec.Volumes[0].Secret.SecretName)
+	acm := pod.Spec.Containers[0]
 	require.Equal(t, "registry.example.com/acm:1.0", acm.Image)
 	require.Contains(t, expanded(acm, "platform"), "--peers=team-assent-acm-eu.platform.svc:50051")
 
@@ -130,7 +134,7 @@ images:
 			may[strings.Join(rule.Resources, ",")] = append(may[strings.Join(rule.Resources, ",")], rule.ResourceNames...)
 		}
 	}
-	require.Equal(t, []string{webhook}, may["secrets"])
+	require.ElementsMatch(t, []string{webhook, "team-assent-acm-eu", ask, ask}, may["secrets"], "the operator's three, and the one of people")
 	require.Equal(t, []string{webhook}, may["mutatingwebhookconfigurations,validatingwebhookconfigurations"])
 	for _, b := range each[rbacv1.ClusterRoleBinding](t, objects, "ClusterRoleBinding") {
 		require.True(t, there["ClusterRole /"+b.RoleRef.Name], b.RoleRef.Name)
@@ -223,6 +227,9 @@ func TestDE04BundlesKeepTheirNamesAndAreMountedSoThatEditsArrive(t *testing.T) {
 	}
 	pod := deployment(t, objects, "assent-acm").Spec.Template
 	for _, v := range pod.Spec.Volumes {
+		if v.Projected == nil {
+			continue // the certificate and the clients
+		}
 		for _, s := range v.Projected.Sources {
 			require.True(t, have[s.ConfigMap.Name], "volume %s mounts ConfigMap %s", v.Name, s.ConfigMap.Name)
 		}
@@ -293,7 +300,9 @@ func mountBundles(t *testing.T, objects []*unstructured.Unstructured, root strin
 	}
 	for _, m := range pod.Containers[0].VolumeMounts {
 		bundle, ok := strings.CutPrefix(m.MountPath, "/bundles/")
-		require.True(t, ok, "mount %s", m.MountPath)
+		if !ok {
+			continue
+		}
 		require.NotNil(t, volumes[m.Name], "volume %s", m.Name)
 		files := map[string]string{}
 		for _, s := range volumes[m.Name].Sources {
@@ -354,8 +363,10 @@ func TestNoRoleGrantsMoreThanNamedVerbsOnNamedResources(t *testing.T) {
 				require.NotContains(t, []string{"escalate", "bind", "impersonate", "deletecollection"}, verb, role)
 			}
 			if slices.Contains(r.Resources, "secrets") {
-				require.Equal(t, "Role assent-operator", role)
-				require.Equal(t, []string{"assent-operator-webhook"}, r.ResourceNames, "its own certificate and no other")
+				require.NotEmpty(t, r.ResourceNames, role)
+				require.Subset(t, map[string][]string{
+					"Role assent-operator": {"assent-operator-webhook", "assent-acm", "assent-ask"}, "Role assent-ask": {"assent-ask"},
+				}[role], r.ResourceNames, "%s: the certificates that Assent makes, and no other", role)
 			}
 			require.Empty(t, r.NonResourceURLs, role)
 		}

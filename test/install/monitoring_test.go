@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -95,9 +94,9 @@ func newWatched(t *testing.T) *watched {
 		fmt.Fprint(rw, "{}")
 	}))
 	t.Cleanup(application.Close)
+	w.operator = startOperator(t, cp, "default", w.acmAddress)
 	w.acm = serveGate(t, cp, w.acmAddress)
 	w.addSeeing(application.URL)
-	w.operator = startOperator(t, cp, "default", w.acmAddress)
 	w.prometheus = startPrometheus(t, impatient(shippedRules(t)), w.operator, w.acm)
 	return w
 }
@@ -123,20 +122,15 @@ func (w *watched) shell(script string) string {
 	w.Helper()
 	kubectl, err := w.cp.Binary("kubectl")
 	require.NoError(w, err)
-	path := filepath.Dir(kubectl) + ":" + os.Getenv("PATH")
+	path, certificate := filepath.Dir(kubectl)+":"+os.Getenv("PATH"), ""
 	if w.acm != nil {
-		path = filepath.Dir(w.acm.cmd.Path) + ":" + path
+		path, certificate = filepath.Dir(w.acm.cmd.Path)+":"+path, askCertificate(w.T, w.cp)
 	}
 	cmd := exec.CommandContext(w.Context(), "sh", "-ec", strings.ReplaceAll(script, "localhost:50051", w.acmAddress))
-	cmd.Dir, cmd.Env = repository, append(os.Environ(), "PATH="+path, "KUBECONFIG="+w.cp.Kubeconfig(), "KUBECACHEDIR="+w.TempDir())
+	cmd.Dir, cmd.Env = repository, append(os.Environ(), "PATH="+path, "KUBECONFIG="+w.cp.Kubeconfig(), "KUBECACHEDIR="+w.TempDir(), "ASSENT_TLS="+certificate)
 	out, err := cmd.CombinedOutput()
 	require.NoError(w, err, "%s\n%s", script, out)
 	return string(out)
-}
-
-func (w *watched) bundles() string {
-	i := slices.IndexFunc(w.acm.cmd.Args, func(a string) bool { return strings.HasPrefix(a, "--bundles=") })
-	return strings.TrimPrefix(w.acm.cmd.Args[i], "--bundles=")
 }
 
 // addSeeing gives the running ACM a policy that collects from a URL, and lets pods be added.
@@ -145,7 +139,7 @@ func (w *watched) addSeeing(url string) {
 	write(w.T, dir, "policy.rego", "package apps.seeing\n\ndeny := set()\n\ndefer := set()\n\napprove if input.operation.type == \"scale-out\"\n")
 	write(w.T, dir, ".manifest", fmt.Sprintf(`{"roots": ["apps/seeing"], "rego_version": 1, "metadata": {"assent": {"contract": "v1",
 		"collectors": {"http": {"max_age_seconds": 60, "settings": {"cluster": {"url": %q, "raw": "."}}}}}}}`, url))
-	require.NoError(w, os.Rename(dir, filepath.Join(w.bundles(), "seeing")))
+	require.NoError(w, os.Rename(dir, filepath.Join(w.acm.bundles, "seeing")))
 }
 
 // startLSS makes a LiStatefulSet of one pod. More are further lines of its spec.
@@ -209,7 +203,7 @@ func (w *watched) breakThings(node string) {
 	w.kubectl("patch lss small --type=json -p", `[{"op": "replace", "path": "/spec/volumeClaimTemplates/0/spec/resources/requests/storage", "value": "2Gi"}]`)
 	w.kubectl("delete pvc data-erased-0 --wait=false")
 	w.overrideLSS("forced", `"checks": ["budget"]`)
-	write(w.T, filepath.Join(w.bundles(), "seeing"), "typo.rego", "package apps.seeing\n\napprove if")
+	write(w.T, filepath.Join(w.acm.bundles, "seeing"), "typo.rego", "package apps.seeing\n\napprove if")
 	w.blind.Store(true)
 	w.prints("get lss drained -o json", "have policy gate")
 	w.kubectl("annotate node " + node + " assent.dev/maintenance=temporary")
@@ -221,7 +215,7 @@ func (w *watched) mendThings(node string) {
 	w.patchLSS("late", `"replicas": 1`)
 	w.kubectl("delete lss small erased --wait=false")
 	w.kubectl("annotate lss forced assent.dev/break-glass-")
-	require.NoError(w, os.Remove(filepath.Join(w.bundles(), "seeing", "typo.rego")))
+	require.NoError(w, os.Remove(filepath.Join(w.acm.bundles, "seeing", "typo.rego")))
 	w.blind.Store(false)
 	w.awaits("pod held-0 v2 ready", "set held 1 Stable", "set late 1 Stable", "set drained 1 Stable", "set forced 1 Stable")
 }

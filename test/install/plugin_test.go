@@ -53,7 +53,7 @@ func followsThePluginsManuals(u *onCall) {
 	u.newImage()
 	u.awaits("deployment db-1 Waiting ledger.backup")
 	here := strings.NewReplacer("n1", u.pods()["db-1"].Spec.NodeName, "zone=b", "zone="+u.ns+"-b", "db-0-dep-4", "db-0-dep-2", "db-55c631b23c", first,
-		"--policy etcd", "--policy default", "localhost:50051", u.acm, "~/bin/", u.dir+"/", "2026-12-17T18:00:00Z", time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
+		"--policy etcd", "--policy default", "localhost:50051", u.acm, "~/assent-tls", u.certificate, "~/bin/", u.dir+"/", "2026-12-17T18:00:00Z", time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
 	for _, page := range []string{"operator/docs/kubectl.md", "operator/docs/troubleshooting.md", "operator/README.md"} {
 		text, err := os.ReadFile(filepath.Join(repository, page))
 		require.NoError(u, err)
@@ -214,7 +214,7 @@ func onlyReads(u *onCall) {
 	answer := u.says("kubectl assent why db-1"+as, waits, "ledger.backup: backup nightly runs", "Lacking rules and facts: "+mayNot, "undo db -n "+u.ns+" --as="+u.ns)
 	require.Equal(u, 1, strings.Count(answer, "Lacking"))
 	u.says("kubectl assent why "+node+as, waits, "pod/db-1", "you may not read nodes", "Lacking other namespaces")
-	u.says("kubectl assent why db-1 --acm "+u.acm+as, waits, "Not during a backup")
+	u.says("ASSENT_TLS="+u.certificate+" kubectl assent why db-1 --acm "+u.acm+as, waits, "Not during a backup")
 	u.does("kubectl assent pause db"+as, failed, `cannot patch resource "listatefulsets"`)
 	u.does("kubectl assent status -n default"+as, failed, "ask for the ClusterRole view")
 
@@ -243,7 +243,7 @@ func asksWithTLS(u *onCall) {
 	require.NoError(u, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
 	d := deployment(u.T, build(u.T, "default"), "assent-acm")
 	acm := &d.Spec.Template.Spec.Containers[0]
-	acm.Args = append(slices.DeleteFunc(acm.Args, func(a string) bool { return strings.HasPrefix(a, "--peers") }), files(server)...)
+	acm.Args = append(slices.DeleteFunc(acm.Args, func(a string) bool { return strings.HasPrefix(a, "--peers") || strings.HasPrefix(a, "--clients") }), files(server)...)
 	run(u.T, u.office.cp, d, ":50051", u.acmWithTLS, "=/bundles", "="+bundles)
 	u.apply(`{apiVersion: v1, kind: Pod, metadata: {name: acm, labels: {app.kubernetes.io/name: assent-acm}},
   spec: {nodeName: ` + u.kubelet + `, containers: [{name: acm, image: v1, ports: [{name: grpc, containerPort: 50052}]}]}}`)

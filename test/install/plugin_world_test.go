@@ -60,6 +60,8 @@ type office struct {
 	c  client.Client
 	// acm is the operator's, and acmWithTLS is free for a second one.
 	acm, acmWithTLS, path string
+	// certificate is a folder for $ASSENT_TLS.
+	certificate string
 	// kubelet is a node whose pods can be reached by a port-forward.
 	kubelet string
 	// reports has what each namespace's application says beside its members, as JSON.
@@ -77,9 +79,10 @@ func newOffice(t *testing.T) *office {
 	t.Cleanup(func() { require.NoError(t, o.cp.Stop()) })
 	o.c = installed(t, o.cp, "crd", "guards", "default")
 	system := newTenant(t, o.cp, o.c)
-	o.serveLedger(t)
 	// On a busy machine a leader may lose its Lease and end, and an answer may be late.
 	startOperator(t, o.cp, "default", o.acm, "--acm=gone="+freeAddress(t), "--cluster=prod", "--leader-elect=false", "--evaluate-timeout=30s")
+	o.serveLedger(t)
+	o.certificate = askCertificate(t, o.cp)
 
 	// The ACM's pods are on the only nodes so far. The API server finds kwok where a node names its kubelet.
 	arguments, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", o.cp.PIDs()["kwok"]))
@@ -112,7 +115,7 @@ func (o *office) serveLedger(t *testing.T) {
 		"kubernetes": {"max_age_seconds": 60}, "http": {"max_age_seconds": 10, "settings": {"cluster": {"url": "`+application.URL+`/{namespace}",
 		"members": ".roles | map_values({healthy: true, role: .})", "election": "{leader: \"db-0\"}", "raw": ".report"}}}}}}}`)
 	require.NoError(t, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
-	run(t, o.cp, deployment(t, build(t, "default"), "assent-acm"), "assent-acm."+namespace+".svc:50051", o.acm, ":50051", o.acm, "=/bundles", "="+bundles)
+	startACM(t, o.cp, o.acm, bundles)
 }
 
 // onCall is a tenant with a shell and the plugin. Nodes 0 and 1 are in zone <namespace>-a, the others in <namespace>-b.

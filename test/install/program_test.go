@@ -25,8 +25,8 @@ import (
 type program struct {
 	name            string
 	health, metrics string
-	// bundles is where an ACM's are mounted.
-	bundles string
+	// bundles is where an ACM's are mounted, and address where it listens.
+	bundles, address string
 	log     child.Buffer
 	cmd     *exec.Cmd
 }

@@ -31,7 +31,7 @@ func TestTheReadmesTableHasAllRightsOfTheACM(t *testing.T) {
 	}
 	readme, err := os.ReadFile(configDir + "/README.md")
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(readme), "## The ACM's rights\n")
+	_, section, _ := strings.Cut(string(readme), "The ACM's rights:\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	require.Equal(t, len(rows), strings.Count(section, "\n| `"), section)
 	require.NotEmpty(t, rows)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -42,8 +41,7 @@ const (
 // grants shows here: a step does not happen, or a log says "forbidden".
 func TestTheProgramsTakeASetThroughItsLifeWithTheirOwnAccountsOnly(t *testing.T) {
 	cp, c := cluster(t)
-	acm, address := startACM(t, cp)
-	operator := startOperator(t, cp, "default", address)
+	acm, operator := startPrograms(t, cp, "default")
 	takeThroughLife(t, c)
 	requireNothingForbidden(t, acm, operator)
 }
@@ -53,8 +51,7 @@ func TestTheNamespacedOperatorNeedsRightsInItsNamespaceOnly(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, cp.Stop()) })
 	c := installed(t, cp, "crd", "overlays/namespaced")
-	acm, address := startACM(t, cp)
-	operator := startOperator(t, cp, "overlays/namespaced", address)
+	acm, operator := startPrograms(t, cp, "overlays/namespaced")
 	takeThroughLife(t, c)
 	requireNothingForbidden(t, acm, operator)
 
@@ -97,8 +94,7 @@ func TestDE01RemovingAndReinstallingTheOperatorKeepsSetsPodsAndVolumes(t *testin
 	key := client.ObjectKey{Namespace: "default", Name: "kept"}
 	runPrograms := func(t *testing.T) {
 		t.Helper()
-		_, address := startACM(t, cp)
-		startOperator(t, cp, "default", address)
+		startPrograms(t, cp, "default")
 	}
 	t.Run("installed", func(t *testing.T) {
 		runPrograms(t)
@@ -177,7 +173,7 @@ func takeThroughLife(t *testing.T, c client.Client) {
 // holds the mounted ConfigMaps to be complete as well as the account to be enough.
 func TestTheACMServesTheMountedBundlesUnderItsOwnAccount(t *testing.T) {
 	cp, _ := cluster(t)
-	acm, _ := startACM(t, cp)
+	acm, _ := startPrograms(t, cp, "default")
 	require.Equal(t, "ok\n", get(t.Context(), acm.health+"/readyz"), "what is wrong with bundles follows the ok")
 	metrics := get(t.Context(), acm.metrics+"/metrics")
 	for _, bundle := range []string{"default", "etcd"} {
@@ -189,8 +185,7 @@ func TestTheACMServesTheMountedBundlesUnderItsOwnAccount(t *testing.T) {
 // The set rests all the while, so the operator asks nothing.
 func TestAnEditOfThePolicyThatIsRefusedIsReadOnTheSet(t *testing.T) {
 	cp, c := cluster(t)
-	acm, address := startACM(t, cp)
-	startOperator(t, cp, "default", address)
+	acm, _ := startPrograms(t, cp, "default")
 	addNodesAndVolumes(t, c)
 	set := wrap.LiStatefulSet("default", "reader").Replicas(1).Obj()
 	require.NoError(t, c.Create(t.Context(), set))
@@ -238,36 +233,6 @@ func TestAnEditOfThePolicyThatIsRefusedIsReadOnTheSet(t *testing.T) {
 
 	replace(good)
 	reaches(t, c, key, "it is mended", func(s *v1alpha1.LiStatefulSet) bool { return said(s) == "" })
-}
-
-// startACM runs the ACM as its Deployment says, on the bundles that are mounted there, and gives its address.
-func startACM(t *testing.T, cp *controlplane.ControlPlane) (acm *program, address string) {
-	t.Helper()
-	objects, bundles, address := build(t, "default"), t.TempDir(), freeAddress(t)
-	mountBundles(t, objects, bundles)
-	acm = run(t, cp, deployment(t, objects, "assent-acm"), "assent-acm."+namespace+".svc:50051", address, ":50051", address, "=/bundles", "="+bundles)
-	acm.bundles = bundles
-	return acm, address
-}
-
-// startOperator runs it as its Deployment says and tells the API server where its webhooks are.
-func startOperator(t *testing.T, cp *controlplane.ControlPlane, layer, acm string, flags ...string) *program {
-	t.Helper()
-	webhooks := freeAddress(t)
-	apply(t, cp, layer, webhooks)
-	d := deployment(t, build(t, layer), "assent-operator")
-	c := &d.Spec.Template.Spec.Containers[0]
-	c.Args = append(append(c.Args, flags...), "--webhook-host=127.0.0.1")
-	return run(t, cp, d, "dns:///assent-acm."+namespace+".svc:50051", acm, ":9443", webhooks)
-}
-
-// run starts the program of a Deployment under the Deployment's account.
-func run(t *testing.T, cp *controlplane.ControlPlane, d *appsv1.Deployment, here ...string) *program {
-	t.Helper()
-	pod := d.Spec.Template.Spec
-	kubeconfig, err := cp.KubeconfigFor(t.Context(), namespace, pod.ServiceAccountName)
-	require.NoError(t, err)
-	return start(t, pod.Containers[0], kubeconfig, here...)
 }
 
 func requireNothingForbidden(t *testing.T, programs ...*program) {

@@ -134,8 +134,7 @@ func TestComingFromAStatefulSet(t *testing.T) {
 	t.Run("only the kind is changed and no webhook answers", func(t *testing.T) { newReader(t, cp, c).changesOnlyTheKind() })
 	left := newReader(t, cp, c)
 	t.Run("with the operator", func(t *testing.T) {
-		acm, address := startACM(t, cp)
-		operator := startOperator(t, cp, "default", address)
+		acm, operator := startPrograms(t, cp, "default")
 		t.Cleanup(func() { requireNothingForbidden(t, acm, operator) })
 		r := left
 		r.T = t

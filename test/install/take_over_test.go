@@ -52,8 +52,7 @@ func TestTakeOverAndGiveBack(t *testing.T) {
 	require.NoError(t, err)
 	path := strings.Join([]string{filepath.Dir(binary(t, "operator/cmd/kubectl-assent")), filepath.Dir(kubectl), os.Getenv("PATH")}, ":")
 	t.Run("nothing begins without the operator", func(t *testing.T) { newMover(t, cp, c, path).waitsForTheOperator() })
-	_, address := startACM(t, cp)
-	startOperator(t, cp, "default", address)
+	startPrograms(t, cp, "default")
 	for name, test := range map[string]func(*mover){
 		"as the manual says":                  (*mover).followsTheManual,
 		"guarded with a crash at every write": (*mover).movesAGuardedSet,

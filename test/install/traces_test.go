@@ -32,10 +32,10 @@ func TestOneTraceFollowsAPodFromTheEditToReadyThroughRestartsOfBothPrograms(t *t
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "50")
 	runPrograms := func(t *testing.T) {
 		address := freeAddress(t)
-		t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
-		serveGate(t, cp, address)
 		t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")
 		startOperator(t, cp, "default", address)
+		t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
+		serveGate(t, cp, address)
 	}
 	// The manual's example, without its remarks.
 	var story []string

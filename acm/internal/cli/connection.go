@@ -41,7 +41,7 @@ func (c *connection) flags(cmd *cobra.Command) {
 
 // open makes the connection; the first call is the first to reach the ACM.
 func (c *connection) open() (*grpc.ClientConn, error) {
-	shown, err := clientCredentials(c.tls)
+	shown, err := clientCredentials(c.tls.OrFromEnvironment())
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (c *connection) printWarnings(ctx context.Context, method string, in, out a
 func (c *connection) failed(err error) error {
 	s, hint := status.Convert(err), ""
 	if transport.WantsTLS(s.Message()) {
-		hint = "; it seems to want TLS: --tls-cert, --tls-key and --tls-ca"
+		hint = "; it seems to want TLS: --tls-cert, --tls-key and --tls-ca, or their folder in $ASSENT_TLS"
 	}
 	if c.serverName == "" && strings.Contains(s.Message(), "certificate is valid for") {
 		hint = "; name it as its certificate does: --tls-server-name"

@@ -32,7 +32,10 @@ func inspectCommand() *cobra.Command {
 With one: how fresh its facts are, what changed last, which approvals count as under way, and how a candidate bundle did.
 
 --facts prints only the facts, in the form that "acm eval --facts" reads: what is so now can be tried on an edited bundle.
---watch prints each decision as it is made, until it is stopped.`,
+--watch prints each decision as it is made, until it is stopped.
+
+An ACM with TLS wants a client certificate. Name its files by flags, or set ASSENT_TLS to a folder with the three files of
+the Secret assent-ask.`,
 		Example: "  kubectl -n assent-system port-forward deploy/assent-acm 50051 &\n" +
 			"  acm inspect --address localhost:50051\n" +
 			"  acm inspect --address localhost:50051 --namespace shop --application ledger\n" +

@@ -35,8 +35,8 @@ under way. Nothing is reserved and no pod is touched.
 Any replica may be asked: it forwards the preview to the replica that looks into the application.
 An ACM that has only begun to look at the application answers facts.missing for some seconds.
 
-An ACM with TLS wants a client certificate, and behind a port-forward the name in its own has to be given with
---tls-server-name.`,
+An ACM with TLS wants a client certificate. Name its files by flags, or set ASSENT_TLS to a folder with the three files of
+the Secret assent-ask.`,
 		Example: "  kubectl -n assent-system port-forward deploy/assent-acm 50051 &\n" +
 			"  acm preview --address localhost:50051 --namespace shop --application ledger --type deployment --pod ledger-1\n" +
 			"  acm preview --address localhost:50051 --namespace shop --application ledger --type disruption --node worker-7",

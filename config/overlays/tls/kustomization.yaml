@@ -1,4 +1,4 @@
-# config/default with TLS between operator and ACM. The Secrets with the certificates have to be there: config/README.md.
+# config/default with certificates of your own between operator and ACM. Their Secrets have to be there: config/README.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -141,6 +141,16 @@ rules:
 - apiGroups:
   - ""
   resourceNames:
+  - assent-acm
+  - assent-ask
+  resources:
+  - secrets
+  verbs:
+  - get
+  - update
+- apiGroups:
+  - ""
+  resourceNames:
   - assent-operator-webhook
   resources:
   - secrets

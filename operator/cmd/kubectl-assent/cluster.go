@@ -102,6 +102,7 @@ func (c *cluster) openACM(conn connection) (*inspect.Client, error) {
 	if o.Address == "" {
 		o.Address = os.Getenv("ASSENT_ACM")
 	}
+	o.TLS = o.TLS.OrFromEnvironment()
 	return inspect.Open(o, conn.config)
 }
 

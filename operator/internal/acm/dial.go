@@ -1,8 +1,13 @@
 package acm
 
 import (
+	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"path"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -17,21 +22,24 @@ import (
 // Connections to ACMs, by the name that a set's spec.acm says.
 type Connections map[string]grpc.ClientConnInterface
 
-// Files are the operator's certificate, its key and the authorities of the ACMs' certificates. Without them connections are
-// plain.
+// Files are the operator's certificate, its key and the authorities of the ACMs' certificates.
 type Files = transport.Files
 
 // Replicas that are replaced one after another are all gone before gRPC would look their names up again by itself. It wants
 // to be told before the first connection.
 func init() { dns.SetMinResolutionInterval(time.Second) }
 
+// Security says how connections are encrypted. Files go first, and count for every ACM. Without either a connection is plain.
+type Security struct {
+	Files Files
+	// Own gives the certificate that the operator made for itself. It is shown at OwnHosts only: other ACMs would not know it.
+	Own      func() (*tls.Config, error)
+	OwnHosts []string
+}
+
 // Dial opens connections to the ACMs, by name. Nothing is sent before the first question. Names are looked up again when
 // a connection ends, so that replicas can come and go.
-func Dial(addresses map[string]string, files Files, log logr.Logger) (Connections, func() error, error) {
-	shown, err := credentialsOf(files, log)
-	if err != nil {
-		return nil, nil, err
-	}
+func Dial(addresses map[string]string, security Security, log logr.Logger) (Connections, func() error, error) {
 	connections := Connections{}
 	var open []*grpc.ClientConn
 	closeAll := func() error {
@@ -42,6 +50,10 @@ func Dial(addresses map[string]string, files Files, log logr.Logger) (Connection
 		return errors.Join(errs...)
 	}
 	for name, address := range addresses {
+		shown, err := security.credentials(address, log.WithValues("acm", name))
+		if err != nil {
+			return nil, nil, errors.Join(err, closeAll())
+		}
 		conn, err := grpc.NewClient(address, append(transport.DialOptions(), grpc.WithTransportCredentials(shown))...)
 		if err != nil {
 			return nil, nil, errors.Join(fmt.Errorf("opening a connection to ACM %q at %s: %w", name, address, err), closeAll())
@@ -52,10 +64,32 @@ func Dial(addresses map[string]string, files Files, log logr.Logger) (Connection
 	return connections, closeAll, nil
 }
 
-func credentialsOf(files Files, log logr.Logger) (credentials.TransportCredentials, error) {
-	if files == (Files{}) {
-		log.Info("connections to ACMs are not encrypted; on more than one machine use --acm-tls-cert, --acm-tls-key and --acm-tls-ca")
-		return insecure.NewCredentials(), nil
+func (s Security) credentials(address string, log logr.Logger) (credentials.TransportCredentials, error) {
+	if s.Files != (Files{}) {
+		return s.Files.Credentials(func(err error) { log.Error(err, "certificates for the ACMs not read") })
 	}
-	return files.Credentials(func(err error) { log.Error(err, "certificates for the ACMs not read") })
+	// A target is [scheme://[resolver]/]host:port (gRPC's doc/naming.md).
+	if host, _, err := net.SplitHostPort(path.Base(address)); err == nil && slices.Contains(s.OwnHosts, host) {
+		return renewed{credentials.NewTLS(nil), s.Own}, nil
+	}
+	log.Info("the connection is not encrypted; on more than one machine use --acm-secret, or --acm-tls-cert, --acm-tls-key and --acm-tls-ca")
+	return insecure.NewCredentials(), nil
 }
+
+// renewed gives each handshake the certificates of that moment.
+type renewed struct {
+	credentials.TransportCredentials
+	now func() (*tls.Config, error)
+}
+
+// ClientHandshake shows our certificate and checks that of the server.
+func (r renewed) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	config, err := r.now()
+	if err != nil {
+		return nil, nil, err
+	}
+	return credentials.NewTLS(config).ClientHandshake(ctx, authority, raw)
+}
+
+// Clone returns the receiver, which has no state.
+func (r renewed) Clone() credentials.TransportCredentials { return r }

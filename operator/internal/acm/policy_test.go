@@ -50,7 +50,7 @@ func TestAPolicyIsAtFaultOnlyWhenTheReplicaThatDecidesSaysSo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &previewing{codes: c.codes}
-			connections, closeAll, err := Dial(map[string]string{"default": serve(t, s)}, Files{}, testr.New(t))
+			connections, closeAll, err := Dial(map[string]string{"default": serve(t, s)}, Security{}, testr.New(t))
 			require.NoError(t, err)
 			defer func() { require.NoError(t, closeAll()) }()
 			p := Policies{Cluster: "c", Connections: connections}
@@ -75,7 +75,7 @@ func TestAPolicyIsMissingOnlyWhenAnACMSaysSo(t *testing.T) {
 		"the ACM has no previews":   {&previewing{err: status.Error(codes.Unimplemented, "")}, found},
 		"the ACM still loads":       {&previewing{err: status.Error(codes.Unavailable, "bundles and caches are not loaded yet")}, question.PolicyLookup{}},
 	} {
-		connections, closeAll, err := Dial(map[string]string{"default": serve(t, c.acm)}, Files{}, testr.New(t))
+		connections, closeAll, err := Dial(map[string]string{"default": serve(t, c.acm)}, Security{}, testr.New(t))
 		require.NoError(t, err)
 		require.Equal(t, c.want, Policies{Connections: connections}.Find(t.Context(), &v1alpha1.LiStatefulSet{}), name)
 		require.NoError(t, closeAll())

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"sync"
 
 	"google.golang.org/grpc/credentials"
@@ -22,6 +23,15 @@ type Files struct {
 	Key         string
 	// CA holds the authorities that sign the certificates of the other end.
 	CA string
+}
+
+// OrFromEnvironment gives the files of the folder $ASSENT_TLS when none is named, so that a person names them once for many commands.
+func (f Files) OrFromEnvironment() Files {
+	dir := os.Getenv("ASSENT_TLS")
+	if f != (Files{}) || dir == "" {
+		return f
+	}
+	return Files{Certificate: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), CA: filepath.Join(dir, "ca.crt")}
 }
 
 // Credentials are for a server or a client. The first read of the files must succeed.

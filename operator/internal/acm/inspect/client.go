@@ -65,8 +65,8 @@ func Open(o Options, cluster *rest.Config) (*Client, error) {
 		Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 2, MaxDelay: 10 * time.Second}, MinConnectTimeout: o.Timeout,
 	}))
 	if o.Address == "" {
-		c.forward = &forward{config: cluster, namespace: o.Namespace}
-		target = "passthrough:///" + appName + "." + o.Namespace + ".svc" // the name in the certificate of config/components/tls
+		c.forward = &forward{config: cluster, namespace: o.Namespace, ownTLS: o.TLS != transport.Files{}}
+		target = "passthrough:///" + appName + "." + o.Namespace + ".svc" // the name in the ACM's certificate
 		options = append(options, grpc.WithContextDialer(c.forward.dial))
 	} else if host, port, err := net.SplitHostPort(o.Address); err != nil || host == "" || port == "" {
 		return nil, fmt.Errorf("--acm: %q is no HOST:PORT; write one such as localhost:50051", o.Address)

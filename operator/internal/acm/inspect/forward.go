@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -34,6 +35,8 @@ const (
 type forward struct {
 	config    *rest.Config
 	namespace string
+	// ownTLS says that the user brings a certificate, which gRPC shows.
+	ownTLS bool
 	// last is the outcome of the last dial. gRPC would pass it on as text within its own.
 	last atomic.Pointer[error]
 }
@@ -72,9 +75,18 @@ func (f *forward) toAnyPod(ctx context.Context) (net.Conn, error) {
 		if port == 0 || !statefulpod.Ready(pod) {
 			continue
 		}
+		var shown *tls.Config
+		if secret := pod.Annotations[askSecret]; secret != "" && !f.ownTLS {
+			if shown, err = readCertificate(ctx, core.Secrets(f.namespace), secret); err != nil {
+				return nil, err
+			}
+		}
 		var conn net.Conn
 		request := core.RESTClient().Post().Namespace(f.namespace).Resource("pods").Name(pod.Name).SubResource("portforward")
-		if conn, err = f.toPod(request, port); err == nil {
+		if conn, err = f.toPod(request, port); err == nil && shown != nil {
+			conn, err = shakeHands(ctx, conn, shown)
+		}
+		if err == nil {
 			return conn, nil
 		}
 		err = fmt.Errorf("port-forward to pod %s/%s: %w", f.namespace, pod.Name, err)

@@ -1,3 +1,3 @@
-// Package certificate keeps an authority and a serving certificate for the webhooks, in one Secret that all replicas
-// share, and tells the API server to trust them. It needs no cert-manager and no restart.
+// Package certificate keeps an authority in one Secret that all replicas share, and what it signs: the certificates of
+// the webhooks, of the ACM, and of the ACM's clients. It needs no cert-manager and no restart.
 package certificate

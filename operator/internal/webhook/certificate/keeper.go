@@ -45,8 +45,13 @@ type Keeper struct {
 	Name string
 	// Names under which the API server reaches the webhooks: DNS names or IP addresses.
 	Names []string
+	// NoWebhooks leaves the two configurations alone.
+	NoWebhooks bool
+	ACM        ACM
 
 	serving atomic.Pointer[tls.Certificate]
+	// own is the operator's certificate as a client, in the form of a Secret's content.
+	own atomic.Pointer[map[string][]byte]
 	// told is the last thing that was logged, so that each is once.
 	told string
 }
@@ -77,37 +82,47 @@ func (k *Keeper) tell(err error) {
 	}
 	if text := err.Error(); text != k.told {
 		k.told = text
-		k.Log.Error(err, "the webhooks do not work as they should: sets are checked after they are written, and evictions are refused by disruption budgets only")
+		k.Log.Error(err, "certificates are not kept. Without the webhooks', sets are checked after they are written, and evictions are refused by disruption budgets only. Without the ACM's, steps wait")
 	}
 }
 
-// Keep brings Secret, serving certificate and configurations up to date once.
+// Keep brings Secrets, certificates and configurations up to date once.
 func (k *Keeper) Keep(ctx context.Context) error {
-	content, err := k.content(ctx)
+	content, err := k.content(ctx, k.Name, func(have map[string][]byte) (map[string][]byte, error) {
+		return Renew(have, k.Names, k.Clock.Now(), k.Random)
+	})
 	if err != nil {
 		return err
 	}
+	forACM := k.keepForACM(ctx, content)
+	if k.NoWebhooks {
+		return forACM
+	}
 	pair, err := Serving(content)
 	if err != nil {
-		return err
+		return errors.Join(forACM, err)
 	}
 	if old := k.serving.Swap(pair); old == nil || !bytes.Equal(old.Certificate[0], pair.Certificate[0]) {
 		k.Log.Info("serving webhooks under a new certificate", "names", k.Names, "until", pair.Leaf.NotAfter)
 	}
 	return errors.Join(
+		forACM,
 		k.trust(ctx, &admissionv1.MutatingWebhookConfiguration{}, content[KeyTrusted]),
 		k.trust(ctx, &admissionv1.ValidatingWebhookConfiguration{}, content[KeyTrusted]),
 	)
 }
 
-// content of the Secret, renewed when it is time.
-func (k *Keeper) content(ctx context.Context) (map[string][]byte, error) {
+// renewal gives a Secret's next content, or nil when it stays.
+type renewal func(have map[string][]byte) (map[string][]byte, error)
+
+// content of a Secret, renewed when it is time.
+func (k *Keeper) content(ctx context.Context, name string, renew renewal) (map[string][]byte, error) {
 	for {
 		s := &corev1.Secret{}
-		if err := k.Live.Get(ctx, types.NamespacedName{Namespace: k.Namespace, Name: k.Name}, s); err != nil {
-			return nil, fmt.Errorf("reading Secret %s/%s, which comes with the operator's manifests: %w", k.Namespace, k.Name, err)
+		if err := k.Live.Get(ctx, types.NamespacedName{Namespace: k.Namespace, Name: name}, s); err != nil {
+			return nil, fmt.Errorf("reading Secret %s/%s, which comes with the operator's manifests: %w", k.Namespace, name, err)
 		}
-		next, err := Renew(s.Data, k.Names, k.Clock.Now(), k.Random)
+		next, err := renew(s.Data)
 		if err != nil {
 			return nil, err
 		}
@@ -121,7 +136,7 @@ func (k *Keeper) content(ctx context.Context) (map[string][]byte, error) {
 		}
 		// Another replica was first: what it wrote is read and used.
 		if !apierrors.IsConflict(err) {
-			return nil, fmt.Errorf("writing Secret %s/%s: %w", k.Namespace, k.Name, err)
+			return nil, fmt.Errorf("writing Secret %s/%s: %w", k.Namespace, name, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package certificate
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/tls"
@@ -12,6 +13,7 @@ import (
 	"io"
 	"maps"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -36,10 +38,23 @@ const (
 	skew = time.Hour
 )
 
+// holder is whom a certificate is for.
+type holder struct {
+	// name is the common name, by which the ACM knows its clients.
+	name string
+	// hosts are a server's DNS names or IP addresses.
+	hosts []string
+	uses  []x509.ExtKeyUsage
+}
+
 // Renew gives a Secret's next content, or nil when what it has is good for all names (DNS names or IP addresses). It does
 // one thing at a time: a new authority leaves the serving certificate of the old one in use, and both are trusted, until
 // that is due. Content that cannot be read is made anew.
 func Renew(have map[string][]byte, names []string, now time.Time, random io.Reader) (map[string][]byte, error) {
+	if len(names) == 0 {
+		return nil, errors.New("issuing a certificate: no name is given")
+	}
+	webhooks := holder{name: Configuration, hosts: names, uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	trusted := unexpired(have[KeyTrusted], now)
 	signer, err := tls.X509KeyPair(have[KeyTrusted], have[keyAuthority])
 	next := maps.Clone(have)
@@ -57,22 +72,32 @@ func Renew(have map[string][]byte, names []string, now time.Time, random io.Read
 		}
 		next[KeyTrusted] = encode(trusted...)
 	}
-	if good(have, names, trusted, now) {
+	if good(have, webhooks, trusted, now) {
 		if !fresh {
 			return nil, nil
 		}
 		return next, nil
 	}
-	serving, err := issue(signer, names, now, random)
-	if err != nil {
-		return nil, err
-	}
-	next[keyServing] = encode(serving.Leaf)
-	next[keyServingKey], err = encodeKey(serving)
-	return next, err
+	return next, issue(next, signer, webhooks, now, random)
 }
 
-// Serving reads the certificate that the webhooks show.
+// renewFor is Renew for a holder who must not have the authority's key. Authority is the content that Renew keeps.
+func renewFor(h holder, have, authority map[string][]byte, now time.Time, random io.Reader) (map[string][]byte, error) {
+	next := map[string][]byte{KeyTrusted: authority[KeyTrusted], keyServing: have[keyServing], keyServingKey: have[keyServingKey]}
+	if good(have, h, unexpired(authority[KeyTrusted], now), now) {
+		if maps.EqualFunc(have, next, bytes.Equal) {
+			return nil, nil
+		}
+		return next, nil
+	}
+	signer, err := tls.X509KeyPair(authority[KeyTrusted], authority[keyAuthority])
+	if err != nil {
+		return nil, fmt.Errorf("reading the authority: %w", err)
+	}
+	return next, issue(next, signer, h, now, random)
+}
+
+// Serving reads the certificate that the holder of the content shows.
 func Serving(content map[string][]byte) (*tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(content[keyServing], content[keyServingKey])
 	if err != nil {
@@ -81,8 +106,8 @@ func Serving(content map[string][]byte) (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// good says whether the serving certificate will do for a while, for all names and with one of the authorities.
-func good(have map[string][]byte, names []string, trusted []*x509.Certificate, now time.Time) bool {
+// good says whether the certificate will do for a while, for all hosts and with one of the authorities.
+func good(have map[string][]byte, h holder, trusted []*x509.Certificate, now time.Time) bool {
 	pair, err := Serving(have)
 	if err != nil || pair.Leaf.NotAfter.Sub(now) < servingLeast {
 		return false
@@ -91,12 +116,8 @@ func good(have map[string][]byte, names []string, trusted []*x509.Certificate, n
 	for _, c := range trusted {
 		roots.AddCert(c)
 	}
-	for _, name := range names {
-		if _, err := pair.Leaf.Verify(x509.VerifyOptions{DNSName: name, Roots: roots, CurrentTime: now}); err != nil {
-			return false
-		}
-	}
-	return true
+	_, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: h.uses})
+	return err == nil && !slices.ContainsFunc(h.hosts, func(host string) bool { return pair.Leaf.VerifyHostname(host) != nil })
 }
 
 func unexpired(text []byte, now time.Time) []*x509.Certificate {
@@ -118,23 +139,27 @@ func makeAuthority(now time.Time, random io.Reader) (tls.Certificate, error) {
 	return sign(template, nil, random)
 }
 
-func issue(signer tls.Certificate, names []string, now time.Time, random io.Reader) (tls.Certificate, error) {
-	if len(names) == 0 {
-		return tls.Certificate{}, errors.New("issuing a certificate: no name is given")
-	}
+// issue puts a new certificate and its key into content.
+func issue(content map[string][]byte, signer tls.Certificate, h holder, now time.Time, random io.Reader) error {
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "assent-operator-webhook"},
+		Subject:   pkix.Name{CommonName: h.name},
 		NotBefore: now.Add(-skew), NotAfter: now.Add(servingLife),
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: h.uses,
 	}
-	for _, name := range names {
+	for _, name := range h.hosts {
 		if ip := net.ParseIP(name); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
 		} else {
 			template.DNSNames = append(template.DNSNames, name)
 		}
 	}
-	return sign(template, &signer, random)
+	pair, err := sign(template, &signer, random)
+	if err != nil {
+		return err
+	}
+	content[keyServing] = encode(pair.Leaf)
+	content[keyServingKey], err = encodeKey(pair)
+	return err
 }
 
 // sign makes a key and its certificate, signed by itself if there is no signer.

@@ -1,0 +1,13 @@
+# The webhooks are open to all, since no selector can name the API server.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: assent-operator
+  namespace: assent-system
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: assent-operator
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: webhook}, {port: metrics}]

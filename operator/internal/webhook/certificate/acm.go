@@ -1,0 +1,75 @@
+package certificate
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+)
+
+// +kubebuilder:rbac:groups="",resources=secrets,resourceNames=assent-acm;assent-ask,verbs=get;update,namespace=assent-system
+
+// The clients of config/acm/clients.yaml. They stay the same under any prefix that an overlay gives the objects.
+const (
+	nameOperator = "assent-operator"
+	nameACM      = "assent-acm"
+	nameAsk      = "assent-ask"
+)
+
+// ACM says which certificates are kept for the ACM that is installed with the operator. The zero value: none.
+type ACM struct {
+	// Secret is mounted by the ACM's pods.
+	Secret string
+	// Hosts are the names under which the ACM is reached.
+	Hosts []string
+	// AskSecret is for people, who may only read. It may be empty.
+	AskSecret string
+}
+
+// keepForACM renews the certificates of the ACM and of its clients. The operator's own stays in memory: nobody else needs it.
+func (k *Keeper) keepForACM(ctx context.Context, authority map[string][]byte) error {
+	if k.ACM.Secret == "" {
+		return nil
+	}
+	renew := func(h holder) renewal {
+		return func(have map[string][]byte) (map[string][]byte, error) {
+			return renewFor(h, have, authority, k.Clock.Now(), k.Random)
+		}
+	}
+	client := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+	var have map[string][]byte
+	if own := k.own.Load(); own != nil {
+		have = *own
+	}
+	next, err := renew(holder{name: nameOperator, uses: client})(have)
+	if err != nil {
+		return err
+	}
+	if next != nil {
+		k.own.Store(&next)
+	}
+	// A replica is also a client of the others. Behind a port-forward it is called by its bare name, or as localhost.
+	_, err = k.content(ctx, k.ACM.Secret, renew(holder{
+		name: nameACM, hosts: append([]string{nameACM, "localhost"}, k.ACM.Hosts...), uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}))
+	if k.ACM.AskSecret == "" {
+		return err
+	}
+	_, askErr := k.content(ctx, k.ACM.AskSecret, renew(holder{name: nameAsk, uses: client}))
+	return errors.Join(err, askErr)
+}
+
+// ToACM is what the operator shows to the ACM now, and whom it trusts.
+func (k *Keeper) ToACM() (*tls.Config, error) {
+	own := k.own.Load()
+	if own == nil {
+		return nil, errors.New("the operator has no certificate yet; its log says why")
+	}
+	pair, err := Serving(*own)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM((*own)[KeyTrusted])
+	return &tls.Config{Certificates: []tls.Certificate{*pair}, RootCAs: roots}, nil
+}
