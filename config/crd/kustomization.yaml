@@ -2,6 +2,8 @@
 # LiStatefulSet, pod and volume, where they are.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
+labels:
+  - pairs: {app.kubernetes.io/version: dev}
 resources:
   - bases/assent.dev_listatefulsets.yaml
   - bases/assent.dev_operations.yaml

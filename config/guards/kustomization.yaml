@@ -2,6 +2,8 @@
 # layer of its own so that removing the operator does not remove it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
+labels:
+  - pairs: {app.kubernetes.io/version: dev}
 resources:
   - kinds.yaml
   - made_by_the_operator.yaml

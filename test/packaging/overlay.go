@@ -1,0 +1,98 @@
+package packaging
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/yaml"
+
+	"assent.dev/assent/test/install"
+)
+
+const versionLabel = "app.kubernetes.io/version"
+
+type object = unstructured.Unstructured
+
+// overlay is a folder of config/ with the version and the images of a release. kustomize makes the changes, so they
+// reach the same fields as in a user's overlay.
+type overlay struct {
+	Options
+	layer string
+	// component is a further folder of config/, and namespace replaces assent-system. Both may be empty.
+	component, namespace string
+}
+
+func (o overlay) build(root string) ([]*object, error) {
+	dir, err := os.MkdirTemp("", "assent-packaging-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	config, err := relative(dir, filepath.Join(root, "config"))
+	if err != nil {
+		return nil, fmt.Errorf("finding config/, which is in the root of the repository: %w", err)
+	}
+	k := types.Kustomization{
+		Resources: []string{filepath.Join(config, o.layer)},
+		Namespace: o.namespace,
+		// Never in selectors: that of a Deployment is immutable, so the next version could not be applied.
+		Labels: []types.Label{{Pairs: map[string]string{versionLabel: o.Version}, IncludeTemplates: true}},
+	}
+	if o.component != "" {
+		k.Components = []string{filepath.Join(config, o.component)}
+	}
+	for _, program := range []string{"operator", "acm"} {
+		k.Images = append(k.Images, types.Image{Name: "assent/" + program, NewName: o.Repository + "/" + program, NewTag: o.Tag})
+	}
+	text, err := yaml.Marshal(k)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), text, 0o600); err != nil {
+		return nil, err
+	}
+	return install.Build(dir)
+}
+
+// relative is the way between two folders. kustomize refuses an absolute path, and resolves links first.
+func relative(from, to string) (string, error) {
+	ends := []string{from, to}
+	for i := range ends {
+		absolute, err := filepath.Abs(ends[i])
+		if err != nil {
+			return "", err
+		}
+		if ends[i], err = filepath.EvalSymlinks(absolute); err != nil {
+			return "", err
+		}
+	}
+	return filepath.Rel(ends[0], ends[1])
+}
+
+// documents is the text of a YAML file.
+func documents(objects ...*object) (string, error) {
+	var texts []string
+	for _, o := range objects {
+		text, err := yaml.Marshal(o.Object)
+		if err != nil {
+			return "", fmt.Errorf("writing %s %s: %w", o.GetKind(), o.GetName(), err)
+		}
+		texts = append(texts, string(text))
+	}
+	return strings.Join(texts, "---\n"), nil
+}
+
+// add gives an object a file of its own in a folder.
+func (f files) add(folder string, o *object) error {
+	name := fmt.Sprintf("%s/%s.%s.yaml", folder, o.GetName(), strings.ToLower(o.GetKind()))
+	if _, taken := f[name]; taken {
+		return fmt.Errorf("two objects are %s %s: give one of them another name", o.GetKind(), o.GetName())
+	}
+	text, err := documents(o)
+	f[name] = text
+	return err
+}
