@@ -1,0 +1,66 @@
+package packaging
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+const template = "helm template assent bin/packages/chart --kube-version " + oldestVersion + "-gke.1 "
+
+// rendered is without Helm's own annotation.
+func (s *shell) rendered(flags string) []*object {
+	objects := s.objects(template + flags)
+	for _, o := range objects {
+		unstructured.RemoveNestedField(o.Object, "metadata", "annotations", resourcePolicy)
+		if len(o.GetAnnotations()) == 0 {
+			o.SetAnnotations(nil)
+		}
+	}
+	return objects
+}
+
+func TestHelmRendersWhatKubectlBuilds(t *testing.T) {
+	s := newShell(t).withPackages().withHelm()
+	s.must("helm lint --strict bin/packages/chart >&2")
+	requireSame(t, without(s.built(), "Namespace"), s.rendered("--namespace assent-system"))
+
+	// Without quotes, YAML would read this namespace as false.
+	other, err := overlay{Options: Options{Version: "1.2.3", Repository: "localhost:5000", Tag: "7"}, layer: "all", namespace: "no"}.build(root)
+	require.NoError(t, err)
+	requireSame(t, without(other, "Namespace"), s.rendered("--namespace no --set-string image.repository=localhost:5000,image.tag=7"))
+
+	for flags, message := range map[string]string{"--set image.tga=a": "tga", "--set image.tag=7": "string", "--kube-version 1.32.0": "kubeVersion"} {
+		_, err := s.run(template + flags)
+		require.Error(t, err, flags)
+		_, complaint, _ := strings.Cut(err.Error(), "Error:")
+		require.Contains(t, complaint, message)
+	}
+}
+
+func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
+	t.Parallel()
+	c := newShell(t).withPackages().withHelm().withCluster()
+	commands := page(t, "With Helm", 3)
+	install, upgrade, uninstall := commands[0], commands[1], commands[2]
+	c.must(install)
+	c.requireWorks("assent-system", "")
+
+	const certificates = `kubectl get secrets -n assent-system --field-selector type=Opaque -o jsonpath='{.items[*].data}'
+		kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations -o jsonpath='{..caBundle}'`
+	const sets = "kubectl get listatefulsets,revisions -o jsonpath='{range .items[*]}{.metadata.uid} {.metadata.generation} {.metadata.deletionTimestamp}{end}'"
+	certificatesBefore, setsBefore := c.must(certificates), c.must(sets)
+	c.must(upgrade)
+	require.Equal(t, "registry.example.com/assent/acm:1.2.4 registry.example.com/assent/operator:1.2.4", c.must(images))
+	require.Equal(t, certificatesBefore, c.must(certificates))
+
+	c.must(uninstall)
+	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
+	c.awaitRefused("kubectl delete crd revisions.assent.dev --dry-run=server", "this kind goes with every object")
+	require.Equal(t, setsBefore, c.must(sets))
+
+	c.must(install) // It takes over the kinds and the guards that stayed.
+	require.Equal(t, setsBefore, c.must(sets))
+}
