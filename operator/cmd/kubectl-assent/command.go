@@ -66,6 +66,7 @@ func (p *plugin) command() *cobra.Command {
 			root.AddCommand(cmd)
 		}
 	}
+	root.AddCommand(versionCommand())
 	return root
 }
 

@@ -9,14 +9,25 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Version is the module's version, or the commit that the program was built from.
+// release is set by the Makefile, through the linker's -X.
+var release string
+
+// Version is the release, the module's version, or the commit that the program was built from.
 func Version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
+	info, _ := debug.ReadBuildInfo()
+	return version(release, info)
+}
+
+func version(release string, info *debug.BuildInfo) string {
+	if release != "" {
+		return release
+	}
+	if info == nil {
 		return "unknown"
 	}
 	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
+		// Go writes v1.2.3. The images, the chart and the label of the same release say 1.2.3.
+		return strings.TrimPrefix(v, "v")
 	}
 	for _, s := range info.Settings {
 		if s.Key == "vcs.revision" {
