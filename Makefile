@@ -28,8 +28,11 @@ FLEET_PODS ?= 10000
 FLEET_SETS ?= 1000
 BENCHFLAGS ?=
 REPOSITORY ?= assent
-TAG       ?= dev
 VERSION   ?= 0.0.0
+TAG       ?= $(or $(GIVEN_VERSION),dev)
+ARCHITECTURES ?=
+CLUSTER   ?=
+INSTALL   ?= kustomize
 PUSH      ?=
 APP       ?= all
 ONLY      ?=
@@ -44,6 +47,18 @@ LONG := WholeLife
 
 say = @printf '\n== %s\n' '$(1)'
 
+# Without a VERSION, Go names a program after its commit.
+GIVEN_VERSION = $(filter-out 0.0.0,$(VERSION))
+stamp = -X assent.dev/assent/proto/telemetry/buildinfo.release=$(1)
+
+# $(call for_linux,FOLDER,ARCHITECTURES,VERSION,PACKAGES) builds into FOLDER/linux-ARCHITECTURE. The instruction sets are
+# Go's defaults, named so that the caller's settings do not make programs that some nodes cannot run.
+for_linux = for architecture in $(2); do echo "building $(1)/linux-$$architecture"; \
+	CGO_ENABLED=0 GOOS=linux GOARCH=$$architecture GOAMD64=v1 GOARM64=v8.0 \
+	go build -trimpath -ldflags='-w $(call stamp,$(3))' -o $(1)/linux-$$architecture/ $(4); done
+PACK     = go run -C test/tools/images . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push)
+PACKAGES = go run ./test/packaging/cmd/packaging --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'
+
 ##@ Start here
 
 .PHONY: help
@@ -51,30 +66,54 @@ help: ## Show these targets
 	@awk 'BEGIN {FS = ":.*## "} /^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: ## A real etcd as a labeled StatefulSet, then as a LiStatefulSet: updates, a drain, outages (KEEP=1: leave it running)
+demo: ## A real etcd as a labeled StatefulSet, then as a LiStatefulSet: updates, a drain, outages (KEEP=1: leave it running; CLUSTER=current: on your cluster)
+ifeq ($(CLUSTER),)
 	$(call say,the programs of Kubernetes that the demo needs (fetched once and then cached))
 	@go run ./test/controlplane/cmd/controlplane build etcd kube-apiserver kube-controller-manager kube-scheduler kubectl
 	$(call say,running the demo on a local Kubernetes with three real etcd members)
 	@go run ./test/e2e/cmd/demo $(if $(KEEP),--keep)
+else ifeq ($(CLUSTER),current)
+	$(call say,running the demo on the cluster of the current kubeconfig)
+	@go run ./test/e2e/cmd/demo --cluster=current --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(KEEP),--keep)
+else
+	$(error CLUSTER=$(CLUSTER): write CLUSTER=current for the cluster of your kubeconfig, or leave it out for a local one)
+endif
+
+.PHONY: tour
+tour: controlplane ## Time the first five minutes, step by step, on a local Kubernetes; INSTALL=helm: by Helm
+	$(call say,the first five minutes)
+	@go run ./test/e2e/cmd/tour --install='$(INSTALL)'
 
 .PHONY: build
 build: ## Build the operator, the ACM and the kubectl plugin into bin/
 	$(call say,building bin/operator and bin/acm and bin/kubectl-assent)
-	@CGO_ENABLED=0 go build -trimpath -o bin/operator ./operator
-	@CGO_ENABLED=0 go build -trimpath -o bin/acm ./acm
-	@CGO_ENABLED=0 go build -trimpath -o bin/kubectl-assent ./operator/cmd/kubectl-assent
+	@CGO_ENABLED=0 go build -trimpath -ldflags='$(call stamp,$(GIVEN_VERSION))' -o bin/ ./operator ./acm ./operator/cmd/kubectl-assent
 	@ln -sf kubectl-assent bin/kubectl_complete-assent
 
 .PHONY: images
-images: build ## Pack both programs as container images, without a container engine (REPOSITORY=registry.example.com/assent TAG=1.0 PUSH=1: send them there)
+images: ## Pack both programs as container images, without a container engine (REPOSITORY=registry.example.com/assent TAG=1.0 PUSH=1: send them there; ARCHITECTURES='amd64 arm64')
 	$(call say,images of the operator and the ACM)
-	@cd test/tools/images && go run . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push) $(CURDIR)/bin/operator $(CURDIR)/bin/acm
+	@rm -rf bin/linux-*
+	@$(call for_linux,bin,$(or $(ARCHITECTURES),$$(go env GOARCH)),$(GIVEN_VERSION),./operator ./acm)
+	@$(PACK) --dir='$(CURDIR)/bin' --version='$(GIVEN_VERSION)' operator acm
 
-.PHONY: chart
-chart: ## Write the Helm chart into bin/chart, from config/ (VERSION=1.0.0 REPOSITORY=registry.example.com/assent TAG=1.0)
-	$(call say,the Helm chart)
-	@rm -rf bin/chart
-	@go run ./test/chart/cmd/chart --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'
+.PHONY: packages
+packages: ## Write install.yaml, the Helm chart and the OLM bundle into bin/packages, from config/ (VERSION=1.2.3 REPOSITORY=registry.example.com/assent)
+	$(call say,the manifests and the Helm chart and the OLM bundle)
+	@rm -rf bin/packages
+	@$(PACKAGES) --out=bin/packages
+
+# The bytes must not depend on the caller's flags, or on whether the source lies in a git repository.
+.PHONY: release
+release: export GOFLAGS = -buildvcs=false
+release: ## Write programs, images, packages, a bill of materials and checksums into bin/release (VERSION=1.2.3 REPOSITORY=registry.example.com/assent PUSH=1)
+	$(call say,release $(VERSION))
+	@[[ '$(VERSION)' =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$$ ]] || { echo 'VERSION=$(VERSION): write it as 1.2.3 or 1.2.3-rc.1' >&2; exit 1; }
+	@rm -rf bin/release
+	@$(PACKAGES) --out=bin/release
+	@cp LICENSE bin/release/
+	@$(call for_linux,bin/release,$(or $(ARCHITECTURES),amd64 arm64),$(VERSION),./operator ./acm ./operator/cmd/kubectl-assent)
+	@$(PACK) --dir='$(CURDIR)/bin/release' --version='$(VERSION)' --release operator acm
 
 ##@ Test
 
@@ -145,6 +184,13 @@ test-released: controlplane ## The released operator with today's ACM and the ot
 	$(call say,the released programs with those of today)
 	@go test -tags released -parallel 2 -count=1 -timeout 45m -run '^TestReleased' $(TESTFLAGS) ./test/e2e
 
+.PHONY: test-release
+test-release: controlplane ## go install in both ways with the main job, and make release twice (not part of test: it compiles everything for two architectures)
+	$(call say,programs from go install)
+	@go test -tags release -count=1 -timeout 60m $(TESTFLAGS) ./test/release
+	$(call say,the same release twice)
+	@go test -C test/tools/images -tags release -count=1 -timeout 60m $(TESTFLAGS) .
+
 .PHONY: try-charts
 try-charts: controlplane ## Roll and drain the labeled StatefulSet of each rendered Helm chart in a folder, with fake pods (CHARTS=folder)
 	$(call say,guarding the charts in $(CHARTS))
@@ -153,7 +199,7 @@ try-charts: controlplane ## Roll and drain the labeled StatefulSet of each rende
 .PHONY: test-config
 test-config: controlplane ## Only the manifests: kustomize, CRD rules, and what the granted roles allow
 	$(call say,manifests on the real API server)
-	@go test -timeout 10m $(TESTFLAGS) ./test/install/... ./test/chart/...
+	@go test -timeout 10m $(TESTFLAGS) ./test/install/... ./test/packaging/...
 
 .PHONY: test-e2e
 test-e2e: controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts

@@ -1,104 +1,88 @@
-// Command images packs programs into container images, each with its program and nothing else, without a container engine.
+// Command images packs programs into container images, without a container engine. For a release it also writes the
+// bill of materials and the checksums. The same programs give the same bytes.
 package main
 
 import (
-	"archive/tar"
-	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
-
-	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/name"
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/empty"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// nobody is the user and group that the Deployments in config/ run as.
-const nobody = "65532:65532"
+const usage = `usage: images [flags] NAME...
+packs DIR/linux-*/NAME into DIR/NAME.tar, one image for all architectures`
+
+type options struct {
+	dir, repository, tag, version string
+	release, push                 bool
+	// names of the programs that get an image.
+	names []string
+}
 
 func main() {
-	repository := flag.String("repository", "assent", "where the images belong: REPOSITORY/<program>:TAG")
-	tag := flag.String("tag", "dev", "tag of the images")
-	push := flag.Bool("push", false, "also send them to the repository's registry, as `docker login` left its credentials")
+	var o options
+	flag.StringVar(&o.dir, "dir", ".", "DIR, with a folder of programs for each architecture, such as linux-arm64")
+	flag.StringVar(&o.repository, "repository", "assent", "where the images belong: REPOSITORY/NAME:TAG")
+	flag.StringVar(&o.tag, "tag", "dev", "tag of the images")
+	flag.StringVar(&o.version, "version", "", "version of the programs, for the images' label and the bill of materials")
+	flag.BoolVar(&o.release, "release", false, "also write DIR/"+billFile+" for all programs, and DIR/"+checksumFile+" for all files")
+	flag.BoolVar(&o.push, "push", false, "also send the images to the repository's registry, with the credentials that docker login left")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "usage: images [flags] PROGRAM...\nwrites PROGRAM.tar beside each program, for `docker load --input` or `kind load image-archive`")
+		fmt.Fprintln(flag.CommandLine.Output(), usage)
 		flag.PrintDefaults()
 	}
 	flag.Parse()
-	for _, program := range flag.Args() {
-		if err := pack(program, *repository, *tag, *push); err != nil {
-			fmt.Fprintf(os.Stderr, "packing %s: %v\n", program, err)
-			os.Exit(1)
-		}
+	o.names = flag.Args()
+	if err := run(o, os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, "images:", err)
+		os.Exit(1)
 	}
 }
 
-func pack(program, repository, tag string, push bool) error {
-	ref, err := name.NewTag(fmt.Sprintf("%s/%s:%s", repository, filepath.Base(program), tag))
+func run(o options, out io.Writer) error {
+	if len(o.names) == 0 {
+		return errors.New("name the programs to pack, as in: images --dir bin operator acm")
+	}
+	if o.release && o.version == "" {
+		return errors.New("--release needs a version, as in --version 1.2.3")
+	}
+	programs, err := readPrograms(o.dir)
 	if err != nil {
 		return err
 	}
-	image, err := imageOf(program)
-	if err != nil {
-		return err
+	var images []image
+	for _, name := range o.names {
+		i, err := newImage(o, name, programs)
+		if err != nil {
+			return err
+		}
+		file := filepath.Join(o.dir, name+".tar")
+		if err := writeArchive(file, i); err != nil {
+			return fmt.Errorf("writing %s: %w", file, err)
+		}
+		fmt.Fprintf(out, "%s.tar: image %s@%s\n", name, i.ref, i.digest)
+		images = append(images, i)
 	}
-	file := program + ".tar"
-	if err := tarball.WriteToFile(file, ref, image); err != nil {
-		return fmt.Errorf("writing %s: %w", file, err)
+	if o.release {
+		if err := writeBill(o.dir, o.version, programs, images); err != nil {
+			return fmt.Errorf("writing %s: %w", billFile, err)
+		}
+		if err := writeChecksums(o.dir); err != nil {
+			return fmt.Errorf("writing %s: %w", checksumFile, err)
+		}
+		fmt.Fprintf(out, "wrote %s and %s\n", billFile, checksumFile)
 	}
-	fmt.Printf("%s: image %s/%s:%s\n", file, repository, filepath.Base(program), tag)
-	if !push {
+	if !o.push {
 		return nil
 	}
-	if err := remote.Write(ref, image, remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
-		return fmt.Errorf("sending it to %s: %w", ref.Registry, err)
+	// Last, so that nothing is published of a release that could not be written.
+	for _, i := range images {
+		if err := i.push(); err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "sent %s\n", i.ref)
 	}
-	fmt.Printf("sent to %s\n", ref.Registry)
 	return nil
-}
-
-// imageOf is an image that runs the program, at /<its name>. The same program gives the same image.
-func imageOf(program string) (v1.Image, error) {
-	layer, err := layerOf(program)
-	if err != nil {
-		return nil, err
-	}
-	image, err := mutate.AppendLayers(empty.Image, layer)
-	if err != nil {
-		return nil, err
-	}
-	config, err := image.ConfigFile()
-	if err != nil {
-		return nil, err
-	}
-	config = config.DeepCopy()
-	config.OS, config.Architecture = "linux", runtime.GOARCH
-	config.Config.Entrypoint, config.Config.User = []string{"/" + filepath.Base(program)}, nobody
-	return mutate.ConfigFile(image, config)
-}
-
-func layerOf(program string) (v1.Layer, error) {
-	content, err := os.ReadFile(program)
-	if err != nil {
-		return nil, err
-	}
-	packed := &bytes.Buffer{}
-	w := tar.NewWriter(packed)
-	if err := w.WriteHeader(&tar.Header{Name: filepath.Base(program), Mode: 0o755, Size: int64(len(content)), Typeflag: tar.TypeReg}); err != nil {
-		return nil, err
-	}
-	if _, err := w.Write(content); err != nil {
-		return nil, err
-	}
-	if err := w.Close(); err != nil {
-		return nil, err
-	}
-	return tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed.Bytes())), nil })
 }

@@ -1,54 +1,133 @@
 package main
 
 import (
-	"archive/tar"
+	"crypto/sha256"
+	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
 	"testing"
+	"testing/synctest"
 
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/validate"
+	"github.com/stretchr/testify/require"
 )
 
-// What comes out of an image must run as it went in.
-func TestAnImageHoldsAProgramThatRuns(t *testing.T) {
+// tiny is a release that waits to be packed: hello gets an image, plugin gets none.
+func tiny(t *testing.T) options {
+	t.Helper()
 	dir := t.TempDir()
-	program := filepath.Join(dir, "hello")
-	if err := os.WriteFile(program, []byte("#!/bin/sh\necho hello\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := pack(program, "assent", "dev", false); err != nil {
-		t.Fatal(err)
-	}
-	image, err := tarball.ImageFromPath(program+".tar", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	config, err := image.ConfigFile()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if config.OS != "linux" || len(config.Config.Entrypoint) != 1 || config.Config.Entrypoint[0] != "/hello" || config.Config.User != nobody {
-		t.Fatalf("unusable: %+v", config)
-	}
-	files := mutate.Extract(image)
-	defer func() { _ = files.Close() }()
-	r := tar.NewReader(files)
-	header, err := r.Next()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := filepath.Join(dir, "unpacked")
-	content, err := io.ReadAll(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(out, content, header.FileInfo().Mode()); err != nil {
-		t.Fatal(err)
-	}
-	if said, err := exec.Command(out).Output(); err != nil || string(said) != "hello\n" {
-		t.Fatalf("%s said %q: %v", header.Name, said, err)
-	}
+	shell(t, ".", `for a in amd64 arm64; do
+			CGO_ENABLED=0 GOOS=linux GOARCH=$a go build -buildvcs=false -ldflags=-w -o "$DIR/linux-$a/" ./testdata/hello
+			cp "$DIR/linux-$a/hello" "$DIR/linux-$a/plugin"
+		done
+		mkdir "$DIR/chart" && echo 'name: assent' > "$DIR/chart/Chart.yaml"`, "DIR="+dir)
+	return options{dir: dir, repository: "assent", tag: "1.2.3", version: "1.2.3", release: true, names: []string{"hello"}}
+}
+
+// copied is the same release in another folder.
+func copied(t *testing.T, o options) options {
+	t.Helper()
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(o.dir)))
+	o.dir = dir
+	return o
+}
+
+func TestAReleaseOfATinyProgram(t *testing.T) {
+	source := tiny(t)
+	o := copied(t, source)
+	require.NoError(t, run(o, io.Discard))
+	entry, index := unpack(t, o.dir, "hello")
+
+	t.Run("the archive has both architectures, under the name that a node asks for", func(t *testing.T) {
+		requireImage(t, index, o.dir, "hello")
+		require.Equal(t, map[string]string{
+			"io.containerd.image.name": "docker.io/assent/hello:1.2.3", "org.opencontainers.image.ref.name": "1.2.3",
+		}, entry.Annotations)
+	})
+
+	t.Run("a reader of Docker's format finds a program that anyone may run", func(t *testing.T) {
+		tag, err := name.NewTag("assent/hello:1.2.3")
+		require.NoError(t, err)
+		one, err := tarball.ImageFromPath(filepath.Join(o.dir, "hello.tar"), &tag)
+		require.NoError(t, err)
+		require.NoError(t, validate.Image(one))
+		files := filesOf(t, one)
+		require.Equal(t, read(t, o.dir, "linux-amd64/hello"), read(t, files, "hello"))
+		info, err := os.Stat(filepath.Join(files, "hello"))
+		require.NoError(t, err)
+		require.Equal(t, os.FileMode(0o755), info.Mode())
+	})
+
+	t.Run("the bill of materials names what is linked, and nothing else", func(t *testing.T) {
+		components, holds := readBill(t, o.dir)
+		module := strings.TrimSpace(shell(t, ".", "go list -m -f '{{.Path}}@{{.Version}}' github.com/google/go-containerregistry"))
+		linked := []string{"pkg:golang/stdlib@v" + strings.TrimPrefix(runtime.Version(), "go"), "pkg:golang/" + module}
+		require.Equal(t, map[string][]string{
+			"release":            {"linux-amd64/hello", "linux-amd64/plugin", "linux-arm64/hello", "linux-arm64/plugin", "assent/hello:1.2.3"},
+			"assent/hello:1.2.3": {"linux-amd64/hello", "linux-arm64/hello"},
+			"linux-amd64/hello":  linked, "linux-amd64/plugin": linked, "linux-arm64/hello": linked, "linux-arm64/plugin": linked,
+		}, holds)
+		require.Equal(t, "1.2.3", components["release"].Version)
+		require.Equal(t, entry.Digest.Hex, (*components["assent/hello:1.2.3"].Hashes)[0].Value)
+		require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(read(t, o.dir, "linux-arm64/hello"))), (*components["linux-arm64/hello"].Hashes)[0].Value)
+	})
+
+	t.Run("sha256sum accepts the checksums", func(t *testing.T) { requireChecksumsOfAllFiles(t, o.dir) })
+
+	t.Run("another folder, umask and year give the same bytes, and so does a second run", func(t *testing.T) {
+		defer syscall.Umask(syscall.Umask(0o077))
+		again := copied(t, source)
+		for range 2 {
+			// In the bubble it is the year 2000.
+			synctest.Test(t, func(t *testing.T) { require.NoError(t, run(again, io.Discard)) })
+			require.Equal(t, sums(t, o.dir), sums(t, again.dir))
+		}
+	})
+
+	t.Run("the registry gets the archive's image, but only when asked", func(t *testing.T) {
+		server, address := startRegistry(t)
+		o := copied(t, source)
+		o.repository = address + "/team"
+		require.NoError(t, run(o, io.Discard))
+		answer, err := server.Client().Get(server.URL + "/v2/team/hello/manifests/1.2.3")
+		require.NoError(t, err)
+		require.NoError(t, answer.Body.Close())
+		require.Equal(t, 404, answer.StatusCode)
+
+		o.push = true
+		require.NoError(t, run(o, io.Discard))
+		requirePushed(t, address+"/team/hello:1.2.3", o.dir, "hello")
+	})
+
+	t.Run("bad input says what to do", func(t *testing.T) {
+		for want, spoil := range map[string]func(*options){
+			"name the programs to pack":                    func(o *options) { o.names = nil },
+			"--release needs a version":                    func(o *options) { o.version = "" },
+			"linux-*/acm: build it first":                  func(o *options) { o.names = []string{"acm"} },
+			`repository "Team" and tag "1.2.3"`:            func(o *options) { o.repository = "Team" },
+			`repository "assent" and tag "1+2"`:            func(o *options) { o.tag = "1+2" },
+			"repository is empty; write them as":           func(o *options) { o.repository = "" },
+			"keep only Go programs in":                     func(o *options) { shell(t, o.dir, "cp chart/Chart.yaml linux-amd64/") },
+			"linux-arm64/hello is built for linux-amd64: ": func(o *options) { shell(t, o.dir, "cp linux-amd64/hello linux-arm64/") },
+			"build it with CGO_ENABLED=0": func(o *options) {
+				shell(t, ".", "CGO_ENABLED=1 GOOS=linux GOARCH=amd64 go build -buildvcs=false -o "+o.dir+"/linux-amd64/ ./testdata/hello")
+			},
+		} {
+			o := copied(t, source)
+			spoil(&o)
+			require.ErrorContains(t, run(o, io.Discard), want)
+			require.NoFileExists(t, filepath.Join(o.dir, "SHA256SUMS"), want)
+		}
+	})
+}
+
+func TestAPackageURLEncodesAPlus(t *testing.T) {
+	require.Equal(t, "pkg:golang/example.com/old@v2.0.0%2Bincompatible", library("example.com/old", "v2.0.0+incompatible").PackageURL)
 }

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+)
+
+// nobody is the user and group that the Deployments in config/ run as.
+const nobody = "65532:65532"
+
+// image holds one program and nothing else, for each architecture.
+type image struct {
+	ref      name.Tag
+	index    v1.ImageIndex
+	digest   v1.Hash
+	programs []program
+}
+
+func newImage(o options, programName string, programs []program) (image, error) {
+	ref, err := name.NewTag(fmt.Sprintf("%s/%s:%s", o.repository, programName, o.tag))
+	if o.repository == "" {
+		err = errors.New("the repository is empty")
+	}
+	if err != nil {
+		return image{}, fmt.Errorf("repository %q and tag %q: %w; write them as registry.example.com/assent and 1.2.3", o.repository, o.tag, err)
+	}
+	i := image{ref: ref, index: empty.Index}
+	for _, p := range programs {
+		if p.name() != programName {
+			continue
+		}
+		one, err := imageOf(o, p)
+		if err != nil {
+			return image{}, fmt.Errorf("packing %s: %w", p.path, err)
+		}
+		platform := &v1.Platform{OS: "linux", Architecture: p.architecture()}
+		i.index = mutate.AppendManifests(i.index, mutate.IndexAddendum{Add: one, Descriptor: v1.Descriptor{Platform: platform}})
+		i.programs = append(i.programs, p)
+	}
+	if len(i.programs) == 0 {
+		return image{}, fmt.Errorf("there is no %s: build it first", filepath.Join(o.dir, "linux-*", programName))
+	}
+	i.digest, err = i.index.Digest()
+	return i, err
+}
+
+// imageOf runs the program, at /<its name>.
+func imageOf(o options, p program) (v1.Image, error) {
+	layer, err := layerOf(filepath.Join(o.dir, p.path))
+	if err != nil {
+		return nil, err
+	}
+	config := v1.Config{Entrypoint: []string{"/" + p.name()}, User: nobody}
+	if o.version != "" {
+		config.Labels = map[string]string{"org.opencontainers.image.version": o.version}
+	}
+	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+	base, err = mutate.ConfigFile(base, &v1.ConfigFile{OS: "linux", Architecture: p.architecture(), Config: config, RootFS: v1.RootFS{Type: "layers"}})
+	if err != nil {
+		return nil, err
+	}
+	return mutate.AppendLayers(base, layer)
+}
+
+func layerOf(file string) (v1.Layer, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	packed := &bytes.Buffer{}
+	w := tar.NewWriter(packed)
+	if err := errors.Join(addFile(w, filepath.Base(file), 0o755, content), w.Close()); err != nil {
+		return nil, err
+	}
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed.Bytes())), nil }
+	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
+}
+
+func (i image) push() error {
+	if err := remote.WriteIndex(i.ref, i.index, remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
+		return fmt.Errorf("sending %s: %w; check the repository, and that docker login lets you write there", i.ref, err)
+	}
+	return nil
+}
