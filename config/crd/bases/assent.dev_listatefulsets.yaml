@@ -496,7 +496,7 @@ spec:
               template:
                 description: |-
                   Template of the pods, a PodTemplateSpec. It is stored as written: no defaults are added, so that an
-                  upgrade never changes its hash. Unknown fields are reported in the condition TemplateValid.
+                  upgrade never changes its hash. A field under spec that the operator does not know is passed on to the API server.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               trafficDrain:
@@ -571,7 +571,8 @@ spec:
                         need not.
                       type: boolean
                     spec:
-                      description: Spec of the claim.
+                      description: Spec of the claim. A field directly under spec
+                        that the operator does not know is passed on to the API server.
                       properties:
                         accessModes:
                           description: |-
@@ -764,6 +765,7 @@ spec:
                             PersistentVolume backing this claim.
                           type: string
                       type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     status:
                       description: Status is refused.
                       type: object

@@ -125,7 +125,8 @@ spec:
                         need not.
                       type: boolean
                     spec:
-                      description: Spec of the claim.
+                      description: Spec of the claim. A field directly under spec
+                        that the operator does not know is passed on to the API server.
                       properties:
                         accessModes:
                           description: |-
@@ -318,6 +319,7 @@ spec:
                             PersistentVolume backing this claim.
                           type: string
                       type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     status:
                       description: Status is refused.
                       type: object

@@ -23,8 +23,11 @@ type VolumeClaimTemplate struct {
 	// Annotations of the claim.
 	// +optional
 	Annotations map[string]string `json:"annotations,omitempty"`
-	// Spec of the claim.
+	// Spec of the claim. A field directly under spec that the operator does not know is passed on to the API server.
+	// +kubebuilder:pruning:PreserveUnknownFields
 	Spec corev1.PersistentVolumeClaimSpec `json:"spec"`
+	// UnknownSpec holds those fields as a JSON object; empty when there are none.
+	UnknownSpec string `json:"-"`
 	// Smaller allows the storage request to become smaller than it was. Claims that have more keep it; those that were still to grow
 	// need not.
 	// +optional

@@ -111,7 +111,7 @@ type LiStatefulSetSpec struct {
 	PodManagementPolicy appsv1.PodManagementPolicyType `json:"podManagementPolicy,omitempty"`
 
 	// Template of the pods, a PodTemplateSpec. It is stored as written: no defaults are added, so that an
-	// upgrade never changes its hash. Unknown fields are reported in the condition TemplateValid.
+	// upgrade never changes its hash. A field under spec that the operator does not know is passed on to the API server.
 	//
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Type=object

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // Pods is the narrow seam through which Pods and claims change. Every verb sends one request. All but the creating ones
@@ -24,8 +25,8 @@ func NewPods(c client.Client) *Pods { return &Pods{client: c} }
 
 // CreatePod creates a Pod. After a nil error it exists as answered, in pod. AlreadyExists is an error: the caller looks
 // who owns the one that is there.
-func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod) error {
-	if err := p.client.Create(ctx, pod); err != nil {
+func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod, fields unknown.Fields) error {
+	if err := Create(ctx, p.client, pod, fields); err != nil {
 		return fmt.Errorf("creating pod %s: %w", pod.Name, err)
 	}
 	return nil
@@ -93,8 +94,8 @@ func (p *Pods) Abandon(ctx context.Context, o client.Object, decision string) er
 }
 
 // CreateClaim creates a claim. AlreadyExists is an error: the caller looks whose the one is that is there.
-func (p *Pods) CreateClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
-	if err := p.client.Create(ctx, claim); err != nil {
+func (p *Pods) CreateClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim, fields unknown.Fields) error {
+	if err := Create(ctx, p.client, claim, fields); err != nil {
 		return fmt.Errorf("creating claim %s: %w", claim.Name, err)
 	}
 	return nil

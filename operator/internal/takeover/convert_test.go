@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -9,6 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -170,7 +177,9 @@ func TestTakeOverRefuses(t *testing.T) {
 		"db-3 is missing":             with("spec: {replicas: 3}"),
 		"db-2 is being scaled in":     with("spec: {replicas: 1}"),
 		"db is being deleted":         func(v *view) { v.statefulSet.DeletionTimestamp = &metav1.Time{} },
-		"would be lost (future)":      func(v *view) { v.unknownFields = errors.New("future") },
+		"spec.future: this field would be lost": func(v *view) {
+			v.unknown.Paths, v.written = []string{"spec.future"}, []byte(`{"spec":{"template":{}}}`)
+		},
 		"db-1 runs an older template": func(v *view) { v.pods.Items[0].Labels[appsv1.StatefulSetRevisionLabel] = "r0" },
 		"left from an earlier set":    func(v *view) { add(&v.revisions.Items, "{}") },
 		"both a StatefulSet and":      func(v *view) { v.set = withSet().set },
@@ -231,5 +240,41 @@ func TestTheStatefulSetRollsOnlyAfterItsControllerHasCountedThePods(t *testing.T
 		s, err := giveBack{}.handOver(v)
 		require.NoError(t, err)
 		require.Len(t, s.writes, writes)
+	}
+}
+
+func TestUnknownFieldsOfTemplatesGoThereAndBack(t *testing.T) {
+	first, second := withStatefulSet(), withSet()
+	require.NoError(t, first.readUnknown([]byte(
+		`{"spec":{"template":{"spec":{"containers":[{"name":"main","future":1}]}},"volumeClaimTemplates":[{"spec":{"later":{}}}]}}`)))
+	there, _ := converted(t, takeOver{}, first)
+	require.Contains(t, string(there.Set.Spec.Template.Raw), `{"future":1,"name":"main"`)
+	require.Equal(t, `{"later":{}}`, there.Set.Spec.VolumeClaimTemplates[0].UnknownSpec)
+
+	second.set.ObjectMeta, second.set.Spec = there.Set.ObjectMeta, there.Set.Spec
+	back, _ := converted(t, giveBack{}, second)
+	// The StatefulSet is made after a later look, when the set is gone and only the journal is left.
+	scheme := runtime.NewScheme()
+	require.NoError(t, errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)))
+	c := fake.NewClientBuilder().WithScheme(scheme).Build()
+	writes, err := back.store(second)
+	require.NoError(t, err)
+	require.NoError(t, writes[0].do(t.Context(), c))
+	later, err := look(t.Context(), c, "", "db")
+	require.NoError(t, err)
+	next, err := giveBack{}.handOver(later)
+	require.NoError(t, err)
+	var sent, printed strings.Builder
+	require.NoError(t, next.writes[0].do(t.Context(), interceptor.NewClient(c, interceptor.Funcs{
+		Create: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.CreateOption) error {
+			text, err := yaml.Marshal(o.(*unstructured.Unstructured).Object["spec"])
+			sent.Write(text)
+			return err
+		},
+	})))
+	require.NoError(t, printManifests(&printed, later, later.journal.target()))
+	for _, text := range []string{sent.String(), printed.String()} {
+		require.Contains(t, text, "future: 1")
+		require.Contains(t, text, "later: {}")
 	}
 }

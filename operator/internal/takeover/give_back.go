@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"context"
 	"slices"
 	"strconv"
 
@@ -11,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
 )
 
 const (
@@ -52,7 +54,8 @@ func (giveBack) handOver(v *view) (step, error) {
 	if v.statefulSet == nil {
 		want.Labels = foreign(want.Labels)
 		want.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
-		return step{writes: []write{create(want)}}, nil
+		whole := func(ctx context.Context, c client.Client) error { return kube.Create(ctx, c, want, v.unknown) }
+		return step{writes: []write{{"create " + describe(want), whole}}}, nil
 	}
 	if s := markUpToDate(v); len(s.writes) > 0 || s.waitsFor != "" {
 		return s, nil

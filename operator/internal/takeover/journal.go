@@ -23,6 +23,8 @@ type journal struct {
 	// The new owner is either Set or StatefulSet.
 	Set         *v1alpha1.LiStatefulSet `json:"set,omitempty"`
 	StatefulSet *appsv1.StatefulSet     `json:"statefulSet,omitempty"`
+	// Templates are those of the StatefulSet as written, if they have unknown fields.
+	Templates json.RawMessage `json:"templates,omitempty"`
 
 	// Claims of the old StatefulSet, with their indices.
 	Claims map[string]int32 `json:"claims,omitempty"`

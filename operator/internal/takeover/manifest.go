@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
@@ -70,7 +69,7 @@ func printManifests(out io.Writer, v *view, owner client.Object) error {
 
 // manifest is an object without what the API server or an autoscaler writes.
 func manifest(v *view, o client.Object) (*unstructured.Unstructured, error) {
-	all, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
+	all, err := v.unknownOf(o).AddTo(o)
 	if err != nil {
 		return nil, fmt.Errorf("converting %s: %w", describe(o), err)
 	}

@@ -11,6 +11,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/internal/kube"
 )
 
 const pollInterval = 250 * time.Millisecond
@@ -114,7 +116,7 @@ func (m *move) begin(ctx context.Context, v *view) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if err := m.try(ctx, j.target(), r); err != nil {
+	if err := m.try(ctx, v, j.target(), r); err != nil {
 		return false, err
 	}
 	if j.Set != nil && len(r.refusals) == 0 {
@@ -150,11 +152,11 @@ func (m *move) callOff(ctx context.Context, v *view) error {
 }
 
 // try asks the API server whether it takes the new owner. The name is another one: the real one is not free yet.
-func (m *move) try(ctx context.Context, target client.Object, r *report) error {
+func (m *move) try(ctx context.Context, v *view, target client.Object, r *report) error {
 	o := target.DeepCopyObject().(client.Object)
 	o.SetName("")
 	o.SetGenerateName("dry-run-")
-	err := m.Client.Create(ctx, o, client.DryRunAll, client.FieldValidation("Strict"))
+	err := kube.Create(ctx, m.Client, o, v.unknownOf(o), client.DryRunAll, client.FieldValidation("Strict"))
 	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err) {
 		r.refuse("the API server would not take the %s; correct what it names: %v", kindOf(o), err)
 		return nil

@@ -27,6 +27,9 @@ func (t takeOver) convert(v *view, r *report) (*journal, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := takeUnknown(v, set, r); err != nil {
+		return nil, fmt.Errorf("converting unknown fields: %w", err)
+	}
 	checkOldOwner(v, old, r)
 	checkStatefulSet(v, r)
 	checkStatefulSetPods(v, set, r)
@@ -134,9 +137,6 @@ func toTemplate(old *appsv1.StatefulSet, r *report) ([]byte, error) {
 func checkStatefulSet(v *view, r *report) {
 	if len(v.name) > longestName {
 		r.refuse("metadata.name: a LiStatefulSet's has at most %d characters; keep the StatefulSet and guard it", longestName)
-	}
-	if v.unknownFields != nil {
-		r.refuse("it has fields that would be lost (%v); remove them, or use a newer Assent", v.unknownFields)
 	}
 	if old := v.statefulSet; old.Status.ObservedGeneration != old.Generation {
 		r.refuse("Kubernetes has not taken up its last edit; wait for kubectl rollout status")

@@ -40,7 +40,11 @@ func (giveBack) convert(v *view, r *report) (*journal, error) {
 	checkOldOwner(v, set, r)
 	checkSet(set, template, r)
 	checkSetPods(v, next, r)
-	return &journal{Command: commandGiveBack, From: set.UID, StatefulSet: next}, noteLostFields(set, next, r)
+	j := &journal{Command: commandGiveBack, From: set.UID, StatefulSet: next}
+	if err := giveUnknown(v, template, j); err != nil {
+		return nil, fmt.Errorf("converting unknown fields: %w", err)
+	}
+	return j, noteLostFields(set, next, r)
 }
 
 // toStatefulSet is the StatefulSet that makes the same pods and claims as the set.

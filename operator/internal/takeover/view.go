@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,6 +21,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // view is one look at everything that a move concerns. What does not exist is nil.
@@ -27,8 +29,9 @@ type view struct {
 	namespace, name string
 
 	statefulSet *appsv1.StatefulSet
-	// unknownFields are those of the StatefulSet's spec that this program would lose.
-	unknownFields error
+	// unknown are the fields that the StatefulSet has, or is to get, and that its Go type lacks. They are found in written.
+	unknown unknown.Fields
+	written []byte
 	// The LiStatefulSet of the name is either a real set or the guard's stand-in.
 	set, standIn *v1alpha1.LiStatefulSet
 	journal      *journal
@@ -76,11 +79,13 @@ func (v *view) readOwners(ctx context.Context, reads *kube.Reads) (err error) {
 	raw.SetGroupVersionKind(statefulSetKind)
 	if reads.Get(ctx, v.name, raw) {
 		v.statefulSet = &appsv1.StatefulSet{}
-		convert := runtime.DefaultUnstructuredConverter
-		if err := convert.FromUnstructured(raw.Object, v.statefulSet); err != nil {
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw.Object, v.statefulSet); err != nil {
 			return fmt.Errorf("reading StatefulSet %s: %w", v.name, err)
 		}
-		v.unknownFields = convert.FromUnstructuredWithValidation(map[string]any{"spec": raw.Object["spec"]}, &appsv1.StatefulSet{}, true)
+		written, err := json.Marshal(map[string]any{"spec": raw.Object["spec"]})
+		if err := errors.Join(err, v.readUnknown(written)); err != nil {
+			return err
+		}
 	}
 	switch set := (&v1alpha1.LiStatefulSet{}); {
 	case !reads.Get(ctx, v.name, set):
@@ -91,7 +96,9 @@ func (v *view) readOwners(ctx context.Context, reads *kube.Reads) (err error) {
 	}
 	if stored := (&corev1.ConfigMap{}); reads.Get(ctx, journalName(v.name), stored) {
 		v.stored = stored
-		v.journal, err = readJournal(stored)
+		if v.journal, err = readJournal(stored); err == nil && v.journal.Templates != nil {
+			err = v.readUnknown(v.journal.Templates)
+		}
 	}
 	return errors.Join(reads.Err, err)
 }

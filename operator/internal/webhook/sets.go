@@ -23,7 +23,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
 	plan "assent.dev/assent/operator/internal/plan/admission"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // dryRunLimit is how long trying out a template may take; what is not known by then is known when the first Pod is
@@ -152,15 +154,35 @@ func (s *sets) try(ctx context.Context, set *v1alpha1.LiStatefulSet, v *plan.Ver
 		t := v.Templates[path]
 		pod := &corev1.Pod{ObjectMeta: *t.ObjectMeta.DeepCopy(), Spec: t.Spec}
 		pod.Name, pod.GenerateName, pod.Namespace = "", set.Name+"-", set.Namespace
-		err := s.Writer.Create(ctx, pod, client.DryRunAll)
-		switch {
-		case apierrors.IsInvalid(err):
-			v.Problems = append(v.Problems, causes(path, err)...)
-		case apierrors.IsForbidden(err):
-			v.Warnings = append(v.Warnings, fmt.Sprintf("%s: a pod of it would be refused now: %v", path, err))
-		case err != nil:
-			log.FromContext(ctx).Info("a template could not be tried out", "field", path, "error", err.Error())
+		judge(ctx, v, path, "pod", kube.Create(ctx, s.Writer, pod, t.Unknown, client.DryRunAll))
+	}
+	for _, path := range slices.Sorted(maps.Keys(v.Claims)) {
+		claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{GenerateName: set.Name + "-", Namespace: set.Namespace}, Spec: v.Claims[path].Spec}
+		fields, err := unknown.OfClaim(v.Claims[path])
+		if err == nil {
+			err = kube.Create(ctx, s.Writer, claim, fields, client.DryRunAll)
 		}
+		judge(ctx, v, path, "claim", err)
+	}
+}
+
+// judge adds the answer to a dry run to the verdict.
+func judge(ctx context.Context, v *plan.Verdict, path, kind string, err error) {
+	if err == nil {
+		return
+	}
+	// The API server names unknown fields in its text alone (strictDecodingError in k8s.io/apimachinery).
+	switch _, fields, strict := strings.Cut(err.Error(), "strict decoding error: "); {
+	case apierrors.IsBadRequest(err) && strict:
+		v.Problems = append(v.Problems, fmt.Sprintf("%s: %s; correct or remove the field", path, fields))
+	case apierrors.IsBadRequest(err) && strings.Contains(err.Error(), "cannot be handled as"): // a new field has a value of the wrong type
+		v.Problems = append(v.Problems, fmt.Sprintf("%s: %v", path, err))
+	case apierrors.IsInvalid(err):
+		v.Problems = append(v.Problems, causes(path, err)...)
+	case apierrors.IsForbidden(err):
+		v.Warnings = append(v.Warnings, fmt.Sprintf("%s: a %s of it would be refused now: %v", path, kind, err))
+	default:
+		log.FromContext(ctx).Info("a template could not be tried out", "field", path, "error", err.Error())
 	}
 }
 

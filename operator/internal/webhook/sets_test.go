@@ -26,6 +26,11 @@ func TestASetIsRefusedInWordsThatNameTheFieldAndWhatToWrite(t *testing.T) {
 	}{
 		"what the plan sees": {template(`{"spec":{"containers":[{"name":"a","image":"a","volumeMounts":[{"name":"data","mountPath":"/a"}]}]}}`),
 			`spec.template.spec.containers[0].volumeMounts[0].name: there is no volume "data"; add it to spec.volumeClaimTemplates or to spec.template.spec.volumes (there are none yet)`},
+		"a misspelled field": {template(`{"spec":{"containers":[{"name":"a","imgae":"a"}]}}`),
+			`spec.template: unknown field "spec.containers[0].imgae"; correct or remove the field`},
+		"a misspelled field of a claim": {func(s *v1alpha1.LiStatefulSetSpec) {
+			s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data", UnknownSpec: `{"storageClass":"fast"}`}}
+		}, `spec.volumeClaimTemplates[data]: unknown field "spec.storageClass"; correct or remove the field`},
 		"what only the API server knows": {template(`{"spec":{"containers":[{"name":"A","image":"a"},{"name":"b"}]}}`),
 			`spec.template.spec.containers[0].name: Invalid value: "A": a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', ` +
 				`and must start and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?'); and ` +

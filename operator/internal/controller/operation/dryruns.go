@@ -78,13 +78,13 @@ func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod) (s
 	if err != nil {
 		return fmt.Sprintf("Revision %s does not exist", spod.Spec.Revision), client.IgnoreNotFound(err)
 	}
-	pod, err := statefulpod.ToPod(spod, revision)
+	pod, fields, err := statefulpod.ToPod(spod, revision)
 	if err != nil {
 		return err.Error(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, dryRunLimit)
 	defer cancel()
-	err = c.deps.Writer.Create(ctx, pod, client.DryRunAll)
+	err = kube.Create(ctx, c.deps.Writer, pod, fields, client.DryRunAll)
 	switch {
 	case err == nil, apierrors.IsAlreadyExists(err): // whoever admits Pods is asked before the name is looked up
 	case kube.IsOverQuota(err): // the old Pod gives its share back

@@ -36,7 +36,7 @@ func (c *Controller) admitted(ctx context.Context, in *plan.Input) error {
 		in.Admitted = pod.(*corev1.Pod)
 		return nil
 	}
-	pod, err := plan.ToPod(in.StatefulPod, in.Revision)
+	pod, fields, err := plan.ToPod(in.StatefulPod, in.Revision)
 	if err != nil {
 		return nil //nolint:nilerr // the plan reads the same template, and says so
 	}
@@ -45,7 +45,7 @@ func (c *Controller) admitted(ctx context.Context, in *plan.Input) error {
 	asked := pod.Spec.DeepCopy()
 	ctx, cancel := context.WithTimeout(ctx, admissionLimit)
 	defer cancel()
-	switch err := c.deps.Writer.Create(ctx, pod, client.DryRunAll); {
+	switch err := kube.Create(ctx, c.deps.Writer, pod, fields, client.DryRunAll); {
 	case err == nil:
 		in.Admitted = pod
 		if kept(asked.Containers, pod.Spec.Containers) && kept(asked.InitContainers, pod.Spec.InitContainers) {

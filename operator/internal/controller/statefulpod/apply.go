@@ -30,7 +30,11 @@ func (c *Controller) applyLive(ctx context.Context, in plan.Input, p plan.Plan) 
 // apply does the one thing that the plan names.
 func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) error {
 	for _, claim := range p.CreateClaims {
-		if err := c.count("create-claim", c.pods.CreateClaim(ctx, claim)); err != nil {
+		fields, err := plan.UnknownOfClaim(in.StatefulPod, claim.Name)
+		if err != nil {
+			return fmt.Errorf("reading the template of claim %s: %w", claim.Name, err)
+		}
+		if err := c.count("create-claim", c.pods.CreateClaim(ctx, claim, fields)); err != nil {
 			return err
 		}
 	}
@@ -79,7 +83,7 @@ func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) err
 	}
 	switch p.Verb {
 	case plan.CreatePod:
-		return c.noting(p.Pod, func(ctx context.Context) error { return c.pods.CreatePod(ctx, p.Pod) })
+		return c.noting(p.Pod, func(ctx context.Context) error { return c.pods.CreatePod(ctx, p.Pod, p.Unknown) })
 	case plan.DeletePod, plan.ClearPod:
 		return func(ctx context.Context) error { return c.pods.DeletePod(ctx, in.Pod, false) }
 	case plan.ForcePod:

@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/hardcap"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/override"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // Edit is a LiStatefulSet that somebody writes.
@@ -40,13 +41,21 @@ type Verdict struct {
 	// Warnings are for whoever writes it.
 	Warnings []string
 	// Templates that are new here and can be read, by field: worth trying out on the API server.
-	Templates map[string]corev1.PodTemplateSpec
+	Templates map[string]Template
+	// Claims are the claim templates whose unknown fields are new here, by field. Only the API server can check those.
+	Claims map[string]*v1alpha1.VolumeClaimTemplate
+}
+
+// Template is a pod template with the volumes of the set's claims.
+type Template struct {
+	corev1.PodTemplateSpec
+	Unknown unknown.Fields
 }
 
 // Review looks at everything that the edit changes, and at nothing else: what was let in once, by an earlier version or
 // while nobody looked, never stands in the way of another edit.
 func Review(e Edit) Verdict {
-	r := &review{Edit: e, out: Verdict{Templates: map[string]corev1.PodTemplateSpec{}}}
+	r := &review{Edit: e, out: Verdict{Templates: map[string]Template{}, Claims: map[string]*v1alpha1.VolumeClaimTemplate{}}}
 	if r.created = e.Old == nil; r.created {
 		r.Old = &v1alpha1.LiStatefulSet{}
 	}
@@ -54,7 +63,7 @@ func Review(e Edit) Verdict {
 		r.breakGlass()
 	}
 	if !e.Set.StandsIn() && !reflect.DeepEqual(r.Old.Spec, e.Set.Spec) {
-		for _, check := range []func(){r.namesake, r.acm, r.templates, r.canaries, r.clientService, r.budget} {
+		for _, check := range []func(){r.namesake, r.acm, r.templates, r.claims, r.canaries, r.clientService, r.budget} {
 			check()
 		}
 	}
@@ -128,6 +137,18 @@ func (r *review) templates() {
 	}
 }
 
+func (r *review) claims() {
+	for i := range r.Set.Spec.VolumeClaimTemplates {
+		t := &r.Set.Spec.VolumeClaimTemplates[i]
+		same := func(old v1alpha1.VolumeClaimTemplate) bool {
+			return old.Name == t.Name && old.UnknownSpec == t.UnknownSpec
+		}
+		if t.UnknownSpec != "" && !slices.ContainsFunc(r.Old.Spec.VolumeClaimTemplates, same) {
+			r.out.Claims["spec.volumeClaimTemplates["+t.Name+"]"] = t
+		}
+	}
+}
+
 // template reads one; nil when it cannot be used. What is wrong with an old one is not said again.
 func (r *review) template(path string, raw, old []byte) *corev1.PodTemplateSpec {
 	t, err := listatefulset.ReadTemplateAt(path, raw)
@@ -143,7 +164,7 @@ func (r *review) template(path string, raw, old []byte) *corev1.PodTemplateSpec 
 	}
 	if changed || !reflect.DeepEqual(r.Set.Spec.VolumeClaimTemplates, r.Old.Spec.VolumeClaimTemplates) {
 		if r.mounts(path, &t.Decoded) {
-			r.out.Templates[path] = r.withClaims(t.Decoded)
+			r.out.Templates[path] = Template{r.withClaims(t.Decoded), t.Unknown}
 		}
 	}
 	return &t.Decoded

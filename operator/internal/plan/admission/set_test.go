@@ -68,8 +68,8 @@ var refused = map[string]struct {
 }{
 	"a template that is none": {written(`{containers: [{name: main}]}`),
 		[]string{`spec.template: unknown field "containers"; correct or remove the field`}},
-	"a misspelled field": {written(`{spec: {containers: [{name: main, imgae: "db:1"}]}}`),
-		[]string{`spec.template: unknown field "spec.containers[0].imgae"; correct or remove the field`}},
+	"a misspelled field": {written(`{metadata: {lables: {a: b}}, spec: {containers: [{name: main, image: "db:1"}]}}`),
+		[]string{`spec.template: unknown field "metadata.lables"; correct or remove the field`}},
 	"a canary's template": {func(s *set) {
 		s.Spec.Canaries = []v1alpha1.Canary{{Name: "new", Count: ptr.To[int32](1), Template: template(`{spec: {}}`)}}
 	}, []string{"spec.canaries[new].template.spec.containers: at least one container is needed"}},

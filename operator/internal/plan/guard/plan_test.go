@@ -146,3 +146,14 @@ func TestADeleteMustStillDoWhatWasApproved(t *testing.T) {
 		require.Equal(t, c.scaleIn, DoesAsGranted(in.Workload, in.Set, pod), name)
 	}
 }
+
+// The API server is asked about a pod's successor with this template. Without its source, the variable would be refused.
+func TestTheStandInKeepsUnknownFieldsOfTheTemplate(t *testing.T) {
+	w := statefulSet(t, nil)
+	variable := map[string]any{"name": "A", "valueFrom": map[string]any{"future": "x"}}
+	containers := []any{map[string]any{"name": "main", "env": []any{variable}}}
+	require.NoError(t, unstructured.SetNestedSlice(w.Object, containers, "spec", "template", "spec", "containers"))
+	in := running(w)
+	settle(t, &in)
+	require.Contains(t, string(in.Set.Spec.Template.Raw), `"valueFrom":{"future":"x"}`)
+}

@@ -8,11 +8,14 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // NoRule is the problem of a cluster without the admission policy.
@@ -48,6 +51,10 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	}
 	if in.Set != nil && in.Set.Spec.Guards.Revision == g.Revision {
 		set.Spec.Template = in.Set.Spec.Template // the API server stores the same template in other bytes
+	} else if w.statefulSet != nil {
+		if raw, err := w.template(); err == nil {
+			set.Spec.Template.Raw = raw
+		}
 	}
 	return set
 }
@@ -70,11 +77,26 @@ func fromStatefulSet(s *appsv1.StatefulSet, into *spec) {
 		c := &s.Spec.VolumeClaimTemplates[i]
 		into.VolumeClaimTemplates = append(into.VolumeClaimTemplates, v1alpha1.VolumeClaimTemplate{Name: c.Name, Spec: c.Spec})
 	}
+}
+
+// template is the StatefulSet's pod template. It keeps unknown fields: without them the API server may refuse the successor.
+func (w *Workload) template() ([]byte, error) {
+	written, _, err := unstructured.NestedFieldNoCopy(w.Object, "spec", "template")
+	if err != nil {
+		return nil, err
+	}
+	raw, err := json.Marshal(written)
+	if err != nil {
+		return nil, err
+	}
+	template := &corev1.PodTemplateSpec{}
+	fields, err := unknown.Decode(raw, template)
+	if err != nil {
+		return nil, err
+	}
 	// Charts put their common labels on the pods too, ours included.
-	template, ours := s.Spec.Template.DeepCopy(), func(key, _ string) bool { return strings.HasPrefix(key, optionPrefix) }
+	ours := func(key, _ string) bool { return strings.HasPrefix(key, optionPrefix) }
 	maps.DeleteFunc(template.Labels, ours)
 	maps.DeleteFunc(template.Annotations, ours)
-	if raw, err := json.Marshal(template); err == nil {
-		into.Template.Raw = raw
-	}
+	return fields.Encode(template)
 }

@@ -2,6 +2,7 @@ package inplace
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -9,6 +10,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // resizable are the resources that can change on a Pod that exists.
@@ -20,18 +23,20 @@ var resizable = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 func Possible(from, to runtime.RawExtension) (ok bool, why string) {
 	var fixed [2]map[string]any
 	var typed [2]corev1.PodTemplateSpec
+	var fields [2]unknown.Fields
 	for i, raw := range [][]byte{from.Raw, to.Raw} {
 		d := json.NewDecoder(bytes.NewReader(raw))
 		d.UseNumber()
 		if err := d.Decode(&fixed[i]); err != nil {
 			return false, fmt.Sprintf("a template cannot be read: %v", err)
 		}
-		if err := json.Unmarshal(raw, &typed[i]); err != nil {
+		var err error
+		if fields[i], err = unknown.Decode(raw, &typed[i]); err != nil {
 			return false, fmt.Sprintf("a template cannot be read: %v", err)
 		}
 		dropChangeable(fixed[i])
 	}
-	if path := difference("", fixed[0], fixed[1]); path != "" {
+	if path := cmp.Or(difference("", fixed[0], fixed[1]), unknown.Difference(fields[0], fields[1])); path != "" {
 		return false, path + " differs"
 	}
 	return resizePossible(&typed[0].Spec, &typed[1].Spec)

@@ -35,6 +35,8 @@ func TestOnlyImagesCPUMemoryLabelsAndAnnotationsChangeInPlace(t *testing.T) {
 			`{"spec":{"containers":[{"name":"main","env":[{"name":"X","value":"1"}]}],"serviceAccountName":"a"}}`,
 			`{"spec":{"containers":[{"name":"main","env":[{"name":"X","value":"2"}]}],"serviceAccountName":"b"}}`,
 			"spec.containers[main].env[X].value differs"},
+		"an unknown field without members": {
+			`{"spec":{"containers":[{"name":"main"}]}}`, `{"spec":{"containers":[{"name":"main"}],"future":{}}}`, "spec.future differs"},
 		"one container more": {
 			`{"spec":{"containers":[{"name":"main"}]}}`, `{"spec":{"containers":[{"name":"main"},{"name":"more"}]}}`,
 			"spec.containers differs"},

@@ -1,7 +1,6 @@
 package listatefulset
 
 import (
-	"encoding/json"
 	"maps"
 	"regexp"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // restartKey matches the annotation of kubectl rollout restart, kubectl.kubernetes.io/restartedAt, and its imitations.
@@ -23,17 +23,17 @@ func restartMark(key, value string) bool {
 }
 
 // unmarkedIs says whether a Revision is the wanted template, but for restart marks that the template has lost.
-func unmarkedIs(r *v1alpha1.Revision, want *corev1.PodTemplateSpec) bool {
+func unmarkedIs(r *v1alpha1.Revision, want *Template) bool {
 	have := &corev1.PodTemplateSpec{}
-	if err := json.Unmarshal(r.Spec.Template.Raw, have); err != nil {
+	if fields, err := unknown.Decode(r.Spec.Template.Raw, have); err != nil || unknown.Difference(fields, want.Unknown) != "" {
 		return false
 	}
 	before := len(have.Annotations)
 	maps.DeleteFunc(have.Annotations, func(key, value string) bool {
-		_, kept := want.Annotations[key]
+		_, kept := want.Decoded.Annotations[key]
 		return !kept && restartMark(key, value)
 	})
-	return len(have.Annotations) < before && equality.Semantic.DeepEqual(have, want)
+	return len(have.Annotations) < before && equality.Semantic.DeepEqual(have, &want.Decoded)
 }
 
 // orMarked also counts the pods as up to date that differ by lost restart marks only. Unused Revisions are left out, so
@@ -44,7 +44,7 @@ func (a *archive) orMarked(r revision) revision {
 		used[a.in.StatefulPods[i].Spec.Revision] = true
 	}
 	for name := range used {
-		if have := a.byName[name]; have != nil && !r.equal[name] && unmarkedIs(have, &r.template.Decoded) {
+		if have := a.byName[name]; have != nil && !r.equal[name] && unmarkedIs(have, &r.template) {
 			r.equal[name] = true
 		}
 	}

@@ -108,6 +108,18 @@ func TestA10_OnlyALostRestartMarkRestartsNobody(t *testing.T) {
 	}
 }
 
+func TestALostRestartMarkHidesNoChangeOfAnUnknownField(t *testing.T) {
+	with := func(annotations string, future int) func(*v1alpha1.LiStatefulSetSpec) {
+		return func(s *v1alpha1.LiStatefulSetSpec) {
+			s.Template.Raw = fmt.Appendf(nil, `{"metadata":{"annotations":{%s}},"spec":{"containers":[{"name":"main"}],"future":%d}}`, annotations, future)
+		}
+	}
+	w := set("db", 1, "a").edit(with(`"kubectl.kubernetes.io/restartedAt":"monday"`, 1)).settle()
+	before := w.StatefulPods[0].Spec.Revision
+	require.Equal(t, before, w.edit(with("", 1)).settle().StatefulPods[0].Spec.Revision)
+	require.NotEqual(t, before, w.edit(with("", 2)).settle().StatefulPods[0].Spec.Revision)
+}
+
 func TestEveryRevisionOfTheLongestNameFitsIntoALabel(t *testing.T) {
 	names := map[string]bool{}
 	for attempt := range 12 {

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	kjson "sigs.k8s.io/json"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // Template is a pod template that can be used.
@@ -22,12 +22,14 @@ type Template struct {
 	Canonical []byte
 	// Decoded is the same as the API's type.
 	Decoded corev1.PodTemplateSpec
+	// Unknown is what that type lacks: fields of a newer Kubernetes, or typos. All are under spec.
+	Unknown unknown.Fields
 }
 
 // reservedPrefix precedes the labels and annotations that are ours.
 const reservedPrefix = "assent.dev/"
 
-// ReadTemplate decodes spec.template strictly. The error is for the user: it names the field and says what to do.
+// ReadTemplate decodes spec.template. The error is for the user: it names the field and says what to do.
 func ReadTemplate(raw []byte) (Template, error) { return ReadTemplateAt("spec.template", raw) }
 
 // ReadTemplateAt decodes the template at a path, such as spec.canaries[new].template, as ReadTemplate does.
@@ -37,12 +39,14 @@ func ReadTemplateAt(path string, raw []byte) (Template, error) {
 		return Template{}, fmt.Errorf("%s: %w", path, err)
 	}
 	t := Template{Canonical: canonical}
-	strict, err := kjson.UnmarshalStrict(canonical, &t.Decoded)
-	if err != nil {
+	if t.Unknown, err = unknown.Decode(canonical, &t.Decoded); err != nil {
 		return Template{}, fmt.Errorf("%s: %w", path, err)
 	}
-	if len(strict) > 0 {
-		return Template{}, fmt.Errorf("%s: %w; correct or remove the field", path, errors.Join(strict...))
+	// Only fields under spec reach the API server. Without containers, a misspelled name is the likely cause.
+	for _, field := range t.Unknown.Paths {
+		if !strings.HasPrefix(field, "spec.") || len(t.Decoded.Spec.Containers) == 0 {
+			return Template{}, fmt.Errorf("%s: unknown field %q; correct or remove the field", path, field)
+		}
 	}
 	return t, check(path, &t.Decoded)
 }

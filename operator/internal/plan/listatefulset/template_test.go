@@ -10,12 +10,12 @@ import (
 
 func TestATemplateThatCannotBeUsedNamesTheFieldAndWhatToWrite(t *testing.T) {
 	for raw, want := range map[string]string{
-		``:    "spec.template: reading JSON: EOF",
-		`[]`:  "spec.template: an object is needed",
-		`{}`:  "spec.template.spec.containers: at least one container is needed",
-		`{}1`: "spec.template: more than one JSON value",
-		`{"spec":{"containers":[{"name":"a","imag":"b"}]}}`:                                   `unknown field "spec.containers[0].imag"; correct or remove the field`,
-		`{"spec":{"containers":{"name":"a"}}}`:                                                "cannot unmarshal object into Go struct field",
+		``:                                      "spec.template: reading JSON: EOF",
+		`[]`:                                    "spec.template: an object is needed",
+		`{}`:                                    "spec.template.spec.containers: at least one container is needed",
+		`{}1`:                                   "spec.template: more than one JSON value",
+		`{"spec":{"container":[{"name":"a"}]}}`: `unknown field "spec.container"; correct or remove the field`,
+		`{"spec":{"containers":{"name":"a"}}}`:  "cannot unmarshal object into Go struct field",
 		`{"spec":{"restartPolicy":"Never","containers":[{"name":"a"}]}}`:                      "spec.template.spec.restartPolicy: Never is not possible here; write Always",
 		`{"metadata":{"labels":{"assent.dev/set":"x"}},"spec":{"containers":[{"name":"a"}]}}`: "spec.template.metadata.labels[assent.dev/set]",
 	} {

@@ -205,7 +205,7 @@ func (p *planner) emptied(s *v1alpha1.StatefulPod, node string) bool {
 	}
 	pod := p.Pods[s.Name]
 	if r := p.Revisions[s.Spec.Revision]; pod == nil && r != nil {
-		if made, err := statefulpod.ToPod(s, r); err == nil {
+		if made, _, err := statefulpod.ToPod(s, r); err == nil {
 			pod = made
 		}
 	}

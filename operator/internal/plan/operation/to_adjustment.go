@@ -32,6 +32,9 @@ func (w *world) adjust(p *Plan) {
 		if c == nil {
 			c = w.resize(s)
 		}
+		if c == nil {
+			c = w.followUnknown(s)
+		}
 		if c != nil {
 			next := s.DeepCopy()
 			c.apply(&next.Spec)
@@ -185,6 +188,23 @@ func (w *world) resize(s *v1alpha1.StatefulPod) *change {
 			s.Claims[c].Spec.Resources = *wanted.Spec.Resources.DeepCopy()
 		}
 	}}
+}
+
+// followUnknown takes over the unknown fields of claims from the set, for claims that are still to be made. No rule keeps
+// a typo out while the webhook is down, so its correction has to arrive.
+func (w *world) followUnknown(s *v1alpha1.StatefulPod) *change {
+	set := w.sets[s.Spec.Set]
+	if set == nil {
+		return nil
+	}
+	for c := range s.Spec.Claims {
+		for t := range set.Spec.VolumeClaimTemplates {
+			if mine, wanted := &s.Spec.Claims[c], &set.Spec.VolumeClaimTemplates[t]; mine.Name == wanted.Name && mine.UnknownSpec != wanted.UnknownSpec {
+				return &change{"the set's claim template has other fields", func(s *v1alpha1.StatefulPodSpec) { s.Claims[c].UnknownSpec = wanted.UnknownSpec }}
+			}
+		}
+	}
+	return nil
 }
 
 // growing counts the StatefulPods of a set whose claims are on their way to a larger size.

@@ -36,7 +36,7 @@ func TestA01APodThatNobodyOwnsIsKeptIfItIsAsTheStatefulPodsWouldBe(t *testing.T)
 	restored := func(change func(*corev1.Pod)) Plan {
 		l := statefulPod().claims("data").claim("data-db-0")
 		l.StatefulPod.OwnerReferences = []metav1.OwnerReference{{UID: "set"}}
-		made, err := ToPod(l.StatefulPod, l.Revision)
+		made, _, err := ToPod(l.StatefulPod, l.Revision)
 		require.NoError(t, err)
 		made.OwnerReferences = nil
 		change(made)

@@ -30,7 +30,7 @@ func placeholder(t *testing.T, volumes ...corev1.PersistentVolume) (next, asks *
 	l := statefulPod().claims("data")
 	l.StatefulPod.Spec.AvoidNodes = []string{"n1"}
 	l.Revision.Spec.Template.Raw = []byte(demanding)
-	next, err := ToPod(l.StatefulPod, l.Revision)
+	next, _, err := ToPod(l.StatefulPod, l.Revision)
 	require.NoError(t, err)
 	asks, err = ToPlaceholder(l.StatefulPod, l.Revision, volumes)
 	require.NoError(t, err)

@@ -32,12 +32,12 @@ func create(in Input, p *Plan) {
 	if p.Wait != "" {
 		return
 	}
-	pod, err := ToPod(in.StatefulPod, in.Revision)
+	pod, fields, err := ToPod(in.StatefulPod, in.Revision)
 	if err != nil {
 		p.wait(err.Error())
 		return
 	}
-	p.Verb, p.Pod = CreatePod, pod
+	p.Verb, p.Pod, p.Unknown = CreatePod, pod, fields
 	p.Restores = p.Decision == "" && !Removing(g)
 }
 

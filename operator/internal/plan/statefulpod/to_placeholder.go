@@ -31,7 +31,7 @@ func PlaceholderName(spod string) string { return spod + "-place" }
 // present one runs. To the scheduler it is like that one; it has no volumes, no labels that anybody selects, and an
 // image that cannot exist. The volumes that the next Pod finds again say where it can be.
 func ToPlaceholder(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, volumes []corev1.PersistentVolume) (*corev1.Pod, error) {
-	next, err := ToPod(spod, revision)
+	next, _, err := ToPod(spod, revision) // an unknown field may need a volume, or make the placeholder count as a member
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package statefulpod
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // Environment variables that every container gets, before the template's own, so that those may refer to them. Zone and
@@ -28,11 +28,13 @@ const (
 	EnvNode        = "ASSENT_NODE"
 )
 
-// ToPod makes the StatefulPod's Pod from the approved Revision. It errs if the Revision's template is no pod template.
-func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod, error) {
+// ToPod makes the StatefulPod's Pod from the approved Revision, and returns the fields that the Pod's type lacks. It errs if
+// the Revision's template is no pod template.
+func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod, unknown.Fields, error) {
 	template := corev1.PodTemplateSpec{}
-	if err := json.Unmarshal(revision.Spec.Template.Raw, &template); err != nil {
-		return nil, fmt.Errorf("reading the template of Revision %s: %w", revision.Name, err)
+	fields, err := unknown.Decode(revision.Spec.Template.Raw, &template)
+	if err != nil {
+		return nil, fields, fmt.Errorf("reading the template of Revision %s: %w", revision.Name, err)
 	}
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -56,7 +58,7 @@ func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod
 	if spod.Spec.Gated && !Gated(pod) {
 		pod.Spec.ReadinessGates = append(pod.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: v1alpha1.GateInService})
 	}
-	return pod, nil
+	return pod, fields, nil
 }
 
 // setNames gives the Pod its DNS name. A StatefulPod without a subdomain was made by a release that ignored the names in

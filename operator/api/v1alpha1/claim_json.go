@@ -1,0 +1,70 @@
+package v1alpha1
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// plainClaim is a VolumeClaimTemplate without its methods.
+type plainClaim VolumeClaimTemplate
+
+// knownOfClaims numbers the fields of a claim's spec that k8s.io/api knows, by their JSON names.
+var knownOfClaims = func() map[string]int {
+	names := map[string]int{}
+	for at, f := range reflect.VisibleFields(reflect.TypeFor[corev1.PersistentVolumeClaimSpec]()) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		names[name] = at
+	}
+	return names
+}()
+
+// UnmarshalJSON keeps in UnknownSpec what Spec has no field for.
+func (t *VolumeClaimTemplate) UnmarshalJSON(raw []byte) error {
+	read := struct {
+		plainClaim
+		Spec map[string]json.RawMessage `json:"spec"`
+	}{}
+	if err := json.Unmarshal(raw, &read); err != nil {
+		return err
+	}
+	*t = VolumeClaimTemplate(read.plainClaim)
+	spec := reflect.ValueOf(&t.Spec).Elem()
+	for name, value := range read.Spec {
+		if at, known := knownOfClaims[name]; known {
+			if err := json.Unmarshal(value, spec.Field(at).Addr().Interface()); err != nil {
+				return fmt.Errorf("spec.%s: %w", name, err)
+			}
+			delete(read.Spec, name)
+		}
+	}
+	if len(read.Spec) == 0 {
+		return nil
+	}
+	rest, err := json.Marshal(read.Spec)
+	t.UnknownSpec = string(rest)
+	return err
+}
+
+// MarshalJSON writes UnknownSpec into spec.
+func (t VolumeClaimTemplate) MarshalJSON() ([]byte, error) {
+	if t.UnknownSpec == "" {
+		return json.Marshal(plainClaim(t))
+	}
+	known, err := json.Marshal(t.Spec)
+	if err != nil {
+		return nil, err
+	}
+	spec := map[string]json.RawMessage{}
+	if err := errors.Join(json.Unmarshal([]byte(t.UnknownSpec), &spec), json.Unmarshal(known, &spec)); err != nil {
+		return nil, fmt.Errorf("joining Spec and UnknownSpec of claim template %s: %w", t.Name, err)
+	}
+	return json.Marshal(struct {
+		plainClaim
+		Spec map[string]json.RawMessage `json:"spec"`
+	}{plainClaim(t), spec})
+}

@@ -1,0 +1,103 @@
+package takeover
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/listatefulset"
+	"assent.dev/assent/operator/internal/plan/unknown"
+)
+
+// passedOn matches the places in a StatefulSet whose unknown fields a LiStatefulSet can hold.
+var passedOn = regexp.MustCompile(`^spec\.(template\.spec\..+|volumeClaimTemplates\[\d+\]\.spec\.\w+)$`)
+
+// templates are the parts of a StatefulSet that may have unknown fields.
+type templates struct {
+	Spec struct {
+		Template json.RawMessage `json:"template"`
+		Claims   []claimSpec     `json:"volumeClaimTemplates"`
+	} `json:"spec"`
+}
+
+type claimSpec struct {
+	Spec json.RawMessage `json:"spec"`
+}
+
+// readUnknown finds the unknown fields in the JSON of a StatefulSet's spec.
+func (v *view) readUnknown(written []byte) (err error) {
+	v.written = written
+	if v.unknown, err = unknown.Decode(written, &appsv1.StatefulSet{}); err != nil {
+		return fmt.Errorf("reading the templates of %s: %w", v.name, err)
+	}
+	return nil
+}
+
+// unknownOf are the fields that the Go type of an object lacks. A LiStatefulSet holds its own.
+func (v *view) unknownOf(o client.Object) unknown.Fields {
+	if typeOf(o) == statefulSetKind {
+		return v.unknown
+	}
+	return unknown.Fields{}
+}
+
+// takeUnknown copies the StatefulSet's unknown fields into the set.
+func takeUnknown(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
+	if v.unknown.None() {
+		return nil
+	}
+	for _, path := range v.unknown.Paths {
+		if !passedOn.MatchString(path) {
+			r.refuse("%s: this field would be lost; remove it, or use a newer Assent", path)
+		}
+	}
+	var old templates
+	if err := json.Unmarshal(v.written, &old); err != nil {
+		return err
+	}
+	for i, c := range old.Spec.Claims {
+		var read v1alpha1.VolumeClaimTemplate
+		if err := json.Unmarshal(fmt.Appendf(nil, `{"spec":%s}`, c.Spec), &read); err != nil {
+			return err
+		}
+		set.Spec.VolumeClaimTemplates[i].UnknownSpec = read.UnknownSpec
+	}
+	fields, err := unknown.Decode(old.Spec.Template, &corev1.PodTemplateSpec{})
+	if err != nil {
+		return err
+	}
+	made := &corev1.PodTemplateSpec{}
+	if err := json.Unmarshal(set.Spec.Template.Raw, made); err != nil {
+		return err
+	}
+	raw, err := fields.Encode(made)
+	if err != nil {
+		return err
+	}
+	set.Spec.Template.Raw, err = listatefulset.Canonical(raw)
+	return err
+}
+
+// giveUnknown notes the set's unknown fields for the StatefulSet, in the view and in the journal.
+func giveUnknown(v *view, template listatefulset.Template, j *journal) error {
+	var next templates
+	next.Spec.Template = template.Canonical
+	for _, c := range v.set.Spec.VolumeClaimTemplates {
+		next.Spec.Claims = append(next.Spec.Claims, claimSpec{json.RawMessage(cmp.Or(c.UnknownSpec, "{}"))})
+	}
+	written, err := json.Marshal(next)
+	if err != nil {
+		return err
+	}
+	if err := v.readUnknown(written); err != nil || v.unknown.None() {
+		return err
+	}
+	j.Templates = written
+	return nil
+}
