@@ -191,7 +191,7 @@ func (s *scenario) ends(t *testing.T, w *World) {
 		}
 	}
 	slices.Sort(want)
-	require.Equal(t, want, have)
+	require.Equal(t, want, have, "%s", w.Tail(100))
 	for _, spod := range objects[*v1alpha1.StatefulPod](w, statefulPodKind) {
 		require.Contains(t, want, spod.Name)
 		require.Nil(t, w.openGrant(spod.Name), "%s is not done", spod.Name)

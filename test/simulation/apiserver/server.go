@@ -310,16 +310,39 @@ func (s *Server) store(w Write, i id, answer client.Object) error {
 			copyInto(answer, w.After)
 		}
 	}
-	for _, w := range s.watches {
-		if w.ended {
-			continue
-		}
-		w.see(change)
-	}
+	s.tell(change)
 	if s.Hooks.Stored != nil {
 		return s.Hooks.Stored(w)
 	}
 	return nil
+}
+
+// Replay stores a change that another server has made, with that server's UID, resourceVersion and status. No hook sees it.
+func (s *Server) Replay(c Change) error {
+	version, err := strconv.ParseInt(c.Object.GetResourceVersion(), 10, 64)
+	if err != nil {
+		return fmt.Errorf("reading the resourceVersion of %s: %w", c.Object.GetName(), err)
+	}
+	var uid int
+	if _, err := fmt.Sscanf(string(c.Object.GetUID()), "uid-%d", &uid); err != nil {
+		return fmt.Errorf("reading the UID of %s: %w", c.Object.GetName(), err)
+	}
+	s.version, s.uids = max(s.version, version), max(s.uids, uid)
+	if i := (id{c.GVK, client.ObjectKeyFromObject(c.Object)}); c.Deleted {
+		s.objects.remove(i)
+	} else {
+		s.objects.put(i, c.Object)
+	}
+	s.tell(c)
+	return nil
+}
+
+func (s *Server) tell(c Change) {
+	for _, w := range s.watches {
+		if !w.ended {
+			w.see(c)
+		}
+	}
 }
 
 // HasGarbage says whether there is anything for CollectGarbage to remove.

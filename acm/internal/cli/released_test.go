@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/released"
+)
+
+func printed(args ...string) string {
+	_, out := acm(args...)
+	return out
+}
+
+func TestBundlesWrittenForTheReleasedACMGetTheSameVerdicts(t *testing.T) {
+	want, err := released.Recorded("verdicts")
+	require.NoError(t, err)
+	got, err := released.Verdicts(printed, "../../../test/released/testdata", t.TempDir())
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
+func TestEveryReleasedCommandAndFlagIsStillTaken(t *testing.T) {
+	root := command(Env{})
+	eachCommand(root, func(cmd *cobra.Command) { // the help leaves out a flag that is only kept for old manifests
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = false })
+	})
+	missing, err := released.Missing("acm-flags", released.Flags(func(args ...string) string {
+		cmd, _, err := root.Find(args)
+		require.NoError(t, err)
+		return cmd.UsageString()
+	}))
+	require.NoError(t, err)
+	require.Empty(t, missing)
+}

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/released"
+)
+
+func TestEveryReleasedFlagIsStillTaken(t *testing.T) {
+	cmd, _ := command()
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = false }) // the help leaves out a flag that is only kept for old manifests
+	missing, err := released.Missing("operator-flags", released.Flags(func(args ...string) string {
+		sub, _, err := cmd.Find(args)
+		require.NoError(t, err)
+		return sub.UsageString()
+	}))
+	require.NoError(t, err)
+	require.Empty(t, missing)
+}
