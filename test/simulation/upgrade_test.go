@@ -136,7 +136,7 @@ func (l *life) goesOn(t *testing.T, w *World, last released.Change) {
 	}
 	// A new leader may withdraw a swap whose new Pod was not made yet. The next swap gives that pod the next number.
 	end := l.scenario
-	if node, swaps := end.pods["db-1-i1"]; swaps && slices.ContainsFunc(w.log, func(line string) bool { return strings.HasSuffix(line, "db-1=Withdrawn") }) {
+	if node, swaps := end.pods["db-1-i1"]; swaps && slices.ContainsFunc(w.log, func(line string) bool { return strings.HasSuffix(line, "delete StatefulPod/db-1-i1") }) {
 		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1-i2": node, "db-2": end.pods["db-2"]}
 	}
 	end.ends(t, w)
