@@ -56,6 +56,9 @@ type Options struct {
 	Nodes []Node
 	// Path is searched for programs before the agent's own PATH.
 	Path []string
+	// Image is a folder whose entries every container finds in its /. With it, each container has a file system of its own, in
+	// which its volumes are really mounted. That needs user namespaces. Empty: processes see this machine's files.
+	Image string
 	// HostPaths are folders outside Dir that hostPath volumes may name.
 	HostPaths []string
 	// Backoff of restarts; default 10 s to 5 min, as the kubelet.
@@ -141,10 +144,11 @@ func prepare(o Options) (*Agent, error) {
 	if a.lock, err = lockDir(dir); err != nil {
 		return nil, err
 	}
+	a.life, a.end = context.WithCancel(context.Background())
 	if err := a.open(); err != nil {
+		a.end()
 		return nil, errors.Join(err, a.lock.Close())
 	}
-	a.life, a.end = context.WithCancel(context.Background())
 	a.provisioner = provision.New(client, o.Clock, o.Log, a, dir)
 	a.events = record.NewBroadcaster()
 	a.events.StartRecordingToSink(&corev1client.EventSinkImpl{Interface: client.CoreV1().Events("")})
@@ -169,7 +173,7 @@ func (a *Agent) open() (err error) {
 		return err
 	}
 	a.logs = logs.New(filepath.Join(dir, "logs"))
-	if a.server, err = serve(a.logs, a.clock); err != nil {
+	if a.server, err = serve(a.logs, a.servePortForward, a.clock); err != nil {
 		a.runner.Close()
 		return err
 	}

@@ -137,6 +137,7 @@ func (m *Machine) workerNode() *worker.Node {
 		Volumes: volume.New(a.client, a.clock, filepath.Join(m.dir(), "pods"), roots),
 		Events:  a.events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: "localnode", Host: m.node.Name}),
 		Backoff: a.options.Backoff, Refresh: a.options.Refresh, Given: a.given(), Services: a.services(), Log: a.log,
+		Image: a.options.Image,
 	}
 }
 

@@ -70,12 +70,18 @@ func (w *Worker) prepare(c *container) {
 		Pod: w.pod, Container: c.spec.DeepCopy(), Place: w.place(), Mounts: mounts,
 		Given: w.given(root), Services: w.node.Services,
 	}
+	if w.node.Image != "" {
+		in.Mounts = nil // the paths stay as they are
+	}
 	w.task(func() {
 		var cmd render.Command
 		if err == nil {
 			cmd, err = render.Render(w.work, w.node.Volumes, in)
 		}
 		dir := workingDir(in, root)
+		if w.node.Image != "" {
+			cmd = render.Contain(cmd, dir, w.node.Image, in.Place.PodIP, mounts)
+		}
 		if err == nil {
 			err = os.MkdirAll(dir, 0o755)
 		}

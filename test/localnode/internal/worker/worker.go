@@ -41,7 +41,9 @@ type Node struct {
 	Refresh time.Duration
 	// Given stands in for images' environments, Services are the service variables (see render.Input).
 	Given, Services map[string]string
-	Log             logr.Logger
+	// Image is the folder of render.Contain; empty: no container has a file system of its own.
+	Image string
+	Log   logr.Logger
 }
 
 // Worker runs one pod object from its arrival on the node until its processes and, if it is deleted, the object are gone.
