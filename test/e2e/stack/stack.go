@@ -6,6 +6,7 @@ package stack
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
@@ -42,6 +44,7 @@ type Program string
 const (
 	Operator Program = "operator"
 	ACM      Program = "acm"
+	Plugin   Program = "operator/cmd/kubectl-assent"
 )
 
 // Options of a stack.
@@ -202,15 +205,17 @@ func (s *Stack) startControlPlane(ctx context.Context) error {
 		return err
 	}
 	s.ControlPlane = cp
-	scheme := runtime.NewScheme()
-	if err := clientgoscheme.AddToScheme(scheme); err != nil {
-		return fmt.Errorf("registering kinds: %w", err)
-	}
-	if err := v1alpha1.AddToScheme(scheme); err != nil {
-		return fmt.Errorf("registering kinds: %w", err)
-	}
-	s.Client, err = client.New(cp.Config(), client.Options{Scheme: scheme})
+	s.Client, err = NewClient(cp.Config())
 	return err
+}
+
+// NewClient knows Kubernetes' kinds and ours.
+func NewClient(cfg *rest.Config) (client.Client, error) {
+	scheme := runtime.NewScheme()
+	if err := errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)); err != nil {
+		return nil, fmt.Errorf("registering kinds: %w", err)
+	}
+	return client.New(cfg, client.Options{Scheme: scheme})
 }
 
 func (s *Stack) install(ctx context.Context) error {
@@ -396,7 +401,7 @@ func (s *Stack) Kubectl(ctx context.Context, args ...string) (string, error) {
 
 // BuildPlugin builds kubectl-assent, and gives the folder that kubectl needs on its PATH.
 func (s *Stack) BuildPlugin(ctx context.Context) (string, error) {
-	return s.bin, Build(ctx, s.o.Root, s.bin, "operator/cmd/kubectl-assent")
+	return s.bin, Build(ctx, s.o.Root, s.bin, Plugin)
 }
 
 // Plugin builds kubectl-assent and runs it through the stock kubectl. It returns what is said to people, without the YAML.

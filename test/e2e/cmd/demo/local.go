@@ -1,49 +1,36 @@
-// Command demo shows the main job of Assent on this machine: a real control plane, three real etcd members, and
-// every step on them approved by a policy. It ends with a table and fails when a number in it is not as it must be.
 package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/e2e/scenario"
+	"assent.dev/assent/test/e2e/stack"
 )
 
-func main() {
-	keep := flag.Bool("keep", false, "leave everything running at the end, to explore, until Ctrl-C")
-	root := flag.String("root", ".", "root of the repository")
-	flag.Parse()
-	if err := run(*root, *keep); err != nil {
-		fmt.Fprintf(os.Stderr, "\nThe demo failed: %v\n", err)
-		os.Exit(1)
-	}
-}
-
-func run(root string, keep bool) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	root, err := filepath.Abs(root)
-	if err != nil {
-		return fmt.Errorf("finding the repository: %w", err)
-	}
+func onLocal(ctx context.Context, root string, keep bool) error {
 	dir, err := os.MkdirTemp("", "assent-demo-")
 	if err != nil {
 		return fmt.Errorf("making a folder for the demo: %w", err)
 	}
 	fmt.Printf("Data and logs are in %s.\n", dir)
+	o := scenario.Options{Dir: dir, Root: root, Out: os.Stdout, Programs: filepath.Join(dir, "bin")}
+	if err := prepare(ctx, o); err != nil {
+		return err
+	}
 	fmt.Println("\n#### 1. One label on a StatefulSet that you have")
-	guarded, err := guard(ctx, root, filepath.Join(dir, "statefulset"))
+	guarded, err := guard(ctx, o)
 	if err != nil {
 		return err
 	}
 	fmt.Println("\n#### 2. Pods that Assent makes itself, on a new cluster")
-	r, err := scenario.Start(ctx, scenario.Options{Dir: dir, Root: root, Out: os.Stdout})
+	r, err := scenario.Start(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -75,19 +62,36 @@ func run(root string, keep bool) error {
 	return os.RemoveAll(dir)
 }
 
+// prepare compiles while Kubernetes is downloaded. The plugin is not needed before the first table, and is built later.
+func prepare(ctx context.Context, o scenario.Options) error {
+	fmt.Println("Building the operator and the ACM, and fetching what is missing of Kubernetes.")
+	both, ctx := errgroup.WithContext(ctx)
+	both.Go(func() error { return stack.Build(ctx, o.Root, o.Programs, stack.Operator, stack.ACM) })
+	both.Go(func() error {
+		_, err := controlplane.Ensure(ctx, o.Out, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
+		return err
+	})
+	return both.Wait()
+}
+
 // guard takes a plain StatefulSet through its life, on a cluster of its own.
-func guard(ctx context.Context, root, dir string) (scenario.Result, error) {
-	if err := os.Mkdir(dir, 0o700); err != nil {
+func guard(ctx context.Context, o scenario.Options) (scenario.Result, error) {
+	o.Dir, o.Application = filepath.Join(o.Dir, "statefulset"), scenario.PlainEtcd()
+	if err := os.Mkdir(o.Dir, 0o700); err != nil {
 		return scenario.Result{}, fmt.Errorf("making a folder for the demo: %w", err)
 	}
-	r, err := scenario.Start(ctx, scenario.Options{Dir: dir, Root: root, Out: os.Stdout, Application: scenario.PlainEtcd()})
+	r, err := scenario.Start(ctx, o)
 	if err != nil {
 		return scenario.Result{}, err
 	}
 	defer r.Close()
-	for _, life := range r.GuardedLives() {
+	lives := r.GuardedLives()
+	for i, life := range lives {
 		if err := r.Live(ctx, life); err != nil {
 			return scenario.Result{}, err
+		}
+		if i == 0 || i == len(lives)-1 {
+			fmt.Printf("\n%s\n", r.Table())
 		}
 	}
 	result, err := r.Finish(ctx)
