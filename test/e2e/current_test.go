@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -98,7 +99,10 @@ func (c *userCluster) inventory(t *testing.T) map[string]string {
 			list := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": version, "kind": kind + "List"}}
 			require.NoError(t, c.Client.List(t.Context(), list))
 			for _, o := range list.Items {
-				found[kind+" "+o.GetNamespace()+"/"+o.GetName()] = fmt.Sprint(o.GetUID(), o.GetGeneration(), o.GetLabels(), o.GetAnnotations())
+				// A local node notes its own status in annotations, once a minute.
+				annotations := o.GetAnnotations()
+				maps.DeleteFunc(annotations, func(key, _ string) bool { return strings.HasPrefix(key, "virtual-kubelet.io/") })
+				found[kind+" "+o.GetNamespace()+"/"+o.GetName()] = fmt.Sprint(o.GetUID(), o.GetGeneration(), o.GetLabels(), annotations)
 				if kind == "Node" {
 					found["spec of "+o.GetName()] = fmt.Sprint(o.Object["spec"])
 				}
