@@ -68,8 +68,6 @@ help: ## Show these targets
 .PHONY: demo
 demo: ## A real etcd as a labeled StatefulSet, then as a LiStatefulSet: updates, a drain, outages (KEEP=1: leave it running; CLUSTER=current: on your cluster)
 ifeq ($(CLUSTER),)
-	$(call say,the programs of Kubernetes that the demo needs (fetched once and then cached))
-	@go run ./test/controlplane/cmd/controlplane build etcd kube-apiserver kube-controller-manager kube-scheduler kubectl
 	$(call say,running the demo on a local Kubernetes with three real etcd members)
 	@go run ./test/e2e/cmd/demo $(if $(KEEP),--keep)
 else ifeq ($(CLUSTER),current)

@@ -71,7 +71,7 @@ func TestHelpSaysWhenConnectionsAreNotEncrypted(t *testing.T) {
 	cmd.SetArgs([]string{"--help"})
 	cmd.SetOut(&out)
 	require.NoError(t, cmd.ExecuteContext(t.Context()))
-	require.Contains(t, out.String(), "Without --acm-tls-cert, --acm-tls-key and --acm-tls-ca connections to ACMs are not encrypted")
+	require.Contains(t, out.String(), "Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted")
 	for _, flag := range []string{
 		"acm", "cluster", "namespace", "leader-elect", "leader-election-namespace", "metrics-bind-address",
 		"health-probe-bind-address", "evaluate-timeout", "kubeconfig",
