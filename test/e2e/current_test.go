@@ -151,7 +151,7 @@ func (c *userCluster) withoutClass(t *testing.T) *storagev1.StorageClass {
 	return class
 }
 
-func TestTheDemoLeavesAClusterAsItWasWhenItEndsEarly(t *testing.T) {
+func TestCurrentClusterIsLeftAsItWasWhenAWholeLifeEndsEarly(t *testing.T) {
 	t.Parallel()
 	c := newUserCluster(t).settled(t)
 	refused := func(t *testing.T, tag, why string) string {
