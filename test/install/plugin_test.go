@@ -79,7 +79,7 @@ func (u *onCall) followsLine(line string) {
 		u.edits(`{"revision":null}`)
 		u.says(strings.Replace(line, "undo db", "undo db --dry-run", 1), done)
 		u.does(line, done)
-	case strings.HasPrefix(line, "kubectl assent "): // an edit is refused while the operator has not seen the one before
+	case strings.HasPrefix(line, "kubectl assent "), strings.HasPrefix(line, "ASSENT_TLS="): // an edit is refused while the operator has not seen the one before
 		out := ""
 		lookUntil(u.T, "no error from "+line, func() string { out = u.sh(line); return out }, func(out string) bool { return !fits(out, failed, nil) })
 		u.Logf("$ %s\n%s", line, out)
