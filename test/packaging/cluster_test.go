@@ -232,7 +232,7 @@ var operatorProgram = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// startOperator changes only addresses: each becomes a free port of this machine.
+// startOperator changes the addresses: each becomes a free port of this machine.
 func (c *cluster) startOperator(pod corev1.Pod) *child.Buffer {
 	t, log := c.t, &child.Buffer{}
 	program, err := operatorProgram()
@@ -247,15 +247,16 @@ func (c *cluster) startOperator(pod corev1.Pod) *child.Buffer {
 			return free
 		})
 	}
-	cmd := exec.Command(program, args...)
+	// A leader ends when it loses its Lease: on a busy machine, or when its account is removed.
+	cmd := exec.Command(program, append(args, "--leader-elect=false")...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "KUBECONFIG="+kubeconfig), log, log
 	running, err := child.Start(cmd)
 	require.NoError(t, err)
 	t.Cleanup(func() {
-		killed := cmd.Process.Kill()
+		require.NoError(t, cmd.Process.Kill())
 		<-running.Exited
-		if t.Failed() || killed != nil {
-			t.Errorf("the operator's log:\n%s", log)
+		if t.Failed() {
+			t.Logf("the operator's log:\n%s", log)
 		}
 	})
 	return log
