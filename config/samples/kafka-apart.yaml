@@ -46,7 +46,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kafka
-          image: apache/kafka:4.1.1
+          image: apache/kafka:4.3.1
           command: [/bin/bash, -c]
           args:
             - |
@@ -142,7 +142,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kafka
-          image: apache/kafka:4.1.1
+          image: apache/kafka:4.3.1
           command: [/bin/bash, -c]
           args:
             - |

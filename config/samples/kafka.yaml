@@ -45,7 +45,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kafka
-          image: apache/kafka:4.1.1
+          image: apache/kafka:4.3.1
           command: [/bin/bash, -c]
           args:
             - |

@@ -27,8 +27,8 @@ type program struct {
 	health, metrics string
 	// bundles is where an ACM's are mounted, and address where it listens.
 	bundles, address string
-	log     child.Buffer
-	cmd     *exec.Cmd
+	log              child.Buffer
+	cmd              *exec.Cmd
 }
 
 // built has the names of the programs that this run has built. Even a build with nothing to do takes seconds.

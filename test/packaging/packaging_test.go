@@ -60,7 +60,7 @@ func TestTheOneFileHasWhatKubectlBuildsAndTheVersionOutsideSelectors(t *testing.
 		unstructured.RemoveNestedField(o.Object, "metadata")
 		rest, err := documents(o)
 		require.NoError(t, err)
-		require.False(t, strings.Contains(rest, versionLabel), "a %s has the version elsewhere", o.GetKind())
+		require.NotContains(t, rest, versionLabel, "a %s has the version elsewhere", o.GetKind())
 	}
 }
 

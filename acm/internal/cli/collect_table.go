@@ -21,7 +21,7 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 	var unknown []string
 	members := maps.Collect(s.Members().All())
 	if len(members) == 0 {
-		unknown = append(unknown, "members\tno collector tells of members")
+		unknown = append(unknown, "members\tno collector of the bundle asks for them, or no server told")
 	} else {
 		fmt.Fprintln(w, "MEMBER\tROLE\tVOTER\tHEALTHY\tCAUGHT UP\tLAG")
 	}
@@ -32,7 +32,7 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 	}
 	switch e := s.Election(); {
 	case e == nil:
-		unknown = append(unknown, "election\tno collector tells who leads")
+		unknown = append(unknown, "election\tno collector of the bundle asks who leads, or no server told")
 	case e.Leader != "":
 		fmt.Fprintf(w, "\n%s leads.\n", e.Leader)
 	case e.InProgress:
@@ -41,7 +41,7 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 		fmt.Fprintln(w, "\nNobody leads, and nobody can be elected.")
 	}
 	if s.Shards() == nil {
-		unknown = append(unknown, "shards\tno collector tells of shards")
+		unknown = append(unknown, "shards\tno collector of the bundle asks for them, or no server told")
 	} else {
 		printShards(w, maps.Collect(s.Shards().All()))
 	}

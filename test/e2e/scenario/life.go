@@ -63,7 +63,11 @@ func (r *Run) Live(ctx context.Context, l Life) error {
 	if err != nil {
 		return err
 	}
-	r.parts = append(r.parts, part{result, l.Name, time.Since(begun), report.Acknowledged - written, r.Moves(), r.outage})
+	down := strconv.Itoa(result.MostDownByUs)
+	if r.stopped {
+		down = "all"
+	}
+	r.parts = append(r.parts, part{result, l.Name, down, time.Since(begun), report.Acknowledged - written, r.Moves(), r.outage})
 	if r.app.AnyLeads || r.app.Elects && len(result.StoppedLeading) == 1 {
 		result.StoppedLeading = nil
 	}
@@ -80,8 +84,8 @@ func (r *Run) Live(ctx context.Context, l Life) error {
 	if report.Acknowledged == written {
 		all = append(all, errors.New("nothing was written meanwhile, so nothing was proven"))
 	}
-	r.rec.Say("-- done in %.1fs: %d writes acknowledged, %d lost, %d down at once by us, %d voters to spare, leadership moved %d times",
-		time.Since(begun).Seconds(), report.Acknowledged-written, len(report.Lost), result.MostDownByUs, result.Spare, r.quorum.LeaderChanges())
+	r.rec.Say("-- done in %.1fs: %d writes acknowledged, %d lost, %s down at once by us, %d voters to spare, leadership moved %d times",
+		time.Since(begun).Seconds(), report.Acknowledged-written, len(report.Lost), down, result.Spare, r.quorum.LeaderChanges())
 	if err := errors.Join(all...); err != nil {
 		return r.explained(ctx, err)
 	}

@@ -14,6 +14,7 @@ import (
 type part struct {
 	Result
 	name         string
+	down         string
 	took         time.Duration
 	writes       int
 	leaderMoves  int
@@ -41,7 +42,7 @@ func (r *Run) rows(w io.Writer) {
 		case p.Spare < 0:
 			quorum = "LOST"
 		}
-		fmt.Fprintf(w, "%s\t%.0f\t%d\t%d\t%d\t%s\t%.1f s\t%d\t%d\n", p.name, p.took.Seconds(), p.writes, len(p.Load.Lost), p.MostDownByUs, quorum,
+		fmt.Fprintf(w, "%s\t%.0f\t%d\t%d\t%s\t%s\t%.1f s\t%d\t%d\n", p.name, p.took.Seconds(), p.writes, len(p.Load.Lost), p.down, quorum,
 			p.Leaderless.Seconds(), p.leaderMoves, len(p.Early))
 	}
 }

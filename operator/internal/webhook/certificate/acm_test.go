@@ -81,7 +81,9 @@ func TestNobodyElseCanSignOrAnswerAsTheACM(t *testing.T) {
 	webhooks, _ := opened(t, read(Configuration))
 	require.Error(t, verify(webhooks, roots, "", x509.ExtKeyUsageClientAuth, at.Now()))
 
-	versions := func() []string { return []string{read("assent-acm").ResourceVersion, read("assent-ask").ResourceVersion} }
+	versions := func() []string {
+		return []string{read("assent-acm").ResourceVersion, read("assent-ask").ResourceVersion}
+	}
 	written := versions()
 	other := &Keeper{Live: k.Live, Writer: k.Writer, Clock: at, Random: k.Random, Namespace: home, Name: k.Name, Names: k.Names, ACM: k.ACM}
 	require.NoError(t, other.Keep(t.Context()))
