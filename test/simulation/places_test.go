@@ -3,6 +3,8 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -44,8 +46,8 @@ func TestA07_AllNodesAreClosedAtOnceAndNobodyIsStoppedUntilThereIsANewOne(t *tes
 				w.machineEdit(ctx, fmt.Sprintf("n%d", i), "cordoned", func(n *corev1.Node) { n.Spec.Unschedulable = true })
 			}
 			evict := func() {
-				for name, uid := range before {
-					if p := w.pod(name); p != nil && p.UID == uid && p.DeletionTimestamp == nil {
+				for _, name := range slices.Sorted(maps.Keys(before)) { // in a map's order, the seed would not fix the run
+					if p := w.pod(name); p != nil && p.UID == before[name] && p.DeletionTimestamp == nil {
 						w.evict(ctx, name)
 					}
 				}
@@ -55,11 +57,13 @@ func TestA07_AllNodesAreClosedAtOnceAndNobodyIsStoppedUntilThereIsANewOne(t *tes
 				w.during(ctx, t, 30*time.Second, func() {})
 			}
 			require.Zero(t, w.watch.deletions)
+			var reasons []string
 			for _, op := range objects[*v1alpha1.Operation](w, operationKind) {
-				if op.Spec.Type == v1alpha1.Disrupt {
-					require.Equal(t, "node.no_place", op.Status.Reason, "%+v", op.Status)
+				if op.Spec.Type == v1alpha1.Disrupt && op.Status.CompletedAt == nil { // one may have been withdrawn and made again
+					reasons = append(reasons, op.Status.Reason)
 				}
 			}
+			require.Equal(t, slices.Repeat([]string{"node.no_place"}, 3), reasons)
 			if !quota {
 				require.NotEmpty(t, w.placeholders(), "they are what makes an autoscaler add a node")
 			}
