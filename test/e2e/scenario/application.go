@@ -43,6 +43,8 @@ type Application struct {
 	Elects bool
 	// AnyLeads: it does not matter who leads, since every member does for something, so leaders may be stopped in any order.
 	AnyLeads bool
+	// JudgedOverTime: its collector needs several looks to tell that a copy keeps up with writes, and `acm collect` has one.
+	JudgedOverTime bool
 	// Voters is how many vote in a set of so many pods; nil when members do not vote.
 	Voters func(replicas int) int
 	// Election is how long it may be without a leader; ten seconds by default.

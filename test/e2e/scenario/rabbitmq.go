@@ -20,7 +20,7 @@ func RabbitMQ() Application {
 	return Application{
 		Name: "rabbitmq", Port: 5672, Manifest: rabbitmqManifest, Others: rabbitmqConfig, Beside: startPortMapper,
 		Member: record.RabbitMQ, Store: load.RabbitMQ,
-		Elects: true, AnyLeads: true, Voters: func(replicas int) int { return replicas },
+		Elects: true, AnyLeads: true, JudgedOverTime: true, Voters: func(replicas int) int { return replicas },
 	}
 }
 

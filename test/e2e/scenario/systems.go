@@ -112,6 +112,7 @@ func (r *Run) seen(ctx context.Context, text string) error {
 // collected is the part of `acm collect -o json` that runs look at.
 type collected struct {
 	Members map[string]struct {
+		Healthy  bool
 		CaughtUp bool `json:"caught_up"`
 	}
 	Shards map[string]struct {
@@ -139,6 +140,9 @@ func (r *Run) Collected(ctx context.Context) error {
 		behind := slices.ContainsFunc(r.Pods(), func(pod string) bool { return !found.Members[pod].CaughtUp })
 		for _, s := range found.Shards {
 			behind = behind || len(s.InSync) < len(s.Replicas)
+		}
+		if r.app.JudgedOverTime {
+			behind = slices.ContainsFunc(r.Pods(), func(pod string) bool { return !found.Members[pod].Healthy })
 		}
 		if err != nil || behind || found.Election.Leader != "" && found.Election.Leader != r.leader() {
 			return fmt.Errorf("want all caught up and %s leading: %w\n%s", r.leader(), err, text)
