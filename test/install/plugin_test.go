@@ -127,7 +127,8 @@ func watchesARollout(u *onCall) {
 	lookUntil(u.T, "a tree", drawn.String, regexp.MustCompile("db-2 +Available").MatchString)
 	require.NotContains(u, drawn.String(), "\x1b")
 
-	choices := u.says("kubectl assent undo db", failed, "choose a revision", `--to=db-\w+ .*"v1"`)
+	// Without --to it would depend on whether the other pods were up before the canary: then all had one revision in common.
+	choices := u.says("kubectl assent undo db --to=db-typo", failed, "choose a revision", `--to=db-\w+ .*"v1"`)
 	u.does(u.command(choices, `"v1"`), done)
 	u.awaits("pod db-0 v1 ready\npod db-1 v1 ready\npod db-2 v2 ready")
 }
