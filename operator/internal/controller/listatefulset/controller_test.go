@@ -281,7 +281,7 @@ func TestOP20ASmallerVolumeIsRefusedAndTheRestGoesOn(t *testing.T) {
 func TestATemplateThatCannotBeUsedChangesNothingAndNamesTheField(t *testing.T) {
 	w := newWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Edit(func(s *v1alpha1.LiStatefulSetSpec) {
-		s.Template.Raw = []byte(`{"spec":{"containers":[{"name":"a","imag":"b"}]}}`)
+		s.Template.Raw = []byte(`{"spec":{"container":[{"name":"a","image":"b"}]}}`)
 	}).Obj())
 	w.settle("db")
 	require.Empty(t, w.revisions())
@@ -289,7 +289,7 @@ func TestATemplateThatCannotBeUsedChangesNothingAndNamesTheField(t *testing.T) {
 	require.Equal(t, "Invalid", s.Status.Summary.State)
 	c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionTemplateValid)
 	require.Equal(t, metav1.ConditionFalse, c.Status)
-	require.Contains(t, c.Message, "spec.containers[0].imag")
+	require.Contains(t, c.Message, `unknown field "spec.container"`)
 	require.Contains(t, strings.Join(w.told(), "\n"), "Warning TemplateInvalid")
 
 	w.edit("db", func(s *v1alpha1.LiStatefulSetSpec) { s.Template = wrap.Template("a") })
