@@ -101,8 +101,10 @@ func twoAtATime(t *testing.T, all []system, pick func([]scenario.Life) []scenari
 func live(t *testing.T, a scenario.Application, nodes []localnode.Node, lives func(*scenario.Run) []scenario.Life) {
 	t.Helper()
 	ctx, r := start(t, scenario.Options{Nodes: nodes, Application: a})
-	require.NoError(t, r.Collected(ctx))
-	require.NoError(t, r.ShowFacts(ctx))
+	if a.StatefulSet == "" { // a StatefulSet is no application before its first part has labeled it
+		require.NoError(t, r.Collected(ctx))
+		require.NoError(t, r.ShowFacts(ctx))
+	}
 	for _, life := range lives(r) {
 		require.True(t, t.Run(life.Name, func(t *testing.T) { require.NoError(t, r.Live(ctx, life)) }))
 	}

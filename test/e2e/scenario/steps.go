@@ -25,14 +25,18 @@ func until(ctx context.Context, limit time.Duration, what string, ask func(conte
 	defer cancel()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
+	var missing error
 	for {
 		err := ask(ctx)
 		if err == nil {
 			return nil
 		}
+		if missing == nil || ctx.Err() == nil { // an answer that the limit cut off says nothing
+			missing = err
+		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("waiting %s for %s: %w", limit, what, err)
+			return fmt.Errorf("waiting %s for %s: %w", limit, what, missing)
 		case <-tick.C:
 		}
 	}
