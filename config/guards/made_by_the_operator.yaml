@@ -3,6 +3,7 @@
 # no set takes over, anybody may delete.
 #
 # An overlay may give the operator's account another namespace, a prefix and a suffix. kustomize rewrites no expression.
+# So the operator is an account with assent-operator in its name that also has a right which only the operator's role gives.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -20,7 +21,8 @@ spec:
         !has(oldObject.metadata.ownerReferences) || size(oldObject.metadata.ownerReferences) == 0 ||
         request.userInfo.username in ['system:serviceaccount:kube-system:generic-garbage-collector',
         'system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager'] ||
-        request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$')
+        request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$') &&
+        authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
       reason: Forbidden
       messageExpression: >-
         'only the operator deletes ' + request.resource.resource + ', and makes them again if they go; edit or delete the LiStatefulSet ' + oldObject.spec.set + ' instead'

@@ -1,5 +1,5 @@
 # A LiStatefulSet with spec.guards stands in for a guarded StatefulSet. Only the operator writes its spec, and the operator writes
-# no other LiStatefulSet.
+# no other LiStatefulSet. made_by_the_operator.yaml says how the operator is told from others.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -14,7 +14,9 @@ spec:
         resources: [listatefulsets]
   variables:
     - name: operator
-      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$')
+      expression: >-
+        request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$') &&
+        authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
     - name: standIn
       expression: "request.operation == 'CREATE' ? has(object.spec.guards) : has(oldObject.spec.guards)"
   validations:

@@ -106,12 +106,23 @@ func live(t *testing.T, a scenario.Application, nodes []localnode.Node, lives fu
 		require.NoError(t, r.ShowFacts(ctx))
 	}
 	for _, life := range lives(r) {
-		require.True(t, t.Run(life.Name, func(t *testing.T) { require.NoError(t, r.Live(ctx, life)) }))
+		require.True(t, t.Run(life.Name, func(t *testing.T) { require.NoError(t, noted(t, r.Live(ctx, life))) }))
 	}
 	result, err := r.Finish(ctx)
 	require.NoError(t, err)
 	require.NoError(t, r.PrintLife(t.Output(), result))
 	require.Empty(t, result.Load.Lost)
+}
+
+// failures are told once more after all runs. A run's own output is long, and of a long output CI keeps the end.
+var failures sync.Map
+
+func noted(t *testing.T, err error) error {
+	if err != nil {
+		first, _, _ := strings.Cut(err.Error(), "\n$ ")
+		failures.Store(t.Name(), first)
+	}
+	return err
 }
 
 // programs is the folder into which the first run builds the operator and the ACM, for all runs.
@@ -128,6 +139,9 @@ func TestMain(m *testing.M) {
 	}
 	defer func() { _ = os.RemoveAll(programs) }() // a temporary folder
 	m.Run()
+	for name, why := range failures.Range {
+		fmt.Printf("%s: %s\n", name, why)
+	}
 }
 
 // start begins a run that ends with the test.

@@ -205,6 +205,7 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 		require.NoError(t, dryDelete(as(t, cp, user), o)(t.Context()), user)
 	}
 	renamedOperatorDeletes(t, cp, admin, revision)
+	namesakeIsNoOperator(t, cp, admin, revision)
 }
 
 // renamedOperatorDeletes checks the guard against the account that an overlay's namePrefix and nameSuffix give the operator.
@@ -224,6 +225,25 @@ func renamedOperatorDeletes(t *testing.T, cp *controlplane.ControlPlane, admin c
 	require.Eventually(t, func() bool { return remove(t.Context()) == nil }, step, tick, renamed)
 	require.ErrorContains(t, dryDelete(as(t, cp, other), owned)(t.Context()), "only the operator deletes")
 	require.NoError(t, admin.Delete(t.Context(), binding))
+}
+
+// namesakeIsNoOperator checks an account that only has the operator's name, such as that of a pipeline which installs it.
+func namesakeIsNoOperator(t *testing.T, cp *controlplane.ControlPlane, admin client.Client, owned client.Object) {
+	t.Helper()
+	const user = "system:serviceaccount:default:assent-operator-installer"
+	meta := metav1.ObjectMeta{Namespace: "default", Name: "namesake"}
+	require.NoError(t, admin.Create(t.Context(), &rbacv1.Role{ObjectMeta: meta, Rules: []rbacv1.PolicyRule{
+		{APIGroups: []string{"assent.dev"}, Resources: []string{"listatefulsets", "revisions"}, Verbs: []string{"*"}},
+	}}))
+	require.NoError(t, admin.Create(t.Context(), &rbacv1.RoleBinding{
+		ObjectMeta: meta,
+		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: meta.Name},
+		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: "User", Name: user}},
+	}))
+	namesake := as(t, cp, user)
+	edit := dryEdit(namesake, "guarded", replicas(3))
+	require.Eventually(t, func() bool { return edit(t.Context()) == nil }, step, tick, "it edits a set as anybody does")
+	require.ErrorContains(t, dryDelete(namesake, owned)(t.Context()), "only the operator deletes")
 }
 
 // letPass holds what must go on with every guard in force. The set "guarded" has five pods, "limited" ten.

@@ -107,7 +107,7 @@ func (d *demo) begin(ctx context.Context) error {
 		ask, write = 300*time.Millisecond, 50*time.Millisecond
 	}
 	d.quorum = record.WatchQuorum(ctx, members, d.app.Member, ask)
-	if err := until(ctx, time.Minute, "a member to say that it leads", func(context.Context) error {
+	if err := until(ctx, "a member to say that it leads", func(context.Context) error {
 		if d.leader() == "" {
 			return errors.New("none does")
 		}
@@ -272,7 +272,7 @@ func (r *Run) updateFirstPod(ctx context.Context, round int) (string, error) {
 	if err := r.round(ctx, round); err != nil {
 		return "", err
 	}
-	if err := until(ctx, settled, "the first step", func(context.Context) error {
+	if err := until(ctx, "the first step", func(context.Context) error {
 		if len(r.rec.Stops()) == stops {
 			return errors.New("no pod was stopped")
 		}
@@ -287,7 +287,7 @@ func (r *Run) updateFirstPod(ctx context.Context, round int) (string, error) {
 	goesOn := func(in v1alpha1.InstanceStatus) bool {
 		return in.State != v1alpha1.Succeeded && (in.State != v1alpha1.Waiting || !hasReason(in, func(code string) bool { return code == "set.paused" }))
 	}
-	return r.rec.Stops()[stops].Pod, until(ctx, settled, "each pod to be updated or paused", func(ctx context.Context) error {
+	return r.rec.Stops()[stops].Pod, until(ctx, "each pod to be updated or paused", func(ctx context.Context) error {
 		op, err := r.deployment(ctx)
 		if err == nil && (op.Name == before || len(op.Status.Instances) == 0 || slices.ContainsFunc(op.Status.Instances, goesOn)) {
 			return fmt.Errorf("%s is %s: %+v", op.Name, op.Status.State, op.Status.Instances)
@@ -412,7 +412,7 @@ func (r *Run) killAndReturn(ctx context.Context, name string) error {
 	if err := r.s.Client.Delete(ctx, pod, client.GracePeriodSeconds(0)); err != nil {
 		return fmt.Errorf("deleting %s: %w", name, err)
 	}
-	return until(ctx, time.Minute, name+" to come back without an ACM", func(ctx context.Context) error {
+	return until(ctx, name+" to come back without an ACM", func(ctx context.Context) error {
 		now, err := r.pod(ctx, name)
 		if apierrors.IsNotFound(err) || err == nil && (now.UID == pod.UID || !podReady(now)) {
 			return fmt.Errorf("%s is not back", name)

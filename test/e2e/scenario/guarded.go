@@ -56,7 +56,7 @@ func (r *Run) settles(ctx context.Context, commands ...string) error {
 	if err := r.s.Client.Get(ctx, types.NamespacedName{Namespace: "default", Name: r.app.Name}, s); err != nil {
 		return fmt.Errorf("reading the StatefulSet: %w", err)
 	}
-	if err := until(ctx, settled, "the stand-in", func(ctx context.Context) error {
+	if err := until(ctx, "the stand-in", func(ctx context.Context) error {
 		set, err := r.set(ctx)
 		if err == nil && (!set.StandsIn() || set.Spec.Guards.Generation != s.Generation) {
 			err = fmt.Errorf("it guards %+v", set.Spec.Guards)

@@ -116,7 +116,7 @@ func (r *Run) reassign(ctx context.Context, brokers ...int32) error {
 	}
 	defer kafka.Close()
 	admin := kadm.NewClient(kafka)
-	return until(ctx, settled, "the partition to move", func(ctx context.Context) error {
+	return until(ctx, "the partition to move", func(ctx context.Context) error {
 		topics, err := admin.ListTopics(ctx, load.Topic)
 		p := topics[load.Topic].Partitions[0]
 		if err != nil || slices.Equal(p.Replicas, brokers) && len(p.ISR) == len(brokers) {

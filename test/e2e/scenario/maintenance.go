@@ -113,7 +113,7 @@ func (r *Run) follower(members map[string]member) string {
 
 // answers waits until the node's answer to its mark is in a state.
 func (r *Run) answers(ctx context.Context, node, state string) error {
-	return until(ctx, settled, "node "+node+" to answer "+state, func(context.Context) error {
+	return until(ctx, "node "+node+" to answer "+state, func(context.Context) error {
 		if said := r.rec.Answers(node); len(said) == 0 || said[len(said)-1] != state {
 			return fmt.Errorf("so far it answered %v", said)
 		}
@@ -286,7 +286,7 @@ func (r *Run) claims(ctx context.Context, before map[string]member, nodes []stri
 			continue
 		}
 		key := types.NamespacedName{Namespace: "default", Name: v1alpha1.ClaimName("data", name)}
-		if err := until(ctx, time.Minute, "the right claims", func(ctx context.Context) error {
+		if err := until(ctx, "the right claims", func(ctx context.Context) error {
 			err := r.s.Client.Get(ctx, key, &corev1.PersistentVolumeClaim{})
 			if client.IgnoreNotFound(err) != nil || (err == nil) != exist {
 				return fmt.Errorf("want claim %s to exist: %t; reading it: %w", key.Name, exist, err)
@@ -304,7 +304,7 @@ func (r *Run) wholeWith(ctx context.Context, voters int) error {
 	if err := r.whole(ctx); err != nil || r.app.Voters == nil {
 		return err
 	}
-	return until(ctx, time.Minute, fmt.Sprintf("%d voters", voters), func(context.Context) error {
+	return until(ctx, fmt.Sprintf("%d voters", voters), func(context.Context) error {
 		if now := r.quorum.Voters(); now != voters {
 			return fmt.Errorf("there are %d", now)
 		}

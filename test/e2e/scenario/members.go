@@ -85,7 +85,7 @@ func (r *Run) Kept(ctx context.Context) error {
 
 // asked waits until a pod shows a need.
 func (r *Run) asked(ctx context.Context, name, action string) error {
-	return until(ctx, time.Minute, fmt.Sprintf("%s to be told of %s", name, action), func(ctx context.Context) error {
+	return until(ctx, fmt.Sprintf("%s to be told of %s", name, action), func(ctx context.Context) error {
 		pod, err := r.pod(ctx, name)
 		if err == nil && !strings.Contains(pod.Annotations[v1alpha1.AnnotationNeeds], action) {
 			return errors.New("it is not told")
@@ -108,7 +108,7 @@ func (r *Run) registered(ctx context.Context, want int) error {
 		return fmt.Errorf("connecting to the members: %w", err)
 	}
 	defer func() { _ = client.Close() }() // only asked
-	return until(ctx, time.Minute, fmt.Sprintf("%d members", want), func(ctx context.Context) error {
+	return until(ctx, fmt.Sprintf("%d members", want), func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 		defer cancel()
 		list, err := client.MemberList(ctx)

@@ -59,7 +59,7 @@ func (r *Run) search(ctx context.Context, method, path, body string, into any) e
 
 // excluded waits until the allocation filter is so. No setting at all may be left without one.
 func (r *Run) excluded(ctx context.Context, names string) error {
-	return until(ctx, settled, fmt.Sprintf("the filter to be %q", names), func(ctx context.Context) error {
+	return until(ctx, fmt.Sprintf("the filter to be %q", names), func(ctx context.Context) error {
 		var settings struct{ Persistent map[string]string }
 		err := r.search(ctx, http.MethodGet, "/_cluster/settings?flat_settings=true", "", &settings)
 		if settings.Persistent["cluster.routing.allocation.exclude._name"] != names || names == "" && len(settings.Persistent) > 0 {

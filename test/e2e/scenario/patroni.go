@@ -62,7 +62,7 @@ func (r *Run) patroni(ctx context.Context, pod, method, path, body string) (int,
 
 // standbys waits until Patroni's store names a synchronous replica, and there is another one.
 func (r *Run) standbys(ctx context.Context) (standby, other string, err error) {
-	err = until(ctx, settled, "a synchronous and an asynchronous replica", func(ctx context.Context) error {
+	err = until(ctx, "a synchronous and an asynchronous replica", func(ctx context.Context) error {
 		other, standby = "", ""
 		for _, pod := range r.Pods() {
 			for path, role := range map[string]*string{"/async": &other, "/sync": &standby} {

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 )
 
 // writesOn waits until more rows are acknowledged.
 func (r *Run) writesOn(ctx context.Context) error {
 	before := r.writer.Acknowledged()
-	return until(ctx, time.Minute, "the others to write on", func(context.Context) error {
+	return until(ctx, "the others to write on", func(context.Context) error {
 		if now := r.writer.Acknowledged(); now < before+50 {
 			return fmt.Errorf("%d rows more", now-before)
 		}
@@ -34,7 +33,7 @@ func (r *Run) powerOn(ctx context.Context) error {
 		}
 	}
 	r.rec.Say("-- all nodes have power again")
-	if err := until(ctx, time.Minute, "the outage to be seen", func(ctx context.Context) error {
+	if err := until(ctx, "the outage to be seen", func(ctx context.Context) error {
 		lss, err := r.set(ctx)
 		if err == nil && lss.Status.AvailableReplicas > 0 {
 			err = errors.New("a member is called available")

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -20,7 +21,7 @@ func RabbitMQ() Application {
 	return Application{
 		Name: "rabbitmq", Port: 5672, Manifest: rabbitmqManifest, Others: rabbitmqConfig, Beside: startPortMapper,
 		Member: record.RabbitMQ, Store: load.RabbitMQ,
-		Elects: true, AnyLeads: true, JudgedOverTime: true, Voters: func(replicas int) int { return replicas },
+		Elects: true, AnyLeads: true, JudgedOverTime: true, Election: time.Minute, Voters: func(replicas int) int { return replicas },
 	}
 }
 
@@ -42,9 +43,10 @@ func startPortMapper(network string) (func(), error) {
 
 const debianRabbitMQ = "/usr/lib/rabbitmq/bin/"
 
-// startRabbitMQ does what the image's entry point does, with Debian's RabbitMQ.
+// startRabbitMQ does what the image's entry point does, with Debian's RabbitMQ. Its queue crashes once on an empty node
+// that replays deliveries to a former consumer there, and the report takes 300 MB: less memory would set off the alarm.
 const startRabbitMQ = `mkdir -p $HOME && install -m 400 $COOKIE $HOME/.erlang.cookie && { cat $RABBITMQ_CONFIG_FILE && printf '%s\n' "" "listeners.tcp.1 = $POD_IP:5672"
-              "management.tcp.ip = $POD_IP" "management.tcp.port = 15672" "prometheus.tcp.ip = $POD_IP" "net_ticktime = 10" "vm_memory_high_watermark.absolute = 256MB" "disk_free_limit.absolute = 50MB"; } > $HOME/rabbitmq.conf &&
+              "management.tcp.ip = $POD_IP" "management.tcp.port = 15672" "prometheus.tcp.ip = $POD_IP" "net_ticktime = 10" "vm_memory_high_watermark.absolute = 1GB" "disk_free_limit.absolute = 50MB"; } > $HOME/rabbitmq.conf &&
               export RABBITMQ_CONFIG_FILE=$HOME/rabbitmq.conf RABBITMQ_DIST_PORT=2567$ASSENT_INDEX RABBITMQ_MNESIA_BASE=$HOME/mnesia RABBITMQ_LOG_BASE=$HOME/log RABBITMQ_LOGS=-
               RABBITMQ_PID_FILE=$HOME/pid ERL_CRASH_DUMP=$HOME/crash.dump &&
               export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {$(echo $POD_IP | tr . ,)} +S 1:1 +sbwt none" &&

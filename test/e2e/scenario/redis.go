@@ -75,7 +75,7 @@ func (r *Run) MasterHangs(ctx context.Context) error {
 		}
 		return nil
 	}
-	if err := until(ctx, time.Minute, "a replica to take over", func(context.Context) error {
+	if err := until(ctx, "a replica to take over", func(context.Context) error {
 		if r.leader() == old {
 			return errors.New("none has")
 		}
@@ -87,7 +87,7 @@ func (r *Run) MasterHangs(ctx context.Context) error {
 	if err := errors.Join(untouched(), r.s.Nodes.Signal("default", old, r.app.Name, syscall.SIGCONT)); err != nil {
 		return err
 	}
-	if err := until(ctx, time.Minute, old+" to follow", func(ctx context.Context) error {
+	if err := until(ctx, old+" to follow", func(ctx context.Context) error {
 		if err := untouched(); err != nil {
 			return nil //nolint:nilerr // told below
 		}
@@ -119,7 +119,7 @@ func (r *Run) CopyTakesLong(ctx context.Context) error {
 	}
 	emptyAndReady := false
 	var early error
-	if err := until(ctx, time.Minute, "a replica that is Ready to get its copy", func(ctx context.Context) error {
+	if err := until(ctx, "a replica that is Ready to get its copy", func(ctx context.Context) error {
 		stops := r.rec.Stops()
 		if len(stops) == 0 {
 			return errors.New("no pod was stopped yet")

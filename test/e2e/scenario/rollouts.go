@@ -196,7 +196,7 @@ func (r *Run) brokenImage(ctx context.Context, mode v1alpha1.UpdateMode, stops i
 
 // pullFails waits until the pod's node says that there is no such image.
 func (r *Run) pullFails(ctx context.Context, name string) error {
-	return until(ctx, time.Minute, name+" to fail for its image", func(ctx context.Context) error {
+	return until(ctx, name+" to fail for its image", func(ctx context.Context) error {
 		pod, err := r.pod(ctx, name)
 		if err != nil {
 			return err

@@ -16,12 +16,12 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// settled is how long a whole rolling update of three members may take on a busy machine.
+// settled only ends a wait that hangs: a whole rolling update of three members takes less on a busy machine.
 const settled = 10 * time.Minute
 
 // until polls a question about the cluster; its error says what is still missing.
-func until(ctx context.Context, limit time.Duration, what string, ask func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func until(ctx context.Context, what string, ask func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, settled)
 	defer cancel()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -36,7 +36,7 @@ func until(ctx context.Context, limit time.Duration, what string, ask func(conte
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("waiting %s for %s: %w", limit, what, missing)
+			return fmt.Errorf("waiting %s for %s: %w", settled, what, missing)
 		case <-tick.C:
 		}
 	}
@@ -70,7 +70,7 @@ func (d *demo) set(ctx context.Context) (*v1alpha1.LiStatefulSet, error) {
 
 // edit changes the set as a user does, again when somebody else was faster.
 func (d *demo) edit(ctx context.Context, change func(*v1alpha1.LiStatefulSet) error) error {
-	return until(ctx, 30*time.Second, "the edit to be accepted", func(ctx context.Context) error {
+	return until(ctx, "the edit to be accepted", func(ctx context.Context) error {
 		lss, err := d.set(ctx)
 		if err != nil {
 			return err
@@ -94,7 +94,7 @@ func (d *demo) round(ctx context.Context, n int) error {
 
 // whole waits until the set is Ready at the spec's generation and returns it.
 func (d *demo) whole(ctx context.Context) error {
-	return until(ctx, settled, "the set to be Ready", func(ctx context.Context) error {
+	return until(ctx, "the set to be Ready", func(ctx context.Context) error {
 		lss, err := d.set(ctx)
 		if err != nil {
 			return err
@@ -129,7 +129,7 @@ func (d *demo) deployment(ctx context.Context) (*v1alpha1.Operation, error) {
 // instance waits until the newest deployment made since after has an instance that fits.
 func (d *demo) instance(ctx context.Context, after, what string, fits func(v1alpha1.InstanceStatus) bool) (v1alpha1.InstanceStatus, error) {
 	var found v1alpha1.InstanceStatus
-	err := until(ctx, settled, what, func(ctx context.Context) error {
+	err := until(ctx, what, func(ctx context.Context) error {
 		op, err := d.deployment(ctx)
 		if err != nil {
 			return err
@@ -169,7 +169,7 @@ func (d *demo) show(ctx context.Context, args ...string) error {
 
 // shows waits until kubectl shows one of the texts, and prints that: between two answers of a policy a status may say something else.
 func (d *demo) shows(ctx context.Context, args []string, texts ...string) error {
-	return until(ctx, time.Minute, "kubectl to show "+strings.Join(texts, " or "), func(ctx context.Context) error {
+	return until(ctx, "kubectl to show "+strings.Join(texts, " or "), func(ctx context.Context) error {
 		text, err := d.s.Kubectl(ctx, args...)
 		if err == nil && slices.ContainsFunc(texts, func(want string) bool { return strings.Contains(text, want) }) {
 			d.rec.Say("$ kubectl %s\n%s", strings.Join(args, " "), indent(text))

@@ -65,7 +65,7 @@ func (r *Run) stop(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	return until(ctx, settled, "all members to stop", func(ctx context.Context) error {
+	return until(ctx, "all members to stop", func(ctx context.Context) error {
 		left, err := r.members(ctx)
 		if err != nil || len(left) == 0 {
 			return err
@@ -82,7 +82,7 @@ func (r *Run) backInPart(ctx context.Context) error {
 		if err := r.replicas(ctx, want.pods); err != nil {
 			return err
 		}
-		if err := until(ctx, settled, "members to start", func(ctx context.Context) error {
+		if err := until(ctx, "members to start", func(ctx context.Context) error {
 			lss, err := r.set(ctx)
 			if err != nil {
 				return err
@@ -110,7 +110,7 @@ func (r *Run) identities(ctx context.Context, do func(context.Context, *clientv3
 	}
 	defer func() { _ = c.Close() }() // only asked
 	ids := map[string]uint64{}
-	return ids, until(ctx, time.Minute, "the members to answer", func(ctx context.Context) error {
+	return ids, until(ctx, "the members to answer", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
 		if err := do(ctx, c); err != nil {

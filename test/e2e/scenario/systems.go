@@ -72,7 +72,7 @@ func (r *Run) restart(ctx context.Context, pod, id string) error {
 
 // deferred waits until an open step shows the reason. It errs if a pod has been stopped in this part.
 func (r *Run) deferred(ctx context.Context, code string) error {
-	err := until(ctx, settled, "a step to wait with "+code, func(ctx context.Context) error {
+	err := until(ctx, "a step to wait with "+code, func(ctx context.Context) error {
 		ops := &v1alpha1.OperationList{}
 		if err := r.s.Client.List(ctx, ops); err != nil {
 			return err
@@ -100,7 +100,7 @@ func (r *Run) deferred(ctx context.Context, code string) error {
 // seen waits until the running ACM's facts, as compact JSON, have the text. A step that is asked for sooner could be
 // approved on the facts of a second before.
 func (r *Run) seen(ctx context.Context, text string) error {
-	return until(ctx, settled, "the ACM to see "+text, func(ctx context.Context) error {
+	return until(ctx, "the ACM to see "+text, func(ctx context.Context) error {
 		facts, err := r.s.ACM(ctx, "inspect", "--address", r.s.ACMAddress(), "--namespace", "default", "--application", r.app.application(), "--facts")
 		if !strings.Contains(strings.Join(strings.Fields(facts), ""), text) {
 			return errors.Join(fmt.Errorf("its facts are %s", facts), err)
@@ -131,7 +131,7 @@ func (r *Run) collect(ctx context.Context, more ...string) (string, error) {
 
 // Collected waits until `acm collect` finds every pod and copy caught up, and no other leader than the run has seen.
 func (r *Run) Collected(ctx context.Context) error {
-	return until(ctx, settled, "acm collect to agree", func(ctx context.Context) error {
+	return until(ctx, "acm collect to agree", func(ctx context.Context) error {
 		var found collected
 		text, err := r.collect(ctx, "-o", "json")
 		if err == nil {

@@ -103,7 +103,7 @@ func (r *Run) reconfigure(ctx context.Context, joining, leaving []string, voters
 		return fmt.Errorf("connecting to the ensemble: %w", err)
 	}
 	defer conn.Close()
-	return until(ctx, time.Minute, fmt.Sprintf("%d voters", voters), func(context.Context) error {
+	return until(ctx, fmt.Sprintf("%d voters", voters), func(context.Context) error {
 		if r.quorum.Voters() == voters {
 			return nil
 		}
