@@ -170,12 +170,14 @@ test-controllers: controlplane ## Controllers, collectors, node agent, CRD rules
 	@skip=$(LONG); [[ $$(.ci/install --missing) != *helm* ]] || { skip+='|^TestHelm'; echo 'left out, since Helm is missing (make servers): its tests'; }; \
 		go test -p 2 -timeout 40m -skip "$$skip" $(TESTFLAGS) $$(.ci/packages apiserver)
 
-.PHONY: test-oldest
+.PHONY: test-oldest test-next
 test-oldest: export ASSENT_KUBERNETES = oldest
-test-oldest: export ASSENT_APP = etcd
-test-oldest: controlplane ## A real etcd through the main job and every operation on the oldest Kubernetes that the operator starts on (not part of test: it builds that first)
-	$(call say,tests on the oldest Kubernetes)
-	@go test -count=1 -timeout 20m -run 'TheMainJob|^Test$(LONG)' $(TESTFLAGS) ./test/e2e
+test-next: export ASSENT_KUBERNETES = next
+test-oldest: ## The demo and every operation of a real etcd on the oldest Kubernetes that the operator starts on (not part of test: it builds that first)
+test-next: ## The same on a Kubernetes that is newer than the operator's libraries (building it takes Go 1.27)
+test-oldest test-next: controlplane
+	$(call say,tests on the $(ASSENT_KUBERNETES) Kubernetes)
+	@ASSENT_APP=etcd go test -count=1 -timeout 30m -run 'TheMainJob|Labeled|^Test$(LONG)' $(TESTFLAGS) ./test/e2e
 
 .PHONY: test-released
 test-released: controlplane ## The released operator with today's ACM and the other way round, on a real etcd (not part of test: it builds them from git)

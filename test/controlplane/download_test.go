@@ -22,7 +22,7 @@ import (
 // releases are the programs as their projects publish them, by path on a mirror.
 func releases(t *testing.T) map[string][]byte {
 	files := map[string][]byte{}
-	for _, p := range newest.programs() {
+	for _, p := range usual.programs() {
 		at, exists := publishedAt(p)
 		content := []byte("#!/bin/sh\necho released " + p.name + "\n")
 		switch {

@@ -18,6 +18,8 @@ const (
 	KubernetesVersion = "v1.37.2"
 	// OldestKubernetesVersion is of the first release that the operator starts on. ASSENT_KUBERNETES=oldest runs it instead.
 	OldestKubernetesVersion = "v1.33.13"
+	// NextKubernetesVersion is newer than the operator's libraries. ASSENT_KUBERNETES=next runs it instead.
+	NextKubernetesVersion = "v1.38.0-rc.0"
 
 	EtcdVersion = "v3.7.3"
 	KwokVersion = "v0.8.0"
@@ -31,17 +33,23 @@ type program struct {
 // release is a Kubernetes that can be run: its module beneath binaries/, and its version.
 type release struct{ module, version string }
 
-var newest, oldest = release{"kubernetes", KubernetesVersion}, release{"oldest", OldestKubernetesVersion}
+var (
+	usual  = release{"kubernetes", KubernetesVersion}
+	oldest = release{"oldest", OldestKubernetesVersion}
+	next   = release{"next", NextKubernetesVersion}
+)
 
 // chosen is what ASSENT_KUBERNETES says.
 func chosen() (release, error) {
 	switch name := os.Getenv("ASSENT_KUBERNETES"); name {
 	case "":
-		return newest, nil
+		return usual, nil
 	case oldest.module:
 		return oldest, nil
+	case next.module:
+		return next, nil
 	default:
-		return release{}, fmt.Errorf("ASSENT_KUBERNETES=%s: leave it empty for %s, or set it to %s for %s", name, newest.version, oldest.module, oldest.version)
+		return release{}, fmt.Errorf("ASSENT_KUBERNETES=%s: leave it empty for %s, or set it to oldest for %s or next for %s", name, usual.version, oldest.version, next.version)
 	}
 }
 
@@ -59,7 +67,7 @@ func (r release) programs() []program {
 // Names of all programs that can be had.
 func Names() []string {
 	var names []string
-	for _, p := range newest.programs() {
+	for _, p := range usual.programs() {
 		names = append(names, p.name)
 	}
 	return names

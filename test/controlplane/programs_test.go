@@ -114,7 +114,7 @@ func TestAFailedBuildShowsItsOutputAndLeavesNothing(t *testing.T) {
 	_, err := Ensure(t.Context(), nil, "etcd")
 	require.ErrorContains(t, err, "building etcd v3.7.3")
 	require.ErrorContains(t, err, "no such package")
-	dir, err := newest.dir()
+	dir, err := usual.dir()
 	require.NoError(t, err)
 	require.NoFileExists(t, filepath.Join(dir, "etcd"))
 	left, err := filepath.Glob(filepath.Join(dir, litter+"*"))
@@ -133,7 +133,7 @@ func TestAnInterruptedBuildEndsAndTheNextOneStartsClean(t *testing.T) {
 	require.Eventually(t, func() bool { return len(calls()) == 1 }, patience, tick)
 	cancel()
 	require.ErrorIs(t, <-done, context.Canceled)
-	dir, err := newest.dir()
+	dir, err := usual.dir()
 	require.NoError(t, err)
 	killed := filepath.Join(dir, litter+"killed")
 	require.NoError(t, os.MkdirAll(killed, 0o755))
@@ -201,7 +201,7 @@ func TestTheOldestKubernetesHasAFolderOfItsOwnAndAnUnknownOneIsRefused(t *testin
 
 	t.Setenv("ASSENT_KUBERNETES", "v1.30")
 	_, err = Ensure(t.Context(), nil, "kubectl")
-	require.EqualError(t, err, "ASSENT_KUBERNETES=v1.30: leave it empty for v1.37.2, or set it to oldest for v1.33.13")
+	require.EqualError(t, err, "ASSENT_KUBERNETES=v1.30: leave it empty for v1.37.2, or set it to oldest for v1.33.13 or next for v1.38.0-rc.0")
 }
 
 func TestAnUnknownProgramIsRefusedByName(t *testing.T) {
@@ -216,7 +216,7 @@ func TestThePinnedModulesHaveTheVersionsThatAreNamed(t *testing.T) {
 	require.NoError(t, err)
 	for module, requirement := range map[string]string{
 		"etcd": "go.etcd.io/etcd/server/v3 " + EtcdVersion, "kubernetes": "k8s.io/kubernetes " + KubernetesVersion, "oldest": "k8s.io/kubernetes " + OldestKubernetesVersion, "kwok": "sigs.k8s.io/kwok " + KwokVersion,
-		"kruise": "github.com/openkruise/kruise " + KruiseVersion,
+		"next": "k8s.io/kubernetes " + NextKubernetesVersion, "kruise": "github.com/openkruise/kruise " + KruiseVersion,
 	} {
 		text, err := os.ReadFile(filepath.Join(modules, module, "go.mod"))
 		require.NoError(t, err)
