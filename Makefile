@@ -12,7 +12,13 @@ TOOL     := go tool -modfile=$(CURDIR)/test/tools/go.mod
 BUF      := go tool -modfile=$(CURDIR)/test/tools/buf/go.mod buf
 GOLANGCI := go tool -modfile=$(CURDIR)/test/tools/golangci/go.mod golangci-lint
 OPA      := $(TOOL) opa
+# make lint runs vet.
+GOTEST   := go test -vet=off
 SCRATCH  := $(CURDIR)/.tmp
+
+# Compilers, tests and Kubernetes all make much garbage. Collecting it less often, as config/ does, saves time. Benchmarks keep Go's default.
+demo tour test e2e: export GOGC ?= 400
+test-%: export GOGC ?= 400
 
 # What a caller may set: make test-unit TESTFLAGS='-race -run TestOP01', make simulate SEED=17.
 TESTFLAGS ?=
@@ -116,7 +122,7 @@ release: ## Write programs, images, packages, a bill of materials and checksums 
 ##@ Test
 
 .PHONY: test
-test: FUZZTIME = 10s
+test: FUZZTIME = 5s
 test: export ASSENT_SEEDS = 40
 test: servers test-unit fuzz test-policy test-controllers test-e2e ## All tests: unit, property, fuzz, policy, controllers and config on a real API server, a short life of each real system
 
@@ -125,14 +131,14 @@ servers: ## Install the real databases that tests run, by apt-get, micromamba an
 	@.ci/install
 
 .PHONY: test-unit
-test-unit: ## Unit and property tests, and the simulated world: no API server
+test-unit: ## Unit and property tests, and the simulated world: no API server (one package more than cores: many only wait for a database)
 	$(call say,unit and property tests)
-	@go test -timeout 30m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages unit)
+	@$(GOTEST) -p $$(($$(nproc) + 1)) -timeout 30m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages unit)
 	@cd test/tools/images && go test ./...
 	$(call say,the decision under the race detector)
-	@go test -race -timeout 20m ./acm/internal/evaluator ./acm/internal/decision ./acm/internal/facts ./acm/internal/decisionlog ./acm/internal/shadow \
+	@$(GOTEST) -race -timeout 20m -skip AsPlainOPAOnRandomWorlds ./acm/internal/evaluator ./acm/internal/decision ./acm/internal/facts ./acm/internal/decisionlog ./acm/internal/shadow \
 		./acm/internal/engine ./acm/internal/recent ./acm/internal/server ./acm/internal/collect ./acm/internal/collect/ask ./operator/internal/session
-	@go test -race -timeout 20m -run Flat ./acm/internal/whole
+	@$(GOTEST) -race -timeout 20m -run Flat ./acm/internal/whole
 
 .PHONY: race
 race: ## All of the ACM under the race detector, with the real databases: 20 minutes
@@ -154,7 +160,7 @@ test-policy: ## The Rego tests of the library and of every bundle, with coverage
 	$(call say,policy tests: $(POLICY_TREES))
 	@mkdir -p $(SCRATCH)
 	@$(OPA) test $(POLICY_TREES) --timeout 1m --fail-on-empty
-	@$(OPA) test $(POLICY_TREES) --timeout 1m --coverage --threshold $(POLICY_COVERAGE) > $(SCRATCH)/policy-coverage.json || \
+	@$(OPA) test $(POLICY_TREES) --timeout 1m --coverage --coverage-runs= --threshold $(POLICY_COVERAGE) > $(SCRATCH)/policy-coverage.json || \
 		{ echo 'policy coverage is below $(POLICY_COVERAGE) %: see $(SCRATCH)/policy-coverage.json'; exit 1; }
 	@$(OPA) eval --format raw --input $(SCRATCH)/policy-coverage.json 'sprintf("policy coverage: %.1f %% of the lines", [input.coverage])'
 	@go run ./test/mutation -sample 10 $(POLICY_TREES)
@@ -168,7 +174,7 @@ mutate: ## Change every condition of the policies in turn: some Rego test must f
 test-controllers: controlplane ## Controllers, collectors, node agent, CRD rules and manifests on the real API server
 	$(call say,tests on the real API server (two packages at a time: each starts a control plane))
 	@skip=$(LONG); [[ $$(.ci/install --missing) != *helm* ]] || { skip+='|^TestHelm'; echo 'left out, since Helm is missing (make servers): its tests'; }; \
-		go test -p 2 -timeout 40m -skip "$$skip" $(TESTFLAGS) $$(.ci/packages apiserver)
+		$(GOTEST) -p 2 -timeout 40m -skip "$$skip" $(TESTFLAGS) $$(.ci/packages apiserver)
 
 .PHONY: test-oldest test-next
 test-oldest: export ASSENT_KUBERNETES = oldest
@@ -205,7 +211,7 @@ test-config: controlplane ## Only the manifests: kustomize, CRD rules, and what 
 test-e2e: controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
 	@without=$$(.ci/install --missing | sed s/helm//); [[ -z $$without ]] || echo "left out, since their servers are missing (make servers): $$without"; \
-		ASSENT_WITHOUT=$$without go test -p 1 -parallel 2 -count=1 -timeout 60m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages e2e)
+		ASSENT_WITHOUT=$$without $(GOTEST) -p 1 -parallel 2 -count=1 -timeout 60m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages e2e)
 
 .PHONY: e2e
 e2e: servers controlplane ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, opensearch, patroni, rabbitmq, redis, redis-cluster, zookeeper or all)

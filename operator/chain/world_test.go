@@ -38,6 +38,7 @@ type world struct {
 	ns      string
 	clock   *clocktesting.FakePassiveClock
 	faults  *wrap.Faults
+	cache   *remembered
 	acm     *scripted
 	links   []Link
 	session string
@@ -96,9 +97,10 @@ func (w *world) restart() {
 	w.session = fmt.Sprintf("session-%d", w.term)
 	w.acm.pending, w.acm.answer = nil, nil
 	w.faults = &wrap.Faults{Client: &watchful{Client: w.Client, w: w}}
+	w.cache = &remembered{Reader: wrap.Recent{Client: w.Client}, w: w}
 	var err error
 	w.links, err = New(Options{
-		Cached: wrap.Recent{Client: w.Client}, Live: &counted{w.Client, w.reads}, Writer: w.faults, Clock: w.clock, Session: w.session, Term: w.term, Asker: w.acm,
+		Cached: w.cache, Live: &counted{w.Client, w.reads}, Writer: w.faults, Clock: w.clock, Session: w.session, Term: w.term, Asker: w.acm,
 		Timeout: 2 * time.Second, Events: w.events,
 	})
 	require.NoError(w, err)
@@ -131,6 +133,7 @@ func (c *watchful) Delete(ctx context.Context, o client.Object, opts ...client.D
 
 // round lets everybody do what there is to do, once.
 func (w *world) round() {
+	w.cache.begin()
 	for _, link := range w.links {
 		if link.Name == w.skip {
 			continue
@@ -141,6 +144,7 @@ func (w *world) round() {
 			return
 		}
 	}
+	w.cache.end()
 	w.acm.deliver()
 	w.kubelet()
 	w.clock.SetTime(w.clock.Now().Add(600 * time.Millisecond))
@@ -172,7 +176,7 @@ func (w *world) objects() []client.Object {
 	for _, list := range []client.ObjectList{
 		&v1alpha1.LiStatefulSetList{}, &v1alpha1.PodIndexList{}, &v1alpha1.OperationList{}, &v1alpha1.StatefulPodList{}, &corev1.PodList{},
 	} {
-		require.NoError(w, wrap.Recent{Client: w.Client}.List(w.Context(), list, client.InNamespace(w.ns)))
+		require.NoError(w, w.cache.List(w.Context(), list, client.InNamespace(w.ns)))
 		all = append(all, items(list)...)
 	}
 	return all

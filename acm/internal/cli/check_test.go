@@ -79,9 +79,6 @@ func TestCheckWarnsOfAPolicyThatApprovesBlindly(t *testing.T) {
 	require.Zero(t, code, out)
 	require.Contains(t, out, "warning: redis/policy.rego:7: approves when nothing can be known (deployment/remove")
 	require.Contains(t, out, "     7 | approve if input.operation.type == \"deployment\"\n")
-	code, out = acm("check", bundles)
-	require.Zero(t, code, out)
-	require.NotContains(t, out, "warning", "the shipped bundles show how it is done")
 }
 
 func TestCheckFailsWithoutTests(t *testing.T) {

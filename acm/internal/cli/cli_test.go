@@ -96,8 +96,15 @@ func TestTestTellsWhatTheGateRefuses(t *testing.T) {
 }
 
 func TestTheShippedBundlesPassTheirOwnGate(t *testing.T) {
-	code, out := acm("test", "--quiet", bundles)
+	code, out := acm("check", bundles)
 	require.Zero(t, code, out)
+	require.NotContains(t, out, "warning", "the shipped bundles show how it is done")
+}
+
+func TestQuietNamesNoTestThatPasses(t *testing.T) {
+	code, out := acm("test", "--quiet", bundles+"/default")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "default: ok")
 	require.NotContains(t, out, "PASS")
 }
 
