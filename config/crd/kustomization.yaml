@@ -3,7 +3,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:
-  - pairs: {app.kubernetes.io/version: dev}
+  - pairs: {app.kubernetes.io/version: dev, assent.dev/stays: "true"}
 resources:
   - bases/assent.dev_listatefulsets.yaml
   - bases/assent.dev_operations.yaml

@@ -2,10 +2,14 @@
 #
 # A deletion of many at once (DELETECOLLECTION) is admitted one object after another, each without a name in the request. So rules with
 # resourceNames and request.name do not see it: what is deleted is told by oldObject alone.
+#
+# `kubectl delete -k config/all` is refused the kinds, but deletes the guards, and no policy can refuse that. A second try would
+# then take every set. The finalizers keep this guard in force; "Removing" in ../README.md takes them away.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: assent-kinds
+  finalizers: [assent.dev/guards-the-kinds]
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -31,6 +35,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-kinds
+  finalizers: [assent.dev/guards-the-kinds]
 spec:
   policyName: assent-kinds
   validationActions: [Deny]

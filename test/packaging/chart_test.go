@@ -63,4 +63,9 @@ func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 
 	c.must(install) // It takes over the kinds and the guards that stayed.
 	require.Equal(t, setsBefore, c.must(sets))
+
+	c.must(uninstall)
+	c.must("helm install other bin/packages/chart --namespace other --create-namespace --take-ownership")
+	c.must("helm uninstall other --namespace other; kubectl apply --server-side -k config/all --force-conflicts")
+	require.Equal(t, setsBefore, c.must(sets))
 }

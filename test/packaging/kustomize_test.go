@@ -1,6 +1,9 @@
 package packaging
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +14,22 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	c := newShell(t).withRepository().withCluster()
 	c.must(page(t, "From a git address", 1)[0])
 	c.requireWorks("assent-system", "")
+
+	// Deleting it all again and again takes no kind, also once the API server has heard that the other guards are gone.
+	const deleteAll = `kubectl delete -k "$REPO//config/all?ref=$REF"`
+	c.awaitRefused(deleteAll, "this kind goes with every object")
+	c.awaitAllowed("kubectl delete revisions --all --dry-run=server")
+	c.awaitRefused(deleteAll, "this kind goes with every object")
+	c.must("kubectl get lss prometheus")
+
+	readme, err := os.ReadFile(filepath.Join(root, "config", "README.md"))
+	require.NoError(t, err)
+	removal := regexp.MustCompile("(?s)To remove everything.*?```sh\n(.*?)```").FindSubmatch(readme)
+	require.NotNil(t, removal)
+	c.dir = root
+	c.must("kubectl delete lss --all; kubectl wait namespace assent-system --for=delete --timeout=3m; kubectl apply --server-side -k config/all")
+	c.must(string(removal[1]))
+	require.Empty(t, c.must("kubectl get crd,validatingadmissionpolicies,validatingadmissionpolicybindings -o name"))
 }
 
 func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
@@ -23,6 +42,13 @@ func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
 	require.Equal(t, c.must("kubectl get validatingadmissionpolicies -o jsonpath='{range .items[*]}{.metadata.name}{\"\\n\"}{end}' | sort -u"),
 		c.must("kubectl get validatingadmissionpolicybindings -o jsonpath='{range .items[*]}{.spec.policyName}{\"\\n\"}{end}' | sort -u"),
 		"every policy is bound, and every binding finds its policy")
+
+	const guards = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name | grep -v break-glass" // that one goes with its webhook
+	before := c.must(guards)
+	c.must(page(t, "Removing", 1)[0])
+	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
+	require.Equal(t, before, c.must(guards))
+	c.must("kubectl get lss prometheus")
 }
 
 func TestTheCommandWritesOneFileThatInstallsEverything(t *testing.T) {

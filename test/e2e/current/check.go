@@ -47,7 +47,7 @@ func (d *demo) checkStorage(ctx context.Context) error {
 	if !slices.ContainsFunc(classes.Items, func(c storagev1.StorageClass) bool {
 		return c.Annotations["storageclass.kubernetes.io/is-default-class"] == "true" && c.Provisioner != "kubernetes.io/no-provisioner"
 	}) {
-		return errors.New("etcd needs three volumes, and no default StorageClass makes them; give a class the annotation " +
+		return errors.New("etcd needs three volumes, and no default StorageClass makes them; give a class with a provisioner the annotation " +
 			"storageclass.kubernetes.io/is-default-class=true, or run `make demo` for a local cluster")
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -109,6 +110,11 @@ func (d *demo) remove(ctx context.Context, o client.Object) error {
 	if o.GetObjectKind().GroupVersionKind().Kind == "CustomResourceDefinition" {
 		// config/guards/kinds.yaml asks for this, and holds for a moment after its own deletion.
 		if err := d.patch(ctx, o, `{"metadata": {"annotations": {"assent.dev/confirm-deletion": "true"}}}`); err != nil {
+			return err
+		}
+	}
+	if strings.HasPrefix(o.GetObjectKind().GroupVersionKind().Kind, "ValidatingAdmissionPolicy") {
+		if err := d.patch(ctx, o, `{"metadata": {"finalizers": null}}`); err != nil { // the same file has them
 			return err
 		}
 	}

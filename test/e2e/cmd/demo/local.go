@@ -59,7 +59,11 @@ func onLocal(ctx context.Context, root string, keep bool) error {
 		}
 	}
 	r.Close()
-	return os.RemoveAll(dir)
+	if err := os.RemoveAll(dir); err != nil || !keep {
+		return err
+	}
+	fmt.Println("\nAll is stopped and removed.")
+	return nil
 }
 
 // prepare compiles while Kubernetes is downloaded. The plugin is not needed before the first table, and is built later.
