@@ -209,8 +209,12 @@ func TestEveryOperationSurvivesAMisfortuneAfterEachWrite(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			all := s.live(t, 0, nil)
 			t.Logf("undisturbed it takes %d writes", all)
-			for _, m := range misfortunes {
+			for i, m := range misfortunes {
 				for n := 1; n <= all; n++ {
+					// In `make test` the misfortunes take turns, so that each write still has one. `make simulate` has them all.
+					if testing.Short() && n%len(misfortunes) != i {
+						continue
+					}
 					t.Run(fmt.Sprintf("%s after write %d", m.name, n), func(t *testing.T) {
 						t.Parallel()
 						s.live(t, n, m.strike)

@@ -17,8 +17,8 @@ import (
 	"assent.dev/assent/test/child"
 )
 
-// patience bounds every wait for the real servers.
-const patience = 2 * time.Minute
+// patience only ends a wait that hangs. On busy cores, servers take minutes to start.
+const patience = 8 * time.Minute
 
 // Cluster is some servers, each the only process of a pod <Set>-<index>, with an address of its own.
 type Cluster struct {

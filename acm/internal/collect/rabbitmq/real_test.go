@@ -107,7 +107,7 @@ func critical(f *facts.Facts) map[string]any {
 	return f.Raw.(map[string]any)["critical"].(map[string]any)
 }
 
-func TestThreeRealNodesLiveThroughEverythingThatIsCollected(t *testing.T) {
+func TestWholeLifeOfThreeRealNodesWithEverythingThatIsCollected(t *testing.T) {
 	c, dir := startNodes(t)
 	all := c.Pods(0, 1, 2)
 	c.Until("three nodes of one cluster", all, func(f *facts.Facts) bool { return collecttest.Healthy(f) == 3 && len(f.Members) == 3 })
