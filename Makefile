@@ -124,6 +124,7 @@ release: ## Write programs, images, packages, a bill of materials and checksums 
 .PHONY: test
 test: FUZZTIME = 5s
 test: export ASSENT_SEEDS = 40
+test: export ASSENT_MISFORTUNES = in-turn
 test: servers test-unit fuzz test-policy test-controllers test-e2e ## All tests: unit, property, fuzz, policy, controllers and config on a real API server, a short life of each real system
 
 .PHONY: servers
@@ -133,7 +134,7 @@ servers: ## Install the real databases that tests run, by apt-get, micromamba an
 .PHONY: test-unit
 test-unit: ## Unit and property tests, and the simulated world: no API server (one package more than cores: many only wait for a database)
 	$(call say,unit and property tests)
-	@$(GOTEST) -p $$(($$(nproc) + 1)) -short -timeout 30m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages unit)
+	@$(GOTEST) -p $$(($$(nproc) + 1)) -timeout 30m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages unit)
 	@cd test/tools/images && go test ./...
 	$(call say,the decision under the race detector)
 	@$(GOTEST) -race -timeout 20m -skip AsPlainOPAOnRandomWorlds ./acm/internal/evaluator ./acm/internal/decision ./acm/internal/facts ./acm/internal/decisionlog ./acm/internal/shadow \

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -212,7 +213,7 @@ func TestEveryOperationSurvivesAMisfortuneAfterEachWrite(t *testing.T) {
 			for i, m := range misfortunes {
 				for n := 1; n <= all; n++ {
 					// In `make test` the misfortunes take turns, so that each write still has one. `make simulate` has them all.
-					if testing.Short() && n%len(misfortunes) != i {
+					if os.Getenv("ASSENT_MISFORTUNES") == "in-turn" && n%len(misfortunes) != i {
 						continue
 					}
 					t.Run(fmt.Sprintf("%s after write %d", m.name, n), func(t *testing.T) {
