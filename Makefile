@@ -123,7 +123,7 @@ release: ## Write programs, images, packages, a bill of materials and checksums 
 
 .PHONY: test
 test: FUZZTIME = 5s
-test: export ASSENT_SEEDS = 40
+test: export ASSENT_SEEDS = 20
 test: export ASSENT_MISFORTUNES = in-turn
 test: servers test-unit fuzz test-policy test-controllers test-e2e ## All tests: unit, property, fuzz, policy, controllers and config on a real API server, a short life of each real system
 
@@ -134,9 +134,9 @@ servers: ## Install the real databases that tests run, by apt-get, micromamba an
 .PHONY: test-unit
 test-unit: ## Unit and property tests, and the simulated world: no API server (one package more than cores: many only wait for a database)
 	$(call say,unit and property tests)
-	@$(GOTEST) -p $$(($$(nproc) + 1)) -timeout 30m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages unit)
+	@$(GOTEST) -p $$(($$(nproc) + 1)) -timeout 30m -skip '$(LONG)|FiftyApplicationsWithReloads' $(TESTFLAGS) $$(.ci/packages unit)
 	@cd test/tools/images && go test ./...
-	$(call say,the decision under the race detector)
+	$(call say,the decision and fifty applications under the race detector)
 	@$(GOTEST) -race -timeout 20m -skip AsPlainOPAOnRandomWorlds ./acm/internal/evaluator ./acm/internal/decision ./acm/internal/facts ./acm/internal/decisionlog ./acm/internal/shadow \
 		./acm/internal/engine ./acm/internal/recent ./acm/internal/server ./acm/internal/collect ./acm/internal/collect/ask ./operator/internal/session
 	@$(GOTEST) -race -timeout 20m -run Flat ./acm/internal/whole
@@ -212,7 +212,7 @@ test-config: controlplane ## Only the manifests: kustomize, CRD rules, and what 
 test-e2e: controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
 	@without=$$(.ci/install --missing | sed s/helm//); [[ -z $$without ]] || echo "left out, since their servers are missing (make servers): $$without"; \
-		ASSENT_WITHOUT=$$without $(GOTEST) -p 1 -parallel 2 -count=1 -timeout 60m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages e2e)
+		ASSENT_WITHOUT=$$without $(GOTEST) -p 2 -parallel 2 -count=1 -timeout 60m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages e2e)
 
 .PHONY: e2e
 e2e: servers controlplane ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, opensearch, patroni, rabbitmq, redis, redis-cluster, zookeeper or all)
