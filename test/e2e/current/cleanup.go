@@ -114,7 +114,7 @@ func (d *demo) remove(ctx context.Context, o client.Object) error {
 		}
 	}
 	if strings.HasPrefix(o.GetObjectKind().GroupVersionKind().Kind, "ValidatingAdmissionPolicy") {
-		if err := d.patch(ctx, o, `{"metadata": {"finalizers": null}}`); err != nil { // the same file has them
+		if err := d.patch(ctx, o, `{"metadata": {"finalizers": null}}`); err != nil { // the guard of the kinds has one
 			return err
 		}
 	}
