@@ -42,7 +42,7 @@ type (
 	PolicyStatus = question.PolicyStatus
 )
 
-// Options of a chain. All fields but Inherited, Leads, Guard, Parallel, Events, Metrics and Tracer are needed.
+// Options of a chain. All fields but Inherited, Leads, Guard, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
 type Options struct {
 	// Cached reads may lag; Live reads come from the API server.
 	Cached, Live client.Reader
@@ -66,6 +66,8 @@ type Options struct {
 	Guard guard.Options
 	// Parallel is how many calls of one controller's step may be under way at once; up to 1: they are made in a fixed order.
 	Parallel int
+	// RestAtAnySize lets blocks rest in small applications too. It is for tests.
+	RestAtAnySize bool
 	// Events are dropped when nil.
 	Events events.EventRecorder
 	// Metrics are only counted when nil.
@@ -77,7 +79,7 @@ type Options struct {
 // Controller is one link of the chain.
 type Controller interface {
 	reconcile.Reconciler
-	// Requests are what has to be reconciled when an object changes.
+	// Requests are what has to be reconciled when an object changes. It must be told of every change, once the cache shows it.
 	Requests(client.Object) []reconcile.Request
 	// SetupWithManager starts it and its watches.
 	SetupWithManager(ctrl.Manager) error
@@ -108,6 +110,9 @@ func New(o Options) ([]Link, error) {
 		Session: session.New(o.Session, o.Term, o.Clock), Approvals: session.NewApprovals(o.Clock), Events: recorder, Metrics: m,
 		StatefulPods: kube.NewWritten[*v1alpha1.StatefulPod](o.Clock), Marks: &kube.Marks{}, Nodes: o.Nodes, Parallel: o.Parallel,
 		Traces: traces.New(o.Tracer, o.Cached, o.Clock),
+	}
+	if !o.RestAtAnySize {
+		deps.WholeUpTo = v1alpha1.BlockSize
 	}
 	deps.Session.Inherited = o.Inherited
 	if o.Leads != nil {

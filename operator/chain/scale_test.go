@@ -188,7 +188,7 @@ type onlyLists struct{}
 
 func (onlyLists) IsWatchListSemanticsUnSupported() bool { return true }
 
-// BenchmarkReconcile measures one reconcile of each controller at 10,000 indices, with nothing to write. It has two
+// BenchmarkReconcile measures one whole look of each controller at 10,000 indices, with nothing to write. It has two
 // cases: all pods are as desired, and an update of all pods waits for an answer.
 func BenchmarkReconcile(b *testing.B) {
 	log.SetLogger(logr.Discard())

@@ -18,6 +18,8 @@ type scripted struct {
 	evaluate func(question.Question, *acmv1.Instance) question.Decision
 	// away: nobody answers, a call fails at once. silent: the call never ends.
 	away, silent bool
+	// whole: it does not say that it takes requests that omit something.
+	whole bool
 	// questions so far.
 	questions []question.Question
 	pending   *question.Question
@@ -73,7 +75,7 @@ func (s *scripted) deliver() {
 }
 
 func (s *scripted) answerTo(q question.Question) *question.Answer {
-	a := &question.Answer{Session: q.Session, Number: q.Number, Problem: s.problem}
+	a := &question.Answer{Session: q.Session, Number: q.Number, Problem: s.problem, TakesOmitted: !s.whole}
 	if s.away {
 		a.Failure, a.Message = question.CodeUnavailable, "no ACM can be reached"
 		return a

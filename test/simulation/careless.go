@@ -20,7 +20,7 @@ type careless struct {
 
 // evaluate approves everything that waits, and more: also what is executing already.
 func (c *careless) evaluate(r *acmv1.EvaluateRequest) *acmv1.EvaluateResponse {
-	answer := &acmv1.EvaluateResponse{SessionId: r.GetSession().GetId(), RequestNumber: r.GetRequestNumber()}
+	answer := &acmv1.EvaluateResponse{SessionId: r.GetSession().GetId(), RequestNumber: r.GetRequestNumber(), TakesOmitted: true}
 	for _, i := range r.GetInstances() {
 		c.given++
 		id := fmt.Sprintf("careless-%d", c.given)

@@ -34,8 +34,8 @@ type invariants struct {
 	// checkedAt is the version of the world that was looked at last.
 	checkedAt int64
 	// Counters for tests.
-	deletions, approvals, grants, returns, maxDown int
-	verdicts                                       map[string]int
+	deletions, approvals, grants, returns, maxDown, backlogs int
+	verdicts                                                 map[string]int
 }
 
 type approved struct {

@@ -40,7 +40,7 @@ func TestOneSeedHasOneLog(t *testing.T) {
 	run := func(seed uint64, policy string, kind func(*World)) string {
 		w := begin(t, seed, policy)
 		kind(w)
-		runWithFaults(t, w, seed)
+		runWithFaults(t, w, seed, 3, nil)
 		return w.Tail(len(w.log))
 	}
 	for _, seed := range []uint64{3, 4, 5} {

@@ -61,7 +61,7 @@ func (w *World) startOperator() {
 	api := w.API.Client(p.actor)
 	links, err := chain.New(chain.Options{
 		Cached: p.cache, Live: api, Writer: api, Clock: w.Clock, Session: p.actor, Term: int64(w.sessions), Asker: p.asker, Timeout: questionTimeout,
-		Nodes: true, Inherited: w.handedOver, Leads: func() bool { return w.sessions == term },
+		Nodes: true, RestAtAnySize: w.resting, Inherited: w.handedOver, Leads: func() bool { return w.sessions == term },
 	})
 	if err != nil {
 		panic(err)
@@ -305,6 +305,9 @@ func (w *World) toACM(ctx context.Context, l *letter) {
 		return
 	}
 	request := chain.Encode("sim", l.question)
+	if len(request.GetOmitted().GetBacklog()) > 0 {
+		w.watch.backlogs++
+	}
 	if w.careless != nil {
 		l.response = w.careless.evaluate(request)
 	} else {

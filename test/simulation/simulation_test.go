@@ -125,7 +125,7 @@ func TestSimulation(t *testing.T) {
 			if seed%4 == 0 {
 				policy = "default"
 			}
-			runWithFaults(t, begin(t, seed, policy), seed)
+			runWithFaults(t, begin(t, seed, policy), seed, 3, nil)
 		})
 	}
 }
@@ -137,7 +137,7 @@ func TestSimulationWithACarelessACM(t *testing.T) {
 			t.Parallel()
 			w := begin(t, seed, "default")
 			w.careless = &careless{w: w, last: map[string]string{}}
-			runWithFaults(t, w, seed)
+			runWithFaults(t, w, seed, 3, nil)
 		})
 	}
 }
@@ -181,14 +181,17 @@ func (w *World) keep(t *testing.T, seed uint64) {
 	}
 }
 
-func runWithFaults(t *testing.T, w *World, seed uint64) {
+func runWithFaults(t *testing.T, w *World, seed uint64, replicas int32, ordinals *v1alpha1.Ordinals) {
 	t.Helper()
 	defer w.keep(t, seed)
 	ctx := context.Background()
 	// Two worlds in three have nodes that come and go; in half of those, volumes cannot leave them.
 	upkeep := seed%3 != 0
 	w.localDisks = upkeep && seed%2 == 0
-	w.createSet(ctx, setName, 3, "v1", w.kind(seed))
+	w.createSet(ctx, setName, replicas, "v1", func(s *v1alpha1.LiStatefulSetSpec) {
+		w.kind(seed)(s)
+		s.Ordinals = ordinals
+	})
 	w.settle(ctx, t, patience)
 	w.faults = Faults{Refuse: 20, Lose: 20, Late: 30, Crash: 10, RestartACM: 4, Drop: 30, Double: 50, Kill: 4, Slow: 300, Zombie: 2, HandOver: 4}
 	w.attended = true

@@ -92,6 +92,8 @@ type World struct {
 	localDisks bool
 	// zonalDisks: a volume can be used on every node of the zone where it was made.
 	zonalDisks bool
+	// resting: the operator lets blocks rest, as in a large application.
+	resting bool
 	// needEachOther: a pod is Ready only beside a majority that runs.
 	needEachOther bool
 	mail          []*letter

@@ -18,6 +18,8 @@ type Batch struct {
 	History *History
 	// Options finds the thresholds of a question.
 	Options func(OptionsKey) *Options
+	// Unasked are the pods of the state's backlog, sorted.
+	Unasked []string
 
 	sets    map[string]*SetRef
 	waiting map[Type][]string
@@ -125,6 +127,9 @@ func (b *Batch) sameType(t Type) []string {
 		for t := range b.waiting {
 			slices.Sort(b.waiting[t])
 			b.waiting[t] = slices.Compact(b.waiting[t])
+		}
+		if len(b.Unasked) > 0 {
+			b.waiting[Deployment] = union(b.Unasked, b.waiting[Deployment])
 		}
 	}
 	return b.waiting[t]

@@ -26,6 +26,9 @@ type State struct {
 	// Caps are empty, and History is nil, when the operator sends none.
 	Caps    []Cap
 	History *History
+	// Backlog and OmittedPods tell of the pods that a request leaves out. The number changes when one of them is replaced.
+	Backlog     []Backlog
+	OmittedPods uint64
 }
 
 // ApplicationRef identifies an application; Policy names its bundle.
@@ -231,6 +234,9 @@ func (s *State) Check() *SystemError {
 			return malformed("the indices of set %s run backward or below 0, or all sets together have more than %d", set.Name, mostIndices)
 		}
 		sets[set.Name] = true
+	}
+	if fault := checkBacklog(s.Backlog, sets); fault != "" {
+		return malformed("%s", fault)
 	}
 	for i := range s.Instances {
 		if fault := s.Instances[i].check(sets); fault != "" && s.Instances[i].State.InFlight() {

@@ -90,7 +90,7 @@ func (ev *Evaluator) newBatch(ctx context.Context, s *decision.State, p Policy, 
 		cap: decision.NewBudget(s.Caps), unchanged: ev.before.same(is), without: map[string]seen{},
 		cached: make(map[decision.Step]*cachedResult, len(ev.cached)), deadline: now.Add(ev.budget(ctx)),
 		questions: decision.Batch{
-			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options,
+			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options, Unasked: ev.unasked.Pods(s.Backlog),
 		},
 	}
 	ev.before = is

@@ -91,6 +91,7 @@ type Evaluator struct {
 	observed     observed
 	flight       flightTracker
 	view         *decision.View
+	unasked      decision.Unasked
 	cached       map[decision.Step]*cachedResult
 	before       situation
 	// round numbers the rounds in which every step is evaluated once. One takes several requests when they are cut by the time.

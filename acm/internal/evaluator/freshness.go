@@ -50,6 +50,9 @@ func (t *flightTracker) observe(s *decision.State, flight *decision.Flight, now 
 	if s.History != nil && len(s.History.Approved) > 0 {
 		seen["approved"] = strconv.FormatFloat(s.History.Approved[0], 'f', -1, 64)
 	}
+	if s.OmittedPods != 0 {
+		seen["omitted"] = strconv.FormatUint(s.OmittedPods, 10)
+	}
 	fresh := false
 	for i := range s.Instances {
 		if in := &s.Instances[i]; !in.State.InFlight() && in.TakesDown() {

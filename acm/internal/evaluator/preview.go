@@ -93,10 +93,11 @@ func (l previewLog) Decided(e Entry) {
 
 // supposed is the last request with what waits exchanged for the steps asked about.
 func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State {
-	s := stateOfPods(q.Application, snapshot)
+	var s *decision.State
 	if ev.last != nil {
-		last := *ev.last
-		s = &last
+		s = new(*ev.last)
+	} else {
+		s = stateOfPods(q.Application, snapshot)
 	}
 	var instances []decision.Instance
 	for _, i := range s.Instances {
@@ -117,7 +118,7 @@ func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State
 		})
 	}
 	// The operator's caps are of its last request, which may be long ago.
-	s.Instances, s.Application, s.Caps, s.Holding = instances, q.Application, nil, nil
+	s.Instances, s.Application, s.Caps, s.Holding, s.Backlog = instances, q.Application, nil, nil, nil
 	for _, r := range ev.reservations {
 		if r.OutcomeUnknown || now.Before(r.ExpiresAt) {
 			s.Holding = append(s.Holding, r.Holding)

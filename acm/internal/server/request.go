@@ -21,6 +21,10 @@ func stateOf(r *acmv1.EvaluateRequest) *decision.State {
 		RequestNumber:  r.GetRequestNumber(),
 		MaxUnavailable: int(r.GetApplicationMaxUnavailable()),
 		History:        historyOf(r.GetHistory()),
+		OmittedPods:    r.GetOmitted().GetDigest(),
+	}
+	for _, b := range r.GetOmitted().GetBacklog() {
+		s.Backlog = append(s.Backlog, decision.Backlog{Set: b.GetSet(), Indices: rangesOf(b.GetIndices()), Pods: b.GetPods()})
 	}
 	s.Instances, s.Pods = slices.Grow(s.Instances, len(r.GetInstances())), slices.Grow(s.Pods, len(r.GetPods()))
 	for _, c := range r.GetCaps() {

@@ -17,7 +17,7 @@ import (
 func responseOf(a decision.Answer, problem string) *acmv1.EvaluateResponse {
 	return &acmv1.EvaluateResponse{
 		SessionId: a.SessionID, RequestNumber: a.RequestNumber, Decisions: decisionsOf(a.Decisions),
-		BundleError: acmv1.CutBundleError(problem),
+		BundleError: acmv1.CutBundleError(problem), TakesOmitted: true,
 	}
 }
 

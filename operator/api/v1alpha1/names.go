@@ -14,6 +14,16 @@ func PodName(set string, index, incarnation int32) string {
 	return fmt.Sprintf("%s-%d-i%d", set, index, incarnation)
 }
 
+// IndexOf reads the index from labels. ok is false if it is missing.
+func IndexOf(labels map[string]string) (index int32, ok bool) {
+	text, ok := labels[LabelIndex]
+	if !ok {
+		return 0, false
+	}
+	i, err := strconv.ParseInt(text, 10, 32)
+	return int32(i), err == nil
+}
+
 // IdentityOf reads the index and the replacement number from labels. ok is false if either is missing.
 func IdentityOf(labels map[string]string) (index, incarnation int32, ok bool) {
 	i, err := strconv.ParseInt(labels[LabelIndex], 10, 32)

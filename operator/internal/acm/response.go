@@ -38,7 +38,7 @@ func Decode(r *acmv1.EvaluateResponse, q question.Question) question.Answer {
 // answerOf reads a response to the question with that leadership term and number. What does not fit the question makes
 // the whole answer malformed; a decision about a pod that was not asked about is harmless and stays.
 func answerOf(r *acmv1.EvaluateResponse, q question.Question) (question.Answer, error) {
-	a := question.Answer{Session: q.Session, Number: q.Number, Problem: acmv1.CutBundleError(r.GetBundleError())}
+	a := question.Answer{Session: q.Session, Number: q.Number, Problem: acmv1.CutBundleError(r.GetBundleError()), TakesOmitted: r.GetTakesOmitted()}
 	if r.GetSessionId() != q.Session || r.GetRequestNumber() != q.Number {
 		return a, fmt.Errorf("the answer is for request %d of session %q, the question was %d of %q",
 			r.GetRequestNumber(), r.GetSessionId(), q.Number, q.Session)

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -41,7 +42,12 @@ func CoalesceBy(delay func(client.Object, reconcile.Request) time.Duration, requ
 				first.AddWithOpts(priorityqueue.AddOpts{After: delay(e.Object, r), Priority: new(1)}, r)
 			}
 		},
-		UpdateFunc:  func(_ context.Context, e event.UpdateEvent, q queue) { add(e.ObjectNew, q) },
+		UpdateFunc: func(_ context.Context, e event.UpdateEvent, q queue) {
+			if !maps.Equal(e.ObjectOld.GetLabels(), e.ObjectNew.GetLabels()) { // it may have left a set or a block
+				add(e.ObjectOld, q)
+			}
+			add(e.ObjectNew, q)
+		},
 		DeleteFunc:  func(_ context.Context, e event.DeleteEvent, q queue) { add(e.Object, q) },
 		GenericFunc: func(_ context.Context, e event.GenericEvent, q queue) { add(e.Object, q) },
 	}

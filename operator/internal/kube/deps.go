@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/traces"
 )
 
-// Deps is what every controller is made of. All fields but Traces, Nodes and Parallel are needed.
+// Deps is what every controller is made of. All fields but Traces, WholeUpTo, Nodes and Parallel are needed.
 type Deps struct {
 	// Cached reads lag arbitrarily; nothing that must be right depends on them.
 	Cached client.Reader
@@ -32,6 +32,8 @@ type Deps struct {
 	StatefulPods *Written[*v1alpha1.StatefulPod]
 	// Marks tell how new the cached Pods are.
 	Marks *Marks
+	// WholeUpTo is the size up to which every look reads all pods of a set or an application. In larger ones, blocks rest.
+	WholeUpTo int
 	// Nodes may be read; otherwise nothing is known of any.
 	Nodes bool
 	// Parallel is how many calls that do not depend on each other may be under way at once; up to 1: they are made in order.

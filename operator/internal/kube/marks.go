@@ -35,12 +35,16 @@ func (m *Marks) Note(sent time.Time, resourceVersion string) {
 	}
 }
 
-// Prove says whether one cached list of Pods has every change from before that time.
-func (m *Marks) Prove(cached []corev1.Pod, since time.Time) bool {
-	var newest uint64
+// Newest is the highest resourceVersion in one cached list of Pods.
+func Newest(cached []corev1.Pod) (newest uint64) {
 	for i := range cached {
 		newest = max(newest, version(&cached[i]))
 	}
+	return newest
+}
+
+// Prove says whether a cache that shows that version of a Pod has every change from before that time.
+func (m *Marks) Prove(newest uint64, since time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.ContainsFunc(m.list, func(k mark) bool { return k.version <= newest && !k.sent.Before(since) })

@@ -51,6 +51,8 @@ const OfNoSet Group = "set/"
 // OfApplication are the objects of an application. Its sets are among them, though they have no such label.
 func OfApplication(name string) Group { return Group("application/" + name) }
 
+func ofBlock(name string) Group { return Group("block/" + name) }
+
 // groups are those that the labels name, the smallest first.
 func groups(label func(string) (string, bool)) []string {
 	var names []string
@@ -74,6 +76,9 @@ func groupsOf(o client.Object) []string {
 	if o.GetLabels()[v1alpha1.LabelSet] == "" {
 		names = append(names, string(OfNoSet))
 	}
+	if inBlock(o) {
+		names = append(names, string(ofBlock(BlockOf(o))))
+	}
 	return names
 }
 
@@ -81,17 +86,15 @@ func groupsOf(o client.Object) []string {
 func (v *View) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	o := (&client.ListOptions{}).ApplyOptions(options)
 	var names []string
-	if o.LabelSelector != nil {
-		names = groups(o.LabelSelector.RequiresExactMatch)
-	}
-	if len(names) > 0 && o.FieldSelector == nil {
-		if terms, _ := o.LabelSelector.Requirements(); len(terms) == strings.Count(names[0], "/") {
-			o.LabelSelector = nil // the group says it all
-		}
-	}
 	for _, option := range options {
 		if g, ok := option.(Group); ok {
 			names = append(names, string(g))
+		}
+	}
+	if len(names) == 0 && o.LabelSelector != nil && o.FieldSelector == nil {
+		names = groups(o.LabelSelector.RequiresExactMatch)
+		if terms, _ := o.LabelSelector.Requirements(); len(names) > 0 && len(terms) == strings.Count(names[0], "/") {
+			o.LabelSelector = nil // the group says it all
 		}
 	}
 	if len(names) > 0 && o.FieldSelector == nil {

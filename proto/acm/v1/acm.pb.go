@@ -1663,6 +1663,125 @@ func (x *Forced) GetUntil() *timestamppb.Timestamp {
 	return nil
 }
 
+// Omitted is what a request about a large application leaves out. Those pods are available, and no step is in flight on them.
+// EvaluateRequest.pods still names the one that changed last. Sets, operations, caps and history count them all.
+type Omitted struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Changes when one of those pods is replaced. The number means nothing.
+	Digest        uint64     `protobuf:"varint,1,opt,name=digest,proto3" json:"digest,omitempty"`
+	Backlog       []*Backlog `protobuf:"bytes,2,rep,name=backlog,proto3" json:"backlog,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Omitted) Reset() {
+	*x = Omitted{}
+	mi := &file_acm_v1_acm_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Omitted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Omitted) ProtoMessage() {}
+
+func (x *Omitted) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_acm_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Omitted.ProtoReflect.Descriptor instead.
+func (*Omitted) Descriptor() ([]byte, []int) {
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Omitted) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *Omitted) GetBacklog() []*Backlog {
+	if x != nil {
+		return x.Backlog
+	}
+	return nil
+}
+
+// Backlog are pods whose deployment waits behind those in EvaluateRequest.instances. They get no decision.
+// The operator asks about them before the caps could allow them.
+type Backlog struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Set   string                 `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
+	// Of pods named <set>-<index>.
+	Indices []*IndexRange `protobuf:"bytes,2,rep,name=indices,proto3" json:"indices,omitempty"`
+	// Those with other names.
+	Pods          []string `protobuf:"bytes,3,rep,name=pods,proto3" json:"pods,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Backlog) Reset() {
+	*x = Backlog{}
+	mi := &file_acm_v1_acm_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Backlog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Backlog) ProtoMessage() {}
+
+func (x *Backlog) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_acm_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Backlog.ProtoReflect.Descriptor instead.
+func (*Backlog) Descriptor() ([]byte, []int) {
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Backlog) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
+func (x *Backlog) GetIndices() []*IndexRange {
+	if x != nil {
+		return x.Indices
+	}
+	return nil
+}
+
+func (x *Backlog) GetPods() []string {
+	if x != nil {
+		return x.Pods
+	}
+	return nil
+}
+
 type EvaluateRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Application *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
@@ -1680,15 +1799,17 @@ type EvaluateRequest struct {
 	Forced                    []*Forced           `protobuf:"bytes,11,rep,name=forced,proto3" json:"forced,omitempty"`
 	// One for each set and one for the application. An operator that sends none sends no history either, and none of
 	// Instance.down, cap_unit, cap_exempt and denial_token.
-	Caps          []*Cap   `protobuf:"bytes,12,rep,name=caps,proto3" json:"caps,omitempty"`
-	History       *History `protobuf:"bytes,13,opt,name=history,proto3" json:"history,omitempty"`
+	Caps    []*Cap   `protobuf:"bytes,12,rep,name=caps,proto3" json:"caps,omitempty"`
+	History *History `protobuf:"bytes,13,opt,name=history,proto3" json:"history,omitempty"`
+	// Absent unless the last answer had takes_omitted.
+	Omitted       *Omitted `protobuf:"bytes,14,opt,name=omitted,proto3" json:"omitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EvaluateRequest) Reset() {
 	*x = EvaluateRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[13]
+	mi := &file_acm_v1_acm_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1700,7 +1821,7 @@ func (x *EvaluateRequest) String() string {
 func (*EvaluateRequest) ProtoMessage() {}
 
 func (x *EvaluateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[13]
+	mi := &file_acm_v1_acm_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1713,7 +1834,7 @@ func (x *EvaluateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluateRequest.ProtoReflect.Descriptor instead.
 func (*EvaluateRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{13}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *EvaluateRequest) GetApplication() *Application {
@@ -1807,6 +1928,13 @@ func (x *EvaluateRequest) GetHistory() *History {
 	return nil
 }
 
+func (x *EvaluateRequest) GetOmitted() *Omitted {
+	if x != nil {
+		return x.Omitted
+	}
+	return nil
+}
+
 type EvaluateResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SessionId     string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
@@ -1819,14 +1947,17 @@ type EvaluateResponse struct {
 	// Why the newest content of the application's policy is refused, as "file:line: message" and not longer than 1,024 bytes; empty when
 	// it is in force. The operator shows it to people, on the application's sets; the decisions are those of the last good content. An
 	// ACM that refuses no policy leaves it empty.
-	BundleError   string `protobuf:"bytes,5,opt,name=bundle_error,json=bundleError,proto3" json:"bundle_error,omitempty"`
+	BundleError string `protobuf:"bytes,5,opt,name=bundle_error,json=bundleError,proto3" json:"bundle_error,omitempty"`
+	// This ACM reads EvaluateRequest.omitted. One that does not say so gets whole requests.
+	// The operator drops an answer without it to a request that omits something.
+	TakesOmitted  bool `protobuf:"varint,6,opt,name=takes_omitted,json=takesOmitted,proto3" json:"takes_omitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EvaluateResponse) Reset() {
 	*x = EvaluateResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[14]
+	mi := &file_acm_v1_acm_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1969,7 @@ func (x *EvaluateResponse) String() string {
 func (*EvaluateResponse) ProtoMessage() {}
 
 func (x *EvaluateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[14]
+	mi := &file_acm_v1_acm_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1982,7 @@ func (x *EvaluateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluateResponse.ProtoReflect.Descriptor instead.
 func (*EvaluateResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{14}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *EvaluateResponse) GetSessionId() string {
@@ -1889,6 +2020,13 @@ func (x *EvaluateResponse) GetBundleError() string {
 	return ""
 }
 
+func (x *EvaluateResponse) GetTakesOmitted() bool {
+	if x != nil {
+		return x.TakesOmitted
+	}
+	return false
+}
+
 // Decision answers one instance and stage.
 type Decision struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -1922,7 +2060,7 @@ type Decision struct {
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_acm_v1_acm_proto_msgTypes[15]
+	mi := &file_acm_v1_acm_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +2072,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[15]
+	mi := &file_acm_v1_acm_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2085,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{15}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Decision) GetDecisionId() string {
@@ -2071,7 +2209,7 @@ type Reason struct {
 
 func (x *Reason) Reset() {
 	*x = Reason{}
-	mi := &file_acm_v1_acm_proto_msgTypes[16]
+	mi := &file_acm_v1_acm_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2083,7 +2221,7 @@ func (x *Reason) String() string {
 func (*Reason) ProtoMessage() {}
 
 func (x *Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[16]
+	mi := &file_acm_v1_acm_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2096,7 +2234,7 @@ func (x *Reason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reason.ProtoReflect.Descriptor instead.
 func (*Reason) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{16}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Reason) GetCode() string {
@@ -2147,7 +2285,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_acm_v1_acm_proto_msgTypes[17]
+	mi := &file_acm_v1_acm_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2159,7 +2297,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[17]
+	mi := &file_acm_v1_acm_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2172,7 +2310,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{17}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Need) GetAction() string {
@@ -2205,7 +2343,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[18]
+	mi := &file_acm_v1_acm_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2217,7 +2355,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[18]
+	mi := &file_acm_v1_acm_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2230,7 +2368,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{18}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchRequest) GetApplication() *Application {
@@ -2255,7 +2393,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[19]
+	mi := &file_acm_v1_acm_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2267,7 +2405,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[19]
+	mi := &file_acm_v1_acm_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2280,7 +2418,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{19}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchResponse) GetCause() string {
@@ -2318,7 +2456,7 @@ type PreviewRequest struct {
 
 func (x *PreviewRequest) Reset() {
 	*x = PreviewRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[20]
+	mi := &file_acm_v1_acm_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2330,7 +2468,7 @@ func (x *PreviewRequest) String() string {
 func (*PreviewRequest) ProtoMessage() {}
 
 func (x *PreviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[20]
+	mi := &file_acm_v1_acm_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2343,7 +2481,7 @@ func (x *PreviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewRequest.ProtoReflect.Descriptor instead.
 func (*PreviewRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{20}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PreviewRequest) GetApplication() *Application {
@@ -2392,7 +2530,7 @@ type PreviewResponse struct {
 
 func (x *PreviewResponse) Reset() {
 	*x = PreviewResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[21]
+	mi := &file_acm_v1_acm_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2542,7 @@ func (x *PreviewResponse) String() string {
 func (*PreviewResponse) ProtoMessage() {}
 
 func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[21]
+	mi := &file_acm_v1_acm_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2555,7 @@ func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewResponse.ProtoReflect.Descriptor instead.
 func (*PreviewResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{21}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PreviewResponse) GetDecisions() []*Decision {
@@ -2442,7 +2580,7 @@ type ListApplicationsRequest struct {
 
 func (x *ListApplicationsRequest) Reset() {
 	*x = ListApplicationsRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[22]
+	mi := &file_acm_v1_acm_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2454,7 +2592,7 @@ func (x *ListApplicationsRequest) String() string {
 func (*ListApplicationsRequest) ProtoMessage() {}
 
 func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[22]
+	mi := &file_acm_v1_acm_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2605,7 @@ func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsRequest.ProtoReflect.Descriptor instead.
 func (*ListApplicationsRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{22}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{24}
 }
 
 type ListApplicationsResponse struct {
@@ -2479,7 +2617,7 @@ type ListApplicationsResponse struct {
 
 func (x *ListApplicationsResponse) Reset() {
 	*x = ListApplicationsResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[23]
+	mi := &file_acm_v1_acm_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +2629,7 @@ func (x *ListApplicationsResponse) String() string {
 func (*ListApplicationsResponse) ProtoMessage() {}
 
 func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[23]
+	mi := &file_acm_v1_acm_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +2642,7 @@ func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsResponse.ProtoReflect.Descriptor instead.
 func (*ListApplicationsResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{23}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListApplicationsResponse) GetApplications() []*ApplicationStatus {
@@ -2534,7 +2672,7 @@ type ApplicationStatus struct {
 
 func (x *ApplicationStatus) Reset() {
 	*x = ApplicationStatus{}
-	mi := &file_acm_v1_acm_proto_msgTypes[24]
+	mi := &file_acm_v1_acm_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2546,7 +2684,7 @@ func (x *ApplicationStatus) String() string {
 func (*ApplicationStatus) ProtoMessage() {}
 
 func (x *ApplicationStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[24]
+	mi := &file_acm_v1_acm_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2559,7 +2697,7 @@ func (x *ApplicationStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStatus.ProtoReflect.Descriptor instead.
 func (*ApplicationStatus) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{24}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ApplicationStatus) GetApplication() *Application {
@@ -2620,7 +2758,7 @@ type GetApplicationRequest struct {
 
 func (x *GetApplicationRequest) Reset() {
 	*x = GetApplicationRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[25]
+	mi := &file_acm_v1_acm_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2770,7 @@ func (x *GetApplicationRequest) String() string {
 func (*GetApplicationRequest) ProtoMessage() {}
 
 func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[25]
+	mi := &file_acm_v1_acm_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2783,7 @@ func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApplicationRequest.ProtoReflect.Descriptor instead.
 func (*GetApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{25}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GetApplicationRequest) GetApplication() *Application {
@@ -2672,7 +2810,7 @@ type GetApplicationResponse struct {
 
 func (x *GetApplicationResponse) Reset() {
 	*x = GetApplicationResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	mi := &file_acm_v1_acm_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +2822,7 @@ func (x *GetApplicationResponse) String() string {
 func (*GetApplicationResponse) ProtoMessage() {}
 
 func (x *GetApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	mi := &file_acm_v1_acm_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +2835,7 @@ func (x *GetApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApplicationResponse.ProtoReflect.Descriptor instead.
 func (*GetApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{26}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetApplicationResponse) GetStatus() *ApplicationStatus {
@@ -2756,7 +2894,7 @@ type FactChange struct {
 
 func (x *FactChange) Reset() {
 	*x = FactChange{}
-	mi := &file_acm_v1_acm_proto_msgTypes[27]
+	mi := &file_acm_v1_acm_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2906,7 @@ func (x *FactChange) String() string {
 func (*FactChange) ProtoMessage() {}
 
 func (x *FactChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[27]
+	mi := &file_acm_v1_acm_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2919,7 @@ func (x *FactChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactChange.ProtoReflect.Descriptor instead.
 func (*FactChange) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{27}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FactChange) GetTime() *timestamppb.Timestamp {
@@ -2826,7 +2964,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_acm_v1_acm_proto_msgTypes[28]
+	mi := &file_acm_v1_acm_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2838,7 +2976,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[28]
+	mi := &file_acm_v1_acm_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2851,7 +2989,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{28}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Candidate) GetBundleRevision() string {
@@ -2919,7 +3057,7 @@ type Disagreement struct {
 
 func (x *Disagreement) Reset() {
 	*x = Disagreement{}
-	mi := &file_acm_v1_acm_proto_msgTypes[29]
+	mi := &file_acm_v1_acm_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2931,7 +3069,7 @@ func (x *Disagreement) String() string {
 func (*Disagreement) ProtoMessage() {}
 
 func (x *Disagreement) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[29]
+	mi := &file_acm_v1_acm_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2944,7 +3082,7 @@ func (x *Disagreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disagreement.ProtoReflect.Descriptor instead.
 func (*Disagreement) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{29}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Disagreement) GetTime() *timestamppb.Timestamp {
@@ -3002,7 +3140,7 @@ type CollectorStatus struct {
 
 func (x *CollectorStatus) Reset() {
 	*x = CollectorStatus{}
-	mi := &file_acm_v1_acm_proto_msgTypes[30]
+	mi := &file_acm_v1_acm_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3014,7 +3152,7 @@ func (x *CollectorStatus) String() string {
 func (*CollectorStatus) ProtoMessage() {}
 
 func (x *CollectorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[30]
+	mi := &file_acm_v1_acm_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3027,7 +3165,7 @@ func (x *CollectorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectorStatus.ProtoReflect.Descriptor instead.
 func (*CollectorStatus) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{30}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CollectorStatus) GetName() string {
@@ -3072,7 +3210,7 @@ type Reservation struct {
 
 func (x *Reservation) Reset() {
 	*x = Reservation{}
-	mi := &file_acm_v1_acm_proto_msgTypes[31]
+	mi := &file_acm_v1_acm_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3084,7 +3222,7 @@ func (x *Reservation) String() string {
 func (*Reservation) ProtoMessage() {}
 
 func (x *Reservation) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[31]
+	mi := &file_acm_v1_acm_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3097,7 +3235,7 @@ func (x *Reservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reservation.ProtoReflect.Descriptor instead.
 func (*Reservation) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{31}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Reservation) GetDecisionId() string {
@@ -3145,7 +3283,7 @@ type WatchDecisionsRequest struct {
 
 func (x *WatchDecisionsRequest) Reset() {
 	*x = WatchDecisionsRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[32]
+	mi := &file_acm_v1_acm_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3295,7 @@ func (x *WatchDecisionsRequest) String() string {
 func (*WatchDecisionsRequest) ProtoMessage() {}
 
 func (x *WatchDecisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[32]
+	mi := &file_acm_v1_acm_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3308,7 @@ func (x *WatchDecisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchDecisionsRequest.ProtoReflect.Descriptor instead.
 func (*WatchDecisionsRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{32}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WatchDecisionsRequest) GetApplication() *Application {
@@ -3191,7 +3329,7 @@ type WatchDecisionsResponse struct {
 
 func (x *WatchDecisionsResponse) Reset() {
 	*x = WatchDecisionsResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[33]
+	mi := &file_acm_v1_acm_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3341,7 @@ func (x *WatchDecisionsResponse) String() string {
 func (*WatchDecisionsResponse) ProtoMessage() {}
 
 func (x *WatchDecisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[33]
+	mi := &file_acm_v1_acm_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3354,7 @@ func (x *WatchDecisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchDecisionsResponse.ProtoReflect.Descriptor instead.
 func (*WatchDecisionsResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{33}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WatchDecisionsResponse) GetTime() *timestamppb.Timestamp {
@@ -3253,7 +3391,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[34]
+	mi := &file_acm_v1_acm_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3265,7 +3403,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[34]
+	mi := &file_acm_v1_acm_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3278,7 +3416,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{34}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ExplainRequest) GetApplication() *Application {
@@ -3314,7 +3452,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[35]
+	mi := &file_acm_v1_acm_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3326,7 +3464,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[35]
+	mi := &file_acm_v1_acm_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3339,7 +3477,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{35}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ExplainResponse) GetTime() *timestamppb.Timestamp {
@@ -3382,7 +3520,7 @@ type ExplainedReason struct {
 
 func (x *ExplainedReason) Reset() {
 	*x = ExplainedReason{}
-	mi := &file_acm_v1_acm_proto_msgTypes[36]
+	mi := &file_acm_v1_acm_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3532,7 @@ func (x *ExplainedReason) String() string {
 func (*ExplainedReason) ProtoMessage() {}
 
 func (x *ExplainedReason) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[36]
+	mi := &file_acm_v1_acm_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3545,7 @@ func (x *ExplainedReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainedReason.ProtoReflect.Descriptor instead.
 func (*ExplainedReason) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{36}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ExplainedReason) GetCode() string {
@@ -3469,7 +3607,7 @@ type FactRead struct {
 
 func (x *FactRead) Reset() {
 	*x = FactRead{}
-	mi := &file_acm_v1_acm_proto_msgTypes[37]
+	mi := &file_acm_v1_acm_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3481,7 +3619,7 @@ func (x *FactRead) String() string {
 func (*FactRead) ProtoMessage() {}
 
 func (x *FactRead) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[37]
+	mi := &file_acm_v1_acm_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3494,7 +3632,7 @@ func (x *FactRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactRead.ProtoReflect.Descriptor instead.
 func (*FactRead) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{37}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FactRead) GetPath() string {
@@ -3659,7 +3797,14 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05stage\x18\x04 \x01(\x0e2\r.acm.v1.StageR\x05stage\x12\x0e\n" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12\x10\n" +
 	"\x03why\x18\x06 \x01(\tR\x03why\x120\n" +
-	"\x05until\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\xe2\x04\n" +
+	"\x05until\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"L\n" +
+	"\aOmitted\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\x04R\x06digest\x12)\n" +
+	"\abacklog\x18\x02 \x03(\v2\x0f.acm.v1.BacklogR\abacklog\"]\n" +
+	"\aBacklog\x12\x10\n" +
+	"\x03set\x18\x01 \x01(\tR\x03set\x12,\n" +
+	"\aindices\x18\x02 \x03(\v2\x12.acm.v1.IndexRangeR\aindices\x12\x12\n" +
+	"\x04pods\x18\x03 \x03(\tR\x04pods\"\x8d\x05\n" +
 	"\x0fEvaluateRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\asession\x18\x02 \x01(\v2\x0f.acm.v1.SessionR\asession\x12%\n" +
@@ -3676,14 +3821,16 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	" \x03(\v2\x15.acm.v1.DisabledCheckR\bdisabled\x12&\n" +
 	"\x06forced\x18\v \x03(\v2\x0e.acm.v1.ForcedR\x06forced\x12\x1f\n" +
 	"\x04caps\x18\f \x03(\v2\v.acm.v1.CapR\x04caps\x12)\n" +
-	"\ahistory\x18\r \x01(\v2\x0f.acm.v1.HistoryR\ahistory\"\xc1\x01\n" +
+	"\ahistory\x18\r \x01(\v2\x0f.acm.v1.HistoryR\ahistory\x12)\n" +
+	"\aomitted\x18\x0e \x01(\v2\x0f.acm.v1.OmittedR\aomitted\"\xe6\x01\n" +
 	"\x10EvaluateResponse\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12%\n" +
 	"\x0erequest_number\x18\x02 \x01(\x04R\rrequestNumber\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x03R\x05epoch\x12.\n" +
 	"\tdecisions\x18\x04 \x03(\v2\x10.acm.v1.DecisionR\tdecisions\x12!\n" +
-	"\fbundle_error\x18\x05 \x01(\tR\vbundleError\"\xcb\x05\n" +
+	"\fbundle_error\x18\x05 \x01(\tR\vbundleError\x12#\n" +
+	"\rtakes_omitted\x18\x06 \x01(\bR\ftakesOmitted\"\xcb\x05\n" +
 	"\bDecision\x12\x1f\n" +
 	"\vdecision_id\x18\x01 \x01(\tR\n" +
 	"decisionId\x12\x1c\n" +
@@ -3920,7 +4067,7 @@ func file_acm_v1_acm_proto_rawDescGZIP() []byte {
 }
 
 var file_acm_v1_acm_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_acm_v1_acm_proto_goTypes = []any{
 	(OperationType)(0),                    // 0: acm.v1.OperationType
 	(Stage)(0),                            // 1: acm.v1.Stage
@@ -3940,133 +4087,138 @@ var file_acm_v1_acm_proto_goTypes = []any{
 	(*PodVersion)(nil),                    // 15: acm.v1.PodVersion
 	(*DisabledCheck)(nil),                 // 16: acm.v1.DisabledCheck
 	(*Forced)(nil),                        // 17: acm.v1.Forced
-	(*EvaluateRequest)(nil),               // 18: acm.v1.EvaluateRequest
-	(*EvaluateResponse)(nil),              // 19: acm.v1.EvaluateResponse
-	(*Decision)(nil),                      // 20: acm.v1.Decision
-	(*Reason)(nil),                        // 21: acm.v1.Reason
-	(*Need)(nil),                          // 22: acm.v1.Need
-	(*WatchRequest)(nil),                  // 23: acm.v1.WatchRequest
-	(*WatchResponse)(nil),                 // 24: acm.v1.WatchResponse
-	(*PreviewRequest)(nil),                // 25: acm.v1.PreviewRequest
-	(*PreviewResponse)(nil),               // 26: acm.v1.PreviewResponse
-	(*ListApplicationsRequest)(nil),       // 27: acm.v1.ListApplicationsRequest
-	(*ListApplicationsResponse)(nil),      // 28: acm.v1.ListApplicationsResponse
-	(*ApplicationStatus)(nil),             // 29: acm.v1.ApplicationStatus
-	(*GetApplicationRequest)(nil),         // 30: acm.v1.GetApplicationRequest
-	(*GetApplicationResponse)(nil),        // 31: acm.v1.GetApplicationResponse
-	(*FactChange)(nil),                    // 32: acm.v1.FactChange
-	(*Candidate)(nil),                     // 33: acm.v1.Candidate
-	(*Disagreement)(nil),                  // 34: acm.v1.Disagreement
-	(*CollectorStatus)(nil),               // 35: acm.v1.CollectorStatus
-	(*Reservation)(nil),                   // 36: acm.v1.Reservation
-	(*WatchDecisionsRequest)(nil),         // 37: acm.v1.WatchDecisionsRequest
-	(*WatchDecisionsResponse)(nil),        // 38: acm.v1.WatchDecisionsResponse
-	(*ExplainRequest)(nil),                // 39: acm.v1.ExplainRequest
-	(*ExplainResponse)(nil),               // 40: acm.v1.ExplainResponse
-	(*ExplainedReason)(nil),               // 41: acm.v1.ExplainedReason
-	(*FactRead)(nil),                      // 42: acm.v1.FactRead
-	nil,                                   // 43: acm.v1.Decision.ParametersEntry
-	(*durationpb.Duration)(nil),           // 44: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 45: google.protobuf.Timestamp
-	(*structpb.Struct)(nil),               // 46: google.protobuf.Struct
-	(*descriptorpb.EnumValueOptions)(nil), // 47: google.protobuf.EnumValueOptions
+	(*Omitted)(nil),                       // 18: acm.v1.Omitted
+	(*Backlog)(nil),                       // 19: acm.v1.Backlog
+	(*EvaluateRequest)(nil),               // 20: acm.v1.EvaluateRequest
+	(*EvaluateResponse)(nil),              // 21: acm.v1.EvaluateResponse
+	(*Decision)(nil),                      // 22: acm.v1.Decision
+	(*Reason)(nil),                        // 23: acm.v1.Reason
+	(*Need)(nil),                          // 24: acm.v1.Need
+	(*WatchRequest)(nil),                  // 25: acm.v1.WatchRequest
+	(*WatchResponse)(nil),                 // 26: acm.v1.WatchResponse
+	(*PreviewRequest)(nil),                // 27: acm.v1.PreviewRequest
+	(*PreviewResponse)(nil),               // 28: acm.v1.PreviewResponse
+	(*ListApplicationsRequest)(nil),       // 29: acm.v1.ListApplicationsRequest
+	(*ListApplicationsResponse)(nil),      // 30: acm.v1.ListApplicationsResponse
+	(*ApplicationStatus)(nil),             // 31: acm.v1.ApplicationStatus
+	(*GetApplicationRequest)(nil),         // 32: acm.v1.GetApplicationRequest
+	(*GetApplicationResponse)(nil),        // 33: acm.v1.GetApplicationResponse
+	(*FactChange)(nil),                    // 34: acm.v1.FactChange
+	(*Candidate)(nil),                     // 35: acm.v1.Candidate
+	(*Disagreement)(nil),                  // 36: acm.v1.Disagreement
+	(*CollectorStatus)(nil),               // 37: acm.v1.CollectorStatus
+	(*Reservation)(nil),                   // 38: acm.v1.Reservation
+	(*WatchDecisionsRequest)(nil),         // 39: acm.v1.WatchDecisionsRequest
+	(*WatchDecisionsResponse)(nil),        // 40: acm.v1.WatchDecisionsResponse
+	(*ExplainRequest)(nil),                // 41: acm.v1.ExplainRequest
+	(*ExplainResponse)(nil),               // 42: acm.v1.ExplainResponse
+	(*ExplainedReason)(nil),               // 43: acm.v1.ExplainedReason
+	(*FactRead)(nil),                      // 44: acm.v1.FactRead
+	nil,                                   // 45: acm.v1.Decision.ParametersEntry
+	(*durationpb.Duration)(nil),           // 46: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 47: google.protobuf.Timestamp
+	(*structpb.Struct)(nil),               // 48: google.protobuf.Struct
+	(*descriptorpb.EnumValueOptions)(nil), // 49: google.protobuf.EnumValueOptions
 }
 var file_acm_v1_acm_proto_depIdxs = []int32{
-	44, // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
-	44, // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
+	46, // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
+	46, // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
 	7,  // 2: acm.v1.PodSet.wanted:type_name -> acm.v1.IndexRange
 	7,  // 3: acm.v1.PodSet.ever_available:type_name -> acm.v1.IndexRange
-	45, // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
+	47, // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
 	0,  // 5: acm.v1.OperationSummary.type:type_name -> acm.v1.OperationType
 	0,  // 6: acm.v1.Instance.type:type_name -> acm.v1.OperationType
 	1,  // 7: acm.v1.Instance.stage:type_name -> acm.v1.Stage
 	2,  // 8: acm.v1.Instance.state:type_name -> acm.v1.InstanceState
-	45, // 9: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
-	45, // 10: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
-	45, // 11: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
+	47, // 9: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
+	47, // 10: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
+	47, // 11: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
 	13, // 12: acm.v1.Instance.old_claims:type_name -> acm.v1.OldClaim
-	45, // 13: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
+	47, // 13: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
 	0,  // 14: acm.v1.Holding.type:type_name -> acm.v1.OperationType
 	1,  // 15: acm.v1.Holding.stage:type_name -> acm.v1.Stage
-	45, // 16: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
-	45, // 17: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
+	47, // 16: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
+	47, // 17: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
 	7,  // 18: acm.v1.DisabledCheck.indices:type_name -> acm.v1.IndexRange
 	1,  // 19: acm.v1.Forced.stage:type_name -> acm.v1.Stage
-	45, // 20: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
-	5,  // 21: acm.v1.EvaluateRequest.application:type_name -> acm.v1.Application
-	6,  // 22: acm.v1.EvaluateRequest.session:type_name -> acm.v1.Session
-	8,  // 23: acm.v1.EvaluateRequest.sets:type_name -> acm.v1.PodSet
-	9,  // 24: acm.v1.EvaluateRequest.operations:type_name -> acm.v1.OperationSummary
-	10, // 25: acm.v1.EvaluateRequest.instances:type_name -> acm.v1.Instance
-	14, // 26: acm.v1.EvaluateRequest.holding:type_name -> acm.v1.Holding
-	15, // 27: acm.v1.EvaluateRequest.pods:type_name -> acm.v1.PodVersion
-	16, // 28: acm.v1.EvaluateRequest.disabled:type_name -> acm.v1.DisabledCheck
-	17, // 29: acm.v1.EvaluateRequest.forced:type_name -> acm.v1.Forced
-	11, // 30: acm.v1.EvaluateRequest.caps:type_name -> acm.v1.Cap
-	12, // 31: acm.v1.EvaluateRequest.history:type_name -> acm.v1.History
-	20, // 32: acm.v1.EvaluateResponse.decisions:type_name -> acm.v1.Decision
-	1,  // 33: acm.v1.Decision.stage:type_name -> acm.v1.Stage
-	3,  // 34: acm.v1.Decision.verdict:type_name -> acm.v1.Verdict
-	21, // 35: acm.v1.Decision.reasons:type_name -> acm.v1.Reason
-	21, // 36: acm.v1.Decision.warnings:type_name -> acm.v1.Reason
-	22, // 37: acm.v1.Decision.needs:type_name -> acm.v1.Need
-	43, // 38: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
-	44, // 39: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
-	44, // 40: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
-	44, // 41: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
-	46, // 42: acm.v1.Reason.details:type_name -> google.protobuf.Struct
-	44, // 43: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
-	46, // 44: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
-	5,  // 45: acm.v1.WatchRequest.application:type_name -> acm.v1.Application
-	5,  // 46: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
-	0,  // 47: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
-	20, // 48: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
-	29, // 49: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
-	5,  // 50: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
-	45, // 51: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
-	5,  // 52: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
-	29, // 53: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
-	35, // 54: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
-	46, // 55: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
-	36, // 56: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
-	32, // 57: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
-	33, // 58: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
-	45, // 59: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
-	34, // 60: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
-	45, // 61: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
-	45, // 62: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
-	1,  // 63: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
-	45, // 64: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 65: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
-	45, // 66: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
-	5,  // 67: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
-	20, // 68: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
-	5,  // 69: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
-	45, // 70: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
-	20, // 71: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
-	41, // 72: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
-	42, // 73: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
-	44, // 74: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
-	47, // 75: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
-	18, // 76: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
-	23, // 77: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
-	25, // 78: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
-	27, // 79: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
-	30, // 80: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
-	37, // 81: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
-	39, // 82: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
-	19, // 83: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
-	24, // 84: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
-	26, // 85: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
-	28, // 86: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
-	31, // 87: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
-	38, // 88: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
-	40, // 89: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
-	83, // [83:90] is the sub-list for method output_type
-	76, // [76:83] is the sub-list for method input_type
-	76, // [76:76] is the sub-list for extension type_name
-	75, // [75:76] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	47, // 20: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
+	19, // 21: acm.v1.Omitted.backlog:type_name -> acm.v1.Backlog
+	7,  // 22: acm.v1.Backlog.indices:type_name -> acm.v1.IndexRange
+	5,  // 23: acm.v1.EvaluateRequest.application:type_name -> acm.v1.Application
+	6,  // 24: acm.v1.EvaluateRequest.session:type_name -> acm.v1.Session
+	8,  // 25: acm.v1.EvaluateRequest.sets:type_name -> acm.v1.PodSet
+	9,  // 26: acm.v1.EvaluateRequest.operations:type_name -> acm.v1.OperationSummary
+	10, // 27: acm.v1.EvaluateRequest.instances:type_name -> acm.v1.Instance
+	14, // 28: acm.v1.EvaluateRequest.holding:type_name -> acm.v1.Holding
+	15, // 29: acm.v1.EvaluateRequest.pods:type_name -> acm.v1.PodVersion
+	16, // 30: acm.v1.EvaluateRequest.disabled:type_name -> acm.v1.DisabledCheck
+	17, // 31: acm.v1.EvaluateRequest.forced:type_name -> acm.v1.Forced
+	11, // 32: acm.v1.EvaluateRequest.caps:type_name -> acm.v1.Cap
+	12, // 33: acm.v1.EvaluateRequest.history:type_name -> acm.v1.History
+	18, // 34: acm.v1.EvaluateRequest.omitted:type_name -> acm.v1.Omitted
+	22, // 35: acm.v1.EvaluateResponse.decisions:type_name -> acm.v1.Decision
+	1,  // 36: acm.v1.Decision.stage:type_name -> acm.v1.Stage
+	3,  // 37: acm.v1.Decision.verdict:type_name -> acm.v1.Verdict
+	23, // 38: acm.v1.Decision.reasons:type_name -> acm.v1.Reason
+	23, // 39: acm.v1.Decision.warnings:type_name -> acm.v1.Reason
+	24, // 40: acm.v1.Decision.needs:type_name -> acm.v1.Need
+	45, // 41: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
+	46, // 42: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
+	46, // 43: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
+	46, // 44: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
+	48, // 45: acm.v1.Reason.details:type_name -> google.protobuf.Struct
+	46, // 46: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
+	48, // 47: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
+	5,  // 48: acm.v1.WatchRequest.application:type_name -> acm.v1.Application
+	5,  // 49: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
+	0,  // 50: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
+	22, // 51: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
+	31, // 52: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
+	5,  // 53: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
+	47, // 54: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
+	5,  // 55: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
+	31, // 56: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
+	37, // 57: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
+	48, // 58: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
+	38, // 59: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
+	34, // 60: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
+	35, // 61: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
+	47, // 62: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
+	36, // 63: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
+	47, // 64: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
+	47, // 65: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
+	1,  // 66: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
+	47, // 67: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 68: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
+	47, // 69: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
+	5,  // 70: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
+	22, // 71: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
+	5,  // 72: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
+	47, // 73: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
+	22, // 74: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
+	43, // 75: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
+	44, // 76: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
+	46, // 77: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
+	49, // 78: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
+	20, // 79: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
+	25, // 80: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
+	27, // 81: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
+	29, // 82: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
+	32, // 83: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
+	39, // 84: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
+	41, // 85: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
+	21, // 86: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
+	26, // 87: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
+	28, // 88: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
+	30, // 89: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
+	33, // 90: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
+	40, // 91: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
+	42, // 92: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
+	86, // [86:93] is the sub-list for method output_type
+	79, // [79:86] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	78, // [78:79] is the sub-list for extension extendee
+	0,  // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_acm_proto_init() }
@@ -4074,14 +4226,14 @@ func file_acm_v1_acm_proto_init() {
 	if File_acm_v1_acm_proto != nil {
 		return
 	}
-	file_acm_v1_acm_proto_msgTypes[19].OneofWrappers = []any{}
+	file_acm_v1_acm_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acm_v1_acm_proto_rawDesc), len(file_acm_v1_acm_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 1,
 			NumServices:   2,
 		},

@@ -111,6 +111,27 @@ func (f *fleet) roll(ctx context.Context) error {
 	return err
 }
 
+// oneByOne updates the one set a pod at a time, and measures some pods from the middle while all others wait. Before them
+// the Operations' statuses are written, about one with each pod.
+func (f *fleet) oneByOne(ctx context.Context) error {
+	set, image := f.sets[0], testbed.Image(3)
+	before, pods := 1+2*set.Replicas/v1alpha1.BlockSize, min(100, set.Replicas/2)
+	ctx, cancel := context.WithTimeout(ctx, testbed.Limit)
+	defer cancel()
+	spec := map[string]any{"template": set.Template(image), "maxUnavailable": 1, "paused": nil}
+	if err := f.Edit(ctx, &v1alpha1.LiStatefulSet{ObjectMeta: set.Meta()}, spec); err != nil {
+		return err
+	}
+	if err := f.pods.AwaitSome(ctx, image, before); err != nil {
+		return err
+	}
+	cost, err := f.Sample(ctx, single, f.Users(), func(ctx context.Context) error { return f.pods.AwaitSome(ctx, image, before+pods) })
+	if err == nil {
+		f.record(single, pods, cost)
+	}
+	return err
+}
+
 func (f *fleet) rollFirst(ctx context.Context) error {
 	pods, err := f.Follow(ctx, "first", 1)
 	if err != nil {

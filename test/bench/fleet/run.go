@@ -23,13 +23,14 @@ const (
 	newSet  = "new-set"
 	roll    = "roll"
 	restart = "restart"
+	single  = "one-by-one"
 )
 
 // The parts of a run, each in the order in which it is done.
 var (
 	Fleets = []string{oneSet, manySets}
 	Sizes  = []string{tenth, full}
-	Jobs   = []string{create, zone, newSet, roll, restart}
+	Jobs   = []string{create, zone, newSet, roll, restart, single}
 )
 
 const (
@@ -130,13 +131,15 @@ func (f *fleet) run(ctx context.Context, jobs []string) (err error) {
 	if err := f.Prepare(ctx, f.Users(), func(ctx context.Context) error { return f.addSet(ctx, "first", 1) }); err != nil {
 		return err
 	}
-	do := map[string]func(context.Context) error{create: f.create, zone: f.emptyZone, newSet: f.newSet, roll: f.roll, restart: f.restart}
+	do := map[string]func(context.Context) error{
+		create: f.create, zone: f.emptyZone, newSet: f.newSet, roll: f.roll, restart: f.restart, single: f.oneByOne,
+	}
 	order := Jobs
 	if f.name == oneSet && f.o.Rolled < 100 { // its roll leaves it paused, which is no rest
-		order = []string{create, zone, newSet, restart, roll}
+		order = []string{create, zone, newSet, restart, roll, single}
 	}
 	for _, job := range order {
-		if job != create && !slices.Contains(jobs, job) {
+		if job != create && !slices.Contains(jobs, job) || job == single && f.name != oneSet {
 			continue
 		}
 		if err := do[job](ctx); err != nil {

@@ -22,6 +22,19 @@ type Cost struct {
 
 // Measure does a job. The users are the accounts of the controller under test; the name is for the profiles.
 func (b *Bed) Measure(ctx context.Context, name string, users []string, job func(context.Context) error) (Cost, error) {
+	return b.measure(ctx, name, job, func(ctx context.Context) (Requests, error) { return b.audit.settle(ctx, users) })
+}
+
+// Sample is Measure for a stretch of work that goes on afterwards.
+func (b *Bed) Sample(ctx context.Context, name string, users []string, job func(context.Context) error) (Cost, error) {
+	return b.measure(ctx, name, job, func(context.Context) (Requests, error) {
+		requests := Requests{}
+		_, err := b.audit.read(users, requests)
+		return requests, err
+	})
+}
+
+func (b *Bed) measure(ctx context.Context, name string, job func(context.Context) error, requests func(context.Context) (Requests, error)) (Cost, error) {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
 	c := Cost{CPU: map[Process]time.Duration{}, Memory: map[Process]int64{}}
@@ -49,7 +62,7 @@ func (b *Bed) Measure(ctx context.Context, name string, users []string, job func
 	if err != nil {
 		return c, err
 	}
-	if c.Requests, err = b.audit.settle(ctx, users); err != nil {
+	if c.Requests, err = requests(ctx); err != nil {
 		return c, err
 	}
 	for process, pids := range b.pids() {

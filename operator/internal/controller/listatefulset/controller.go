@@ -69,7 +69,8 @@ func New(deps kube.Deps) *Controller {
 
 // Reconcile brings what belongs to one set, named by the request, one step on.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	in, ok, err := c.observe(ctx, c.deps.Cached, req.NamespacedName)
+	memory := c.memoryOf(req.NamespacedName)
+	in, look, ok, err := c.observe(ctx, c.deps.Cached, req.NamespacedName, &memory.blocks)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
@@ -77,10 +78,11 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		c.forget(req.NamespacedName)
 		return reconcile.Result{}, nil
 	}
-	c.memoryOf(req.NamespacedName).pods.Store(int64(max(len(in.StatefulPods), int(plan.Replicas(in.Set)))))
+	memory.pods.Store(int64(max(in.Size(), plan.Replicas(in.Set))))
 	p := plan.Make(in)
-	if destructive(p) {
-		if in, ok, err = c.observe(ctx, c.deps.Live, req.NamespacedName); err != nil || !ok {
+	memory.blocks.Keep(look, p.Resting)
+	if destructive(p) { // then nothing is left out
+		if in, _, ok, err = c.observe(ctx, c.deps.Live, req.NamespacedName, &kube.Blocks[*plan.Block]{}); err != nil || !ok {
 			return reconcile.Result{}, err
 		}
 		p = plan.Make(in)
@@ -132,7 +134,7 @@ func (c *Controller) settle(err error) (reconcile.Result, error) {
 	return reconcile.Result{}, err
 }
 
-// Requests are the sets that a change of an object concerns.
+// Requests are the sets that a change of an object concerns. The object's block wakes.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	var set string
 	switch o := o.(type) {
@@ -152,7 +154,9 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	if set == "" {
 		return nil
 	}
-	return []reconcile.Request{kube.Request(o.GetNamespace(), set)}
+	request := kube.Request(o.GetNamespace(), set)
+	c.memoryOf(request.NamespacedName).blocks.Changed(o)
+	return []reconcile.Request{request}
 }
 
 // SetupWithManager starts the watches.
@@ -172,7 +176,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(c.naming)).
 		Watches(&corev1.PersistentVolumeClaim{}, gathered).
 		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.selected), builder.WithPredicates(notOnlyStatus)).
-		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(readyChanged)).
+		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(predicate.Or[client.Object](readyChanged, relabeled))).
 		Complete(c)
 }
 

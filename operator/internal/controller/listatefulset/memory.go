@@ -7,10 +7,13 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
 // Changes of pods and Operations only change the status. They are gathered for gatherForPod a pod, within these bounds,
-// since each look counts the whole set.
+// since a large set changes all the time.
 const (
 	gatherForPod  = 5 * time.Millisecond
 	gatherAtLeast = 200 * time.Millisecond
@@ -23,9 +26,14 @@ type memory struct {
 	marked map[types.UID]bool
 	// pods is the set's size at the last look.
 	pods atomic.Int64
+	// blocks are those at rest.
+	blocks kube.Blocks[*plan.Block]
 }
 
 func (c *Controller) memoryOf(key types.NamespacedName) *memory {
+	if m, known := c.memories.Load(key); known {
+		return m.(*memory)
+	}
 	m, _ := c.memories.LoadOrStore(key, &memory{marked: map[types.UID]bool{}})
 	return m.(*memory)
 }

@@ -17,22 +17,18 @@ import (
 )
 
 // observe looks at a set through a reader, and at its Pods and siblings through the cache: they only feed the status.
+// It leaves out the blocks at rest.
 // It returns false if the set is gone or going: then nothing is done, garbage collection does the rest.
-func (c *Controller) observe(ctx context.Context, r client.Reader, key types.NamespacedName) (plan.Input, bool, error) {
-	in := plan.Input{Set: &v1alpha1.LiStatefulSet{}, Marked: c.memoryOf(key).marked, Now: c.deps.Clock.Now()}
+func (c *Controller) observe(
+	ctx context.Context, r client.Reader, key types.NamespacedName, blocks *kube.Blocks[*plan.Block],
+) (in plan.Input, look kube.Look[*plan.Block], ok bool, err error) {
+	in = plan.Input{Set: &v1alpha1.LiStatefulSet{}, Marked: c.memoryOf(key).marked, WholeUpTo: c.deps.WholeUpTo, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
 	if !reads.Get(ctx, key.Name, in.Set) || !in.Set.DeletionTimestamp.IsZero() {
-		return in, false, reads.Err
+		return in, look, false, reads.Err
 	}
 	ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
 	in.Revisions, in.Found.Revisions = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.RevisionList{}, ofSet).Items, in.Set.UID)
-	in.Indexes, in.Found.Indexes = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items, in.Set.UID)
-	in.StatefulPods, in.Found.StatefulPods = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items, in.Set.UID)
-	var blocks []types.UID
-	for i := range in.Indexes {
-		blocks = append(blocks, in.Indexes[i].UID)
-	}
-	in.Operations, _ = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.OperationList{}, ofSet).Items, blocks...)
 	in.Services = kube.List(ctx, reads, &corev1.ServiceList{}, ofSet).Items
 	for _, name := range plan.ServiceNames(in.Set) { // somebody else's Service may have the name
 		listed := slices.ContainsFunc(in.Services, func(s corev1.Service) bool { return s.Name == name })
@@ -40,12 +36,22 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 			in.Services = append(in.Services, *foreign)
 		}
 	}
-	in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet).Items
 	in.Budgets = budgets(ctx, reads, in.Set)
+	look = blocks.Look(plan.Basis(in))
+	in.Resting, reads.From = look.Resting, look.Within(r)
+	in.Indexes, in.Found.Indexes = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items, in.Set.UID)
+	in.StatefulPods, in.Found.StatefulPods = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items, in.Set.UID)
+	var owners []types.UID
+	for i := range in.Indexes {
+		owners = append(owners, in.Indexes[i].UID)
+	}
+	in.Operations, _ = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.OperationList{}, ofSet).Items, owners...)
+	in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet).Items
+	reads.From = look.Within(c.deps.Cached)
+	in.Pods = kube.List(ctx, reads, &corev1.PodList{}, ofSet).Items
 	reads.From = c.deps.Cached
 	in.Siblings = kube.SetsOf(ctx, reads, in.Set.ApplicationName())
-	in.Pods = kube.List(ctx, reads, &corev1.PodList{}, ofSet).Items
-	return in, true, reads.Err
+	return in, look, true, reads.Err
 }
 
 // budgets are the set's own, the one with the name that it needs, and all that belong to no set: any of those may select its pods.

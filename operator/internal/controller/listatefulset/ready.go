@@ -19,6 +19,12 @@ var readyChanged = predicate.Funcs{
 	GenericFunc: func(event.GenericEvent) bool { return false },
 }
 
+// relabeled lets a change of labels through: another budget may select the Pod now.
+var relabeled = predicate.And[client.Object](predicate.LabelChangedPredicate{}, predicate.Funcs{
+	CreateFunc: func(event.CreateEvent) bool { return false },
+	DeleteFunc: func(event.DeleteEvent) bool { return false },
+})
+
 // notOnlyStatus drops the changes of a disruption budget's status, which Kubernetes writes for every pod.
 var notOnlyStatus = predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.Funcs{
 	UpdateFunc: func(e event.UpdateEvent) bool {

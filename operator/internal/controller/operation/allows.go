@@ -33,7 +33,7 @@ func (c *Controller) StillAllows(ctx context.Context, name types.NamespacedName,
 	app.looks.Lock()
 	defer app.looks.Unlock()
 	if surprises := app.pace.surprises.Load(); !app.count.holds(c.deps.Clock.Now(), surprises) {
-		in, err := c.observe(ctx, name, app)
+		in, _, err := c.observe(ctx, name, app)
 		if err != nil {
 			return false, err
 		}

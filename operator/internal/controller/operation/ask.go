@@ -32,7 +32,15 @@ func (c *Controller) listen(name types.NamespacedName, app *application) bool {
 	if end == nil {
 		return false
 	}
+	if end.Failure == "" {
+		app.takesOmitted = end.TakesOmitted
+		if !end.TakesOmitted && app.requestState.Asked.Question.State.GetOmitted() != nil {
+			app.blocks.WakeAll() // it has decided without knowing of the other steps
+			return false
+		}
+	}
 	approvals, lastDecisions := plan.Take(app.requestState.Asked, *end, app.lastDecisions, now)
+	app.blocks.Wake(plan.Stirred(app.requestState.Asked, lastDecisions)...)
 	c.deps.Traces.Answered(&app.requestState.Asked, end, approvals, app.lastDecisions, lastDecisions)
 	for _, a := range approvals {
 		c.deps.Approvals.Receive(a)
@@ -53,6 +61,9 @@ func (c *Controller) ask(name types.NamespacedName, app *application, p plan.Pla
 	c.asker.Follow(name, p.Question.Policy, p.Question.ACM)
 	if !p.Open && app.requestState.Told(p.Question) {
 		return 0
+	}
+	if p.Question.State.GetOmitted() != nil && !app.takesOmitted {
+		return conflictRetry // the next look is whole
 	}
 	now := c.deps.Clock.Now()
 	app.requestState.Notified = c.asker.Notified(name) || app.requestState.Notified

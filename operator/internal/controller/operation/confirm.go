@@ -24,24 +24,32 @@ const (
 
 // lag is how old the count of an application's pods may be.
 func lag(in plan.Input) time.Duration {
-	if len(in.StatefulPods) <= fewPods {
+	if in.Size() <= fewPods {
 		return 0
 	}
-	return min(time.Duration(len(in.StatefulPods))*lagForPod, kube.MarksLast)
+	return min(time.Duration(in.Size())*lagForPod, kube.MarksLast)
 }
 
 // confirm proves once, for all grants of a look, that the cache was as new as the API server. If it was not, confirm corrects
 // the input and returns false. StatefulPods and Operations need no proof: this process writes them.
-func (c *Controller) confirm(ctx context.Context, in *plan.Input) (bool, error) {
+func (c *Controller) confirm(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) (bool, error) {
+	if len(in.Resting) > 0 {
+		if err := c.proveByEcho(ctx, in, grants, app); err != nil {
+			return false, err
+		}
+	}
 	sets, err := kube.ByName[v1alpha1.LiStatefulSet](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.Sets))
 	if err != nil {
 		return false, err
 	}
+	if len(in.Resting) > 0 && plan.Basis(sets) != plan.Basis(in.Sets) {
+		return false, errReadAll
+	}
 	same := kube.Same(in.Sets, sets)
 	in.Sets = sets
 	blocks, err := c.confirmBlocks(ctx, in)
-	if err != nil {
-		return false, err
+	if err != nil || len(in.Resting) > 0 {
+		return same && blocks, err
 	}
 	pods, err := c.confirmPods(ctx, in)
 	return same && blocks && pods, err
@@ -75,7 +83,7 @@ func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, e
 // confirmPods needs no request while the operator's own writes of Pods come back through the cache.
 func (c *Controller) confirmPods(ctx context.Context, in *plan.Input) (bool, error) {
 	n, now := len(in.StatefulPods), c.deps.Clock.Now()
-	if n == 0 || lag(*in) > 0 && (onlyAdds(in) || c.deps.Marks.Prove(in.Pods, now.Add(-lag(*in)))) {
+	if n == 0 || lag(*in) > 0 && (onlyAdds(in) || c.deps.Marks.Prove(kube.Newest(in.Pods), now.Add(-lag(*in)))) {
 		return true, nil
 	}
 	live := &corev1.PodList{}

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -54,6 +55,7 @@ type Controller struct {
 	asker   Asker
 	timeout time.Duration
 
+	pods              *kube.Pods
 	statefulPods      *kube.StatefulPods
 	operationsWritten *kube.Written[*v1alpha1.Operation]
 	limiter           *kube.RateLimiter
@@ -75,6 +77,14 @@ type application struct {
 	// those of today.
 	beganHere bool
 
+	// blocks are those at rest, and look is what the last look left out.
+	blocks kube.Blocks[*plan.Block]
+	look   kube.Look[*plan.Block]
+	// takesOmitted: the ACM's last answer said so.
+	takesOmitted bool
+	// touched is when a Pod was written to whose echo is awaited; zero when none is.
+	touched time.Time
+
 	pace          pace
 	requestState  plan.RequestState
 	lastDecisions map[plan.Ref]plan.LastDecision
@@ -89,7 +99,7 @@ type application struct {
 // New makes the controller. Answers that take longer than timeout are dropped.
 func New(deps kube.Deps, asker Asker, timeout time.Duration) *Controller {
 	return &Controller{
-		deps: deps, asker: asker, timeout: timeout, statefulPods: kube.NewStatefulPods(deps.Writer),
+		deps: deps, asker: asker, timeout: timeout, pods: kube.NewPods(deps.Writer), statefulPods: kube.NewStatefulPods(deps.Writer),
 		operationsWritten: kube.NewWritten[*v1alpha1.Operation](deps.Clock),
 		limiter:           kube.NewRateLimiter(deps.Clock, statusInterval), applications: map[types.NamespacedName]*application{},
 	}
@@ -104,6 +114,9 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	app.pace.look()
 	in, p, err := c.decide(ctx, req.NamespacedName, app)
+	if errors.Is(err, errAwaitEcho) {
+		return reconcile.Result{RequeueAfter: putOffRetry}, nil
+	}
 	if err != nil {
 		return reconcile.Result{}, err
 	}
@@ -132,27 +145,36 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 			wait = kube.Sooner(wait, conflictRetry)
 		}
 	}
+	next, err := c.report(ctx, in, p, app)
+	return reconcile.Result{RequeueAfter: kube.Sooner(wait, next)}, err
+}
+
+// report asks the ACM and the scheduler, and tells people and pods what a look has found. It returns when to look again.
+func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan, app *application) (time.Duration, error) {
 	// The ACM thinks while the statuses are written.
-	wait = kube.Sooner(wait, c.ask(req.NamespacedName, app, p))
+	wait := c.ask(in.Application, app, p)
 	retry, err := c.writeStatuses(ctx, p)
 	if err != nil {
-		return reconcile.Result{}, err
+		return 0, err
 	}
-	c.count(req.NamespacedName, p)
+	c.count(in.Application, p)
 	wait = kube.Sooner(wait, retry)
 	if !p.Wake.IsZero() {
 		wait = kube.Sooner(wait, p.Wake.Sub(in.Now))
 	}
+	if p.Woken {
+		wait = kube.Sooner(wait, conflictRetry)
+	}
 	told, err := c.publishPreconditions(ctx, in, p)
 	if err != nil {
-		return reconcile.Result{}, err
+		return 0, err
 	}
-	sought, err := c.seekPlaces(ctx, req.NamespacedName, app, p.Seekers)
+	sought, err := c.seekPlaces(ctx, in.Application, app, p.Seekers)
 	if err != nil {
-		return reconcile.Result{}, err
+		return 0, err
 	}
 	shown, err := c.writeSets(ctx, p)
-	return reconcile.Result{RequeueAfter: kube.Sooner(kube.Sooner(kube.Sooner(wait, told), sought), shown)}, err
+	return kube.Sooner(kube.Sooner(kube.Sooner(wait, told), sought), shown), err
 }
 
 // decide looks, and confirms the look before anything is granted: a pod that a lagging cache still shows as available would be
@@ -162,7 +184,11 @@ func (c *Controller) decide(ctx context.Context, name types.NamespacedName, app 
 	if err != nil || len(p.Grants) == 0 {
 		return in, p, err
 	}
-	same, err := c.confirm(ctx, &in)
+	same, err := c.confirm(ctx, &in, p.Grants, app)
+	if errors.Is(err, errReadAll) {
+		app.blocks.WakeAll()
+		return c.decide(ctx, name, app)
+	}
 	now := c.deps.Clock.Now()
 	if err != nil || same && (p.Wake.IsZero() || now.Before(p.Wake)) {
 		return in, p, err
@@ -176,7 +202,7 @@ func (c *Controller) decide(ctx context.Context, name types.NamespacedName, app 
 // look observes and plans.
 func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
 	app.looks.Lock()
-	in, err := c.observe(ctx, name, app)
+	in, look, err := c.observe(ctx, name, app)
 	app.looks.Unlock()
 	if err != nil {
 		return in, plan.Plan{}, err
@@ -189,11 +215,15 @@ func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *a
 	}
 	in.LastDecisions, in.PolicyStatus, in.Places = app.lastDecisions, app.policyStatus, app.places
 	in.ExclusiveFor = in.Age + c.deps.Session.Inherited
-	if app.beganHere = app.beganHere || len(in.StatefulPods) == 0; app.beganHere {
+	if app.beganHere = app.beganHere || in.Size() == 0; app.beganHere {
 		in.ExclusiveFor += always
 	}
 	p := plan.Make(in)
-	app.lastDecisions = p.LastDecisions
+	app.lastDecisions, app.look = p.LastDecisions, look
+	if !app.takesOmitted && (p.Open || app.requestState.Number > 0) { // the next question has to be whole
+		p.Resting = nil
+	}
+	app.blocks.Keep(look, p.Resting)
 	return in, p, nil
 }
 
@@ -250,8 +280,14 @@ func Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: name}}}
 }
 
-// Requests is the application that a change of an object concerns.
-func (c *Controller) Requests(o client.Object) []reconcile.Request { return Requests(o) }
+// Requests is the application that a change of an object concerns. The object's block wakes.
+func (c *Controller) Requests(o client.Object) []reconcile.Request {
+	requests := Requests(o)
+	for _, r := range requests {
+		c.application(r.NamespacedName).blocks.Changed(o)
+	}
+	return requests
+}
 
 // SetupWithManager starts the watches and takes what the asker announces.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
@@ -263,11 +299,11 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	counted := builder.WithPredicates(c.counting())
 	return builder.ControllerManagedBy(mgr).Named("operation").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
-		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(0, Requests), counted).
-		Watches(&v1alpha1.PodIndex{}, kube.Coalesce(0, Requests), counted).
-		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, Requests), counted).
-		Watches(&v1alpha1.StatefulPod{}, kube.Coalesce(0, Requests), counted).
-		Watches(&corev1.Pod{}, kube.Coalesce(coalesceFor, Requests), counted).
+		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(0, c.Requests), counted).
+		Watches(&v1alpha1.PodIndex{}, kube.Coalesce(0, c.Requests), counted).
+		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, c.Requests), counted).
+		Watches(&v1alpha1.StatefulPod{}, kube.Coalesce(0, c.Requests), counted).
+		Watches(&corev1.Pod{}, kube.Coalesce(coalesceFor, c.Requests), counted).
 		WatchesRawSource(source.Channel(c.asker.Changed(), announced)).
 		Complete(c)
 }

@@ -27,7 +27,11 @@ func (c *Controller) counting() predicate.Predicate {
 func (c *Controller) changed(before, now client.Object) {
 	o := cmp.Or(now, before)
 	for _, r := range Requests(o) {
-		p := &c.application(r.NamespacedName).pace
+		app := c.application(r.NamespacedName)
+		if before != nil && now != nil && before.GetResourceVersion() == now.GetResourceVersion() {
+			app.blocks.WakeAll() // a watch that begins anew tells of all objects, in any order
+		}
+		p := &app.pace
 		switch o.(type) {
 		case *v1alpha1.StatefulPod:
 			if inStep(before) && !inStep(now) {

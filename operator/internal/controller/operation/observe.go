@@ -19,30 +19,30 @@ import (
 
 // observe reads an application from the cache, including this process's own writes. The first read of a leadership term is live,
 // since the cache may lack the last leader's writes. What it lacks is remembered, so that later reads do not go back in time.
-func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, error) {
-	cached, err := c.read(ctx, name)
+func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Look[*plan.Block], error) {
+	cached, look, err := c.read(ctx, name, app)
 	in := cached
 	if err == nil && !app.live {
 		err = c.readLive(ctx, &in)
 	}
 	if err == nil {
-		err = c.readMore(ctx, &in)
+		err = c.readMore(ctx, &in, look)
 	}
 	if err != nil {
-		return in, err
+		return in, look, err
 	}
-	belongs := func(application, namespace string) bool {
-		return application == name.Name && namespace == name.Namespace
+	belongs := func(application string, o client.Object) bool {
+		return application == name.Name && o.GetNamespace() == name.Namespace && look.Reads(o)
 	}
 	in.StatefulPods, err = latest(ctx, c.deps.Live, c.deps.StatefulPods, in.StatefulPods,
-		func(s *v1alpha1.StatefulPod) bool { return belongs(s.Spec.Application, s.Namespace) })
+		func(s *v1alpha1.StatefulPod) bool { return belongs(s.Spec.Application, s) })
 	if err != nil {
-		return in, err
+		return in, look, err
 	}
 	in.Operations, err = latest(ctx, c.deps.Live, c.operationsWritten, in.Operations,
-		func(o *v1alpha1.Operation) bool { return belongs(o.Spec.Application, o.Namespace) })
+		func(o *v1alpha1.Operation) bool { return belongs(o.Spec.Application, o) })
 	if err != nil {
-		return in, err
+		return in, look, err
 	}
 	if !app.live { // after latest, which forgets what it is shown
 		noteNewer(c.deps.StatefulPods, in.StatefulPods, cached.StatefulPods)
@@ -50,9 +50,9 @@ func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app
 		app.live = true
 	}
 	if err := c.proveAbsent(ctx, &in); err != nil {
-		return in, err
+		return in, look, err
 	}
-	return in, c.proveGone(ctx, &in, app)
+	return in, look, c.proveGone(ctx, &in, app)
 }
 
 // noteNewer remembers what a live read has and the cache has not.
@@ -65,19 +65,21 @@ func noteNewer[T any, P kube.Object[T]](w *kube.Written[P], live, cached []T) {
 	}
 }
 
-// read lists an application from the cache.
-func (c *Controller) read(ctx context.Context, name types.NamespacedName) (plan.Input, error) {
+// read lists an application from the cache, without the blocks at rest.
+func (c *Controller) read(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Look[*plan.Block], error) {
 	in := plan.Input{
 		Application: name, Session: c.deps.Session.ID, Term: c.deps.Session.Term, Age: c.deps.Session.Age(),
-		Held: c.deps.Approvals.Of(name), Now: c.deps.Clock.Now(), Absent: map[string]bool{},
+		Held: c.deps.Approvals.Of(name), Now: c.deps.Clock.Now(), Absent: map[string]bool{}, WholeUpTo: c.deps.WholeUpTo,
 	}
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: name.Namespace}
 	in.Sets = kube.SetsOf(ctx, reads, name.Name)
+	look := app.blocks.Look(plan.Basis(in.Sets))
 	if reads.Err != nil {
-		return in, reads.Err
+		return in, look, reads.Err
 	}
-	err := list(ctx, c.deps.Cached, 1, &in)
-	return in, err
+	in.Resting = look.Resting
+	err := list(ctx, look.Within(c.deps.Cached), 1, &in)
+	return in, look, err
 }
 
 // readLive reads again from the API server. It has no index of an application's sets, so those are read by name.
@@ -112,7 +114,7 @@ func list(ctx context.Context, from client.Reader, parallel int, in *plan.Input)
 
 // readMore reads what only some applications need, from the cache: Revisions never change, and the age of old claims is only
 // told.
-func (c *Controller) readMore(ctx context.Context, in *plan.Input) error {
+func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Look[*plan.Block]) error {
 	inPlace := slices.ContainsFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Spec.Update == v1alpha1.UpdateInPlaceIfPossible })
 	adds := slices.ContainsFunc(in.Operations, func(o v1alpha1.Operation) bool {
 		return (o.Spec.Type == v1alpha1.ScaleOut || o.Spec.Type == v1alpha1.SwapPods) && !o.Ended()
@@ -127,7 +129,7 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input) error {
 	}
 	if adds {
 		claims := &corev1.PersistentVolumeClaimList{}
-		if err := c.deps.Cached.List(ctx, claims, here, labels, kube.Shared); err != nil {
+		if err := look.Within(c.deps.Cached).List(ctx, claims, here, labels, kube.Shared); err != nil {
 			return fmt.Errorf("listing claims: %w", err)
 		}
 		in.Claims = claims.Items

@@ -23,7 +23,7 @@ func TestALookAtTheCacheDoesNotGoBackBehindALiveOne(t *testing.T) {
 
 	a := b.c.application(app)
 	for look := range 3 {
-		in, err := b.c.observe(t.Context(), app, a)
+		in, _, err := b.c.observe(t.Context(), app, a)
 		require.NoError(t, err)
 		require.Len(t, in.StatefulPods, 1)
 		require.Equal(t, "r3", in.StatefulPods[0].Spec.Revision, "look %d", look)

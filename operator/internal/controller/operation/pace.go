@@ -18,7 +18,7 @@ const (
 	lookShare = 20
 )
 
-// pace decides when an application is looked at. A look reads all its pods, since a question names them all. So the change of one
+// pace decides when an application is looked at. A look reads every block that does not rest. So the change of one
 // pod only moves a count, and a look comes once a share of the application has moved, or half of those in flight.
 type pace struct {
 	// The watches count ended steps since the last look began, and surprises: edits, and pods that go down without a grant.

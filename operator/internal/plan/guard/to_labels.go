@@ -130,6 +130,7 @@ func relabel(list []Relabel, o *metav1.ObjectMeta, next map[string]string) []Rel
 	if to.Labels = next; next[v1alpha1.LabelGuard] == "" {
 		delete(to.Annotations, v1alpha1.AnnotationNeeds)
 		delete(to.Annotations, v1alpha1.AnnotationAbandoned)
+		delete(to.Annotations, v1alpha1.AnnotationEcho)
 	}
 	return append(list, Relabel{From: o, To: to})
 }

@@ -2,6 +2,7 @@
 package indexrange
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -23,6 +24,21 @@ func Of(indices []int32) []Range {
 			continue
 		}
 		ranges = append(ranges, Range{i, i})
+	}
+	return ranges
+}
+
+// Join is the shortest ascending list of ranges that holds all of these.
+func Join(lists ...[]Range) []Range {
+	all := slices.Concat(lists...)
+	slices.SortFunc(all, func(a, b Range) int { return cmp.Compare(a.First, b.First) })
+	var ranges []Range
+	for _, r := range all {
+		if n := len(ranges); n > 0 && r.First-1 <= ranges[n-1].Last {
+			ranges[n-1].Last = max(ranges[n-1].Last, r.Last)
+			continue
+		}
+		ranges = append(ranges, r)
 	}
 	return ranges
 }

@@ -86,9 +86,10 @@ func (v *view) overdue() ([]failure, time.Time) {
 // lastOperations is, by pod, when its newest live Operation was created.
 func (v *view) lastOperations() map[string]time.Time {
 	at := map[string]time.Time{}
-	for _, o := range v.open {
+	for n := range v.in.Operations {
+		o := &v.in.Operations[n]
 		for i := range o.Spec.Instances {
-			if made := o.CreationTimestamp.Time; made.After(at[o.Spec.Instances[i].Pod]) {
+			if made := o.CreationTimestamp.Time; !o.Ended() && made.After(at[o.Spec.Instances[i].Pod]) {
 				at[o.Spec.Instances[i].Pod] = made
 			}
 		}

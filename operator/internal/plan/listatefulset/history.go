@@ -2,6 +2,7 @@ package listatefulset
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -60,6 +61,11 @@ func uses(in Input) map[string]int32 {
 	count := map[string]int32{}
 	for u := range seen {
 		count[u.revision]++
+	}
+	for _, b := range in.Resting {
+		for revision, n := range b.uses {
+			count[revision] += n
+		}
 	}
 	return count
 }
@@ -143,6 +149,9 @@ func references(in Input) map[string]bool {
 		if !in.Operations[i].Ended() {
 			named[in.Operations[i].Spec.Target.Revision] = true
 		}
+	}
+	for _, b := range in.Resting {
+		maps.Copy(named, b.references)
 	}
 	return named
 }

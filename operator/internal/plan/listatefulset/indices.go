@@ -14,7 +14,7 @@ func Replicas(set *v1alpha1.LiStatefulSet) int32 { return ptr.Deref(set.Spec.Rep
 
 // layout is which indices are wanted and what each is for.
 type layout struct {
-	// wanted indices, ascending; as many as replicas.
+	// wanted indices, ascending, without those at rest.
 	wanted []int32
 	// canary that a wanted index belongs to; the others are the baseline.
 	canary map[int32]string
@@ -34,10 +34,13 @@ func (l layout) wants(index int32) bool {
 
 func toLayout(in Input, s desired) layout {
 	if in.Set.StandsIn() {
-		return guardedLayout(in.Set.Spec.Guards, s)
+		l := guardedLayout(in.Set.Spec.Guards, s)
+		l.wanted = in.awake(l.wanted)
+		return l
 	}
-	l := layout{wanted: wantedIndices(in.Set, cmp.Or(s.top(), stoppedTop(in.Set)))}
+	l := layout{wanted: wantedIndices(in.Set, cmp.Or(s.top(in.Resting), stoppedTop(in.Set)))}
 	l.canary = toCanaries(in.Set, l.wanted, s.before)
+	l.wanted = in.awake(l.wanted)
 	l.leaving = leaving(in, s, l.wanted)
 	if r := in.Set.Spec.Restart; r != nil {
 		l.restart, l.restarted = r.ID, indexSet(r.Indices)

@@ -32,6 +32,11 @@ type Input struct {
 	Marked map[types.UID]bool
 	// Pods of the set. They may be stale: they feed the status and decide nothing.
 	Pods []corev1.Pod
+	// Resting are blocks as an earlier plan on the same Basis left them. The lists have nothing of those.
+	// Such a look is only good for the statuses.
+	Resting []*Block
+	// WholeUpTo is the Size up to which no block rests.
+	WholeUpTo int
 	// Refused says what the API server does not let us write, Taken which name another object has; empty when nothing.
 	Refused, Taken string
 	Now            time.Time
@@ -63,6 +68,8 @@ type Plan struct {
 	StatusUrgent bool
 	// LookAgain is when a deadline passes; zero for never.
 	LookAgain time.Time
+	// Resting are the blocks that the next look may leave out unless they change, by name.
+	Resting map[string]*Block
 }
 
 // Make plans. An invalid template leaves the PodIndexes as they are.
@@ -88,9 +95,9 @@ func Make(in Input) Plan {
 	p.Claims = toClaims(in)
 	p.RevisionStatus = toRevisionStatus(in, r)
 	p.Unused = unused(in, r)
-	p.Status, p.LookAgain = toStatus(in, facts{
-		desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: budgets.guard, unfit: unfit,
-	})
+	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: budgets.guard, unfit: unfit}
+	p.Status, p.LookAgain = toStatus(in, f)
+	p.Resting = toResting(in, f, p)
 	p.StatusUrgent = urgent(in.Set.Status, p.Status)
 	return p
 }

@@ -43,6 +43,11 @@ func (a *archive) orMarked(r revision) revision {
 	for i := range a.in.StatefulPods {
 		used[a.in.StatefulPods[i].Spec.Revision] = true
 	}
+	for _, b := range a.in.Resting {
+		for name := range b.uses {
+			used[name] = true
+		}
+	}
 	for name := range used {
 		if have := a.byName[name]; have != nil && !r.equal[name] && unmarkedIs(have, &r.template) {
 			r.equal[name] = true

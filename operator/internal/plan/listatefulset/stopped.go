@@ -13,7 +13,8 @@ func stopped(in Input) map[int32]bool {
 	// A set that comes back with too few pods for a majority is still stopped: nobody has gone on without the others.
 	available := func(s v1alpha1.StatefulPod) bool { return s.Status.Available }
 	waiting := map[int32]bool{}
-	if Replicas(in.Set) > 0 && slices.ContainsFunc(in.StatefulPods, available) || !in.Set.ReusesClaims() {
+	serves := slices.ContainsFunc(in.StatefulPods, available) || int(in.Size()) > len(in.StatefulPods)
+	if Replicas(in.Set) > 0 && serves || !in.Set.ReusesClaims() {
 		return waiting
 	}
 	for i := range in.Claims {
@@ -32,5 +33,6 @@ func stoppedTop(set *v1alpha1.LiStatefulSet) int32 {
 	if err != nil || len(members) == 0 {
 		return 0
 	}
-	return slices.Max(indexrange.Indices(members)) + 1
+	members = indexrange.Join(members)
+	return members[len(members)-1].Last + 1
 }

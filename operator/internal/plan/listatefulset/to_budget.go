@@ -39,12 +39,12 @@ func toBudgets(in Input) budgets {
 		switch {
 		case b.Name == want.Name && ours(in.Set, b), metav1.IsControlledBy(b, in.Set):
 			mine = b
-		case selects(b, in.Pods):
+		case selects(b, in.Pods), slices.ContainsFunc(in.Resting, func(r *Block) bool { return slices.Contains(r.selectedBy, b.Name) }):
 			others = append(others, b.Name)
 		}
 	}
 	slices.Sort(others)
-	if in.Set.StandsIn() && (len(others) > 0 || mine == nil && len(in.Pods) == 0) {
+	if in.Set.StandsIn() && (len(others) > 0 || mine == nil && len(in.Pods) == 0 && int(in.Size()) == len(in.StatefulPods)) {
 		return budgetOfWorkload(mine, others)
 	}
 	taken := slices.ContainsFunc(in.Budgets, func(b policyv1.PodDisruptionBudget) bool {
@@ -97,7 +97,7 @@ func minAvailable(in Input) int32 {
 	if budgetMode(in.Set) == v1alpha1.PDBDenyAll {
 		return math.MaxInt32
 	}
-	return max(Replicas(in.Set), int32(len(in.StatefulPods)), 1) - 1
+	return max(Replicas(in.Set), in.Size(), 1) - 1
 }
 
 // budget uses minAvailable. A maxUnavailable would need the scale subresource of the pods' controller, which is the

@@ -45,8 +45,13 @@ func readDesired(in Input) desired {
 }
 
 // top is one past the highest index in use. An index is in use if it is Present, or has a StatefulPod but no PodIndex.
-func (s desired) top() int32 {
+func (s desired) top(resting []*Block) int32 {
 	top := int32(0)
+	for _, b := range resting {
+		for _, r := range b.wanted {
+			top = max(top, r.Last+1)
+		}
+	}
 	for i, e := range s.before {
 		if e.Presence == v1alpha1.Present {
 			top = max(top, i+1)
@@ -71,6 +76,7 @@ func toPodIndexes(in Input, s desired, l layout, r revisions) IndexChanges {
 	for _, block := range s.highestFirst(next) {
 		old, indices := s.blocks[block], next[block]
 		switch {
+		case in.rests(block):
 		case old == nil:
 			out.Create = append(out.Create, newPodIndex(in.Set, block, indices))
 		case old.Spec.SetGeneration != in.Set.Generation || !slices.Equal(old.Spec.Indices, indices):

@@ -106,6 +106,11 @@ func newArchive(in Input, s desired) *archive {
 	for _, e := range s.before {
 		a.desired[e.Revision] = true
 	}
+	for _, b := range in.Resting {
+		for _, name := range b.desired {
+			a.desired[name] = true
+		}
+	}
 	return a
 }
 

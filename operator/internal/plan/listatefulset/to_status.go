@@ -86,8 +86,15 @@ func look(in Input, f facts) *view {
 			v.open = append(v.open, &in.Operations[i])
 		}
 	}
+	v.pending = len(f.revisions.create) > 0 || !f.indexChanges.Empty() || v.unreserved()
+	for _, b := range in.Resting {
+		v.exist, v.avail, v.ready, v.updated, v.pending = v.exist+b.pods, v.avail+b.pods, v.ready+b.ready, v.updated+b.updated, v.pending || b.pending
+		for i := range b.open {
+			v.open = append(v.open, &b.open[i])
+		}
+	}
 	slices.SortFunc(v.open, func(a, b *v1alpha1.Operation) int { return strings.Compare(a.Name, b.Name) })
-	v.pending = f.revisions.problem == nil && (len(f.revisions.create) > 0 || !f.indexChanges.Empty() || v.unreserved())
+	v.pending = v.pending && f.revisions.problem == nil
 	v.conflict = disagreement(in)
 	v.override = readOverride(in.Set, in.Operations, in.Now)
 	return v
@@ -212,9 +219,15 @@ func differs(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) bool {
 
 // current is the Revision that all pods have in common; the last one that they had while they differ.
 func (v *view) current() string {
-	common := ""
+	var running []string
 	for i := range v.in.StatefulPods {
-		have := v.in.StatefulPods[i].Status.PodRevision
+		running = withOnce(running, v.in.StatefulPods[i].Status.PodRevision)
+	}
+	for _, b := range v.in.Resting {
+		running = append(running, b.running...)
+	}
+	common := ""
+	for _, have := range running {
 		if v.facts.revisions.baseline.equal[have] {
 			have = v.facts.revisions.baseline.update
 		}
@@ -238,7 +251,7 @@ func everAvailable(in Input, f facts) string {
 		known = nil // written by somebody else: what the StatefulPods say is all that is known
 	}
 	waiting := stopped(in)
-	for _, i := range indexrange.Indices(known) {
+	for _, i := range in.awake(indexrange.Indices(indexrange.Join(known))) {
 		if f.layout.wants(i) || f.desired.statefulPods[i] != nil || waiting[i] {
 			kept[i] = true
 		}
@@ -248,7 +261,11 @@ func everAvailable(in Input, f facts) string {
 			kept[in.StatefulPods[i].Spec.Index] = true
 		}
 	}
-	return indexrange.Format(indexrange.Of(slices.Collect(maps.Keys(kept))))
+	ever := indexrange.Of(slices.Collect(maps.Keys(kept)))
+	for _, b := range in.Resting {
+		ever = append(ever, b.wanted...)
+	}
+	return indexrange.Format(indexrange.Join(ever))
 }
 
 // disagreement names what the sets of the application differ in; nothing is granted to any of them meanwhile.

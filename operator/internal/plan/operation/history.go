@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -40,6 +41,26 @@ func (w *world) keepHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
 	return false
 }
 
+// withResting adds the times after since of the resting blocks to an ascending list, and keeps the newest.
+// The latest blocks come first, so that the others mostly have nothing to add.
+func (w *world) withResting(times []int64, since int64) []int64 {
+	blocks := slices.DeleteFunc(slices.Clone(w.in.Resting), func(b *Block) bool { return len(b.takenDown) == 0 })
+	slices.SortFunc(blocks, func(a, b *Block) int {
+		return cmp.Compare(b.takenDown[len(b.takenDown)-1], a.takenDown[len(a.takenDown)-1])
+	})
+	for _, b := range blocks {
+		if len(times) == acmv1.HistoryLimit {
+			since = max(since, times[0])
+		}
+		if from, _ := slices.BinarySearch(b.takenDown, since+1); from < len(b.takenDown) {
+			times = slices.Concat(b.takenDown[from:], times)
+			slices.Sort(times)
+			times = newest(times)
+		}
+	}
+	return times
+}
+
 // history is when pods were allowed to go: as recorded, and by the approvals that are still to be recorded.
 func (w *world) history(held []*approval.Held) *acmv1.History {
 	byUID := map[string][]metav1.MicroTime{}
@@ -67,7 +88,7 @@ func (w *world) history(held []*approval.Held) *acmv1.History {
 		}
 	}
 	slices.Sort(h.Approved)
-	if h.Approved = newest(h.Approved); len(h.Approved) == acmv1.HistoryLimit {
+	if h.Approved = w.withResting(newest(h.Approved), h.Since); len(h.Approved) == acmv1.HistoryLimit {
 		h.Since = h.Approved[0]
 	}
 	slices.Reverse(h.Approved)

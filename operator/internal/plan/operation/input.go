@@ -51,6 +51,10 @@ type Input struct {
 	Operations   []v1alpha1.Operation
 	StatefulPods []v1alpha1.StatefulPod
 	Pods         []corev1.Pod
+	// Resting are blocks as an earlier plan on the same Basis left them. The lists have nothing of those.
+	Resting []*Block
+	// WholeUpTo is the Size up to which no block rests.
+	WholeUpTo int
 	// Revisions of sets that update in place, and Claims while there are scale-outs to ask about; others do not matter.
 	Revisions []v1alpha1.Revision
 	Claims    []corev1.PersistentVolumeClaim
@@ -115,6 +119,9 @@ type Plan struct {
 	About map[Ref]About
 	// Seekers are pods for which the scheduler is to look for a place, or to keep one. For no others.
 	Seekers []Seeker
+	// Resting are the blocks that the next look may leave out unless they change, by name. Woken: it has to ask about more of them.
+	Resting map[string]*Block
+	Woken   bool
 	// Wake is when to look again if nothing happens; zero for never.
 	Wake time.Time
 }

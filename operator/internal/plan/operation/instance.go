@@ -187,10 +187,13 @@ func keyOf(op *v1alpha1.Operation, spec v1alpha1.OperationInstance, stage v1alph
 
 // lastDecisionOf is the last decision about a stage of the instance: remembered, or else as recorded.
 func (w *world) lastDecisionOf(i *instance, stage v1alpha1.Stage, next bool) LastDecision {
+	b := &i.before
 	if last, ok := w.in.LastDecisions[Ref{i.op.Name, i.named(next)}]; ok && (last.Stage == stage || last.Stage == "") {
+		if last.WaitingSince.IsZero() && b.Stage == stage && b.WaitingSince != nil { // the answer came while its block rested
+			last.WaitingSince = b.WaitingSince.Time
+		}
 		return last
 	}
-	b := &i.before
 	if b.Stage != stage {
 		return LastDecision{Stage: stage}
 	}

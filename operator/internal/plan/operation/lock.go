@@ -156,9 +156,15 @@ func keepsData(i *instance) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: question.CodeClaimDeleted, Message: terminating + "; " + explain.ClaimDeletedAdvice}
 }
 
+func (w *world) noteScaleIn(s *v1alpha1.StatefulPod) {
+	if g := s.Spec.Grant; g != nil && g.Type == v1alpha1.ScaleIn {
+		w.scaledIn = append(w.scaledIn, indexKey{s.Spec.Set, s.Spec.Index})
+	}
+}
+
 // oneLeaves: a set loses one pod at a time.
 func (w *world) oneLeaves(i *instance) v1alpha1.Reason {
-	for place := range w.byIndex {
+	for _, place := range w.scaledIn {
 		if place.set != i.op.Spec.Set || place.index == i.spec.Index {
 			continue
 		}

@@ -105,6 +105,13 @@ func (w *world) countWaiting() {
 			w.waiting[g]++
 		}
 	}
+	for g := range w.groups {
+		for _, b := range w.in.Resting {
+			if b.set == g.set {
+				w.waiting[g] += b.waitsFor[g.node]
+			}
+		}
+	}
 }
 
 // fewSwaps: two copies of many pods at once would be too much for a cluster to hold or to fill.

@@ -29,6 +29,7 @@ func Make(in Input) Plan {
 	w.ask(&p)
 	w.seek(&p)
 	p.Full = w.capsFull(&p)
+	w.rest(&p)
 	w.wake(&p)
 	return p
 }

@@ -162,19 +162,7 @@ func (w *world) resize(s *v1alpha1.StatefulPod) *change {
 	if set == nil {
 		return nil
 	}
-	other := map[int]*v1alpha1.VolumeClaimTemplate{}
-	grows := false
-	for c := range s.Spec.Claims {
-		for t := range set.Spec.VolumeClaimTemplates {
-			mine, wanted := &s.Spec.Claims[c], &set.Spec.VolumeClaimTemplates[t]
-			if wanted.Name != mine.Name {
-				continue
-			}
-			if by := wanted.Spec.Resources.Requests.Storage().Cmp(*mine.Spec.Resources.Requests.Storage()); by != 0 {
-				other[c], grows = wanted, grows || by > 0
-			}
-		}
-	}
+	other, grows := otherSizes(set, s)
 	if len(other) == 0 || grows && w.growing(set.Name) >= w.maxUnavailable(set.Name) {
 		return nil
 	}
@@ -188,6 +176,23 @@ func (w *world) resize(s *v1alpha1.StatefulPod) *change {
 			s.Claims[c].Spec.Resources = *wanted.Spec.Resources.DeepCopy()
 		}
 	}}
+}
+
+// otherSizes are the templates that want another size than the StatefulPod's claims, by claim, and whether one wants more.
+func otherSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (other map[int]*v1alpha1.VolumeClaimTemplate, grows bool) {
+	other = map[int]*v1alpha1.VolumeClaimTemplate{}
+	for c := range s.Spec.Claims {
+		for t := range set.Spec.VolumeClaimTemplates {
+			mine, wanted := &s.Spec.Claims[c], &set.Spec.VolumeClaimTemplates[t]
+			if wanted.Name != mine.Name {
+				continue
+			}
+			if by := wanted.Spec.Resources.Requests.Storage().Cmp(*mine.Spec.Resources.Requests.Storage()); by != 0 {
+				other[c], grows = wanted, grows || by > 0
+			}
+		}
+	}
+	return other, grows
 }
 
 // followUnknown takes over the unknown fields of claims from the set, for claims that are still to be made. No rule keeps

@@ -125,7 +125,7 @@ func (d *RequestState) Ask(q question.Question, about map[Ref]About, now time.Ti
 // not change readiness.
 func fingerprintOf(q question.Question) uint64 {
 	h := fnv.New64a()
-	fmt.Fprintln(h, q.Application, q.Policy, q.State.GetApplicationMaxUnavailable())
+	fmt.Fprintln(h, q.Application, q.Policy, q.State.GetApplicationMaxUnavailable(), q.State.GetOmitted().GetDigest())
 	for _, s := range q.State.GetSets() {
 		fmt.Fprintln(h, s.Name, s.MaxUnavailable, s.Revision, s.CanariesDoneAt.GetSeconds(), len(s.Wanted))
 		for _, r := range slices.Concat(s.Wanted, s.EverAvailable) {

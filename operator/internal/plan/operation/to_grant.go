@@ -183,6 +183,7 @@ func (w *world) record(i *instance, h *approval.Held) Grant {
 
 // take lets what is planned next see the lock.
 func (w *world) take(i *instance, s *v1alpha1.StatefulPod) {
+	w.noteScaleIn(s)
 	list := slices.Clone(w.byIndex[i.indexKey()])
 	at := slices.IndexFunc(list, func(o *v1alpha1.StatefulPod) bool { return o.Name == s.Name })
 	if at < 0 {

@@ -53,7 +53,7 @@ func (w *world) sayWhy(p *Plan) {
 			i.asks = !pending[i.ref]
 			i.sayNotAsked(texts[question.CodeNotAsked])
 			if i.lastDecision.WaitingSince.IsZero() {
-				i.lastDecision.WaitingSince = w.in.Now
+				i.lastDecision.WaitingSince = w.firstAsked()
 			}
 		}
 	}
@@ -127,8 +127,9 @@ func (w *world) ask(p *Plan) {
 		q.Operations = append(q.Operations, w.summary(name))
 	}
 	q.Pods = w.questionPods()
+	w.omit(q)
 	w.overrides(q)
-	p.Open = p.Question.Policy != "" && (len(q.Instances) > 0 || len(q.Holding) > 0)
+	p.Open = p.Question.Policy != "" && (len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
 }
 
 func (w *world) questionSet(name string) *acmv1.PodSet {
@@ -140,8 +141,9 @@ func (w *world) questionSet(name string) *acmv1.PodSet {
 			known = append(known, place.index)
 		}
 	}
+	resting, _ := w.atRest(name)
 	set := &acmv1.PodSet{
-		Name: name, Wanted: wireRanges(wanted), EverAvailable: wireRanges(w.everAvailable(name, known)),
+		Name: name, Wanted: wireRanges(wanted, resting...), EverAvailable: wireRanges(w.everAvailable(name, known), resting...),
 		MaxUnavailable: w.maxUnavailable(name) + w.surplus(name), Revision: s.Status.UpdateRevision,
 	}
 	// A status of before the last edit may tell of other canaries.
@@ -262,15 +264,19 @@ func (w *world) hold(h *approval.Held) *acmv1.Holding {
 func (w *world) questionPods() []*acmv1.PodVersion {
 	list := make([]*acmv1.PodVersion, 0, len(w.pods))
 	for _, p := range w.pods {
-		shown := &acmv1.PodVersion{Name: p.Name, Uid: string(p.UID), ResourceVersion: p.ResourceVersion, Ready: statefulpod.Ready(p)}
-		if spod := w.statefulPods[p.Name]; spod != nil && spod.Spec.MinReadySeconds > 0 {
-			a := statefulpod.AvailabilityOf(spod, p, w.in.Now)
-			shown.Settling = a.Ready && !a.Available
-		}
-		list = append(list, shown)
+		list = append(list, w.questionPod(p))
 	}
 	slices.SortFunc(list, func(a, b *acmv1.PodVersion) int { return strings.Compare(a.Name, b.Name) })
 	return list
+}
+
+func (w *world) questionPod(p *corev1.Pod) *acmv1.PodVersion {
+	shown := &acmv1.PodVersion{Name: p.Name, Uid: string(p.UID), ResourceVersion: p.ResourceVersion, Ready: statefulpod.Ready(p)}
+	if spod := w.statefulPods[p.Name]; spod != nil && spod.Spec.MinReadySeconds > 0 {
+		a := statefulpod.AvailabilityOf(spod, p, w.in.Now)
+		shown.Settling = a.Ready && !a.Available
+	}
+	return shown
 }
 
 // inOrder lists the StatefulPods that match, by name.

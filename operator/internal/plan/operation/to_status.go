@@ -30,6 +30,11 @@ func (w *world) show(p *Plan) {
 			p.Count[Kind{i.op.Spec.Type, i.status.state}]++
 		}
 	}
+	for _, b := range w.in.Resting {
+		if b.waiting > 0 {
+			p.Count[Kind{v1alpha1.Deployment, v1alpha1.Waiting}] += b.waiting
+		}
+	}
 	for o := range w.in.Operations {
 		op := w.ops[w.in.Operations[o].Name]
 		if op == nil || w.over(op.Name) {

@@ -24,9 +24,9 @@ func wireTime(t time.Time) *timestamppb.Timestamp {
 	return timestamppb.New(t)
 }
 
-func wireRanges(indices []int32) []*acmv1.IndexRange {
+func wireRanges(indices []int32, more ...indexrange.Range) []*acmv1.IndexRange {
 	var ranges []*acmv1.IndexRange
-	for _, r := range indexrange.Of(indices) {
+	for _, r := range indexrange.Join(indexrange.Of(indices), more) {
 		ranges = append(ranges, &acmv1.IndexRange{First: r.First, Last: r.Last})
 	}
 	return ranges

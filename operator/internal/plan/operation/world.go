@@ -32,6 +32,8 @@ type world struct {
 	// statefulPods by name, and by index with the oldest first.
 	statefulPods map[string]*v1alpha1.StatefulPod
 	byIndex      map[indexKey][]*v1alpha1.StatefulPod
+	// scaledIn are the indices with a grant of a scale-in.
+	scaledIn []indexKey
 	// others have the name of a StatefulPod and are not their set's.
 	others map[string]bool
 	// pods by name, each its StatefulPod's own.
@@ -137,6 +139,7 @@ func (w *world) joinStatefulPods(uids map[string]types.UID) {
 		w.statefulPods[s.Name] = s
 		place := indexKey{s.Spec.Set, s.Spec.Index}
 		w.byIndex[place] = append(w.byIndex[place], s)
+		w.noteScaleIn(s)
 	}
 	for _, list := range w.byIndex {
 		slices.SortFunc(list, func(a, b *v1alpha1.StatefulPod) int {
@@ -270,8 +273,14 @@ func (w *world) up(s *v1alpha1.StatefulPod) bool {
 
 // maxUnavailable is the set's hard cap as a number.
 func (w *world) maxUnavailable(set string) int32 {
-	if w.limits[set] == 0 {
-		w.limits[set] = hardcap.MaxUnavailable(w.sets[set], w.wanted[set], w.served(set))
+	if w.limits[set] > 0 {
+		return w.limits[set]
+	}
+	s := w.sets[set]
+	if _, resting := w.atRest(set); resting > 0 && s.Spec.MaxUnavailable != nil {
+		w.limits[set] = hardcap.Of(s.Spec.MaxUnavailable, resting+len(w.everAvailable(set, w.wanted[set])))
+	} else {
+		w.limits[set] = hardcap.MaxUnavailable(s, w.wanted[set], w.served(set))
 	}
 	return w.limits[set]
 }

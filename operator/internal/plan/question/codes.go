@@ -8,6 +8,7 @@ const (
 	CodeMalformed    = "acm.malformed"
 	CodeRefused      = "acm.refused"
 	CodeNotAsked     = "acm.not_asked"
+	CodeFactsBehind  = "facts.behind"
 	CodeCapFull      = "cap.full"
 	CodePodBusy      = "pod.busy"
 	CodeConflict     = "application.conflict"

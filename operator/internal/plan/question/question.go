@@ -41,6 +41,8 @@ type Answer struct {
 	Decisions []Decision
 	// Problem of the policy, as in PolicyStatus.
 	Problem string
+	// TakesOmitted: the ACM reads what a question says of the blocks at rest.
+	TakesOmitted bool
 }
 
 // PolicyStatus is what an ACM says of a policy.

@@ -1,0 +1,49 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/operation"
+)
+
+// The two ways on for a look that left blocks out and cannot be confirmed.
+var (
+	errAwaitEcho = errors.New("a write is on its way to the cache")
+	errReadAll   = errors.New("the whole application has to be read")
+)
+
+// proveByEcho confirms the Pods of a look that left blocks out. A live list would cost as much as the application is large. So
+// it writes to a Pod that is about to go, and waits until the watch tells of that write. The list is the last resort.
+func (c *Controller) proveByEcho(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) error {
+	now, touched := c.deps.Clock.Now(), app.touched
+	app.touched = time.Time{}
+	at := slices.IndexFunc(in.Pods, func(p corev1.Pod) bool { return p.Name == grants[0].StatefulPod.Name })
+	switch {
+	case lag(*in) == 0:
+		return errReadAll
+	case onlyAdds(in), c.deps.Marks.Prove(app.look.NewestPod, now.Add(-lag(*in))):
+		return nil
+	case now.Sub(touched) < lag(*in):
+		app.touched = touched
+		return errAwaitEcho
+	case !touched.IsZero(), at < 0:
+		return errReadAll
+	}
+	pod, next := &in.Pods[at], in.Pods[at].DeepCopy()
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationEcho, now.UTC().Format(time.RFC3339Nano))
+	// A write that changes nothing returns an old version, and proves nothing.
+	if c.pods.ChangePod(ctx, pod, next, kube.WholePod) != nil || next.ResourceVersion == pod.ResourceVersion {
+		return errReadAll
+	}
+	c.deps.Marks.Note(now, next.ResourceVersion)
+	app.touched = now
+	return errAwaitEcho
+}

@@ -1,0 +1,290 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// Block is all that a look needs of a block at rest. Its pods are available, and nothing is to be written there.
+// Its only live steps are updates that wait for a cap or a pause. Nobody changes a Block once it is made.
+type Block struct {
+	name, set string
+	number    int32
+	// wanted are its indices, each with one pod.
+	wanted []indexrange.Range
+	pods   int
+	// newest is the Pod that changed last, and digest changes with the UID of any.
+	newest *acmv1.PodVersion
+	digest uint64
+	// takenDown is its part of the history, ascending.
+	takenDown []int64
+	// waitsFor counts, by node, the pods that come back nowhere else.
+	waitsFor map[string]int32
+	// operations are the live ones, with so many steps that wait.
+	operations []*acmv1.OperationSummary
+	waiting    int
+	// backlog are the steps that wait for a cap: so many, the first of them since then.
+	backlog *acmv1.Backlog
+	queued  int
+	since   time.Time
+}
+
+// Basis is what Blocks depend on besides their own objects.
+func Basis(sets []v1alpha1.LiStatefulSet) string {
+	parts := make([]string, len(sets))
+	for i := range sets {
+		s := &sets[i]
+		parts[i] = fmt.Sprint(s.UID, " ", s.Generation, s.DeletionTimestamp != nil, s.Annotations[v1alpha1.AnnotationBreakGlass])
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, "\n")
+}
+
+// Size is the number of StatefulPods, with those at rest.
+func (in Input) Size() int {
+	n := len(in.StatefulPods)
+	for _, b := range in.Resting {
+		n += b.pods
+	}
+	return n
+}
+
+// firstAsked is when a step begins to wait. After a rest that is read from the status, in whole seconds. So where blocks
+// may rest it is whole from the start, and the order of the steps stays.
+func (w *world) firstAsked() time.Time {
+	if w.in.Size() > w.in.WholeUpTo {
+		return w.in.Now.Truncate(time.Second)
+	}
+	return w.in.Now
+}
+
+// queued says whether a step is only waiting for its turn. Facts that are behind come within moments.
+func (w LastDecision) queued() bool {
+	return w.Verdict == question.Defer && len(w.Needs) == 0 && (w.Code() == question.CodeCapFull || w.Code() == question.CodeFactsBehind)
+}
+
+// Stirred are the blocks of which an answer says more than that a step waits for its turn.
+func Stirred(asked Asked, said map[Ref]LastDecision) []string {
+	blocks := map[indexKey]bool{}
+	for _, i := range asked.Question.State.GetInstances() {
+		if !said[Ref{i.Operation, i.Pod}].queued() {
+			blocks[indexKey{i.Set, i.Index / v1alpha1.BlockSize}] = true
+		}
+	}
+	var names []string
+	for b := range blocks {
+		names = append(names, v1alpha1.PodIndexName(b.set, b.index))
+	}
+	return names
+}
+
+// rest plans which blocks the next look may leave out. An override may name any step, and any pod may have to hear of a
+// precondition. So nothing rests beside those.
+func (w *world) rest(p *Plan) {
+	overridden := slices.ContainsFunc(w.names, func(set string) bool { return w.overrideOf(set) != nil })
+	if w.in.Size() <= w.in.WholeUpTo || overridden || anyPreconditions(w.in, p.LastDecisions) {
+		return
+	}
+	p.Resting = make(map[string]*Block, len(w.in.Resting))
+	for _, b := range w.in.Resting {
+		p.Resting[b.name] = b
+	}
+	busy, live := w.busy(p), map[string][]*instance{}
+	for _, i := range w.instances {
+		live[i.op.Spec.PodIndex] = append(live[i.op.Spec.PodIndex], i)
+	}
+	for name, x := range w.indexes {
+		if busy[name] || len(x.Spec.Maintenance) > 0 {
+			continue
+		}
+		b := &Block{name: name, set: x.Spec.Set, number: x.Spec.Block, waitsFor: map[string]int32{}}
+		if w.stepsRest(b, live[name]) && w.podsRest(b, x) {
+			p.Resting[name] = b
+		}
+	}
+	for _, set := range w.names {
+		w.keepQueue(p, set)
+	}
+}
+
+// busy are the blocks with a write to come, an approval that is not used up, or a StatefulPod that is not simply wanted.
+func (w *world) busy(p *Plan) map[string]bool {
+	busy := map[string]bool{}
+	at := func(set string, index int32) { busy[v1alpha1.PodIndexName(set, index/v1alpha1.BlockSize)] = true }
+	for i := range p.Statuses {
+		busy[p.Statuses[i].Operation.Spec.PodIndex] = true
+	}
+	for _, a := range p.Adjustments {
+		at(a.StatefulPod.Spec.Set, a.StatefulPod.Spec.Index)
+	}
+	for i := range w.in.Held {
+		if h := &w.in.Held[i]; h.Phase != approval.Acted {
+			at(h.Set, h.Index)
+		}
+	}
+	for place, list := range w.byIndex {
+		if len(list) > 1 || w.desired[place].Presence != v1alpha1.Present || statefulpod.Open(list[0]) {
+			at(place.set, place.index)
+		}
+	}
+	return busy
+}
+
+// stepsRest sums up the instances of a block's open Operations, and says whether they may rest.
+func (w *world) stepsRest(b *Block, list []*instance) bool {
+	var indices []int32
+	var others []string
+	live := map[string]bool{}
+	for _, i := range list {
+		if i.before.State.Ended() {
+			continue
+		}
+		waits := i.op.Spec.Type == v1alpha1.Deployment && i.status.state == v1alpha1.Waiting && i.status.todo == todoNothing
+		if !waits || !(i.asks && i.lastDecision.queued() || i.lastDecision.Code() == question.CodePaused) {
+			return false
+		}
+		b.waiting, live[i.op.Name] = b.waiting+1, true
+		if !i.asks {
+			continue
+		}
+		if b.queued++; b.since.IsZero() || i.lastDecision.WaitingSince.Before(b.since) {
+			b.since = i.lastDecision.WaitingSince
+		}
+		if i.ref.Pod == v1alpha1.PodName(b.set, i.spec.Index, 0) {
+			indices = append(indices, i.spec.Index)
+		} else {
+			others = append(others, i.ref.Pod)
+		}
+	}
+	if b.queued > 0 {
+		b.backlog = &acmv1.Backlog{Set: b.set, Indices: wireRanges(indices), Pods: others}
+	}
+	for _, name := range slices.Sorted(maps.Keys(live)) {
+		b.operations = append(b.operations, w.summary(name))
+	}
+	return true
+}
+
+// podsRest sums up a block's pods, and says whether they may rest.
+func (w *world) podsRest(b *Block, x *v1alpha1.PodIndex) bool {
+	var wanted []int32
+	for _, e := range x.Spec.Indices {
+		if e.Presence != v1alpha1.Present {
+			continue
+		}
+		list := w.byIndex[indexKey{b.set, e.Index}]
+		if len(list) != 1 || !w.settled(list[0]) {
+			return false
+		}
+		wanted = append(wanted, e.Index)
+	}
+	b.wanted, b.pods = indexrange.Of(wanted), len(wanted)
+	digest := fnv.New64a()
+	for _, index := range wanted {
+		s := w.byIndex[indexKey{b.set, index}][0]
+		pod := w.pods[s.Name]
+		digest.Write([]byte(pod.UID))
+		if b.newest == nil || newer(pod.ResourceVersion, b.newest.ResourceVersion) {
+			b.newest = w.questionPod(pod)
+		}
+		for _, t := range s.Spec.TakenDownAt {
+			b.takenDown = append(b.takenDown, t.UnixMicro())
+		}
+		if maintenance.On(s, s.Status.Node) && waitsForNode(w.sets[b.set], s) {
+			b.waitsFor[s.Status.Node]++
+		}
+	}
+	slices.Sort(b.takenDown)
+	b.digest = digest.Sum64()
+	return true
+}
+
+// newer compares resourceVersions of one kind, which are decimal numbers.
+func newer(a, b string) bool { return len(a) > len(b) || len(a) == len(b) && a > b }
+
+// settled says whether a pod serves, and neither time nor the other blocks can bring a write for it.
+func (w *world) settled(s *v1alpha1.StatefulPod) bool {
+	other, _ := otherSizes(w.sets[s.Spec.Set], s)
+	return w.up(s) && s.Status.EverAvailable && s.Spec.State == v1alpha1.Running && !s.Spec.OutOfService &&
+		len(other) == 0 && !meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionClaimsReady)
+}
+
+// keepQueue wakes blocks until more steps of the set are asked about than its cap could allow at once. It takes them as the ACM
+// does: the oldest first, then the highest. If none of those asked about waits for a cap, a resting one might go, so all wake.
+func (w *world) keepQueue(p *Plan, set string) {
+	var waiting []*Block
+	for _, b := range p.Resting {
+		if b.set == set && b.queued > 0 {
+			waiting = append(waiting, b)
+		}
+	}
+	if len(waiting) == 0 {
+		return
+	}
+	asked, queued, awake := 0, 0, 0
+	for _, i := range w.instances {
+		if !i.asks || i.op.Spec.Set != set || i.op.Spec.Type != v1alpha1.Deployment {
+			continue
+		}
+		if asked++; i.lastDecision.queued() {
+			queued++
+			if p.Resting[i.op.Spec.PodIndex] == nil {
+				awake++
+			}
+		}
+	}
+	slices.SortFunc(waiting, func(a, b *Block) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.number, a.number)) })
+	for _, b := range waiting {
+		if awake > int(w.maxUnavailable(set)) && (queued > 0 || asked == 0) {
+			return
+		}
+		delete(p.Resting, b.name)
+		awake += b.queued
+		if w.indexes[b.name] == nil { // this look has left it out
+			p.Woken = true
+		}
+	}
+}
+
+// omit tells in a question of the blocks at rest.
+func (w *world) omit(q *acmv1.EvaluateRequest) {
+	if len(w.in.Resting) == 0 {
+		return
+	}
+	q.Omitted = &acmv1.Omitted{}
+	for _, b := range w.in.Resting {
+		q.Omitted.Digest += b.digest
+		q.Operations = append(q.Operations, b.operations...)
+		if b.newest != nil {
+			q.Pods = append(q.Pods, b.newest)
+		}
+		if b.backlog != nil {
+			q.Omitted.Backlog = append(q.Omitted.Backlog, b.backlog)
+		}
+	}
+}
+
+// atRest are the wanted indices of a set's resting blocks, and their number. All have been available.
+func (w *world) atRest(set string) (wanted []indexrange.Range, pods int) {
+	for _, b := range w.in.Resting {
+		if b.set == set {
+			wanted, pods = append(wanted, b.wanted...), pods+b.pods
+		}
+	}
+	return wanted, pods
+}
