@@ -14,6 +14,8 @@ GOLANGCI := go tool -modfile=$(CURDIR)/test/tools/golangci/go.mod golangci-lint
 OPA      := $(TOOL) opa
 # make lint runs vet.
 GOTEST   := go test -vet=off
+# The demo compiles no other database's client, and optimizes nothing: on a fresh machine, most of its time is the compiler's.
+DEMO     := go run -tags etcdonly -gcflags='all=-N -l -dwarf=false' ./test/e2e/cmd/demo
 SCRATCH  := $(CURDIR)/.tmp
 
 # Compilers, tests and Kubernetes all make much garbage. Collecting it less often, as config/ does, saves time. Benchmarks keep Go's default.
@@ -75,10 +77,10 @@ help: ## Show these targets
 demo: ## A real etcd as a labeled StatefulSet, then as a LiStatefulSet: updates, a drain, outages (KEEP=1: leave it running; CLUSTER=current: on your cluster)
 ifeq ($(CLUSTER),)
 	$(call say,running the demo on a local Kubernetes with three real etcd members)
-	@go run ./test/e2e/cmd/demo $(if $(KEEP),--keep)
+	@$(DEMO) $(if $(KEEP),--keep)
 else ifeq ($(CLUSTER),current)
 	$(call say,running the demo on the cluster of the current kubeconfig)
-	@go run ./test/e2e/cmd/demo --cluster=current --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(KEEP),--keep)
+	@$(DEMO) --cluster=current --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(KEEP),--keep)
 else
 	$(error CLUSTER=$(CLUSTER): write CLUSTER=current for the cluster of your kubeconfig, or leave it out for a local one)
 endif

@@ -34,8 +34,7 @@ func agentCommand(env Env) *cobra.Command {
 			return errors.New("say for which system: acm agent elasticsearch, etcd, galera, mongodb, mysql, patroni, redis or redis-cluster")
 		},
 	}
-	cmd.AddCommand(etcdAgentCommand(env), galeraAgentCommand(env), redisAgentCommand(env), redisClusterAgentCommand(env), installCommand())
-	cmd.AddCommand(elasticsearchAgentCommand(env), mongodbAgentCommand(env), mysqlAgentCommand(env), patroniAgentCommand(env))
+	cmd.AddCommand(append(otherAgents(env), etcdAgentCommand(env), installCommand())...)
 	return cmd
 }
 

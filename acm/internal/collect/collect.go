@@ -150,12 +150,14 @@ func withGone[V any](there map[string]*V, known *facts.Table[V]) map[string]*V {
 	return rows
 }
 
+func lacking(kinds map[string]Kind, name string) facts.Report {
+	return facts.Report{Collector: name, Error: fmt.Sprintf("this ACM has no collector %q; it has: %v", name, slices.Sorted(maps.Keys(kinds)))}
+}
+
 func (a *Application) start(name string, settings map[string]any) {
 	kind := a.o.Kinds[name]
 	if kind == nil {
-		a.store.Apply(facts.Changes{At: decision.Unix(a.o.Clock.Now()), Reports: []facts.Report{{
-			Collector: name, Error: fmt.Sprintf("this ACM has no collector %q; it has: %v", name, slices.Sorted(maps.Keys(a.o.Kinds))),
-		}}})
+		a.store.Apply(facts.Changes{At: decision.Unix(a.o.Clock.Now()), Reports: []facts.Report{lacking(a.o.Kinds, name)}})
 		return
 	}
 	ctx, cancel := context.WithCancel(a.ctx)

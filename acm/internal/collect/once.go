@@ -12,7 +12,7 @@ import (
 	"assent.dev/assent/acm/internal/facts"
 )
 
-// Once runs each collector of a manifest one time, on the given pods and nodes. Every collector has to be in kinds.
+// Once runs each collector of a manifest one time, on the given pods and nodes.
 func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a decision.ApplicationRef, m evaluator.Manifest, pods facts.Changes) *facts.Snapshot {
 	store := facts.NewStore(nil)
 	pods.At = decision.Unix(clk.Now())
@@ -20,6 +20,10 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 	store.Apply(pods)
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if name == facts.Kubernetes {
+			continue
+		}
+		if kinds[name] == nil {
+			store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{lacking(kinds, name)}})
 			continue
 		}
 		collector, began := kinds[name](a, m.Collectors[name].Settings), clk.Now()

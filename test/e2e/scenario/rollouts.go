@@ -209,3 +209,18 @@ func (r *Run) pullFails(ctx context.Context, name string) error {
 		return fmt.Errorf("its containers are %+v", pod.Status.ContainerStatuses)
 	})
 }
+
+// LeaderLast updates all members. Their leader is stopped once, after the others.
+func (r *Run) LeaderLast(ctx context.Context) error {
+	if err := r.RollingUpdate(ctx); err != nil {
+		return err
+	}
+	stops, led := r.rec.Stops(), r.rec.StoppedLeading()
+	if len(led) > 0 && stops[len(stops)-1].Pod != led[0] {
+		return fmt.Errorf("%s was stopped while it led, and others after it: %v", led[0], stops)
+	}
+	if n := r.Moves(); n > 1 {
+		return fmt.Errorf("leadership moved %d times, want once at most", n)
+	}
+	return nil
+}

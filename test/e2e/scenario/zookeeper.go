@@ -1,3 +1,5 @@
+//go:build !etcdonly
+
 package scenario
 
 import (
@@ -54,21 +56,6 @@ func (r *Run) ZooKeeperLives() []Life {
 		{"OP14 two members join the ensemble, get votes, and leave again", r.EnsembleScaled, 1},
 		{"NL01 a node is lost for good and its member replaced", r.NodeLost, 1},
 	}
-}
-
-// LeaderLast updates all members. Their leader is stopped once, after the others.
-func (r *Run) LeaderLast(ctx context.Context) error {
-	if err := r.RollingUpdate(ctx); err != nil {
-		return err
-	}
-	stops, led := r.rec.Stops(), r.rec.StoppedLeading()
-	if len(led) > 0 && stops[len(stops)-1].Pod != led[0] {
-		return fmt.Errorf("%s was stopped while it led, and others after it: %v", led[0], stops)
-	}
-	if n := r.Moves(); n > 1 {
-		return fmt.Errorf("leadership moved %d times, want once at most", n)
-	}
-	return nil
 }
 
 // EnsembleScaled does what bundles/zookeeper/README.md tells people who want more members, and then fewer.

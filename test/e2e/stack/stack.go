@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -184,9 +185,17 @@ func (s *Stack) build(ctx context.Context) (err error) {
 	return s.o.Policies(s.BundlesDir)
 }
 
-// Build builds programs from the source in root, into the folder.
+// Build builds programs from the source in root, into the folder. It takes this program's tags and compiler flags, so that
+// the packages that they share are not compiled again.
 func Build(ctx context.Context, root, dir string, programs ...Program) error {
 	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", dir+string(os.PathSeparator))
+	if own, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range own.Settings {
+			if s.Key == "-tags" || s.Key == "-gcflags" {
+				cmd.Args = append(cmd.Args, s.Key+"="+s.Value)
+			}
+		}
+	}
 	for _, p := range programs {
 		cmd.Args = append(cmd.Args, "./"+string(p))
 	}

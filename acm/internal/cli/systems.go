@@ -1,8 +1,9 @@
+//go:build !etcdonly
+
 package cli
 
 import (
-	"fmt"
-	"os"
+	"github.com/spf13/cobra"
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/elasticsearch"
@@ -38,17 +39,10 @@ func kinds(secrets string) map[string]collect.Kind {
 	}
 }
 
-// checkSecrets refuses a --secrets that is no directory. Every login would be empty otherwise.
-func checkSecrets(dir string) error {
-	if dir == "" {
-		return nil
+// otherAgents are those of all systems but etcd.
+func otherAgents(env Env) []*cobra.Command {
+	return []*cobra.Command{
+		elasticsearchAgentCommand(env), galeraAgentCommand(env), mongodbAgentCommand(env), mysqlAgentCommand(env), patroniAgentCommand(env),
+		redisAgentCommand(env), redisClusterAgentCommand(env),
 	}
-	info, err := os.Stat(dir)
-	if err != nil {
-		return fmt.Errorf("--secrets wants a directory: %w", err)
-	}
-	if !info.IsDir() {
-		return fmt.Errorf("--secrets is %s, which is a file; want the directory with a folder <namespace>/<application>", dir)
-	}
-	return nil
 }
