@@ -14,8 +14,6 @@ GOLANGCI := go tool -modfile=$(CURDIR)/test/tools/golangci/go.mod golangci-lint
 OPA      := $(TOOL) opa
 # make lint runs vet.
 GOTEST   := go test -vet=off
-# The demo compiles no other database's client, and optimizes nothing: on a fresh machine, most of its time is the compiler's.
-DEMO     := go run -tags etcdonly -gcflags='all=-N -l -dwarf=false' ./test/e2e/cmd/demo
 SCRATCH  := $(CURDIR)/.tmp
 
 # Compilers, tests and Kubernetes all make much garbage. Collecting it less often, as config/ does, saves time. Benchmarks keep Go's default.
@@ -64,6 +62,10 @@ stamp = -X assent.dev/assent/proto/telemetry/buildinfo.release=$(1)
 for_linux = for architecture in $(2); do echo "building $(1)/linux-$$architecture"; \
 	CGO_ENABLED=0 GOOS=linux GOARCH=$$architecture GOAMD64=v1 GOARM64=v8.0 \
 	go build -trimpath -ldflags='-w $(call stamp,$(3))' -o $(1)/linux-$$architecture/ $(4); done
+# $(call demo,PACKAGES) builds the demo with these, and runs it. On a fresh machine most of its time is the compiler's.
+# So it compiles no other database's client, optimizes nothing, and collects garbage late.
+demo = GOGC=off GOMEMLIMIT=1536MiB go build -tags etcdonly -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o bin/demo/ ./test/e2e/cmd/demo $(1) && \
+	exec bin/demo/demo
 PACK     = go run -C test/tools/images . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push)
 PACKAGES = go run ./test/packaging/cmd/packaging --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'
 
@@ -77,10 +79,10 @@ help: ## Show these targets
 demo: ## A real etcd as a labeled StatefulSet, then as a LiStatefulSet: updates, a drain, outages (KEEP=1: leave it running; CLUSTER=current: on your cluster)
 ifeq ($(CLUSTER),)
 	$(call say,running the demo on a local Kubernetes with three real etcd members)
-	@$(DEMO) $(if $(KEEP),--keep)
+	@$(call demo,./operator) $(if $(KEEP),--keep)
 else ifeq ($(CLUSTER),current)
 	$(call say,running the demo on the cluster of the current kubeconfig)
-	@$(DEMO) --cluster=current --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(KEEP),--keep)
+	@$(call demo) --cluster=current --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(KEEP),--keep)
 else
 	$(error CLUSTER=$(CLUSTER): write CLUSTER=current for the cluster of your kubeconfig, or leave it out for a local one)
 endif
@@ -261,9 +263,9 @@ bench-fleet: controlplane ## One set of 10,000 pods and 1,000 sets of 10: time, 
 	@go run ./test/bench/cmd/fleet --pods='$(FLEET_PODS)' --sets='$(FLEET_SETS)' $(BENCHFLAGS)
 
 .PHONY: bench-planning
-bench-planning: ## What one look of each controller costs at 10,000 pods
+bench-planning: ## What one changed pod costs the controllers at 10 to 10,000 pods, and a whole look at 10,000
 	$(call say,benchmarks of the controllers at 10000 pods)
-	@go test -run '^$$' -bench 'Reconcile' -benchmem ./operator/chain
+	@go test -run '^$$' -bench 'OnePod|Reconcile' -benchmem ./operator/chain
 
 ##@ Check
 
@@ -304,6 +306,7 @@ generate-shipped: ## Test the shipped bundles and note their revisions in the AC
 lint: ## Lint the Go code: import rules, clocks and randomness, errors, documentation
 	$(call say,linting Go (the first run builds the linter and takes minutes))
 	@$(GOLANGCI) run
+	@go vet -tags etcdonly ./acm/internal/cli ./test/e2e/cmd/demo
 
 .PHONY: policy-check
 policy-check: ## Check all Rego strictly against the schemas and the allowed built-ins, its format, and that each bundle builds alone

@@ -199,7 +199,7 @@ func Build(ctx context.Context, root, dir string, programs ...Program) error {
 	for _, p := range programs {
 		cmd.Args = append(cmd.Args, "./"+string(p))
 	}
-	cmd.Dir = root
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "GOGC=off", "GOMEMLIMIT=1536MiB") // the compiler is quicker so
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("running %s in %s: %w\n%s", strings.Join(cmd.Args, " "), cmd.Dir, err, out)
 	}

@@ -14,13 +14,13 @@ import (
 	"assent.dev/assent/test/e2e/stack"
 )
 
-func onLocal(ctx context.Context, root string, keep bool) error {
+func onLocal(ctx context.Context, root, programs string, keep bool) error {
 	dir, err := os.MkdirTemp("", "assent-demo-")
 	if err != nil {
 		return fmt.Errorf("making a folder for the demo: %w", err)
 	}
 	fmt.Printf("Data and logs are in %s.\n", dir)
-	o := scenario.Options{Dir: dir, Root: root, Out: os.Stdout, Programs: filepath.Join(dir, "bin")}
+	o := scenario.Options{Dir: dir, Root: root, Out: os.Stdout, Programs: programs}
 	if err := prepare(ctx, o); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func onLocal(ctx context.Context, root string, keep bool) error {
 	return nil
 }
 
-// prepare compiles while Kubernetes is downloaded. The plugin is not needed before the first table, and is built later.
+// prepare compiles what is missing while Kubernetes is downloaded. The plugin is not needed before the first table, and is built later.
 func prepare(ctx context.Context, o scenario.Options) error {
 	fmt.Println("Building the operator and the ACM, and fetching what is missing of Kubernetes.")
 	both, ctx := errgroup.WithContext(ctx)

@@ -14,14 +14,15 @@ import (
 )
 
 type options struct {
-	root, cluster, repository, tag string
-	keep                           bool
+	root, programs, cluster, repository, tag string
+	keep                                     bool
 }
 
 func main() {
 	var o options
 	flag.BoolVar(&o.keep, "keep", false, "leave everything running at the end, to explore, until Ctrl-C")
 	flag.StringVar(&o.root, "root", ".", "root of the repository")
+	flag.StringVar(&o.programs, "programs", "bin/demo", "folder for the operator and the ACM; what is current there is not built again")
 	flag.StringVar(&o.cluster, "cluster", "local", "local: start a control plane on this machine; current: use the current context of the kubeconfig")
 	flag.StringVar(&o.repository, "repository", "assent", "for a current cluster without Assent: the images are REPOSITORY/operator:TAG and REPOSITORY/acm:TAG")
 	flag.StringVar(&o.tag, "tag", "dev", "tag of those images")
@@ -40,13 +41,16 @@ func run(o options) (err error) {
 	if o.root, err = filepath.Abs(o.root); err != nil {
 		return fmt.Errorf("finding the repository: %w", err)
 	}
+	if o.programs, err = filepath.Abs(o.programs); err != nil {
+		return fmt.Errorf("finding the folder for the programs: %w", err)
+	}
 	switch {
 	case flag.NArg() > 0:
 		return fmt.Errorf("%q is no flag; write for example --cluster=current", flag.Arg(0))
 	case o.repository == "" || o.tag == "":
 		return errors.New("--repository and --tag must not be empty; write for example --repository=registry.example.com/assent --tag=1.0")
 	case o.cluster == "local":
-		return onLocal(ctx, o.root, o.keep)
+		return onLocal(ctx, o.root, o.programs, o.keep)
 	case o.cluster == "current":
 		return onCurrent(ctx, o)
 	}
