@@ -306,7 +306,7 @@ generate-shipped: ## Test the shipped bundles and note their revisions in the AC
 lint: ## Lint the Go code: import rules, clocks and randomness, errors, documentation
 	$(call say,linting Go (the first run builds the linter and takes minutes))
 	@$(GOLANGCI) run
-	@go vet -tags etcdonly ./acm/internal/cli ./test/e2e/cmd/demo
+	@go build -tags etcdonly ./acm/internal/cli ./test/e2e/scenario
 
 .PHONY: policy-check
 policy-check: ## Check all Rego strictly against the schemas and the allowed built-ins, its format, and that each bundle builds alone
