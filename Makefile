@@ -263,9 +263,9 @@ bench-fleet: controlplane ## One set of 10,000 pods and 1,000 sets of 10: time, 
 	@go run ./test/bench/cmd/fleet --pods='$(FLEET_PODS)' --sets='$(FLEET_SETS)' $(BENCHFLAGS)
 
 .PHONY: bench-planning
-bench-planning: ## What one changed pod costs the controllers at 10 to 10,000 pods, and a whole look at 10,000
-	$(call say,benchmarks of the controllers at 10000 pods)
-	@go test -run '^$$' -bench 'OnePod|Reconcile' -benchmem ./operator/chain
+bench-planning: ## What one changed pod costs the controllers at 10 to 10,000 pods
+	$(call say,one changed pod in sets of four sizes)
+	@go test -run '^$$' -bench OnePod -benchmem ./operator/chain
 
 ##@ Check
 

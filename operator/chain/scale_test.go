@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"runtime"
 	"strconv"
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -25,7 +23,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -102,21 +99,6 @@ func (s *scale) run() {
 	}
 }
 
-// update sets another image, and runs until its Operations wait for the ACM.
-func (s *scale) update() {
-	set := &v1alpha1.LiStatefulSet{}
-	require.NoError(s, s.Get(s.Context(), scaled, set))
-	set.Spec.Template = wrap.Template("app:2")
-	require.NoError(s, s.Update(s.Context(), set))
-	s.look()
-	s.step("listatefulset", scaled)
-	s.look()
-	s.blocks()
-	s.look()
-	s.step("operation", scaled)
-	s.look()
-}
-
 func (s *scale) blocks() {
 	for b := int32(0); b*v1alpha1.BlockSize < s.pods; b++ {
 		s.step("podindex", types.NamespacedName{Namespace: scaled.Namespace, Name: v1alpha1.PodIndexName(scaled.Name, b)})
@@ -187,40 +169,3 @@ func (s *scale) frozen(o apiruntime.Object) toolscache.ListerWatcher {
 type onlyLists struct{}
 
 func (onlyLists) IsWatchListSemanticsUnSupported() bool { return true }
-
-// BenchmarkReconcile measures one whole look of each controller at 10,000 indices, with nothing to write. It has two
-// cases: all pods are as desired, and an update of all pods waits for an answer.
-func BenchmarkReconcile(b *testing.B) {
-	log.SetLogger(logr.Discard())
-	s := newScale(b, 10_000)
-	s.look()
-	s.measure(b, "settled")
-	s.update()
-	s.measure(b, "updating")
-}
-
-func (s *scale) measure(b *testing.B, state string) {
-	for _, c := range []struct {
-		link string
-		key  types.NamespacedName
-	}{
-		{"listatefulset", scaled},
-		{"podindex", types.NamespacedName{Namespace: scaled.Namespace, Name: v1alpha1.PodIndexName(scaled.Name, 20)}},
-		{"operation", scaled},
-		{"statefulpod", types.NamespacedName{Namespace: scaled.Namespace, Name: scaled.Name + "-5000"}},
-	} {
-		b.Run(state+"/"+c.link, func(b *testing.B) {
-			s.step(c.link, c.key)
-			before := s.server.Version()
-			b.ReportAllocs()
-			for b.Loop() {
-				s.step(c.link, c.key)
-			}
-			require.Equal(b, before, s.server.Version(), "a look that writes is not what is measured")
-			var m runtime.MemStats
-			runtime.GC()
-			runtime.ReadMemStats(&m)
-			b.ReportMetric(float64(m.HeapAlloc)/1e6, "MB-held")
-		})
-	}
-}
