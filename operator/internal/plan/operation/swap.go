@@ -76,6 +76,12 @@ func swapUnlocked(v view) status {
 	case v.rules.removeFirst && s.State == v1alpha1.Running:
 		return v.leave()
 	}
+	// A former leader wrote the replacement after its lock was taken back. That grant ends first.
+	if g := n.own(v.operation); g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.Open(n.statefulPod) {
+		st := single(v.about(n, v1alpha1.ScaleOut))
+		st.next = true
+		return st
+	}
 	return v.wait(v1alpha1.StageAdd, true)
 }
 
