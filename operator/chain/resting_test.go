@@ -182,7 +182,7 @@ func large(t *testing.T) *driven {
 	return d
 }
 
-func TestAChangedPodCostsTheSameInAnApplicationOfAnySize(t *testing.T) {
+func TestAChangedPodTakesNoMoreReadsInSixBlocksThanInTwo(t *testing.T) {
 	t.Parallel()
 	cost := func(blocks int32) (restored, rolled map[string]int) {
 		d := newDriven(t, blocks*v1alpha1.BlockSize)

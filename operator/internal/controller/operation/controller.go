@@ -77,9 +77,9 @@ type application struct {
 	// those of today.
 	beganHere bool
 
-	// blocks are those at rest, and look is what the last look left out.
-	blocks kube.Blocks[*plan.Block]
-	look   kube.Look[*plan.Block]
+	// blocks are those at rest. newestPod is how far the watch of Pods was when the last look began.
+	blocks    kube.Blocks[*plan.Block]
+	newestPod uint64
 	// takesOmitted: the ACM's last answer said so.
 	takesOmitted bool
 	// touched is when a Pod was written to whose echo is awaited; zero when none is.
@@ -219,7 +219,7 @@ func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *a
 		in.ExclusiveFor += always
 	}
 	p := plan.Make(in)
-	app.lastDecisions, app.look = p.LastDecisions, look
+	app.lastDecisions, app.newestPod = p.LastDecisions, look.NewestPod
 	if !app.takesOmitted && (p.Open || app.requestState.Number > 0) { // the next question has to be whole
 		p.Resting = nil
 	}

@@ -29,7 +29,7 @@ func (c *Controller) proveByEcho(ctx context.Context, in *plan.Input, grants []p
 	switch {
 	case lag(*in) == 0:
 		return errReadAll
-	case onlyAdds(in), c.deps.Marks.Prove(app.look.NewestPod, now.Add(-lag(*in))):
+	case onlyAdds(in), c.deps.Marks.Prove(app.newestPod, now.Add(-lag(*in))):
 		return nil
 	case now.Sub(touched) < lag(*in):
 		app.touched = touched

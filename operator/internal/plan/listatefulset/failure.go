@@ -88,8 +88,11 @@ func (v *view) lastOperations() map[string]time.Time {
 	at := map[string]time.Time{}
 	for n := range v.in.Operations {
 		o := &v.in.Operations[n]
+		if o.Ended() {
+			continue
+		}
 		for i := range o.Spec.Instances {
-			if made := o.CreationTimestamp.Time; !o.Ended() && made.After(at[o.Spec.Instances[i].Pod]) {
+			if made := o.CreationTimestamp.Time; made.After(at[o.Spec.Instances[i].Pod]) {
 				at[o.Spec.Instances[i].Pod] = made
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/approval"
@@ -214,8 +215,10 @@ func (w *world) podsRest(b *Block, x *v1alpha1.PodIndex) bool {
 	return true
 }
 
-// newer compares resourceVersions of one kind, which are decimal numbers.
-func newer(a, b string) bool { return len(a) > len(b) || len(a) == len(b) && a > b }
+func newer(a, b string) bool {
+	order, err := resourceversion.CompareResourceVersion(a, b)
+	return err == nil && order > 0
+}
 
 // settled says whether a pod serves, and neither time nor the other blocks can bring a write for it.
 func (w *world) settled(s *v1alpha1.StatefulPod) bool {
