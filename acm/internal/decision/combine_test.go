@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 func said(code string, more ...any) map[string]any {
@@ -182,7 +184,7 @@ func drawValue(t *rapid.T, depth int) any {
 }
 
 func TestOnlyTrueWithoutAnyObjectionApproves(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		draw := func(label string) []any {
 			out := []any{}
 			for range rapid.IntRange(0, 2).Draw(t, label) {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/property"
 )
 
 // seen is a snapshot of set a with indices 0..4; those named down are not available.
@@ -58,7 +59,7 @@ func TestTheOrderOfABatchIsTheProtocols(t *testing.T) {
 	flight := noFlight()
 	flight.add(step("a-4"), &InFlight{})
 	want[1].Down = true
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := request(1, rapid.Permutation(want).Draw(t, "as requested")...)
 		var got, pods []string
 		for _, i := range Order(s, flight) {

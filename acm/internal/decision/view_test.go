@@ -9,12 +9,13 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/property"
 )
 
 // A view borrows what the one before has counted, asked or not.
 func TestAViewOfShardsIsTheSameWhateverItWasMadeFrom(t *testing.T) {
 	names := []string{"a-0", "a-1", "a-2"}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		store := facts.NewStore(nil)
 		var view *View
 		for i := range rapid.IntRange(1, 8).Draw(t, "steps") {

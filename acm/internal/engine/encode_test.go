@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/property"
 )
 
 func TestAnyValueEncodesToWhatItsJSONSays(t *testing.T) {
@@ -29,7 +30,7 @@ func TestAnyValueEncodesToWhatItsJSONSays(t *testing.T) {
 
 func encodesAsJSON[T any](t *testing.T) {
 	values := rapid.Make[T]()
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		v := values.Filter(func(v T) bool { _, err := json.Marshal(v); return err == nil }).Draw(rt, "value")
 		raw, err := json.Marshal(v)
 		require.NoError(rt, err)

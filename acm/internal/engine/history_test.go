@@ -8,11 +8,12 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/test/property"
 )
 
 // Approvals come in front, often several at once, and old ones drop out; another bundle or replica begins anew.
 func TestTheHistoryStaysWhatItWasForEachQuestion(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var p historyCache
 		var list []float64
 		now := 0.0

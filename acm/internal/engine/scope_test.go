@@ -12,6 +12,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/property"
 )
 
 // requireAsPlainOPA compares with an evaluation that gets the whole question and reuses nothing.
@@ -35,7 +36,7 @@ func TestEveryShippedBundleAnswersAsPlainOPAOnRandomWorlds(t *testing.T) {
 		name := filepath.Base(filepath.Dir(manifest))
 		t.Run(name, func(t *testing.T) {
 			p := shipped(t, name)
-			rapid.Check(t, func(t *rapid.T) {
+			property.Check(t, func(t *rapid.T) {
 				q, s := drawWorld(t).question()
 				for _, options := range []*decision.Options{p.Options(q.OptionsKey()), other} {
 					q.Take(options)

@@ -19,6 +19,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/property"
 )
 
 // The derivation of input is written twice: here in Go, and in Rego for the authors of policies
@@ -399,7 +400,7 @@ func asJSON(t require.TestingT, v any) any {
 
 func TestTheDerivationInGoEqualsTheOneInRegoOnRandomWorlds(t *testing.T) {
 	query := prepareWorld(t)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
 		rs, err := query.Eval(context.Background(), rego.EvalInput(asJSON(t, w.spec)))
 		require.NoError(t, err)
@@ -418,7 +419,7 @@ func TestTheDerivationInGoEqualsTheOneInRegoOnRandomWorlds(t *testing.T) {
 
 func TestTheRandomWorldsReachEveryPartOfTheDocument(t *testing.T) {
 	found := map[string]int{}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		input, _ := drawWorld(t).derive(t)
 		target := input.(map[string]any)["target"].(map[string]any)
 		for _, key := range []string{"shards", "leaders", "quorum", "others", "member", "zone", "zones"} {

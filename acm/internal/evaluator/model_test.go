@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/test/property"
 )
 
 // model is the operator's side as it may be at its worst: answers are lost, late or repeated, a new
@@ -109,7 +110,7 @@ func (m *model) act(l *leader, i int) {
 func TestNoSequenceOfRequestsExpiryRestartsAndSessionsApprovesTwoStepsThatAreOnlySafeAlone(t *testing.T) {
 	acted := 0
 	for range 20 { // the faults that were found here needed thousands of sequences
-		rapid.Check(t, func(t *rapid.T) { acted += playModel(t) })
+		property.Check(t, func(t *rapid.T) { acted += playModel(t) })
 	}
 	require.Greater(t, acted, 200, "the sequences hardly ever get anywhere")
 }

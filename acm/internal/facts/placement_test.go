@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 // drawReport is what one of two collectors says of some shards: all it knows, or what changed.
@@ -31,7 +33,7 @@ func drawReport(t *rapid.T) Report {
 }
 
 func TestAnySequenceOfChangesKeepsThePlacementEqualToAScan(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := NewStore(nil)
 		for i := range rapid.IntRange(1, 12).Draw(t, "steps") {
 			before := s.Snapshot()

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 func pod(set string, index int, available bool, since float64) *Pod {
@@ -147,7 +149,7 @@ func requireMissingIsRight(t require.TestingT, s *Snapshot) {
 }
 
 func TestAnySequenceOfChangesKeepsTheIndexEqualToAScan(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		store := NewStore(nil)
 		var published []*Snapshot
 		var texts [][]byte

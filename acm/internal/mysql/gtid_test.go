@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 func position(t require.TestingT, text string) Position {
@@ -34,7 +36,7 @@ func TestWhatIsNoGTIDSetIsRefused(t *testing.T) {
 }
 
 func TestContainsAgreesWithPlainSets(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		draw := func() (Position, map[string]bool) {
 			var parts []string
 			plain := map[string]bool{}

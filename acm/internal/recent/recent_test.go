@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
+	"assent.dev/assent/test/property"
 )
 
 var (
@@ -73,7 +74,7 @@ func TestTenThousandWaitingPodsKeepTheirReasonsBesideAnyNumberOfApprovals(t *tes
 
 func TestTheCacheStaysBoundedAndNeverPassesAnOldDecisionForTheNewest(t *testing.T) {
 	const room = 40 << 10
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c, last := New(nil, room), map[string]string{}
 		for id := range rapid.IntRange(1, 200).Draw(t, "decisions") {
 			pod, operation := rapid.StringMatching("[a-f]").Draw(t, "pod"), rapid.StringMatching("[xy]").Draw(t, "operation")

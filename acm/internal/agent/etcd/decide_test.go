@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 // voters are n members that run, the first of which leads.
@@ -85,7 +87,7 @@ func TestWhatANeedComesDownTo(t *testing.T) {
 }
 
 func TestOP14_NoRemovalLeavesFewerThanAMajority(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		list := voters(rapid.IntRange(1, 7).Draw(t, "voters"))
 		for i := range list {
 			if rapid.Bool().Draw(t, "down") {

@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/property"
 )
 
 func brokerAt(node int32, host string) kmsg.MetadataResponseBroker {
@@ -72,7 +73,7 @@ func TestANodeIsFoundByItsHostThenByMemoryThenByNumber(t *testing.T) {
 }
 
 func TestNoPodRunsTwoNodes(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		name := rapid.SampledFrom([]string{"kafka-0", "kafka-1", "kafka-2", "kafka-1-i1", "elsewhere"})
 		pods, known := map[string]*facts.Pod{}, map[int32]string{}
 		for _, p := range rapid.SliceOfDistinct(name, rapid.ID).Draw(t, "pods") {

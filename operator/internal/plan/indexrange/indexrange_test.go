@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 func TestRangesReadAsPeopleWriteThem(t *testing.T) {
@@ -28,7 +30,7 @@ func TestBrokenRangesAreRefused(t *testing.T) {
 }
 
 func TestRangesHoldExactlyWhatWentIn(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		indices := rapid.SliceOf(rapid.Int32Range(0, 600)).Draw(t, "indices")
 		ranges, err := Parse(Format(Of(indices)))
 		require.NoError(t, err)

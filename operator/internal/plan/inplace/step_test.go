@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/property"
 )
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
@@ -194,7 +195,7 @@ func drawnTemplate(t *rapid.T, name string) string {
 }
 
 func TestEveryChangeThatIsPossibleEndsWithThePodAsWanted(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		from, to := drawnTemplate(t, "from"), drawnTemplate(t, "to")
 		ok, why := Possible(raw(from), raw(to))
 		require.True(t, ok, why)

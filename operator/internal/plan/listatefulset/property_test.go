@@ -14,6 +14,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/test/property"
 )
 
 // replicas are few, or around the border between the first blocks.
@@ -69,7 +70,7 @@ func (c *course) actions() map[string]func(*rapid.T) {
 }
 
 func TestDesiredIsWhatIsWantedAndPlanningAgainPlansNothing(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := &course{set("db", replicas.Draw(t, "first"), "a")}
 		t.Repeat(c.actions())
 		c.settle(t)
@@ -127,7 +128,7 @@ func requireCanaries(t *rapid.T, canaries []v1alpha1.Canary, members map[string]
 }
 
 func TestACanaryNeverLosesAMemberThatItCouldKeep(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := &course{set("db", 3, "a")}
 		percent := rapid.Int32Range(1, 99).Draw(t, "percent")
 		c.w.canaries(byPercent("x", "b", percent), byCount("y", "c", 2)).replicas(rapid.Int32Range(6, 300).Draw(t, "before")).settle()
@@ -147,7 +148,7 @@ func TestACanaryNeverLosesAMemberThatItCouldKeep(t *testing.T) {
 }
 
 func TestACrashBetweenTwoBlocksLeadsToTheSameDesiredState(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := &course{set("db", replicas.Draw(t, "first"), "a")}
 		c.edit(t)
 		c.settle(t)
@@ -177,7 +178,7 @@ func (w *world) lines() []string {
 }
 
 func TestOP19AnOlderLookAtTheSetNeverStagesAnything(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := &course{set("db", 3, "a")}
 		t.Repeat(c.actions())
 		c.carryOut(t)
@@ -198,7 +199,7 @@ func requireIdle(t *rapid.T, w *world) {
 }
 
 func TestTheOrderOfSlicesDoesNotMatter(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := &course{set("db", 3, "a")}
 		t.Repeat(c.actions())
 		want := Make(c.w.Input)
@@ -218,7 +219,7 @@ func TestTheOrderOfSlicesDoesNotMatter(t *testing.T) {
 }
 
 func TestPlanningChangesNothingThatItWasShown(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c := &course{set("db", 3, "a")}
 		t.Repeat(c.actions())
 		before, err := json.Marshal(c.w.Input)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 func TestATemplateThatCannotBeUsedNamesTheFieldAndWhatToWrite(t *testing.T) {
@@ -40,7 +42,7 @@ func TestTheNameOfARevisionIsFixedForEver(t *testing.T) {
 }
 
 func TestCanonicalIsAFixedPointAndKeepsTheValue(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		value := map[string]any{"k": value(3).Draw(t, "value")}
 		raw, err := json.Marshal(value)
 		require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/property"
 )
 
 var nodeNames = []string{"n1", "n2", "n3"}
@@ -79,7 +80,7 @@ func drawStatefulPod(t *rapid.T, s *scene, index, incarnation int32) {
 }
 
 func TestEveryRequestHasAGroundAndIsWrittenOnce(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := drawn(t)
 		before := slices.Clone(s.Index.Spec.Maintenance)
 		w := ToRequests(s.Block)
@@ -127,7 +128,7 @@ func isOrWas(s *scene, i *v1alpha1.StatefulPod, name string) bool {
 }
 
 func TestTheOrderInWhichStatefulPodsAreSeenChangesNoRequest(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := drawn(t)
 		want := ToRequests(s.Block)
 		seed := rapid.Uint64().Draw(t, "seed")
@@ -139,7 +140,7 @@ func TestTheOrderInWhichStatefulPodsAreSeenChangesNoRequest(t *testing.T) {
 
 // Unreachable alone, and cordoned alone, never make a maintenance request, whatever else is the case.
 func TestNL01_ANodeThatOnlyKeepsSilentWantsNothing(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := drawn(t)
 		s.Index.Spec.Maintenance = nil
 		for _, name := range nodeNames {
@@ -158,7 +159,7 @@ func TestANodeIsNeverClearWithAPodOfOursOnIt(t *testing.T) {
 	states := []v1alpha1.InstanceState{
 		v1alpha1.Waiting, v1alpha1.Denied, v1alpha1.Granted, v1alpha1.Acting, v1alpha1.Holding, v1alpha1.Verifying, v1alpha1.Succeeded, v1alpha1.Withdrawn, v1alpha1.Superseded,
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n := drawnNode(t, "n1")
 		y := newYard(n)
 		for i := range rapid.IntRange(0, 3).Draw(t, "pods") {

@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/property"
 )
 
 const op1 = "db-0-dep-1"
@@ -238,7 +239,7 @@ func TestTheEndIsToldOnce(t *testing.T) {
 }
 
 func TestNoAnswerIsEverUsedTwiceOrLate(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		d := &RequestState{}
 		now := noon
 		var sent []question.Question

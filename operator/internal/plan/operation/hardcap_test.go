@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/approval"
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/property"
 )
 
 func TestAPodIsTakenOnlyWithinTheBudget(t *testing.T) {
@@ -107,7 +108,7 @@ func down(w *store) (bySet map[string]int, all int) {
 }
 
 func TestOP31_WhateverTheACMApprovesNoHealthyPodIsTakenBeyondTheCap(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := fleet(t)
 		for i := range w.Operations {
 			for _, inst := range w.Operations[i].Spec.Instances {
@@ -130,7 +131,7 @@ func TestOP31_WhateverTheACMApprovesNoHealthyPodIsTakenBeyondTheCap(t *testing.T
 }
 
 func TestEveryFleetIsUpdatedInTheEndWithoutEverPassingTheCap(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := fleet(t)
 		sequence := 0
 		for range 60 {

@@ -16,6 +16,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/approval"
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/property"
 )
 
 func TestOP01_ABadRevisionNeverBlocksItsOwnRepair(t *testing.T) {
@@ -383,7 +384,7 @@ func TestASetThatIsBeingDeletedIsLeftToItsOwners(t *testing.T) {
 }
 
 func TestTheOrderOfTheListsDoesNotMatter(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := fleet(t)
 		for i := range w.Operations {
 			for _, inst := range w.Operations[i].Spec.Instances {

@@ -17,6 +17,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/test/property"
 )
 
 func needing(action, subject string) LastDecision {
@@ -295,7 +296,7 @@ func TestOneAnnotationHoldsNoMoreThanAPodMayCarryAndKeepsWhatItShows(t *testing.
 }
 
 func TestPublishingEndsAndDependsOnNoOrder(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := app().set("db", 7, "r1").running("db", "r1", 0, 1, 2, 3, 4)
 		lastDecisions := map[Ref]LastDecision{}
 		for i := range int32(7) {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/property"
 )
 
 // life is a set of two small blocks whose edits, Operations and caches take a random course.
@@ -161,7 +162,7 @@ func (l *life) check(t *rapid.T) {
 }
 
 func TestNoIndexIsEverReservedTwiceForOneType(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLife(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"edit": l.edit, "look": l.look, "plan": l.plan, "progress": l.progress, "flap": l.flap, "": l.check,
@@ -170,14 +171,14 @@ func TestNoIndexIsEverReservedTwiceForOneType(t *testing.T) {
 }
 
 func TestWhileAllPodsAreUpOneScaleInIsOpenAtMost(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLife(t)
 		t.Repeat(map[string]func(*rapid.T){"edit": l.edit, "look": l.look, "plan": l.plan, "progress": l.progress, "": l.check})
 	})
 }
 
 func TestPlanningAgainAfterCarryingOutPlansNothing(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLife(t)
 		t.Repeat(map[string]func(*rapid.T){"edit": l.edit, "look": l.look, "plan": l.plan, "progress": l.progress})
 		for b, w := range l.blocks {
@@ -195,7 +196,7 @@ func TestPlanningAgainAfterCarryingOutPlansNothing(t *testing.T) {
 }
 
 func TestTheOrderOfSlicesDoesNotMatter(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLife(t)
 		t.Repeat(map[string]func(*rapid.T){"edit": l.edit, "look": l.look, "plan": l.plan, "progress": l.progress})
 		in := l.blocks[0].Input
@@ -213,7 +214,7 @@ func TestTheOrderOfSlicesDoesNotMatter(t *testing.T) {
 }
 
 func TestPlanningChangesNothingThatItWasShown(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLife(t)
 		t.Repeat(map[string]func(*rapid.T){"edit": l.edit, "look": l.look, "plan": l.plan, "progress": l.progress})
 		in := l.blocks[0].Input
@@ -229,7 +230,7 @@ func TestPlanningChangesNothingThatItWasShown(t *testing.T) {
 }
 
 func TestUndisturbedTheBlocksReachWhatIsWanted(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := newLife(t)
 		t.Repeat(map[string]func(*rapid.T){"edit": l.edit, "look": l.look, "plan": l.plan, "progress": l.progress})
 		for range 60 {

@@ -12,6 +12,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/test/property"
 )
 
 // drawn is any state of affairs around one StatefulPod.
@@ -99,7 +100,7 @@ func drawPod(t *rapid.T, l *look) {
 }
 
 func TestNoPodThatRunsIsTouchedWithoutAnApprovalThatHoldsNow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := drawn(t)
 		p := Make(l.Input)
 		g := Own(l.StatefulPod)
@@ -132,7 +133,7 @@ func TestNoPodThatRunsIsTouchedWithoutAnApprovalThatHoldsNow(t *testing.T) {
 }
 
 func TestAStatusThatWasStoredIsNotWrittenAgain(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := drawn(t)
 		p := Make(l.Input)
 		l.StatefulPod.Status = p.Status
@@ -189,7 +190,7 @@ func (l *look) done(p Plan) {
 }
 
 func TestWhatWasDoneIsNotDoneAgainAndThereIsAnEndToIt(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := drawn(t)
 		var last Plan
 		for range 8 {

@@ -12,6 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 func pod(name, uid, subnet string, labels map[string]string) *corev1.Pod {
@@ -74,7 +76,7 @@ func TestWhatIsWrongWithAnAnnotationIsSaid(t *testing.T) {
 }
 
 func TestAFixedAddressIsAlwaysAHostOfTheSubnet(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		bits := rapid.IntRange(8, 32).Draw(t, "bits")
 		subnet := netip.PrefixFrom(netip.MustParseAddr("127.99.77.55"), bits)
 		labels := map[string]string{

@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 func TestReferencesAreExpandedAsKubernetesDefines(t *testing.T) {
@@ -42,7 +44,7 @@ func TestReferencesAreExpandedAsKubernetesDefines(t *testing.T) {
 }
 
 func TestTextWithoutADollarSignNeverChangesAndEscapedTextIsItself(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`[a-z$()]{0,12}`).Draw(t, "text")
 		lookup := func(string) (string, bool) { return "!", true }
 		if !strings.Contains(text, "$") {

@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"pgregory.net/rapid"
+
+	"assent.dev/assent/test/property"
 )
 
 var t0 = time.Unix(1_764_543_600, 0)
@@ -94,7 +96,7 @@ func TestConditionsAgreeWithEachOtherAndTimesMoveOnlyWithTheStatus(t *testing.T)
 		f.ready = f.state.Running != nil && rapid.Bool().Draw(t, "ready")
 		return f
 	})
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		policies := []corev1.RestartPolicy{corev1.RestartPolicyAlways, corev1.RestartPolicyOnFailure, corev1.RestartPolicyNever}
 		draw := func(label string) view {
 			v := viewOf(rapid.SampledFrom(policies).Draw(t, label+" policy"), rapid.SliceOfN(drawFacts, 1, 3).Draw(t, label)...)
