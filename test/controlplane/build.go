@@ -12,9 +12,15 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"assent.dev/assent/test/wait"
 )
 
-const litter = ".build-"
+const (
+	litter = ".build-"
+	// longestBuild ends a build of everything that hangs. On two cores it takes 8 to 18 minutes.
+	longestBuild = 45 * time.Minute
+)
 
 // removeLitter removes what builds left that were killed. The caller holds the cache's lock: nobody else builds.
 func removeLitter(dir string) error {
@@ -88,7 +94,7 @@ func build(ctx context.Context, out io.Writer, module, built string, p program, 
 // linkerFlags stamp the version in, without which Kubernetes calls itself v0.0.0 and gates features by that.
 func linkerFlags(p program) string {
 	const flags = "-s -w"
-	if !strings.HasPrefix(p.pkg, "k8s.io/kubernetes/") {
+	if !p.ofKubernetes() {
 		return flags
 	}
 	parts := strings.SplitN(strings.TrimPrefix(p.version, "v"), ".", 3)
@@ -96,34 +102,33 @@ func linkerFlags(p program) string {
 		flags, "k8s.io/component-base/version", p.version, parts[0], parts[1])
 }
 
-// lock takes an exclusive lock on a file; while another process holds it, it says so and waits.
-func lock(ctx context.Context, path string, out io.Writer) (func(), error) {
+// lock makes a folder of the cache and locks it; while another process holds the lock, it says so and waits.
+func lock(ctx context.Context, dir string, out io.Writer) (func(), error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, fmt.Errorf("making the cache folder: %w", err)
+	}
+	path := filepath.Join(dir, ".lock")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("opening the cache's lock: %w", err)
 	}
 	// Closing frees the lock, and a failure to close a file that was never written loses nothing.
 	unlock := func() { _ = f.Close() }
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for said := false; ; {
+	said := false
+	err = wait.Within(ctx, longestBuild, "another build", func(context.Context) error {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
-			return unlock, nil
-		}
 		if !errors.Is(err, syscall.EWOULDBLOCK) {
-			unlock()
-			return nil, fmt.Errorf("locking %s: %w", path, err)
+			return wait.Final(err)
 		}
 		if !said {
 			report(out, "another process is building the same programs; waiting for it (%s)", path)
 			said = true
 		}
-		select {
-		case <-ctx.Done():
-			unlock()
-			return nil, fmt.Errorf("waiting for another build: %w", ctx.Err())
-		case <-tick.C:
-		}
+		return fmt.Errorf("%s is locked", path)
+	})
+	if err != nil {
+		unlock()
+		return nil, err
 	}
+	return unlock, nil
 }

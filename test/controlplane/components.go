@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
@@ -18,9 +17,6 @@ const (
 	FakeNodeAnnotation = "kwok.x-k8s.io/node"
 	FakeNodeValue      = "fake"
 )
-
-// ready is how long a component may take on a busy machine.
-const ready = 90 * time.Second
 
 // The components' ports, as indexes of those claimed.
 const (
@@ -51,7 +47,7 @@ func (c *ControlPlane) startEtcd(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return p.await(ctx, ready, answers(client+"/readyz"))
+	return p.await(ctx, answers(client+"/readyz"))
 }
 
 func (c *ControlPlane) startAPIServer(ctx context.Context) error {
@@ -79,7 +75,7 @@ func (c *ControlPlane) startAPIServer(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("making a client: %w", err)
 	}
-	return p.await(ctx, ready, func(ctx context.Context) error {
+	return p.await(ctx, func(ctx context.Context) error {
 		if _, err := clients.Discovery().RESTClient().Get().AbsPath("/readyz").DoRaw(ctx); err != nil {
 			return err
 		}
@@ -107,7 +103,7 @@ func (c *ControlPlane) startOthers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		waits = append(waits, func() error { return p.await(ctx, ready, answers(c.url(o.port)+"/healthz")) })
+		waits = append(waits, func() error { return p.await(ctx, answers(c.url(o.port)+"/healthz")) })
 		if o.port == controllerManagerPort {
 			waits = append(waits, func() error { return c.awaitServiceAccount(ctx, p) })
 		}
@@ -164,7 +160,7 @@ func (c *ControlPlane) awaitServiceAccount(ctx context.Context, controllerManage
 	if err != nil {
 		return fmt.Errorf("making a client: %w", err)
 	}
-	return controllerManager.await(ctx, ready, func(ctx context.Context) error {
+	return controllerManager.await(ctx, func(ctx context.Context) error {
 		if _, err := clients.CoreV1().ServiceAccounts("default").Get(ctx, "default", metav1.GetOptions{}); err != nil {
 			return err
 		}

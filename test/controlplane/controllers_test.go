@@ -1,7 +1,6 @@
 package controlplane
 
 import (
-	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,7 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestWhatAnOwnerLeavesIsCollected(t *testing.T) {
@@ -26,9 +26,9 @@ func TestWhatAnOwnerLeavesIsCollected(t *testing.T) {
 	}}}, metav1.CreateOptions{})
 	require.NoError(t, err)
 	require.NoError(t, c.Delete(ctx, "owner", metav1.DeleteOptions{}))
-	soon(t, "the owned object goes", func(ctx context.Context) (bool, error) {
-		_, err := c.Get(ctx, "owned", metav1.GetOptions{})
-		return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
+	wait.For(t, "the owned object goes", func() bool {
+		_, err := c.Get(t.Context(), "owned", metav1.GetOptions{})
+		return apierrors.IsNotFound(err)
 	})
 }
 
@@ -36,14 +36,14 @@ func TestANamespaceGetsItsAccountAndGoesWithItsContent(t *testing.T) {
 	c, ctx := clients(t, ForTest(t).Config()).CoreV1(), t.Context()
 	_, err := c.Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "short"}}, metav1.CreateOptions{})
 	require.NoError(t, err)
-	soon(t, "its default service account", func(ctx context.Context) (bool, error) {
-		_, err := c.ServiceAccounts("short").Get(ctx, "default", metav1.GetOptions{})
-		return err == nil, client.IgnoreNotFound(err)
+	wait.For(t, "its default service account", func() bool {
+		_, err := c.ServiceAccounts("short").Get(t.Context(), "default", metav1.GetOptions{})
+		return err == nil
 	})
 	require.NoError(t, c.Namespaces().Delete(ctx, "short", metav1.DeleteOptions{}))
-	soon(t, "the namespace goes", func(ctx context.Context) (bool, error) {
-		_, err := c.Namespaces().Get(ctx, "short", metav1.GetOptions{})
-		return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
+	wait.For(t, "the namespace goes", func() bool {
+		_, err := c.Namespaces().Get(t.Context(), "short", metav1.GetOptions{})
+		return apierrors.IsNotFound(err)
 	})
 }
 
@@ -63,13 +63,13 @@ func TestAReadyPodIsInItsServiceAndCountsForItsDisruptionBudget(t *testing.T) {
 	require.NoError(t, err)
 	_, err = c.CoreV1().Pods("default").Create(ctx, onePod("counted", labels), metav1.CreateOptions{})
 	require.NoError(t, err)
-	soon(t, "the pod is an endpoint", func(ctx context.Context) (bool, error) {
-		slices, err := c.DiscoveryV1().EndpointSlices("default").List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=counted"})
-		return err == nil && len(slices.Items) == 1 && len(slices.Items[0].Endpoints) == 1 && ptr.Deref(slices.Items[0].Endpoints[0].Conditions.Ready, false), err
+	wait.For(t, "the pod is an endpoint", func() bool {
+		slices, err := c.DiscoveryV1().EndpointSlices("default").List(t.Context(), metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=counted"})
+		return err == nil && len(slices.Items) == 1 && len(slices.Items[0].Endpoints) == 1 && ptr.Deref(slices.Items[0].Endpoints[0].Conditions.Ready, false)
 	})
-	soon(t, "the budget counts it", func(ctx context.Context) (bool, error) {
-		budget, err := c.PolicyV1().PodDisruptionBudgets("default").Get(ctx, "counted", metav1.GetOptions{})
-		return err == nil && budget.Status.CurrentHealthy == 1 && budget.Status.DisruptionsAllowed == 0, err
+	wait.For(t, "the budget counts it", func() bool {
+		budget, err := c.PolicyV1().PodDisruptionBudgets("default").Get(t.Context(), "counted", metav1.GetOptions{})
+		return err == nil && budget.Status.CurrentHealthy == 1 && budget.Status.DisruptionsAllowed == 0
 	})
 	err = c.PolicyV1().Evictions("default").Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "counted", Namespace: "default"}})
 	require.True(t, apierrors.IsTooManyRequests(err), "%v", err)
@@ -98,8 +98,8 @@ func TestAClaimIsBoundToAVolume(t *testing.T) {
 		},
 	}, metav1.CreateOptions{})
 	require.NoError(t, err)
-	soon(t, "the claim is bound", func(ctx context.Context) (bool, error) {
-		claim, err := c.CoreV1().PersistentVolumeClaims("default").Get(ctx, "by-hand", metav1.GetOptions{})
-		return err == nil && claim.Status.Phase == corev1.ClaimBound && claim.Spec.VolumeName == "by-hand", err
+	wait.For(t, "the claim is bound", func() bool {
+		claim, err := c.CoreV1().PersistentVolumeClaims("default").Get(t.Context(), "by-hand", metav1.GetOptions{})
+		return err == nil && claim.Status.Phase == corev1.ClaimBound && claim.Spec.VolumeName == "by-hand"
 	})
 }

@@ -179,9 +179,25 @@ func (c *ControlPlane) run(ctx context.Context) error {
 	if err := c.startOthers(ctx); err != nil {
 		return err
 	}
-	kubernetes, err := chosen()
-	report(c.o.Out, "control plane %s ready in %.1fs: %s", kubernetes.version, time.Since(begun).Seconds(), c.config.Host)
-	return err
+	version, err := c.Version()
+	if err != nil {
+		return err
+	}
+	report(c.o.Out, "control plane %s ready in %.1fs: %s", version, time.Since(begun).Seconds(), c.config.Host)
+	return nil
+}
+
+// Version is what the API server reports, such as v1.37.2.
+func (c *ControlPlane) Version() (string, error) {
+	clients, err := kubernetes.NewForConfig(c.config)
+	if err != nil {
+		return "", fmt.Errorf("making a client: %w", err)
+	}
+	version, err := clients.Discovery().ServerVersion()
+	if err != nil {
+		return "", fmt.Errorf("asking the API server for its version: %w", err)
+	}
+	return version.GitVersion, nil
 }
 
 func (c *ControlPlane) path(name string) string { return filepath.Join(c.dir, name) }

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
@@ -21,10 +20,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) { Main(m) }
@@ -36,24 +35,6 @@ func clients(t *testing.T, cfg *rest.Config) *kubernetes.Clientset {
 	return c
 }
 
-// patience is how long one thing may take on a busy machine; tick is how often it is looked for.
-const (
-	patience = time.Minute
-	tick     = 50 * time.Millisecond
-)
-
-// soon is for what real components do by themselves.
-func soon(t *testing.T, what string, done func(ctx context.Context) (bool, error)) {
-	t.Helper()
-	var last error
-	err := wait.PollUntilContextTimeout(t.Context(), tick, patience, true, func(ctx context.Context) (bool, error) {
-		var ok bool
-		ok, last = done(ctx)
-		return ok && last == nil, nil
-	})
-	require.NoError(t, err, "%s: %v", what, last)
-}
-
 // fakeNode makes a node that kwok plays, and waits until pods can go there.
 func fakeNode(t *testing.T, c *kubernetes.Clientset, name string) {
 	t.Helper()
@@ -61,11 +42,11 @@ func fakeNode(t *testing.T, c *kubernetes.Clientset, name string) {
 		Name: name, Annotations: map[string]string{FakeNodeAnnotation: FakeNodeValue},
 	}}, metav1.CreateOptions{})
 	require.NoError(t, err)
-	soon(t, "the fake node gets ready", func(ctx context.Context) (bool, error) {
-		node, err := c.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
+	wait.For(t, "the fake node gets ready", func() bool {
+		node, err := c.CoreV1().Nodes().Get(t.Context(), name, metav1.GetOptions{})
 		return err == nil && slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-		}), err
+		})
 	})
 }
 
@@ -91,22 +72,22 @@ func TestAFakeNodeRunsAPodToReadyAndLetsItGo(t *testing.T) {
 	_, err = pods.Create(ctx, onePod("held", nil, "example.com/held"), metav1.CreateOptions{})
 	require.NoError(t, err)
 	for _, name := range []string{"free", "held"} {
-		soon(t, name+" gets ready", func(ctx context.Context) (bool, error) {
-			pod, err := pods.Get(ctx, name, metav1.GetOptions{})
-			return err == nil && podReady(pod), err
+		wait.For(t, name+" gets ready", func() bool {
+			pod, err := pods.Get(t.Context(), name, metav1.GetOptions{})
+			return err == nil && podReady(pod)
 		})
 		require.NoError(t, pods.Delete(ctx, name, metav1.DeleteOptions{}))
 	}
 	gone := func(name string) {
-		soon(t, name+" goes", func(ctx context.Context) (bool, error) {
-			_, err := pods.Get(ctx, name, metav1.GetOptions{})
-			return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
+		wait.For(t, name+" goes", func() bool {
+			_, err := pods.Get(t.Context(), name, metav1.GetOptions{})
+			return apierrors.IsNotFound(err)
 		})
 	}
 	gone("free")
-	soon(t, "held is as dead as it can be", func(ctx context.Context) (bool, error) {
-		pod, err := pods.Get(ctx, "held", metav1.GetOptions{})
-		return err == nil && pod.DeletionGracePeriodSeconds != nil && *pod.DeletionGracePeriodSeconds == 0, err
+	wait.For(t, "held is as dead as it can be", func() bool {
+		pod, err := pods.Get(t.Context(), "held", metav1.GetOptions{})
+		return err == nil && pod.DeletionGracePeriodSeconds != nil && *pod.DeletionGracePeriodSeconds == 0
 	})
 	_, err = pods.Patch(ctx, "held", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 	require.NoError(t, err)
@@ -122,13 +103,13 @@ func TestAFakeNodeCarriesOutWhatChangesInPlace(t *testing.T) {
 	_, err := pods.Create(ctx, pod, metav1.CreateOptions{})
 	require.NoError(t, err)
 	shows := func(image, cpu string) {
-		soon(t, "the container runs "+image+" with "+cpu+" cpu", func(ctx context.Context) (bool, error) {
-			pod, err := pods.Get(ctx, "updated", metav1.GetOptions{})
+		wait.For(t, "the container runs "+image+" with "+cpu+" cpu", func() bool {
+			pod, err := pods.Get(t.Context(), "updated", metav1.GetOptions{})
 			if err != nil || len(pod.Status.ContainerStatuses) == 0 {
-				return false, err
+				return false
 			}
 			s := pod.Status.ContainerStatuses[0]
-			return podReady(pod) && s.Image == image && s.Resources != nil && s.Resources.Requests.Cpu().String() == cpu, nil
+			return podReady(pod) && s.Image == image && s.Resources != nil && s.Resources.Requests.Cpu().String() == cpu
 		})
 	}
 	shows("i", "1")
@@ -145,15 +126,15 @@ func TestAFakeNodeKeepsItsHeartbeat(t *testing.T) {
 	c := clients(t, ForTest(t).Config())
 	fakeNode(t, c, "fake-lease")
 	var first *metav1.MicroTime
-	soon(t, "its Lease is renewed", func(ctx context.Context) (bool, error) {
-		lease, err := c.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, "fake-lease", metav1.GetOptions{})
+	wait.For(t, "its Lease is renewed", func() bool {
+		lease, err := c.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(t.Context(), "fake-lease", metav1.GetOptions{})
 		if err != nil || lease.Spec.RenewTime == nil {
-			return false, err
+			return false
 		}
 		if first == nil {
 			first = lease.Spec.RenewTime
 		}
-		return lease.Spec.RenewTime.After(first.Time), nil
+		return lease.Spec.RenewTime.After(first.Time)
 	})
 }
 
@@ -184,10 +165,10 @@ func TestAServiceAccountHasExactlyItsRights(t *testing.T) {
 	cfg, err := cp.ServiceAccountConfig(ctx, "default", "reader")
 	require.NoError(t, err)
 	reader := clients(t, cfg)
-	require.Eventually(t, func() bool {
+	wait.For(t, "the component to start", func() bool {
 		_, err := reader.CoreV1().Pods("default").List(ctx, metav1.ListOptions{})
 		return err == nil
-	}, patience, tick)
+	})
 	_, err = reader.CoreV1().Secrets("default").List(ctx, metav1.ListOptions{})
 	require.True(t, apierrors.IsForbidden(err), "%v", err)
 	path, err := cp.KubeconfigFor(ctx, "default", "reader")
@@ -225,7 +206,7 @@ func TestAComponentThatNeverGetsReadyIsGivenUpWithItsLog(t *testing.T) {
 		_, err := Start(ctx, Options{})
 		done <- err
 	}()
-	require.Eventually(t, func() bool { return exists(said) }, patience, tick)
+	wait.For(t, "the component to start", func() bool { return exists(said) })
 	giveUp()
 	err := <-done
 	require.ErrorIs(t, err, context.Canceled)

@@ -32,13 +32,18 @@ type published struct {
 	file, sums string
 }
 
+func (at published) host() string {
+	host, _, _ := strings.Cut(at.file, "/")
+	return host
+}
+
 // publishedAt has all addresses. It returns false for a program that has no published sum, as kwok.
 func publishedAt(p program) (published, bool) {
 	switch {
 	case p.name == "etcd":
 		release := "github.com/etcd-io/etcd/releases/download/" + p.version
 		return published{fmt.Sprintf("%s/etcd-%s-linux-%s.tar.gz", release, p.version, runtime.GOARCH), release + "/SHA256SUMS"}, true
-	case strings.HasPrefix(p.pkg, "k8s.io/kubernetes/"):
+	case p.ofKubernetes():
 		file := fmt.Sprintf("dl.k8s.io/release/%s/bin/linux/%s/%s", p.version, runtime.GOARCH, p.name)
 		return published{file, file + ".sha256"}, true
 	}
@@ -69,15 +74,11 @@ func newDownloader() (*downloader, error) {
 // fetch writes the released program to the file. It returns false, and says why, if the program has to be built.
 func (d *downloader) fetch(ctx context.Context, out io.Writer, p program, to, turn string) bool {
 	at, exists := publishedAt(p)
-	host, _, _ := strings.Cut(at.file, "/")
-	if !exists || d.prefix == "" || d.silent[host] {
+	if !exists || d.prefix == "" || d.silent[at.host()] {
 		return false
 	}
 	begun := time.Now()
-	sum, err := d.sum(ctx, at)
-	if _, refused := errors.AsType[refusal](err); err != nil && !refused {
-		d.silent[host] = true
-	}
+	sum, err := d.sum(ctx, p)
 	if err == nil {
 		report(out, "downloading %s %s (%s); kept for the next time", p.name, p.version, turn)
 		err = d.download(ctx, at.file, sum, p.name, to)
@@ -112,11 +113,15 @@ func (d *downloader) get(ctx context.Context, address string, into io.Writer) er
 	return err
 }
 
-func (d *downloader) sum(ctx context.Context, at published) (string, error) {
+// sum is the published SHA-256 of a program that is published.
+func (d *downloader) sum(ctx context.Context, p program) (string, error) {
+	at, _ := publishedAt(p)
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	var text strings.Builder
 	if err := d.get(ctx, at.sums, &text); err != nil {
+		_, refused := errors.AsType[refusal](err)
+		d.silent[at.host()] = !refused
 		return "", err
 	}
 	for line := range strings.Lines(text.String()) {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"sync"
 	"testing"
-	"time"
 )
 
 // shared are this process's control planes by their options, and why one could not start: a second test need not
@@ -48,7 +47,7 @@ func startForTest(o Options) (*ControlPlane, error) {
 	if o.Out == nil {
 		o.Out = &progress
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 45*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), longestBuild)
 	defer cancel()
 	cp, err := Start(ctx, o)
 	if err != nil {

@@ -22,7 +22,7 @@ func Kruise(ctx context.Context, out io.Writer) (path, source string, err error)
 	if err != nil {
 		return "", "", err
 	}
-	if err := buildMissing(ctx, out, dir, []program{p}); err != nil {
+	if err := buildMissing(ctx, out, &downloader{}, dir, []program{p}); err != nil {
 		return "", "", err
 	}
 	modules, err := modulesDir()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 // component is one running program of the control plane.
@@ -42,33 +43,20 @@ func (c *ControlPlane) start(name string, args ...string) (*component, error) {
 }
 
 // await polls until ready is nil. A component that ends, or is not ready in time, is an error with its log's tail.
-func (p *component) await(ctx context.Context, limit time.Duration, ready func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	var last error
-	for {
+func (p *component) await(ctx context.Context, ready wait.Check) error {
+	err := wait.Until(ctx, p.name+" to be ready", func(ctx context.Context) error {
 		err := ready(ctx)
-		if err == nil || ctx.Err() == nil || last == nil {
-			last = err // and not the one that only says that time is up
-		}
 		select {
 		case <-p.exited:
-			return fmt.Errorf("%s ended while starting (%v); the end of its log:\n%s", p.name, p.cmd.ProcessState, p.tail(25))
+			return wait.Final(fmt.Errorf("%s ended while starting (%v)", p.name, p.cmd.ProcessState))
 		default:
+			return err
 		}
-		if last == nil {
-			return nil
-		}
-		select {
-		case <-p.exited:
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for %s to be ready (at most %s): %w; its last answer: %w; the end of its log:\n%s",
-				p.name, limit, context.Cause(ctx), last, p.tail(25))
-		case <-tick.C:
-		}
+	})
+	if err != nil {
+		return fmt.Errorf("%w; the end of its log:\n%s", err, p.tail(25))
 	}
+	return nil
 }
 
 func (p *component) tail(lines int) string {

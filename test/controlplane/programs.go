@@ -20,6 +20,8 @@ const (
 	OldestKubernetesVersion = "v1.33.13"
 	// NextKubernetesVersion is newer than the operator's libraries. ASSENT_KUBERNETES=next runs it instead.
 	NextKubernetesVersion = "v1.38.0-rc.0"
+	// PackagedKubernetesVersion is conda-forge's. It runs where the usual one cannot be downloaded, or with ASSENT_KUBERNETES=conda.
+	PackagedKubernetesVersion = "v1.34.3"
 
 	EtcdVersion = "v3.7.3"
 	KwokVersion = "v0.8.0"
@@ -30,38 +32,54 @@ type program struct {
 	name, module, pkg, version string
 }
 
-// release is a Kubernetes that can be run: its module beneath binaries/, and its version.
+const apiServer = "kube-apiserver"
+
+func (p program) ofKubernetes() bool { return strings.HasPrefix(p.pkg, "k8s.io/kubernetes/") }
+
+// release is a Kubernetes that can be run: its module beneath binaries/, if it can be built, and its version.
 type release struct{ module, version string }
 
 var (
-	usual  = release{"kubernetes", KubernetesVersion}
-	oldest = release{"oldest", OldestKubernetesVersion}
-	next   = release{"next", NextKubernetesVersion}
+	usual    = release{"kubernetes", KubernetesVersion}
+	oldest   = release{"oldest", OldestKubernetesVersion}
+	next     = release{"next", NextKubernetesVersion}
+	packaged = release{"", PackagedKubernetesVersion}
 )
 
 // chosen is what ASSENT_KUBERNETES says.
-func chosen() (release, error) {
+func chosen(ctx context.Context, out io.Writer, releases *downloader) (release, error) {
 	switch name := os.Getenv("ASSENT_KUBERNETES"); name {
 	case "":
-		return usual, nil
+		if assets := os.Getenv("KUBEBUILDER_ASSETS"); assets != "" && exists(filepath.Join(assets, apiServer)) {
+			return usual, nil
+		}
+		return quickest(ctx, out, releases)
+	case "conda":
+		return packaged, installPackaged(ctx, out)
 	case oldest.module:
 		return oldest, nil
 	case next.module:
 		return next, nil
 	default:
-		return release{}, fmt.Errorf("ASSENT_KUBERNETES=%s: leave it empty for %s, or set it to oldest for %s or next for %s", name, usual.version, oldest.version, next.version)
+		return release{}, fmt.Errorf("ASSENT_KUBERNETES=%s: leave it empty for %s, or set it to oldest for %s, conda for %s or next for %s",
+			name, usual.version, oldest.version, packaged.version, next.version)
 	}
 }
 
 func (r release) programs() []program {
 	return []program{
 		{"etcd", "etcd", "go.etcd.io/etcd/server/v3", EtcdVersion},
-		{"kube-apiserver", r.module, "k8s.io/kubernetes/cmd/kube-apiserver", r.version},
+		{apiServer, r.module, "k8s.io/kubernetes/cmd/kube-apiserver", r.version},
 		{"kube-controller-manager", r.module, "k8s.io/kubernetes/cmd/kube-controller-manager", r.version},
 		{"kube-scheduler", r.module, "k8s.io/kubernetes/cmd/kube-scheduler", r.version},
 		{"kubectl", r.module, "k8s.io/kubernetes/cmd/kubectl", r.version},
 		{"kwok", "kwok", "sigs.k8s.io/kwok/cmd/kwok", KwokVersion},
 	}
+}
+
+func (r release) program(name string) program {
+	all := r.programs()
+	return all[slices.IndexFunc(all, func(p program) bool { return p.name == name })]
 }
 
 // Names of all programs that can be had.
@@ -98,7 +116,11 @@ func Ensure(ctx context.Context, out io.Writer, names ...string) (string, error)
 			return "", fmt.Errorf("no program %q; known: %s", name, strings.Join(Names(), ", "))
 		}
 	}
-	kubernetes, err := chosen()
+	releases, err := newDownloader()
+	if err != nil {
+		return "", err
+	}
+	kubernetes, err := chosen(ctx, out, releases)
 	if err != nil {
 		return "", err
 	}
@@ -107,32 +129,25 @@ func Ensure(ctx context.Context, out io.Writer, names ...string) (string, error)
 		return "", err
 	}
 	if assets := os.Getenv("KUBEBUILDER_ASSETS"); assets != "" {
-		return kubernetes.ensureWithAssets(ctx, out, assets, dir, names)
+		return kubernetes.ensureWithAssets(ctx, out, releases, assets, dir, names)
 	}
-	return dir, kubernetes.ensureBuilt(ctx, out, dir, names)
+	return dir, kubernetes.ensureBuilt(ctx, out, releases, dir, names)
 }
 
-func (r release) ensureBuilt(ctx context.Context, out io.Writer, dir string, names []string) error {
-	return buildMissing(ctx, out, dir, slices.DeleteFunc(r.programs(), func(p program) bool { return !slices.Contains(names, p.name) }))
+func (r release) ensureBuilt(ctx context.Context, out io.Writer, releases *downloader, dir string, names []string) error {
+	return buildMissing(ctx, out, releases, dir, slices.DeleteFunc(r.programs(), func(p program) bool { return !slices.Contains(names, p.name) }))
 }
 
-func buildMissing(ctx context.Context, out io.Writer, dir string, programs []program) error {
+func buildMissing(ctx context.Context, out io.Writer, releases *downloader, dir string, programs []program) error {
 	if len(missing(dir, programs)) == 0 {
 		return nil
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("making the cache folder: %w", err)
-	}
-	unlock, err := lock(ctx, filepath.Join(dir, ".lock"), out)
+	unlock, err := lock(ctx, dir, out)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	if err := removeLitter(dir); err != nil {
-		return err
-	}
-	releases, err := newDownloader()
-	if err != nil {
 		return err
 	}
 	todo := missing(dir, programs)
@@ -145,7 +160,7 @@ func buildMissing(ctx context.Context, out io.Writer, dir string, programs []pro
 }
 
 // ensureWithAssets gives a folder of links: to the given programs where there are some, else to built ones.
-func (r release) ensureWithAssets(ctx context.Context, out io.Writer, assets, built string, names []string) (string, error) {
+func (r release) ensureWithAssets(ctx context.Context, out io.Writer, releases *downloader, assets, built string, names []string) (string, error) {
 	assets, err := filepath.Abs(assets)
 	if err != nil {
 		return "", fmt.Errorf("finding KUBEBUILDER_ASSETS: %w", err)
@@ -160,7 +175,7 @@ func (r release) ensureWithAssets(ctx context.Context, out io.Writer, assets, bu
 		rest = append(rest, name)
 		targets[name] = filepath.Join(built, name)
 	}
-	if err := r.ensureBuilt(ctx, out, built, rest); err != nil {
+	if err := r.ensureBuilt(ctx, out, releases, built, rest); err != nil {
 		return "", err
 	}
 	sum := sha256.Sum256([]byte(assets + "\n" + built))
@@ -213,7 +228,8 @@ func modulesDir() (string, error) {
 
 // dir is where its programs are kept.
 func (r release) dir() (string, error) {
-	return cacheFor(r.version, []string{r.module, "etcd", "kwok"}, "go.mod", "go.sum")
+	pinned := slices.DeleteFunc([]string{r.module, "etcd", "kwok"}, func(module string) bool { return module == "" })
+	return cacheFor(r.version, pinned, "go.mod", "go.sum")
 }
 
 // cacheFor names a folder for programs by what decides their content: these files of the pinned modules.

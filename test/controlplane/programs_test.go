@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/wait"
 )
 
 // script writes an executable shell script.
@@ -26,6 +28,7 @@ func giveAssets(t *testing.T, programs map[string]string) {
 	for name, text := range programs {
 		script(t, filepath.Join(assets, name), text)
 	}
+	t.Setenv("ASSENT_KUBERNETES", "")
 	t.Setenv("KUBEBUILDER_ASSETS", assets)
 	t.Setenv("ASSENT_CACHE", t.TempDir())
 	t.Setenv("ASSENT_DOWNLOADS", "off")
@@ -44,6 +47,9 @@ echo "$1" >>`+log+`
 until [ -e `+gate+` ]; do sleep 0.05; done
 `+body+`
 printf '#!/bin/sh\necho built %s\n' "$1" >"$out"; chmod +x "$out"`)
+	script(t, filepath.Join(dir, "micromamba"), "echo no such package; exit 1")
+	t.Setenv("ASSENT_KUBERNETES", "")
+	t.Setenv("KUBEBUILDER_ASSETS", "")
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	t.Setenv("ASSENT_CACHE", t.TempDir())
 	t.Setenv("ASSENT_DOWNLOADS", "off")
@@ -93,9 +99,9 @@ func TestTwoAtOnceBuildOnceAndTheSecondSaysThatItWaits(t *testing.T) {
 		both.Go(func() { dirs[i], errs[i] = Ensure(t.Context(), &out[i], "etcd", "kwok") })
 	}
 	ensure(0)
-	require.Eventually(t, func() bool { return len(calls()) == 1 }, patience, tick)
+	wait.For(t, "the first build", func() bool { return len(calls()) == 1 })
 	ensure(1)
-	require.Eventually(t, func() bool { return strings.Contains(out[1].String(), "another process is building") }, patience, tick)
+	wait.For(t, "the second to wait", func() bool { return strings.Contains(out[1].String(), "another process is building") })
 	openGate()
 	both.Wait()
 	require.NoError(t, errs[0])
@@ -130,7 +136,7 @@ func TestAnInterruptedBuildEndsAndTheNextOneStartsClean(t *testing.T) {
 		_, err := Ensure(ctx, nil, "etcd")
 		done <- err
 	}()
-	require.Eventually(t, func() bool { return len(calls()) == 1 }, patience, tick)
+	wait.For(t, "the build", func() bool { return len(calls()) == 1 })
 	cancel()
 	require.ErrorIs(t, <-done, context.Canceled)
 	dir, err := usual.dir()
@@ -176,13 +182,13 @@ func TestAControlPlaneRunsFromGivenAssetsAlone(t *testing.T) {
 	}
 	calls, _ := fakeGo(t, "") // and a closed gate: a build would not end
 	t.Setenv("KUBEBUILDER_ASSETS", assets)
-	cp, err := Start(t.Context(), Options{})
+	var out strings.Builder
+	cp, err := Start(t.Context(), Options{Out: &out})
 	require.NoError(t, err)
-	version, err := clients(t, cp.Config()).Discovery().ServerVersion()
+	own, err := exec.Command(filepath.Join(built, apiServer), "--version").Output()
 	require.NoError(t, err)
-	kubernetes, err := chosen()
-	require.NoError(t, err)
-	require.Equal(t, kubernetes.version, version.GitVersion)
+	version := strings.TrimSpace(strings.TrimPrefix(string(own), "Kubernetes "))
+	require.Contains(t, out.String(), "control plane "+version+" ready", "whatever version is pinned")
 	require.NoError(t, cp.Stop())
 	require.Empty(t, calls())
 }
@@ -201,7 +207,7 @@ func TestTheOldestKubernetesHasAFolderOfItsOwnAndAnUnknownOneIsRefused(t *testin
 
 	t.Setenv("ASSENT_KUBERNETES", "v1.30")
 	_, err = Ensure(t.Context(), nil, "kubectl")
-	require.EqualError(t, err, "ASSENT_KUBERNETES=v1.30: leave it empty for v1.37.2, or set it to oldest for v1.33.13 or next for v1.38.0-rc.0")
+	require.EqualError(t, err, "ASSENT_KUBERNETES=v1.30: leave it empty for v1.37.2, or set it to oldest for v1.33.13, conda for v1.34.3 or next for v1.38.0-rc.0")
 }
 
 func TestAnUnknownProgramIsRefusedByName(t *testing.T) {

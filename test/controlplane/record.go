@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,7 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
+
+	"assent.dev/assent/test/wait"
 )
 
 // record tells later runs what this one started, so that what a killed run left behind can be cleaned up.
@@ -128,21 +130,15 @@ func (r *record) cleanUp() error {
 
 // kill ends the process group of a component and returns when the process is gone: until then it may write.
 func (i identity) kill() error {
-	deadline := time.NewTimer(10 * time.Second)
-	defer deadline.Stop()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for i.alive() {
+	return wait.Until(context.Background(), fmt.Sprint("the end of process ", i.PID), func(context.Context) error {
+		if !i.alive() {
+			return nil
+		}
 		if err := syscall.Kill(-i.PID, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
-			return fmt.Errorf("killing process %d: %w", i.PID, err)
+			return wait.Final(err)
 		}
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			return fmt.Errorf("killing process %d: still there", i.PID)
-		}
-	}
-	return nil
+		return errors.New("it was killed, and is still there")
+	})
 }
 
 func (i identity) alive() bool {

@@ -32,12 +32,24 @@ func Until(ctx context.Context, what string, check Check) error {
 	return Within(ctx, Limit, what, check)
 }
 
-// Within is Until with another limit: for work that takes minutes when all is well, such as a benchmark's.
+// Within is Until with another limit: for work that takes minutes when all is well, such as a build.
 func Within(ctx context.Context, limit time.Duration, what string, check Check) error {
+	return poll(ctx, limit, what, check, func(last, _ time.Duration) time.Duration { return min(max(firstPause, 2*last), longestPause) })
+}
+
+// Sparingly is for benchmarks. It pauses longer after a slow check, so that checking takes little from what is measured.
+// Large fleets take their time, so only the context limits it in practice.
+func Sparingly(ctx context.Context, what string, check Check) error {
+	return poll(ctx, 24*time.Hour, what, check, func(_, took time.Duration) time.Duration { return min(5*time.Second, 50*time.Millisecond+5*took) })
+}
+
+// poll gets each pause from next, by the last pause and by how long the check took.
+func poll(ctx context.Context, limit time.Duration, what string, check Check, next func(last, took time.Duration) time.Duration) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var missing error
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for pause := time.Duration(0); ; {
+		begun := time.Now()
 		err := check(limited)
 		if err == nil {
 			return nil
@@ -48,7 +60,7 @@ func Within(ctx context.Context, limit time.Duration, what string, check Check) 
 		if limited.Err() == nil { // a check that the limit cut off says nothing
 			missing = err
 		}
-		if sleep(limited, pause) {
+		if pause = next(pause, time.Since(begun)); sleep(limited, pause) {
 			continue
 		}
 		if ctx.Err() != nil {
@@ -59,6 +71,8 @@ func Within(ctx context.Context, limit time.Duration, what string, check Check) 
 }
 
 type final struct{ error }
+
+func (f final) Unwrap() error { return f.error }
 
 // Final marks an error that no waiting mends, such as the end of the process that should answer. The wait ends at once.
 // Final(nil) is nil.

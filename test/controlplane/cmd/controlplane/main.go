@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -12,6 +13,7 @@ import (
 )
 
 const usage = `usage: controlplane build [PROGRAM...]   build what is missing and print the folder
+       controlplane version              start an API server and print the version that it reports
        controlplane up                   run a control plane until Ctrl-C and print its kubeconfig
 `
 
@@ -35,6 +37,16 @@ func run(ctx context.Context, args []string) error {
 			fmt.Println(dir)
 		}
 		return err
+	case "version":
+		cp, err := controlplane.Start(ctx, controlplane.Options{})
+		if err != nil {
+			return err
+		}
+		version, err := cp.Version()
+		if err == nil {
+			fmt.Println("The API server reports Kubernetes", version)
+		}
+		return errors.Join(err, cp.Stop())
 	case "up":
 		cp, err := controlplane.Start(ctx, controlplane.Options{ControllerManager: true, Scheduler: true, Kwok: true, Out: os.Stderr})
 		if err != nil {
