@@ -8,9 +8,10 @@ import (
 	"runtime"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestAProgramOutlivesTheThreadThatAskedForIt(t *testing.T) {
@@ -20,18 +21,14 @@ func TestAProgramOutlivesTheThreadThatAskedForIt(t *testing.T) {
 	var out Buffer
 	cmd.Stdout = &out
 	thread, r := startFromADyingThread(t, cmd)
-	require.Eventually(t, func() bool {
+	wait.For(t, "the thread to end", func() bool {
 		_, err := os.Stat(fmt.Sprintf("/proc/self/task/%d", thread))
 		return os.IsNotExist(err)
-	}, 20*time.Second, time.Millisecond, "the thread does not end, so nothing is tried")
+	})
 	_, err = fmt.Fprintln(input, "still here")
 	require.NoError(t, err)
 	require.NoError(t, input.Close())
-	select {
-	case <-r.Exited:
-	case <-time.After(20 * time.Second):
-		require.Fail(t, "it does not end with its input")
-	}
+	wait.Receive(t, "the program to end with its input", r.Exited)
 	require.NoError(t, r.Ended())
 	require.Equal(t, "still here\n", out.String())
 }
@@ -92,10 +89,10 @@ func TestNothingRunsInAFrozenGroup(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, still)
 	require.NoError(t, syscall.Kill(-cmd.Process.Pid, syscall.SIGCONT))
-	require.Eventually(t, func() bool {
+	wait.For(t, "the process to run again", func() bool {
 		still, err := running(cmd.Process.Pid)
 		return err == nil && still
-	}, 10*time.Second, time.Millisecond)
+	})
 }
 
 func TestNoPortIsClaimedTwice(t *testing.T) {

@@ -1,6 +1,7 @@
 package child
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -8,11 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
-)
 
-// patience is how long threads may take to stop on a busy machine.
-const patience = 10 * time.Second
+	"assent.dev/assent/test/wait"
+)
 
 // Freeze makes the processes of a group hang and returns once none of their threads runs: the signal alone only asks for that, and
 // one that still runs may answer once more. SIGCONT lets them go on.
@@ -20,18 +19,13 @@ func Freeze(group int) error {
 	if err := syscall.Kill(-group, syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("freezing process group %d: %w", group, err)
 	}
-	look, late := time.NewTicker(time.Millisecond), time.After(patience)
-	defer look.Stop()
-	for {
-		if still, err := running(group); err != nil || !still {
-			return err
+	return wait.Until(context.Background(), fmt.Sprint("process group ", group, " to stop"), func(context.Context) error {
+		still, err := running(group)
+		if still && err == nil {
+			return errors.New("it still runs")
 		}
-		select {
-		case <-look.C:
-		case <-late:
-			return fmt.Errorf("process group %d still runs %s after it was to stop", group, patience)
-		}
-	}
+		return wait.Final(err)
+	})
 }
 
 // running says whether a thread of the group is neither stopped nor dead.

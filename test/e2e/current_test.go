@@ -1,3 +1,5 @@
+//go:build systems
+
 package e2e
 
 import (
@@ -10,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
@@ -24,6 +25,7 @@ import (
 	"assent.dev/assent/test/e2e/stack"
 	"assent.dev/assent/test/install"
 	"assent.dev/assent/test/localnode"
+	"assent.dev/assent/test/wait"
 )
 
 var builtWithPlugin = sync.OnceValue(func() error {
@@ -115,14 +117,14 @@ func (c *userCluster) inventory(t *testing.T) map[string]string {
 // settled waits until the controller manager has done with the new nodes.
 func (c *userCluster) settled(t *testing.T) *userCluster {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	wait.For(t, "the controller manager to finish the new nodes", func() bool {
 		nodes := &corev1.NodeList{}
 		done := c.Client.List(t.Context(), nodes) == nil
 		for _, n := range nodes.Items {
 			done = done && len(n.Spec.Taints) == 0 && n.Annotations["node.alpha.kubernetes.io/ttl"] != "" && n.Labels["beta.kubernetes.io/os"] != ""
 		}
 		return done
-	}, time.Minute, 100*time.Millisecond)
+	})
 	return c
 }
 
@@ -206,10 +208,10 @@ func TestCurrentClusterWholeLife(t *testing.T) {
 	t.Run("without Assent", func(t *testing.T) { whole(t, "1.0", "Assent is not installed") })
 	t.Run("with Assent", func(t *testing.T) {
 		require.NoError(t, install.Apply(t.Context(), c.ControlPlane.Config(), "../../config/all"))
-		require.Eventually(t, func() bool {
+		wait.For(t, "four ready replicas", func() bool {
 			list := &appsv1.DeploymentList{}
 			return c.Client.List(t.Context(), list) == nil && list.Items[0].Status.ReadyReplicas+list.Items[1].Status.ReadyReplicas == 4
-		}, 5*time.Minute, 200*time.Millisecond)
+		})
 		whole(t, "missing", "The demo uses it as it is")
 	})
 }

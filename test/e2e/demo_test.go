@@ -1,5 +1,5 @@
-// Package e2e runs whole scenarios on the whole product: a real control plane, real nodes' worth of processes, a
-// real stateful system under load, and operator and ACM as programs with their own service accounts.
+//go:build integration
+
 package e2e
 
 import (

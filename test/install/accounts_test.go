@@ -2,6 +2,7 @@ package install_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 )
 
@@ -111,7 +113,7 @@ func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
 	}} {
 		for _, text := range account.may {
 			// The API server may learn of a role somewhat after it was applied.
-			require.Eventually(t, func() bool { return may(t, c, account.name, parse(t, text)) }, step, tick, "%s may: %s", account.name, text)
+			wait.For(t, fmt.Sprintf("%s may: %s", account.name, text), func() bool { return may(t, c, account.name, parse(t, text)) })
 		}
 		for _, text := range account.not {
 			require.False(t, may(t, c, account.name, parse(t, text)), "%s may not: %s", account.name, text)
@@ -121,8 +123,8 @@ func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
 
 func TestPeopleEditSetsAndOnlyReadWhatTheOperatorMakesOfThem(t *testing.T) {
 	_, c := cluster(t)
-	require.Eventually(t, func() bool { return userMay(t, c, "edit", "create assent.dev/listatefulsets default") }, step, tick)
-	require.Eventually(t, func() bool { return userMay(t, c, "view", "list assent.dev/operations default") }, step, tick)
+	wait.For(t, "the role edit", func() bool { return userMay(t, c, "edit", "create assent.dev/listatefulsets default") })
+	wait.For(t, "the role view", func() bool { return userMay(t, c, "view", "list assent.dev/operations default") })
 	for _, kind := range []string{"operations", "podindices", "revisions", "statefulpods"} {
 		for _, verb := range []string{"create", "update", "patch", "delete"} {
 			require.False(t, userMay(t, c, "admin", verb+" assent.dev/"+kind+" default"), "%s %s", verb, kind)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -15,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 )
 
@@ -46,10 +49,10 @@ func TestA07_PodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.
 		return said
 	}
 	words := regexp.MustCompile(`Waiting for node.no_place: it stays until another node takes it: 0/\d+ nodes are available`)
-	require.Eventually(t, func() bool {
+	wait.For(t, "both are told the scheduler's reason", func() bool {
 		said := evict()
 		return len(said) == 2 && !slices.ContainsFunc(said, func(s string) bool { return !words.MatchString(s) })
-	}, step, 10*tick, "both are told the scheduler's reason")
+	})
 	require.Equal(t, uids(before), uids(podsOf(t, c, "closed")), "nobody was stopped")
 
 	spare := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
@@ -57,16 +60,16 @@ func TestA07_PodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.
 	}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("50")}}}
 	spare.Status.Capacity = spare.Status.Allocatable
 	require.NoError(t, c.Create(t.Context(), spare))
-	require.Eventually(t, func() bool {
+	wait.For(t, "both move", func() bool {
 		evict()
 		now := podsOf(t, c, "closed")
 		return len(now) == 2 && now[0].Spec.NodeName == "spare" && now[1].Spec.NodeName == "spare"
-	}, step, 10*tick, "both move")
-	require.Eventually(t, func() bool {
+	})
+	wait.For(t, "no placeholder is left", func() bool {
 		left := &corev1.PodList{}
 		require.NoError(t, c.List(t.Context(), left, client.InNamespace("default"), client.HasLabels{v1alpha1.LabelPlaceFor}))
 		return len(left.Items) == 0
-	}, step, tick, "no placeholder is left")
+	})
 	requireNothingForbidden(t, acm, operator)
 }
 

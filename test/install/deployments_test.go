@@ -1,6 +1,7 @@
 package install_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 // startPrograms runs both as their Deployments say, the ACM on the bundles that are mounted there.
@@ -53,10 +55,10 @@ func mounted(t *testing.T, cp *controlplane.ControlPlane, v corev1.VolumeSource)
 		files = c.Data
 	} else {
 		var s *corev1.Secret
-		require.Eventually(t, func() bool {
+		wait.For(t, fmt.Sprintf("the operator fills Secret %s", v.Secret.SecretName), func() bool {
 			s, err = core.Secrets(namespace).Get(t.Context(), v.Secret.SecretName, metav1.GetOptions{})
 			return err == nil && len(s.Data) > 0
-		}, step, tick, "the operator fills Secret %s", v.Secret.SecretName)
+		})
 		for key, value := range s.Data {
 			files[key] = string(value)
 		}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -11,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 )
 
 // The stock kubectl, the two programs under their own accounts, and a policy that is asked before the pod goes.
@@ -42,9 +45,9 @@ func TestDI06_KubectlDrainEmptiesANodeThroughThePolicy(t *testing.T) {
 	require.Contains(t, string(out), "node/"+node+" drained")
 
 	// The set may not have noticed yet that the pod was gone for a moment.
-	require.Eventually(t, func() bool {
+	wait.For(t, "it runs elsewhere", func() bool {
 		return c.Get(t.Context(), first, pod) == nil && pod.Spec.NodeName != "" && pod.Spec.NodeName != node
-	}, step, tick, "it runs elsewhere")
+	})
 	reaches(t, c, key, "both are there again", all)
 	var ops v1alpha1.OperationList
 	require.NoError(t, c.List(t.Context(), &ops, client.InNamespace("default"), client.MatchingLabels{v1alpha1.LabelSet: "drained"}))

@@ -16,6 +16,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -29,7 +30,7 @@ func guarded(t *testing.T) (cp *controlplane.ControlPlane, admin, editor client.
 	t.Helper()
 	cp, c := cluster(t)
 	installed(t, cp, "guards")
-	require.Eventually(t, func() bool { return userMay(t, c, "edit", "update assent.dev/listatefulsets default") }, step, tick)
+	wait.For(t, "the role edit", func() bool { return userMay(t, c, "edit", "update assent.dev/listatefulsets default") })
 	return cp, c, as(t, cp, "person-with-edit")
 }
 
@@ -191,7 +192,7 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var err error
-			require.Eventually(t, func() bool { err = c.try(t.Context()); return err != nil && !apierrors.IsConflict(err) }, step, tick)
+			wait.For(t, "the refusal", func() bool { err = c.try(t.Context()); return err != nil && !apierrors.IsConflict(err) })
 			require.ErrorContains(t, err, "denied request: "+c.want)
 			require.Equal(t, c.want, err.Error()[len(err.Error())-len(c.want):], "and nothing after it")
 		})
@@ -222,7 +223,7 @@ func renamedOperatorDeletes(t *testing.T, cp *controlplane.ControlPlane, admin c
 	}
 	require.NoError(t, admin.Create(t.Context(), binding))
 	remove := dryDelete(as(t, cp, renamed), owned)
-	require.Eventually(t, func() bool { return remove(t.Context()) == nil }, step, tick, renamed)
+	wait.For(t, renamed, func() bool { return remove(t.Context()) == nil })
 	require.ErrorContains(t, dryDelete(as(t, cp, other), owned)(t.Context()), "only the operator deletes")
 	require.NoError(t, admin.Delete(t.Context(), binding))
 }
@@ -242,7 +243,7 @@ func namesakeIsNoOperator(t *testing.T, cp *controlplane.ControlPlane, admin cli
 	}))
 	namesake := as(t, cp, user)
 	edit := dryEdit(namesake, "guarded", replicas(3))
-	require.Eventually(t, func() bool { return edit(t.Context()) == nil }, step, tick, "it edits a set as anybody does")
+	wait.For(t, "it edits a set as anybody does", func() bool { return edit(t.Context()) == nil })
 	require.ErrorContains(t, dryDelete(namesake, owned)(t.Context()), "only the operator deletes")
 }
 
@@ -258,7 +259,7 @@ func letPass(t *testing.T, admin, editor client.Client) {
 	require.NoError(t, dryScale(admin, "limited", 9)(t.Context()))
 	require.NoError(t, dryScale(admin, "guarded", 9)(t.Context()))
 	edit(t, admin, client.ObjectKey{Namespace: "default", Name: "limited"}, annotated(v1alpha1.AnnotationConfirmReplicas, two))
-	require.Eventually(t, func() bool { return dryScale(admin, "limited", 2)(t.Context()) == nil }, step, tick, "confirmed, then scaled")
+	wait.For(t, "confirmed, then scaled", func() bool { return dryScale(admin, "limited", 2)(t.Context()) == nil })
 	require.Error(t, dryScale(admin, "limited", 1)(t.Context()))
 
 	crd := kind("operations.assent.dev")
@@ -286,13 +287,13 @@ func letPass(t *testing.T, admin, editor client.Client) {
 	require.NoError(t, admin.Create(t.Context(), binding))
 	key := client.ObjectKey{Namespace: "default", Name: "guarded"}
 	give := dryEdit(editor, "guarded", annotated(v1alpha1.AnnotationBreakGlass, override, v1alpha1.AnnotationBreakGlassBy, "person-with-edit"))
-	require.Eventually(t, func() bool { return give(t.Context()) == nil }, step, tick, "TestPO13: the verb is enough")
+	wait.For(t, "TestPO13: the verb is enough", func() bool { return give(t.Context()) == nil })
 	edit(t, editor, key, annotated(v1alpha1.AnnotationBreakGlass, override, v1alpha1.AnnotationBreakGlassBy, "person-with-edit"))
 	require.NoError(t, admin.Delete(t.Context(), binding))
 	require.NoError(t, dryEdit(admin, "guarded", replicas(6))(t.Context()), "an override of somebody else stays as it is")
-	require.Eventually(t, func() bool {
+	wait.For(t, "the verb is gone", func() bool {
 		return dryEdit(editor, "guarded", annotated(v1alpha1.AnnotationBreakGlass, `{}`))(t.Context()) != nil
-	}, step, tick, "the verb is gone")
+	})
 	require.NoError(t, dryEdit(editor, "guarded", annotated(v1alpha1.AnnotationBreakGlass, ""))(t.Context()), "everybody may take an override back")
 }
 
@@ -304,14 +305,14 @@ func TestANamespaceIsKeptForAProtectedSetAndGoesWithTheOthers(t *testing.T) {
 	require.NoError(t, c.Create(t.Context(), protected))
 	require.NoError(t, c.Create(t.Context(), wrap.LiStatefulSet(ns.Name, "web").Obj()))
 	var err error
-	require.Eventually(t, func() bool { err = dryDelete(c, ns)(t.Context()); return err != nil }, step, tick)
+	wait.For(t, "the refusal", func() bool { err = dryDelete(c, ns)(t.Context()); return err != nil })
 	require.ErrorContains(t, err, "denied request: LiStatefulSet db in this namespace has spec.deletionProtection; "+
 		"set it to false first, or delete what else is in the namespace by itself")
 
 	protected.Spec.DeletionProtection = false
 	require.NoError(t, c.Update(t.Context(), protected))
-	require.Eventually(t, func() bool { return c.Delete(t.Context(), ns) == nil }, step, tick, "the API server's view of the set may lag")
-	require.Eventually(t, func() bool {
+	wait.For(t, "the API server's view of the set may lag", func() bool { return c.Delete(t.Context(), ns) == nil })
+	wait.For(t, "nothing of ours holds it", func() bool {
 		return apierrors.IsNotFound(c.Get(t.Context(), client.ObjectKeyFromObject(ns), ns))
-	}, step, tick, "nothing of ours holds it")
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -16,18 +15,17 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
+
+	"assent.dev/assent/test/wait"
 )
 
 const (
-	fieldOwner       = "assent-install"
-	establishedLimit = time.Minute
-	pollInterval     = 50 * time.Millisecond
-	kindCRD          = "CustomResourceDefinition"
+	fieldOwner = "assent-install"
+	kindCRD    = "CustomResourceDefinition"
 )
 
 // Build gives the objects of the kustomization in dir, those first that others need: namespaces, then
@@ -129,21 +127,19 @@ func applyOne(ctx context.Context, c client.Client, o *unstructured.Unstructured
 
 // awaitServed waits until the CRD is established, and until clients find its kind, which is somewhat later.
 func awaitServed(ctx context.Context, c client.Client, crd string) error {
-	err := wait.PollUntilContextTimeout(ctx, pollInterval, establishedLimit, true, func(ctx context.Context) (bool, error) {
+	return wait.Until(ctx, "the CRD to be served", func(ctx context.Context) error {
 		var got apiextensionsv1.CustomResourceDefinition
 		if err := c.Get(ctx, client.ObjectKey{Name: crd}, &got); err != nil {
-			return false, err
+			return wait.Final(err)
 		}
-		if is, err := established(&got); !is || err != nil {
-			return false, err
+		if is, err := established(&got); err != nil {
+			return wait.Final(err)
+		} else if !is {
+			return errors.New("it is not established")
 		}
 		_, err := c.RESTMapper().RESTMapping(schema.GroupKind{Group: got.Spec.Group, Kind: got.Spec.Names.Kind})
-		return err == nil, nil
+		return err
 	})
-	if err != nil {
-		return fmt.Errorf("waiting until it is served: %w", err)
-	}
-	return nil
 }
 
 // established says whether the CRD is accepted; a name conflict or a schema that is not structural is an error.

@@ -19,6 +19,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) {
@@ -100,11 +101,11 @@ func TestBuildRefusesFilesOutsideTheTreeAsKubectlDoes(t *testing.T) {
 func TestBothDeploymentsPassTheNamespacesPodSecurity(t *testing.T) {
 	_, c := cluster(t)
 	for _, name := range []string{"assent-operator", "assent-acm"} {
-		require.Eventually(t, func() bool {
+		wait.For(t, fmt.Sprintf("two pods of %s under their own account", name), func() bool {
 			var pods corev1.PodList
 			require.NoError(t, c.List(t.Context(), &pods, client.InNamespace(namespace), client.MatchingLabels{"app.kubernetes.io/name": name}))
 			return len(pods.Items) == 2 && pods.Items[0].Spec.ServiceAccountName == name
-		}, step, tick, "two pods of %s under their own account", name)
+		})
 	}
 }
 

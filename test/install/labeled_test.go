@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"
+	"assent.dev/assent/test/wait"
 )
 
 // The real StatefulSet controller, the stock kubectl, and both programs under their own accounts. The test changes the admission
@@ -81,7 +82,7 @@ func updateInAnyOrder(u *tenant) {
 	u.kubectl("rollout status statefulset db --timeout=3m")
 	u.awaits("pod db-1 v2 ready", "3 pods, 0 sets")
 	left := func() string { return u.kubectl("get pods,pdb,spod,op,pidx,rev -o yaml") }
-	lookUntil(u.T, "no trace of the guard", left, func(out string) bool { return !strings.Contains(out, "assent.dev") })
+	wait.Value(u.T, "no trace of the guard", left, func(out string) bool { return !strings.Contains(out, "assent.dev") })
 }
 
 // Kubernetes brings a lower pod back at the old revision here. Deleting it would never end.

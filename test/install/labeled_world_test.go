@@ -1,7 +1,6 @@
 package install_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,11 +15,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 // gatePolicy approves a step once the test has labeled the pod go=<type of the step>. So nothing happens before its time.
@@ -200,27 +199,16 @@ func (u *tenant) state() string {
 // awaits returns when the state matches all patterns at once.
 func (u *tenant) awaits(patterns ...string) {
 	u.Helper()
-	lookUntil(u.T, strings.Join(patterns, ", "), u.state, func(state string) bool {
+	wait.Value(u.T, strings.Join(patterns, ", "), u.state, func(state string) bool {
 		return !slices.ContainsFunc(patterns, func(p string) bool { return !regexp.MustCompile(p).MatchString(state) })
 	})
-}
-
-// lookUntil looks again and again until what it sees fits. A failure shows what was seen last.
-func lookUntil(t *testing.T, want string, look func() string, fits func(string) bool) {
-	t.Helper()
-	seen := ""
-	err := wait.PollUntilContextTimeout(t.Context(), 4*tick, 3*step, true, func(context.Context) (bool, error) {
-		seen = look()
-		return fits(seen), nil
-	})
-	require.NoError(t, err, "want %s, saw:\n%s", want, seen)
 }
 
 // prints waits until a command prints the text. The command may fail, and may get a manifest to read.
 func (u *tenant) prints(command, text string, stdin ...string) {
 	u.Helper()
 	look := func() string { return fmt.Sprint(u.try(strings.Join(stdin, ""), strings.Fields(command)...)) }
-	lookUntil(u.T, text, look, func(out string) bool { return strings.Contains(out, text) })
+	wait.Value(u.T, text, look, func(out string) bool { return strings.Contains(out, text) })
 }
 
 func (u *tenant) pods() map[string]*corev1.Pod {

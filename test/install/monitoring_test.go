@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -26,6 +28,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 // watched is a tenant with Assent and a Prometheus. Its control plane is its own: what other tests leave behind is not at rest.
@@ -256,7 +259,7 @@ func (w *watched) explain(name model.LabelValue, a *promv1.Alert) {
 		require.Equal(w, "kubectl assent why "+string(a.Labels["node"]), command)
 	default:
 		require.Contains(w, explains, name)
-		lookUntil(w.T, explains[name]+" from "+command, func() string { return w.shell(command) }, regexp.MustCompile(explains[name]).MatchString)
+		wait.Value(w.T, explains[name]+" from "+command, func() string { return w.shell(command) }, regexp.MustCompile(explains[name]).MatchString)
 	}
 }
 

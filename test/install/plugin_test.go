@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -20,6 +22,7 @@ import (
 
 	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 // The stock kubectl with the plugin on its PATH, and operator and ACM under their own accounts.
@@ -81,7 +84,7 @@ func (u *onCall) followsLine(line string) {
 		u.does(line, done)
 	case strings.HasPrefix(line, "kubectl assent "), strings.HasPrefix(line, "ASSENT_TLS="): // an edit is refused while the operator has not seen the one before
 		out := ""
-		lookUntil(u.T, "no error from "+line, func() string { out = u.sh(line); return out }, func(out string) bool { return !fits(out, failed, nil) })
+		wait.Value(u.T, "no error from "+line, func() string { out = u.sh(line); return out }, func(out string) bool { return !fits(out, failed, nil) })
 		u.Logf("$ %s\n%s", line, out)
 	default:
 		u.does(line, done)
@@ -112,19 +115,19 @@ func watchesARollout(u *onCall) {
 	terminal, drawn := u.terminal()
 	onTerminal := func(cmd *exec.Cmd) { cmd.Stdout = terminal }
 	colored, piped := u.starts("kubectl assent status db --watch", onTerminal), u.starts("kubectl assent status db --until-done")
-	lookUntil(u.T, "a colored frame", drawn.String, regexp.MustCompile("(?s)\x1b\\[H.*\x1b\\[33mWaiting\x1b\\[0m.*0 of 2 steps").MatchString)
+	wait.Value(u.T, "a colored frame", drawn.String, regexp.MustCompile("(?s)\x1b\\[H.*\x1b\\[33mWaiting\x1b\\[0m.*0 of 2 steps").MatchString)
 	piped.shows("0 of 2 steps")
 	u.reports.Store(u.ns, "{}")
 	require.Equal(u, done, piped.ends())
 	require.Regexp(u, "(?s)ledger.backup.*Stable", piped.out.String())
 	require.NotContains(u, piped.out.String(), "\x1b")
 	require.Regexp(u, updated, u.state())
-	lookUntil(u.T, "the last frame", drawn.String, regexp.MustCompile("\x1b\\[32mStable").MatchString)
+	wait.Value(u.T, "the last frame", drawn.String, regexp.MustCompile("\x1b\\[32mStable").MatchString)
 	require.Equal(u, done, colored.interrupt())
 
 	terminal, drawn = u.terminal()
 	u.starts("env NO_COLOR=1 kubectl assent status db", onTerminal).ends()
-	lookUntil(u.T, "a tree", drawn.String, regexp.MustCompile("db-2 +Available").MatchString)
+	wait.Value(u.T, "a tree", drawn.String, regexp.MustCompile("db-2 +Available").MatchString)
 	require.NotContains(u, drawn.String(), "\x1b")
 
 	// Without --to it would depend on whether the other pods were up before the canary: then all had one revision in common.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -20,6 +22,7 @@ import (
 
 	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 // ledgerPolicy lets the leader go last, and obeys what the application reports of a backup and an audit.
@@ -204,7 +207,7 @@ func (u *onCall) does(script string, code int, patterns ...string) string {
 func (u *onCall) says(script string, code int, patterns ...string) (out string) {
 	u.Helper()
 	look := func() string { out = u.sh(script); return out }
-	lookUntil(u.T, fmt.Sprintf("exit code %d and %q from %s", code, patterns, script), look, func(out string) bool { return fits(out, code, patterns) })
+	wait.Value(u.T, fmt.Sprintf("exit code %d and %q from %s", code, patterns, script), look, func(out string) bool { return fits(out, code, patterns) })
 	u.Logf("$ %s\n%s", script, out)
 	return out
 }
@@ -245,12 +248,12 @@ func (u *onCall) starts(script string, prepare ...func(*exec.Cmd)) *background {
 
 func (b *background) shows(pattern string) {
 	b.Helper()
-	lookUntil(b.T, pattern, b.out.String, regexp.MustCompile(pattern).MatchString)
+	wait.Value(b.T, pattern, b.out.String, regexp.MustCompile(pattern).MatchString)
 }
 
 func (b *background) ends() int {
 	b.Helper()
-	lookUntil(b.T, "its end", b.out.String, func(string) bool {
+	wait.Value(b.T, "its end", b.out.String, func(string) bool {
 		select {
 		case <-b.Exited:
 			return true

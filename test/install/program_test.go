@@ -2,7 +2,6 @@ package install_test
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -16,9 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 // program is one of our binaries, running outside the cluster with the arguments of its Deployment.
@@ -78,15 +77,14 @@ func start(t *testing.T, c corev1.Container, kubeconfig string, here ...string) 
 	require.NoError(t, err)
 	t.Cleanup(func() { p.stop(t, running) })
 
-	err = wait.PollUntilContextTimeout(t.Context(), tick, 2*step, true, func(ctx context.Context) (bool, error) {
+	wait.For(t, p.name+" to be ready", func() bool {
 		select {
 		case <-running.Exited:
-			return false, errors.New("it ended")
+			require.FailNow(t, p.name+" ended")
 		default:
-			return get(ctx, p.health+c.ReadinessProbe.HTTPGet.Path) != "", nil
 		}
+		return get(t.Context(), p.health+c.ReadinessProbe.HTTPGet.Path) != ""
 	})
-	require.NoError(t, err, "waiting until %s is ready", p.name)
 	require.NotEmpty(t, get(t.Context(), p.health+c.LivenessProbe.HTTPGet.Path), "%s does not say that it lives", p.name)
 	return p
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -21,6 +23,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 // serviceMonitor and prometheusRule have the fields that we use of the Prometheus Operator's kinds (monitoring.coreos.com/v1).
@@ -154,7 +157,7 @@ func startPrometheus(t *testing.T, rules ruleFile, programs ...*program) prometh
 	running, err := child.Start(p.cmd)
 	require.NoError(t, err, "make servers installs Debian's package prometheus")
 	t.Cleanup(func() { p.stop(t, running) })
-	require.Eventually(t, func() bool { return get(t.Context(), "http://"+address+"/-/ready") != "" }, 2*step, tick, "Prometheus is ready")
+	wait.For(t, "Prometheus is ready", func() bool { return get(t.Context(), "http://"+address+"/-/ready") != "" })
 	c, err := api.NewClient(api.Config{Address: "http://" + address})
 	require.NoError(t, err)
 	return prometheusServer{promv1.NewAPI(c)}
@@ -163,7 +166,7 @@ func startPrometheus(t *testing.T, rules ruleFile, programs ...*program) prometh
 // awaitSeries waits until a query has a result, and returns it.
 func (p prometheusServer) awaitSeries(t *testing.T, query string) (found model.Vector) {
 	t.Helper()
-	lookUntil(t, "a result of "+query, func() string {
+	wait.Value(t, "a result of "+query, func() string {
 		value, _, _, err := p.Query(t.Context(), query, time.Time{})
 		require.NoError(t, err, query)
 		found = value.(model.Vector)
@@ -177,7 +180,7 @@ func (p prometheusServer) awaitSeries(t *testing.T, query string) (found model.V
 func (p prometheusServer) awaitAlerts(t *testing.T, want ...string) (alerts []*promv1.Alert) {
 	t.Helper()
 	asked, wanted := time.Now(), strings.Join(slices.Sorted(slices.Values(want)), "\n")
-	lookUntil(t, "\n"+wanted+"\n", func() string {
+	wait.Value(t, "\n"+wanted+"\n", func() string {
 		result, err := p.Rules(t.Context(), nil)
 		require.NoError(t, err)
 		require.NotEmpty(t, result.Groups)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -7,9 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
@@ -17,23 +17,16 @@ import (
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
-)
-
-// step is how long one step of the chain may take on a busy machine; tick is how often it is looked for.
-const (
-	step = time.Minute
-	tick = 50 * time.Millisecond
 )
 
 // Both programs run with the arguments of their Deployments, the bundles as their ConfigMaps give them and the
@@ -67,7 +60,7 @@ func TestTheNamespacedOperatorNeedsRightsInItsNamespaceOnly(t *testing.T) {
 	}
 	require.False(t, asked("default"), "nobody is held up meanwhile")
 	trustByHand(t, c)
-	require.Eventually(t, func() bool { return asked("default") }, step, tick)
+	wait.For(t, "the webhook to be asked", func() bool { return asked("default") })
 	require.False(t, asked("kube-system"), "the other namespaces are none of its business")
 }
 
@@ -106,9 +99,9 @@ func TestDE01RemovingAndReinstallingTheOperatorKeepsSetsPodsAndVolumes(t *testin
 
 	def := filepath.Join(configDir, "default")
 	require.NoError(t, install.Delete(t.Context(), cp.Config(), def))
-	require.Eventually(t, func() bool {
+	wait.For(t, "the namespace goes", func() bool {
 		return apierrors.IsNotFound(c.Get(t.Context(), client.ObjectKey{Name: namespace}, &corev1.Namespace{}))
-	}, step, tick, "the namespace goes")
+	})
 	require.Equal(t, before, identities(t, c, key), "after the removal")
 
 	apply(t, cp, "default", nowhere)
@@ -162,11 +155,11 @@ func takeThroughLife(t *testing.T, c client.Client) {
 	require.NoError(t, c.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "data-life-1"}, &claim), "its claim is kept")
 
 	require.NoError(t, c.Delete(t.Context(), &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "life"}}))
-	require.Eventually(t, func() bool {
+	wait.For(t, "a deleted set's pods go", func() bool {
 		var pods corev1.PodList
 		require.NoError(t, c.List(t.Context(), &pods, client.InNamespace("default"), client.MatchingLabels{v1alpha1.LabelSet: "life"}))
 		return len(pods.Items) == 0
-	}, step, tick, "a deleted set's pods go")
+	})
 }
 
 // The ACM is ready only when every bundle passed its gate. A file that is missing would make it run the tests. So this
@@ -218,7 +211,7 @@ func TestAnEditOfThePolicyThatIsRefusedIsReadOnTheSet(t *testing.T) {
 	})
 	require.Regexp(t, `default/policy\.rego:\d+: .*data\.acm has no "defre"`, problem)
 	var told []string
-	require.Eventually(t, func() bool {
+	wait.For(t, "the event PolicyRefused", func() bool {
 		list := &eventsv1.EventList{}
 		require.NoError(t, c.List(t.Context(), list, client.InNamespace("default")))
 		told = nil
@@ -228,108 +221,9 @@ func TestAnEditOfThePolicyThatIsRefusedIsReadOnTheSet(t *testing.T) {
 			}
 		}
 		return len(told) > 0
-	}, step, tick)
+	})
 	require.Equal(t, []string{"Warning " + problem}, told)
 
 	replace(good)
 	reaches(t, c, key, "it is mended", func(s *v1alpha1.LiStatefulSet) bool { return said(s) == "" })
-}
-
-func requireNothingForbidden(t *testing.T, programs ...*program) {
-	t.Helper()
-	for _, p := range programs {
-		for line := range strings.Lines(p.log.String()) {
-			require.NotContains(t, strings.ToLower(line), "forbidden", p.name)
-			require.NotContains(t, strings.ToLower(line), "cannot set blockownerdeletion", p.name)
-		}
-	}
-}
-
-// addNodesAndVolumes makes nodes of which kwok says that they are ready, and volumes for all claims that tests make.
-func addNodesAndVolumes(t *testing.T, c client.Client) {
-	t.Helper()
-	for i := range 8 {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
-			Name:        fmt.Sprintf("fake-%d", i),
-			Annotations: map[string]string{"kwok.x-k8s.io/node": "fake"},
-			Labels:      map[string]string{corev1.LabelHostname: fmt.Sprintf("fake-%d", i), corev1.LabelTopologyZone: fmt.Sprintf("zone-%d", i)},
-		}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{
-			corev1.ResourceCPU: resource.MustParse("8"), corev1.ResourceMemory: resource.MustParse("8Gi"), corev1.ResourcePods: resource.MustParse("50"),
-		}}}
-		node.Status.Capacity = node.Status.Allocatable
-		require.NoError(t, client.IgnoreAlreadyExists(c.Create(t.Context(), node)))
-		volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("fake-%d", i)}, Spec: corev1.PersistentVolumeSpec{
-			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, StorageClassName: "by-hand",
-			Capacity:               corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")},
-			PersistentVolumeSource: corev1.PersistentVolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/nowhere"}},
-		}}
-		require.NoError(t, client.IgnoreAlreadyExists(c.Create(t.Context(), volume)))
-	}
-}
-
-func lifeSet(key client.ObjectKey) *unstructured.Unstructured {
-	return &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": v1alpha1.GroupVersion.String(), "kind": "LiStatefulSet",
-		"metadata": map[string]any{"namespace": key.Namespace, "name": key.Name},
-		"spec": map[string]any{
-			"policy": "default", "replicas": int64(2),
-			"template": map[string]any{"metadata": map[string]any{"labels": map[string]any{"app": "life"}}, "spec": map[string]any{
-				"containers": []any{map[string]any{"name": "main", "image": "life:one", "volumeMounts": []any{map[string]any{"name": "data", "mountPath": "/data"}}}},
-			}},
-			"volumeClaimTemplates": []any{map[string]any{"name": "data", "spec": map[string]any{
-				"accessModes": []any{"ReadWriteOnce"}, "storageClassName": "by-hand",
-				"resources": map[string]any{"requests": map[string]any{"storage": "1Gi"}},
-			}}},
-		},
-	}}
-}
-
-func template(tag string) []byte {
-	return fmt.Appendf(nil, `{"metadata":{"labels":{"app":"life"}},"spec":{"containers":[{"name":"main","image":"life:%s","volumeMounts":[{"name":"data","mountPath":"/data"}]}]}}`, tag)
-}
-
-func edit(t *testing.T, c client.Client, key client.ObjectKey, change func(*v1alpha1.LiStatefulSet)) {
-	t.Helper()
-	var s v1alpha1.LiStatefulSet
-	require.NoError(t, c.Get(t.Context(), key, &s))
-	before := s.DeepCopy()
-	change(&s)
-	require.NoError(t, c.Patch(t.Context(), &s, client.MergeFrom(before)))
-}
-
-// reaches waits until the set is as done says; a failure shows the set's last status.
-func reaches(t *testing.T, c client.Client, key client.ObjectKey, what string, done func(*v1alpha1.LiStatefulSet) bool) {
-	t.Helper()
-	var last v1alpha1.LiStatefulSet
-	err := wait.PollUntilContextTimeout(t.Context(), tick, step, true, func(ctx context.Context) (bool, error) {
-		var now v1alpha1.LiStatefulSet
-		if err := c.Get(ctx, key, &now); err != nil {
-			return false, err
-		}
-		last = now
-		return done(&last), nil
-	})
-	require.NoError(t, err, "%s: %+v", what, last.Status)
-}
-
-// restored deletes a pod behind the operator's back and waits for its successor.
-func restored(t *testing.T, c client.Client, key client.ObjectKey) {
-	t.Helper()
-	var old corev1.Pod
-	require.NoError(t, c.Get(t.Context(), key, &old))
-	require.NoError(t, c.Delete(t.Context(), &old, client.GracePeriodSeconds(0)))
-	require.Eventually(t, func() bool {
-		var now corev1.Pod
-		err := c.Get(t.Context(), key, &now)
-		require.NoError(t, client.IgnoreNotFound(err))
-		if err != nil || now.UID == old.UID {
-			return false
-		}
-		for _, condition := range now.Status.Conditions {
-			if condition.Type == corev1.PodReady {
-				return condition.Status == corev1.ConditionTrue
-			}
-		}
-		return false
-	}, step, tick, "the pod comes back")
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -21,6 +23,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap/live"
 )
 
@@ -71,7 +74,7 @@ func (r reader) sh(script string) string {
 func (r reader) prints(script string, words ...string) {
 	r.Helper()
 	want := slices.Sorted(slices.Values(words))
-	lookUntil(r.T, fmt.Sprint(want, " from ", script), r.outcome(script), func(out string) bool {
+	wait.Value(r.T, fmt.Sprint(want, " from ", script), r.outcome(script), func(out string) bool {
 		return slices.Equal(want, slices.Sorted(strings.FieldsSeq(out)))
 	})
 }
@@ -207,7 +210,7 @@ func (r reader) emptiesANode() {
 	before := r.identities()
 	r.sh("kubectl taint node " + node.Name + " autoscaler.example.com/disrupted:NoSchedule")
 	const code = "cap.node_group"
-	lookUntil(r.T, code, func() string { return fmt.Sprint(r.evict("db-0")) }, func(answer string) bool { return strings.Contains(answer, code) })
+	wait.Value(r.T, code, func() string { return fmt.Sprint(r.evict("db-0")) }, func(answer string) bool { return strings.Contains(answer, code) })
 	require.Equal(r, before, r.identities(), "both would have to wait for the node, so neither is stopped")
 }
 
@@ -282,7 +285,7 @@ func (r reader) sleepsAndWakes() {
 	// Dry runs, since the guard's view of the set may lag.
 	told := func(want string) {
 		for _, sleep := range []string{"kubectl scale lss db --replicas=0", `kubectl patch lss db --type merge -p '{"spec":{"replicas":0}}'`} {
-			lookUntil(r.T, want, r.outcome(sleep+" --dry-run=server"), func(out string) bool {
+			wait.Value(r.T, want, r.outcome(sleep+" --dry-run=server"), func(out string) bool {
 				return strings.HasPrefix(out, failedMark) == (want != "") && strings.Contains(out, want)
 			})
 		}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -15,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 )
 
@@ -70,13 +73,13 @@ func TestTakeOverAndGiveBack(t *testing.T) {
 func (m *mover) startStatefulSet() {
 	m.create(&corev1.Service{}, `{metadata: {name: peers}, spec: {clusterIP: None, selector: {app: db}}}`)
 	m.create(&appsv1.StatefulSet{}, movedStatefulSet)
-	m.until("two pods are ready", func() bool { return m.statefulSet().Status.AvailableReplicas == 2 })
+	wait.For(m, "two pods are ready", func() bool { return m.statefulSet().Status.AvailableReplicas == 2 })
 	m.claimsGoWith(m.statefulSet())
 }
 
 func (m *mover) editStatefulSet(patch string) {
 	require.NoError(m, m.admin.Patch(m.Context(), m.statefulSet(), client.RawPatch(types.MergePatchType, []byte(patch))))
-	m.until("the edit is seen", func() bool { s := m.statefulSet(); return s.Status.ObservedGeneration == s.Generation })
+	wait.For(m, "the edit is seen", func() bool { s := m.statefulSet(); return s.Status.ObservedGeneration == s.Generation })
 }
 
 func (m *mover) refused(args, why string) {
@@ -103,7 +106,7 @@ func (m *mover) followsTheManual() {
 		`{metadata: {name: db}, spec: {minReplicas: 2, maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: db}}}`)
 	before, first, manual := m.uids(), m.statefulSet(), takeOverManual(m.T, "sh")
 	require.Len(m, manual, 2)
-	m.until("a set by hand is refused", func() bool {
+	wait.For(m, "a set by hand is refused", func() bool {
 		err := m.admin.Create(m.Context(), wrap.LiStatefulSet(m.ns, "db").Obj(), client.DryRunAll)
 		return err != nil && strings.Contains(err.Error(), "kubectl assent take-over db")
 	})
@@ -198,7 +201,7 @@ func (m *mover) isDisturbed() {
 	for s := m.statefulSet(); s.UID != "" && s.DeletionTimestamp == nil; s = m.statefulSet() {
 		m.oneWrite(command)
 	}
-	m.until("the StatefulSet is gone", func() bool { return m.statefulSet().UID == "" })
+	wait.For(m, "the StatefulSet is gone", func() bool { return m.statefulSet().UID == "" })
 	m.refused("give-back db", "run kubectl assent take-over db first")
 	m.refused("take-over db --policy etcd", "began with default")
 
@@ -206,7 +209,7 @@ func (m *mover) isDisturbed() {
 	m.claimsGoWith(m.statefulSet())
 	m.refused(command, "was made again")
 	m.run("kubectl delete statefulset db --cascade=orphan --wait=false")
-	m.until("the StatefulSet is gone again", func() bool { return m.statefulSet().UID == "" })
+	wait.For(m, "the StatefulSet is gone again", func() bool { return m.statefulSet().UID == "" })
 
 	require.NoError(m, m.admin.Delete(m.Context(), m.pod("db-1"), client.GracePeriodSeconds(0)))
 	m.run("kubectl-assent " + command + " > db.yaml")
@@ -220,10 +223,10 @@ func (m *mover) isDisturbed() {
 // Pod 2 finds no volume. The indices begin at 1.
 func (m *mover) takesOverAnUnreadyPod() {
 	m.create(&appsv1.StatefulSet{}, movedStatefulSet+"  ordinals: {start: 1}\n")
-	m.until("both pods exist", func() bool { return m.statefulSet().Status.Replicas == 2 })
+	wait.For(m, "both pods exist", func() bool { return m.statefulSet().Status.Replicas == 2 })
 	before := []types.UID{m.pod("db-1").UID, m.pod("db-2").UID}
 	m.run("kubectl-assent take-over db --policy default")
-	m.until("the hard cap counts both", func() bool { s := m.set().Status; return s.EverAvailable == "1-2" && s.AvailableReplicas == 1 })
+	wait.For(m, "the hard cap counts both", func() bool { s := m.set().Status; return s.EverAvailable == "1-2" && s.AvailableReplicas == 1 })
 	m.run("kubectl-assent give-back db")
 	require.EqualValues(m, 2, m.statefulSet().Status.UpdatedReplicas)
 	after := []types.UID{m.pod("db-1").UID, m.pod("db-2").UID}

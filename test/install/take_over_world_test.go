@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -28,6 +30,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap/live"
 )
 
@@ -72,7 +75,7 @@ func newMover(t *testing.T, cp *controlplane.ControlPlane, admin client.Client, 
 	t.Cleanup(server.Close)
 	write(t, m.dir, "kubeconfig", fmt.Sprintf("current-context: c\nclusters: [{name: c, cluster: {server: %q}}]\n"+
 		"contexts: [{name: c, context: {cluster: c, namespace: %s}}]\n", server.URL, m.ns))
-	m.until("a service account", func() bool { return m.get("default", &corev1.ServiceAccount{}) })
+	wait.For(m, "a service account", func() bool { return m.get("default", &corev1.ServiceAccount{}) })
 	return m
 }
 
@@ -168,15 +171,10 @@ func (m *mover) pod(name string) *corev1.Pod {
 	return p
 }
 
-func (m *mover) until(what string, holds func() bool) {
-	m.Helper()
-	require.Eventually(m, holds, 2*step, 4*tick, what)
-}
-
 // stable waits for the set, or for the guard's stand-in.
 func (m *mover) stable() {
 	m.Helper()
-	m.until("the set is stable", func() bool {
+	wait.For(m, "the set is stable", func() bool {
 		s, operations := m.set(), &v1alpha1.OperationList{}
 		require.NoError(m, m.admin.List(m.Context(), operations, client.InNamespace(m.ns)))
 		for _, o := range operations.Items {
@@ -213,7 +211,7 @@ func (m *mover) requireController(kind string) {
 
 func (m *mover) claimsGoWith(owner client.Object) {
 	m.Helper()
-	m.until("the claims have that one owner", func() bool {
+	wait.For(m, "the claims have that one owner", func() bool {
 		c := &corev1.PersistentVolumeClaim{}
 		return m.get("data-db-1", c) && len(c.OwnerReferences) == 1 && c.OwnerReferences[0].UID == owner.GetUID()
 	})
@@ -225,7 +223,7 @@ func (m *mover) rolls(from, to, flags string) {
 	before := m.uids()
 	m.run(fmt.Sprintf("sed 's/image: %s/image: %s/' db.yaml | kubectl apply %s -f -", from, to, flags))
 	for _, name := range []string{"db-0", "db-1"} {
-		m.until(name+" runs "+to, func() bool { c := m.pod(name).Spec.Containers; return len(c) > 0 && c[0].Image == to })
+		wait.For(m, name+" runs "+to, func() bool { c := m.pod(name).Spec.Containers; return len(c) > 0 && c[0].Image == to })
 		require.Equal(m, before["data-"+name], m.uids()["data-"+name])
 	}
 	m.stable()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -13,6 +15,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/proto/telemetry/tracing/tracingtest"
+	"assent.dev/assent/test/wait"
 )
 
 // traced is a tenant whose programs send spans to a receiver.
@@ -91,7 +94,7 @@ func TestOneTraceFollowsAPodFromTheEditToReadyThroughRestartsOfBothPrograms(t *t
 func (u traced) awaitTrace(pod, operation string, want ...string) (spans []tracingtest.Span) {
 	u.Helper()
 	var others []tracingtest.Span
-	lookUntil(u.T, strings.Join(want, ", "), func() string {
+	wait.Value(u.T, strings.Join(want, ", "), func() string {
 		spans, others = nil, nil
 		lines := "\n"
 		for _, s := range u.receiver.Spans() {

@@ -11,11 +11,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
-
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 // asked is the same three questions that the ACM asks a bundle.
@@ -65,17 +63,17 @@ func startOPA(ctx context.Context, root, dir string, facts []byte) (*opa, error)
 		_ = cmd.Process.Kill() //nolint:errcheck // it may have ended
 		<-running.Exited
 	}}
-	if err := wait.PollUntilContextCancel(ctx, 50*time.Millisecond, true, func(context.Context) (bool, error) {
+	if err := wait.Until(ctx, "OPA's server", func(context.Context) error {
 		select {
 		case <-running.Exited:
-			return false, fmt.Errorf("it ended: %w", running.Ended())
+			return wait.Final(fmt.Errorf("it ended: %w", running.Ended()))
 		default:
 		}
 		resp, err := o.client.Get("http://" + address + "/health")
 		if err != nil {
-			return false, nil //nolint:nilerr // not yet
+			return err
 		}
-		return true, resp.Body.Close()
+		return resp.Body.Close()
 	}); err != nil {
 		o.stop()
 		return nil, fmt.Errorf("waiting for opa: %w", err)

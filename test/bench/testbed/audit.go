@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"assent.dev/assent/test/wait"
 )
 
 // auditPolicy has kube-apiserver note each request for objects once, without its body.
@@ -62,23 +64,17 @@ func openAudit(name string) (*audit, error) {
 
 // settle counts the requests since the last read, until none of the users has written for a while.
 func (a *audit) settle(ctx context.Context, users []string) (Requests, error) {
-	all := Requests{}
-	tick := time.NewTicker(quiet / 20)
-	defer tick.Stop()
-	for last := time.Now(); ; {
+	all, last := Requests{}, time.Now()
+	return all, wait.Sparingly(ctx, "the last write of "+strings.Join(users, " and "), func(context.Context) error {
 		written, err := a.read(users, all)
 		if written.After(last) {
 			last = written
 		}
 		if err != nil || time.Since(last) >= quiet {
-			return all, err
+			return wait.Final(err)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return all, fmt.Errorf("waiting until %s write nothing anymore: %w; so far: %s", strings.Join(users, " and "), context.Cause(ctx), all)
-		}
-	}
+		return fmt.Errorf("so far: %s", all)
+	})
 }
 
 // read counts what there is, and returns the time of the users' last write or Event in it.

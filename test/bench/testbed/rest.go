@@ -2,29 +2,25 @@ package testbed
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 )
 
-// Poll asks until nothing is pending. It pauses longer after a slow answer, so that asking takes little from what is measured.
+// Poll waits until pending names nothing. An error ends the wait.
 func Poll(ctx context.Context, pending func(context.Context) (string, error)) error {
-	for {
-		begun := time.Now()
+	return wait.Sparingly(ctx, "the end of the job", func(ctx context.Context) error {
 		what, err := pending(ctx)
 		if err != nil || what == "" {
-			return err
+			return wait.Final(err)
 		}
-		select {
-		case <-time.After(min(5*time.Second, 50*time.Millisecond+5*time.Since(begun))):
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for %s: %w", what, context.Cause(ctx))
-		}
-	}
+		return errors.New("pending is " + what)
+	})
 }
 
 // AwaitRest returns when every status says that the work is done. Statuses follow the pods by some seconds.

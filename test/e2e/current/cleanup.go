@@ -57,7 +57,7 @@ func (d *demo) removeNamespace(ctx context.Context) error {
 func (d *demo) removeVolumes(ctx context.Context) error {
 	volumes := &corev1.PersistentVolumeList{}
 	if err := d.client.List(ctx, volumes); err != nil {
-		return hopelessIfForbidden(err)
+		return finalIfForbidden(err)
 	}
 	var left []error
 	for _, v := range volumes.Items {

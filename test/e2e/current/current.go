@@ -15,12 +15,12 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/test/e2e/stack"
+	"assent.dev/assent/test/wait"
 )
 
 // Options of a demo.
@@ -150,28 +150,14 @@ func (d *demo) explained(ctx context.Context, err error) error {
 	return errors.Join(fmt.Errorf("%w\n%s\n%s", err, objects, events), err1, err2)
 }
 
-// hopeless is an error that waiting does not mend.
-type hopeless struct{ error }
-
-func hopelessIfForbidden(err error) error {
+func finalIfForbidden(err error) error {
 	if apierrors.IsForbidden(err) {
-		return hopeless{err}
+		return wait.Final(err)
 	}
 	return err
 }
 
-// until asks until the answer is nil or hopeless. Any other error says what is still missing.
-func until(ctx context.Context, what string, ask func(context.Context) error) error {
-	var last error
-	err := wait.PollUntilContextTimeout(ctx, 300*time.Millisecond, patience, true, func(limited context.Context) (bool, error) {
-		if err := ask(limited); limited.Err() == nil {
-			last = err
-			return err == nil || errors.As(err, &hopeless{}), nil
-		}
-		return false, nil
-	})
-	if err != nil {
-		return fmt.Errorf("waiting for %s: %w", what, errors.Join(err, last))
-	}
-	return last
+// until waits with the patience that a real cluster needs.
+func until(ctx context.Context, what string, check wait.Check) error {
+	return wait.Within(ctx, patience, what, check)
 }

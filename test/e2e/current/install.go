@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/test/e2e/stack"
+	"assent.dev/assent/test/wait"
 )
 
 // create says whether the object may be the demo's now: after a timeout, the API server may have made it all the same.
@@ -151,7 +152,7 @@ func (d *demo) awaitPods(ctx context.Context, namespace string, count int, done 
 		all := []error{fmt.Errorf("%d of %d are there", len(pods.Items)-len(pending), count)}
 		for _, pod := range pending {
 			if err := imageProblem(&pod); err != nil {
-				return hopeless{fmt.Errorf("%w\n%s", err, advice)}
+				return wait.Final(fmt.Errorf("%w\n%s", err, advice))
 			}
 			all = append(all, fmt.Errorf("%s is %s%s", pod.Name, pod.Status.Phase, unmet(&pod)))
 		}

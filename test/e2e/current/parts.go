@@ -121,7 +121,7 @@ func (s *story) evictLeader(ctx context.Context) error {
 			refusal = err.Error()
 			s.rec.Say("-- the API server answers: %s", refusal)
 		}
-		return hopelessIfForbidden(errors.Join(errors.New("it still runs"), err))
+		return finalIfForbidden(errors.Join(errors.New("it still runs"), err))
 	}); err != nil {
 		return err
 	}

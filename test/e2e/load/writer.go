@@ -4,13 +4,12 @@ package load
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/wait"
+	"assent.dev/assent/test/wait"
 )
 
 // prefix of the keys written; a run writes <prefix><number> = <number>.
@@ -128,15 +127,14 @@ func (w *Writer) Check(ctx context.Context) (Report, error) {
 	r := Report{Acknowledged: len(acked), Unknown: w.refused, LongestGap: w.longest, LongestGapAt: w.longestT}
 	w.mu.Unlock()
 	var found map[string]string
-	var failed error
 	// A connection that breaks meanwhile says nothing of what was kept.
-	err := wait.PollUntilContextTimeout(ctx, time.Second, readWithin, true, func(context.Context) (bool, error) {
+	err := wait.Within(ctx, readWithin, "all writes to be read back", func(context.Context) (err error) {
 		// All that was written takes a while to read, so only ctx bounds that.
-		found, failed = w.store.All(ctx, prefix)
-		return failed == nil, nil
+		found, err = w.store.All(ctx, prefix)
+		return err
 	})
 	if err != nil {
-		return Report{}, errors.Join(err, failed)
+		return Report{}, err
 	}
 	for _, n := range acked {
 		key := fmt.Sprintf("%s%08d", prefix, n)
@@ -149,15 +147,9 @@ func (w *Writer) Check(ctx context.Context) (Report, error) {
 
 // patiently tries to prepare a store until that works. Members that are Ready may not take writes yet.
 func patiently(prepare func(context.Context) error) error {
-	var failed error
-	err := wait.PollUntilContextTimeout(context.Background(), 200*time.Millisecond, 3*time.Minute, true, func(ctx context.Context) (bool, error) {
+	return wait.Until(context.Background(), "the store to take writes", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, readWithin)
 		defer cancel()
-		failed = prepare(ctx)
-		return failed == nil, nil
+		return prepare(ctx)
 	})
-	if err != nil {
-		return errors.Join(err, failed)
-	}
-	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"assent.dev/assent/test/e2e/record"
 	"assent.dev/assent/test/e2e/stack"
 	"assent.dev/assent/test/localnode"
+	"assent.dev/assent/test/wait"
 )
 
 // Options of a run.
@@ -312,7 +313,7 @@ func (r *Run) withoutNode(ctx context.Context, before, node string, look func(co
 	if err := look(ctx); err != nil {
 		return err
 	}
-	if err := holds(ctx, 5*time.Second, func(context.Context) error {
+	if err := wait.Holds(ctx, 5*time.Second, func(context.Context) error {
 		if now := r.rec.Deletions(); now != deletions {
 			return fmt.Errorf("%d pods were stopped while the cluster was not whole", now-deletions)
 		}
@@ -384,7 +385,7 @@ func (r *Run) WithoutACM(ctx context.Context) error {
 	if err := r.killAndReturn(ctx, "etcd-1"); err != nil {
 		return err
 	}
-	if err := holds(ctx, 5*time.Second, func(context.Context) error {
+	if err := wait.Holds(ctx, 5*time.Second, func(context.Context) error {
 		if now := r.rec.Deletions(); now != deletions+1 {
 			return fmt.Errorf("%d pods were stopped while the ACM was away, want only the one killed by hand", now-deletions)
 		}

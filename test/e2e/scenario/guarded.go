@@ -34,12 +34,21 @@ func (d *demo) applyStatefulSet(ctx context.Context) error {
 	return d.show(ctx, "wait", "statefulset", d.app.Name, "--for=jsonpath={.status.readyReplicas}=3", "--timeout=3m")
 }
 
-// GuardedLives are what a labeled StatefulSet goes through. The demo begins with them.
-func (r *Run) GuardedLives() []Life {
+// GuardedRolloutAndDrain are the two parts that every labeled StatefulSet meets.
+func (r *Run) GuardedRolloutAndDrain() []Life {
 	return []Life{
 		{"one label, then an edit: one member at a time, the leader last", r.labelAndEdit, 0},
-		{"a scale-in stops where the majority would be lost", r.guardedScaleIn, 0},
 		{"kubectl drain empties the leader's node", r.guardedDrain, 0},
+	}
+}
+
+// GuardedLives are what a labeled StatefulSet goes through. The demo begins with them.
+func (r *Run) GuardedLives() []Life {
+	short := r.GuardedRolloutAndDrain()
+	return []Life{
+		short[0],
+		{"a scale-in stops where the majority would be lost", r.guardedScaleIn, 0},
+		short[1],
 		{"without an ACM an edit waits, and without the label Kubernetes goes on alone", r.labelOff, 0},
 		{"the take-over and the way back restart no pod", r.thereAndBack, 0},
 	}

@@ -13,6 +13,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/localnode"
+	"assent.dev/assent/test/wait"
 )
 
 // Drain empties the leader's node with nothing but kubectl, and takes it into use again.
@@ -258,7 +259,7 @@ func (r *Run) lose(ctx context.Context, node string) error {
 	if err := machine.ReportLost(ctx); err != nil {
 		return err
 	}
-	if err := holds(ctx, 3*time.Second, func(context.Context) error {
+	if err := wait.Holds(ctx, 3*time.Second, func(context.Context) error {
 		if n, most := len(r.rec.Stops()), r.rec.MostPods(); n > 0 || most > len(before) {
 			return fmt.Errorf("%d pods were stopped and there are %d, though nothing proves that the node is gone", n, most)
 		}

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 )
 
 // Canaries runs two canaries beside the baseline. One that dies comes back as what it was.
@@ -166,7 +167,7 @@ func (r *Run) brokenImage(ctx context.Context, mode v1alpha1.UpdateMode, stops i
 	if err := r.pullFails(ctx, broken.Pod); err != nil {
 		return err
 	}
-	if err := holds(ctx, 3*time.Second, func(context.Context) error {
+	if err := wait.Holds(ctx, 3*time.Second, func(context.Context) error {
 		if n := len(r.rec.Stops()); n != stops {
 			return fmt.Errorf("%d pods were stopped, want %d, for %s", n, stops, broken.Pod)
 		}

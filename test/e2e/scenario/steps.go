@@ -14,52 +14,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 )
 
-// settled only ends a wait that hangs: a whole rolling update of three members takes less on a busy machine.
-const settled = 10 * time.Minute
+// longestPart only ends a wait that hangs: a whole rolling update of three members takes less on a busy machine.
+// A test gives up sooner, when the timeline stands still.
+const longestPart = 10 * time.Minute
 
-// until polls a question about the cluster; its error says what is still missing.
-func until(ctx context.Context, what string, ask func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, settled)
-	defer cancel()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	var missing error
-	for {
-		err := ask(ctx)
-		if err == nil {
-			return nil
-		}
-		if missing == nil || ctx.Err() == nil { // an answer that the limit cut off says nothing
-			missing = err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("waiting %s for %s: %w", settled, what, missing)
-		case <-tick.C:
-		}
-	}
-}
-
-// holds asks again and again for the whole time and ends at the first error.
-func holds(ctx context.Context, duration time.Duration, ask func(context.Context) error) error {
-	end := time.NewTimer(duration)
-	defer end.Stop()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if err := ask(ctx); err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-end.C:
-			return nil
-		case <-tick.C:
-		}
-	}
+// until waits for what may take a whole rollout.
+func until(ctx context.Context, what string, check wait.Check) error {
+	return wait.Within(ctx, longestPart, what, check)
 }
 
 func (d *demo) set(ctx context.Context) (*v1alpha1.LiStatefulSet, error) {

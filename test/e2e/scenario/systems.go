@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 )
 
 // Short picks the parts of a life that `make test` runs: an update, the drain of the leader's node, and a lost node.
@@ -89,7 +90,7 @@ func (r *Run) deferred(ctx context.Context, code string) error {
 	if err != nil {
 		return err
 	}
-	return holds(ctx, 3*time.Second, func(context.Context) error {
+	return wait.Holds(ctx, 3*time.Second, func(context.Context) error {
 		if all := r.rec.Stops(); len(all) > 0 {
 			return fmt.Errorf("%s was stopped, though %s was to hold it up", all[len(all)-1].Pod, code)
 		}

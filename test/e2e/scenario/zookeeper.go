@@ -18,6 +18,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/e2e/load"
 	"assent.dev/assent/test/e2e/record"
+	"assent.dev/assent/test/wait"
 )
 
 // ZooKeeper is config/samples/zookeeper.yaml.
@@ -115,12 +116,12 @@ func (r *Run) SlowMember(ctx context.Context) error {
 		return err
 	}
 	r.rec.Say("-- %s hangs; once that is known, the user edits the template", slow)
-	err := holds(ctx, 3*time.Second, untouched)
+	err := wait.Holds(ctx, 3*time.Second, untouched)
 	if err == nil {
 		err = r.round(ctx, 7)
 	}
 	if err == nil {
-		err = holds(ctx, 8*time.Second, untouched)
+		err = wait.Holds(ctx, 8*time.Second, untouched)
 	}
 	r.rec.Say("-- nobody was touched; %s goes on", slow)
 	if err := errors.Join(err, r.s.Nodes.Signal("default", slow, r.app.Name, syscall.SIGCONT)); err != nil {

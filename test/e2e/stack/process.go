@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 // Process is one program of ours, running on its own.
@@ -112,25 +113,20 @@ func (k *kept) Stop() {
 	}
 }
 
-// await polls ready until it is nil, the process ends or the time is over; the error carries the log's tail.
-func (p *Process) await(ctx context.Context, limit time.Duration, ready func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	var last error
-	for {
-		if last = ready(ctx); last == nil {
-			return nil
-		}
+// await polls ready until it is nil or the process ends; the error carries the log's tail.
+func (p *Process) await(ctx context.Context, ready wait.Check) error {
+	err := wait.Until(ctx, p.name, func(ctx context.Context) error {
 		select {
 		case <-p.running.Exited:
-			return fmt.Errorf("%s ended (%w); its last lines:\n%s", p.name, errors.Join(p.running.Ended(), last), p.tail(20))
-		case <-ctx.Done():
-			return fmt.Errorf("%s is not ready after %s: %w; its last lines:\n%s", p.name, limit, last, p.tail(20))
-		case <-tick.C:
+			return wait.Final(errors.Join(errors.New("it ended"), p.running.Ended()))
+		default:
+			return ready(ctx)
 		}
+	})
+	if err != nil {
+		return fmt.Errorf("%w; its last lines:\n%s", err, p.tail(20))
 	}
+	return nil
 }
 
 func (p *Process) tail(lines int) string {

@@ -35,9 +35,6 @@ import (
 // Namespace of the operator and the ACM.
 const Namespace = "assent-system"
 
-// readyWithin is how long a program may take to be ready: the ACM runs the tests of edited bundles first, perhaps on a busy machine.
-const readyWithin = 3 * time.Minute
-
 // Program is the folder and the file name of one of our programs.
 type Program string
 
@@ -306,7 +303,7 @@ func (s *Stack) StartACM(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.acm.await(ctx, readyWithin, ok("http://"+health+"/readyz"))
+	return s.acm.await(ctx, ok("http://"+health+"/readyz"))
 }
 
 // ACMAddress is where the ACM serves gRPC.
@@ -355,7 +352,7 @@ func (s *Stack) StartOperatorWith(ctx context.Context, flags ...string) error {
 		return err
 	}
 	s.operator = keep(first, start, s.say)
-	return first.await(ctx, readyWithin, ok("http://"+health+"/readyz"))
+	return first.await(ctx, ok("http://"+health+"/readyz"))
 }
 
 // StopOperator ends the operator. Nothing happens when it does not run.
@@ -386,7 +383,7 @@ func (s *Stack) ACM(ctx context.Context, args ...string) (string, error) {
 
 // PolicyInForce waits until the running ACM says that it decides with a bundle's revision, as `acm test` names it.
 func (s *Stack) PolicyInForce(ctx context.Context, revision string) error {
-	return s.acm.await(ctx, readyWithin, func(context.Context) error {
+	return s.acm.await(ctx, func(context.Context) error {
 		text, err := os.ReadFile(s.acm.logFile)
 		if err != nil {
 			return fmt.Errorf("reading the ACM's log: %w", err)

@@ -1,0 +1,99 @@
+// Command gotest is `go test` for the Makefile. It runs one tier's tests, fails a test that hangs, and ends with the
+// failures and a count.
+//
+//	gotest [-tier TAG] PACKAGE... [-- FLAGS OF GO TEST]
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"time"
+)
+
+// options of one run.
+type options struct {
+	// tier is a build tag: only the tests that it adds run. Empty: the tests without a tag.
+	tier            string
+	packages, flags []string
+	// silence is how long a test may go without output and without a subtest's start or end.
+	silence time.Duration
+}
+
+func main() {
+	var o options
+	flag.StringVar(&o.tier, "tier", "", "run only the tests that this build tag adds")
+	flag.DurationVar(&o.silence, "silence", 2*time.Minute, "fail a test that is silent for so long")
+	flag.Parse()
+	o.packages = flag.Args()
+	if i := slices.Index(o.packages, "--"); i >= 0 {
+		o.packages, o.flags = o.packages[:i], o.packages[i+1:]
+	}
+	if err := run(context.Background(), os.Stdout, o); err != nil {
+		fmt.Fprintln(os.Stderr, "gotest:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, out io.Writer, o options) error {
+	// Go's cache of results does not know the binaries and servers that tests start. `make lint` runs vet.
+	args := []string{"test", "-json", "-vet=off", "-count=1"}
+	if o.tier != "" {
+		packages, pattern, err := testsOf(ctx, o.tier, o.packages)
+		if err != nil {
+			return err
+		}
+		args, o.packages = append(args, "-tags", o.tier, "-run", pattern), packages
+	}
+	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, o.packages, o.flags)...)
+	cmd.Stderr = os.Stderr
+	stream, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	r := newReport(out, slices.Contains(o.flags, "-v"))
+	follow(events(stream), r, cmd.Process.Pid, o.silence)
+	r.summarize()
+	if err := cmd.Wait(); err != nil {
+		return fmt.Errorf("go test: %w", err)
+	}
+	if r.passed == 0 {
+		return errors.New("no test ran")
+	}
+	return nil
+}
+
+// follow reports the events until they end, and stops each test binary in which a test has been silent for too long.
+func follow(events <-chan event, r *report, goTest int, silence time.Duration) {
+	// Ticks are counted, not the clock: a machine that was suspended has no hung test.
+	step := min(time.Second, silence/10)
+	tick := time.NewTicker(step)
+	defer tick.Stop()
+	for {
+		select {
+		case e, open := <-events:
+			if !open {
+				return
+			}
+			r.add(e)
+		case <-tick.C:
+			for pkg, binary := range testBinaries(goTest, r.running()) {
+				if binary.compiling {
+					continue
+				}
+				if test, silent := r.age(pkg, step); silent >= silence {
+					r.hung(pkg, test, silent)
+					binary.quit()
+				}
+			}
+		}
+	}
+}
