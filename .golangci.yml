@@ -280,7 +280,7 @@ linters:
         linters: [forbidigo]
         text: (inject a clock|inject randomness)
       # Chance and time enter at the top.
-      - path: ^(operator|operator/cmd/kubectl-assent|acm|policies/reference)/main\.go$
+      - path: ^(operator|operator/cmd/kubectl-assent|acm|policies/reference|config/release/packaging)/main\.go$
         linters: [forbidigo]
         text: (inject a clock|inject randomness|only main exits)
       # The protocol's package comment is in the generated file.

@@ -66,8 +66,8 @@ for_linux = for architecture in $(2); do echo "building $(1)/linux-$$architectur
 # So it compiles no other database's client, optimizes nothing, and collects garbage late.
 demo = GOGC=off GOMEMLIMIT=1536MiB go build -tags etcdonly -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o bin/demo/ ./test/e2e/cmd/demo $(1) && \
 	exec bin/demo/demo
-PACK     = go run -C test/tools/images . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push)
-PACKAGES = go run ./test/packaging/cmd/packaging --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'
+PACK     = go run -C config/release/images . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push)
+PACKAGES = go run ./config/release/packaging --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'
 
 ##@ Start here
 
@@ -139,7 +139,7 @@ servers: ## Install the real databases that tests run, by apt-get, micromamba an
 test-unit: ## Unit and property tests, and the simulated world: no API server (one package more than cores: many only wait for a database)
 	$(call say,unit and property tests)
 	@$(GOTEST) -p $$(($$(nproc) + 1)) -timeout 30m -skip '$(LONG)|FiftyApplicationsWithReloads' $(TESTFLAGS) $$(.ci/packages unit)
-	@cd test/tools/images && go test ./...
+	@cd config/release/images && go test ./...
 	$(call say,the decision and fifty applications under the race detector)
 	@$(GOTEST) -race -timeout 20m -skip AsPlainOPAOnRandomWorlds ./acm/internal/evaluator ./acm/internal/decision ./acm/internal/facts ./acm/internal/decisionlog ./acm/internal/shadow \
 		./acm/internal/engine ./acm/internal/recent ./acm/internal/server ./acm/internal/collect ./acm/internal/collect/ask ./operator/internal/session
@@ -200,7 +200,7 @@ test-release: controlplane ## go install in both ways with the main job, and mak
 	$(call say,programs from go install)
 	@go test -tags release -count=1 -timeout 60m $(TESTFLAGS) ./test/release
 	$(call say,the same release twice)
-	@go test -C test/tools/images -tags release -count=1 -timeout 60m $(TESTFLAGS) .
+	@go test -C config/release/images -tags release -count=1 -timeout 60m $(TESTFLAGS) .
 
 .PHONY: try-charts
 try-charts: controlplane ## Roll and drain the labeled StatefulSet of each rendered Helm chart in a folder, with fake pods (CHARTS=folder)
@@ -210,7 +210,7 @@ try-charts: controlplane ## Roll and drain the labeled StatefulSet of each rende
 .PHONY: test-config
 test-config: controlplane ## Only the manifests: kustomize, CRD rules, and what the granted roles allow
 	$(call say,manifests on the real API server)
-	@go test -timeout 10m $(TESTFLAGS) ./test/install/... ./test/packaging/...
+	@go test -timeout 10m $(TESTFLAGS) ./test/install/... ./config/release/packaging/...
 
 .PHONY: test-e2e
 test-e2e: controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts

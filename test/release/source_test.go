@@ -1,5 +1,5 @@
 // Package release tests that the programs can be installed from outside this folder. `make release` itself is tested
-// in test/tools/images, which has the libraries for images.
+// in config/release/images, which has the libraries for images.
 package release
 
 import (

@@ -81,7 +81,7 @@ func prepare(ctx context.Context, o *Options, terminal string) (path []string, e
 			return nil, err
 		}
 		path = append(path, helm)
-		chart := exec.CommandContext(ctx, "go", "run", "./test/packaging/cmd/packaging",
+		chart := exec.CommandContext(ctx, "go", "run", "./config/release/packaging",
 			"--version=0.0.0", "--repository=assent", "--tag=dev", "--out="+filepath.Join(terminal, "bin", "packages"))
 		chart.Dir = o.Root
 		if said, err := chart.CombinedOutput(); err != nil {

@@ -1,16 +1,17 @@
-package packaging
+package main
 
 import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
-
-	"assent.dev/assent/test/install"
 )
 
 const versionLabel = "app.kubernetes.io/version"
@@ -55,7 +56,30 @@ func (o overlay) build(root string) ([]*object, error) {
 	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), text, 0o600); err != nil {
 		return nil, err
 	}
-	return install.Build(dir)
+	return kustomize(dir)
+}
+
+// kustomize builds a folder. Namespaces and CRDs come first, since kubectl applies a file from top to bottom.
+func kustomize(dir string) ([]*object, error) {
+	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
+	if err != nil {
+		return nil, err
+	}
+	var objects []*object
+	for _, r := range built.Resources() {
+		o := &object{}
+		text, err := r.MarshalJSON() // kustomize's numbers are not those that unstructured objects hold
+		if err == nil {
+			err = o.UnmarshalJSON(text)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", r.CurId(), err)
+		}
+		objects = append(objects, o)
+	}
+	rank := map[string]int{"Namespace": -2, "CustomResourceDefinition": -1}
+	slices.SortStableFunc(objects, func(a, b *object) int { return rank[a.GetKind()] - rank[b.GetKind()] })
+	return objects, nil
 }
 
 // relative is the way between two folders. kustomize refuses an absolute path, and resolves links first.

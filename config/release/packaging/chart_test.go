@@ -1,14 +1,26 @@
-package packaging
+//go:build integration
+
+package main
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"assent.dev/assent/test/servers"
 )
 
 const template = "helm template assent bin/packages/chart --kube-version " + oldestVersion + "-gke.1 "
+
+func (s *shell) withHelm() *shell {
+	dir, err := servers.Dir("helm")
+	require.NoError(s.t, err)
+	s.env[0] = strings.Replace(s.env[0], ":", ":"+filepath.Join(dir, "bin")+":", 1)
+	return s
+}
 
 // rendered is without Helm's own annotation.
 func (s *shell) rendered(flags string) []*object {

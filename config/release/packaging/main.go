@@ -1,16 +1,15 @@
-// Command packaging writes install.yaml, the Helm chart and the OLM bundle into a folder. It runs in the root of the repository.
+// Command packaging writes install.yaml, the Helm chart and the OLM bundle into a folder. All three are made of what
+// kustomize builds from config/, so they cannot differ. It runs in the root of the repository.
 package main
 
 import (
 	"flag"
 	"fmt"
 	"os"
-
-	"assent.dev/assent/test/packaging"
 )
 
 func main() {
-	var o packaging.Options
+	var o Options
 	out := flag.String("out", "bin/packages", "folder in which install.yaml, chart/ and olm/ are replaced")
 	flag.StringVar(&o.Version, "version", "0.0.0", "semantic version of the packages, and the label app.kubernetes.io/version")
 	flag.StringVar(&o.Repository, "repository", "assent", "where the images are: REPOSITORY/<program>:TAG")
@@ -20,9 +19,9 @@ func main() {
 		fmt.Fprintln(os.Stderr, "packaging: takes only flags; name the folder with --out")
 		os.Exit(2)
 	}
-	if err := packaging.Write(".", *out, o); err != nil {
+	if err := Write(".", *out, o); err != nil {
 		fmt.Fprintln(os.Stderr, "packaging:", err)
 		os.Exit(1)
 	}
-	fmt.Printf("Wrote install.yaml, chart/ and olm/ into %s. config/PACKAGES.md says how to install them.\n", *out)
+	fmt.Fprintf(os.Stdout, "Wrote install.yaml, chart/ and olm/ into %s. config/PACKAGES.md says how to install them.\n", *out)
 }

@@ -1,7 +1,8 @@
-package packaging
+//go:build integration
+
+package main
 
 import (
-	"context"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -12,17 +13,16 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 
 	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 // cluster is a shell with an empty cluster. Installations cannot share one: each has to bring the kinds and the guards itself.
@@ -44,21 +44,10 @@ func (s *shell) withCluster() *cluster {
 	return &cluster{shell: s, plane: plane, api: kubernetes.NewForConfigOrDie(plane.Config())}
 }
 
-// await fails with the last reason when check does not pass in time.
-func (c *cluster) await(check func() error) {
-	c.t.Helper()
-	var last error
-	err := wait.PollUntilContextTimeout(c.t.Context(), 250*time.Millisecond, 3*time.Minute, true, func(context.Context) (bool, error) {
-		last = check()
-		return last == nil, nil
-	})
-	require.NoError(c.t, err, "%v", last)
-}
-
 // awaitAllowed and awaitRefused wait, since the API server learns of roles and policies a moment after it stores them.
 func (c *cluster) awaitAllowed(script string) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, script, func() error {
 		_, err := c.run(script)
 		return err
 	})
@@ -66,7 +55,7 @@ func (c *cluster) awaitAllowed(script string) {
 
 func (c *cluster) awaitRefused(script, message string) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, "a refusal", func() error {
 		_, err := c.run(script)
 		if err != nil && strings.Contains(err.Error(), message) {
 			return nil
@@ -79,9 +68,11 @@ func (c *cluster) awaitRefused(script, message string) {
 // default. No kubelet runs, so the ACM is only checked for what it would mount and how it would be reached.
 func (c *cluster) requireWorks(namespace, prefix string) {
 	t, ctx := c.t, c.t.Context()
+	t.Log("checking the installation in", namespace)
 	c.must("kubectl wait --for=condition=Established crd --all --timeout=3m")
 	operator, acm := c.podOf(namespace, prefix+"assent-operator"), c.podOf(namespace, prefix+"assent-acm")
 	log := c.startOperator(operator)
+	t.Log("the operator is started")
 
 	sample, err := filepath.Abs(filepath.Join(root, "config", "samples", "default.yaml"))
 	require.NoError(t, err)
@@ -89,7 +80,7 @@ func (c *cluster) requireWorks(namespace, prefix string) {
 	c.awaitAllowed("kubectl get revisions -o name | grep prometheus")
 
 	// The API server trusts the certificate of the Service that each webhook names.
-	c.await(func() error {
+	wait.NoError(c.t, "trusted webhooks", func() error {
 		hooks, err := c.webhooks(prefix + "assent-operator-webhook")
 		for _, hook := range hooks {
 			err = errors.Join(err, c.reachable(hook.Service.Name, hook.Service.Namespace, hook.CABundle))
@@ -100,7 +91,7 @@ func (c *cluster) requireWorks(namespace, prefix string) {
 	address := fmt.Sprintf("%sassent-acm.%s.svc:50051", prefix, namespace)
 	require.Contains(t, arguments(operator), "--acm=default=dns:///"+address)
 	require.Contains(t, arguments(acm), "--peers="+address)
-	c.await(func() error { return c.mountable(acm) })
+	wait.NoError(c.t, "the volumes of the ACM", func() error { return c.mountable(acm) })
 	secret, err := c.api.CoreV1().Secrets(namespace).Get(ctx, prefix+"assent-acm", metav1.GetOptions{})
 	require.NoError(t, err)
 	require.NoError(t, c.reachable(secret.Name, namespace, secret.Data["ca.crt"]))
@@ -117,7 +108,7 @@ func (c *cluster) requireWorks(namespace, prefix string) {
 
 // podOf waits for a pod of a Deployment. So its account exists, and pod security and the quota admit it.
 func (c *cluster) podOf(namespace, name string) (pod corev1.Pod) {
-	c.await(func() error {
+	wait.NoError(c.t, "a pod of "+name, func() error {
 		d, err := c.api.AppsV1().Deployments(namespace).Get(c.t.Context(), name, metav1.GetOptions{})
 		if err != nil {
 			return err

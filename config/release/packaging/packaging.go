@@ -1,6 +1,4 @@
-// Package packaging writes what people install: one file for kubectl, a Helm chart and an OLM bundle. All three are made
-// of what kustomize builds from config/, so they cannot differ.
-package packaging
+package main
 
 import (
 	"fmt"

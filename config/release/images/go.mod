@@ -1,4 +1,4 @@
-module assent.dev/assent/test/tools/images
+module assent.dev/assent/config/release/images
 
 go 1.26.0
 

@@ -1,4 +1,6 @@
-package packaging
+//go:build integration
+
+package main
 
 import (
 	"os"
@@ -8,6 +10,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+// withRepository commits config/ and bundles/ to a new git repository, and leaves the tree: only $REPO leads to them.
+func (s *shell) withRepository() *shell {
+	repository := filepath.Join(s.t.TempDir(), "assent.git")
+	s.env = append(s.env, "REPO=file://"+repository, "REF=v1.2.3", "GIT_CONFIG_GLOBAL="+os.DevNull)
+	s.must(`export GIT_DIR="${REPO#file://}" GIT_INDEX_FILE="${REPO#file://}/index"; git init -q --bare
+		git --work-tree=. add config bundles
+		git --work-tree=. -c user.name=test -c user.email=test@example.com commit -qm release
+		git tag "$REF"`)
+	s.dir = s.t.TempDir()
+	return s
+}
 
 func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	t.Parallel()
@@ -26,6 +40,7 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	require.NoError(t, err)
 	removal := regexp.MustCompile("(?s)To remove everything.*?```sh\n(.*?)```").FindSubmatch(readme)
 	require.NotNil(t, removal)
+	t.Log("removing everything")
 	c.dir = root
 	c.must("kubectl delete lss --all; kubectl wait namespace assent-system --for=delete --timeout=3m; kubectl apply --server-side -k config/all")
 	c.must(string(removal[1]))

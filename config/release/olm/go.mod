@@ -1,4 +1,4 @@
-module assent.dev/assent/test/tools/olm
+module assent.dev/assent/config/release/olm
 
 go 1.26.3
 

@@ -1,4 +1,4 @@
-package packaging
+package main
 
 import (
 	"bytes"
@@ -7,8 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -16,10 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"assent.dev/assent/test/controlplane"
-	"assent.dev/assent/test/servers"
 )
 
-const root = "../.."
+const root = "../../.."
 
 // release has the options that config/PACKAGES.md shows.
 var release = Options{Version: "1.2.3", Repository: "registry.example.com/assent", Tag: "1.2.3"}
@@ -63,25 +60,6 @@ func (s *shell) withPackages() *shell {
 	return s
 }
 
-func (s *shell) withHelm() *shell {
-	dir, err := servers.Dir("helm")
-	require.NoError(s.t, err)
-	s.env[0] = strings.Replace(s.env[0], ":", ":"+filepath.Join(dir, "bin")+":", 1)
-	return s
-}
-
-// withRepository commits config/ and bundles/ to a new git repository, and leaves the tree: only $REPO leads to them.
-func (s *shell) withRepository() *shell {
-	repository := filepath.Join(s.t.TempDir(), "assent.git")
-	s.env = append(s.env, "REPO=file://"+repository, "REF=v1.2.3", "GIT_CONFIG_GLOBAL="+os.DevNull)
-	s.must(`export GIT_DIR="${REPO#file://}" GIT_INDEX_FILE="${REPO#file://}/index"; git init -q --bare
-		git --work-tree=. add config bundles
-		git --work-tree=. -c user.name=test -c user.email=test@example.com commit -qm release
-		git tag "$REF"`)
-	s.dir = s.t.TempDir()
-	return s
-}
-
 // run returns what the script printed. Its complaints are in the error.
 func (s *shell) run(script string, input ...*object) (string, error) {
 	text, err := documents(input...)
@@ -121,18 +99,4 @@ func (s *shell) objects(script string) []*object {
 			all = append(all, o)
 		}
 	}
-}
-
-// page gives the commands below a heading of config/PACKAGES.md. The caller says how many blocks it runs.
-func page(t *testing.T, heading string, blocks int) []string {
-	text, err := os.ReadFile(filepath.Join(root, "config", "PACKAGES.md"))
-	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	var commands []string
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
-		commands = append(commands, block[1])
-	}
-	require.Len(t, commands, blocks, "blocks of commands below %q", heading)
-	return commands
 }

@@ -1,0 +1,27 @@
+//go:build integration
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// page gives the commands below a heading of config/PACKAGES.md. The caller says how many blocks it runs.
+func page(t *testing.T, heading string, blocks int) []string {
+	text, err := os.ReadFile(filepath.Join(root, "config", "PACKAGES.md"))
+	require.NoError(t, err)
+	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var commands []string
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		commands = append(commands, block[1])
+	}
+	require.Len(t, commands, blocks, "blocks of commands below %q", heading)
+	return commands
+}
