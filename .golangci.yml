@@ -4,6 +4,7 @@ version: "2"
 run:
   relative-path-mode: cfg
   timeout: 20m
+  build-tags: [integration, systems, released, release, charts]
 
 linters:
   default: none
@@ -215,6 +216,9 @@ linters:
       forbid:
         - {pattern: '^time\.(Now|Since|Until|After|AfterFunc|Tick|NewTimer|NewTicker)$', msg: "inject a clock (k8s.io/utils/clock)"}
         - {pattern: '^time\.Sleep$', msg: "wait for an event, or poll with a deadline"}
+        - {pattern: '^require\.(Eventually|Never)', msg: "wait through test/wait"}
+        - {pattern: '^wait\.Poll', pkg: '^k8s\.io/', msg: "wait through test/wait"}
+        - {pattern: '^rapid\.(Make)?Check$', msg: "use property.Check, which is seeded"}
         - {pattern: '^rand\.', pkg: '^(math|crypto)/rand(/v2)?$', msg: "inject randomness"}
         - {pattern: '^uuid\.New', msg: "inject randomness"}
         - {pattern: '^(testing\.)?(T|B|TB|F|common|t|b|tb)\.Skip(f|Now)?$', msg: "a test that cannot run fails"}
@@ -279,6 +283,10 @@ linters:
       - path: (_test\.go$|^test/|test/[a-z]+\.go$)
         linters: [forbidigo]
         text: (inject a clock|inject randomness)
+      # Product code never imports test/wait.
+      - path-except: (_test\.go$|^test/|test/[a-z_]+\.go$)
+        linters: [forbidigo]
+        text: wait through test/wait
       # Chance and time enter at the top.
       - path: ^(operator|operator/cmd/kubectl-assent|acm|policies/reference|config/release/packaging)/main\.go$
         linters: [forbidigo]

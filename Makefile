@@ -1,5 +1,5 @@
 # Everything a developer or a build machine runs. Only Go, git and make have to be there: tools and Kubernetes itself are downloaded
-# or built from Go modules, and cached; and `make test` installs what else it runs, or says what is missing.
+# or built from Go modules, and cached; and the upper tiers of tests install what else they run, or say what is missing.
 
 SHELL := /usr/bin/env bash
 .SHELLFLAGS := -euo pipefail -c
@@ -12,8 +12,9 @@ TOOL     := go tool -modfile=$(CURDIR)/test/tools/go.mod
 BUF      := go tool -modfile=$(CURDIR)/test/tools/buf/go.mod buf
 GOLANGCI := go tool -modfile=$(CURDIR)/test/tools/golangci/go.mod golangci-lint
 OPA      := $(TOOL) opa
-# make lint runs vet.
-GOTEST   := go test -vet=off
+ACTIONLINT := go tool -modfile=$(CURDIR)/test/tools/actionlint/go.mod actionlint
+# go test, but it knows the tiers and fails a test that hangs.
+GOTEST   := go run ./test/cmd/gotest
 SCRATCH  := $(CURDIR)/.tmp
 
 # Compilers, tests and Kubernetes all make much garbage. Collecting it less often, as config/ does, saves time. Benchmarks keep Go's default.
@@ -24,6 +25,7 @@ test-%: export GOGC ?= 400
 TESTFLAGS ?=
 SEEDS     ?= 200
 SEED      ?=
+FIRST_SEED ?= 1
 FUZZTIME  ?= 30s
 SOAK      ?= 5m
 KEEP      ?=
@@ -48,8 +50,13 @@ POLICY_COVERAGE ?= 95
 
 POLICY_TREES := policies $(sort $(dir $(wildcard bundles/*/.manifest)))
 
-# Tests with this word in their names take minutes on real servers: `make e2e` runs them, `make test` does not.
-LONG := WholeLife
+# go test begins packages in this order, and a slow one that began last would run alone. Many mostly wait: hence one more than cores.
+SLOWEST      := ./test/install ./test/e2e ./operator/chain ./test/simulation ./operator
+SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
+
+# What test-all runs: the tiers, and every long target that a document cites as proof.
+ALL := test verify test-integration test-systems e2e race soak fuzz mutate simulate test-seeds test-released test-release test-oldest test-next \
+	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
 
@@ -126,29 +133,53 @@ release: ## Write programs, images, packages, a bill of materials and checksums 
 ##@ Test
 
 .PHONY: test
-test: FUZZTIME = 5s
-test: export ASSENT_SEEDS = 20
-test: export ASSENT_MISFORTUNES = in-turn
-test: servers test-unit fuzz test-policy test-controllers test-e2e ## All tests: unit, property, fuzz, policy, controllers and config on a real API server, a short life of each real system
+test: kubernetes-version test-rego ## The quick tier, without root or system packages: unit and property tests, the simulator, Rego, controllers, a labeled etcd
+	$(call say,Go tests)
+	@$(GOTEST) $(SLOWEST) ./... -- $(SIDE_BY_SIDE) -timeout 20m $(TESTFLAGS)
+	@go test -C config/release/images -vet=off -count=1 -timeout 2m ./...
 
-.PHONY: servers
-servers: ## Install the real databases that tests run, by apt-get, micromamba and Maven; else say which are missing
-	@.ci/install
+.PHONY: test-integration
+test-integration: test-tagged test-race ## Installation, packages, the console, upgrades from released commits, real nodes (as root), and the race detector
+
+.PHONY: test-systems
+test-systems: ## Real databases: their answers against the recordings, their agents, and a short scenario under load (APP as for e2e)
+	$(call say,real servers: $(APP))
+	@.ci/systems short '$(APP)' $(TESTFLAGS)
+
+.PHONY: test-all
+test-all: ## The three tiers, and every long target and benchmark that the documents cite: hours (CHARTS=folder adds try-charts)
+	@failed=; for target in $(ALL); do $(MAKE) --keep-going $$target || failed+=" $$target"; done; \
+		[[ -z $$failed ]] || { echo "FAILED:$$failed" >&2; exit 1; }
+
+##@ Parts of the tiers, and long targets
+
+.PHONY: test-tagged
+test-tagged: integration-tools controlplane ## The tests with the build tag integration
+	$(call say,integration tests)
+	@$(GOTEST) -tier integration ./test/realnode $(SLOWEST) ./... -- -p 2 -timeout 40m $(TESTFLAGS)
+
+.PHONY: test-race
+test-race: integration-tools controlplane ## The quick tests of the operator and the ACM under the race detector
+	$(call say,the operator and the ACM under the race detector)
+	@$(GOTEST) ./operator/chain ./operator/... ./acm/... ./proto/... -- -race -p 2 -timeout 30m $(TESTFLAGS)
 
 .PHONY: test-unit
-test-unit: ## Unit and property tests, and the simulated world: no API server (one package more than cores: many only wait for a database)
+test-unit: ## Unit and property tests, and the simulator: no API server
 	$(call say,unit and property tests)
-	@$(GOTEST) -p $$(($$(nproc) + 1)) -timeout 30m -skip '$(LONG)|FiftyApplicationsWithReloads' $(TESTFLAGS) $$(.ci/packages unit)
-	@cd config/release/images && go test ./...
-	$(call say,the decision and fifty applications under the race detector)
-	@$(GOTEST) -race -timeout 20m -skip AsPlainOPAOnRandomWorlds ./acm/internal/evaluator ./acm/internal/decision ./acm/internal/facts ./acm/internal/decisionlog ./acm/internal/shadow \
-		./acm/internal/engine ./acm/internal/recent ./acm/internal/server ./acm/internal/collect ./acm/internal/collect/ask ./operator/internal/session
-	@$(GOTEST) -race -timeout 20m -run Flat ./acm/internal/whole
+	@$(GOTEST) $$(.ci/packages unit) -- $(SIDE_BY_SIDE) -timeout 20m $(TESTFLAGS)
+
+.PHONY: test-seeds
+test-seeds: export RAPID_SEED = 0
+test-seeds: export RAPID_CHECKS ?= 1000
+test-seeds: ## The property tests and the simulator on new seeds; a failure prints its seed
+	$(call say,property tests on new cases)
+	@go test -vet=off -count=1 -timeout 120m $(TESTFLAGS) $$(git grep -l 'property\.Check(' -- '*_test.go' | xargs dirname | sort -u | sed 's|^|./|')
+	@$(MAKE) simulate FIRST_SEED=$$(date +%s)
 
 .PHONY: race
-race: ## All of the ACM under the race detector, with the real databases: 20 minutes
+race: servers controlplane ## All of the ACM under the race detector, with the real databases
 	$(call say,the whole ACM under the race detector)
-	@go test -race -p 1 -timeout 30m -skip $(LONG) ./acm/...
+	@go test -race -tags integration,systems -p 1 -timeout 30m ./acm/...
 
 .PHONY: fuzz
 fuzz: ## Feed odd requests, bundles, manifests, facts and reasons to the ACM (FUZZTIME=30s for each)
@@ -158,16 +189,18 @@ fuzz: ## Feed odd requests, bundles, manifests, facts and reasons to the ACM (FU
 .PHONY: soak
 soak: ## 50 applications, reloads every second and failing collectors under the race detector: memory and goroutines stay flat (SOAK=5m)
 	$(call say,soaking the ACM for $(SOAK))
-	@ASSENT_SOAK='$(SOAK)' go test -race -count=1 -v -timeout 120m -run Flat ./acm/internal/whole
+	@ASSENT_SOAK='$(SOAK)' go test -race -tags integration -count=1 -v -timeout 120m -run Flat ./acm/internal/whole
 
-.PHONY: test-policy
-test-policy: ## The Rego tests of the library and of every bundle, with coverage, and whether they notice ten changes of each policy
+.PHONY: test-rego
+test-rego: ## The Rego tests of the library and of every bundle, with coverage
 	$(call say,policy tests: $(POLICY_TREES))
 	@mkdir -p $(SCRATCH)
-	@$(OPA) test $(POLICY_TREES) --timeout 1m --fail-on-empty
-	@$(OPA) test $(POLICY_TREES) --timeout 1m --coverage --coverage-runs= --threshold $(POLICY_COVERAGE) > $(SCRATCH)/policy-coverage.json || \
-		{ echo 'policy coverage is below $(POLICY_COVERAGE) %: see $(SCRATCH)/policy-coverage.json'; exit 1; }
+	@$(OPA) test $(POLICY_TREES) --timeout 1m --fail-on-empty --coverage --coverage-runs= --threshold $(POLICY_COVERAGE) > $(SCRATCH)/policy-coverage.json || \
+		{ $(OPA) test $(POLICY_TREES) --timeout 1m; echo 'policy coverage is below $(POLICY_COVERAGE) %: see $(SCRATCH)/policy-coverage.json'; exit 1; }
 	@$(OPA) eval --format raw --input $(SCRATCH)/policy-coverage.json 'sprintf("policy coverage: %.1f %% of the lines", [input.coverage])'
+
+.PHONY: test-policy
+test-policy: test-rego ## The same, and whether the tests notice ten changes of each policy
 	@go run ./test/mutation -sample 10 $(POLICY_TREES)
 
 .PHONY: mutate
@@ -177,9 +210,8 @@ mutate: ## Change every condition of the policies in turn: some Rego test must f
 
 .PHONY: test-controllers
 test-controllers: controlplane ## Controllers, collectors, node agent, CRD rules and manifests on the real API server
-	$(call say,tests on the real API server (two packages at a time: each starts a control plane))
-	@skip=$(LONG); [[ $$(.ci/install --missing) != *helm* ]] || { skip+='|^TestHelm'; echo 'left out, since Helm is missing (make servers): its tests'; }; \
-		$(GOTEST) -p 2 -timeout 40m -skip "$$skip" $(TESTFLAGS) $$(.ci/packages apiserver)
+	$(call say,tests on the real API server)
+	@$(GOTEST) $$(.ci/packages apiserver) -- -p 2 -timeout 20m $(TESTFLAGS)
 
 .PHONY: test-oldest test-next
 test-oldest: export ASSENT_KUBERNETES = oldest
@@ -188,7 +220,7 @@ test-oldest: ## The demo and every operation of a real etcd on the oldest Kubern
 test-next: ## The same on a Kubernetes that is newer than the operator's libraries (building it takes Go 1.27)
 test-oldest test-next: controlplane
 	$(call say,tests on the $(ASSENT_KUBERNETES) Kubernetes)
-	@ASSENT_APP=etcd go test -count=1 -timeout 30m -run 'TheMainJob|Labeled|^Test$(LONG)' $(TESTFLAGS) ./test/e2e
+	@ASSENT_APP=etcd go test -tags integration,systems -count=1 -timeout 30m -run 'TheMainJob|Labeled|^TestWholeLife' $(TESTFLAGS) ./test/e2e
 
 .PHONY: test-released
 test-released: controlplane ## The released operator with today's ACM and the other way round, on a real etcd (not part of test: it builds them from git)
@@ -208,25 +240,24 @@ try-charts: controlplane ## Roll and drain the labeled StatefulSet of each rende
 	@ASSENT_CHARTS='$(abspath $(CHARTS))' go test -tags charts -count=1 -v -run '^TestRenderedCharts' ./test/install
 
 .PHONY: test-config
-test-config: controlplane ## Only the manifests: kustomize, CRD rules, and what the granted roles allow
+test-config: integration-tools controlplane ## Only the manifests: kustomize, CRD rules, and what the granted roles allow
 	$(call say,manifests on the real API server)
-	@go test -timeout 10m $(TESTFLAGS) ./test/install/... ./config/release/packaging/...
+	@go test -tags integration -timeout 20m $(TESTFLAGS) ./test/install/... ./config/release/packaging/...
 
 .PHONY: test-e2e
-test-e2e: controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
+test-e2e: servers controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
-	@without=$$(.ci/install --missing | sed s/helm//); [[ -z $$without ]] || echo "left out, since their servers are missing (make servers): $$without"; \
-		ASSENT_WITHOUT=$$without $(GOTEST) -p 2 -parallel 2 -count=1 -timeout 60m -skip $(LONG) $(TESTFLAGS) $$(.ci/packages e2e)
+	@go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased' $(TESTFLAGS) ./test/e2e
 
 .PHONY: e2e
-e2e: servers controlplane ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, opensearch, patroni, rabbitmq, redis, redis-cluster, zookeeper or all)
+e2e: ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, opensearch, patroni, rabbitmq, redis, redis-cluster, zookeeper or all)
 	$(call say,end to end: $(APP))
-	@.ci/life '$(APP)' $(TESTFLAGS)
+	@.ci/systems whole '$(APP)' $(TESTFLAGS)
 
 .PHONY: simulate
 simulate: ## Random faults, stale reads and answers against the whole chain in memory (SEEDS=1000, or SEED=17 for one)
 	$(call say,simulated world: $(if $(SEED),seed $(SEED),$(SEEDS) seeds))
-	@ASSENT_SEEDS='$(SEEDS)' ASSENT_SEED='$(SEED)' go test -count=1 -timeout 60m $(TESTFLAGS) ./test/simulation/...
+	@ASSENT_MISFORTUNES=all ASSENT_FIRST_SEED='$(FIRST_SEED)' ASSENT_SEEDS='$(SEEDS)' ASSENT_SEED='$(SEED)' go test -count=1 -timeout 60m $(TESTFLAGS) ./test/simulation/...
 
 .PHONY: bench-acm
 bench-acm: ## The ACM beside a plain gRPC call and the stock OPA server, on the same policy and facts: one table
@@ -303,10 +334,11 @@ generate-shipped: ## Test the shipped bundles and note their revisions in the AC
 	@awk '$$2 == "ok," {print $$NF, $$3}' $(SCRATCH)/shipped.txt > acm/internal/cli/shipped.txt
 
 .PHONY: lint
-lint: ## Lint the Go code: import rules, clocks and randomness, errors, documentation
+lint: ## Lint the Go code of all tiers (import rules, clocks and randomness, errors, documentation), and the GitHub workflow
 	$(call say,linting Go (the first run builds the linter and takes minutes))
 	@$(GOLANGCI) run
 	@go build -tags etcdonly ./acm/internal/cli ./test/e2e/scenario
+	@$(ACTIONLINT)
 
 .PHONY: policy-check
 policy-check: ## Check all Rego strictly against the schemas and the allowed built-ins, its format, and that each bundle builds alone
@@ -336,9 +368,21 @@ format: ## Format Go, Rego and the protocol in place
 ##@ Surroundings
 
 .PHONY: controlplane
-controlplane: ## Download or build etcd, Kubernetes and kwok once, and cache them outside the tree (building takes 8 to 18 minutes on two cores)
+controlplane: ## Get etcd, Kubernetes and kwok once, and cache them outside the tree: downloaded, else from conda-forge, else built
 	$(call say,control plane programs (fetched once and then cached))
 	@go run ./test/controlplane/cmd/controlplane build
+
+.PHONY: kubernetes-version
+kubernetes-version: controlplane
+	@go run ./test/controlplane/cmd/controlplane version
+
+.PHONY: integration-tools
+integration-tools:
+	@.ci/install integration
+
+.PHONY: servers
+servers: ## Install all real databases and tools that tests run, by apt-get, micromamba and Maven; else say which are missing
+	@.ci/install all
 
 .PHONY: pictures
 pictures: controlplane ## Make the README's pictures of the console and of kubectl assent again, from the demo's cluster (needs chromium)
