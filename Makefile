@@ -70,8 +70,8 @@ for_linux = for architecture in $(2); do echo "building $(1)/linux-$$architectur
 	CGO_ENABLED=0 GOOS=linux GOARCH=$$architecture GOAMD64=v1 GOARM64=v8.0 \
 	go build -trimpath -ldflags='-w $(call stamp,$(3))' -o $(1)/linux-$$architecture/ $(4); done
 # $(call demo,PACKAGES) builds the demo with these, and runs it. On a fresh machine most of its time is the compiler's.
-# So it compiles no other database's client, optimizes nothing, and collects garbage late.
-demo = GOGC=off GOMEMLIMIT=1536MiB go build -tags etcdonly -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o bin/demo/ ./test/e2e/cmd/demo $(1) && \
+# So it compiles no other database's client and no loader of Go plugins, optimizes nothing, and collects garbage late.
+demo = GOGC=off GOMEMLIMIT=1536MiB go build -tags etcdonly,kustomize_disable_go_plugin_support -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o bin/demo/ ./test/e2e/cmd/demo $(1) && \
 	exec bin/demo/demo
 PACK     = go run -C config/release/images . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push)
 PACKAGES = go run ./config/release/packaging --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'

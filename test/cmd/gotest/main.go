@@ -25,6 +25,9 @@ type options struct {
 	silence time.Duration
 }
 
+// withoutPlugins keeps kustomize from importing package plugin, with which a binary needs the C linker and keeps all its dead code.
+const withoutPlugins = "kustomize_disable_go_plugin_support"
+
 func main() {
 	var o options
 	flag.StringVar(&o.tier, "tier", "", "run only the tests that this build tag adds")
@@ -42,13 +45,13 @@ func main() {
 
 func run(ctx context.Context, out io.Writer, o options) error {
 	// Go's cache of results does not know the binaries and servers that tests start. `make lint` runs vet.
-	args := []string{"test", "-json", "-vet=off", "-count=1"}
+	args := []string{"test", "-json", "-vet=off", "-count=1", "-tags", withoutPlugins + "," + o.tier}
 	if o.tier != "" {
 		packages, pattern, err := testsOf(ctx, o.tier, o.packages)
 		if err != nil {
 			return err
 		}
-		args, o.packages = append(args, "-tags", o.tier, "-run", pattern), packages
+		args, o.packages = append(args, "-run", pattern), packages
 	}
 	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, o.packages, o.flags)...)
 	cmd.Stderr = os.Stderr
