@@ -1,8 +1,10 @@
 package inplace
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -23,8 +25,11 @@ type Record struct {
 
 // Former is what one container was.
 type Former struct {
-	Name  string `json:"name"`
+	Name string `json:"name"`
+	// Image that the running container was started with, as the spec named it.
 	Image string `json:"image,omitempty"`
+	// Between are images that the spec has named since, and that the node may still start.
+	Between []string `json:"between,omitempty"`
 	// Resources, if they change.
 	Resources *corev1.ResourceRequirements `json:"resources,omitempty"`
 	// Running is what the node said of it, if its image changes.
@@ -33,9 +38,45 @@ type Former struct {
 
 // Running names a container that runs, in the words of its runtime.
 type Running struct {
-	ID      string `json:"id,omitempty"`
-	Image   string `json:"image,omitempty"`
-	ImageID string `json:"imageID,omitempty"`
+	ID       string `json:"id,omitempty"`
+	Image    string `json:"image,omitempty"`
+	ImageID  string `json:"imageID,omitempty"`
+	Restarts int32  `json:"restarts,omitempty"`
+}
+
+// noteImage records what the container runs now, before its image changes. The last change may not have reached it.
+func (f *Former) noteImage(pod *corev1.Pod, last *Record, now time.Time) {
+	container, s := containerOf(&pod.Spec, f.Name), statusOf(pod, f.Name)
+	f.Running = &Running{}
+	if s != nil {
+		f.Running = &Running{ID: s.ContainerID, Image: s.Image, ImageID: s.ImageID, Restarts: s.RestartCount}
+	}
+	if container == nil {
+		return
+	}
+	f.Image = container.Image
+	if earlier := last.unfinished(pod, f.Name, now); earlier != nil {
+		f.Between = slices.Clone(earlier.Between)
+		if earlier.Running.is(s) {
+			f.Image = earlier.Image
+		} else if s != nil {
+			f.Image = cmp.Or(earlier.startedBetween(s, container.Image), f.Image)
+		}
+	}
+	// Without a container, the node may be pulling the present image.
+	if (f.Image != container.Image || f.Running.ID == "") && !slices.Contains(f.Between, container.Image) {
+		f.Between = append(f.Between, container.Image)
+	}
+}
+
+// unfinished is the container's entry while its node is behind with its image; else nil.
+func (r *Record) unfinished(pod *corev1.Pod, name string, now time.Time) *Former {
+	if f := r.of(name); f != nil {
+		if why, _ := f.behind(pod, r.At.Time, now); why != "" {
+			return f
+		}
+	}
+	return nil
 }
 
 // recordOf reads the record; nil when there is none, or one that cannot be read.

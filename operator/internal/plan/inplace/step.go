@@ -1,6 +1,7 @@
 package inplace
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -154,11 +155,9 @@ func containerOf(spec *corev1.PodSpec, name string) *corev1.Container {
 }
 
 // recordFor is what the containers that change are now. What a record of the same change says of their resources stays.
+// So does a container that an earlier change has not reached yet: its node will still restart it.
 func recordFor(c Change, from, to *corev1.PodSpec) *Record {
-	before := recordOf(c.Pod)
-	if before == nil || before.Decision != c.Decision {
-		before = &Record{}
-	}
+	last := cmp.Or(recordOf(c.Pod), &Record{})
 	r := &Record{Decision: c.Decision, At: metav1.NewTime(c.Now.Truncate(time.Second))}
 	former := func(name string) *Former {
 		if f := r.of(name); f != nil {
@@ -168,18 +167,17 @@ func recordFor(c Change, from, to *corev1.PodSpec) *Record {
 		return &r.Containers[len(r.Containers)-1]
 	}
 	for _, container := range images(from, to) {
-		f := former(container.Name)
-		if now := containerOf(&c.Pod.Spec, container.Name); now != nil {
-			f.Image = now.Image
-		}
-		f.Running = &Running{}
-		if s := statusOf(c.Pod, container.Name); s != nil {
-			f.Running = &Running{ID: s.ContainerID, Image: s.Image, ImageID: s.ImageID}
+		former(container.Name).noteImage(c.Pod, last, c.Now)
+	}
+	for _, f := range last.Containers {
+		if r.of(f.Name) == nil && last.unfinished(c.Pod, f.Name, c.Now) != nil {
+			f.Resources = nil
+			r.Containers = append(r.Containers, f)
 		}
 	}
 	for _, name := range resizedContainers(from, to) {
 		f := former(name)
-		if old := before.of(name); old != nil && old.Resources != nil {
+		if old := last.of(name); last.Decision == c.Decision && old != nil && old.Resources != nil {
 			f.Resources = old.Resources
 		} else if now := containerOf(&c.Pod.Spec, name); now != nil {
 			f.Resources = now.Resources.DeepCopy()

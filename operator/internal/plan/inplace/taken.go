@@ -2,6 +2,8 @@ package inplace
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -14,6 +16,12 @@ const minRunning = 10 * time.Second
 
 // Behind says what of its last change in place a Pod's node has not carried out; empty when it has. In is when that will be
 // if nothing happens; zero when that is not known.
+//
+// Two rules of the kubelet decide (pkg/kubelet):
+//   - It restarts a container if the spec names another image than the container was started with. It compares only
+//     the newest spec that it has seen (containerChanged and HashContainer).
+//   - It syncs a Pod for one spec at a time, and reports the status before it acts (Kubelet.SyncPod). So a status with the
+//     newest generation shows all that was done for earlier specs, and maybe nothing of what the newest needs.
 func Behind(pod *corev1.Pod, now time.Time) (why string, in time.Duration) {
 	if holds(pod, corev1.PodResizeInProgress) != nil {
 		return "its containers are being resized", 0
@@ -23,22 +31,69 @@ func Behind(pod *corev1.Pod, now time.Time) (why string, in time.Duration) {
 		return "", 0
 	}
 	for i := range r.Containers {
-		f := &r.Containers[i]
-		container := containerOf(&pod.Spec, f.Name)
-		if f.Running == nil || container == nil {
-			continue
-		}
-		s := statusOf(pod, f.Name)
-		if s == nil || !restarted(f.Running, s, container.Image) {
-			return fmt.Sprintf("container %s has not been restarted with image %s", f.Name, container.Image), 0
-		}
-		if left := s.State.Running; left != nil && s.Image != container.Image && s.Image == f.Running.Image && s.ImageID == f.Running.ImageID {
-			if wait := left.StartedAt.Add(minRunning).Sub(now); wait > 0 {
-				return fmt.Sprintf("container %s still shows image %s", f.Name, s.Image), wait
-			}
+		if why, in := r.Containers[i].behind(pod, r.At.Time, now); why != "" {
+			return why, in
 		}
 	}
 	return "", 0
+}
+
+// behind is Behind for the image of one container.
+func (f *Former) behind(pod *corev1.Pod, changed, now time.Time) (why string, in time.Duration) {
+	container, s := containerOf(&pod.Spec, f.Name), statusOf(pod, f.Name)
+	switch {
+	case f.Running == nil || container == nil:
+		return "", 0
+	case f.Running.is(s) && s.State.Running != nil && container.Image == f.Image:
+		return f.takenBack(pod, changed, now)
+	case s == nil || !restarted(f.Running, s, container.Image):
+		return fmt.Sprintf("container %s has not been restarted with image %s", f.Name, container.Image), 0
+	case f.startedBetween(s, container.Image) != "":
+		return fmt.Sprintf("container %s has image %s, and has not been restarted with image %s", f.Name, s.Image, container.Image), 0
+	}
+	old := s.Image != container.Image && s.Image == f.Running.Image && s.ImageID == f.Running.ImageID
+	unclear := len(f.Between) > 0 && !shows(s, container.Image)
+	if s.State.Running != nil && (old || unclear) {
+		if wait := s.State.Running.StartedAt.Add(minRunning).Sub(now); wait > 0 {
+			return fmt.Sprintf("container %s still shows image %s", f.Name, s.Image), wait
+		}
+	}
+	return "", 0
+}
+
+// takenBack is behind for a container that still runs with the image that is wanted again. It needs no restart, but its node
+// may be stopping it for an image in between.
+func (f *Former) takenBack(pod *corev1.Pod, changed, now time.Time) (why string, in time.Duration) {
+	why = fmt.Sprintf("its node may still restart container %s for an image that was taken back", f.Name)
+	if unseen(pod) {
+		return why, 0
+	}
+	// Before Kubernetes 1.34 a Pod does not say which change its node has seen.
+	if len(f.Between) > 0 && pod.Status.ObservedGeneration == 0 {
+		if wait := changed.Add(verdictWithin + gracePeriod(pod)).Sub(now); wait > 0 {
+			return why, wait
+		}
+	}
+	return "", 0
+}
+
+// startedBetween is the image in between that a new container was started with; empty when there is none. A runtime may
+// show an image under any of its names. So after more starts than images in between, the name shown proves nothing.
+func (f *Former) startedBetween(s *corev1.ContainerStatus, wanted string) string {
+	starts := int(s.RestartCount - f.Running.Restarts)
+	if f.Running.ID == "" {
+		starts++ // the first is no restart
+	}
+	i := slices.IndexFunc(f.Between, func(image string) bool { return shows(s, image) })
+	if i < 0 || shows(s, wanted) || starts > len(f.Between) {
+		return ""
+	}
+	return f.Between[i]
+}
+
+// is says whether the status is of this very container.
+func (r *Running) is(s *corev1.ContainerStatus) bool {
+	return s != nil && r.ID != "" && r.ID == s.ContainerID
 }
 
 // restarted says whether the container is another than the one that ran when the image was changed, as far as the runtime
@@ -48,4 +103,15 @@ func restarted(before *Running, now *corev1.ContainerStatus, image string) bool 
 		return now.ContainerID != "" && now.ContainerID != before.ID
 	}
 	return now.ContainerID != "" || now.Image == "" || now.Image == image
+}
+
+// shows says whether the status names the image of a spec. Runtimes write out the default registry, namespace and tag.
+func shows(s *corev1.ContainerStatus, image string) bool {
+	if _, digest, pinned := strings.Cut(image, "@"); pinned {
+		return strings.HasSuffix(s.ImageID, digest) || strings.HasSuffix(s.Image, digest)
+	}
+	short := func(name string) string {
+		return strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(name, "docker.io/"), "library/"), ":latest")
+	}
+	return short(s.Image) == short(image)
 }

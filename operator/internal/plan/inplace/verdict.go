@@ -46,8 +46,7 @@ func verdict(pod *corev1.Pod, now time.Time) Step {
 	case progress != nil && progress.Reason == corev1.PodReasonError:
 		return waitOrRefuse("its node fails to resize the containers: "+said(progress), since(progress), verdictWithin, now)
 	case progress != nil:
-		ends := time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) * time.Second
-		return waitOrRefuse("its containers are being resized", since(progress), carriedOutWithin+ends, now)
+		return waitOrRefuse("its containers are being resized", since(progress), carriedOutWithin+gracePeriod(pod), now)
 	case !told(pod):
 		// Before Kubernetes 1.34 a Pod does not say which change its node has seen.
 		if s := waitOrRefuse(silent, Since(pod), verdictWithin, now); s.Kind == Wait {
@@ -55,6 +54,11 @@ func verdict(pod *corev1.Pod, now time.Time) Step {
 		}
 	}
 	return Step{}
+}
+
+// gracePeriod is how long a container may take to end.
+func gracePeriod(pod *corev1.Pod) time.Duration {
+	return time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) * time.Second
 }
 
 func said(c *corev1.PodCondition) string { return fmt.Sprintf("%s: %s", c.Reason, c.Message) }
