@@ -39,6 +39,9 @@ func Possible(from, to runtime.RawExtension) (ok bool, why string) {
 	if path := cmp.Or(difference("", fixed[0], fixed[1]), unknown.Difference(fields[0], fields[1])); path != "" {
 		return false, path + " differs"
 	}
+	if why := restartsTwice(&typed[0].Spec, &typed[1].Spec, images(&typed[0].Spec, &typed[1].Spec)); why != "" {
+		return false, why
+	}
 	return resizePossible(&typed[0].Spec, &typed[1].Spec)
 }
 

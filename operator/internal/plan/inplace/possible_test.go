@@ -1,6 +1,7 @@
 package inplace
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -69,5 +70,40 @@ func TestOnlyImagesCPUMemoryLabelsAndAnnotationsChangeInPlace(t *testing.T) {
 		if back, _ := Possible(raw(c.to), raw(c.from)); ok && name != "a limit is dropped" {
 			require.True(t, back, "%s: what can change can change back", name)
 		}
+	}
+}
+
+func TestPossible(t *testing.T) {
+	type container struct{ image, cpu, memory string }
+	template := func(restartsFor string, main, side container) runtime.RawExtension {
+		fields := func(c container) string {
+			return fmt.Sprintf(`"image":%q,"resources":{"requests":{"cpu":%q},"limits":{"memory":%q}},
+				"resizePolicy":[{"resourceName":%q,"restartPolicy":"RestartContainer"}]`, c.image, c.cpu, c.memory, restartsFor)
+		}
+		return raw(fmt.Sprintf(`{"spec":{"containers":[{"name":"main",%s}],"initContainers":[{"name":"side","restartPolicy":"Always",%s}]}}`,
+			fields(main), fields(side)))
+	}
+	old := container{"a:1", "1", "1Gi"}
+	for name, c := range map[string]struct {
+		restartsFor string
+		main, side  container
+		why         string
+	}{
+		"image and memory that restarts": {"memory", container{"a:2", "1", "2Gi"}, old,
+			"container main would restart twice: for its image, and for its memory (resizePolicy)"},
+		"image and cpu that restarts": {"cpu", container{"a:2", "2", "1Gi"}, old,
+			"container main would restart twice: for its image, and for its cpu (resizePolicy)"},
+		"image and memory of a sidecar": {"memory", old, container{"a:2", "1", "2Gi"},
+			"container side would restart twice: for its image, and for its memory (resizePolicy)"},
+		"image and cpu that does not restart":      {"memory", container{"a:2", "2", "1Gi"}, old, ""},
+		"image and the same memory in other units": {"memory", container{"a:2", "1", "1024Mi"}, old, ""},
+		"memory alone": {"memory", container{"a:1", "1", "2Gi"}, old, ""},
+		"image of one container, memory of the other": {"memory", container{"a:2", "1", "1Gi"}, container{"a:1", "1", "2Gi"}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ok, why := Possible(template(c.restartsFor, old, old), template(c.restartsFor, c.main, c.side))
+			require.Equal(t, c.why, why)
+			require.Equal(t, c.why == "", ok)
+		})
 	}
 }

@@ -26,6 +26,28 @@ func resizePossible(from, to *corev1.PodSpec) (bool, string) {
 	return true, ""
 }
 
+// restartsTwice says which container would restart for its resize, and again for its new image; empty when none would.
+//
+// No request changes both: only the subresource resize changes resources, and it drops all other changes (podResizeStrategy
+// in pkg/registry/core/pod). The kubelet acts on each request, and restarts for a changed request or limit of a resource whose
+// resizePolicy is RestartContainer (computePodResizeAction). So only a new Pod gets both with one restart.
+func restartsTwice(from, to *corev1.PodSpec, newImages []corev1.Container) string {
+	for i := range newImages {
+		old, wanted := containerOf(from, newImages[i].Name), containerOf(to, newImages[i].Name)
+		if old == nil || wanted == nil {
+			continue
+		}
+		a, b := effective(&old.Resources), effective(&wanted.Resources)
+		for _, policy := range wanted.ResizePolicy {
+			r := policy.ResourceName
+			if policy.RestartPolicy == corev1.RestartContainer && (!same(a.Requests, b.Requests, r) || !same(a.Limits, b.Limits, r)) {
+				return fmt.Sprintf("container %s would restart twice: for its image, and for its %s (resizePolicy)", wanted.Name, r)
+			}
+		}
+	}
+	return ""
+}
+
 func takenAway(from, to *corev1.Container) string {
 	a, b := effective(&from.Resources), effective(&to.Resources)
 	for _, r := range resizable {

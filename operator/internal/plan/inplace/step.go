@@ -71,6 +71,10 @@ func Next(c Change) (Step, error) {
 	next := c.Pod.DeepCopy()
 	resized := resize(next, &from.Spec, &to.Spec, admitted)
 	begun := Begun(c.Pod, c.Decision)
+	// Possible has seen only the templates. Admission may have added a resizePolicy, or derived a limit.
+	if why := restartsTwice(&c.Pod.Spec, &next.Spec, images(&from.Spec, &to.Spec)); why != "" {
+		return Step{Kind: Refuse, Why: why}, nil
+	}
 	switch {
 	case resized && begun:
 		return Step{Kind: Resize, Pod: next}, nil

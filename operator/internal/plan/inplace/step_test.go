@@ -224,3 +224,12 @@ func podOf(t require.TestingT, template string) *corev1.Pod {
 	require.NoError(t, json.Unmarshal([]byte(template), &decoded))
 	return &corev1.Pod{ObjectMeta: decoded.ObjectMeta, Spec: decoded.Spec}
 }
+
+func TestNext(t *testing.T) {
+	t.Run("a resizePolicy from admission refuses image and resize before anything changes", func(t *testing.T) {
+		pod := running()
+		pod.Spec.Containers[0].ResizePolicy = []corev1.ContainerResizePolicy{{ResourceName: corev1.ResourceCPU, RestartPolicy: corev1.RestartContainer}}
+		require.Equal(t, Step{Kind: Refuse, Why: "container main would restart twice: for its image, and for its cpu (resizePolicy)"}, next(t, pod, large))
+		require.Equal(t, Finish, next(t, pod, newImage).Kind)
+	})
+}
