@@ -67,7 +67,7 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	if err != nil {
 		return fmt.Errorf("adding the certificates: %w", err)
 	}
-	connections, closeAll, err := acm.Dial(addresses, security, log.WithName("acm"))
+	connections, closeAll, err := acm.Dial(addresses, security, clock.RealClock{}, log.WithName("acm"))
 	if err != nil {
 		return err
 	}

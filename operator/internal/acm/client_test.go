@@ -98,7 +98,7 @@ func newClientWith(t *testing.T, address string, c clock.WithTicker, files Files
 	t.Helper()
 	m, err := metrics.New(nil)
 	require.NoError(t, err)
-	connections, closeAll, err := Dial(map[string]string{"default": address}, Security{Files: files}, testr.New(t))
+	connections, closeAll, err := Dial(map[string]string{"default": address}, Security{Files: files}, c, testr.New(t))
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(func() {

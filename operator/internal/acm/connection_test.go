@@ -210,6 +210,8 @@ func TestGR03_BothSidesFindAHalfOpenConnectionWithinHalfAMinute(t *testing.T) {
 type names struct {
 	net.PacketConn
 	addresses atomic.Pointer[[]string]
+	// code is the answer while there is no address.
+	code atomic.Uint32
 }
 
 func newNames(t *testing.T) *names {
@@ -240,8 +242,12 @@ func (n *names) answer() {
 			continue
 		}
 		m.Response, m.Authoritative, m.Additionals = true, true, nil
+		addresses := *n.addresses.Load()
+		if len(addresses) == 0 {
+			m.RCode = dnsmessage.RCode(n.code.Load())
+		}
 		if q := m.Questions[0]; q.Type == dnsmessage.TypeA {
-			for _, a := range *n.addresses.Load() {
+			for _, a := range addresses {
 				m.Answers = append(m.Answers, dnsmessage.Resource{
 					Header: dnsmessage.ResourceHeader{Name: q.Name, Type: q.Type, Class: q.Class}, Body: &dnsmessage.AResource{A: [4]byte(net.ParseIP(a).To4())},
 				})

@@ -8,14 +8,14 @@ import (
 	"net"
 	"path"
 	"slices"
-	"time"
 
 	"github.com/go-logr/logr"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/resolver/dns"
+	"k8s.io/utils/clock"
 
+	"assent.dev/assent/operator/internal/acm/resolve"
 	"assent.dev/assent/proto/acm/transport"
 )
 
@@ -24,10 +24,6 @@ type Connections map[string]grpc.ClientConnInterface
 
 // Files are the operator's certificate, its key and the authorities of the ACMs' certificates.
 type Files = transport.Files
-
-// Replicas that are replaced one after another are all gone before gRPC would look their names up again by itself. It wants
-// to be told before the first connection.
-func init() { dns.SetMinResolutionInterval(time.Second) }
 
 // Security says how connections are encrypted. Files go first, and count for every ACM. Without either a connection is plain.
 type Security struct {
@@ -39,13 +35,13 @@ type Security struct {
 
 // Dial opens connections to the ACMs, by name. Nothing is sent before the first question. Names are looked up again when
 // a connection ends, so that replicas can come and go.
-func Dial(addresses map[string]string, security Security, log logr.Logger) (Connections, func() error, error) {
+func Dial(addresses map[string]string, security Security, c clock.Clock, log logr.Logger) (Connections, func() error, error) {
 	connections := Connections{}
 	var open []*grpc.ClientConn
 	closeAll := func() error {
 		var errs []error
-		for _, c := range open {
-			errs = append(errs, c.Close())
+		for _, conn := range open {
+			errs = append(errs, conn.Close())
 		}
 		return errors.Join(errs...)
 	}
@@ -54,7 +50,7 @@ func Dial(addresses map[string]string, security Security, log logr.Logger) (Conn
 		if err != nil {
 			return nil, nil, errors.Join(err, closeAll())
 		}
-		conn, err := grpc.NewClient(address, append(transport.DialOptions(), grpc.WithTransportCredentials(shown))...)
+		conn, err := grpc.NewClient(address, append(transport.DialOptions(), grpc.WithTransportCredentials(shown), resolve.WithoutBackoff(c))...)
 		if err != nil {
 			return nil, nil, errors.Join(fmt.Errorf("opening a connection to ACM %q at %s: %w", name, address, err), closeAll())
 		}

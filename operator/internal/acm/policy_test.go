@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"k8s.io/utils/clock"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
@@ -50,7 +51,7 @@ func TestAPolicyIsAtFaultOnlyWhenTheReplicaThatDecidesSaysSo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &previewing{codes: c.codes}
-			connections, closeAll, err := Dial(map[string]string{"default": serve(t, s)}, Security{}, testr.New(t))
+			connections, closeAll, err := Dial(map[string]string{"default": serve(t, s)}, Security{}, clock.RealClock{}, testr.New(t))
 			require.NoError(t, err)
 			defer func() { require.NoError(t, closeAll()) }()
 			p := Policies{Cluster: "c", Connections: connections}
@@ -75,7 +76,7 @@ func TestAPolicyIsMissingOnlyWhenAnACMSaysSo(t *testing.T) {
 		"the ACM has no previews":   {&previewing{err: status.Error(codes.Unimplemented, "")}, found},
 		"the ACM still loads":       {&previewing{err: status.Error(codes.Unavailable, "bundles and caches are not loaded yet")}, question.PolicyLookup{}},
 	} {
-		connections, closeAll, err := Dial(map[string]string{"default": serve(t, c.acm)}, Security{}, testr.New(t))
+		connections, closeAll, err := Dial(map[string]string{"default": serve(t, c.acm)}, Security{}, clock.RealClock{}, testr.New(t))
 		require.NoError(t, err)
 		require.Equal(t, c.want, Policies{Connections: connections}.Find(t.Context(), &v1alpha1.LiStatefulSet{}), name)
 		require.NoError(t, closeAll())

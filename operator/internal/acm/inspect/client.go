@@ -18,8 +18,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/acm/resolve"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -61,7 +63,7 @@ func Open(o Options, cluster *rest.Config) (*Client, error) {
 	}
 	c, target := &Client{o: o}, o.Address
 	// The operator's pace of reconnecting would send two port-forwards a second to the API server.
-	options := append(transport.DialOptions(), grpc.WithTransportCredentials(shown), grpc.WithConnectParams(grpc.ConnectParams{
+	options := append(transport.DialOptions(), grpc.WithTransportCredentials(shown), resolve.WithoutBackoff(clock.RealClock{}), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 2, MaxDelay: 10 * time.Second}, MinConnectTimeout: o.Timeout,
 	}))
 	if o.Address == "" {

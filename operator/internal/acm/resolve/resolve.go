@@ -1,0 +1,107 @@
+// Package resolve finds an ACM soon after its name resolves again.
+//
+// A headless Service without a ready Pod has no name. After such a lookup, or a failed one, gRPC's DNS resolver backs off for up to
+// two minutes, and ignores ResolveNow meanwhile (dnsResolver.watcher in grpc-go's internal/resolver/dns). No option changes that.
+// But a new resolver looks up at once, so this package replaces one that has failed.
+package resolve
+
+import (
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/resolver"
+	"google.golang.org/grpc/resolver/dns"
+	"k8s.io/utils/clock"
+)
+
+// Interval is the pause between two lookups of a name, also after a failure.
+const Interval = time.Second
+
+// Replicas that are replaced one after another are all gone before gRPC would look their names up again by itself. It wants
+// to be told before the first connection.
+func init() { dns.SetMinResolutionInterval(Interval) }
+
+// WithoutBackoff applies to targets with the scheme dns, and to those without a scheme.
+func WithoutBackoff(c clock.Clock) grpc.DialOption {
+	return grpc.WithResolvers(builder{resolver.Get("dns"), c})
+}
+
+type builder struct {
+	resolver.Builder
+	clock clock.Clock
+}
+
+// Build starts gRPC's resolver, and what replaces it.
+func (b builder) Build(target resolver.Target, conn resolver.ClientConn, o resolver.BuildOptions) (resolver.Resolver, error) {
+	r := &replacing{ClientConn: conn, failed: make(chan struct{}, 1), again: make(chan struct{}, 1), closed: make(chan struct{})}
+	build := func() (resolver.Resolver, error) { return b.Builder.Build(target, r, o) }
+	first, err := build()
+	if err != nil {
+		return nil, err
+	}
+	r.running.Go(func() { r.run(first, build, b.clock) })
+	return r, nil
+}
+
+// replacing stands between the connection and gRPC's resolver, and hears of each failure.
+type replacing struct {
+	resolver.ClientConn
+	failed, again, closed chan struct{}
+	running               sync.WaitGroup
+}
+
+func (r *replacing) run(current resolver.Resolver, build func() (resolver.Resolver, error), c clock.Clock) {
+	defer func() { current.Close() }()
+	for {
+		select {
+		case <-r.closed:
+			return
+		case <-r.again:
+			current.ResolveNow(resolver.ResolveNowOptions{})
+		case <-r.failed:
+			current.Close()
+			select {
+			case <-r.closed:
+				return
+			case <-c.After(Interval):
+			}
+			if next, err := build(); err != nil {
+				r.ReportError(err)
+			} else {
+				current = next
+			}
+		}
+	}
+}
+
+// UpdateState passes addresses on. A name that does not exist comes as no addresses, which the balancer refuses.
+func (r *replacing) UpdateState(s resolver.State) error {
+	err := r.ClientConn.UpdateState(s)
+	if err != nil {
+		signal(r.failed)
+	}
+	return err
+}
+
+// ReportError passes on a lookup that got no answer.
+func (r *replacing) ReportError(err error) {
+	r.ClientConn.ReportError(err)
+	signal(r.failed)
+}
+
+// ResolveNow asks for another lookup.
+func (r *replacing) ResolveNow(resolver.ResolveNowOptions) { signal(r.again) }
+
+// Close ends all lookups.
+func (r *replacing) Close() {
+	close(r.closed)
+	r.running.Wait()
+}
+
+func signal(to chan<- struct{}) {
+	select {
+	case to <- struct{}{}:
+	default:
+	}
+}
