@@ -52,7 +52,7 @@ func toLayout(in Input, s desired) layout {
 // wanted of all below top, the end of the indices in use: they go first and come back first.
 //
 // top matters only if scaleIn names indices. Writing the result may lower top, but never below the end of the result.
-// So planning again gives the same indices, also after a crash between two blocks.
+// So planning again gives the same indices. The order of the writes keeps that true after a crash between two blocks: see anchor.
 func wantedIndices(set *v1alpha1.LiStatefulSet, top int32) []int32 {
 	n := int(Replicas(set))
 	reserved, named := indexSet(set.Spec.ReservedIndices), map[int32]bool{}
@@ -78,6 +78,17 @@ func wantedIndices(set *v1alpha1.LiStatefulSet, top int32) []int32 {
 	}
 	slices.Sort(wanted)
 	return wanted
+}
+
+// anchor is the block that has to be written before all others, if there is one: that of the highest wanted index, while
+// this index is not Present and a higher one leaves. A crash after the higher one's write would leave top too low, and
+// an index that scaleIn names would stay in its place.
+func anchor(in Input, s desired, l layout) (block int32, found bool) {
+	if in.Set.Spec.ScaleIn == nil || len(in.Set.Spec.ScaleIn.Indices) == 0 || len(l.wanted) == 0 {
+		return 0, false
+	}
+	highest := l.wanted[len(l.wanted)-1]
+	return highest / v1alpha1.BlockSize, s.before[highest].Presence != v1alpha1.Present && highest < s.top(in.Resting)
 }
 
 // leaving keeps reserved indices that serve until those in their place have been available once. Those below

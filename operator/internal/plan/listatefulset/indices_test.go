@@ -1,6 +1,7 @@
 package listatefulset
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -123,4 +124,18 @@ func TestAPodThatIsWantedAgainBeforeItWentIsNotRestarted(t *testing.T) {
 	require.Equal(t, []string{"mon", ""}, w.restarts())
 	w.store(Make(w.replicas(2).Input))
 	require.Equal(t, []string{"mon", "mon"}, w.restarts())
+}
+
+func TestAnchor(t *testing.T) {
+	for name, lost := range map[string]int32{"no block is lost": -1, "the lower block is lost": 0, "the higher block is lost": 1} {
+		t.Run("an index comes while a higher block empties and "+name, func(t *testing.T) {
+			w := set("db", 256, "a").reserve(255).settle().reserve().removeFirst(0, 1, 2).replicas(253)
+			w.Indexes = slices.DeleteFunc(w.Indexes, func(x v1alpha1.PodIndex) bool { return x.Spec.Block == lost })
+			require.Equal(t, "3-255", requireSameAfterEachCrash(t, w).present())
+		})
+	}
+	t.Run("a plain scale-in writes the highest block first", func(t *testing.T) {
+		updates := Make(set("db", 257, "a").settle().removeFirst(0).replicas(253).Input).IndexChanges.Update
+		require.Equal(t, []int32{1, 0}, []int32{updates[0].Spec.Block, updates[1].Spec.Block})
+	})
 }

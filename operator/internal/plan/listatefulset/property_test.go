@@ -153,18 +153,40 @@ func TestACrashBetweenTwoBlocksLeadsToTheSameDesiredState(t *testing.T) {
 		c.edit(t)
 		c.settle(t)
 		c.edit(t)
-		whole := &world{c.w.Input}
-		whole.Indexes, whole.Revisions = slices.Clone(whole.Indexes), slices.Clone(whole.Revisions)
-		p := Make(c.w.Input)
-		whole.store(p)
-		done := rapid.IntRange(0, len(p.IndexChanges.Create)+len(p.IndexChanges.Update)).Draw(t, "written")
-		created := min(done, len(p.IndexChanges.Create))
-		p.IndexChanges = IndexChanges{Create: p.IndexChanges.Create[:created], Update: p.IndexChanges.Update[:done-created]}
-		p.Status, p.Unused = c.w.Set.Status, nil
-		c.w.store(p)
-		c.carryOut(t)
-		require.Equal(t, whole.lines(), c.w.lines())
+		if lost := rapid.IntRange(0, 5).Draw(t, "lost block"); lost < len(c.w.Indexes) {
+			c.w.Indexes = slices.Delete(c.w.Indexes, lost, lost+1)
+		}
+		requireSameAfterEachCrash(t, c.w)
 	})
+}
+
+// requireSameAfterEachCrash crashes after each write of a PodIndex in turn. It returns the fixture without a crash.
+func requireSameAfterEachCrash(t require.TestingT, w *world) *world {
+	after := func(p Plan) *world {
+		next := &world{w.Input}
+		next.Indexes, next.Revisions = slices.Clone(w.Indexes), slices.Clone(w.Revisions)
+		return next.store(p)
+	}
+	p := Make(w.Input)
+	creates, updates := p.IndexChanges.Create, p.IndexChanges.Update
+	whole := after(p).withLostBlocks()
+	p.Status, p.Unused = w.Set.Status, nil
+	for done := range len(creates) + len(updates) + 1 {
+		created := min(done, len(creates))
+		p.IndexChanges = IndexChanges{Create: creates[:created], Update: updates[:done-created]}
+		crashed := after(p)
+		require.Equal(t, whole.lines(), crashed.store(Make(crashed.Input)).withLostBlocks().lines(), "after %d writes", done)
+	}
+	return whole
+}
+
+// withLostBlocks plans once more if a StatefulPod has no PodIndex: a lost block may wait for one plan.
+func (w *world) withLostBlocks() *world {
+	blocks := readDesired(w.Input).blocks
+	if slices.ContainsFunc(w.StatefulPods, func(s v1alpha1.StatefulPod) bool { return blocks[s.Spec.Index/v1alpha1.BlockSize] == nil }) {
+		w.store(Make(w.Input))
+	}
+	return w
 }
 
 // lines tells all that is desired.

@@ -10,8 +10,9 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// IndexChanges is what changes in the set's blocks. Both lists go from the highest block down, so that a shrinking set
-// is never seen with a low index absent and a higher one still wanted.
+// IndexChanges is what changes in the set's blocks, in the order of the writes: Create, then Update. Both lists go from the
+// highest block down, so that a shrinking set is never seen with a low index absent and a higher one still wanted. Only
+// the anchor goes ahead.
 type IndexChanges struct {
 	Create []v1alpha1.PodIndex
 	Update []v1alpha1.PodIndex
@@ -73,7 +74,13 @@ func toPodIndexes(in Input, s desired, l layout, r revisions) IndexChanges {
 		next[i/v1alpha1.BlockSize] = append(next[i/v1alpha1.BlockSize], desiredIndex(i, s, l, r))
 	}
 	var out IndexChanges
-	for _, block := range s.highestFirst(next) {
+	blocks := s.highestFirst(next)
+	if first, found := anchor(in, s, l); found {
+		// A lost block above it would be created before the anchor is updated. It waits for the next plan.
+		blocks = slices.DeleteFunc(blocks, func(b int32) bool { return b == first || b > first && s.blocks[b] == nil && s.blocks[first] != nil })
+		blocks = slices.Insert(blocks, 0, first)
+	}
+	for _, block := range blocks {
 		old, indices := s.blocks[block], next[block]
 		switch {
 		case in.rests(block):
