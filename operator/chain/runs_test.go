@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
@@ -385,14 +386,40 @@ func TestDeletingASetKeepsItsClaimsAndAsksNobody(t *testing.T) {
 }
 
 func TestInANamespaceThatIsBeingDeletedNothingIsMadeAgain(t *testing.T) {
-	w := newWorld(t, kubernetesControllers)
-	w.accounts()
-	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2))
-	w.rest()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: w.ns}}
-	require.NoError(t, w.Delete(t.Context(), ns))
-	w.eventually("the end of the namespace", func() bool {
-		return apierrors.IsNotFound(w.Get(t.Context(), client.ObjectKeyFromObject(ns), ns))
+	t.Parallel()
+	// terminate deletes the namespace. The API server refuses creates in it from then on (its admission plugin NamespaceLifecycle).
+	terminate := func(w *world) *corev1.Namespace {
+		w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2))
+		w.rest()
+		require.Contains(w, w.created, "*v1.Pod db-0")
+		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: w.ns}}
+		require.NoError(w, w.Delete(w.Context(), ns))
+		w.created = nil
+		clear(w.refusedCreates)
+		return ns
+	}
+	t.Run("a refused create is not retried and not reported", func(t *testing.T) {
+		w := newWorld(t, controlplane.Options{}) // without the namespace controller, which would delete the set at any moment
+		terminate(w)
+		w.kill("db-0")
+		w.until("a create of the lost Pod", func() bool { return w.refusedCreates["*v1.Pod db-0"] != nil })
+		require.True(t, apierrors.HasStatusCause(w.refusedCreates["*v1.Pod db-0"], corev1.NamespaceTerminatingCause))
+		link := w.links[slices.IndexFunc(w.links, func(l Link) bool { return l.Name == "statefulpod" })]
+		result, err := link.Reconcile(t.Context(), reconcile.Request{NamespacedName: client.ObjectKey{Namespace: w.ns, Name: "db-0"}})
+		require.NoError(t, err)
+		require.Zero(t, result, "no retry is planned")
+		require.NotContains(t, w.statefulPod("db-0").Status.Message, "refuses")
+		require.Empty(t, w.created)
+	})
+	t.Run("the namespace ends", func(t *testing.T) {
+		w := newWorld(t, kubernetesControllers)
+		w.accounts()
+		ns := terminate(w)
+		w.eventually("the end of the namespace", func() bool {
+			return apierrors.IsNotFound(w.Get(t.Context(), client.ObjectKeyFromObject(ns), ns))
+		})
+		require.Empty(t, w.created)
+		require.Empty(t, w.objects())
 	})
 }
 

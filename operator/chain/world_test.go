@@ -24,6 +24,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/simulation/apiserver"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -60,6 +61,9 @@ type world struct {
 	events events.EventRecorder
 	// deleted are the Pods that the operator deleted, by name and revision.
 	deleted []string
+	// created are the objects that the operator created, and refusedCreates the errors of its other creates, by type and name.
+	created        []string
+	refusedCreates map[string]error
 	// reads counts the live reads by type.
 	reads map[string]int
 }
@@ -86,7 +90,7 @@ func schemeOf(t testing.TB) *runtime.Scheme {
 }
 
 func begin(t *testing.T, c client.Client, ns string, clock *clocktesting.FakePassiveClock) *world {
-	w := &world{T: t, Client: c, ns: ns, clock: clock, acm: &scripted{epoch: 1}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}}
+	w := &world{T: t, Client: c, ns: ns, clock: clock, acm: &scripted{epoch: 1}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}, refusedCreates: map[string]error{}}
 	w.restart()
 	return w
 }
@@ -106,10 +110,20 @@ func (w *world) restart() {
 	require.NoError(w, err)
 }
 
-// watchful checks every delete of a live Pod: it needs a recorded grant of the deleter's own leadership term.
+// watchful notes every create, and checks every delete of a live Pod: it needs a recorded grant of the deleter's own leadership term.
 type watchful struct {
 	client.Client
 	w *world
+}
+
+func (c *watchful) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
+	name, err := fmt.Sprintf("%T %s", o, o.GetName()), c.Client.Create(ctx, o, opts...)
+	if err != nil {
+		c.w.refusedCreates[name] = err
+	} else if !slices.Contains(opts, client.CreateOption(client.DryRunAll)) {
+		c.w.created = append(c.w.created, name)
+	}
+	return err
 }
 
 func (c *watchful) Delete(ctx context.Context, o client.Object, opts ...client.DeleteOption) error {
@@ -225,12 +239,19 @@ func (w *world) until(what string, condition func() bool) {
 // eventually runs rounds until the condition holds, for what other processes do in real time.
 func (w *world) eventually(what string, condition func() bool) {
 	w.Helper()
-	ends := time.Now().Add(2 * time.Minute)
-	for !condition() {
-		require.True(w, time.Now().Before(ends), "it never came to %s\n%s", what, w.describe())
+	wait.NoError(w, what, func() error {
+		if condition() {
+			return nil
+		}
 		w.round()
-	}
+		return notYet{w}
+	})
 }
+
+// notYet describes the fixture only if a wait fails.
+type notYet struct{ w *world }
+
+func (n notYet) Error() string { return n.w.describe() }
 
 // kubernetesControllers are those of Kubernetes but one: pods here are bound to a node that does not exist, and after
 // 40 s of real time the garbage collector of pods would delete them.

@@ -152,9 +152,9 @@ func (v *invariants) budget(wr apiserver.Write, pod *corev1.Pod, a approved) {
 	if v.w.careless != nil || v.w.policy != "etcd" || v.w.app.members[pod.Name] == nil || !v.w.app.members[pod.Name].up {
 		return
 	}
+	// A member that leaves for good is a voter until its Pod is gone, so scale-ins and swaps count like any other step.
 	left := v.w.app.up() - 1
-	leaves := spod.Spec.Grant.Type == v1alpha1.ScaleIn || spod.Spec.Grant.Type == v1alpha1.SwapPods
-	if need := v.w.app.majority(); left < need && len(v.w.app.members) > 2 && !leaves {
+	if need := v.w.app.majority(); left < need {
 		v.fail("%s takes %s down, which leaves %d of %d members, %d are a majority", wr.Actor, pod.Name, left, len(v.w.app.members), need)
 	}
 }

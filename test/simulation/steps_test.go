@@ -49,7 +49,7 @@ func (w *World) until(ctx context.Context, t testing.TB, what string, so func() 
 			return
 		}
 		w.Step(ctx)
-		require.Empty(t, w.watch.violations, "%s", w.Tail(120))
+		w.requireInvariants(t)
 	}
 	require.Fail(t, "it never came to "+what, "%s", w.Tail(120))
 }
@@ -59,7 +59,7 @@ func (w *World) during(ctx context.Context, t testing.TB, d time.Duration, look 
 	t.Helper()
 	for end := w.Clock.Now().Add(d); w.Clock.Now().Before(end); {
 		w.Step(ctx)
-		require.Empty(t, w.watch.violations, "%s", w.Tail(120))
+		w.requireInvariants(t)
 		look()
 	}
 }
@@ -137,4 +137,12 @@ func (w *World) replaceOperator() {
 		w.operator.stop()
 	}
 	w.startOperator()
+}
+
+// requireInvariants runs after every step, so it joins the log only for a failure.
+func (w *World) requireInvariants(t testing.TB) {
+	if len(w.watch.violations) > 0 {
+		t.Helper()
+		require.Empty(t, w.watch.violations, "%s", w.Tail(120))
+	}
 }

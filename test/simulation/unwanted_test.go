@@ -50,3 +50,13 @@ func TestALostPodIsScaledInWhileAnotherIsDown(t *testing.T) {
 	require.NoError(t, w.API.Client("user").Delete(ctx, w.pod("db-5"), client.GracePeriodSeconds(0)))
 	w.until(ctx, t, "the scale-in", func() bool { return w.watch.statefulPod("db-5") == nil })
 }
+
+// The cap allows each of these steps. Only the majority stands against the last one.
+func TestMajority(t *testing.T) {
+	t.Run("a scale-in from three to one stops at two voters", func(t *testing.T) {
+		ctx, w := t.Context(), atRest(t, 97, "etcd", 3)
+		w.scale(ctx, 1)
+		w.during(ctx, t, 2*time.Minute, func() { w.requireInvariants(t) })
+		require.Equal(t, []string{"db-2"}, w.watch.removedNames)
+	})
+}

@@ -121,56 +121,58 @@ func answerTo(q question.Question) question.Answer {
 	return question.Answer{Session: q.Session, Number: q.Number, Decisions: []question.Decision{says("db-0", question.Approve)}}
 }
 
-const patience = 2 * time.Second
+const answerTimeout = 2 * time.Second
 
 func TestGR02_ALateAnswerIsATimeoutWhateverItSays(t *testing.T) {
 	d, q := requestState()
-	require.Nil(t, d.GiveUp(noon.Add(patience), patience))
-	end := d.Receive(answerTo(q), noon.Add(patience+1), patience)
+	require.Nil(t, d.GiveUp(noon.Add(answerTimeout), answerTimeout))
+	end := d.Receive(answerTo(q), noon.Add(answerTimeout+1), answerTimeout)
 	require.Equal(t, question.CodeTimeout, end.Failure)
 	require.Empty(t, end.Decisions)
 
 	d, q = requestState()
-	require.Equal(t, question.CodeTimeout, d.GiveUp(noon.Add(patience+1), patience).Failure)
-	require.Nil(t, d.Receive(answerTo(q), noon.Add(30*time.Second), patience), "given up already")
+	require.Equal(t, question.CodeTimeout, d.GiveUp(noon.Add(answerTimeout+1), answerTimeout).Failure)
+	require.Nil(t, d.Receive(answerTo(q), noon.Add(30*time.Second), answerTimeout), "given up already")
 }
 
 func TestGR09_OnlyTheAnswerToTheLastQuestionCounts(t *testing.T) {
 	d, first := requestState()
-	require.NotNil(t, d.GiveUp(noon.Add(3*time.Second), patience))
+	require.NotNil(t, d.GiveUp(noon.Add(3*time.Second), answerTimeout))
 	second := d.Ask(asked().Question, asked().About, noon.Add(4*time.Second))
 	require.EqualValues(t, 2, second.Number)
-	require.Nil(t, d.Receive(answerTo(first), noon.Add(4*time.Second), patience))
+	require.Nil(t, d.Receive(answerTo(first), noon.Add(4*time.Second), answerTimeout))
 	foreign := answerTo(second)
 	foreign.Session = "s0"
-	require.Nil(t, d.Receive(foreign, noon.Add(4*time.Second), patience))
-	require.Empty(t, d.Receive(answerTo(second), noon.Add(5*time.Second), patience).Failure)
-	require.Nil(t, d.Receive(answerTo(second), noon.Add(5*time.Second), patience), "the same again")
+	require.Nil(t, d.Receive(foreign, noon.Add(4*time.Second), answerTimeout))
+	require.Empty(t, d.Receive(answerTo(second), noon.Add(5*time.Second), answerTimeout).Failure)
+	require.Nil(t, d.Receive(answerTo(second), noon.Add(5*time.Second), answerTimeout), "the same again")
 }
 
 func TestASignOfTheACMEndsTheBackOffOfAnOutage(t *testing.T) {
 	d, q := requestState()
 	d.Fails = 10
-	d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeUnavailable}, noon, patience)
-	_, at := d.Due(q, noon, patience)
+	d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeUnavailable}, noon, answerTimeout)
+	_, at := d.Due(q, noon, answerTimeout)
 	require.Equal(t, noon.Add(lastRetry), at)
 	d.Notified = true
-	_, at = d.Due(q, noon, patience)
+	_, at = d.Due(q, noon, answerTimeout)
 	require.Equal(t, noon.Add(firstRetry), at)
 }
 
 func TestAskingHappensOnChangeOnNotificationAndByHeartbeat(t *testing.T) {
 	d, q := requestState()
 	due := func(d *RequestState, q question.Question, after time.Duration) bool {
-		yes, at := d.Due(q, noon.Add(after), patience)
+		yes, at := d.Due(q, noon.Add(after), answerTimeout)
 		require.True(t, yes || at.After(noon.Add(after)), "either now or at a time to come")
 		return yes
 	}
 	require.False(t, due(d, q, time.Second), "one question at a time")
-	d.Receive(answerTo(q), noon, patience)
+	d.Receive(answerTo(q), noon, answerTimeout)
 	require.False(t, due(d, q, Heartbeat-1))
 	require.True(t, due(d, q, Heartbeat))
-	require.Less(t, Heartbeat, 5*time.Second)
+	_, next := d.Due(q, noon, answerTimeout)
+	require.Less(t, next.Sub(noon), 5*time.Second, "the protocol wants a request at least every 5 s")
+	require.True(t, due(d, q, next.Sub(noon)), "the time to wake up is the time to ask")
 
 	aged := asked().Question
 	aged.State.Session, aged.Number = &acmv1.Session{Age: durationpb.New(time.Hour)}, 77
@@ -187,9 +189,9 @@ func TestAskingHappensOnChangeOnNotificationAndByHeartbeat(t *testing.T) {
 
 func TestGR07_WhatOnlyAPersonCanMendIsNotAskedEveryFewSeconds(t *testing.T) {
 	d, q := requestState()
-	end := d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeRefused}, noon, patience)
+	end := d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeRefused}, noon, answerTimeout)
 	require.Equal(t, question.CodeRefused, end.Failure)
-	yes, at := d.Due(q, noon, patience)
+	yes, at := d.Due(q, noon, answerTimeout)
 	require.False(t, yes)
 	require.Equal(t, noon.Add(time.Minute), at)
 }
@@ -199,15 +201,15 @@ func TestAfterAFailureTheBackOffHoldsWhateverChanges(t *testing.T) {
 	var last time.Duration
 	now := noon
 	for range 10 {
-		d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeTimeout}, now, patience)
+		d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeTimeout}, now, answerTimeout)
 		d.Notified = true
 		changed := asked().Question
 		changed.State.ApplicationMaxUnavailable++
-		yes, at := d.Due(changed, now, patience)
+		yes, at := d.Due(changed, now, answerTimeout)
 		require.False(t, yes)
 		require.GreaterOrEqual(t, at.Sub(now), last)
 		last, now = at.Sub(now), at
-		yes, _ = d.Due(q, now, patience)
+		yes, _ = d.Due(q, now, answerTimeout)
 		require.True(t, yes)
 		q = d.Ask(q, nil, now)
 	}
@@ -216,8 +218,8 @@ func TestAfterAFailureTheBackOffHoldsWhateverChanges(t *testing.T) {
 		d.Reasons[0].Code = question.CodeNotDeciding
 	})}}
 	d.Fails = 0
-	require.Empty(t, d.Receive(notMe, now, patience).Failure)
-	yes, at := d.Due(q, now, patience)
+	require.Empty(t, d.Receive(notMe, now, answerTimeout).Failure)
+	yes, at := d.Due(q, now, answerTimeout)
 	require.False(t, yes)
 	require.Equal(t, 200*time.Millisecond, at.Sub(now), "another replica is asked soon")
 }
@@ -229,12 +231,12 @@ func TestTheEndIsToldOnce(t *testing.T) {
 	require.True(t, d.Told(q), "nothing was ever open")
 	q = d.Ask(q, nil, noon)
 	require.False(t, d.Told(q))
-	d.Receive(answerTo(q), noon, patience)
+	d.Receive(answerTo(q), noon, answerTimeout)
 	ended := q
 	ended.State = nil
 	require.False(t, d.Told(ended))
 	ended = d.Ask(ended, nil, noon)
-	d.Receive(answerTo(ended), noon, patience)
+	d.Receive(answerTo(ended), noon, answerTimeout)
 	require.True(t, d.Told(ended))
 }
 
@@ -248,22 +250,22 @@ func TestNoAnswerIsEverUsedTwiceOrLate(t *testing.T) {
 			now = now.Add(time.Duration(rapid.IntRange(0, 1500).Draw(t, "ms")) * time.Millisecond)
 			switch rapid.IntRange(0, 2).Draw(t, "what") {
 			case 0:
-				if yes, _ := d.Due(asked().Question, now, patience); yes {
+				if yes, _ := d.Due(asked().Question, now, answerTimeout); yes {
 					q := d.Ask(asked().Question, asked().About, now)
 					sent, sentAt[q.Number] = append(sent, q), now
 				}
 			case 1:
 				if len(sent) > 0 {
 					q := rapid.SampledFrom(sent).Draw(t, "answers")
-					if end := d.Receive(answerTo(q), now, patience); end != nil && end.Failure == "" {
+					if end := d.Receive(answerTo(q), now, answerTimeout); end != nil && end.Failure == "" {
 						require.False(t, used[q.Number])
 						require.Equal(t, sent[len(sent)-1].Number, q.Number)
-						require.LessOrEqual(t, now.Sub(sentAt[q.Number]), patience)
+						require.LessOrEqual(t, now.Sub(sentAt[q.Number]), answerTimeout)
 						used[q.Number] = true
 					}
 				}
 			case 2:
-				d.GiveUp(now, patience)
+				d.GiveUp(now, answerTimeout)
 			}
 		}
 	})
