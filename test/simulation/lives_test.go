@@ -212,8 +212,8 @@ func TestEveryOperationSurvivesAMisfortuneAfterEachWrite(t *testing.T) {
 			t.Logf("undisturbed it takes %d writes", all)
 			for i, m := range misfortunes {
 				for n := 1; n <= all; n++ {
-					// In `make test` the misfortunes take turns, so that each write still has one. `make simulate` has them all.
-					if os.Getenv("ASSENT_MISFORTUNES") == "in-turn" && n%len(misfortunes) != i {
+					// The faults take turns, so that each write still has one. `make simulate` asks for all of them.
+					if os.Getenv("ASSENT_MISFORTUNES") != "all" && n%len(misfortunes) != i {
 						continue
 					}
 					t.Run(fmt.Sprintf("%s after write %d", m.name, n), func(t *testing.T) {

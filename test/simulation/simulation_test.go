@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -69,7 +70,7 @@ func (w *World) settle(ctx context.Context, t testing.TB, limit int) {
 	var missing error
 	for range limit {
 		w.Step(ctx)
-		require.Empty(t, w.watch.violations, "%s", w.Tail(120))
+		w.requireInvariants(t)
 		if missing = w.settled(); missing == nil {
 			return
 		}
@@ -94,7 +95,14 @@ func (w *World) quiet(ctx context.Context, t testing.TB) {
 	require.Equal(t, writes, w.writes, "a settled world is written to:\n%s", w.Tail(20))
 }
 
-func seeds(t *testing.T, many uint64) []uint64 {
+// failedSeeds have found a fault once. They run in every test with seeds.
+var failedSeeds = []uint64{272, 428, 494, 520}
+
+// quickSeeds is how many seeds run unless ASSENT_SEEDS asks for another number: one for each kind of set (World.kind).
+const quickSeeds = 7
+
+// seeds are ASSENT_SEED alone. Or they are ASSENT_SEEDS seeds from ASSENT_FIRST_SEED on, and the failed ones.
+func seeds(t *testing.T) []uint64 {
 	t.Helper()
 	number := func(name string, fallback uint64) uint64 {
 		text := os.Getenv(name)
@@ -108,17 +116,18 @@ func seeds(t *testing.T, many uint64) []uint64 {
 	if one := number("ASSENT_SEED", 0); one > 0 {
 		return []uint64{one}
 	}
-	var all []uint64
-	for n := range number("ASSENT_SEEDS", many) {
-		all = append(all, n+1)
+	all, first := slices.Clone(failedSeeds), number("ASSENT_FIRST_SEED", 1)
+	for n := range number("ASSENT_SEEDS", quickSeeds) {
+		all = append(all, first+n)
 	}
-	return all
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // TestSimulation is the world under random faults. The invariants hold after every step, and it ends in the desired
 // state.
 func TestSimulation(t *testing.T) {
-	for _, seed := range seeds(t, 200) {
+	for _, seed := range seeds(t) {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			t.Parallel()
 			policy := "etcd"
@@ -132,7 +141,7 @@ func TestSimulation(t *testing.T) {
 
 // TestSimulationWithACarelessACM is the same with an ACM that approves everything: the operator's own guarantees hold.
 func TestSimulationWithACarelessACM(t *testing.T) {
-	for _, seed := range seeds(t, 100) {
+	for _, seed := range seeds(t) {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			t.Parallel()
 			w := begin(t, seed, "default")
@@ -144,7 +153,7 @@ func TestSimulationWithACarelessACM(t *testing.T) {
 
 // TestSimulationWithoutGuards is a world in which people delete what the operator made: nothing may wait for ever for what is gone.
 func TestSimulationWithoutGuards(t *testing.T) {
-	for _, seed := range seeds(t, 40) {
+	for _, seed := range seeds(t) {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			t.Parallel()
 			ctx, w := t.Context(), begin(t, seed, "etcd")
@@ -161,7 +170,7 @@ func TestSimulationWithoutGuards(t *testing.T) {
 					w.meddle(ctx)
 				}
 				w.Step(ctx)
-				require.Empty(t, w.watch.violations, "%s", w.Tail(120))
+				w.requireInvariants(t)
 			}
 			w.faults = Faults{}
 			w.end(ctx)
@@ -207,7 +216,7 @@ func runWithFaults(t *testing.T, w *World, seed uint64, replicas int32, ordinals
 			w.operator.frozenUntil = w.Clock.Now().Add(time.Duration(w.Rand.IntN(40)) * time.Second)
 		}
 		w.Step(ctx)
-		require.Empty(t, w.watch.violations, "%s", w.Tail(120))
+		w.requireInvariants(t)
 	}
 	w.faults = Faults{}
 	w.mend(ctx)
