@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/require"
@@ -26,6 +25,7 @@ import (
 	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -35,9 +35,6 @@ const (
 	runAsOperator = "ASSENT_TEST_RUN_AS_OPERATOR"
 	namespace     = "assent-system"
 	account       = "assent-operator"
-	// patience is how long one thing may take on a busy machine; tick is how often it is looked for.
-	patience = time.Minute
-	tick     = 50 * time.Millisecond
 )
 
 func TestMain(m *testing.M) {
@@ -80,6 +77,9 @@ func start(t *testing.T, cp *controlplane.ControlPlane) *replica {
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		ended := r.stop(t)
+		if strings.Contains(r.log.String(), "WARNING: DATA RACE") { // another process's race does not fail this one
+			t.Error("the replica has a data race")
+		}
 		if t.Failed() {
 			t.Logf("the replica ended with %v; its log:\n%s", ended, r.log.String())
 		}
@@ -98,14 +98,8 @@ func (r *replica) stop(t *testing.T) error {
 
 func (r *replica) wait(t *testing.T) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	select {
-	case <-r.running.Exited:
-	case <-ctx.Done():
-		t.Errorf("the operator does not end: %v", r.cmd.Process.Kill())
-		<-r.running.Exited
-	}
+	defer r.cmd.Process.Kill() //nolint:errcheck // it has ended, unless the wait fails
+	wait.Receive(t, "the operator to end", r.running.Exited)
 	return r.running.Ended()
 }
 
@@ -143,47 +137,47 @@ func TestTwoReplicasOneActsAndTheOtherTakesOverInAHigherTerm(t *testing.T) {
 	cp, c := cluster(t)
 	ns := live.Namespace(t, c)
 	first := start(t, cp)
-	require.Eventually(t, first.leads(true), patience, tick)
-	require.Eventually(t, first.ready, patience, tick)
+	wait.For(t, "the first replica to lead", first.leads(true))
+	wait.For(t, "the first replica to be ready", first.ready)
 	second := start(t, cp)
-	require.Eventually(t, second.ready, patience, tick, "a replica in waiting has its caches warm")
-	require.Eventually(t, second.leads(false), patience, tick)
+	wait.For(t, "warm caches in the replica that stands by", second.ready)
+	wait.For(t, "the second replica to stand by", second.leads(false))
 
 	require.NoError(t, c.Create(t.Context(), wrap.LiStatefulSet(ns, "db").Replicas(2).Obj()))
 	op := &v1alpha1.Operation{}
 	key := client.ObjectKey{Namespace: ns, Name: "db-0-out-1"}
-	require.Eventually(t, func() bool {
+	wait.For(t, "an Operation that waits for the ACM", func() bool {
 		return c.Get(t.Context(), key, op) == nil && op.Status.Reason == "acm.unavailable"
-	}, patience, tick, "every controller runs, and the wait for the ACM is visible")
+	})
 	pods := &corev1.PodList{}
 	require.NoError(t, c.List(t.Context(), pods, client.InNamespace(ns)))
 	require.Empty(t, pods.Items, "nobody approved anything")
 	waits := `assent_operator_set_waiting_since_timestamp_seconds{namespace="` + ns + `",reason="acm.unavailable",set="db"}`
-	require.Eventually(t, func() bool { return strings.Contains(page("http://"+first.metrics+"/metrics"), waits) }, patience, tick)
+	wait.For(t, "the metric of the wait", func() bool { return strings.Contains(page("http://"+first.metrics+"/metrics"), waits) })
 	standby := page("http://" + second.metrics + "/metrics")
 	require.Contains(t, standby, "assent_operator_build_info{")
 	require.NotContains(t, standby, "assent_operator_set_", "each set is counted once")
 
 	require.NoError(t, first.stop(t), "an ordered end is no error")
-	require.Eventually(t, second.leads(true), patience, tick, "the Lease was given back")
+	wait.For(t, "the second replica to take the Lease", second.leads(true))
 	require.Contains(t, first.log.String(), `"term":1`)
-	require.Eventually(t, func() bool { return strings.Contains(second.log.String(), `"term":2`) }, patience, tick, "a log comes through a pipe")
+	wait.For(t, "the second term in the log", func() bool { return strings.Contains(second.log.String(), `"term":2`) })
 	require.Contains(t, first.log.String(), `"handedOver":false`)
 	require.Contains(t, second.log.String(), `"handedOver":true`)
 	three := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":3}}`))
 	require.NoError(t, c.Patch(t.Context(), wrap.LiStatefulSet(ns, "db").Obj(), three))
-	require.Eventually(t, func() bool {
+	wait.For(t, "the second replica to act", func() bool {
 		return c.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "db-0-out-2"}, op) == nil
-	}, patience, tick, "the second one acts")
+	})
 
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1." + ns, Annotations: map[string]string{v1alpha1.AnnotationMaintenance: "temporary"}}}
 	node.Spec.Unschedulable = true
 	require.NoError(t, c.Create(t.Context(), node))
 	t.Cleanup(func() { require.NoError(t, c.Delete(context.Background(), node)) })
-	require.Eventually(t, func() bool {
+	wait.For(t, "the answer on the marked node", func() bool {
 		require.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(node), node))
 		return strings.Contains(node.Annotations[v1alpha1.AnnotationMaintenanceStatus], `"state":"Clear"`)
-	}, patience, tick, "whoever marks a node is answered on it")
+	})
 
 	for _, r := range []*replica{first, second} {
 		require.NotContains(t, strings.ToLower(r.log.String()), "forbidden")
@@ -194,8 +188,8 @@ func TestBothReplicasAnswerTheAPIServerAndNobodyIsMissed(t *testing.T) {
 	cp, c := cluster(t)
 	ns := live.Namespace(t, c)
 	first, second := start(t, cp), start(t, cp)
-	require.Eventually(t, first.ready, patience, tick)
-	require.Eventually(t, second.ready, patience, tick)
+	wait.For(t, "the first replica to be ready", first.ready)
+	wait.For(t, "the second replica to be ready", second.ready)
 
 	const name = "assent-operator-webhook"
 	secret := &corev1.Secret{}
@@ -213,7 +207,7 @@ func TestBothReplicasAnswerTheAPIServerAndNobodyIsMissed(t *testing.T) {
 	bad := wrap.LiStatefulSet(ns, "db").Edit(func(s *v1alpha1.LiStatefulSetSpec) { s.ACM = "nobody" }).Obj()
 	for _, r := range []*replica{first, second} {
 		require.NoError(t, install.Apply(t.Context(), cp.Config(), dir, install.WebhooksAt(r.webhooks)))
-		require.Eventually(t, func() bool { return c.Create(t.Context(), bad.DeepCopy(), client.DryRunAll) != nil }, patience, tick, "whoever leads")
+		wait.For(t, "a refusal by the webhook, whoever leads", func() bool { return c.Create(t.Context(), bad.DeepCopy(), client.DryRunAll) != nil })
 		require.EqualError(t, c.Create(t.Context(), bad.DeepCopy(), client.DryRunAll), `admission webhook "sets.assent.dev" denied the request: `+
 			`spec.acm: the operator knows no "nobody"; write one of default, or add it to the operator's --acm flags`)
 	}
@@ -225,14 +219,14 @@ func TestBothReplicasAnswerTheAPIServerAndNobodyIsMissed(t *testing.T) {
 func TestCR02_ALeaderThatLosesItsLeaseEndsAtOnce(t *testing.T) {
 	cp, c := cluster(t)
 	r := start(t, cp)
-	require.Eventually(t, r.leads(true), patience, tick)
+	wait.For(t, "the replica to lead", r.leads(true))
 	lease := &coordinationv1.Lease{}
-	require.Eventually(t, func() bool {
+	wait.For(t, "a write of the Lease between two renewals", func() bool {
 		require.NoError(t, c.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: leaseName}, lease))
 		other, now, seconds := "somebody-else", metav1.NowMicro(), int32(3600)
 		lease.Spec.HolderIdentity, lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &other, &now, &seconds
 		return c.Update(t.Context(), lease) == nil
-	}, patience, tick, "the holder may renew it in between")
+	})
 	t.Cleanup(func() { require.NoError(t, c.Delete(context.Background(), lease)) })
 	require.Error(t, r.wait(t), "nothing of a lost term may go on")
 	require.Contains(t, r.log.String(), "leader election lost")
@@ -271,7 +265,7 @@ func TestTheCacheHoldsOnlyOurPodsAndOnlyTheNamespaceAskedFor(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- mgr.Start(ctx) }()
-		require.Eventually(t, func() bool { return cachesReady(mgr)(request(t)) == nil }, patience, tick)
+		wait.For(t, "the caches", func() bool { return cachesReady(mgr)(request(t)) == nil })
 		pods := &corev1.PodList{}
 		require.NoError(t, mgr.GetCache().List(ctx, pods))
 		var names []string

@@ -1,22 +1,20 @@
 package chain
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
+	"assent.dev/assent/test/wrap/live"
 )
 
 func (w *world) podNames() []string { return slices.Sorted(maps.Keys(w.uids())) }
@@ -96,33 +94,11 @@ func TestASetWithAGapWakesWithTheMembersThatWentToSleep(t *testing.T) {
 
 // injects gives every new Pod of the namespace a sidecar, a mirror in front of its image, and default resources.
 func (w *world) injects() {
-	meta := metav1.ObjectMeta{Name: "inject-" + w.ns}
-	policy := &admissionv1.MutatingAdmissionPolicy{ObjectMeta: meta, Spec: admissionv1.MutatingAdmissionPolicySpec{
-		ReinvocationPolicy: admissionv1.NeverReinvocationPolicy,
-		MatchConstraints: &admissionv1.MatchResources{
-			NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: w.ns}},
-			ResourceRules: []admissionv1.NamedRuleWithOperations{{RuleWithOperations: admissionv1.RuleWithOperations{
-				Operations: []admissionv1.OperationType{admissionv1.Create},
-				Rule:       admissionv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods"}},
-			}}},
-		},
-		Mutations: []admissionv1.Mutation{{PatchType: admissionv1.PatchTypeJSONPatch, JSONPatch: &admissionv1.JSONPatch{Expression: `[
-			JSONPatch{op: "replace", path: "/spec/containers/0/image", value: "mirror/" + object.spec.containers[0].image},
-			JSONPatch{op: "add", path: "/spec/containers/0/resources", value: {"requests": {"cpu": "100m"}}},
-			JSONPatch{op: "add", path: "/spec/containers/-", value: {"name": "proxy", "image": "proxy:1"}}]`,
-		}}},
-	}}
-	binding := &admissionv1.MutatingAdmissionPolicyBinding{ObjectMeta: meta, Spec: admissionv1.MutatingAdmissionPolicyBindingSpec{PolicyName: meta.Name}}
-	for _, o := range []client.Object{policy, binding} {
-		require.NoError(w, w.Create(w.Context(), o))
-		w.Cleanup(func() { require.NoError(w, w.Delete(context.Background(), o)) })
-	}
-	w.eventually("the API server has taken up the policy", func() bool {
-		pod := &corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Name: "try", Namespace: w.ns},
-			Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "x"}}},
-		}
-		return w.Create(w.Context(), pod, client.DryRunAll) == nil && len(pod.Spec.Containers) == 2
+	live.MutatePods(w.T, w.Client, w.ns, func(p *corev1.Pod) {
+		c := &p.Spec.Containers[0]
+		c.Image = "mirror/" + c.Image
+		c.Resources = corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m")}}
+		p.Spec.Containers = append(p.Spec.Containers, corev1.Container{Name: "proxy", Image: "proxy:1"})
 	})
 }
 

@@ -25,6 +25,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 )
 
 var etcd = types.NamespacedName{Namespace: "default", Name: "etcd"}
@@ -86,12 +87,12 @@ func serveAt(t *testing.T, address string, s acmv1.ClusterManagerServiceServer, 
 	return replica{server, listener.Addr().String()}
 }
 
-// patience is how long a client waits for an answer, and a test for anything: longer than a busy machine takes.
-const patience = time.Minute
+// longTimeout is a client's timeout that no machine is slow enough to reach.
+const longTimeout = time.Minute
 
 func newClient(t *testing.T, address string, c clock.WithTicker) *Client {
 	t.Helper()
-	return newClientWith(t, address, c, Files{}, patience)
+	return newClientWith(t, address, c, Files{}, longTimeout)
 }
 
 func newClientWith(t *testing.T, address string, c clock.WithTicker, files Files, timeout time.Duration) *Client {
@@ -128,12 +129,7 @@ func approve(r *acmv1.EvaluateRequest, epoch int64) *acmv1.EvaluateResponse {
 // take waits for the answer that Changed announces.
 func take(t *testing.T, c *Client) question.Answer {
 	t.Helper()
-	select {
-	case e := <-c.Changed():
-		require.Equal(t, etcd, e.Object)
-	case <-time.After(2 * patience):
-		require.Fail(t, "nothing came")
-	}
+	require.Equal(t, etcd, wait.Receive(t, "an answer", c.Changed()).Object)
 	a, ok := c.Answer(etcd)
 	require.True(t, ok)
 	_, again := c.Answer(etcd)
@@ -176,7 +172,7 @@ func TestGR02_ALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
 	}}), clk)
 	c.Ask(ask(1)) // returns at once: the worker is free
 	<-asked
-	clk.Step(patience)
+	clk.Step(longTimeout)
 	require.Equal(t, question.CodeTimeout, take(t, c).Failure)
 	close(release)
 	_, late := c.Answer(etcd)
@@ -299,7 +295,7 @@ func TestNotificationsArriveAndABrokenStreamIsOpenedAgain(t *testing.T) {
 	require.True(t, c.Notified(etcd))
 	require.False(t, c.Notified(etcd), "a notification is taken once")
 	close(s.notifications)
-	require.Eventually(t, func() bool { return s.watches.Load() >= 3 }, patience, 5*time.Millisecond)
+	wait.For(t, "the stream to be opened twice more", func() bool { return s.watches.Load() >= 3 })
 	c.Unfollow(etcd)
 	require.False(t, c.Notified(etcd))
 }

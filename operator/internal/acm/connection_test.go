@@ -23,6 +23,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/certs"
+	"assent.dev/assent/test/wait"
 )
 
 func approving(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
@@ -45,7 +46,7 @@ func TestTheOperatorShowsItsCertificateAndAsksNobodyElse(t *testing.T) {
 		caller = p.AuthInfo.(credentials.TLSInfo).State.PeerCertificates[0].Subject.CommonName
 		return approve(r, 1), nil
 	}}, grpc.Creds(shown))
-	c := newClientWith(t, address, clock.RealClock{}, filesIn(ours), patience)
+	c := newClientWith(t, address, clock.RealClock{}, filesIn(ours), longTimeout)
 	c.Ask(ask(1))
 	require.Empty(t, take(t, c).Failure)
 	require.Equal(t, "operator.prod", caller)
@@ -55,7 +56,7 @@ func TestTheOperatorShowsItsCertificateAndAsksNobodyElse(t *testing.T) {
 	require.Contains(t, take(t, c).Message, "it seems to want TLS: --acm-tls-cert")
 
 	impostor := serve(t, &scripted{evaluate: approving})
-	c = newClientWith(t, impostor, clock.RealClock{}, filesIn(ours), patience)
+	c = newClientWith(t, impostor, clock.RealClock{}, filesIn(ours), longTimeout)
 	c.Ask(ask(1))
 	require.Equal(t, question.CodeUnavailable, take(t, c).Failure, "an ACM without a certificate approves nothing")
 }
@@ -100,14 +101,15 @@ func TestTheACMKnowsHowLongItHas(t *testing.T) {
 	c.Ask(ask(1))
 	require.Empty(t, take(t, c).Failure)
 	require.Positive(t, left)
-	require.LessOrEqual(t, left, patience)
+	require.LessOrEqual(t, left, longTimeout)
 }
 
 // wire is a proxy. Once it is cut, what is connected stays connected and hears nothing any more, as after a power loss;
 // whoever connects then is served.
 type wire struct {
 	net.Listener
-	to string
+	to       string
+	accepted atomic.Int32
 
 	mu     sync.Mutex
 	cut    chan struct{}
@@ -139,6 +141,7 @@ func (w *wire) accept() {
 		if err != nil {
 			return
 		}
+		w.accepted.Add(1)
 		far, err := net.Dial("tcp", w.to)
 		if err != nil {
 			near.Close()
@@ -192,18 +195,25 @@ func TestGR03_BothSidesFindAHalfOpenConnectionWithinHalfAMinute(t *testing.T) {
 		c.Ask(ask(number))
 		return take(t, c).Failure
 	}
-	for failure() != "" { // a busy machine may take longer than that to connect
-	}
+	answered := func() bool { return failure() == "" }
+	wait.For(t, "a connection", answered)
 	c.Follow(etcd, "etcd", "default")
-	require.Eventually(t, func() bool { return s.watches.Load() == 1 }, patience, time.Millisecond)
+	wait.For(t, "the stream", func() bool { return s.watches.Load() == 1 })
 
 	w.lose()
-	lost := time.Now()
+	connections := w.accepted.Load()
 	require.Equal(t, question.CodeTimeout, failure(), "nobody waits longer than for one answer")
-	for failure() != "" {
-		require.Less(t, time.Since(lost), 30*time.Second, "the operator keeps asking over the dead connection")
-	}
-	require.Eventually(t, func() bool { return s.left.Load() == 1 }, patience, 10*time.Millisecond, "the ACM does not keep the dead stream")
+	// Each timeout takes two seconds or more, so their number is a clock that a slow machine does not advance.
+	timeouts := 1
+	wait.For(t, "a new connection", func() bool {
+		if failure() == question.CodeTimeout {
+			timeouts++
+		}
+		return w.accepted.Load() > connections
+	})
+	require.Less(t, timeouts, 15, "the operator keeps asking over the dead connection")
+	wait.For(t, "an answer", answered)
+	wait.For(t, "the ACM to drop the dead stream", func() bool { return s.left.Load() == 1 })
 }
 
 // names answers DNS queries for any name with the addresses that it holds, as a headless Service does.
@@ -292,15 +302,15 @@ func TestGR05_ReplacingTheReplicasOneAfterAnotherLosesNoDecision(t *testing.T) {
 	}
 	// connected waits until a replica is asked: one application stays with one replica, but others are looked into elsewhere.
 	connected := func(replica int32, meanwhile func()) {
-		for until := time.Now().Add(patience); asked[replica].Load() == 0; {
+		wait.For(t, fmt.Sprintf("a request at replica %d", replica), func() bool {
 			number++
 			other := ask(number)
 			other.Application.Name = fmt.Sprintf("other-%d", number)
 			c.Ask(other)
 			<-c.Changed()
 			meanwhile()
-			require.True(t, time.Now().Before(until), "replica %d is never asked", replica)
-		}
+			return asked[replica].Load() > 0
+		})
 	}
 	connected(0, func() {})
 	connected(1, func() {})

@@ -14,6 +14,7 @@ import (
 
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 )
 
 // fleet is an ACM of several replicas, each of which decides about any application.
@@ -47,10 +48,10 @@ func newFleet(t *testing.T, replicas int, timeout time.Duration) *fleet {
 	service.set(addresses...)
 	f.client = newClientWith(t, "dns://"+service.LocalAddr().String()+"/assent-acm.assent-system.svc.:"+port, clock.RealClock{}, Files{}, timeout)
 	for i := range f.asked { // until there is a connection to each
-		for until := time.Now().Add(patience); f.asked[i].Load() == 0; {
+		wait.For(t, fmt.Sprintf("a request at replica %d", i), func() bool {
 			f.ask(t, int(f.number))
-			require.True(t, time.Now().Before(until), "replica %d is never asked", i)
-		}
+			return f.asked[i].Load() > 0
+		})
 	}
 	return f
 }
@@ -62,12 +63,7 @@ func (f *fleet) ask(t *testing.T, application int) string {
 	q := ask(f.number)
 	q.Application = types.NamespacedName{Namespace: "default", Name: fmt.Sprintf("db-%d", application)}
 	f.client.Ask(q)
-	select {
-	case e := <-f.client.Changed():
-		require.Equal(t, q.Application, e.Object)
-	case <-time.After(2 * patience):
-		require.Fail(t, "nothing came")
-	}
+	require.Equal(t, q.Application, wait.Receive(t, "an answer", f.client.Changed()).Object)
 	a, ok := f.client.Answer(q.Application)
 	require.True(t, ok)
 	return a.Failure
@@ -93,7 +89,7 @@ func (f *fleet) round(t *testing.T, applications int) (counts []int, failures []
 func TestThreeReplicasShareTheApplicationsAndNobodyWaitsForOneThatIsKilled(t *testing.T) {
 	t.Parallel()
 	const applications = 300
-	f := newFleet(t, 3, patience)
+	f := newFleet(t, 3, longTimeout)
 	before, failures := f.round(t, applications)
 	require.Empty(t, failures)
 	for i, asked := range before {
@@ -102,10 +98,8 @@ func TestThreeReplicasShareTheApplicationsAndNobodyWaitsForOneThatIsKilled(t *te
 	again, _ := f.round(t, applications)
 	require.Equal(t, before, again, "each application stays where it is looked into")
 
-	killed := time.Now()
 	f.replicas[0].Stop()
 	after, failures := f.round(t, applications)
-	t.Logf("asked %v, then %v; all had their answer %s after the kill", before, after, time.Since(killed).Round(time.Millisecond))
 	require.Empty(t, failures, "the next replica answers the very same question")
 	require.Zero(t, after[0])
 	require.Greater(t, after[1], before[1])
@@ -114,7 +108,7 @@ func TestThreeReplicasShareTheApplicationsAndNobodyWaitsForOneThatIsKilled(t *te
 
 func TestAReplicaThatHangsCostsOneQuestionItsTime(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, 2, 2*time.Second)
+	f := newFleet(t, 2, 10*time.Second) // also the time in which the other replica has to answer
 	f.hung[0].Store(true)
 	_, failures := f.round(t, 50)
 	require.NotEmpty(t, failures, "some application is looked into by the one that hangs")

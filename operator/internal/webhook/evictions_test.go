@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
@@ -71,12 +72,12 @@ func TestTheStockKubectlDrainsANode(t *testing.T) {
 	pod := w.pod("db-0", n1, spod)
 
 	var out child.Buffer
-	cmd := exec.CommandContext(t.Context(), kubectl, "drain", n1, "--kubeconfig="+w.cp.Kubeconfig(), "--timeout=60s")
+	cmd := exec.CommandContext(t.Context(), kubectl, "drain", n1, "--kubeconfig="+w.cp.Kubeconfig())
 	cmd.Stdout, cmd.Stderr = &out, &out
 	running, err := child.Start(cmd)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return w.recorded("db-0") != "" }, patience, tick, "the request arrives")
-	require.Eventually(t, func() bool { return strings.Contains(out.String(), "will retry") }, patience, tick)
+	wait.For(t, "the request", func() bool { return w.recorded("db-0") != "" })
+	wait.For(t, "kubectl to say that it will retry", func() bool { return strings.Contains(out.String(), "will retry") })
 	require.Contains(t, out.String(), fmt.Sprintf(`error when evicting pods/"db-0" -n %q (will retry after 5s): admission webhook "evictions.assent.dev" denied the request: `+
 		"StatefulPod db-0 leaves its node when its policy approves; keep asking.", w.ns))
 	select {
@@ -88,7 +89,7 @@ func TestTheStockKubectlDrainsANode(t *testing.T) {
 	// The operator moves it, between two attempts.
 	require.NoError(t, w.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
 	next := w.pod("db-0", n2, spod)
-	<-running.Exited
+	wait.Receive(t, "the end of the drain", running.Exited)
 	require.NoError(t, running.Ended(), out.String())
 	require.Contains(t, out.String(), "node/"+n1+" drained")
 	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(next), next))

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/require"
@@ -28,13 +27,9 @@ import (
 	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
-)
-
-const (
-	patience = time.Minute
-	tick     = 50 * time.Millisecond
 )
 
 func TestMain(m *testing.M) {
@@ -62,13 +57,13 @@ func newWorld(t *testing.T) *world {
 	served.Do(func() { served.err = serve(cp, c) })
 	require.NoError(t, served.err)
 	w := &world{T: t, Client: c, cp: cp, ns: live.Namespace(t, c)}
-	require.Eventually(t, func() bool {
+	wait.For(t, "the API server to call the webhooks of both configurations", func() bool {
 		bad := wrap.LiStatefulSet(w.ns, "probe").Edit(func(s *v1alpha1.LiStatefulSetSpec) { s.ACM = "nobody" }).Obj()
 		overridden := wrap.LiStatefulSet(w.ns, "probe").Obj()
 		overridden.Annotations = map[string]string{v1alpha1.AnnotationBreakGlass: override("quorum")}
 		return c.Create(t.Context(), bad, client.DryRunAll) != nil && c.Create(t.Context(), overridden, client.DryRunAll) == nil &&
 			overridden.Annotations[v1alpha1.AnnotationBreakGlassBy] != ""
-	}, patience, tick, "the API server asks, of both configurations")
+	})
 	return w
 }
 

@@ -1,11 +1,8 @@
 package listatefulset
 
 import (
-	"context"
 	"math"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
@@ -15,12 +12,12 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 )
 
@@ -135,12 +132,7 @@ func TestClaimsGetAndLoseTheirOwnerWithTheRetention(t *testing.T) {
 
 // With the controllers of Kubernetes: which budget refuses evictions of pods whose controller has no scale.
 func TestOnlyABudgetOfMoreThanThereAreRefusesEvictionsQuietly(t *testing.T) {
-	all := controlplane.Options{ControllerManager: true, Kwok: true}
-	c := newWorld(t, all)
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
-		GenerateName: "fake-", Annotations: map[string]string{controlplane.FakeNodeAnnotation: controlplane.FakeNodeValue},
-	}}
-	require.NoError(t, c.Create(t.Context(), node))
+	all := controlplane.Options{ControllerManager: true, ControllerManagerArgs: []string{"--controllers=disruption-controller,serviceaccount-controller"}}
 	for name, test := range map[string]struct {
 		spec  func(*policyv1.PodDisruptionBudgetSpec)
 		syncs bool
@@ -161,52 +153,48 @@ func TestOnlyABudgetOfMoreThanThereAreRefusesEvictionsQuietly(t *testing.T) {
 				test.spec(&b.Spec)
 				require.NoError(t, w.Update(t.Context(), b))
 			}
-			pod := w.run(w.statefulPod(w.set("db"), 0, w.revisions()[0]), node.Name)
-			w.until("the budget is evaluated", func(ctx context.Context) (bool, error) {
-				err := w.Get(ctx, client.ObjectKeyFromObject(b), b)
+			pod := w.run(w.statefulPod(w.set("db"), 0, w.revisions()[0]))
+			wait.For(t, "the PDB's status", func() bool {
+				require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(b), b))
 				synced := b.Status.ObservedGeneration == b.Generation && b.Status.CurrentHealthy == 1
 				failed := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
-				return err == nil && (synced || failed != nil && failed.Reason == policyv1.SyncFailedReason), err
+				return synced || failed != nil && failed.Reason == policyv1.SyncFailedReason
 			})
 			require.Equal(t, test.syncs, b.Status.CurrentHealthy == 1)
 			require.Zero(t, b.Status.DisruptionsAllowed)
 			err := w.SubResource("eviction").Create(t.Context(), pod, &policyv1.Eviction{})
 			require.True(t, apierrors.IsTooManyRequests(err), "%v", err)
-			warnings := &corev1.EventList{}
-			require.NoError(t, w.List(t.Context(), warnings, client.InNamespace(w.ns)))
-			told := ""
-			for _, e := range warnings.Items {
-				if e.Type == corev1.EventTypeWarning && e.InvolvedObject.Kind == "PodDisruptionBudget" {
-					told += e.Reason + " "
+			warnings := func() (reasons []string) {
+				events := &corev1.EventList{}
+				require.NoError(t, w.List(t.Context(), events, client.InNamespace(w.ns)))
+				for _, e := range events.Items {
+					if e.Type == corev1.EventTypeWarning && e.InvolvedObject.Kind == "PodDisruptionBudget" {
+						reasons = append(reasons, e.Reason)
+					}
 				}
+				return reasons
 			}
-			require.Equal(t, test.syncs, told == "", "%s", strings.TrimSpace(told))
+			if test.syncs {
+				require.Empty(t, warnings())
+			} else { // events are written apart from the status
+				wait.For(t, "a warning about the PDB", func() bool { return len(warnings()) > 0 })
+			}
 		})
 	}
 }
 
-// run makes the StatefulPod's Pod on a node and waits until it is Ready.
-func (w *world) run(p *v1alpha1.StatefulPod, node string) *corev1.Pod {
+// run creates the StatefulPod's Pod, and reports it Ready as a kubelet would.
+func (w *world) run(p *v1alpha1.StatefulPod) *corev1.Pod {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: w.ns, Name: p.Name, Labels: map[string]string{v1alpha1.LabelSet: p.Spec.Set},
 			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(p, v1alpha1.GroupVersion.WithKind("StatefulPod"))},
 		},
-		Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "a"}}},
+		Spec: corev1.PodSpec{NodeName: "n1", Containers: []corev1.Container{{Name: "main", Image: "a"}}},
 	}
-	w.until("the account of pods", func(ctx context.Context) (bool, error) {
-		err := w.Get(ctx, keyOf(w.ns, "default"), &corev1.ServiceAccount{})
-		return err == nil, client.IgnoreNotFound(err)
-	})
+	wait.NoError(w, "the default ServiceAccount", func() error { return w.Get(w.Context(), keyOf(w.ns, "default"), &corev1.ServiceAccount{}) })
 	w.create(pod)
-	w.until("the pod is ready", func(ctx context.Context) (bool, error) {
-		err := w.Get(ctx, client.ObjectKeyFromObject(pod), pod)
-		return err == nil && isReady(pod), err
-	})
+	pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
+	require.NoError(w, w.Status().Update(w.Context(), pod))
 	return pod
-}
-
-func (w *world) until(what string, done func(context.Context) (bool, error)) {
-	w.Helper()
-	require.NoError(w, wait.PollUntilContextTimeout(w.Context(), 50*time.Millisecond, time.Minute, true, done), what)
 }

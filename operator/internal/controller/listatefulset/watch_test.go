@@ -3,7 +3,6 @@ package listatefulset
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/types"
@@ -14,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/config"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -41,6 +41,6 @@ func TestAnOutdatedStatusIsMendedThoughNothingElseChanges(t *testing.T) {
 	})
 	for range 3 { // the first may be mended by the looks of the start
 		require.NoError(t, w.Status().Patch(ctx, w.set("db"), client.RawPatch(types.MergePatchType, []byte(`{"status":{"replicas":7}}`))))
-		require.Eventually(t, func() bool { return w.set("db").Status.Replicas == 0 }, time.Minute, 20*time.Millisecond)
+		wait.For(t, "the status to count no replica", func() bool { return w.set("db").Status.Replicas == 0 })
 	}
 }

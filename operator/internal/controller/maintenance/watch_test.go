@@ -16,13 +16,8 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/metrics"
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap/live"
-)
-
-// patience is how long one thing may take on a busy machine; tick is how often it is looked for.
-const (
-	patience = 30 * time.Second
-	tick     = 20 * time.Millisecond
 )
 
 // run starts the controller under a manager, whose caches are running already, as in the program.
@@ -51,39 +46,34 @@ func (w *world) run() {
 	require.NoError(w, c.SetupWithManager(mgr))
 }
 
-func (w *world) eventually(what string, condition func() bool) {
-	w.Helper()
-	require.Eventually(w, condition, patience, tick, what)
-}
-
 func TestTheWatchesBringEveryChangeThatMatters(t *testing.T) {
 	w := three(t)
 	w.run()
 	w.mark("n1", plan.Temporary)
-	w.eventually("a mark makes requests and an answer", func() bool { return len(w.requests(0)) == 2 && w.answer("n1") == "Waiting 2 acm.not_asked" })
+	wait.For(t, "a mark makes requests and an answer", func() bool { return len(w.requests(0)) == 2 && w.answer("n1") == "Waiting 2 acm.not_asked" })
 	w.operation(v1alpha1.Disrupt, 0, "n1", v1alpha1.Denied, v1alpha1.Reason{Code: "team.freeze"})
-	w.eventually("an Operation changes the answer", func() bool { return w.answer("n1") == "Denied 2 team.freeze" })
+	wait.For(t, "an Operation changes the answer", func() bool { return w.answer("n1") == "Denied 2 team.freeze" })
 	w.operation(v1alpha1.Disrupt, 0, "n1", v1alpha1.Holding)
 	w.stop(0)
-	w.eventually("so does a Pod that goes", func() bool { return w.answer("n1") == "Waiting 1 acm.not_asked" })
+	wait.For(t, "so does a Pod that goes", func() bool { return w.answer("n1") == "Waiting 1 acm.not_asked" })
 	w.evict(2)
-	w.eventually("an eviction makes a request", func() bool { return len(w.requests(0)) == 3 })
+	wait.For(t, "an eviction makes a request", func() bool { return len(w.requests(0)) == 3 })
 	w.kill(2)
 	w.starts(2, "n1")
-	w.eventually("a Pod that moved brings another", func() bool {
+	wait.For(t, "a Pod that moved brings another", func() bool {
 		requests := w.requests(0)
 		return len(requests) == 3 && requests[2] == "2 temporary maintenance n1" && w.answer("n1") == "Waiting 2 acm.not_asked"
 	})
 	require.Contains(t, w.statefulPod(2).Annotations, v1alpha1.AnnotationEvictionWish, "who evicted it is known for ten minutes")
 	require.NoError(t, w.Delete(t.Context(), w.getNode("n1")))
-	w.eventually("a deleted node is lost", func() bool {
+	wait.For(t, "a deleted node is lost", func() bool {
 		requests := w.requests(0)
 		return len(requests) == 3 && requests[0] == "0 permanent node-lost n1 gone" && requests[2] == "2 permanent node-lost n1 gone"
 	})
 	w.node("n1")
-	w.eventually("and one that is back is not", func() bool { return len(w.requests(0)) == 0 })
+	wait.For(t, "and one that is back is not", func() bool { return len(w.requests(0)) == 0 })
 	list := &corev1.EventList{}
-	w.eventually("the node's story is told", func() bool {
+	wait.For(t, "the node's story is told", func() bool {
 		require.NoError(t, w.List(t.Context(), list, client.InNamespace("default")))
 		told := map[string]bool{}
 		for _, e := range list.Items {

@@ -3,7 +3,6 @@ package statefulpod
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
@@ -14,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 )
 
 // absentWebhook makes the API server ask a Service that does not exist before it takes a Pod of the namespace.
@@ -31,7 +31,7 @@ func (w *world) absentWebhook() {
 	require.NoError(w, w.Create(w.Context(), hook))
 	w.Cleanup(func() { require.NoError(w, w.Delete(context.Background(), hook)) })
 	probe := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: "probe"}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "a", Image: "a"}}}}
-	require.Eventually(w, func() bool { return w.Create(w.Context(), probe.DeepCopy(), client.DryRunAll) != nil }, time.Minute, 50*time.Millisecond)
+	wait.For(w, "the API server to refuse", func() bool { return w.Create(w.Context(), probe.DeepCopy(), client.DryRunAll) != nil })
 }
 
 func TestAPodThatNoWebhookLetsInSaysSoAtOnce(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/go-logr/logr/funcr"
@@ -20,6 +19,7 @@ import (
 
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap/live"
 )
 
@@ -128,16 +128,16 @@ func TestWhatSomebodyTakesAwayIsBackWithinAMinute(t *testing.T) {
 		authority := string(secret(t, c).Data[KeyTrusted])
 		return authority != "" && slices.Equal(trusted(t, c), slices.Repeat([]string{authority}, webhooks))
 	}
-	require.Eventually(t, full, time.Minute, 10*time.Millisecond)
-	require.Eventually(t, at.HasWaiters, time.Minute, time.Millisecond)
+	wait.For(t, "the CA in every webhook", full)
+	wait.For(t, "the keeper's pause", at.HasWaiters)
 
 	empty(t, c)
 	at.Step(every)
-	require.Eventually(t, full, time.Minute, 10*time.Millisecond)
+	wait.For(t, "the CA to be back", full)
 
 	old, authorities := shown(t, k), trusted(t, c)
 	at.Step(61 * day)
-	require.Eventually(t, func() bool { return !bytes.Equal(old, shown(t, k)) }, time.Minute, 10*time.Millisecond, "and what runs out is renewed")
+	wait.For(t, "the renewal of what runs out", func() bool { return !bytes.Equal(old, shown(t, k)) })
 	require.Equal(t, authorities, trusted(t, c))
 	cancel()
 	require.NoError(t, <-ended)
