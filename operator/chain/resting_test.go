@@ -45,6 +45,7 @@ func TestALookWithoutTheBlocksAtRestPlansWhatAWholeOneDoes(t *testing.T) {
 	t.Parallel()
 	var sets, applications, backlogs int
 	for seed := range uint64(12) {
+		t.Logf("seed %d", seed)
 		w, random := newSmallWorld(t), rand.New(rand.NewPCG(seed, 1))
 		w.acm.evaluate = withinCaps
 		w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(8).Image("app:1").Edit(func(s *v1alpha1.LiStatefulSetSpec) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package chain
 
 import (
@@ -67,14 +69,6 @@ func TestOP19_AScaleInWhoseIndexIsWantedAgainIsNotCarriedOut(t *testing.T) {
 	require.Empty(t, w.deleted)
 	require.Contains(t, w.instances(), "db-0-in-2 db-2 Withdrawn")
 	require.Equal(t, []string{"db-0=app:1", "db-1=app:1", "db-2=app:1"}, w.images())
-}
-
-// openGrant is the StatefulPod's grant; nil once it is finished.
-func openGrant(s *v1alpha1.StatefulPod) *v1alpha1.Grant {
-	if g := s.Spec.Grant; g != nil && s.Status.Finished != g.Decision {
-		return g
-	}
-	return nil
 }
 
 func TestAScaleInGoesOneByOneAndKeepsTheClaims(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package chain
 
 import (
@@ -40,29 +42,6 @@ func (w *world) revisions() []string {
 	}
 	slices.Sort(names)
 	return names
-}
-
-func (w *world) status(name string) v1alpha1.LiStatefulSetStatus {
-	s := &v1alpha1.LiStatefulSet{}
-	require.True(w, w.get(name, s))
-	return s.Status
-}
-
-// quiet runs until nothing is written for some rounds, whether or not Operations are open.
-func (w *world) quiet() {
-	w.Helper()
-	still := 0
-	w.until("quiet", func() bool {
-		before := len(w.faults.Writes)
-		w.round()
-		if len(w.faults.Writes) > before {
-			still = 0
-		}
-		if still++; still == 5 {
-			w.catchUp()
-		}
-		return still > 8
-	})
 }
 
 func TestOP07_TwentyRestartsWithEmptyCachesMakeNoRevisionAndRestartNoPod(t *testing.T) {

@@ -1,8 +1,9 @@
+//go:build integration
+
 package chain
 
 import (
 	"maps"
-	"slices"
 	"testing"
 	"time"
 
@@ -16,8 +17,6 @@ import (
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
-
-func (w *world) podNames() []string { return slices.Sorted(maps.Keys(w.uids())) }
 
 func TestOrderedReadyAddsUpwardsAfterMinReadySecondsAndRemovesDownwards(t *testing.T) {
 	w := newWorld(t, controlplane.Options{})

@@ -1,3 +1,5 @@
+//go:build integration
+
 package chain
 
 import (
@@ -22,6 +24,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -165,20 +168,13 @@ func says(verdict question.Verdict, code, message string) func(question.Question
 // TestKubectlTellsWhoWaitsForWhat holds the troubleshooting page's table of stuck situations to what the stock kubectl prints.
 func TestKubectlTellsWhoWaitsForWhat(t *testing.T) {
 	t.Parallel()
-	cp, c := live.Cluster(t, kubernetesControllers)
-	kubectl, err := cp.Binary("kubectl")
-	require.NoError(t, err)
+	_, c := live.Cluster(t, kubernetesControllers)
 	table := []string{"| what is the matter | `kubectl get lss`: state, waiting for | `kubectl get op`: state, reason, waiting for | `kubectl get spod`: message |", "|---|---|---|---|"}
 	for _, s := range situations {
+		t.Log(s.name)
 		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "stuck-"}}
 		require.NoError(t, c.Create(t.Context(), ns))
 		w := begin(t, c, ns.Name, clocktesting.NewFakePassiveClock(time.Now().Add(-10*time.Minute)))
-		w.kubectl = func(args ...string) string {
-			args = append([]string{"--kubeconfig", cp.Kubeconfig(), "--namespace", ns.Name}, args...)
-			out, err := exec.CommandContext(t.Context(), kubectl, args...).CombinedOutput()
-			require.NoError(t, err, "%s", out)
-			return string(out)
-		}
 		w.accounts()
 		s.come(w)
 		for range 5 { // statuses that are only counts follow within seconds
@@ -190,6 +186,18 @@ func TestKubectlTellsWhoWaitsForWhat(t *testing.T) {
 		table = append(table, fmt.Sprintf("| %s | %s | %s | %s |", s.name, set, op, pod))
 	}
 	requireTable(t, table)
+}
+
+// kubectl is what the stock one prints in the fixture's namespace.
+func (w *world) kubectl(args ...string) string {
+	w.Helper()
+	cp := controlplane.ForTest(w.T, kubernetesControllers)
+	kubectl, err := cp.Binary("kubectl")
+	require.NoError(w, err)
+	args = append([]string{"--kubeconfig", cp.Kubeconfig(), "--namespace", w.ns}, args...)
+	out, err := exec.CommandContext(w.Context(), kubectl, args...).CombinedOutput()
+	require.NoError(w, err, "%s", out)
+	return string(out)
 }
 
 // telling is what the row that says most prints in the columns for people. A row that waits says since when.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -54,9 +55,8 @@ type world struct {
 	// slow keeps the deletes of Pods back, as a network does, and tells the operator nothing; late has them.
 	slow bool
 	late []func() error
-	// skip names a link that does not run; kubectl prints what the stock one does in the world's namespace.
-	skip    string
-	kubectl func(args ...string) string
+	// skip names a link that does not run.
+	skip string
 	// events go there, if somebody wants them.
 	events events.EventRecorder
 	// deleted are the Pods that the operator deleted, by name and revision.
@@ -478,3 +478,36 @@ func (w *world) describe() string {
 	}
 	return strings.Join(append(lines, w.faults.Writes...), "\n")
 }
+
+// openGrant is the StatefulPod's grant; nil once it is finished.
+func openGrant(s *v1alpha1.StatefulPod) *v1alpha1.Grant {
+	if g := s.Spec.Grant; g != nil && s.Status.Finished != g.Decision {
+		return g
+	}
+	return nil
+}
+
+func (w *world) status(name string) v1alpha1.LiStatefulSetStatus {
+	s := &v1alpha1.LiStatefulSet{}
+	require.True(w, w.get(name, s))
+	return s.Status
+}
+
+// quiet runs until nothing is written for some rounds, whether or not Operations are open.
+func (w *world) quiet() {
+	w.Helper()
+	still := 0
+	w.until("quiet", func() bool {
+		before := len(w.faults.Writes)
+		w.round()
+		if len(w.faults.Writes) > before {
+			still = 0
+		}
+		if still++; still == 5 {
+			w.catchUp()
+		}
+		return still > 8
+	})
+}
+
+func (w *world) podNames() []string { return slices.Sorted(maps.Keys(w.uids())) }
