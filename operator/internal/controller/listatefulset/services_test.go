@@ -132,7 +132,9 @@ func TestClaimsGetAndLoseTheirOwnerWithTheRetention(t *testing.T) {
 
 // With the controllers of Kubernetes: which budget refuses evictions of pods whose controller has no scale.
 func TestOnlyABudgetOfMoreThanThereAreRefusesEvictionsQuietly(t *testing.T) {
-	all := controlplane.Options{ControllerManager: true, ControllerManagerArgs: []string{"--controllers=disruption-controller,serviceaccount-controller"}}
+	all := controlplane.Options{ControllerManager: true, ControllerManagerArgs: []string{
+		"--controllers=disruption-controller,serviceaccount-controller,root-ca-certificate-publisher-controller", // the last two make it ready
+	}}
 	for name, test := range map[string]struct {
 		spec  func(*policyv1.PodDisruptionBudgetSpec)
 		syncs bool
