@@ -1,6 +1,6 @@
 // Package inprocess composes an ACM without listener and collectors, for tests and
 // simulations: the caller pushes facts, owns the clock, and decides when the process "restarts".
-// Loading, evaluating and evaluating are the product's own code. Nothing runs in the background, so a
+// Loading and evaluating are the product's own code. Nothing runs in the background, so a
 // run is repeatable.
 package inprocess
 
@@ -55,6 +55,10 @@ type Options struct {
 	Decided func(Entry)
 	// Notify, if set, is told when asking again about an application is worth it.
 	Notify func(namespace, application, cause string)
+	// Nudge is called in place of Notify, if that is not set.
+	//
+	// Deprecated: Use Notify.
+	Nudge func(namespace, application, cause string)
 	// Refresh, if set, is told when an application's facts are wanted anew, because its flight changed.
 	Refresh func(namespace, application string)
 	// ExpiresAfter is how long an approval may be acted on; 0 means the product's default.
@@ -188,8 +192,11 @@ func (a *ACM) newApplication(n name) *application {
 		Policies: a.bundles, Facts: app, Clock: a.o.Clock, Log: a, NewID: a.newID, ExpiresAfter: expires,
 		BatchBudget: evaluator.DefaultBatchBudget,
 		Notify: func(cause string) {
-			if a.o.Notify != nil {
+			switch {
+			case a.o.Notify != nil:
 				a.o.Notify(n.namespace, n.application, cause)
+			case a.o.Nudge != nil:
+				a.o.Nudge(n.namespace, n.application, cause)
 			}
 		},
 	})
