@@ -40,6 +40,10 @@ type (
 	Answer = question.Answer
 	// PolicyStatus is what an ACM says of a policy.
 	PolicyStatus = question.PolicyStatus
+	// Standing is the former name of PolicyStatus.
+	//
+	// Deprecated: Use PolicyStatus.
+	Standing = PolicyStatus
 )
 
 // Options of a chain. All fields but Inherited, Leads, Guard, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
@@ -136,4 +140,8 @@ func New(o Options) ([]Link, error) {
 func Encode(cluster string, q Question) *acmv1.EvaluateRequest { return acm.Encode(cluster, q) }
 
 // Decode is what a response means as the end of a question; what does not fit it is a failure.
-func Decode(r *acmv1.EvaluateResponse, q Question) Answer { return acm.Decode(r, q) }
+func Decode(r *acmv1.EvaluateResponse, q Question) Answer {
+	answer := acm.Decode(r, q)
+	answer.Epoch = r.GetEpoch()
+	return answer
+}

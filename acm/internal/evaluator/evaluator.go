@@ -37,6 +37,8 @@ type Entry struct {
 	Application decision.ApplicationRef
 	Session     string
 	Request     uint64
+	// Epoch is always 0, as in the protocol for an ACM without a Lease. It stays for released users of inprocess.Entry.
+	Epoch int64
 	// Key is that of the instance that was decided; empty for a forced step.
 	Key string
 	// Question is nil when the system decided without asking the policy.

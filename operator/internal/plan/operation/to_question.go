@@ -106,6 +106,7 @@ func (w *world) ask(p *Plan) {
 		q.ApplicationMaxUnavailable = max(q.ApplicationMaxUnavailable, w.caps.application.max+w.surplus(n))
 		q.Sets, q.Caps = append(q.Sets, w.questionSet(n)), append(q.Caps, wireCap(n, w.caps.sets[n]))
 	}
+	p.Question.Term, p.Question.Age, p.Question.MaxUnavailable = w.in.Term, w.in.Age, q.ApplicationMaxUnavailable
 	live := map[string]bool{}
 	for _, i := range w.instances {
 		if i.status.state.Ended() {

@@ -24,6 +24,10 @@ type Question struct {
 	Number uint64
 	// State is the request without the fields above. Nobody changes it once it is made.
 	State *acmv1.EvaluateRequest
+	// Term, Age and MaxUnavailable repeat State, for released users of package chain. The operator does not read them.
+	Term           int64
+	Age            time.Duration
+	MaxUnavailable int32
 }
 
 // Answer is how a question ended.
@@ -43,6 +47,8 @@ type Answer struct {
 	Problem string
 	// TakesOmitted: the ACM reads what a question says of the blocks at rest.
 	TakesOmitted bool
+	// Epoch is that of the response, for released users of chain.Decode. The operator does not read it.
+	Epoch int64
 }
 
 // PolicyStatus is what an ACM says of a policy.
