@@ -80,6 +80,7 @@ type Agent struct {
 	clock       clock.Clock
 	log         logr.Logger
 	runner      *process.Runner
+	frozen      worker.Frozen
 	book        *address.Book
 	logs        *logs.Store
 	provisioner *provision.Provisioner
@@ -237,6 +238,7 @@ func (a *Agent) Remove(ctx context.Context, name string) error {
 		return fmt.Errorf("removing node %s: %w", name, ErrUnknownNode)
 	}
 	m.PowerOff()
+	a.frozen.KillOn(name)
 	a.mu.Lock()
 	delete(a.machines, name)
 	a.mu.Unlock()

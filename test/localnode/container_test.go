@@ -5,12 +5,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestEnvironmentArgumentsAndFilesTellAPodWhoItIs(t *testing.T) {
@@ -66,11 +69,11 @@ func TestEnvironmentArgumentsAndFilesTellAPodWhoItIs(t *testing.T) {
 
 	_, err = w.client.CoreV1().Pods(w.namespace).Patch(ctx, "p-2", types.MergePatchType, []byte(`{"metadata":{"labels":{"more":"yes"}}}`), metav1.PatchOptions{})
 	require.NoError(t, err)
-	w.eventually("the file follows the labels", func() bool { return strings.Contains(read("who/labels"), `more="yes"`) })
+	wait.For(t, "the file follows the labels", func() bool { return strings.Contains(read("who/labels"), `more="yes"`) })
 }
 
 func TestAMissingConfigMapHoldsThePodBackUntilItComes(t *testing.T) {
-	w := newWorld(t, "latecm", []Node{{Name: "latecm-a"}}, func(o *Options) { o.Refresh = patience })
+	w := newWorld(t, "latecm", []Node{{Name: "latecm-a"}}, func(o *Options) { o.Refresh = time.Hour })
 	source := corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "late"}}}
 	p := w.create(pod("p", "latecm-a", as("polite"), mount("conf", "/conf", source)))
 	w.until("p", "waiting for its volume", func(p *corev1.Pod) bool {

@@ -22,10 +22,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
-
-// patience is how long one thing may take on a busy machine.
-const patience = time.Minute
 
 // world is one agent on the shared control plane, with a namespace of its own.
 type world struct {
@@ -38,10 +36,15 @@ type world struct {
 	dir       string
 }
 
+// plane is the shared control plane. It needs no fake nodes.
+func plane(t *testing.T) *controlplane.ControlPlane {
+	return controlplane.ForTest(t, controlplane.Options{ControllerManager: true, Scheduler: true})
+}
+
 // newWorld starts an agent with the nodes; names get the test's prefix, so that tests do not meet.
 func newWorld(t *testing.T, prefix string, nodes []Node, edit ...func(*Options)) *world {
 	t.Helper()
-	w := &world{t: t, cp: controlplane.ForTest(t), prefix: prefix}
+	w := &world{t: t, cp: plane(t), prefix: prefix}
 	cfg := w.cp.Config()
 	cfg.QPS = -1
 	client, err := kubernetes.NewForConfig(cfg)
@@ -55,7 +58,7 @@ func newWorld(t *testing.T, prefix string, nodes []Node, edit ...func(*Options))
 		now := int64(0)
 		require.NoError(t, client.CoreV1().Pods(w.namespace).DeleteCollection(context.Background(), metav1.DeleteOptions{GracePeriodSeconds: &now}, metav1.ListOptions{}))
 	})
-	w.eventually("the default service account", func() bool {
+	wait.For(w.t, "the default service account", func() bool {
 		_, err := client.CoreV1().ServiceAccounts(w.namespace).Get(t.Context(), "default", metav1.GetOptions{})
 		return err == nil
 	})
@@ -75,7 +78,7 @@ func (w *world) start(cfg *rest.Config, nodes []Node, edit ...func(*Options)) {
 	for _, e := range edit {
 		e(&o)
 	}
-	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.t.Context(), wait.Limit)
 	defer cancel()
 	agent, err := Start(ctx, o)
 	require.NoError(w.t, err)
@@ -83,7 +86,8 @@ func (w *world) start(cfg *rest.Config, nodes []Node, edit ...func(*Options)) {
 	w.t.Cleanup(func() {
 		require.NoError(w.t, agent.Stop())
 		require.Empty(w.t, processesOf(w.dir))
-		left := func() error {
+		// The last event may still be on its way to the API server.
+		wait.NoError(w.t, "the agent's goroutines to end", func() error {
 			return goleak.Find(before,
 				// Connections of clients to the API server outlive the clients.
 				goleak.IgnoreAnyFunction("golang.org/x/net/http2.(*ClientConn).readLoop"),
@@ -92,17 +96,8 @@ func (w *world) start(cfg *rest.Config, nodes []Node, edit ...func(*Options)) {
 				goleak.IgnoreAnyFunction("net/http.(*persistConn).readLoop"),
 				goleak.IgnoreAnyFunction("net/http.(*persistConn).writeLoop"),
 			)
-		}
-		// It looks for half a second. The last event may be on its way to the API server for longer.
-		for ends := time.Now().Add(patience); left() != nil && time.Now().Before(ends); {
-		}
-		require.NoError(w.t, left())
+		})
 	})
-}
-
-func (w *world) eventually(what string, ok func() bool) {
-	w.t.Helper()
-	require.Eventually(w.t, ok, patience, 10*time.Millisecond, what)
 }
 
 func (w *world) create(p *corev1.Pod) *corev1.Pod {
@@ -119,39 +114,32 @@ func (w *world) get(name string) *corev1.Pod {
 	return p
 }
 
-// until waits until the pod is as wanted and returns it so. What the pod looked like last is in the failure.
+// until returns the pod once it is as wanted. It watches, since a crashing container leaves a state sooner than a poll sees it.
 func (w *world) until(name, what string, ok func(*corev1.Pod) bool) *corev1.Pod {
 	w.t.Helper()
-	var last *corev1.Pod
-	deadline := time.Now().Add(patience)
-	watch, err := w.client.CoreV1().Pods(w.namespace).Watch(w.t.Context(), metav1.ListOptions{FieldSelector: "metadata.name=" + name})
+	ctx, cancel := context.WithTimeout(w.t.Context(), wait.Limit)
+	defer cancel()
+	// Without a resource version, a watch begins with the present state.
+	watch, err := w.client.CoreV1().Pods(w.namespace).Watch(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + name})
 	require.NoError(w.t, err)
 	defer watch.Stop()
-	if p, err := w.client.CoreV1().Pods(w.namespace).Get(w.t.Context(), name, metav1.GetOptions{}); err == nil {
-		if last = p; ok(p) {
-			return p
-		}
-	}
-	for {
-		select {
-		case e, open := <-watch.ResultChan():
-			require.True(w.t, open, "the watch ended while waiting for %s", what)
-			if p, isPod := e.Object.(*corev1.Pod); isPod {
-				if last = p; ok(p) {
-					return p
-				}
+	var last *corev1.Pod
+	for e := range watch.ResultChan() {
+		if p, isPod := e.Object.(*corev1.Pod); isPod {
+			if last = p; ok(p) {
+				return p
 			}
-		case <-time.After(time.Until(deadline)):
-			text, err := json.MarshalIndent(last, "", " ")
-			require.NoError(w.t, err)
-			require.Fail(w.t, "pod "+name+" never came to: "+what, string(text))
 		}
 	}
+	text, err := json.MarshalIndent(last, "", " ")
+	require.NoError(w.t, err)
+	require.Fail(w.t, "pod "+name+" never came to: "+what, string(text))
+	return nil
 }
 
 func (w *world) gone(name string) {
 	w.t.Helper()
-	w.eventually("pod "+name+" is gone", func() bool {
+	wait.For(w.t, "pod "+name+" is gone", func() bool {
 		_, err := w.client.CoreV1().Pods(w.namespace).Get(w.t.Context(), name, metav1.GetOptions{})
 		return apierrors.IsNotFound(err)
 	})
@@ -167,7 +155,7 @@ func (w *world) delete(name string) {
 func (w *world) ended(name string, grace ...int64) *corev1.Pod {
 	w.t.Helper()
 	pods := w.client.CoreV1().Pods(w.namespace)
-	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.t.Context(), wait.Limit)
 	defer cancel()
 	watch, err := pods.Watch(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + name, ResourceVersion: w.get(name).ResourceVersion})
 	require.NoError(w.t, err)
@@ -190,7 +178,7 @@ func (w *world) ended(name string, grace ...int64) *corev1.Pod {
 func (w *world) log(pod, text string) string {
 	w.t.Helper()
 	var out string
-	w.eventually("the log of "+pod+" says "+text, func() bool {
+	wait.For(w.t, "the log of "+pod+" says "+text, func() bool {
 		var err error
 		out, err = w.agent.Logs(w.namespace, pod, "main")
 		return err == nil && strings.Contains(out, text)

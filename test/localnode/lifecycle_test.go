@@ -12,6 +12,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestAPodRunsIsReadyAndTerminatesGracefully(t *testing.T) {
@@ -151,7 +153,7 @@ func TestInitContainersRunInOrderAndASidecarStaysUntilTheMainContainerHasEnded(t
 	p := w.until("p", "ready", ready)
 	require.True(t, p.Status.InitContainerStatuses[1].Ready)
 	require.NotNil(t, p.Status.InitContainerStatuses[0].State.Terminated)
-	w.eventually("main has begun", func() bool {
+	wait.For(t, "main has begun", func() bool {
 		raw, err := os.ReadFile(filepath.Join(w.dir, "nodes", "inits-a", "pods", string(p.UID), "volumes", "state", "order"))
 		return err == nil && string(raw) == "one\nside\ntwo\nmain\n"
 	})
@@ -170,7 +172,7 @@ func TestAPodDeletedWhileAnInitContainerRunsStaysUntilItsProcessIsGone(t *testin
 	w.until("p", "its init container running", func(p *corev1.Pod) bool {
 		return len(p.Status.InitContainerStatuses) == 1 && p.Status.InitContainerStatuses[0].State.Running != nil
 	})
-	w.eventually("it ignores SIGTERM", func() bool {
+	wait.For(t, "it ignores SIGTERM", func() bool {
 		out, err := w.agent.Logs(w.namespace, "p", "setup")
 		return err == nil && out == "started\n"
 	})
@@ -213,7 +215,7 @@ func TestWhatCannotBeHonoredIsRefusedInTheStatus(t *testing.T) {
 	require.Contains(t, main0(p).State.Waiting.Message, "container main: no command")
 	require.Contains(t, main0(p).State.Waiting.Message, "volume etc: only emptyDir")
 	require.Equal(t, corev1.PodPending, p.Status.Phase)
-	w.eventually("an event", func() bool {
+	wait.For(t, "an event", func() bool {
 		events, err := w.client.CoreV1().Events(w.namespace).List(t.Context(), metav1.ListOptions{FieldSelector: "involvedObject.name=p,reason=Unsupported"})
 		return err == nil && len(events.Items) == 1
 	})

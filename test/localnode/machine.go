@@ -69,6 +69,7 @@ func (m *Machine) PowerOn(ctx context.Context) error {
 	if m.On() {
 		return nil
 	}
+	m.agent.frozen.KillOn(m.node.Name)
 	life, cut := context.WithCancel(m.agent.life)
 	r := &powered{cut: cut, pods: newPodSync(m.workerNode()), done: make(chan struct{})}
 	beat := newHeartbeat(m)
@@ -86,11 +87,12 @@ func (m *Machine) PowerOn(ctx context.Context) error {
 	return nil
 }
 
-// PowerOff cuts the power: every process of the node is killed at once, the lease is not renewed any more, and nothing
+// PowerOff cuts the power: every process of the node is frozen at once, the lease is not renewed any more, and nothing
 // is written to the API server, so the node's objects stay as they are until the control plane notices: the node
 // lifecycle controller turns Ready to Unknown once the lease is older than its grace period (kube-controller-manager
-// --node-monitor-grace-period, 50 s by default); ReportLost does the same without the wait. PowerOff returns when no
-// process of the node is left. A node that is off stays off.
+// --node-monitor-grace-period, 50 s by default); ReportLost does the same without the wait. Connections to the node's
+// pods hang, new and open ones, until PowerOn, Remove or Stop kills the processes. PowerOff returns when no process of
+// the node runs. A node that is off stays off.
 func (m *Machine) PowerOff() {
 	if m.unknown() {
 		return
@@ -134,6 +136,7 @@ func (m *Machine) workerNode() *worker.Node {
 	roots := append([]string{a.options.Dir}, a.options.HostPaths...)
 	return &worker.Node{
 		Name: m.node.Name, HostIP: hostIP, Client: a.client, Clock: a.clock, Runner: a.runner, Book: a.book, Logs: a.logs,
+		Frozen:  &a.frozen,
 		Volumes: volume.New(a.client, a.clock, filepath.Join(m.dir(), "pods"), roots),
 		Events:  a.events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: "localnode", Host: m.node.Name}),
 		Backoff: a.options.Backoff, Refresh: a.options.Refresh, Given: a.given(), Services: a.services(), Log: a.log,

@@ -1,6 +1,7 @@
 package localnode
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"net"
@@ -62,6 +63,8 @@ func program(name string, args []string) int {
 		select {}
 	case "agent": // plays a node until it is killed
 		return playing(args[0], args[1], args[2])
+	case "naming": // answers each line with a name
+		return naming(args[0], args[1])
 	case "serving": // answers 200 on /ok, and on /file/<path> while that file exists
 		return serving(args[0])
 	}
@@ -78,6 +81,23 @@ func playing(kubeconfig, dir, node string) int {
 		return 1
 	}
 	select {}
+}
+
+func naming(addr, name string) int {
+	l, err := net.Listen("tcp", addr)
+	for err == nil {
+		var conn net.Conn
+		if conn, err = l.Accept(); err == nil {
+			go func() {
+				defer conn.Close()
+				for lines := bufio.NewScanner(conn); lines.Scan(); {
+					fmt.Fprintln(conn, name)
+				}
+			}()
+		}
+	}
+	fmt.Println(err)
+	return 1
 }
 
 func serving(addr string) int {

@@ -21,7 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/client-go/kubernetes"
 
-	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 // labeled makes nodes that scheduled pods of the world choose from.
@@ -59,14 +59,14 @@ func TestAClaimBecomesADirectoryThatOutlivesThePodAndDiesWithTheClaim(t *testing
 	w.delete("p")
 	w.gone("p")
 	require.NoError(t, w.client.CoreV1().PersistentVolumeClaims(w.namespace).Delete(ctx, "data-p", metav1.DeleteOptions{}))
-	w.eventually("the volume is gone", func() bool {
+	wait.For(t, "the volume is gone", func() bool {
 		_, err := w.client.CoreV1().PersistentVolumes().Get(ctx, pv.Name, metav1.GetOptions{})
 		return apierrors.IsNotFound(err)
 	})
 	require.NoDirExists(t, pv.Spec.Local.Path)
 }
 
-func TestPowerOffKillsAtOnceWritesNothingAndPowerOnBootsThePodsAgain(t *testing.T) {
+func TestPowerOffFreezesAtOnceWritesNothingAndPowerOnBootsThePodsAgain(t *testing.T) {
 	w := newWorld(t, "power", labeled("power", "a"))
 	ctx := t.Context()
 	data := w.claim("data-p")
@@ -74,14 +74,22 @@ func TestPowerOffKillsAtOnceWritesNothingAndPowerOnBootsThePodsAgain(t *testing.
 	w.create(pod("deleted", "power-a", as("stubborn"), grace(600)))
 	w.create(pod("removed", "power-a", as("stubborn"), grace(600)))
 	before := w.until("p", "ready", ready)
+	w.log("p", "1")
 	for _, name := range []string{"deleted", "removed"} {
 		w.log(name, "started")
 		w.until(name, "ready", ready)
 	}
+	wait.For(t, "one process a pod", func() bool { return len(processesOf(w.dir)) == 3 })
 	node := w.agent.Node("power-a")
 	node.PowerOff()
 	require.False(t, node.On())
-	require.Empty(t, processesOf(w.dir))
+	frozen := processesOf(w.dir)
+	require.Len(t, frozen, 3)
+	for _, pid := range frozen {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		require.NoError(t, err)
+		require.Regexp(t, `State:\s+[TD]`, string(status))
+	}
 	// Another write makes it certain that one of the agent would have come before.
 	require.Equal(t, before.ResourceVersion, w.get("p").ResourceVersion)
 	lease, err := w.client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, "power-a", metav1.GetOptions{})
@@ -89,7 +97,7 @@ func TestPowerOffKillsAtOnceWritesNothingAndPowerOnBootsThePodsAgain(t *testing.
 
 	require.NoError(t, node.ReportLost(ctx))
 	w.until("p", "not ready", func(p *corev1.Pod) bool { return !ready(p) })
-	w.eventually("the node is tainted as unreachable", func() bool {
+	wait.For(t, "the node is tainted as unreachable", func() bool {
 		n, err := w.client.CoreV1().Nodes().Get(ctx, "power-a", metav1.GetOptions{})
 		require.NoError(t, err)
 		for _, taint := range n.Spec.Taints {
@@ -114,7 +122,7 @@ func TestPowerOffKillsAtOnceWritesNothingAndPowerOnBootsThePodsAgain(t *testing.
 	require.Equal(t, "NodeLost", main0(after).LastTerminationState.Terminated.Reason)
 	w.log("p", "2")
 	w.gone("deleted")
-	w.eventually("the node is Ready and not tainted", func() bool {
+	wait.For(t, "the node is Ready and not tainted", func() bool {
 		n, err := w.client.CoreV1().Nodes().Get(ctx, "power-a", metav1.GetOptions{})
 		return err == nil && len(n.Spec.Taints) == 0 && nodeReady(n)
 	})
@@ -181,7 +189,7 @@ func TestTheAgentNeedsNoMoreRightsThanItsClusterRole(t *testing.T) {
 	require.NoError(t, err)
 	agent, err := kubernetes.NewForConfig(cfg)
 	require.NoError(t, err)
-	w.eventually("the API server knows its rights", func() bool {
+	wait.For(t, "the API server knows its rights", func() bool {
 		_, err := agent.CoreV1().Nodes().Get(ctx, "none", metav1.GetOptions{})
 		return apierrors.IsNotFound(err)
 	})
@@ -196,7 +204,7 @@ func TestTheAgentNeedsNoMoreRightsThanItsClusterRole(t *testing.T) {
 	w.delete("p")
 	w.gone("p")
 	require.NoError(t, w.client.CoreV1().PersistentVolumeClaims(w.namespace).Delete(ctx, "data-p", metav1.DeleteOptions{}))
-	w.eventually("the volume is gone", func() bool {
+	wait.For(t, "the volume is gone", func() bool {
 		all, err := w.client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 		require.NoError(t, err)
 		for _, pv := range all.Items {
@@ -234,7 +242,7 @@ func TestKubectlLogsReachesTheNode(t *testing.T) {
 func TestThreeEtcdProcessesFormAClusterAndSurviveTheLossOfANode(t *testing.T) {
 	const subnet = "127.0.63.0/24"
 	w := newWorld(t, "etcds", labeled("etcds", "a", "b", "c"), func(o *Options) {
-		binary, err := controlplane.ForTest(t).Binary("etcd")
+		binary, err := plane(t).Binary("etcd")
 		require.NoError(t, err)
 		o.Path = []string{filepath.Dir(binary)}
 	})
@@ -260,7 +268,7 @@ func TestThreeEtcdProcessesFormAClusterAndSurviveTheLossOfANode(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, client.Close()) }()
 	put := func(key, value string) {
-		w.eventually("writing "+key, func() bool {
+		wait.For(t, "writing "+key, func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
 			_, err := client.Put(ctx, key, value)
@@ -277,7 +285,7 @@ func TestThreeEtcdProcessesFormAClusterAndSurviveTheLossOfANode(t *testing.T) {
 	direct, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoints[1]}, DialTimeout: 5 * time.Second})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, direct.Close()) }()
-	w.eventually("the member that was away has both keys", func() bool {
+	wait.For(t, "the member that was away has both keys", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		got, err := direct.Get(ctx, "k", clientv3.WithPrefix())
@@ -317,11 +325,11 @@ func TestAProcessOfAKilledAgentIsKilledByTheNext(t *testing.T) {
 	// The grandchild leaves its parent's group, so that no parent-death signal reaches it.
 	w.create(pod("p", "orphans-a", []string{"sh", "-c", "setsid sleep 600 & echo up; exec sleep 600"}))
 	w.until("p", "ready", ready)
-	w.eventually("both run", func() bool { return len(processesOf(w.dir)) >= 2 })
+	wait.For(t, "both run", func() bool { return len(processesOf(w.dir)) >= 2 })
 	require.NoError(t, cmd.Process.Signal(syscall.SIGKILL))
 	require.ErrorContains(t, cmd.Wait(), "killed")
-	w.eventually("only the grandchild is left over", func() bool { return len(processesOf(w.dir)) == 1 })
+	wait.For(t, "only the grandchild is left over", func() bool { return len(processesOf(w.dir)) == 1 })
 	w.start(w.cp.Config(), []Node{{Name: "orphans-a"}})
 	w.until("p", "ready again", func(p *corev1.Pod) bool { return ready(p) && main0(p).RestartCount == 1 })
-	w.eventually("only the new ones run", func() bool { return len(processesOf(w.dir)) == 2 })
+	wait.For(t, "only the new ones run", func() bool { return len(processesOf(w.dir)) == 2 })
 }

@@ -64,11 +64,22 @@ func (s *Services) target(host, port string) string {
 				continue
 			}
 			if pods := s.endpoints(service); len(pods) > 0 {
-				return net.JoinHostPort(pods[0].Status.PodIP, number(pods[0], p.TargetPort))
+				pod := pods[s.turn(net.JoinHostPort(host, port))%len(pods)]
+				return net.JoinHostPort(pod.Status.PodIP, number(pod, p.TargetPort))
 			}
 		}
 	}
 	return ""
+}
+
+// turn numbers the connections to one port of a Service. kube-proxy picks an endpoint at random for each connection, and tries
+// no other if that one fails (kubernetes.io, "Virtual IPs and Service Proxies"). Taking them in turn makes a run repeatable.
+func (s *Services) turn(address string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.connections[address]
+	s.connections[address]++
+	return n
 }
 
 // number looks a named port up in the pod.

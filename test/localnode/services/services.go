@@ -5,6 +5,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
+
+	"assent.dev/assent/test/wait"
 )
 
 // Services serves names and the proxy until Stop.
@@ -33,6 +36,10 @@ type Services struct {
 	stop           func()
 	// writing orders the writers of the hosts file.
 	writing sync.Mutex
+
+	mu sync.Mutex
+	// connections counts those so far, by cluster IP and port.
+	connections map[string]int
 }
 
 // Start keeps the files in etc, which pods need as their /etc, and serves the proxy at the socket of APIServerFlag.
@@ -43,7 +50,7 @@ func Start(cfg *rest.Config, etc, socket string, log logr.Logger) (*Services, er
 	}
 	factory := informers.NewSharedInformerFactory(client, 0)
 	pods, services := factory.Core().V1().Pods().Informer(), factory.Core().V1().Services().Informer()
-	s := &Services{etc: etc, pods: pods.GetStore(), services: services.GetStore()}
+	s := &Services{etc: etc, pods: pods.GetStore(), services: services.GetStore(), connections: map[string]int{}}
 	update := func(any) {
 		if err := s.writeHosts(); err != nil {
 			log.Error(err, "writing the hosts file")
@@ -68,6 +75,12 @@ func Start(cfg *rest.Config, etc, socket string, log logr.Logger) (*Services, er
 	ctx, cancel := context.WithCancel(context.Background())
 	factory.Start(ctx.Done())
 	s.stop = func() { cancel(); factory.Shutdown() }
+	// Endpoints that arrive one by one would shift the turns.
+	listed, giveUp := context.WithTimeout(ctx, wait.Limit)
+	defer giveUp()
+	if !cache.WaitForCacheSync(listed.Done(), pods.HasSynced, services.HasSynced) {
+		return nil, errors.Join(errors.New("the API server does not list pods and Services"), s.Stop())
+	}
 	return s, nil
 }
 
@@ -77,7 +90,8 @@ func (s *Services) Stop() error {
 	return s.proxy.Close()
 }
 
-// endpoints are the pods behind a Service.
+// endpoints are the pods behind a Service, by name. As in a cluster, a pod on a node without power is among them until the
+// control plane marks it as not ready.
 func (s *Services) endpoints(service *corev1.Service) []*corev1.Pod {
 	var found []*corev1.Pod
 	for _, o := range s.pods.List() {
@@ -88,6 +102,7 @@ func (s *Services) endpoints(service *corev1.Service) []*corev1.Pod {
 			found = append(found, pod)
 		}
 	}
+	slices.SortFunc(found, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 	return found
 }
 

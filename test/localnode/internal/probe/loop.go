@@ -17,7 +17,7 @@ const eagerStart = 100 * time.Millisecond
 // such failures are only reported once, for the threshold counts periods.
 func Loop(ctx context.Context, c clock.Clock, spec *corev1.Probe, eager bool, try func(context.Context) Result, report func(Result)) {
 	period := seconds(spec.PeriodSeconds, 10)
-	if !wait(ctx, c, seconds(spec.InitialDelaySeconds, 0)) {
+	if !sleep(ctx, c, seconds(spec.InitialDelaySeconds, 0)) {
 		return
 	}
 	streak, last, pause := int32(0), false, period
@@ -39,7 +39,7 @@ func Loop(ctx context.Context, c clock.Clock, spec *corev1.Probe, eager bool, tr
 		if r.OK {
 			pause = period
 		}
-		if !wait(ctx, c, pause) {
+		if !sleep(ctx, c, pause) {
 			return
 		}
 		pause = min(2*pause, period)
@@ -70,8 +70,8 @@ func seconds(n, byDefault int32) time.Duration {
 	return time.Duration(n) * time.Second
 }
 
-// wait pauses; false when ctx ended first.
-func wait(ctx context.Context, c clock.Clock, d time.Duration) bool {
+// sleep pauses; false when ctx ended first.
+func sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
 	}

@@ -18,6 +18,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clocktesting "k8s.io/utils/clock/testing"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -138,7 +140,7 @@ func start(t *testing.T, spec *corev1.Probe, eager bool) *script {
 func (s *script) after(d time.Duration, ok bool) []bool {
 	s.t.Helper()
 	if d > 0 {
-		require.Eventually(s.t, s.clock.HasWaiters, time.Minute, time.Millisecond)
+		wait.For(s.t, "a timer", s.clock.HasWaiters)
 		s.clock.Step(d - time.Millisecond)
 		select {
 		case <-s.asked:
@@ -150,7 +152,7 @@ func (s *script) after(d time.Duration, ok bool) []bool {
 	}
 	<-s.asked
 	s.answers <- ok
-	require.Eventually(s.t, s.clock.HasWaiters, time.Minute, time.Millisecond)
+	wait.For(s.t, "a timer", s.clock.HasWaiters)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append([]bool(nil), s.reports...)

@@ -24,6 +24,10 @@ type entry struct {
 // gone says that the process holds nothing any more: a zombie only waits for its parent.
 func (e entry) gone() bool { return e.state == 'Z' || e.state == 'X' }
 
+// halted says that the process runs no code once it has a SIGSTOP. State D counts: the parent of a vfork stays in it for
+// as long as its child is stopped (vfork(2)).
+func (e entry) halted() bool { return e.state == 'T' || e.state == 't' || e.state == 'D' }
+
 // readEntry reads /proc/<pid>/stat. An error means the process does not exist (or vanished while being read).
 func readEntry(pid int) (entry, error) {
 	raw, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
@@ -94,11 +98,11 @@ func survivors(group int, id string) ([]entry, error) {
 	return found, nil
 }
 
-// killEntry kills exactly that process: the start time is compared again first.
-func killEntry(e entry) {
+// signalEntry signals exactly that process: the start time is compared again first.
+func signalEntry(e entry, s syscall.Signal) {
 	now, err := readEntry(e.pid)
 	if err != nil || now.start != e.start {
 		return
 	}
-	_ = syscall.Kill(e.pid, syscall.SIGKILL) //nolint:errcheck // it can only have ended meanwhile, which is the aim
+	_ = syscall.Kill(e.pid, s) //nolint:errcheck // it can only have ended meanwhile
 }

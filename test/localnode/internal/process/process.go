@@ -58,6 +58,28 @@ func (p *Process) Kill() {
 	_ = p.Signal(syscall.SIGKILL) //nolint:errcheck // SIGKILL to one's own child fails only if it is gone
 }
 
+// Freeze stops the process and everything it started, and returns when none of them runs. Their sockets stay open and
+// silent until Kill.
+func (p *Process) Freeze() {
+	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+		select {
+		case <-p.done:
+			return
+		default:
+		}
+		left, err := survivors(p.PID(), p.id)
+		running := err != nil
+		for _, e := range left {
+			signalEntry(e, syscall.SIGSTOP)
+			running = running || !e.halted()
+		}
+		if !running {
+			return
+		}
+		<-p.runner.clock.After(pause)
+	}
+}
+
 // reap waits for the leader and then ends what it left, as the end of a container's first process does.
 func (p *Process) reap() {
 	_ = p.cmd.Wait() //nolint:errcheck // its error repeats the exit state, which is read below

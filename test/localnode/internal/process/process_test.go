@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"k8s.io/utils/clock"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -35,7 +37,7 @@ func shell(id, script string) Spec {
 func pids(t *testing.T, path string, n int) []int {
 	t.Helper()
 	var out []int
-	require.Eventually(t, func() bool {
+	wait.For(t, "the pids", func() bool {
 		raw, err := os.ReadFile(path)
 		lines := strings.Fields(string(raw))
 		if err != nil || len(lines) < n {
@@ -48,7 +50,7 @@ func pids(t *testing.T, path string, n int) []int {
 			out = append(out, pid)
 		}
 		return true
-	}, time.Minute, 5*time.Millisecond)
+	})
 	return out
 }
 

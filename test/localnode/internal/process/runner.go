@@ -80,8 +80,8 @@ func (r *Runner) killLeftovers() error {
 	for _, rec := range records {
 		if e, err := readEntry(rec.PID); err == nil && e.start == rec.Start && !e.gone() {
 			// It leads its group, and no pid is reused while a group of that number exists.
-			_ = syscall.Kill(-rec.PID, syscall.SIGKILL) //nolint:errcheck // if it does not lead a group, killEntry gets it
-			killEntry(e)
+			_ = syscall.Kill(-rec.PID, syscall.SIGKILL) //nolint:errcheck // if it does not lead a group, the next line gets it
+			signalEntry(e, syscall.SIGKILL)
 			r.awaitGone(rec.PID, r.mark)
 		}
 	}
@@ -203,7 +203,7 @@ func (r *Runner) awaitGone(group int, id string) {
 			return
 		}
 		for _, e := range left {
-			killEntry(e)
+			signalEntry(e, syscall.SIGKILL)
 		}
 		<-r.clock.After(pause)
 		pause = min(2*pause, 100*time.Millisecond)

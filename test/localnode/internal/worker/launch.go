@@ -157,8 +157,11 @@ func (w *Worker) launch(c *container, cmd render.Command, dir string, err error)
 	c.state = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(now)}}
 	w.startProbes(c)
 	w.task(func() {
-		<-proc.Done()
-		w.post(func() { w.exited(c, proc.Exit()) })
+		select {
+		case <-proc.Done():
+			w.post(func() { w.exited(c, proc.Exit()) })
+		case <-w.over: // a frozen process outlives its worker
+		}
 	})
 }
 

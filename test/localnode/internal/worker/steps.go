@@ -78,6 +78,7 @@ func (w *Worker) claimAddress() bool {
 	}
 	addr, err := w.node.Book.Claim(w.pod)
 	if err == nil {
+		w.node.Frozen.killAt(addr)
 		w.addr = addr
 		w.reason, w.detail = "", ""
 		return true

@@ -32,6 +32,7 @@ type Node struct {
 	Client       kubernetes.Interface
 	Clock        clock.Clock
 	Runner       *process.Runner
+	Frozen       *Frozen
 	Volumes      *volume.Manager
 	Book         *address.Book
 	Logs         *logs.Store
@@ -120,17 +121,17 @@ func containers(specs []corev1.Container, old []corev1.ContainerStatus, isInit b
 	return out
 }
 
-// Run works until the pod is done with or ctx ends. The end of ctx is the loss of power: every process is killed and
-// nothing is written any more. When Run returns no process of the pod exists and its address is free.
-func (w *Worker) Run(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
+// Run works until the pod is done with or the power ends. Then every process is frozen, and nothing is written any more.
+// When Run returns no process of the pod runs, and its address may be claimed.
+func (w *Worker) Run(power context.Context) {
+	ctx, cancel := context.WithCancel(power)
 	w.work, w.stopWork = context.WithCancel(ctx)
 	writing := make(chan struct{})
 	go func() { defer close(writing); w.writer.run(ctx) }()
 	w.loop(ctx)
 	w.stopWork()
 	cancel()
-	w.killAll()
+	w.endAll(power.Err() != nil)
 	close(w.over)
 	w.tasks.Wait()
 	<-writing
@@ -243,22 +244,22 @@ func (w *Worker) signal(name string, s syscall.Signal) error {
 	return fmt.Errorf("pod %s has no container %s: %w", w.pod.Name, name, ErrNotRunning)
 }
 
-// killAll ends every process and waits until they are gone.
-func (w *Worker) killAll() {
+// endAll returns when every process is gone, or frozen if the power is lost.
+func (w *Worker) endAll(powerLost bool) {
 	for _, c := range w.all() {
-		if c.proc != nil {
+		switch {
+		case c.proc == nil:
+		case powerLost:
+			w.node.Frozen.add(w.node.Name, w.addr, c.proc)
+		default:
 			c.proc.Kill()
+			<-c.proc.Done()
 		}
 		if c.endProbes != nil {
 			c.endProbes()
 		}
 		if c.stop != nil && c.stop.cancelHook != nil {
 			c.stop.cancelHook()
-		}
-	}
-	for _, c := range w.all() {
-		if c.proc != nil {
-			<-c.proc.Done()
 		}
 	}
 }

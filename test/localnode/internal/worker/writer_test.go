@@ -16,6 +16,8 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	k8stesting "k8s.io/client-go/testing"
 	clocktesting "k8s.io/utils/clock/testing"
+
+	"assent.dev/assent/test/wait"
 )
 
 var podObject = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid"}}
@@ -47,14 +49,14 @@ func TestAWriteIsRepeatedUntilItArrives(t *testing.T) {
 	w.set(corev1.PodStatus{Phase: corev1.PodRunning})
 	for i := 1; i < 3; i++ {
 		require.Equal(t, i, <-attempts)
-		require.Eventually(t, clock.HasWaiters, time.Minute, time.Millisecond)
+		wait.For(t, "a timer", clock.HasWaiters)
 		clock.Step(200 * time.Millisecond)
 	}
 	require.Equal(t, 3, <-attempts)
-	require.Eventually(t, func() bool {
+	wait.For(t, "the status", func() bool {
 		got, err := w.pods.Get(ctx, "p", metav1.GetOptions{})
 		return err == nil && got.Status.Phase == corev1.PodRunning
-	}, time.Minute, time.Millisecond)
+	})
 	w.set(corev1.PodStatus{Phase: corev1.PodRunning})
 	w.set(corev1.PodStatus{Phase: corev1.PodSucceeded})
 	require.Equal(t, 4, <-attempts, "an equal status is not written, a changed one is")
@@ -74,7 +76,7 @@ func TestAWriteStopsWhenItsPodIsGoneOrReplaced(t *testing.T) {
 		for i := range errs {
 			require.Equal(t, i+1, <-attempts, name)
 			if i+1 < len(errs) {
-				require.Eventually(t, clock.HasWaiters, time.Minute, time.Millisecond)
+				wait.For(t, "a timer", clock.HasWaiters)
 				clock.Step(2 * time.Second)
 			}
 		}
