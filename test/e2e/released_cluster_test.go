@@ -1,9 +1,8 @@
-//go:build released
+//go:build integration
 
 package e2e
 
 import (
-	"context"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,10 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -23,6 +20,7 @@ import (
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/e2e/stack"
 	"assent.dev/assent/test/install"
+	"assent.dev/assent/test/wait"
 	wraplive "assent.dev/assent/test/wrap/live"
 )
 
@@ -44,6 +42,11 @@ func newUpgraded(t *testing.T) *upgraded {
 	c, err := client.NewWithWatch(cp.Config(), client.Options{Scheme: wraplive.Scheme(t)})
 	require.NoError(t, err)
 	u := &upgraded{T: t, WithWatch: c, cp: cp, root: root}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log("\n" + u.kubectl("", "get", "lss,op,spod,pods,pvc", "-o", "wide"))
+		}
+	})
 	u.webhooks, u.acmAddr = u.address(), u.address()
 	return u
 }
@@ -58,7 +61,7 @@ func (u *upgraded) kubectl(input string, args ...string) string {
 	u.Helper()
 	path, err := u.cp.Binary("kubectl")
 	require.NoError(u, err)
-	cmd := exec.CommandContext(u.Context(), path, append([]string{"--kubeconfig", u.cp.Kubeconfig()}, args...)...)
+	cmd := exec.Command(path, append([]string{"--kubeconfig", u.cp.Kubeconfig()}, args...)...) // it also runs after the test's context has ended
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	require.NoError(u, err, "kubectl %v: %s", args, out)
@@ -132,10 +135,9 @@ func (u *upgraded) run(bin string, p stack.Program, healthFlag string, args ...s
 	return stop
 }
 
+// until logs the step, since an upgrade takes long.
 func (u *upgraded) until(what string, so func() bool) {
 	u.Helper()
-	err := wait.PollUntilContextTimeout(u.Context(), 250*time.Millisecond, 4*time.Minute, true, func(context.Context) (bool, error) { return so(), nil })
-	if err != nil {
-		require.Fail(u, "it never came to: "+what, u.kubectl("", "get", "lss,op,spod,pods,pvc", "-o", "wide"))
-	}
+	u.Log("waiting until", what)
+	wait.For(u, what, so)
 }

@@ -1,4 +1,4 @@
-//go:build released
+//go:build integration
 
 package e2e
 
@@ -18,16 +18,12 @@ import (
 	"assent.dev/assent/test/released"
 )
 
-// make test trusts test/released/testdata. Here the released source gives all of it again. ASSENT_UPDATE=1 rewrites it.
-func TestReleasedSourceGivesTheRecordings(t *testing.T) {
-	root, err := filepath.Abs("../..")
-	require.NoError(t, err)
-	testdata, bin, lives := filepath.Join(root, "test/released/testdata"), t.TempDir(), t.TempDir()
-	// This is the folder of the test that builds the released operator, so that Go's cache has the packages. That test is
-	// parallel, and so begins after this one has ended.
-	old, err := released.Unpack(t.Context(), root, string(stack.Operator))
-	require.NoError(t, err)
-	require.NoError(t, stack.Build(t.Context(), old, bin, stack.Operator, stack.ACM))
+// make test trusts test/released/testdata. Here each released commit gives its part again. ASSENT_UPDATE=1 rewrites it.
+func TestReleasedSourceGivesTheRecordings(t *testing.T) { eachRelease(t, givesTheRecordings) }
+
+func givesTheRecordings(t *testing.T, old releasedSource) {
+	testdata, bin, lives := filepath.Join(old.today, "test/released/testdata"), t.TempDir(), t.TempDir()
+	require.NoError(t, stack.Build(t.Context(), old.dir, bin, stack.Operator, stack.ACM))
 	program := func(p stack.Program) func(...string) string {
 		return func(args ...string) string {
 			out, err := exec.CommandContext(t.Context(), filepath.Join(bin, string(p)), args...).CombinedOutput()
@@ -36,29 +32,26 @@ func TestReleasedSourceGivesTheRecordings(t *testing.T) {
 		}
 	}
 	program(stack.ACM)("test", filepath.Join(testdata, "bundles"))
-	names, err := released.Names(old)
+	names, err := released.Names(old.dir)
 	require.NoError(t, err)
 	verdicts, err := released.Verdicts(program(stack.ACM), testdata, t.TempDir())
 	require.NoError(t, err)
 	for name, lines := range map[string][]string{
 		"names": names, "verdicts": verdicts, "acm-flags": released.Flags(program(stack.ACM)), "operator-flags": released.Flags(program(stack.Operator)),
 	} {
-		path, text := filepath.Join(testdata, name+".txt"), strings.Join(lines, "\n")+"\n"
+		path, text := filepath.Join(testdata, old.commit, name+".txt"), strings.Join(lines, "\n")+"\n"
 		update(t, path, []byte(text))
 		require.Equal(t, text, string(read(t, path)), name)
 	}
 
-	recorder := read(t, filepath.Join(testdata, "record_test.go.txt"))
-	require.NoError(t, os.WriteFile(filepath.Join(old, "test/simulation/record_test.go"), recorder, 0o600))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-run", "^TestRecord$", "./test/simulation")
-	cmd.Dir, cmd.Env = old, append(os.Environ(), "ASSENT_RECORD="+lives)
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	t.Log("recording the scenarios of the simulator")
+	recorder := map[string]string{filepath.Join(old.dir, "test/simulation/record_test.go"): filepath.Join(testdata, "record_test.go.txt")}
+	old.goTest(t, "./test/simulation", "TestRecord", recorder, "ASSENT_RECORD="+lives)
 	files, err := os.ReadDir(lives)
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, f := range files {
-		path, text := filepath.Join(testdata, "lives", f.Name()+".gz"), read(t, filepath.Join(lives, f.Name()))
+		path, text := filepath.Join(testdata, old.commit, "lives", f.Name()+".gz"), read(t, filepath.Join(lives, f.Name()))
 		update(t, path, packed(t, text))
 		require.True(t, bytes.Equal(text, unpacked(t, read(t, path))), "%s is not what the released source writes", path)
 	}
@@ -74,6 +67,7 @@ func read(t *testing.T, path string) []byte {
 func update(t *testing.T, path string, content []byte) {
 	t.Helper()
 	if os.Getenv("ASSENT_UPDATE") != "" {
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o750))
 		require.NoError(t, os.WriteFile(path, content, 0o600))
 	}
 }

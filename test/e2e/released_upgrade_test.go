@@ -1,4 +1,4 @@
-//go:build released
+//go:build integration
 
 package e2e
 
@@ -20,6 +20,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/e2e/stack"
 	"assent.dev/assent/test/released"
+	"assent.dev/assent/test/wait"
 )
 
 const (
@@ -54,11 +55,15 @@ var everyState = []caught{
 }
 
 func TestReleasedInstallationIsUpgradedWithSetsInEveryState(t *testing.T) {
-	u, oldBin, newBin := newUpgraded(t), t.TempDir(), t.TempDir()
-	old, err := released.Unpack(t.Context(), u.root, string(stack.Operator)) // not parallel, so the folder is free
-	require.NoError(t, err)
+	newBin := t.TempDir()
+	require.NoError(t, stack.Build(t.Context(), "../..", newBin, stack.Operator, stack.ACM))
+	eachRelease(t, func(t *testing.T, old releasedSource) { upgradeInEveryState(t, old.dir, newBin) })
+}
+
+func upgradeInEveryState(t *testing.T, old, newBin string) {
+	oldBin := t.TempDir()
 	require.NoError(t, stack.Build(t.Context(), old, oldBin, stack.Operator, stack.ACM))
-	require.NoError(t, stack.Build(t.Context(), u.root, newBin, stack.Operator, stack.ACM))
+	u := newUpgraded(t)
 	for _, layer := range []string{"crd", "guards", "default"} {
 		u.apply(old, layer)
 	}
@@ -250,7 +255,7 @@ func (u *upgraded) watchPods() func() map[string]string {
 	}()
 	return func() map[string]string {
 		for _, pod := range u.pods() {
-			u.until("the watch shows "+pod.Name, func() bool { _, ok := seen.Load(pod.UID); return ok })
+			wait.For(u, "the watch to show "+pod.Name, func() bool { _, ok := seen.Load(pod.UID); return ok })
 		}
 		indices, made := map[string][]string{}, map[string]string{}
 		for _, o := range seen.Range {

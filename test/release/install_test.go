@@ -15,10 +15,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/test/e2e/scenario"
+	"assent.dev/assent/test/wait"
 )
 
 // likeARelease lets these tests share the build cache with `make release`.
@@ -78,9 +78,9 @@ func mainJob(t *testing.T, bin, source string) {
 	before := readyPods(ctx, t, r)
 	require.Len(t, before, 3)
 	user("kubectl assent restart etcd")
-	require.NoError(t, wait.PollUntilContextCancel(ctx, 250*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		return readyPods(ctx, t, r).Difference(before).Len() == 3, nil
-	}), "waiting for three new pods")
+	for n := 1; n <= 3; n++ {
+		wait.For(t, "another new pod", func() bool { return readyPods(ctx, t, r).Difference(before).Len() >= n })
+	}
 	result, err := r.Finish(ctx)
 	require.NoError(t, err)
 	result.Print(t.Output())

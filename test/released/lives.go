@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-//go:embed testdata/lives testdata/*.txt
+//go:embed testdata/*/lives testdata/*/*.txt
 var recorded embed.FS
 
-// Change is one write in the released version's simulated world.
+// Change is one write in a released commit's simulated world.
 type Change struct {
 	At time.Time
 	// Edits counts what the user has done since the set was first at rest.
@@ -28,8 +28,8 @@ type Change struct {
 
 // Life is every write of one scenario, from the creation of the set to the end of the operation. The name is that of the
 // scenario's log in test/simulation/testdata.
-func Life(name string) ([]Change, error) {
-	file, err := recorded.Open("testdata/lives/" + name + ".jsonl.gz")
+func Life(commit, name string) ([]Change, error) {
+	file, err := recorded.Open("testdata/" + commit + "/lives/" + name + ".jsonl.gz")
 	if err != nil {
 		return nil, err
 	}
@@ -49,9 +49,9 @@ func Life(name string) ([]Change, error) {
 	return changes, nil
 }
 
-// Lives are the names of all recorded scenarios.
-func Lives() ([]string, error) {
-	files, err := recorded.ReadDir("testdata/lives")
+// Lives are the names of a commit's recorded scenarios.
+func Lives(commit string) ([]string, error) {
+	files, err := recorded.ReadDir("testdata/" + commit + "/lives")
 	var names []string
 	for _, f := range files {
 		names = append(names, strings.TrimSuffix(f.Name(), ".jsonl.gz"))

@@ -13,16 +13,26 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Recorded are the lines of testdata/NAME.txt, which the released version has given.
-func Recorded(name string) ([]string, error) {
-	text, err := recorded.ReadFile("testdata/" + name + ".txt")
+// Recorded are the lines of testdata/COMMIT/NAME.txt, which that commit has given.
+func Recorded(commit, name string) ([]string, error) {
+	text, err := recorded.ReadFile("testdata/" + commit + "/" + name + ".txt")
 	return strings.Split(strings.TrimSpace(string(text)), "\n"), err
 }
 
-// Missing are the lines of Recorded that today's lines lack.
-func Missing(name string, today []string) ([]string, error) {
-	lines, err := Recorded(name)
-	return slices.DeleteFunc(lines, func(line string) bool { return slices.Contains(today, line) }), err
+// Missing are the lines that any released commit has recorded and that today's lines lack, each after its commit.
+func Missing(name string, today []string) (missing []string, err error) {
+	for _, commit := range Commits {
+		lines, err := Recorded(commit, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, line := range lines {
+			if !slices.Contains(today, line) {
+				missing = append(missing, commit+": "+line)
+			}
+		}
+	}
+	return missing, nil
 }
 
 var (

@@ -1,31 +1,68 @@
-// Package released gives the source of the released version, which today's programs must work with.
+// Package released gives the source and the recordings of the released commits, which today's code must work with.
 package released
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 )
 
-// Commit is the released version.
+// Commit is the first released commit.
 const Commit = "bd2afca"
 
-// Unpack writes the released source to .tmp/released/NAME in the repository at root, and returns that folder. The path
-// is the same in every run, because Go's build cache depends on it.
-func Unpack(ctx context.Context, root, name string) (string, error) {
-	dir := filepath.Join(root, ".tmp", "released", name)
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o750)); err != nil {
-		return "", fmt.Errorf("making a folder for the released source: %w", err)
+// Commits are all released commits, oldest first. Each has its recordings in a folder of testdata.
+var Commits = []string{Commit, "7d04792"}
+
+// Source returns a folder with a commit of the repository at root. Nobody may write to it: all processes and all clones
+// share it. Go's build cache depends on a package's path, so they share the compiled packages too.
+func Source(ctx context.Context, root, commit string) (string, error) {
+	cache, err := cacheDir()
+	if err != nil {
+		return "", err
 	}
-	archive := dir + ".tar"
-	if out, err := exec.CommandContext(ctx, "git", "-C", root, "archive", "--output", archive, Commit).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("reading commit %s (a shallow clone needs git fetch --unshallow): %w\n%s", Commit, err, out)
+	dir := filepath.Join(cache, commit)
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
 	}
-	if out, err := exec.CommandContext(ctx, "tar", "-xf", archive, "-C", dir).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("unpacking commit %s: %w\n%s", Commit, err, out)
+	scratch, err := os.MkdirTemp(cache, "unpacking-")
+	if err != nil {
+		return "", fmt.Errorf("making a folder for commit %s: %w", commit, err)
 	}
-	return dir, os.Remove(archive)
+	defer os.RemoveAll(scratch)
+	archive := filepath.Join(scratch, "source.tar")
+	if out, err := exec.CommandContext(ctx, "git", "-C", root, "archive", "--prefix=source/", "--output", archive, commit).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("reading commit %s (a shallow clone needs git fetch --unshallow): %w\n%s", commit, err, out)
+	}
+	if out, err := exec.CommandContext(ctx, "tar", "-xf", archive, "-C", scratch).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("unpacking commit %s: %w\n%s", commit, err, out)
+	}
+	// The folder appears whole or not at all. If another process was first, its folder has the same files.
+	if err := os.Rename(filepath.Join(scratch, "source"), dir); err != nil && !errors.Is(err, fs.ErrExist) {
+		return "", fmt.Errorf("keeping commit %s: %w", commit, err)
+	}
+	return dir, nil
+}
+
+// Unpack is Source for the first released commit.
+func Unpack(ctx context.Context, root, _ string) (string, error) { return Source(ctx, root, Commit) }
+
+// cacheDir is $ASSENT_CACHE/released, else assent/released in the user's cache folder.
+func cacheDir() (string, error) {
+	base := os.Getenv("ASSENT_CACHE")
+	if base == "" {
+		user, err := os.UserCacheDir()
+		if err != nil {
+			return "", fmt.Errorf("finding a cache folder (set ASSENT_CACHE to choose one): %w", err)
+		}
+		base = filepath.Join(user, "assent")
+	}
+	dir, err := filepath.Abs(filepath.Join(base, "released"))
+	if err != nil {
+		return "", err
+	}
+	return dir, os.MkdirAll(dir, 0o750)
 }

@@ -17,7 +17,7 @@ import (
 	"assent.dev/assent/test/simulation/apiserver"
 )
 
-// life is a scenario as the released operator has played it.
+// life is a scenario as a released operator has played it.
 type life struct {
 	scenario
 	recorded []released.Change
@@ -28,12 +28,18 @@ type life struct {
 // TestTodaysOperatorFinishesWhatTheReleasedOneBegan upgrades at rest, and after each write of each operation. The
 // invariants hold each deletion to an approval, and both operators together delete as many Pods as one alone.
 func TestTodaysOperatorFinishesWhatTheReleasedOneBegan(t *testing.T) {
-	names, err := released.Lives()
+	for _, commit := range released.Commits {
+		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
+	}
+}
+
+func upgradeFrom(t *testing.T, commit string) {
+	names, err := released.Lives(commit)
 	require.NoError(t, err)
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := readLife(t, name)
+			l := readLife(t, commit, name)
 			atRest := slices.IndexFunc(l.recorded, func(c released.Change) bool { return c.Edits > 0 })
 			for _, n := range []int{atRest, len(l.recorded)} {
 				t.Run(fmt.Sprintf("at rest after change %d", n), func(t *testing.T) { l.rests(t, n) })
@@ -48,10 +54,10 @@ func TestTodaysOperatorFinishesWhatTheReleasedOneBegan(t *testing.T) {
 }
 
 // readLife requires that today's types hold every value of every recorded object.
-func readLife(t *testing.T, name string) *life {
+func readLife(t *testing.T, commit, name string) *life {
 	at := slices.IndexFunc(scenarios, func(s scenario) bool { return strings.NewReplacer(",", "", " ", "-").Replace(s.name) == name })
 	require.GreaterOrEqual(t, at, 0, "no scenario has the recording's name")
-	recorded, err := released.Life(name)
+	recorded, err := released.Life(commit, name)
 	require.NoError(t, err)
 	l := &life{scenario: scenarios[at], recorded: recorded}
 	decoder := serializer.NewCodecFactory(begin(t, 1, "default").user.Scheme()).UniversalDeserializer()

@@ -16,11 +16,13 @@ func printed(args ...string) string {
 }
 
 func TestBundlesWrittenForTheReleasedACMGetTheSameVerdicts(t *testing.T) {
-	want, err := released.Recorded("verdicts")
-	require.NoError(t, err)
 	got, err := released.Verdicts(printed, "../../../test/released/testdata", t.TempDir())
 	require.NoError(t, err)
-	require.Equal(t, want, got)
+	for _, commit := range released.Commits {
+		want, err := released.Recorded(commit, "verdicts")
+		require.NoError(t, err)
+		require.Equal(t, want, got, commit)
+	}
 }
 
 func TestEveryReleasedCommandAndFlagIsStillTaken(t *testing.T) {
