@@ -99,7 +99,15 @@ func internal(path string) bool {
 // path. So these types may move, and their members must stay.
 func breaks(t *testing.T, old, today compiled, path string) []string {
 	before, now := old.load(t, path), today.load(t, path)
-	found := incompatible(before, now)
+	var found []string
+	for _, message := range incompatible(before, now) {
+		name, _, _ := strings.Cut(message, ": changed from ")
+		if was, is := behindAlias(before, name), behindAlias(now, name); was != nil && is != nil {
+			found = append(found, incompatible(was, is)...) // the internal type has another name
+		} else {
+			found = append(found, message)
+		}
+	}
 	reachableNow := reachable(now)
 	for _, was := range reachable(before) {
 		at := slices.IndexFunc(reachableNow, func(is *types.TypeName) bool { return is.Name() == was.Name() && is.Pkg().Path() == was.Pkg().Path() })
@@ -117,6 +125,22 @@ func breaks(t *testing.T, old, today compiled, path string) []string {
 		}
 	}
 	return found
+}
+
+// behindAlias is a package that declares, under an alias's name, the internal type that it stands for. It is nil for any other name.
+func behindAlias(p *types.Package, name string) *types.Package {
+	alias, isType := p.Scope().Lookup(name).(*types.TypeName)
+	if !isType {
+		return nil
+	}
+	target, isNamed := types.Unalias(alias.Type()).(*types.Named)
+	if !isNamed || target.Obj().Pkg() == nil || !internal(target.Obj().Pkg().Path()) {
+		return nil
+	}
+	alone := types.NewPackage(p.Path(), p.Name())
+	declared := types.NewNamed(types.NewTypeName(token.NoPos, alone, name, nil), target.Underlying(), slices.Collect(target.Methods()))
+	alone.Scope().Insert(declared.Obj())
+	return alone
 }
 
 var (
