@@ -1,3 +1,5 @@
+//go:build integration
+
 package bundles_test
 
 import (
@@ -66,31 +68,6 @@ func TestEveryCommandOfTheGuidesWorksInOrder(t *testing.T) {
 	follow(t, "../policies/checks/README.md", environment)
 }
 
-// Whoever picks a bundle wants to know what it guards, and to have a set to begin with.
-func TestEveryBundleHasAReadmeAndASample(t *testing.T) {
-	manifests, err := filepath.Glob("*/.manifest")
-	require.NoError(t, err)
-	require.NotEmpty(t, manifests)
-	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), "../config/samples")
-	require.NoError(t, err)
-	policies := map[string]bool{}
-	for _, r := range built.Resources() {
-		if r.GetKind() == "LiStatefulSet" {
-			policy, err := r.GetString("spec.policy")
-			require.NoError(t, err, r.GetName())
-			policies[policy] = true
-		}
-	}
-	for _, manifest := range manifests {
-		bundle := filepath.Dir(manifest)
-		require.FileExists(t, filepath.Join(bundle, "README.md"))
-		policy := strings.ReplaceAll(bundle, "-", "_")
-		require.True(t, policies[policy], "config/samples has no set with the policy %s", policy)
-		delete(policies, policy)
-	}
-	require.Empty(t, policies, "samples name policies that are not shipped")
-}
-
 // newcomer is the environment of somebody with an empty home folder, whose programs are in ~/bin. What Go has cached and is told
 // about the network stays.
 func newcomer(t *testing.T) []string {
@@ -115,6 +92,7 @@ func follow(t *testing.T, page string, environment []string) string {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, tree), os.DirFS("../"+tree)))
 	}
 	for _, b := range all {
+		t.Logf("%s:%d", page, b.line)
 		cmd := exec.Command("bash", "-euo", "pipefail", "-c", b.commands)
 		cmd.Dir, cmd.Env = dir, environment
 		if b.inRepository {

@@ -13,13 +13,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/rego"
-	"github.com/open-policy-agent/opa/v1/storage"
 	"github.com/open-policy-agent/opa/v1/storage/inmem"
-	"github.com/open-policy-agent/opa/v1/tester"
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/policies"
@@ -112,41 +109,6 @@ func compile(t *testing.T, modules map[string]*ast.Module, capabilities *ast.Cap
 	c.Compile(modules)
 	require.False(t, c.Failed(), c.Errors)
 	return c
-}
-
-// runTests runs the Rego tests whose names match and says how many there were. Failed built-ins are errors: stock `opa test` takes one for
-// undefined, and a rule that vanishes so may have been a deny.
-func runTests(t *testing.T, modules map[string]*ast.Module, data map[string]any, which string) int {
-	t.Helper()
-	store := inmem.NewFromObject(data)
-	ctx := context.Background()
-	txn, err := store.NewTransaction(ctx, storage.TransactionParams{})
-	require.NoError(t, err)
-	defer store.Abort(ctx, txn)
-	results, err := tester.NewRunner().SetCompiler(compile(t, modules, allowed(t))).SetStore(store).Filter(which).
-		SetTimeout(time.Minute).RaiseBuiltinErrors(true).CapturePrintOutput(true).RunTests(ctx, txn)
-	require.NoError(t, err)
-	ran := 0
-	for r := range results {
-		ran++
-		require.True(t, r.Pass(), "%s.%s: %v\n%s", r.Package, r.Name, r.Error, r.Output)
-	}
-	return ran
-}
-
-func TestPO05EveryTestPassesWithFailedBuiltinsRaised(t *testing.T) {
-	modules := library(t)
-	require.Greater(t, runTests(t, modules, withBundles(t, modules), ""), 200)
-}
-
-// The ACM runs a bundle's tests with the data that its user wrote, and refuses it when one fails.
-func TestEtcdsBundleStandsWhateverAddressesItsMembersHave(t *testing.T) {
-	modules := library(t)
-	data := withBundles(t, modules)
-	merge(data, map[string]any{"apps": map[string]any{"etcd": map[string]any{"config": map[string]any{"checks": map[string]any{
-		"own": map[string]any{"peer_url": "https://10.1.{incarnation}.{number}:2380"},
-	}}}}})
-	require.Greater(t, runTests(t, modules, data, `apps\.etcd`), 50)
 }
 
 func TestEveryRuleTellsWhatItIsFor(t *testing.T) {

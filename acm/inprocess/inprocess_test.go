@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,6 +28,14 @@ var shipped = sync.OnceValues(func() (*ACM, error) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // the system clears its folder for such things in any case
 	if err := os.CopyFS(filepath.Join(dir, "etcd"), os.DirFS("../../bundles/etcd")); err != nil {
+		return nil, err
+	}
+	// `opa test` runs the bundle's tests. The ACM would run them again.
+	tests, err := filepath.Glob(filepath.Join(dir, "etcd", "*_test.rego"))
+	for _, file := range tests {
+		err = errors.Join(err, os.Remove(file))
+	}
+	if err != nil {
 		return nil, err
 	}
 	return New(context.Background(), Options{

@@ -28,7 +28,7 @@ func gate(t testing.TB) bundle.Gate {
 			}
 			return p, nil
 		},
-		TestTimeout: 10 * time.Second,
+		TestTimeout: time.Minute,
 	}
 }
 

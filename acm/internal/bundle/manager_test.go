@@ -25,10 +25,8 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
-
-// patience bounds waiting for the file system's events.
-const patience = time.Minute
 
 // unscanned is the real time without tickers: the rescan must not be what helps.
 type unscanned struct{ clock.RealClock }
@@ -75,9 +73,9 @@ func answer(m *bundle.Manager, policy string) string {
 	return decision.Combine(o, nil).Reasons[0].Code
 }
 
-func eventually(t *testing.T, m *bundle.Manager, policy, want string) {
+func comesToAnswer(t *testing.T, m *bundle.Manager, policy, want string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return answer(m, policy) == want }, patience, 10*time.Millisecond, "want %s, have %s", want, answer(m, policy))
+	wait.Value(t, policy+" to answer "+want, func() string { return answer(m, policy) }, func(have string) bool { return have == want })
 }
 
 func TestBU01_ThreeSwapsOfAMountedVolumeInARowAllTakeEffect(t *testing.T) {
@@ -101,10 +99,10 @@ func TestBU01_ThreeSwapsOfAMountedVolumeInARowAllTakeEffect(t *testing.T) {
 			mount("0", "v0")
 			m, _ := manager(t, dir, unscanned{})
 			run(t, m)
-			eventually(t, m, "redis", "own.v0")
+			comesToAnswer(t, m, "redis", "own.v0")
 			for i := 1; i <= 3; i++ {
 				mount(fmt.Sprint(i), fmt.Sprintf("v%d", i))
-				eventually(t, m, "redis", fmt.Sprintf("own.v%d", i))
+				comesToAnswer(t, m, "redis", fmt.Sprintf("own.v%d", i))
 			}
 		})
 	}
@@ -131,11 +129,11 @@ func TestBU01_ASwapThatIsToldAsAWriteOnlyTakesEffectThreeTimes(t *testing.T) {
 	events := make(chan fsnotify.Event)
 	m.WatchOnly(events)
 	run(t, m)
-	eventually(t, m, "redis", "own.v0")
+	comesToAnswer(t, m, "redis", "own.v0")
 	for i := 1; i <= 3; i++ {
 		bundletest.Mount(t, at, fmt.Sprint(i), answering("redis", fmt.Sprintf("v%d", i)))
 		events <- fsnotify.Event{Name: filepath.Join(at, "..data"), Op: fsnotify.Write}
-		eventually(t, m, "redis", fmt.Sprintf("own.v%d", i))
+		comesToAnswer(t, m, "redis", fmt.Sprintf("own.v%d", i))
 	}
 }
 
@@ -147,13 +145,13 @@ func TestWithoutAnyEventTheRescanFindsTheChange(t *testing.T) {
 	m.WatchOnly(make(chan fsnotify.Event))
 	run(t, m)
 	step := func(want string) {
-		require.Eventually(t, func() bool {
+		wait.For(t, want, func() bool {
 			if answer(m, "redis") == want {
 				return true
 			}
 			c.Step(30 * time.Second)
 			return false
-		}, patience, 10*time.Millisecond)
+		})
 	}
 	step("own.v0")
 	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
@@ -169,10 +167,10 @@ func TestWhereTheSystemTellsOfNoChangesTheDirectoryIsReadEveryFewSeconds(t *test
 			m, _ := manager(t, dir, unscanned{})
 			m.WatchNothing(err, atOnce)
 			run(t, m)
-			eventually(t, m, "redis", "own.v0")
+			comesToAnswer(t, m, "redis", "own.v0")
 			require.Contains(t, m.Polled(), "the directory is read every 2s, since the system does not tell of its changes: "+err.Error())
 			bundletest.Write(t, dir, "redis", answering("redis", "v1"))
-			eventually(t, m, "redis", "own.v1")
+			comesToAnswer(t, m, "redis", "own.v1")
 		})
 	}
 }
@@ -182,20 +180,20 @@ func TestEditedFilesOfAPlainFolderAreLiveWithoutARestart(t *testing.T) {
 	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
 	m, _ := manager(t, dir, unscanned{})
 	run(t, m)
-	eventually(t, m, "redis", "own.v0")
+	comesToAnswer(t, m, "redis", "own.v0")
 	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
-	eventually(t, m, "redis", "own.v1")
+	comesToAnswer(t, m, "redis", "own.v1")
 	bundletest.Write(t, dir, "kafka", answering("kafka", "new"))
-	eventually(t, m, "kafka", "own.new")
+	comesToAnswer(t, m, "kafka", "own.new")
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "redis")))
-	eventually(t, m, "redis", decision.CodeBundleMissing)
+	comesToAnswer(t, m, "redis", decision.CodeBundleMissing)
 }
 
 func TestADirectoryThatAppearsLaterIsFound(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "later")
 	m, _ := manager(t, dir, unscanned{})
 	run(t, m)
-	require.Eventually(t, func() bool { return m.LastError() != "" }, patience, time.Millisecond, "it has looked")
+	wait.For(t, "the error of a scan", func() bool { return m.LastError() != "" })
 	require.Equal(t, decision.CodeBundleMissing, answer(m, "redis"))
 	select {
 	case <-m.Loaded():
@@ -203,7 +201,7 @@ func TestADirectoryThatAppearsLaterIsFound(t *testing.T) {
 	default:
 	}
 	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
-	eventually(t, m, "redis", "own.v0")
+	comesToAnswer(t, m, "redis", "own.v0")
 	<-m.Loaded()
 }
 
@@ -213,9 +211,9 @@ func TestADirectoryThatAppearsBetweenTheWatchAndTheLookIsWatchedAllTheSame(t *te
 	m, _ := manager(t, dir, unscanned{})
 	m.AfterWatching(sync.OnceFunc(func() { bundletest.Write(t, dir, "redis", answering("redis", "v0")) }))
 	run(t, m)
-	eventually(t, m, "redis", "own.v0")
+	comesToAnswer(t, m, "redis", "own.v0")
 	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
-	eventually(t, m, "redis", "own.v1")
+	comesToAnswer(t, m, "redis", "own.v1")
 }
 
 func TestBU03_ABadFirstBundleDefersItsApplicationAloneAndIsTold(t *testing.T) {
@@ -470,13 +468,13 @@ func TestBU13_ReplicasOverOneDirectoryLoadOnTheirOwnAndAgree(t *testing.T) {
 	run(t, replicas...)
 	bundletest.Write(t, dir, "redis", bundletest.Files{"policy.rego": "package apps.redis\n\nx :=\n"})
 	for _, m := range replicas {
-		require.Eventually(t, func() bool { return len(m.Statuses()) == 1 && len(m.Statuses()[0].Problems) > 0 }, patience, 10*time.Millisecond)
+		wait.For(t, "a problem in the status", func() bool { return len(m.Statuses()) == 1 && len(m.Statuses()[0].Problems) > 0 })
 	}
 	before, err := os.ReadDir(filepath.Join(dir, "redis"))
 	require.NoError(t, err)
 	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
 	for _, m := range replicas {
-		eventually(t, m, "redis", "own.v1")
+		comesToAnswer(t, m, "redis", "own.v1")
 		require.Equal(t, replicas[0].Statuses()[0].Revision, m.Statuses()[0].Revision, "decisions carry it, so that a replica that lags shows")
 	}
 	after, err := os.ReadDir(filepath.Join(dir, "redis"))

@@ -145,17 +145,17 @@ func TestATarballReplacedWhileRunningTakesEffectEveryTimeUntilItIsRemoved(t *tes
 			put(t, dir, "0", answering("redis", "v0"))
 			m, _ := manager(t, dir, clock.RealClock{})
 			run(t, m)
-			eventually(t, m, "redis", "own.v0")
+			comesToAnswer(t, m, "redis", "own.v0")
 			for i := 1; i <= 3; i++ {
 				put(t, dir, fmt.Sprint(i), answering("redis", fmt.Sprintf("v%d", i)))
-				eventually(t, m, "redis", fmt.Sprintf("own.v%d", i))
+				comesToAnswer(t, m, "redis", fmt.Sprintf("own.v%d", i))
 			}
 			entries, err := filepath.Glob(filepath.Join(dir, "*"))
 			require.NoError(t, err)
 			for _, e := range append(entries, filepath.Join(dir, "..data")) {
 				require.NoError(t, os.RemoveAll(e))
 			}
-			eventually(t, m, "redis", decision.CodeBundleMissing)
+			comesToAnswer(t, m, "redis", decision.CodeBundleMissing)
 		})
 	}
 }

@@ -95,16 +95,10 @@ func TestTestTellsWhatTheGateRefuses(t *testing.T) {
 	require.Contains(t, out, "acm: resolving the bundle directory /nowhere")
 }
 
-func TestTheShippedBundlesPassTheirOwnGate(t *testing.T) {
-	code, out := acm("check", bundles)
-	require.Zero(t, code, out)
-	require.NotContains(t, out, "warning", "the shipped bundles show how it is done")
-}
-
 func TestQuietNamesNoTestThatPasses(t *testing.T) {
-	code, out := acm("test", "--quiet", bundles+"/default")
+	code, out := acm("test", "--quiet", bundletest.Write(t, t.TempDir(), "redis", bundletest.Bundle("redis")))
 	require.Zero(t, code, out)
-	require.Contains(t, out, "default: ok")
+	require.Contains(t, out, "redis: ok")
 	require.NotContains(t, out, "PASS")
 }
 

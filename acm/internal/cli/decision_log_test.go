@@ -6,9 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestADecisionLogThatWasMovedOrDeletedIsBegunAnew(t *testing.T) {
@@ -53,7 +54,7 @@ func TestTheDecisionLogIsPutAsideBySizeAndOldOnesGo(t *testing.T) {
 		_, err := out.Write(line)
 		require.NoError(t, err)
 	}
-	require.Eventually(t, func() bool { return files() == 3 }, patience, time.Millisecond, "this one and two older")
+	wait.For(t, "this file and two older ones", func() bool { return files() == 3 })
 	closeOut()
 	text, err := os.ReadFile(name)
 	require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 )
 
 func TestInspectFollowsDecisionsAndNoPreviews(t *testing.T) {
@@ -35,7 +36,7 @@ func TestInspectFollowsDecisionsAndNoPreviews(t *testing.T) {
 	require.NoError(t, err)
 	defer conn.Close()
 	number, line := uint64(0), ""
-	require.Eventually(t, func() bool {
+	wait.For(t, "a streamed decision", func() bool {
 		code, out := acm("preview", "--address", address, "--namespace", "default", "--application", "app", "--policy", "app", "--type", "deployment", "--pod", "app-0")
 		require.Zero(t, code, out)
 		number++ // a new Operation each time: a repeated defer is streamed once, perhaps before the stream is open
@@ -53,7 +54,7 @@ func TestInspectFollowsDecisionsAndNoPreviews(t *testing.T) {
 		default:
 			return false
 		}
-	}, 20*time.Second, 50*time.Millisecond)
+	})
 	require.Regexp(t, `^\S+ \S+Z  default/app  (approve|defer)  app-1  remove`, line)
 	cancel()
 	require.NoError(t, <-ended)

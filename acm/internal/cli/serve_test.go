@@ -34,11 +34,10 @@ import (
 	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) { controlplane.Main(m) }
-
-const patience = 30 * time.Second
 
 // log is a buffer that a process may write while a test reads.
 type log struct {
@@ -74,9 +73,8 @@ const anyPort = "127.0.0.1:0"
 // address waits until the process tells where it serves gRPC, health or metrics.
 func (l *log) address(t *testing.T, of string) string {
 	t.Helper()
-	told, found := regexp.MustCompile(`"msg":"serving".*"`+of+`":"([^"]+)"`), []string(nil)
-	require.Eventually(t, func() bool { found = told.FindStringSubmatch(l.String()); return found != nil }, patience, time.Millisecond, l)
-	return found[1]
+	told := regexp.MustCompile(`"msg":"serving".*"` + of + `":"([^"]+)"`)
+	return told.FindStringSubmatch(wait.Value(t, "the address of "+of, l.String, told.MatchString))[1]
 }
 
 func startServe(t *testing.T, kubeconfig, id, dir string, peers ...string) *served {
@@ -108,10 +106,10 @@ func startServe(t *testing.T, kubeconfig, id, dir string, peers ...string) *serv
 		return err
 	})
 	t.Cleanup(func() { require.NoError(t, s.stop(), out) })
-	require.Eventually(t, func() bool {
+	wait.For(t, "the ACM to serve", func() bool {
 		h, err := s.health.Check(ctx, &healthpb.HealthCheckRequest{})
 		return err == nil && h.GetStatus() == healthpb.HealthCheckResponse_SERVING
-	}, patience, 20*time.Millisecond, out)
+	})
 	return s
 }
 
@@ -156,11 +154,13 @@ func TestServeDecidesFromARealClusterAndKeepsNoLease(t *testing.T) {
 	number := uint64(0)
 	decided := func(s *served, verdict acmv1.Verdict, reason string) {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		wait.NoError(t, verdict.String()+" "+reason, func() error {
 			number++
-			d = s.evaluate(t, number)
-			return d.GetVerdict() == verdict && (reason == "" || d.GetReasons()[0].GetCode() == reason)
-		}, patience, 50*time.Millisecond, "%v\n%s", d, s.out)
+			if d = s.evaluate(t, number); d.GetVerdict() != verdict || reason != "" && d.GetReasons()[0].GetCode() != reason {
+				return fmt.Errorf("the decision is %v\n%s", d, s.out)
+			}
+			return nil
+		})
 	}
 	decided(one, acmv1.Verdict_VERDICT_APPROVE, "")
 
@@ -171,10 +171,10 @@ func TestServeDecidesFromARealClusterAndKeepsNoLease(t *testing.T) {
 	decided(one, acmv1.Verdict_VERDICT_DENY, "redis.frozen")
 	require.Equal(t, "no deployments this week", d.GetReasons()[0].GetMessage())
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "redis", "policy.rego"), []byte("package apps.redis\n\nx := ]\n"), 0o600))
-	require.Eventually(t, func() bool {
+	wait.For(t, "/readyz to name the bad line", func() bool {
 		code, text = get(t, one.web+"/readyz")
 		return code == http.StatusOK && strings.Contains(text, "redis/policy.rego:3:")
-	}, patience, 50*time.Millisecond)
+	})
 	decided(one, acmv1.Verdict_VERDICT_DENY, "redis.frozen")
 	_, text = get(t, one.metrics+"/metrics")
 	require.Contains(t, text, `assent_acm_bundle_invalid{policy="redis"} 1`)
@@ -186,10 +186,10 @@ func TestServeDecidesFromARealClusterAndKeepsNoLease(t *testing.T) {
 	first := one.out.address(t, "grpc")
 	two := startServe(t, cp.Kubeconfig(), "two", dir, first)
 	inspect := []string{"inspect", "--address", two.out.address(t, "grpc")}
-	require.Eventually(t, func() bool {
+	wait.For(t, "the applications of its peer", func() bool {
 		_, out := acm(inspect...)
 		return strings.Contains(out, "default/app")
-	}, patience, 50*time.Millisecond, "it lists the applications of its peer")
+	})
 	_, text = get(t, "http://"+two.out.address(t, "console")+"/api/views/pods?namespace=default&name=app")
 	require.Contains(t, text, `"name":"app-0"`, "and its console shows them")
 	decided(two, acmv1.Verdict_VERDICT_APPROVE, "")
@@ -334,10 +334,10 @@ func TestServeAnswersOnlyClientsWithACertificate(t *testing.T) {
 		defer conn.Close()
 		return healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{})
 	}
-	require.Eventually(t, func() bool {
+	wait.For(t, "an answer to the health check", func() bool {
 		h, err := health(theirs)
 		return err == nil && h.GetStatus() == healthpb.HealthCheckResponse_NOT_SERVING
-	}, patience, 20*time.Millisecond, out)
+	})
 	_, err := health(transport.Files{})
 	require.Equal(t, codes.Unavailable, status.Code(err))
 	require.NotContains(t, out.String(), "not encrypted")

@@ -18,11 +18,10 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const patience = 10 * time.Second
 
 var t0 = time.Unix(1764547200, 0)
 
@@ -95,17 +94,6 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-func get[T any](t *testing.T, from <-chan T) T {
-	t.Helper()
-	select {
-	case v := <-from:
-		return v
-	case <-time.After(patience):
-		require.FailNow(t, "nothing came")
-		panic("unreachable")
-	}
-}
-
 func none[T any](t *testing.T, from <-chan T) {
 	t.Helper()
 	select {
@@ -117,17 +105,17 @@ func none[T any](t *testing.T, from <-chan T) {
 
 // pass lets time go on once the loop waits for it.
 func (b *bench) pass(d time.Duration) {
-	require.Eventually(b.t, b.clock.HasWaiters, patience, time.Millisecond)
+	wait.For(b.t, "the loop to set its timer", b.clock.HasWaiters)
 	b.clock.Step(d)
 }
 
 func (b *bench) finish(s *scripted, err error) {
 	select {
 	case s.release <- err:
-	case <-time.After(patience):
+	case <-time.After(wait.Limit):
 		require.FailNow(b.t, "nobody collects")
 	}
-	get(b.t, b.published)
+	wait.Receive(b.t, "a publication", b.published)
 }
 
 func declaring(settings map[string]any, names ...string) evaluator.Manifest {
@@ -141,21 +129,21 @@ func declaring(settings map[string]any, names ...string) evaluator.Manifest {
 func TestACollectorRunsAtItsIntervalAndAtOnceWhenAsked(t *testing.T) {
 	b := newBench(t)
 	b.app.Configure(declaring(nil, "x"))
-	get(t, b.published)
-	s := get(t, b.made)
-	require.Equal(t, t0, get(t, s.begun))
+	wait.Receive(t, "a publication", b.published)
+	s := wait.Receive(t, "a new collector", b.made)
+	require.Equal(t, t0, wait.Receive(t, "a collection to begin", s.begun))
 	b.app.Refresh() // while it collects: what it finds may be from before, so another one follows
 	b.finish(s, nil)
-	require.Equal(t, t0, get(t, s.begun))
+	require.Equal(t, t0, wait.Receive(t, "a collection to begin", s.begun))
 	b.finish(s, nil)
 	b.pass(DefaultInterval - time.Millisecond)
 	none(t, s.begun)
 	b.pass(time.Millisecond)
-	require.Equal(t, t0.Add(DefaultInterval), get(t, s.begun))
+	require.Equal(t, t0.Add(DefaultInterval), wait.Receive(t, "a collection to begin", s.begun))
 	b.finish(s, nil)
 	require.InDelta(t, decision.Unix(t0.Add(DefaultInterval)), b.app.Snapshot().Collectors()["x"].AsOf, 0, "as of the beginning")
 	b.app.Refresh()
-	require.Equal(t, t0.Add(DefaultInterval), get(t, s.begun))
+	require.Equal(t, t0.Add(DefaultInterval), wait.Receive(t, "a collection to begin", s.begun))
 	b.finish(s, nil)
 }
 
@@ -172,27 +160,27 @@ func TestACollectorRunsAgainAsSoonAsThePodsAreListed(t *testing.T) {
 	b, k := newBench(t), &unlisted{}
 	b.app.o.Kubernetes = k
 	b.app.Configure(declaring(nil, "x"))
-	s := get(t, b.made)
-	get(t, s.begun)
+	s := wait.Receive(t, "a new collector", b.made)
+	wait.Receive(t, "a collection to begin", s.begun)
 	k.sink(facts.Changes{Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: 1}}})
 	b.finish(s, nil)
-	require.Equal(t, t0, get(t, s.begun), "no time has passed")
+	require.Equal(t, t0, wait.Receive(t, "a collection to begin", s.begun), "no time has passed")
 	b.finish(s, nil)
 	b.pass(DefaultInterval)
-	require.Equal(t, t0.Add(DefaultInterval), get(t, s.begun), "only once")
+	require.Equal(t, t0.Add(DefaultInterval), wait.Receive(t, "a collection to begin", s.begun), "only once")
 }
 
 func TestAFailingCollectorBacksOffAndKeepsItsOldFacts(t *testing.T) {
 	b := newBench(t)
 	b.app.Configure(declaring(nil, "x"))
-	get(t, b.published)
-	s := get(t, b.made)
-	get(t, s.begun)
+	wait.Receive(t, "a publication", b.published)
+	s := wait.Receive(t, "a new collector", b.made)
+	wait.Receive(t, "a collection to begin", s.begun)
 	b.finish(s, nil)
 	wait := DefaultInterval
 	for range 6 {
 		b.pass(wait)
-		get(t, s.begun)
+		wait.Receive(t, "a collection to begin", s.begun)
 		b.finish(s, errors.New("bad settings"))
 		wait = min(2*wait, DefaultMostBackOff)
 	}
@@ -204,11 +192,11 @@ func TestAFailingCollectorBacksOffAndKeepsItsOldFacts(t *testing.T) {
 	b.pass(DefaultMostBackOff - time.Millisecond)
 	require.True(t, b.clock.HasWaiters(), "it still waits")
 	b.app.Refresh()
-	get(t, s.begun)
+	wait.Receive(t, "a collection to begin", s.begun)
 	b.finish(s, nil)
 	require.True(t, b.app.Snapshot().Collectors()["x"].OK)
 	b.pass(DefaultInterval)
-	get(t, s.begun)
+	wait.Receive(t, "a collection to begin", s.begun)
 }
 
 func TestACollectorThatPanicsHasFailedAndBeginsAnew(t *testing.T) {
@@ -216,11 +204,11 @@ func TestACollectorThatPanicsHasFailedAndBeginsAnew(t *testing.T) {
 	var logged []string // by the loop alone, before it publishes
 	b.app.o.Log = funcr.New(func(_, line string) { logged = append(logged, line) }, funcr.Options{})
 	b.app.Configure(declaring(nil, "x"))
-	get(t, b.published)
+	wait.Receive(t, "a publication", b.published)
 	wait := DefaultInterval
 	for range 3 {
-		s := get(t, b.made)
-		get(t, s.begun)
+		s := wait.Receive(t, "a new collector", b.made)
+		wait.Receive(t, "a collection to begin", s.begun)
 		b.finish(s, errBroken)
 		source := b.app.Snapshot().Collectors()["x"]
 		require.False(t, source.OK)
@@ -231,8 +219,8 @@ func TestACollectorThatPanicsHasFailedAndBeginsAnew(t *testing.T) {
 		none(t, b.made)
 		b.pass(time.Millisecond)
 	}
-	s := get(t, b.made)
-	get(t, s.begun)
+	s := wait.Receive(t, "a new collector", b.made)
+	wait.Receive(t, "a collection to begin", s.begun)
 	b.finish(s, nil)
 	require.True(t, b.app.Snapshot().Collectors()["x"].OK)
 	require.Len(t, logged, 1, "the same panic is told once")
@@ -243,8 +231,8 @@ func TestACollectorThatCannotBeMadeHasFailed(t *testing.T) {
 	b := newBench(t)
 	b.app.o.Kinds["x"] = func(decision.ApplicationRef, map[string]any) Collector { panic("oops") }
 	b.app.Configure(declaring(nil, "x"))
-	get(t, b.published)
-	get(t, b.published)
+	wait.Receive(t, "a publication", b.published)
+	wait.Receive(t, "a publication", b.published)
 	require.Contains(t, b.app.Snapshot().Collectors()["x"].Error, "panic: oops")
 }
 
@@ -253,9 +241,9 @@ func TestOtherSettingsOrGroupsReplaceACollectorAndNothingElseDoes(t *testing.T) 
 	m := declaring(map[string]any{"port": 1}, "x")
 	b.app.Configure(m)
 	b.app.Configure(m)
-	first := get(t, b.made)
-	get(t, first.begun)
-	get(t, b.published)
+	first := wait.Receive(t, "a new collector", b.made)
+	wait.Receive(t, "a collection to begin", first.begun)
+	wait.Receive(t, "a publication", b.published)
 	b.finish(first, nil)
 	require.Contains(t, b.app.Snapshot().Raw(), "x")
 	older := declaring(map[string]any{"port": 1}, "x")
@@ -263,7 +251,7 @@ func TestOtherSettingsOrGroupsReplaceACollectorAndNothingElseDoes(t *testing.T) 
 	b.app.Configure(older)
 	none(t, b.made)
 	b.app.Configure(declaring(map[string]any{"port": 2}, "x"))
-	require.Equal(t, 2, get(t, b.made).setting)
+	require.Equal(t, 2, wait.Receive(t, "a new collector", b.made).setting)
 	require.True(t, first.closed.Load())
 	require.NotContains(t, b.app.Snapshot().Collectors(), "x", "what the other port said does not count any more")
 	require.Len(t, b.kubernetes.opened, 1)
@@ -301,8 +289,8 @@ func TestACollectorThatThisACMDoesNotHaveIsToldAsAFailure(t *testing.T) {
 func TestCloseEndsARunningCollection(t *testing.T) {
 	b := newBench(t)
 	b.app.Configure(declaring(nil, "x"))
-	s := get(t, b.made)
-	get(t, s.begun)
+	s := wait.Receive(t, "a new collector", b.made)
+	wait.Receive(t, "a collection to begin", s.begun)
 	b.app.Close()
 	require.True(t, s.closed.Load())
 	require.Equal(t, 1, b.kubernetes.closed)

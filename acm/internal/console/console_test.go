@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -22,6 +21,7 @@ import (
 	"assent.dev/assent/acm/internal/server"
 	"assent.dev/assent/acm/internal/server/servertest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 )
 
 func TestOnlyLoopbackAddressesAreTaken(t *testing.T) {
@@ -78,7 +78,7 @@ func TestAClosedStreamMakesRoomForAnother(t *testing.T) {
 	}
 	require.Equal(t, http.StatusTooManyRequests, open().StatusCode)
 	require.NoError(t, first.Body.Close())
-	require.Eventually(t, func() bool { return open().StatusCode == http.StatusOK }, patience, 20*time.Millisecond)
+	wait.For(t, "room for another stream", func() bool { return open().StatusCode == http.StatusOK })
 }
 
 func (s *served) try(t trial) outcome {
@@ -181,7 +181,7 @@ func TestOneConsoleShowsAllReplicasAndNamesThoseThatAreLeftOut(t *testing.T) {
 	without := closed.replica(false)
 	set, err := peers.New(peers.Options{
 		Names: []string{other.replica(true), without, closed.replica(true)}, Credentials: insecure.NewCredentials(),
-		Lookup: net.DefaultResolver.LookupNetIP, Timeout: patience, Clock: clock.RealClock{},
+		Lookup: net.DefaultResolver.LookupNetIP, Timeout: wait.Limit, Clock: clock.RealClock{},
 	})
 	require.NoError(t, err)
 	ended := make(chan error, 1)
@@ -199,10 +199,10 @@ func TestOneConsoleShowsAllReplicasAndNamesThoseThatAreLeftOut(t *testing.T) {
 		Warnings     []string
 	}
 	var got list
-	require.Eventually(t, func() bool {
+	wait.For(t, "two warnings", func() bool {
 		got = decoded[list](s, "GET", "/api/views/applications", "")
 		return len(got.Warnings) == 2
-	}, patience, 20*time.Millisecond)
+	})
 	require.Contains(t, got.Warnings, fmt.Sprintf("replica %s is left out: it runs without --console", without))
 	require.Contains(t, strings.Join(got.Warnings, "\n"), "certificate", "--clients holds between consoles too")
 	require.Len(t, got.Applications, 2)

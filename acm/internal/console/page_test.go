@@ -1,3 +1,5 @@
+//go:build integration
+
 package console
 
 import (
@@ -18,6 +20,7 @@ import (
 	"assent.dev/assent/acm/internal/bundle/bundletest"
 	"assent.dev/assent/acm/internal/server/servertest"
 	"assent.dev/assent/test/browser"
+	"assent.dev/assent/test/wait"
 )
 
 const frozen = `package apps.store
@@ -178,7 +181,7 @@ func TestEveryViewFitsAPhoneAndNamesItsControls(t *testing.T) {
 func TestAScreenshotIsLightOrDark(t *testing.T) {
 	s := serve(t, servertest.Options{})
 	s.stuck()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	for _, dark := range []bool{false, true} {
 		picture, err := browser.Screenshot(ctx, fmt.Sprintf("%s/#%s", s.web.URL, ledger), ".pod", browser.Screen{Width: 1280, Height: 720, Dark: dark})

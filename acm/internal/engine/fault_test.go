@@ -93,12 +93,14 @@ const endless = outputs + `approve if {
 `
 
 func TestAnEvaluationEndsAtItsBudgetAndWithItsCaller(t *testing.T) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	p := ungated(t, endless, 50*time.Millisecond)
-	began := time.Now()
+	before := processorTime()
 	o := p.Evaluate(t.Context(), question("etcd-1"), facts.NewStore(nil).Snapshot())
 	require.Equal(t, decision.CodePolicyTimeout, o.Err.Code)
 	require.Contains(t, o.Err.Message, "no answer within 50ms")
-	require.Less(t, time.Since(began), 5*time.Second)
+	require.Less(t, processorTime()-before, 5*time.Second, "it is stopped, and not only reported")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

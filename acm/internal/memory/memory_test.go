@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestWhoFillsTheHeapIsEnded(t *testing.T) {
@@ -22,7 +24,7 @@ func TestWhoFillsTheHeapIsEnded(t *testing.T) {
 			ctx, done := Limit(t.Context(), 16<<20)
 			defer done()
 			var kept [][]byte
-			for deadline := time.Now().Add(30 * time.Second); ctx.Err() == nil && time.Now().Before(deadline); {
+			for deadline := time.Now().Add(wait.Limit); ctx.Err() == nil && time.Now().Before(deadline); {
 				kept = append(kept, make([]byte, 64<<10))
 			}
 			require.ErrorIs(t, Exceeded(ctx), ErrTooMuch)

@@ -2,9 +2,10 @@ package server
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/wait"
 )
 
 func TestAnApplicationThatNobodyAsksAboutIsRetired(t *testing.T) {
@@ -18,7 +19,7 @@ func TestAnApplicationThatNobodyAsksAboutIsRetired(t *testing.T) {
 	require.Len(t, w.server.all(), 2)
 
 	w.clock.Step(retireEvery)
-	require.Eventually(t, w.source("etcd").closed.Load, patience, time.Millisecond, "its collectors stop")
+	wait.For(t, "its collectors to stop", w.source("etcd").closed.Load)
 	require.Len(t, w.server.all(), 1)
 	require.False(t, w.source("kafka").closed.Load())
 

@@ -24,9 +24,6 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// patience bounds waiting for what happens in other goroutines.
-const patience = 10 * time.Second
-
 var start = time.Unix(1764547200, 0)
 
 // source is an application's facts without collectors.

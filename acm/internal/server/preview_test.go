@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -8,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"assent.dev/assent/acm/internal/collect/ask"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -54,8 +56,23 @@ func TestMetricsTellApplicationsOfOneNameApart(t *testing.T) {
 	}
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(w.server.Metrics())
-	_, err := registry.Gather()
+	families, err := registry.Gather()
 	require.NoError(t, err)
+	series := map[string][]string{}
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			labels := map[string]string{}
+			for _, l := range m.GetLabel() {
+				labels[l.GetName()] = l.GetValue()
+			}
+			if labels["application"] != "" {
+				series[family.GetName()] = append(series[family.GetName()], labels["cluster"]+"/"+labels["namespace"]+"/"+labels["application"])
+			}
+		}
+	}
+	for _, name := range []string{"lease_held", "lease_failing", "lease_epoch", "last_evaluate_age_seconds", "collector_ok", "facts_age_seconds"} {
+		require.Equal(t, []string{"one/default/etcd", "two/default/etcd"}, slices.Compact(series["assent_acm_"+name]), name)
+	}
 }
 
 func TestPreviewOfAnApplicationWithoutAPolicyLeavesNoTrace(t *testing.T) {

@@ -25,6 +25,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 const service = "assent-acm.test"
@@ -67,7 +68,7 @@ func newFleet(t *testing.T, clients access.Clients) *fleet {
 	for id, r := range replicas {
 		at := netip.MustParseAddrPort(r.address)
 		set, err := peers.New(peers.Options{
-			Names: names, Credentials: f.credentials(service), Timeout: patience, Clock: f.rounds,
+			Names: names, Credentials: f.credentials(service), Timeout: wait.Limit, Clock: f.rounds,
 			Lookup: func(context.Context, string, string) ([]netip.Addr, error) { return []netip.Addr{at.Addr()}, nil },
 		})
 		require.NoError(t, err)
@@ -77,9 +78,9 @@ func newFleet(t *testing.T, clients access.Clients) *fleet {
 		ended := make(chan error, 1)
 		go func() { ended <- set.Run(t.Context(), net.TCPAddrFromAddrPort(at)) }()
 		t.Cleanup(func() { require.NoError(t, <-ended) })
-		require.Eventually(t, func() bool {
+		wait.For(t, "both peers", func() bool {
 			return len(peers.Ask(t.Context(), set, func(context.Context, *grpc.ClientConn) (bool, error) { return true, nil })) == 2
-		}, patience, time.Millisecond)
+		})
 	}
 	return f
 }
@@ -120,12 +121,12 @@ func (f *fleet) connect(r *replica, client string) (acmv1.ClusterManagerServiceC
 // subscribed waits until each replica has exactly one reader of its decisions.
 func (f *fleet) subscribed() {
 	for _, r := range []*replica{f.a, f.b, f.c} {
-		require.Eventually(f.t, func() bool {
+		wait.For(f.t, "one subscriber", func() bool {
 			f.rounds.Step(peers.Interval)
 			r.server.subscribers.mu.Lock()
 			defer r.server.subscribers.mu.Unlock()
 			return len(r.server.subscribers.open) == 1
-		}, patience, 10*time.Millisecond)
+		})
 	}
 }
 
@@ -221,7 +222,7 @@ func TestNotificationsOfAnotherReplicaReachTheWatcher(t *testing.T) {
 	f := newFleet(t, clientsOfAFleet())
 	notifications, _ := watch(t, f.a.world)
 	opened(t, f.b.world)
-	require.Eventually(t, func() bool { return f.b.server.all()[key{"", "default", "etcd"}].hub.watches("test") }, patience, time.Millisecond)
+	wait.For(t, "the watch on the other replica", func() bool { return f.b.server.all()[key{"", "default", "etcd"}].hub.watches("test") })
 	f.b.server.BundleChanged("test")
 	require.Equal(t, evaluator.CauseBundle, next(t, notifications).GetCause())
 }

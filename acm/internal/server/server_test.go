@@ -23,6 +23,7 @@ import (
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -298,13 +299,7 @@ func watch(t *testing.T, w *world) (<-chan *acmv1.WatchResponse, <-chan error) {
 
 func next(t *testing.T, notifications <-chan *acmv1.WatchResponse) *acmv1.WatchResponse {
 	t.Helper()
-	select {
-	case n := <-notifications:
-		return n
-	case <-time.After(patience):
-		t.Fatal("no notification came")
-		return nil
-	}
+	return wait.Receive(t, "a notification", notifications)
 }
 
 func TestNewFactsAndNewBundlesNotifyWhoeverWaits(t *testing.T) {

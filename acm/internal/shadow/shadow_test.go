@@ -20,9 +20,8 @@ import (
 	"assent.dev/assent/acm/internal/engine"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
-
-const patience = 10 * time.Second
 
 var begun = time.Unix(1764547200, 0)
 
@@ -35,7 +34,7 @@ func candidates(t *testing.T, files ...bundletest.Files) *bundle.Manager {
 	}
 	m := bundle.NewManager(bundle.Options{Dir: dir, Clock: clocktesting.NewFakeClock(begun), Log: logr.Discard(), Gate: bundle.Gate{
 		Library: bundletest.Library(t), Build: func(ctx context.Context, b *bundle.Bundle) (evaluator.Policy, error) {
-			return engine.New(ctx, b, patience)
+			return engine.New(ctx, b, wait.Limit)
 		},
 	}})
 	require.NoError(t, m.Scan(t.Context(), false))
@@ -94,14 +93,14 @@ func count(t *testing.T, s *Shadow, result string) float64 {
 // counts waits until a result was counted so often.
 func (s *shadowed) counts(result string, n float64) {
 	s.t.Helper()
-	require.Eventually(s.t, func() bool { return count(s.t, s.Shadow, result) == n }, patience, time.Millisecond, result)
+	wait.For(s.t, result, func() bool { return count(s.t, s.Shadow, result) == n })
 }
 
 func TestACandidateIsAskedAfterTheAnswerAndItsDifferencesAreTold(t *testing.T) {
 	s := run(t, candidates(t, bundletest.Bundle("redis")))
 	s.Decided(decided("redis-1"))
 	s.Decided(decided("forbidden"))
-	require.Eventually(t, s.clock.HasWaiters, patience, time.Millisecond)
+	wait.For(t, "the timer", s.clock.HasWaiters)
 	s.clock.Step(Delay - time.Millisecond)
 	require.True(t, s.clock.HasWaiters(), "the answer may still be on its way")
 	s.clock.Step(time.Millisecond)

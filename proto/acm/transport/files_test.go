@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -18,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"assent.dev/assent/test/certs"
+	"assent.dev/assent/test/wait"
 )
 
 func filesIn(dir string) Files {
@@ -75,7 +75,7 @@ func ask(t *testing.T, address string, option grpc.DialOption) error {
 	conn, err := grpc.NewClient(address, append(DialOptions(), option)...)
 	require.NoError(t, err)
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	_, err = healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{})
 	return err
@@ -108,8 +108,7 @@ func TestRotatedFilesCountFromTheNextConnectionOn(t *testing.T) {
 	next.Issue(client.dir, "operator")
 	require.NoError(t, ask(t, address, grpc.WithTransportCredentials(credentials)))
 	require.Zero(t, client.problems.Load())
-	require.Eventually(t, func() bool { return server.problems.Load() > 0 }, 20*time.Second, time.Millisecond,
-		"whoever looks after the server is told of the client that hung up")
+	wait.For(t, "the server to report the client that hung up", func() bool { return server.problems.Load() > 0 })
 }
 
 func TestHalfAReplacementLeavesTheLastGoodOneInUseAndIsTold(t *testing.T) {

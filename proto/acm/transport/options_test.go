@@ -12,6 +12,8 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
+
+	"assent.dev/assent/test/wait"
 )
 
 // A headless Service names a new replica only to who looks it up again, and nobody does while all connections last.
@@ -39,7 +41,7 @@ func TestGR05_ANewReplicaIsAskedThoughNoneWentAway(t *testing.T) {
 	conn, err := grpc.NewClient("service:///acm", append(DialOptions(), grpc.WithResolvers(service), grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	require.NoError(t, err)
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	for asked.Load() == 0 {
 		_, err := healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{})

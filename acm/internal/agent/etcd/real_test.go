@@ -1,3 +1,5 @@
+//go:build systems
+
 package etcd
 
 import (
@@ -22,10 +24,8 @@ import (
 	"assent.dev/assent/acm/internal/agent"
 	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
-
-// patience bounds every wait for the real cluster.
-const patience = 60 * time.Second
 
 // cluster is a real etcd on addresses 127.0.67.<n>, with an agent beside each member.
 type cluster struct {
@@ -164,20 +164,15 @@ func (c *cluster) client(pods ...int) *clientv3.Client {
 func (c *cluster) until(what string, fits func([]member) bool) []member {
 	c.Helper()
 	client := c.client(0, 1, 2)
+	c.Log("waiting for", what)
 	var seen []member
-	for ctx, cancel := context.WithTimeout(c.Context(), patience); ; {
-		list, err := observe(ctx, client)
-		if err == nil {
-			if seen = list; fits(list) {
-				cancel()
-				return list
-			}
+	require.NoError(c, wait.Until(c.Context(), what, func(ctx context.Context) (err error) {
+		if seen, err = observe(ctx, client); err == nil && !fits(seen) {
+			return fmt.Errorf("the members are %+v", seen)
 		}
-		if ctx.Err() != nil {
-			cancel()
-			require.FailNow(c, what+": did not come", "%+v", seen)
-		}
-	}
+		return err
+	}))
+	return seen
 }
 
 func leaderOf(list []member) int {
@@ -289,9 +284,9 @@ func (c *cluster) refused(t *testing.T, log *record) {
 	c.kill(3)
 	c.until("three of four voters", func(m []member) bool { return len(m) == 4 && votersUp(m) == 3 && leaderOf(m) >= 0 })
 	c.publish([]need{{Action: removeMember, Subject: podName(1)}}, 0)
-	require.Eventually(t, func() bool {
+	wait.For(t, "the agent to refuse", func() bool {
 		return strings.Contains(log.String(), "refused: without etcd-1 2 of 4 voters would be up, 3 are needed")
-	}, patience, 10*time.Millisecond)
+	})
 	c.until("four members", func(m []member) bool { return len(m) == 4 })
 }
 
@@ -304,11 +299,7 @@ func TestAMemberWithoutAListStartsOnItsDataOnly(t *testing.T) {
 	c.kill(2)
 	require.NoError(t, os.RemoveAll(c.data(2)))
 	c.start(2, "", "")
-	select {
-	case <-c.exited[2].Exited:
-	case <-time.After(patience):
-		require.FailNow(t, "it runs without data and without a list")
-	}
+	wait.Receive(t, "the end of a member without data and without a list", c.exited[2].Exited)
 	delete(c.running, 2)
 	require.Contains(t, c.output[2].String(), "couldn't find local name")
 }

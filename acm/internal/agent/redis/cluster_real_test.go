@@ -1,3 +1,5 @@
+//go:build systems
+
 package redis
 
 import (
@@ -23,6 +25,7 @@ import (
 	"assent.dev/assent/acm/internal/redis"
 	"assent.dev/assent/acm/internal/redis/redistest"
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 // nodes are servers, each with its agent.
@@ -89,14 +92,14 @@ func (p *nodes) view(i int) *redis.View {
 func (p *nodes) sees(i int) *redis.View {
 	p.t.Helper()
 	var v *redis.View
-	require.Eventually(p.t, func() bool { v = p.view(i); return v != nil }, patience, 50*time.Millisecond, "node %d", i)
+	wait.For(p.t, p.Pod(i)+" to answer", func() bool { v = p.view(i); return v != nil })
 	return v
 }
 
 // whole waits until the nodes know each other and no other one, take requests, and each master has so many replicas.
 func (p *nodes) whole(what string, replicas []int, nodes ...int) {
 	p.t.Helper()
-	require.Eventually(p.t, func() bool {
+	wait.For(p.t, what, func() bool {
 		for _, i := range nodes {
 			v := p.view(i)
 			if v == nil || !v.OK || len(v.Nodes) != len(nodes) {
@@ -118,12 +121,12 @@ func (p *nodes) whole(what string, replicas []int, nodes ...int) {
 			}
 		}
 		return true
-	}, patience, 50*time.Millisecond, what)
+	})
 }
 
 func (p *nodes) says(i int, text string) {
 	p.t.Helper()
-	require.Eventually(p.t, func() bool { return strings.Contains(p.logs[i].String(), text) }, patience, 10*time.Millisecond, "agent %d: %s", i, text)
+	wait.For(p.t, p.Pod(i)+"'s agent to say "+text, func() bool { return strings.Contains(p.logs[i].String(), text) })
 }
 
 // orphan takes the only replica of a master away and lets it follow another one.
@@ -231,7 +234,7 @@ func TestAClusterFormsAndItsNodesComeAndGo(t *testing.T) {
 		p.whole("each master has a replica again", []int{1, 1, 2}, append(slices.Clone(all), 6)...)
 		p.tell(6, false, need(agent.RemoveMember, p.Pod(6)))
 		p.whole("it is forgotten", []int{1, 1, 1}, all...)
-		require.Eventually(t, func() bool { v := p.view(6); return v != nil && len(v.Nodes) == 1 }, patience, 50*time.Millisecond, "it forgets them last")
+		wait.For(t, "the removed node to forget the others, which it does last", func() bool { v := p.view(6); return v != nil && len(v.Nodes) == 1 })
 		p.tell(6, false)
 		p.whole("the need is withdrawn, so it is back", []int{1, 1, 2}, append(slices.Clone(all), 6)...)
 		p.tell(6, false, need(agent.RemoveMember, p.Pod(6)))
@@ -247,24 +250,14 @@ func TestAClusterFormsAndItsNodesComeAndGo(t *testing.T) {
 		old := p.sees(master).Self.ID
 		p.Kill(master)
 		other := (master + 1) % 6
-		require.Eventually(t, func() bool {
+		wait.For(t, "the others to give the dead master up", func() bool {
 			v := p.view(other)
 			return v != nil && v.Node(old) != nil && v.Node(old).Is("fail") && !v.Node(old).Serves()
-		}, patience, 50*time.Millisecond)
+		})
 		p.Wipe(master)
 		p.Start(master)
 		p.whole("another node in its place", []int{1, 1, 1}, all...)
 		require.Nil(t, p.sees(other).Node(old))
 	})
 	require.Empty(t, lost())
-}
-
-func TestEachMasterHasItsShareOfTheSlots(t *testing.T) {
-	next := 0
-	for i := range 3 {
-		first, last := share(i, 3)
-		require.Equal(t, next, first)
-		next = last + 1
-	}
-	require.Equal(t, redis.AllSlots, next)
 }

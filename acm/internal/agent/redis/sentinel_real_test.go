@@ -1,3 +1,5 @@
+//go:build systems
+
 package redis
 
 import (
@@ -22,10 +24,8 @@ import (
 	"assent.dev/assent/acm/internal/redis"
 	"assent.dev/assent/acm/internal/redis/redistest"
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
-
-// patience bounds every wait for the real servers.
-const patience = 60 * time.Second
 
 // pods are three servers with Sentinels, each with its agent.
 type pods struct {
@@ -99,10 +99,8 @@ func (p *pods) runAgent(i int) {
 // master waits until all Sentinels name the same server and know that the two others follow it, and returns its index.
 func (p *pods) master() int {
 	p.t.Helper()
-	var last string
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-tick.C {
+	var master int
+	wait.NoError(p.t, "the Sentinels to agree on a master", func() error {
 		names := map[string]int{}
 		for _, address := range p.sentinels() {
 			c := redis.Secrets{}.Sentinel(address)
@@ -112,15 +110,14 @@ func (p *pods) master() int {
 			}
 			_ = c.Close()
 		}
-		for i := range 3 {
-			if names[p.server(i)] == 3 && p.follow(i) {
-				return i
+		for master = range 3 {
+			if names[p.server(master)] == 3 && p.follow(master) {
+				return nil
 			}
 		}
-		last = fmt.Sprint(names)
-	}
-	require.FailNow(p.t, "the Sentinels agree on no master", last)
-	return -1
+		return fmt.Errorf("they name %v", names)
+	})
+	return master
 }
 
 // follow says whether the two other servers are in sync with the one.
@@ -199,7 +196,7 @@ func transfer(pod string) agent.Need[struct{}] {
 // says waits until a pod's agent has logged the text so often.
 func (p *pods) says(i int, text string, times int) {
 	p.t.Helper()
-	require.Eventually(p.t, func() bool { return strings.Count(p.logs[i].String(), text) >= times }, patience, 10*time.Millisecond, "agent %d: %s", i, text)
+	wait.For(p.t, p.Name(i)+"'s agent to say "+text, func() bool { return strings.Count(p.logs[i].String(), text) >= times })
 }
 
 func TestTheMasterMovesBeforeItIsStoppedAndNoWriteIsLost(t *testing.T) {
@@ -267,7 +264,7 @@ func TestASentinelThatWatchesNothingIsNamedWithThatReason(t *testing.T) {
 	address := net.JoinHostPort(g.Address(0), "26379")
 	c := redis.Secrets{}.Sentinel(address)
 	defer func() { _ = c.Close() }()
-	require.Eventually(t, func() bool { return c.Do(t.Context(), "SENTINEL", "REMOVE", masterName).Err() == nil }, patience, 50*time.Millisecond)
+	wait.For(t, "the Sentinel to drop its master", func() bool { return c.Do(t.Context(), "SENTINEL", "REMOVE", masterName).Err() == nil })
 	_, _, err := watch(t.Context(), redis.Secrets{}, []string{address})
 	require.EqualError(t, err, "no Sentinel tells who is master\n"+address+": it watches no master")
 }

@@ -14,6 +14,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
 
 func running(ip string) *facts.Pod { return &facts.Pod{Phase: "Running", IP: ip} }
@@ -31,7 +32,7 @@ func TestEveryPodIsAskedAtOnceAndEachReplyIsItsOwn(t *testing.T) {
 		}
 		select {
 		case <-all:
-		case <-time.After(20 * time.Second):
+		case <-time.After(wait.Limit):
 			return nil, errors.New("asked while others were still to be asked")
 		}
 		switch p.IP {

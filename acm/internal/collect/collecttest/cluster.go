@@ -1,9 +1,11 @@
 // Package collecttest runs the real servers of an application on loopback addresses, so that its collector can be asked
-// what it makes of them.
+// what it makes of them. It records their answers, and replays them in the quick tests.
 package collecttest
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"syscall"
@@ -15,10 +17,8 @@ import (
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
-
-// patience only ends a wait that hangs. On busy cores, servers take minutes to start.
-const patience = 8 * time.Minute
 
 // Cluster is some servers, each the only process of a pod <Set>-<index>, with an address of its own.
 type Cluster struct {
@@ -32,6 +32,8 @@ type Cluster struct {
 	commands map[int]*exec.Cmd
 	running  map[int]*child.Running
 	logs     map[int]*child.Buffer
+	// starting counts the servers that were started since the last wait.
+	starting int
 }
 
 // Need fails the test unless the file or program is there, and says which Debian package has it.
@@ -71,6 +73,7 @@ func (c *Cluster) Start(indices ...int) {
 		running, err := child.Start(cmd)
 		require.NoError(c.T, err)
 		c.commands[i], c.running[i] = cmd, running
+		c.starting++
 		c.T.Cleanup(func() { c.Kill(i) })
 	}
 }
@@ -90,12 +93,9 @@ func (c *Cluster) Kill(indices ...int) {
 func (c *Cluster) Stop(indices ...int) {
 	for _, i := range indices {
 		c.Signal(i, syscall.SIGTERM)
-		select {
-		case <-c.running[i].Exited:
-			delete(c.commands, i)
-		case <-time.After(patience):
-			require.FailNow(c.T, c.Pod(i)+" does not end", c.tail(i))
-		}
+		c.T.Logf("waiting for %s to end", c.Pod(i))
+		wait.Receive(c.T, c.Pod(i)+" to end", c.Exited(i))
+		delete(c.commands, i)
 	}
 }
 
@@ -138,25 +138,39 @@ func (c *Cluster) Collect(pods *facts.Snapshot) *facts.Facts {
 	return Prompt(c.T, func(now time.Time) (*facts.Facts, error) { return c.Collector.Collect(context.Background(), pods, now) })
 }
 
-// Until collects until the facts are as wanted, and gives them.
+// Until collects until the facts are as wanted, and gives them. Servers that start together share the CPU, so each of
+// them has one wait.Limit.
 func (c *Cluster) Until(what string, pods *facts.Snapshot, wanted func(*facts.Facts) bool) *facts.Facts {
 	c.T.Helper()
 	var last *facts.Facts
-	tick := time.NewTicker(20 * time.Millisecond) // asked without a pause, the servers would have time for nothing else
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-tick.C {
-		if last = c.Collect(pods); wanted(last) {
+	var err error
+	for range max(1, c.starting) {
+		c.T.Log("waiting for", what)
+		err = wait.Until(c.T.Context(), what, func(context.Context) error {
+			if last = c.Collect(pods); !wanted(last) {
+				return errors.New("the facts are others")
+			}
+			return nil
+		})
+		if err == nil {
+			c.starting = 0
 			return last
 		}
 	}
 	for i := range c.logs {
 		c.T.Logf("%s: %s", c.Pod(i), c.tail(i))
 	}
-	for pod, m := range last.Members {
-		c.T.Logf("%s: %+v", pod, *m)
-	}
-	require.FailNow(c.T, what+": did not come", "%+v %+v", last.Election, last.Raw)
+	require.FailNow(c.T, err.Error(), Text(last))
 	return nil
+}
+
+// Text shows facts with the values behind their pointers.
+func Text(f *facts.Facts) string {
+	text, err := json.Marshal(f)
+	if err != nil {
+		return err.Error()
+	}
+	return string(text)
 }
 
 // Healthy is how many members are known to be well.

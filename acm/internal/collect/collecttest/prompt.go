@@ -1,30 +1,28 @@
 package collecttest
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
 
-// tries is how often a collection may take too long in a row: a busy machine may stop a process for a second.
-const tries = 5
-
-// Prompt gives what a collection finds. However many pods hang, it must take less than two of their time-outs; one that
-// takes longer is made again.
-func Prompt(t testing.TB, collect func(now time.Time) (*facts.Facts, error)) *facts.Facts {
+// Prompt gives what a collection finds. However many pods hang, it must take less than two of their time-outs. A busy
+// machine may stop any process for that long, so a collection that takes longer is made again.
+func Prompt(t testing.TB, collect func(now time.Time) (*facts.Facts, error)) (found *facts.Facts) {
 	t.Helper()
-	for range tries {
+	wait.NoError(t, "a collection that takes one time-out at most", func() (err error) {
 		began := time.Now()
-		found, err := collect(began)
-		require.NoError(t, err)
-		if time.Since(began) < 2*ask.Timeout {
-			return found
+		if found, err = collect(began); err != nil {
+			return wait.Final(err)
 		}
-	}
-	require.FailNow(t, "a collection takes one time-out at most")
-	return nil
+		if took := time.Since(began); took >= 2*ask.Timeout {
+			return fmt.Errorf("the last one took %s", took)
+		}
+		return nil
+	})
+	return found
 }

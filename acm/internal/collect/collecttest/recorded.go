@@ -13,14 +13,18 @@ import (
 	"assent.dev/assent/acm/internal/facts"
 )
 
-var record = flag.Bool("record", false, "write the facts that the tests of bundles evaluate, instead of comparing them")
+var record = flag.Bool("record", false, "write the answers of real servers, and the facts that the tests of bundles evaluate, instead of comparing them")
 
 // Recorded compares a collector's facts, by case, with the facts that its bundle's tests evaluate. So a bundle is never
 // tested on facts that no collector delivers. They are in bundles/<bundle>/apps/<policy>_test/recorded/data.json;
 // -record writes them. A case without facts has only pods.
 func Recorded(t *testing.T, bundle string, pods map[string]map[string]*facts.Pod, found map[string]*facts.Facts, now float64) {
 	t.Helper()
-	text, file := casesOf(t, bundle, pods, found, now), casesFile(bundle, "recorded")
+	compareFacts(t, casesFile(bundle, "recorded"), casesOf(t, bundle, pods, found, now))
+}
+
+func compareFacts(t testing.TB, file string, text []byte) {
+	t.Helper()
 	if *record {
 		write(t, file, text)
 	}
@@ -48,7 +52,7 @@ func casesFile(bundle, folder string) string {
 	return filepath.Join("../../../../bundles", bundle, "apps", strings.ReplaceAll(bundle, "-", "_")+"_test", folder, "data.json")
 }
 
-func write(t *testing.T, file string, text []byte) {
+func write(t testing.TB, file string, text []byte) {
 	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 	require.NoError(t, os.WriteFile(file, append(text, '\n'), 0o644))
 }
@@ -62,19 +66,16 @@ func PodsOf[A any](answers map[string]A) *facts.Table[facts.Pod] {
 	return facts.TableOf(pods)
 }
 
-// Observed is for a collector whose answers cannot be replayed. With -record it writes the facts of real servers to
-// bundles/<bundle>/apps/<policy>_test/real/data.json, for the bundle's tests. A pod is ready while its member is healthy.
+// Observed is Recorded for the facts of real servers' answers, where the folder recorded has those of a fake. They are
+// in bundles/<bundle>/apps/<policy>_test/real/data.json. A pod is ready while its member is healthy.
 func Observed(t *testing.T, bundle string, found map[string]*facts.Facts) {
 	t.Helper()
-	if !*record {
-		return
-	}
 	pods := map[string]map[string]*facts.Pod{}
 	for name, f := range found {
 		pods[name] = podsFor(t, f, "", func(m *facts.Member) bool { return Is(m.Healthy) })
 		if f.Election != nil {
-			f.Election.Since = replayedAt - 3600
+			f.Election.Since = ReplayedAt - 3600
 		}
 	}
-	write(t, casesFile(bundle, "real"), casesOf(t, bundle, pods, found, replayedAt))
+	compareFacts(t, casesFile(bundle, "real"), casesOf(t, bundle, pods, found, ReplayedAt))
 }

@@ -2,9 +2,7 @@ package collecttest
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -22,53 +20,64 @@ import (
 // Application is the one that these tests collect for. Its pods are db-0, db-1 and so on.
 var Application = decision.ApplicationRef{Namespace: "default", Name: "db"}
 
-// Recorder is a collector that remembers the last answers. So quick tests can use what real servers have said.
+// Recorder is a collector that remembers the last answers, to compare them with the recordings.
 type Recorder[T any] struct {
 	*ask.Each[T]
-	last map[string]ask.Answer[T]
+	recordings Recordings
+	pods       *facts.Snapshot
+	last       map[string]ask.Answer[T]
 }
 
-// NewRecorder makes a collector of the kind.
-func NewRecorder[T any](t *testing.T, kind collect.Kind) *Recorder[T] {
-	r := &Recorder[T]{Each: kind(Application, nil).(*ask.Each[T])}
-	t.Cleanup(r.Close)
-	return r
+// Recorder makes a collector for the real servers.
+func (r Replay[T]) Recorder(t *testing.T) *Recorder[T] {
+	each := r.Kind(Application, nil).(*ask.Each[T])
+	t.Cleanup(each.Close)
+	return &Recorder[T]{Each: each, recordings: r.Recordings}
 }
 
 // Collect is the collector's own.
 func (r *Recorder[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	r.last = ask.Pods(ctx, s, r.Question)
+	r.pods, r.last = s, ask.Pods(ctx, s, r.Question)
 	return r.Facts(s, r.last, now), nil
 }
 
-// Keep returns the last answers. With -record it writes them to testdata/<name>.json.
+// Keep holds the pods of the last collection to the case: see Recordings.Check. It returns that collection's answers.
 func (r *Recorder[T]) Keep(t *testing.T, name string) map[string]ask.Answer[T] {
 	t.Helper()
-	if *record {
-		text, err := json.MarshalIndent(r.last, "", "  ")
-		require.NoError(t, err)
-		write(t, filepath.Join("testdata", name+".json"), text)
-	}
+	first := true // some states last only seconds
+	r.recordings.Check(t, name, func() any {
+		if first {
+			first = false
+			return r.last
+		}
+		return ask.Pods(t.Context(), r.pods, r.Question)
+	})
 	return r.last
 }
 
-// Replay gives the answers that a Recorder has kept to a new collector.
+// Replay is the recordings of a collector that is an ask.Each.
 type Replay[T any] struct {
+	Recordings
 	Kind collect.Kind
 	// Network is that of the Cluster that was recorded.
 	Network string
 }
 
-// replayedAt is when replayed facts are collected, in Unix seconds.
-const replayedAt = 1_764_547_200
+// Check holds the pods to the case: see Recordings.Check.
+func (r Replay[T]) Check(t *testing.T, name string, pods *facts.Snapshot) {
+	t.Helper()
+	question := r.Recorder(t).Question
+	r.Recordings.Check(t, name, func() any { return ask.Pods(t.Context(), pods, question) })
+}
+
+// ReplayedAt is when replayed facts are collected, in Unix seconds.
+const ReplayedAt = 1_764_547_200
 
 // Facts are those of one case. Change may edit the answers first; it may be nil.
 func (r Replay[T]) Facts(t *testing.T, name string, change func(map[string]ask.Answer[T])) *facts.Facts {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", name+".json"))
-	require.NoError(t, err)
 	var answers map[string]ask.Answer[T]
-	require.NoError(t, json.Unmarshal(text, &answers))
+	r.Read(t, name, &answers)
 	if change != nil {
 		change(answers)
 	}
@@ -76,15 +85,15 @@ func (r Replay[T]) Facts(t *testing.T, name string, change func(map[string]ask.A
 	for pod := range answers {
 		pods[pod] = podOf(t, pod, r.Network)
 	}
-	return NewRecorder[T](t, r.Kind).Facts(facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), answers, time.Unix(replayedAt, 0))
+	return r.Recorder(t).Facts(facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), answers, time.Unix(ReplayedAt, 0))
 }
 
 func podOf(t *testing.T, name, network string) *facts.Pod {
-	index, err := strconv.Atoi(strings.TrimPrefix(name, Application.Name+"-"))
+	index, err := strconv.Atoi(name[strings.LastIndex(name, "-")+1:])
 	require.NoError(t, err)
 	return &facts.Pod{
 		Set: Application.Name, Index: index, Revision: "r1", Node: fmt.Sprint("node-", index), Groups: map[string]string{},
-		Phase: "Running", Ready: true, Available: true, Since: replayedAt - 3600, IP: fmt.Sprintf("%s.%d", network, index+1),
+		Phase: "Running", Ready: true, Available: true, Since: ReplayedAt - 3600, IP: fmt.Sprintf("%s.%d", network, index+1),
 	}
 }
 
@@ -92,7 +101,7 @@ func podOf(t *testing.T, name, network string) *facts.Pod {
 // the sample's readiness probe.
 func (r Replay[T]) ForBundle(t *testing.T, bundle string, ready func(*facts.Member) bool) {
 	t.Helper()
-	files, err := filepath.Glob("testdata/*.json")
+	files, err := filepath.Glob(r.file("*"))
 	require.NoError(t, err)
 	found, pods := map[string]*facts.Facts{}, map[string]map[string]*facts.Pod{}
 	for _, file := range files {
@@ -100,7 +109,7 @@ func (r Replay[T]) ForBundle(t *testing.T, bundle string, ready func(*facts.Memb
 		found[name] = r.Facts(t, name, nil)
 		pods[name] = podsFor(t, found[name], r.Network, ready)
 	}
-	Recorded(t, bundle, pods, found, replayedAt)
+	Recorded(t, bundle, pods, found, ReplayedAt)
 }
 
 // podsFor has a pod for each member. One that is not ready has been so for half a minute.
@@ -109,7 +118,7 @@ func podsFor(t *testing.T, f *facts.Facts, network string, ready func(*facts.Mem
 	for pod, m := range f.Members {
 		p := podOf(t, pod, network)
 		if !ready(m) {
-			p.Ready, p.Available, p.Since = false, false, replayedAt-30
+			p.Ready, p.Available, p.Since = false, false, ReplayedAt-30
 		}
 		pods[pod] = p
 	}
@@ -131,6 +140,26 @@ func CaughtUp(f *facts.Facts) int {
 		}
 	}
 	return n
+}
+
+// Voters is how many members are known to vote.
+func Voters(f *facts.Facts) int {
+	n := 0
+	for _, m := range f.Members {
+		if Is(m.Voter) {
+			n++
+		}
+	}
+	return n
+}
+
+// Roles counts the members of each role.
+func Roles(f *facts.Facts) map[facts.Role]int {
+	roles := map[facts.Role]int{}
+	for _, m := range f.Members {
+		roles[m.Role]++
+	}
+	return roles
 }
 
 // Leader is the pod that leads; empty when none does, or that is unknown.

@@ -1,3 +1,5 @@
+//go:build systems
+
 package elasticsearch
 
 import (
@@ -21,7 +23,7 @@ func realCluster(t *testing.T) *ct.Cluster {
 	home, err := servers.Dir("opensearch")
 	require.NoError(t, err)
 	dir := t.TempDir()
-	c := &ct.Cluster{T: t, Set: "db", Network: "127.0.76"}
+	c := &ct.Cluster{T: t, Set: "db", Network: network}
 	c.Command = func(i int) *exec.Cmd {
 		roles := map[bool]string{true: "cluster_manager", false: "data"}[i == 0]
 		command := append(servers.NotAsRoot(), "../../../../test/e2e/images/opensearch", home, "-Enode.name="+c.Pod(i), "-Enode.roles="+roles,
@@ -34,12 +36,12 @@ func realCluster(t *testing.T) *ct.Cluster {
 	return c
 }
 
-func TestOpenSearchAnswersThroughItsWholeLife(t *testing.T) {
+func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 	c, admin := realCluster(t), web.New("", "")
 	defer admin.Close()
 	c.Collector = Kind("")(ct.Application, nil)
 	defer c.Collector.Close()
-	pods, found := c.Pods(0, 1, 2), map[string]*facts.Facts{}
+	pods := c.Pods(0, 1, 2)
 	put := func(path string, body map[string]any) {
 		require.NoError(t, admin.Send(t.Context(), http.MethodPut, fmt.Sprintf("http://%s:9200%s", c.Address(0), path), body))
 	}
@@ -53,25 +55,29 @@ func TestOpenSearchAnswersThroughItsWholeLife(t *testing.T) {
 	c.Until("a cluster", pods, is("green", 3))
 	put("/pair", map[string]any{"settings": map[string]any{"number_of_replicas": 1}})
 	put("/single", map[string]any{"settings": map[string]any{"number_of_replicas": 0, "routing.allocation.require._name": "db-1"}})
-	found["green"] = c.Until("green", pods, func(f *facts.Facts) bool {
+	f := c.Until("green", pods, func(f *facts.Facts) bool {
 		return is("green", 3)(f) && len(f.Shards) == 2 && len(f.Shards["pair[0]"].InSync) == 2
 	})
-	require.Equal(t, []string{"db-1"}, found["green"].Shards["single[0]"].InSync)
-	require.True(t, ct.Is(found["green"].Members["db-0"].Voter) && ct.IsNot(found["green"].Members["db-1"].Voter), "the role is called cluster_manager")
+	require.Equal(t, []string{"db-1"}, f.Shards["single[0]"].InSync)
+	require.True(t, ct.Is(f.Members["db-0"].Voter) && ct.IsNot(f.Members["db-1"].Voter), "the role is called cluster_manager")
+	recordings.Check(t, "green", Kind(""), pods)
 
 	t.Log("a node is excluded, and no other one could take its copy")
 	put("/_cluster/settings", map[string]any{"persistent": map[string]any{exclude: "db-2"}})
-	found["excluded"] = c.Until("the filter", pods, func(f *facts.Facts) bool { return is("green", 3)(f) && len(ct.Raw(f, "excluded").([]any)) == 1 })
+	c.Until("the filter", pods, func(f *facts.Facts) bool { return is("green", 3)(f) && len(ct.Raw(f, "excluded").([]any)) == 1 })
+	recordings.Check(t, "excluded", Kind(""), pods)
 	put("/_cluster/settings", map[string]any{"persistent": map[string]any{exclude: nil}})
 
 	c.Kill(2)
-	found["yellow"] = c.Until("yellow", pods, func(f *facts.Facts) bool { return is("yellow", 2)(f) && len(f.Shards["pair[0]"].InSync) == 1 })
-	require.Equal(t, []string{"db-1", "unassigned-1"}, found["yellow"].Shards["pair[0]"].Replicas)
+	f = c.Until("yellow", pods, func(f *facts.Facts) bool { return is("yellow", 2)(f) && len(f.Shards["pair[0]"].InSync) == 1 })
+	require.Equal(t, []string{"db-1", "unassigned-1"}, f.Shards["pair[0]"].Replicas)
+	recordings.Check(t, "yellow", Kind(""), pods)
 
 	t.Log("nothing tells which node had the copies of a red cluster")
 	c.Kill(1)
-	found["red"] = c.Until("red", pods, func(f *facts.Facts) bool { return is("red", 1)(f) && f.Shards["single[0]"].Leader == "" })
-	require.Equal(t, []string{"unassigned-1"}, found["red"].Shards["single[0]"].Replicas)
+	f = c.Until("red", pods, func(f *facts.Facts) bool { return is("red", 1)(f) && f.Shards["single[0]"].Leader == "" })
+	require.Equal(t, []string{"unassigned-1"}, f.Shards["single[0]"].Replicas)
+	recordings.Check(t, "red", Kind(""), pods)
 
 	c.Start(1)
 	c.Until("the copies again", pods, is("yellow", 2))
@@ -79,5 +85,5 @@ func TestOpenSearchAnswersThroughItsWholeLife(t *testing.T) {
 	c.Until("no cluster manager", pods, func(f *facts.Facts) bool {
 		return ct.Leader(f) == "" && ct.Is(f.Members["db-1"].Healthy) && f.Shards == nil
 	})
-	ct.Observed(t, "elasticsearch", found)
+	recordings.Check(t, "no_manager", Kind(""), pods)
 }

@@ -1,10 +1,10 @@
+//go:build systems
+
 package etcd
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,44 +25,30 @@ import (
 	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
-// patience bounds every wait for the real cluster.
-const patience = 40 * time.Second
-
-// members is a real etcd cluster on loopback addresses 127.0.66.<n>.
+// members is a real etcd cluster.
 type members struct {
-	t         *testing.T
-	binary    string
-	dir       string
-	collector *Collector
-	processes map[int]*exec.Cmd
-	running   map[int]*child.Running
-	logs      map[int]*bytes.Buffer
-	store     *facts.Store
+	*collecttest.Cluster
+	binary, dir string
 }
 
-func address(i int) string { return fmt.Sprintf("127.0.66.%d", i+1) }
+func address(i int) string { return fmt.Sprintf("%s.%d", network, i+1) }
 
 func name(i int) string { return fmt.Sprintf("etcd-%d", i) }
 
 func startMembers(t *testing.T) *members {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Minute)
-	defer cancel()
-	dir, err := controlplane.Ensure(ctx, os.Stderr, "etcd")
+	dir, err := controlplane.Ensure(t.Context(), os.Stderr, "etcd")
 	require.NoError(t, err)
-	m := &members{
-		t: t, binary: filepath.Join(dir, "etcd"), dir: t.TempDir(), processes: map[int]*exec.Cmd{}, running: map[int]*child.Running{}, logs: map[int]*bytes.Buffer{},
-		store: facts.NewStore(nil),
-	}
-	m.collector = Kind("")(decision.ApplicationRef{}, nil).(*Collector)
-	t.Cleanup(m.collector.Close)
+	m := &members{&collecttest.Cluster{T: t, Set: "etcd", Network: network, Collector: collector()}, filepath.Join(dir, "etcd"), t.TempDir()}
+	t.Cleanup(m.Collector.Close)
 	for i := range 3 {
 		m.start(i, "new", []int{0, 1, 2})
 	}
 	m.until("three members with a leader", func(f *facts.Facts) bool {
-		return f.Election != nil && f.Election.Leader != "" && healthy(f) == 3
+		return f.Election != nil && f.Election.Leader != "" && collecttest.Healthy(f) == 3
 	})
 	return m
 }
@@ -79,91 +65,27 @@ func (m *members) start(i int, state string, cluster []int) {
 		"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 		"--initial-cluster", strings.Join(initial, ","), "--initial-cluster-state", state, "--initial-cluster-token", "collector",
 		"--heartbeat-interval", "50", "--election-timeout", "3000", "--unsafe-no-fsync")
-	m.logs[i] = &bytes.Buffer{}
-	cmd.Stdout, cmd.Stderr = m.logs[i], m.logs[i]
-	running, err := child.Start(cmd)
-	require.NoError(m.t, err)
-	m.processes[i], m.running[i] = cmd, running
-	m.t.Cleanup(func() { m.kill(i) })
+	m.Command = func(int) *exec.Cmd { return cmd }
+	m.Start(i)
 }
 
-func (m *members) kill(i int) {
-	if cmd := m.processes[i]; cmd != nil {
-		if err := cmd.Process.Kill(); err != nil {
-			m.t.Logf("%s has ended by itself: %v", name(i), err)
-		}
-		<-m.running[i].Exited
-		if m.running[i].Ended() == nil {
-			m.t.Logf("%s ended well before it was killed", name(i))
-		}
-		delete(m.processes, i)
-	}
-}
-
-// pods tells the collector that Kubernetes runs these pods.
-func (m *members) pods(indices ...int) *facts.Snapshot {
-	pods := map[string]*facts.Pod{}
-	for _, i := range indices {
-		pods[name(i)] = &facts.Pod{Set: "etcd", Index: i, Phase: "Running", IP: address(i), Since: 1}
-	}
-	return facts.NewStore(nil).Apply(facts.Changes{Pods: pods})
-}
-
-func (m *members) collect(s *facts.Snapshot) *facts.Facts {
-	m.t.Helper()
-	return collecttest.Prompt(m.t, func(now time.Time) (*facts.Facts, error) { return m.collector.Collect(context.Background(), s, now) })
-}
-
-// until collects until the facts are as wanted.
+// until collects from the first three members until the facts are as wanted.
 func (m *members) until(what string, ok func(*facts.Facts) bool) *facts.Facts {
-	m.t.Helper()
-	return m.untilWith(what, m.pods(0, 1, 2), ok)
-}
-
-func (m *members) untilWith(what string, s *facts.Snapshot, ok func(*facts.Facts) bool) *facts.Facts {
-	m.t.Helper()
-	var last *facts.Facts
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-		if last = m.collect(s); ok(last) {
-			return last
-		}
-	}
-	for i, log := range m.logs {
-		m.t.Logf("%s: %s", name(i), log.String()[max(0, log.Len()-2000):])
-	}
-	require.FailNow(m.t, what+": did not come", "%+v %+v", last.Election, last.Members)
-	return nil
-}
-
-func healthy(f *facts.Facts) int {
-	n := 0
-	for _, m := range f.Members {
-		if m.Healthy != nil && *m.Healthy {
-			n++
-		}
-	}
-	return n
-}
-
-func index(pod string) int {
-	var i int
-	if _, err := fmt.Sscanf(pod, "etcd-%d", &i); err != nil {
-		panic(err)
-	}
-	return i
+	m.T.Helper()
+	return m.Until(what, m.Pods(0, 1, 2), ok)
 }
 
 func (m *members) client(i int) *clientv3.Client {
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{address(i) + ":2379"}, DialTimeout: 5 * time.Second})
-	require.NoError(m.t, err)
-	m.t.Cleanup(func() { _ = c.Close() })
+	require.NoError(m.T, err)
+	m.T.Cleanup(func() { _ = c.Close() })
 	return c
 }
 
 func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	m := startMembers(t)
 	f := m.until("all is well", func(f *facts.Facts) bool {
-		return healthy(f) == 3 && f.Election != nil && !f.Election.InProgress && f.Election.Leader != ""
+		return collecttest.Healthy(f) == 3 && f.Election != nil && !f.Election.InProgress && f.Election.Leader != ""
 	})
 	for pod, member := range f.Members {
 		require.True(t, *member.Voter, pod)
@@ -171,8 +93,9 @@ func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 		require.Equal(t, pod == f.Election.Leader, member.Role == facts.RoleLeader, pod)
 		require.Empty(t, member.Unknown)
 	}
-	again := m.collect(m.pods(0, 1, 2))
+	again := m.Collect(m.Pods(0, 1, 2))
 	require.Equal(t, f.Election, again.Election, "the same leader leads since the same time")
+	replay.Check(t, "steady", m.Pods(0, 1, 2))
 
 	t.Run("a killed leader is an election until somebody else leads", func(t *testing.T) { killedLeader(t, m, f.Election) })
 	t.Run("a learner does not vote", func(t *testing.T) { learner(t, m) })
@@ -182,36 +105,33 @@ func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 
 func killedLeader(t *testing.T, m *members, before *facts.Election) {
 	dead := before.Leader
-	m.kill(index(dead))
-	f := m.collect(m.pods(0, 1, 2))
+	m.Kill(m.Index(dead))
+	f := m.Collect(m.Pods(0, 1, 2))
 	require.True(t, f.Election.InProgress, "followers still name the dead leader: %+v", f.Election)
 	require.Empty(t, f.Election.Leader)
 	require.Greater(t, f.Election.Since, before.Since)
 	require.False(t, *f.Members[dead].Healthy, "nothing listens there")
 	require.True(t, *f.Members[dead].Voter, "it is registered all the same")
 	f = m.until("a new leader that the other one follows", func(f *facts.Facts) bool {
-		return f.Election != nil && f.Election.Leader != "" && healthy(f) == 2
+		return f.Election != nil && f.Election.Leader != "" && collecttest.Healthy(f) == 2
 	})
 	require.NotEqual(t, dead, f.Election.Leader)
 	require.False(t, f.Election.InProgress)
-	m.start(index(dead), "new", []int{0, 1, 2})
+	replay.Check(t, "one_killed", m.Pods(0, 1, 2))
+	m.start(m.Index(dead), "new", []int{0, 1, 2})
 	m.until("it comes back and catches up", func(f *facts.Facts) bool {
 		d := f.Members[dead]
-		return healthy(f) == 3 && d.CaughtUp != nil && *d.CaughtUp && d.Role == facts.RoleFollower
+		return collecttest.Healthy(f) == 3 && d.CaughtUp != nil && *d.CaughtUp && d.Role == facts.RoleFollower
 	})
 }
 
 func learner(t *testing.T, m *members) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
+	admin := m.client(0)
 	var added *clientv3.MemberAddResponse
-	var err error
-	for ctx.Err() == nil { // refused in the first seconds after a start
-		if added, err = m.client(0).MemberAddAsLearner(ctx, []string{"http://" + address(3) + ":2380"}); err == nil {
-			break
-		}
-	}
-	require.NoError(t, err)
+	wait.NoError(t, "a new learner, which is refused in the first seconds after a start", func() (err error) {
+		added, err = admin.MemberAddAsLearner(t.Context(), []string{"http://" + address(3) + ":2380"})
+		return err
+	})
 	f := m.until("a member that was only announced", func(f *facts.Facts) bool { return len(listed(f)) == 4 })
 	require.Len(t, f.Members, 3, "it is no member that is down")
 	announced := map[string]any{
@@ -219,19 +139,20 @@ func learner(t *testing.T, m *members) {
 	}
 	require.Contains(t, listed(f), announced)
 	m.start(3, "existing", []int{0, 1, 2, 3})
-	f = m.untilWith("a learner that answers", m.pods(0, 1, 2, 3), func(f *facts.Facts) bool {
+	f = m.Until("a learner that answers", m.Pods(0, 1, 2, 3), func(f *facts.Facts) bool {
 		l := f.Members[name(3)]
 		return l != nil && l.Healthy != nil && *l.Healthy
 	})
 	require.Equal(t, facts.RoleLearner, f.Members[name(3)].Role)
 	require.False(t, *f.Members[name(3)].Voter)
 	require.Len(t, f.Members, 4)
-	f = m.untilWith("its name", m.pods(0, 1, 2, 3), func(f *facts.Facts) bool { return !slices.ContainsFunc(listed(f), unstarted) })
+	f = m.Until("its name", m.Pods(0, 1, 2, 3), func(f *facts.Facts) bool { return !slices.ContainsFunc(listed(f), unstarted) })
 	announced["started"], announced["name"], announced["pod"] = true, name(3), name(3)
 	require.Contains(t, listed(f), announced)
-	_, err = m.client(0).MemberRemove(ctx, added.Member.ID)
+	replay.Check(t, "learner", m.Pods(0, 1, 2, 3))
+	_, err := admin.MemberRemove(t.Context(), added.Member.ID)
 	require.NoError(t, err)
-	m.kill(3)
+	m.Kill(3)
 	m.until("it is gone from the list", func(f *facts.Facts) bool { return len(f.Members) == 3 })
 }
 
@@ -244,70 +165,38 @@ func listed(f *facts.Facts) []any {
 func unstarted(row any) bool { return row.(map[string]any)["started"] == false }
 
 func frozen(t *testing.T, m *members) {
-	f := m.until("a leader", func(f *facts.Facts) bool { return f.Election != nil && f.Election.Leader != "" && healthy(f) == 3 })
-	follower := (index(f.Election.Leader) + 1) % 3
-	require.NoError(t, child.Freeze(m.processes[follower].Process.Pid))
-	f = m.collect(m.pods(0, 1, 2))
+	f := m.until("a leader", func(f *facts.Facts) bool {
+		return f.Election != nil && f.Election.Leader != "" && collecttest.Healthy(f) == 3
+	})
+	follower := (m.Index(f.Election.Leader) + 1) % 3
+	m.Freeze(follower)
+	f = m.Collect(m.Pods(0, 1, 2))
 	silent := f.Members[name(follower)]
 	require.Nil(t, silent.Healthy, "a time-out is unknown, never false")
 	require.Nil(t, silent.CaughtUp)
 	require.Contains(t, silent.Unknown["healthy"], "no answer within")
 	require.True(t, *silent.Voter, "the others know that it votes")
-	require.Equal(t, 2, healthy(f))
+	require.Equal(t, 2, collecttest.Healthy(f))
 	require.NotEmpty(t, f.Election.Leader)
-	require.NoError(t, m.processes[follower].Process.Signal(syscall.SIGCONT))
-	m.until("it answers again", func(f *facts.Facts) bool { return healthy(f) == 3 })
+	m.Signal(follower, syscall.SIGCONT)
+	m.until("it answers again", func(f *facts.Facts) bool { return collecttest.Healthy(f) == 3 })
 }
 
 func lostQuorum(t *testing.T, m *members) {
-	m.kill(1)
-	m.kill(2)
+	m.Kill(1)
+	m.Kill(2)
 	f := m.until("no leader", func(f *facts.Facts) bool {
 		return f.Election != nil && f.Election.Leader == "" && !f.Election.InProgress
 	})
-	require.Equal(t, 1, healthy(f))
+	require.Equal(t, 1, collecttest.Healthy(f))
 	since := f.Election.Since
-	f = m.collect(m.pods(0, 1, 2))
+	f = m.Collect(m.Pods(0, 1, 2))
 	require.InDelta(t, since, f.Election.Since, 0, "the absence began when it was first seen")
 	require.Contains(t, f.Members[name(0)].Unknown["caught_up"], "no leader")
-	m.kill(0)
-	f = m.collect(m.pods(0, 1, 2))
+	replay.Check(t, "no_majority", m.Pods(0, 1, 2))
+	m.Kill(0)
+	f = m.Collect(m.Pods(0, 1, 2))
 	require.Nil(t, f.Election, "nobody answers, so nothing is known")
-}
-
-func TestATargetThatNeverAnswersDelaysNobodyBeyondItsTimeout(t *testing.T) {
-	var keep []net.Conn
-	var mu sync.Mutex
-	listener, err := net.Listen("tcp", "127.0.66.9:2379")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			keep = append(keep, conn)
-			mu.Unlock()
-		}
-	}()
-	c := Kind("")(decision.ApplicationRef{}, nil)
-	defer c.Close()
-	s := facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{
-		"etcd-0": {Set: "etcd", Index: 0, Phase: "Running", IP: "127.0.66.9", Since: 1},
-		"etcd-1": {Set: "etcd", Index: 1, Phase: "Pending", Since: 1},
-		"etcd-2": {Set: "etcd", Index: 2, Phase: "Running", IP: "127.0.66.10", Since: 1},
-	}})
-	f := collecttest.Prompt(t, func(now time.Time) (*facts.Facts, error) { return c.Collect(t.Context(), s, now) })
-	require.Nil(t, f.Members["etcd-0"].Healthy)
-	require.False(t, *f.Members["etcd-1"].Healthy, "Kubernetes says that it does not run")
-	require.False(t, *f.Members["etcd-2"].Healthy, "the address refuses")
-	require.NotEmpty(t, f.Members["etcd-2"].Unknown["voter"])
-	require.Nil(t, f.Election)
-	mu.Lock()
-	defer mu.Unlock()
-	require.NotEmpty(t, keep, "it was really asked")
 }
 
 func TestAMemberThatWantsCertificatesIsShownThem(t *testing.T) {
@@ -341,7 +230,7 @@ func TestAMemberThatWantsCertificatesIsShownThem(t *testing.T) {
 		require.NoError(t, err)
 		return f.Members[name(0)]
 	}
-	require.Eventually(t, func() bool { m := collect(secrets); return m.Role == facts.RoleLeader && *m.Healthy }, patience, 100*time.Millisecond)
+	wait.For(t, "a healthy leader", func() bool { m := collect(secrets); return m.Role == facts.RoleLeader && *m.Healthy })
 	require.Nil(t, collect("").Healthy, "without them it says nothing")
 }
 
@@ -364,7 +253,7 @@ func TestWithAuthenticationOnMembersTellTheirUsers(t *testing.T) {
 	}
 	stop := start()
 	defer func() { stop() }()
-	admin, err := clientv3.New(clientv3.Config{Endpoints: []string{client}, DialTimeout: patience})
+	admin, err := clientv3.New(clientv3.Config{Endpoints: []string{client}, DialTimeout: wait.Limit})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, admin.Close()) }()
 	for _, user := range []string{"root", "assent"} {
@@ -399,13 +288,13 @@ func TestWithAuthenticationOnMembersTellTheirUsers(t *testing.T) {
 			return m.Role == facts.RoleLeader && m.Voter != nil && *m.Voter
 		}
 	}
-	require.Eventually(t, tells(""), patience, 50*time.Millisecond)
-	require.Eventually(t, tells(secrets), patience, 50*time.Millisecond, "who has a user may tell where nobody asks for one")
+	wait.For(t, "an answer without a user", tells(""))
+	wait.For(t, "an answer to a user, where nobody asks for one", tells(secrets))
 	_, err = admin.AuthEnable(ctx)
 	require.NoError(t, err)
-	require.Eventually(t, tells(secrets), patience, 50*time.Millisecond)
+	wait.For(t, "an answer to a user", tells(secrets))
 	require.Contains(t, collected("").Members[name(0)].Unknown["healthy"], "put username and password into")
 	stop()
 	stop = start()
-	require.Eventually(t, tells(secrets), patience, 50*time.Millisecond, "the member has forgotten the token")
+	wait.For(t, "an answer of a member that has forgotten the token", tells(secrets))
 }

@@ -1,3 +1,5 @@
+//go:build systems
+
 package galera
 
 import (
@@ -12,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
@@ -23,6 +24,7 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/test/certs"
+	"assent.dev/assent/test/wait"
 )
 
 // members are three real MariaDB servers, each started by its agent.
@@ -48,7 +50,7 @@ func newMembers(t *testing.T) *members {
 	require.NoError(t, mysql.SetLogger(&mysql.NopLogger{})) // connections break when members are killed
 	require.FileExists(t, "/usr/lib/galera/libgalera_smm.so", "as root: apt-get install --no-install-recommends galera-4")
 	m := &members{dir: t.TempDir(), commands: map[int][]string{}, ready: make(chan ready, 3)}
-	m.Cluster = &collecttest.Cluster{T: t, Set: "db", Network: "127.0.71", Collector: Kind("")(decision.ApplicationRef{}, nil)}
+	m.Cluster = &collecttest.Cluster{T: t, Set: "db", Network: network, Collector: Kind("")(decision.ApplicationRef{}, nil)}
 	m.Command = func(i int) *exec.Cmd { return exec.Command(m.commands[i][0], m.commands[i][1:]...) }
 	// The copy between members runs as the server's user, who has to find the way to its directory.
 	for dir := m.dir; dir != os.TempDir() && dir != "/"; dir = filepath.Dir(dir) {
@@ -128,17 +130,12 @@ func (m *members) await(indices ...int) {
 // startNext starts the next member whose agent is ready, and waits until it has joined.
 func (m *members) startNext(all *facts.Snapshot) int {
 	m.T.Helper()
-	select {
-	case r := <-m.ready:
-		require.NoError(m.T, r.err)
-		m.commands[r.index] = r.command
-		m.Start(r.index)
-		m.Until(m.Pod(r.index)+" is in step", all, func(f *facts.Facts) bool { return inStep(f, m.Pod(r.index)) })
-		return r.index
-	case <-time.After(time.Minute):
-		require.FailNow(m.T, "no agent lets its member start", "%+v", m.Collect(all).Raw)
-		return 0
-	}
+	r := wait.Receive(m.T, "an agent to let its member start", m.ready)
+	require.NoError(m.T, r.err)
+	m.commands[r.index] = r.command
+	m.Start(r.index)
+	m.Until(m.Pod(r.index)+" is in step", all, func(f *facts.Facts) bool { return inStep(f, m.Pod(r.index)) })
+	return r.index
 }
 
 func inStep(f *facts.Facts, pod string) bool {
@@ -193,6 +190,7 @@ func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	m.exec(0, "CREATE DATABASE test")
 	m.exec(0, "CREATE TABLE test.t (id INT AUTO_INCREMENT PRIMARY KEY)")
 	m.write(1, 10)
+	replay.Check(t, "steady", all)
 
 	t.Run("DI-17: a donor serves and is behind", func(t *testing.T) { donor(t, m, all) })
 	t.Run("a slow member is unknown and delays nobody", func(t *testing.T) { slowMember(t, m, all) })
@@ -241,6 +239,7 @@ func donor(t *testing.T, m *members, all *facts.Snapshot) {
 	m.exec(1, "SET GLOBAL wsrep_desync=ON")
 	f := m.Until("a donor", all, func(f *facts.Facts) bool { return !inStep(f, "db-1") })
 	require.True(t, *f.Members["db-1"].Healthy)
+	replay.Check(t, "donor", all)
 	m.exec(1, "SET GLOBAL wsrep_desync=OFF")
 	m.Until("it is in step again", all, func(f *facts.Facts) bool { return inStep(f, "db-1") })
 	m.exec(1, "SET GLOBAL wsrep_reject_queries=ALL")
@@ -267,6 +266,7 @@ func killedMember(t *testing.T, m *members, all *facts.Snapshot) {
 	require.True(t, *f.Members["db-2"].Voter)
 	m.Until("the others write again", all, twoWrite)
 	m.write(0, 5)
+	replay.Check(t, "one_killed", all)
 	m.await(2)
 	require.Equal(t, 2, m.startNext(all))
 	require.Contains(t, strings.Join(m.commands[2], " "), "--wsrep-start-position=")
@@ -288,6 +288,7 @@ func lostQuorum(t *testing.T, m *members, all *facts.Snapshot) {
 	})
 	require.Empty(t, primaries(f))
 	require.NotNil(t, f.Raw.(map[string]any)["primary"], "it is known that there is none")
+	replay.Check(t, "no_majority", all)
 	m.Kill(0)
 	m.beginAgain(all)
 	require.Equal(t, 15, m.rows(0))

@@ -24,8 +24,8 @@ const minInSync = "min.insync.replicas"
 // client talks to the process at one address, whatever addresses the cluster advertises.
 type client struct {
 	*kgo.Client
-	// failed is why there is no client.
-	failed error
+	// send fails if no client could be made.
+	send func(context.Context, kmsg.Request) (kmsg.Response, error)
 	// answers are the keys of the requests that the process knows; nil before it was asked.
 	answers map[int16]bool
 	// stuck says that a question was given up: on this connection the next one would wait behind it.
@@ -52,7 +52,12 @@ func newClient(l listener, namespace string, secrets credentials.Folder) *client
 	if err = errors.Join(err, err1, err2); err == nil {
 		c.Client, err = kgo.NewClient(options...)
 	}
-	c.failed = err
+	c.send = func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+		if err != nil {
+			return nil, err
+		}
+		return c.SeedBrokers()[0].Request(ctx, r)
+	}
 	return c
 }
 
@@ -74,10 +79,7 @@ func mechanisms(secrets credentials.Folder, wanted string, encrypted bool) []sas
 
 // Request asks this very process, once.
 func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
-	response, err := kmsg.Response(nil), c.failed
-	if err == nil {
-		response, err = c.SeedBrokers()[0].Request(ctx, r)
-	}
+	response, err := c.send(ctx, r)
 	if err != nil {
 		c.stuck.Store(true)
 	}

@@ -1,11 +1,20 @@
+//go:build systems
+
 package kafka
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +36,7 @@ func realCluster(t *testing.T, folder string) *ct.Cluster {
 	key, err := exec.Command("cat", filepath.Join(dir, certs.Key), filepath.Join(dir, certs.Certificate)).Output()
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(dir+"/store.pem", key, 0o600))
-	c := &ct.Cluster{T: t, Set: "db", Network: "127.0.74"}
+	c := &ct.Cluster{T: t, Set: "db", Network: network}
 	c.Command = func(i int) *exec.Cmd {
 		cmd := exec.Command("../../../../test/e2e/images/kafka", home, c.Address(i), "--add-scram", "SCRAM-SHA-512=[name=assent,password=secret]")
 		cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "CLUSTER_ID=bXktc2FtcGxlLWNsdXN0ZQ", fmt.Sprint("KAFKA_NODE_ID=", i), "KAFKA_LOG_DIRS="+filepath.Join(dir, c.Pod(i)),
@@ -45,17 +54,72 @@ func realCluster(t *testing.T, folder string) *ct.Cluster {
 	return c
 }
 
-func TestKafkaAnswersThroughItsWholeLife(t *testing.T) {
+// asRecorded holds the responses that the collector gets to the case.
+func asRecorded(t *testing.T, secrets, name string) {
+	t.Helper()
+	c := Kind(secrets)(ct.Application, nil).(*Collector)
+	defer c.Close()
+	var mu sync.Mutex
+	var all recorded
+	open := c.open
+	c.open = func(l listener) *client {
+		client := open(l)
+		send := client.send
+		client.send = func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+			response, err := send(ctx, r)
+			mu.Lock()
+			defer mu.Unlock()
+			if all[l.address] == nil {
+				all[l.address] = map[string]result{}
+			}
+			all[l.address][nameOf(r)] = resultOf(response, err)
+			return response, err
+		}
+		return client
+	}
+	recordings.Check(t, name, func() any {
+		// The collector asks everything again, on the connections that it has: a login may take longer than it waits.
+		all = recorded{}
+		clear(c.complete)
+		for _, client := range c.clients {
+			client.answers = nil
+		}
+		_, err := c.Collect(t.Context(), realPods(), time.Now())
+		require.NoError(t, err)
+		return all
+	})
+}
+
+func resultOf(response kmsg.Response, err error) (r result) {
+	if versions, is := response.(*kmsg.ApiVersionsResponse); is { // of some 70 requests, the collector sends these
+		response = &kmsg.ApiVersionsResponse{ErrorCode: versions.ErrorCode, ApiKeys: slices.DeleteFunc(slices.Clone(versions.ApiKeys), func(k kmsg.ApiVersionsResponseApiKey) bool {
+			return !slices.Contains([]kmsg.Key{kmsg.Metadata, kmsg.DescribeQuorum, kmsg.DescribeLogDirs, kmsg.DescribeConfigs, kmsg.DescribeTopicPartitions}, kmsg.Key(k.ApiKey))
+		})}
+	}
+	if err == nil {
+		r.Response, err = json.Marshal(response)
+		r.Response = logDir.ReplaceAll(r.Response, []byte(`"Dir":"data"`))
+	}
+	for _, failure := range failures {
+		if errors.Is(err, failure) {
+			err = failure
+		}
+	}
+	if err != nil {
+		r.Failure = err.Error()
+	}
+	return r
+}
+
+// logDir is a temporary folder.
+var logDir = regexp.MustCompile(`"Dir":"[^"]*"`)
+
+func TestRealKafkaAnswersAsRecorded(t *testing.T) {
 	secrets, folder := ct.Login(t, "assent", "secret")
 	c := realCluster(t, string(folder))
 	c.Collector = Kind(secrets)(ct.Application, nil)
 	defer c.Collector.Close()
-	all := map[string]*facts.Pod{}
-	for name, p := range c.Pods(0, 1, 2, 3).Pods().All() {
-		all[name] = p
-	}
-	all["db-3"].Annotations = map[string]string{portAnnotation: "9093", securityAnnotation: "PLAINTEXT"}
-	pods := facts.NewStore(nil).Apply(facts.Changes{Pods: all})
+	pods := realPods()
 	c.Start(3, 0, 1, 2)
 	f := c.Until("a cluster", pods, func(f *facts.Facts) bool {
 		return ct.CaughtUp(f) == 4 && ct.Healthy(f) == 4 && f.Shards != nil && len(ct.Raw(f, "nodes").(map[string]any)) == 4
@@ -81,7 +145,7 @@ func TestKafkaAnswersThroughItsWholeLife(t *testing.T) {
 		return func(f *facts.Facts) bool { return len(f.Shards) == 2 && len(f.Shards["pair-0"].InSync) == n }
 	}
 	f = c.Until("two topics", pods, func(f *facts.Facts) bool { return inSync(2)(f) && ct.CaughtUp(f) == 4 })
-	found := map[string]*facts.Facts{"steady": f}
+	asRecorded(t, secrets, "steady")
 	require.Equal(t, 2, f.Shards["pair-0"].MinInSync)
 	require.Equal(t, 1, f.Shards["single-0"].MinInSync, "more than there are replicas counts as all of them")
 
@@ -90,13 +154,13 @@ func TestKafkaAnswersThroughItsWholeLife(t *testing.T) {
 	f = c.Until("an empty list", pods, func(f *facts.Facts) bool {
 		return inSync(0)(f) && ct.IsNot(f.Members["db-0"].Healthy) && ct.IsNot(f.Members["db-1"].Healthy)
 	})
-	found["eligible"] = f
+	asRecorded(t, secrets, "eligible")
 	require.Equal(t, map[string]any{"db-0": 1.0, "db-1": 1.0}, ct.Raw(f, "complete"))
 	c.Start(0)
 	c.Until("an eligible replica to lead", pods, func(f *facts.Facts) bool { return inSync(1)(f) && f.Shards["pair-0"].Leader == "db-0" })
 
 	t.Log("brokers answer although no controller does")
 	c.Kill(3)
-	found["no_controller"] = c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Is(f.Members["db-2"].Healthy) })
-	ct.Observed(t, "kafka", found)
+	c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Is(f.Members["db-2"].Healthy) })
+	asRecorded(t, secrets, "no_controller")
 }

@@ -2,11 +2,11 @@ package kubernetes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/go-logr/logr/testr"
 	"github.com/stretchr/testify/require"
@@ -18,11 +18,10 @@ import (
 
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 func TestMain(m *testing.M) { controlplane.Main(m) }
-
-const patience = 30 * time.Second
 
 // cluster is a real API server without controllers or nodes; the test plays them.
 type cluster struct {
@@ -107,19 +106,22 @@ func (c *cluster) run(client kubernetes.Interface) *Source {
 	return s
 }
 
-// eventually waits for a publication that fits.
-func eventually(t *testing.T, store *facts.Store, published <-chan struct{}, what string, ok func(*facts.Snapshot) bool) {
+// publishes waits for a snapshot that fits, and looks only after a publication: a change must be announced.
+func publishes(t *testing.T, store *facts.Store, published <-chan struct{}, what string, ok func(*facts.Snapshot) bool) {
 	t.Helper()
-	deadline := time.After(patience)
-	for !ok(store.Snapshot()) {
+	snapshot := store.Snapshot()
+	wait.NoError(t, what, func() error {
 		select {
 		case <-published:
-		case <-deadline:
-			text, err := store.Snapshot().MarshalJSON()
-			require.NoError(t, err)
-			require.FailNow(t, what+": did not come", string(text))
+			snapshot = store.Snapshot()
+		default:
 		}
-	}
+		if ok(snapshot) {
+			return nil
+		}
+		text, err := snapshot.MarshalJSON()
+		return errors.Join(fmt.Errorf("the facts are %s", text), err)
+	})
 }
 
 func watched() (*facts.Store, chan struct{}) {
@@ -132,22 +134,13 @@ func watched() (*facts.Store, chan struct{}) {
 	}), published
 }
 
-func wait(t *testing.T, what <-chan struct{}) {
-	t.Helper()
-	select {
-	case <-what:
-	case <-time.After(patience):
-		require.FailNow(t, "it did not come in time")
-	}
-}
-
 func TestPodsAndNodesOfARealAPIServerBecomeFactsOfTheirApplication(t *testing.T) {
 	c := newCluster(t)
 	c.node("facts-n1", "z1")
 	first := c.ready(c.pod("db", 0, "facts-n1"), true, 3)
 	c.pod("other", 0, "")
 	s := c.run(c.client)
-	wait(t, s.Synced())
+	wait.Receive(t, "the first list", s.Synced())
 	store, published := watched()
 	closing := s.Open(c.ns, "db", map[string][]string{"place": {"tier", "rack"}, "none": {"absent"}}, func(ch facts.Changes) { store.Apply(ch) })
 
@@ -164,18 +157,18 @@ func TestPodsAndNodesOfARealAPIServerBecomeFactsOfTheirApplication(t *testing.T)
 	require.GreaterOrEqual(t, got.Seen(), facts.Version(first.ResourceVersion))
 
 	second := c.ready(c.pod("db", 1, "facts-n1"), true, 0)
-	eventually(t, store, published, "a new pod", func(s *facts.Snapshot) bool { return s.Seen() >= facts.Version(second.ResourceVersion) })
+	publishes(t, store, published, "a new pod", func(s *facts.Snapshot) bool { return s.Seen() >= facts.Version(second.ResourceVersion) })
 	require.True(t, store.Snapshot().Pods().Get("db-1").Available)
 
 	second = c.ready(second, false, 1)
-	eventually(t, store, published, "it is not ready any more", func(s *facts.Snapshot) bool { return !s.Pods().Get("db-1").Ready })
+	publishes(t, store, published, "it is not ready any more", func(s *facts.Snapshot) bool { return !s.Pods().Get("db-1").Ready })
 
 	require.NoError(t, c.client.CoreV1().Pods(c.ns).Delete(t.Context(), "db-0", metav1.DeleteOptions{}))
-	eventually(t, store, published, "it terminates", func(s *facts.Snapshot) bool { return s.Pods().Get("db-0").Terminating })
+	publishes(t, store, published, "it terminates", func(s *facts.Snapshot) bool { return s.Pods().Get("db-0").Terminating })
 	require.False(t, store.Snapshot().Pods().Get("db-0").Available, "ready, but terminating")
 	zero := int64(0)
 	require.NoError(t, c.client.CoreV1().Pods(c.ns).Delete(t.Context(), "db-0", metav1.DeleteOptions{GracePeriodSeconds: &zero}))
-	eventually(t, store, published, "it is gone", func(s *facts.Snapshot) bool { return s.Pods().Get("db-0") == nil })
+	publishes(t, store, published, "it is gone", func(s *facts.Snapshot) bool { return s.Pods().Get("db-0") == nil })
 
 	n, err := c.client.CoreV1().Nodes().Get(t.Context(), "facts-n1", metav1.GetOptions{})
 	require.NoError(t, err)
@@ -184,12 +177,12 @@ func TestPodsAndNodesOfARealAPIServerBecomeFactsOfTheirApplication(t *testing.T)
 	n.Labels[corev1.LabelTopologyZone] = "z2"
 	_, err = c.client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{})
 	require.NoError(t, err)
-	eventually(t, store, published, "the node is marked", func(s *facts.Snapshot) bool {
+	publishes(t, store, published, "the node is marked", func(s *facts.Snapshot) bool {
 		return s.Nodes().Get("facts-n1").Maintenance == "temporary" && !s.Nodes().Get("facts-n1").Schedulable && s.Pods().Get("db-1").Zone == "z2"
 	})
 
 	asOf := store.Snapshot().Collectors()[facts.Kubernetes].AsOf
-	eventually(t, store, published, "the facts stay young without any event", func(s *facts.Snapshot) bool {
+	publishes(t, store, published, "the facts stay young without any event", func(s *facts.Snapshot) bool {
 		source := s.Collectors()[facts.Kubernetes]
 		return source.OK && source.AsOf > asOf
 	})
@@ -198,7 +191,7 @@ func TestPodsAndNodesOfARealAPIServerBecomeFactsOfTheirApplication(t *testing.T)
 	third := c.pod("db", 2, "")
 	other, published := watched()
 	s.Open(c.ns, "db", nil, func(ch facts.Changes) { other.Apply(ch) })
-	eventually(t, other, published, "the pod is seen", func(s *facts.Snapshot) bool { return s.Seen() >= facts.Version(third.ResourceVersion) })
+	publishes(t, other, published, "the pod is seen", func(s *facts.Snapshot) bool { return s.Seen() >= facts.Version(third.ResourceVersion) })
 	require.Equal(t, before, store.Snapshot().Version(), "a closed view is told nothing")
 }
 
@@ -211,7 +204,7 @@ func TestCO09_WithoutTheRightToListNothingIsKnownAndItIsSaid(t *testing.T) {
 	s := c.run(client)
 	store, published := watched()
 	s.Open(c.ns, "db", nil, func(ch facts.Changes) { store.Apply(ch) })
-	eventually(t, store, published, "it names the right", func(s *facts.Snapshot) bool {
+	publishes(t, store, published, "it names the right", func(s *facts.Snapshot) bool {
 		return strings.Contains(s.Collectors()[facts.Kubernetes].Error, "forbidden")
 	})
 	source := store.Snapshot().Collectors()[facts.Kubernetes]
@@ -226,8 +219,8 @@ func TestCO09_WithoutTheRightToListNothingIsKnownAndItIsSaid(t *testing.T) {
 		Subjects: []rbacv1.Subject{{Kind: "ServiceAccount", Namespace: c.ns, Name: "default"}},
 	}, metav1.CreateOptions{})
 	require.NoError(t, err)
-	wait(t, s.Synced())
-	eventually(t, store, published, "it heals by itself", func(s *facts.Snapshot) bool {
+	wait.Receive(t, "the first list", s.Synced())
+	publishes(t, store, published, "it heals by itself", func(s *facts.Snapshot) bool {
 		source := s.Collectors()[facts.Kubernetes]
 		return source.OK && source.Error == ""
 	})

@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
 
 // recordedAt is when the recorded pods were seen.
@@ -110,7 +111,7 @@ func TestTheFactsThatTheBundleDefaultEvaluates(t *testing.T) {
 		p := web()
 		happens(p)
 		s, _ := behind(t, p)
-		wait(t, s.Synced())
+		wait.Receive(t, "the first list", s.Synced())
 		s.Open("default", "web", nil, func(c facts.Changes) { shown[name] = c.Pods })()
 		require.Len(t, shown[name], 8)
 		found[name] = nil

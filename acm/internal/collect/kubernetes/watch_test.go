@@ -22,6 +22,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
 
 // proxy is what lies between the ACM and an API server with one pod, db-0, or with those given: it holds back what it is told to.
@@ -132,19 +133,19 @@ func behind(t *testing.T, p *proxy) (*Source, *clocktesting.FakeClock) {
 // passes lets time pass until something is so.
 func passes(t *testing.T, c *clocktesting.FakeClock, step time.Duration, what string, so func() bool) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	wait.For(t, what, func() bool {
 		if so() {
 			return true
 		}
 		c.Step(step)
 		return false
-	}, patience, 20*time.Millisecond, what)
+	})
 }
 
 // stand waits until so many timers run: two watches have one each, and one each at the API server where nothing holds them back.
 func stand(t *testing.T, c *clocktesting.FakeClock, timers int) {
 	t.Helper()
-	require.Eventually(t, func() bool { return c.Waiters() == timers }, patience, time.Millisecond)
+	wait.For(t, "the timers", func() bool { return c.Waiters() == timers })
 }
 
 func TestCO08_AFirstListThatNeverEndsIsNamedAndAskedForInAnotherWay(t *testing.T) {
@@ -177,7 +178,7 @@ func age(s *facts.Snapshot, c *clocktesting.FakeClock) time.Duration {
 func TestCO08_FactsGrowOldWhileWatchesAreOpenAndTellNothing(t *testing.T) {
 	p := &proxy{version: "10"}
 	s, c := behind(t, p)
-	wait(t, s.Synced())
+	wait.Receive(t, "the first list", s.Synced())
 	store := facts.NewStore(nil)
 	defer s.Open("default", "db", nil, func(ch facts.Changes) { store.Apply(ch) })()
 	passes(t, c, time.Second, "a quiet cluster's facts are young", func() bool {

@@ -1,3 +1,5 @@
+//go:build systems
+
 package mongodb
 
 import (
@@ -23,8 +25,6 @@ import (
 	"assent.dev/assent/test/servers"
 )
 
-const network = "127.0.73"
-
 // realSet has servers with further flags by index.
 func realSet(t *testing.T, flags map[int][]string) *ct.Cluster {
 	home, err := servers.Dir("mongodb")
@@ -42,10 +42,10 @@ func command(name string, value any, more ...bson.E) bson.D {
 	return append(bson.D{{Key: name, Value: value}}, more...)
 }
 
-func TestMongoDBAnswersThroughItsWholeLife(t *testing.T) {
+func TestRealMongoDBAnswersAsRecorded(t *testing.T) {
 	const hang = "initialSyncHangBeforeCopyingDatabases"
 	c := realSet(t, map[int][]string{3: {"--setParameter=enableTestCommands=1", "--setParameter=failpoint." + hang + "={mode:'alwaysOn'}"}})
-	recorder, admin := ct.NewRecorder[member](t, Kind("")), mongodb.NewServers("", "")
+	recorder, admin := replay.Recorder(t), mongodb.NewServers("", "")
 	defer admin.Close()
 	c.Collector = recorder
 	at := func(i int) string { return c.Address(i) + ":27017" }
@@ -122,12 +122,13 @@ func TestMongoDBAnswersThroughItsWholeLife(t *testing.T) {
 	require.Equal(t, mongodb.Primary, recorder.Keep(t, "primary_alone")["db-0"].Value.State)
 }
 
-func TestMongoDBWithPasswordsTellsAClusterMonitorItsWholeLife(t *testing.T) {
+func TestRealMongoDBWithPasswordsAnswersAClusterMonitor(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	require.NoError(t, os.WriteFile(key, []byte("sharedbymembers"), 0o600))
 	c, pods := realSet(t, map[int][]string{0: {"--keyFile=" + key}}), (&ct.Cluster{Set: "db", Network: network}).Pods(0)
 	secrets, _ := ct.Login(t, "assent", "p@ss:/word")
-	c.Collector = ct.NewRecorder[member](t, Kind(secrets))
+	c.Collector = Kind(secrets)(ct.Application, nil)
+	defer c.Collector.Close()
 	c.Start(0)
 	c.Until("a refused login", pods, func(f *facts.Facts) bool {
 		return strings.Contains(f.Members["db-0"].Unknown["healthy"], "Authentication")

@@ -11,8 +11,10 @@ import (
 	"assent.dev/assent/acm/internal/mongodb"
 )
 
-// The answers in testdata are those of real servers: TestMongoDBAnswersThroughItsWholeLife writes them with -record.
-var replay = ct.Replay[member]{Kind: Kind(""), Network: network}
+const network = "127.0.73"
+
+// The answers in testdata are those of real servers: see real_test.go.
+var replay = ct.Replay[member]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{Exact: []string{"health", "votes", "priority", "write_majority"}, NonZero: []string{"term", "version"}}}
 
 type answers = map[string]ask.Answer[member]
 

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,8 +12,14 @@ import (
 	"assent.dev/assent/acm/internal/mysql"
 )
 
-// The answers in testdata are those of real servers: TestMySQLAnswersThroughItsWholeLife writes them with -record.
-var replay = ct.Replay[mysql.State]{Kind: Kind(""), Network: network}
+const network = "127.0.71"
+
+// The answers in testdata are those of real servers: see real_test.go.
+var replay = ct.Replay[mysql.State]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{
+	Exact: []string{"server_id"},
+	// After the comma come the transactions that a member has received, if it has any yet.
+	Random: regexp.MustCompile(`,$`),
+}}
 
 type answers = map[string]ask.Answer[mysql.State]
 

@@ -1,3 +1,5 @@
+//go:build systems
+
 package mysql
 
 import (
@@ -18,9 +20,8 @@ import (
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/mysql"
 	"assent.dev/assent/test/servers"
+	"assent.dev/assent/test/wait"
 )
-
-const network = "127.0.71"
 
 // The agent's password needs quoting wherever it is sent.
 const firstSQL = `CREATE USER agent IDENTIFIED BY 'it''s a \\ secret';
@@ -53,8 +54,8 @@ func realGroup(t *testing.T) *ct.Cluster {
 	return c
 }
 
-func TestMySQLAnswersThroughItsWholeLife(t *testing.T) {
-	c, recorder := realGroup(t), ct.NewRecorder[mysql.State](t, Kind(""))
+func TestRealMySQLAnswersAsRecorded(t *testing.T) {
+	c, recorder := realGroup(t), replay.Recorder(t)
 	c.Collector = recorder
 	_, login := ct.Login(t, "agent", `it's a \ secret`)
 	pods, asked := c.Pods(0, 1, 2), make(chan string, 100)
@@ -122,7 +123,8 @@ func TestMySQLAnswersThroughItsWholeLife(t *testing.T) {
 	session(1, "SET SESSION group_replication_consistency = 'BEFORE'", "SELECT COUNT(*) FROM app.t")
 	c.Kill(1)
 	c.Until("no majority", pods, func(f *facts.Facts) bool { return ct.IsNot(f.Members["db-0"].Healthy) })
-	require.Equal(t, mysql.Member{UUID: recorder.Keep(t, "no_majority")["db-0"].Value.UUID, State: mysql.Online, Primary: true}, recorder.Keep(t, "no_majority")["db-0"].Value.Own())
+	alone := recorder.Keep(t, "no_majority")["db-0"].Value
+	require.Equal(t, mysql.Member{UUID: alone.UUID, State: mysql.Online, Primary: true}, alone.Own())
 	told := func(n int) func(*facts.Facts) bool {
 		return func(f *facts.Facts) bool { return len(ct.Raw(f, "positions").(map[string]any)) == n }
 	}
@@ -134,7 +136,8 @@ func TestMySQLAnswersThroughItsWholeLife(t *testing.T) {
 	f := c.Until("all positions", pods, told(3))
 	recorder.Keep(t, "outage")
 	require.Equal(t, "db-0", ct.Raw(f, "first"))
-	for pod := <-asked; pod != "db-0"; pod = <-asked {
+	evicted := func() string { return wait.Receive(t, "an agent to evict its pod", asked) }
+	for pod := evicted(); pod != "db-0"; pod = evicted() {
 		require.Equal(t, "db-1", pod, "only that one may have asked before, while db-0 was slow to leave")
 	}
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -15,8 +16,14 @@ import (
 	"assent.dev/assent/acm/internal/facts"
 )
 
-// The answers in testdata are those of real servers: TestPatroniAnswersThroughItsWholeLife writes them with -record.
-var replay = ct.Replay[member]{Kind: Kind(""), Network: network}
+const network = "127.0.72"
+
+// The answers in testdata are those of real servers: see real_test.go.
+var replay = ct.Replay[member]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{
+	NonZero: []string{"timeline"},
+	// Which of the two a further standby is depends on which standby connects first.
+	Random: regexp.MustCompile(`^(potential|async)$`),
+}}
 
 type answers = map[string]ask.Answer[member]
 

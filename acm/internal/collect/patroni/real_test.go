@@ -1,3 +1,5 @@
+//go:build systems
+
 package patroni
 
 import (
@@ -24,8 +26,6 @@ import (
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/servers"
 )
-
-const network = "127.0.72"
 
 // The members keep their lock in an etcd. Without pg_rewind a replica stays on its wrong timeline.
 const config = `
@@ -97,9 +97,9 @@ func realCluster(t *testing.T) realMembers {
 	return realMembers{c, dir}
 }
 
-func TestPatroniAnswersThroughItsWholeLife(t *testing.T) {
+func TestRealPatroniAnswersAsRecorded(t *testing.T) {
 	c := realCluster(t)
-	recorder := ct.NewRecorder[member](t, Kind(""))
+	recorder := replay.Recorder(t)
 	c.Collector = recorder
 	_, login := ct.Login(t, "agent", "secret")
 	rest, pods := web.New(login, ""), c.Pods(0, 1, 2)

@@ -1,3 +1,5 @@
+//go:build systems
+
 package rabbitmq
 
 import (
@@ -17,6 +19,7 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/wait"
 )
 
 const scripts = "/usr/lib/rabbitmq/bin/"
@@ -25,7 +28,7 @@ const scripts = "/usr/lib/rabbitmq/bin/"
 func startNodes(t *testing.T) (c *collecttest.Cluster, dir string) {
 	t.Helper()
 	require.FileExists(t, scripts+"rabbitmq-server", "as root: apt-get install --no-install-recommends rabbitmq-server")
-	c = &collecttest.Cluster{T: t, Set: "mq", Network: "127.0.72", Collector: Kind("")(decision.ApplicationRef{}, nil)}
+	c = &collecttest.Cluster{T: t, Set: "mq", Network: network, Collector: Kind("")(decision.ApplicationRef{}, nil)}
 	mapper := exec.Command(collecttest.Need(t, "epmd", "erlang-base"))
 	mapper.Env = append(os.Environ(), "ERL_EPMD_ADDRESS="+strings.Join([]string{c.Address(0), c.Address(1), c.Address(2)}, ","))
 	running, err := child.Start(mapper)
@@ -96,18 +99,12 @@ func send(t *testing.T, c *collecttest.Cluster, method, path, body string) (stat
 	return resp.StatusCode
 }
 
-const orders = "//orders"
-
 func complete(f *facts.Facts) bool {
 	s := f.Shards[orders]
 	return collecttest.Healthy(f) == 3 && s != nil && s.Leader != "" && len(s.InSync) == 3
 }
 
-func critical(f *facts.Facts) map[string]any {
-	return f.Raw.(map[string]any)["critical"].(map[string]any)
-}
-
-func TestWholeLifeOfThreeRealNodesWithEverythingThatIsCollected(t *testing.T) {
+func TestRealRabbitMQAnswersAsRecorded(t *testing.T) {
 	c, dir := startNodes(t)
 	all := c.Pods(0, 1, 2)
 	c.Until("three nodes of one cluster", all, func(f *facts.Facts) bool { return collecttest.Healthy(f) == 3 && len(f.Members) == 3 })
@@ -120,6 +117,7 @@ func TestWholeLifeOfThreeRealNodesWithEverythingThatIsCollected(t *testing.T) {
 		require.True(t, *m.CaughtUp, pod)
 		require.Empty(t, m.Unknown, pod)
 	}
+	recordings.Check(t, "steady", Kind(""), all)
 
 	t.Run("a mirror is a copy once it has all messages", func(t *testing.T) { mirrored(t, c, all) })
 	t.Run("queues that are hidden from the user are not none", func(t *testing.T) { hidden(t, c, all) })
@@ -200,10 +198,9 @@ func lostNode(t *testing.T, c *collecttest.Cluster, all *facts.Snapshot) {
 		return s != nil && s.Leader != "" && s.Leader != leader && len(s.InSync) == 2
 	})
 	require.False(t, *f.Members[leader].CaughtUp)
-	began := time.Now()
+	recordings.Check(t, "one_killed", Kind(""), all)
 	c.Start(c.Index(leader))
 	c.Until("it is back in all queues", all, func(f *facts.Facts) bool { return complete(f) && !allTrue(critical(f)) })
-	t.Logf("back after %s", time.Since(began).Round(time.Second))
 }
 
 // wipedNode: RabbitMQ calls it online and nobody critical, though the queue is on two nodes alone.
@@ -221,7 +218,7 @@ func wipedNode(t *testing.T, c *collecttest.Cluster, dir string, all *facts.Snap
 		caughtUp := c.Collect(all).Members[c.Pod(wiped)].CaughtUp // nil when a node is too slow to tell
 		return caughtUp != nil && *caughtUp
 	}
-	require.Never(t, filled, 10*time.Second, time.Second, "nothing fills it")
+	wait.Never(t, 10*time.Second, "the copy fills by itself", filled)
 	// What the README tells people who do not want to wait for the next message.
 	command := exec.Command(scripts+"rabbitmq-queues", "reclaim_quorum_memory", "orders")
 	command.Env = environment(c, filepath.Join(dir, c.Pod(i)), i)

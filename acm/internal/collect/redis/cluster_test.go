@@ -1,10 +1,7 @@
 package redis
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,13 +20,17 @@ const first, second, third = "0-5460", "5461-10922", "10923-16383"
 
 func pod(i int) string { return fmt.Sprintf("redis-cluster-%d", i) }
 
-// replies are what six real servers answered, by pod and command: see testdata/README.md. Who is not in the file refused.
+// The answers are those of real servers: see cluster_recording_test.go.
+var clusterRecordings = collecttest.Recordings{Folder: "cluster"}
+
+// clusterReplies are the lines of the replies, by pod and command. A pod that refuses connections is left out.
+type clusterReplies map[string]map[string][]string
+
+// replies are what six real servers answered in a case.
 func replies(t *testing.T, name string) []*node {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", name+".json"))
-	require.NoError(t, err)
-	var recorded map[string]map[string][]string
-	require.NoError(t, json.Unmarshal(text, &recorded))
+	var recorded clusterReplies
+	clusterRecordings.Read(t, name, &recorded)
 	var targets []*node
 	for i := range 6 {
 		answers, there := recorded[pod(i)]
@@ -38,6 +39,7 @@ func replies(t *testing.T, name string) []*node {
 			continue
 		}
 		m := &redis.Member{}
+		var err error
 		m.Server, err = redis.ReadServer(strings.Join(answers["info"], "\n"))
 		require.NoError(t, err)
 		m.View, err = redis.ReadView(strings.Join(answers["cluster info"], "\n"), strings.Join(answers["cluster nodes"], "\n"))

@@ -54,6 +54,10 @@ type target struct {
 // Collect asks the server and the Sentinel of every pod that Kubernetes runs, in parallel, and makes facts of the
 // answers. It never fails as a whole: who does not answer is unknown.
 func (c *sentinelCollector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+	return c.facts(c.ask(ctx, s), now), nil
+}
+
+func (c *sentinelCollector) ask(ctx context.Context, s *facts.Snapshot) []*target {
 	var servers map[string]ask.Answer[redis.Server]
 	var asked panics.Group
 	asked.Go(func() { servers = askServers(ctx, c.access, s, redis.AskServer) })
@@ -71,5 +75,5 @@ func (c *sentinelCollector) Collect(ctx context.Context, s *facts.Snapshot, now 
 			sentinel: process[redis.Watch]{sentinels[pod], p.Annotations[sentinelAnnotation] == noPort},
 		})
 	}
-	return c.facts(targets, now), nil
+	return targets
 }

@@ -1,7 +1,10 @@
+//go:build systems
+
 package redis
 
 import (
 	"context"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -18,10 +21,8 @@ import (
 	"assent.dev/assent/acm/internal/redis"
 	"assent.dev/assent/acm/internal/redis/redistest"
 	"assent.dev/assent/test/certs"
+	"assent.dev/assent/test/wait"
 )
-
-// patience bounds every wait for the real servers.
-const patience = 60 * time.Second
 
 // servers are three pods, each with a Redis server and a Sentinel, and the collector that asks them.
 type servers struct {
@@ -53,17 +54,25 @@ func startServers(t *testing.T) *servers {
 // until collects until the facts are as wanted.
 func (s *servers) until(what string, fits func(*facts.Facts) bool) *facts.Facts {
 	s.t.Helper()
-	var last *facts.Facts
-	tick := time.NewTicker(20 * time.Millisecond) // asked without a pause, the servers would have time for nothing else
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-tick.C {
-		last = collecttest.Prompt(s.t, func(now time.Time) (*facts.Facts, error) { return s.collector.Collect(s.t.Context(), s.pods, now) })
-		if fits(last) {
-			return last
+	s.t.Log("waiting for", what)
+	return wait.Value(s.t, what, func() *facts.Facts {
+		return collecttest.Prompt(s.t, func(now time.Time) (*facts.Facts, error) { return s.collector.Collect(s.t.Context(), s.pods, now) })
+	}, fits)
+}
+
+// asRecorded holds the servers and Sentinels to the case.
+func (s *servers) asRecorded(t *testing.T, name string) {
+	t.Helper()
+	sentinelRecordings.Check(t, name, func() any {
+		answers := map[string]any{}
+		for _, target := range s.collector.ask(t.Context(), s.pods) {
+			if server := target.server.Value; server != nil {
+				maps.DeleteFunc(server.Info, func(field, _ string) bool { return !kept.MatchString(field + ":") })
+			}
+			answers[target.pod], answers[target.pod+ofSentinel] = target.server.Answer, target.sentinel.Answer
 		}
-	}
-	require.FailNow(s.t, what+": did not come", "election %+v, members %+v, raw %+v", last.Election, last.Members, last.Raw)
-	return nil
+		return answers
+	})
 }
 
 // whole says that all servers are in sync and all Sentinels vote.
@@ -87,6 +96,7 @@ func TestThreeRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	require.Equal(t, 2, f.Shards["redis"].MinInSync)
 	require.Len(t, f.Shards["redis"].InSync, 3)
 	require.NotNil(t, f.Members["redis-1"].Connections)
+	s.asRecorded(t, "steady")
 
 	t.Run("a master that writes nothing to disk is named", s.volatileMaster)
 	t.Run("CO06 DI21 a killed master that comes back takes itself for the master", s.killedMaster)
@@ -121,10 +131,12 @@ func (s *servers) killedMaster(t *testing.T) {
 	require.False(t, *f.Members[before.Leader].Healthy)
 	sentinel := redis.Secrets{}.Sentinel(net.JoinHostPort(s.Address(0), "26379"))
 	defer func() { _ = sentinel.Close() }()
-	require.Eventually(t, func() bool {
+	wait.For(t, "the Sentinel to count no more on the dead one, which it lists for ever", func() bool {
 		w, err := redis.AskSentinel(t.Context(), sentinel, "redis")
 		return err == nil && w.Calm() && w.Replicas == 1
-	}, patience, 20*time.Millisecond, "it lists the dead one for ever, and counts on it no more")
+	})
+	s.until("the other replica to follow", func(f *facts.Facts) bool { return len(f.Shards["redis"].InSync) == 2 })
+	s.asRecorded(t, "taken_over")
 	s.Server(old)
 	f = s.until("two masters", func(f *facts.Facts) bool { return len(masters(f)) == 2 && f.Election.InProgress })
 	require.NotContains(t, f.Shards["redis"].InSync, before.Leader)
@@ -183,10 +195,10 @@ func (s *servers) loading(t *testing.T) {
 	require.NoError(t, c.ConfigSet(t.Context(), "key-load-delay", "10000").Err(), "it loads until this test has seen enough")
 	require.NoError(t, c.ConfigSet(t.Context(), "loading-process-events-interval-bytes", "1024").Err())
 	require.NoError(t, c.ConfigRewrite(t.Context()).Err())
-	require.Eventually(t, func() bool {
+	wait.For(t, "the data from the master to be on disk, or there is nothing to load", func() bool {
 		said := c.Info(t.Context(), "persistence").Val()
 		return strings.Contains(said, "aof_rewrite_in_progress:0") && strings.Contains(said, "aof_rewrite_scheduled:0")
-	}, patience, 20*time.Millisecond, "else its data from the master is not on disk yet, and there is nothing to load")
+	})
 	s.KillServer(index(replica))
 	s.Server(index(replica))
 	s.until("a server that loads", func(f *facts.Facts) bool {
@@ -208,30 +220,14 @@ func (s *servers) sentinelsLost(t *testing.T) {
 	require.False(t, *f.Members["redis-1"].Healthy)
 	last := redis.Secrets{}.Sentinel(net.JoinHostPort(s.Address(0), "26379"))
 	defer func() { _ = last.Close() }()
-	require.Eventually(t, func() bool {
+	wait.For(t, "the Sentinel to miss its quorum", func() bool {
 		err := last.Do(t.Context(), "SENTINEL", "CKQUORUM", "redis").Err()
 		return err != nil && strings.Contains(err.Error(), "NOQUORUM")
-	}, patience, 20*time.Millisecond, "the Sentinel itself sees it later")
+	})
+	s.asRecorded(t, "sentinels_lost")
 	s.KillSentinel(0)
 	f = s.until("no Sentinel", func(f *facts.Facts) bool { return f.Election == nil })
 	require.NotEmpty(t, f.Members["redis-0"].Unknown["voter"])
-}
-
-func TestATargetThatNeverAnswersDelaysNobodyBeyondItsTimeout(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.68.9:6379")
-	require.NoError(t, err)
-	defer func() { _ = listener.Close() }()
-	c := Kind("")(decision.ApplicationRef{}, nil)
-	s := facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{
-		"redis-0": {Set: "redis", Index: 0, Phase: "Running", IP: "127.0.68.9", Since: 1},
-		"redis-1": {Set: "redis", Index: 1, Phase: "Pending", Since: 1},
-		"redis-2": {Set: "redis", Index: 2, Phase: "Running", IP: "127.0.68.10", Since: 1, Annotations: map[string]string{sentinelAnnotation: noPort}},
-	}})
-	f := collecttest.Prompt(t, func(now time.Time) (*facts.Facts, error) { return c.Collect(t.Context(), s, now) })
-	require.Contains(t, f.Members["redis-0"].Unknown["role"], "no answer within")
-	require.False(t, *f.Members["redis-1"].Healthy, "Kubernetes says that it does not run")
-	require.False(t, *f.Members["redis-2"].Healthy, "the address refuses")
-	require.Nil(t, f.Election)
 }
 
 func TestServersAndSentinelsAreShownWhatTheyWantToSee(t *testing.T) {
@@ -255,10 +251,10 @@ func TestServersAndSentinelsAreShownWhatTheyWantToSee(t *testing.T) {
 		require.NoError(t, err)
 		return f
 	}
-	require.Eventually(t, func() bool {
+	wait.For(t, "a master", func() bool {
 		f := collect(secrets)
 		return f.Election != nil && f.Election.Leader == "redis-0"
-	}, patience, 100*time.Millisecond)
+	})
 	require.Nil(t, collect("").Members["redis-0"].Healthy, "without it they say nothing")
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "password"), []byte("another"), 0o600))
 	require.Contains(t, collect(secrets).Members["redis-0"].Unknown["role"], "WRONGPASS")

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/redis"
@@ -341,4 +343,21 @@ func TestSinceMovesWithTheMasterItsEpochAndItsAbsence(t *testing.T) {
 	require.Equal(t, 5.0, at(5, well))
 	require.Equal(t, 6.0, at(6, elected))
 	require.Equal(t, 6.0, at(7, elected))
+}
+
+func TestATargetThatNeverAnswersDelaysNobodyBeyondItsTimeout(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.68.9:6379")
+	require.NoError(t, err)
+	defer func() { _ = listener.Close() }()
+	c := Kind("")(decision.ApplicationRef{}, nil)
+	s := facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{
+		"redis-0": {Set: "redis", Index: 0, Phase: "Running", IP: "127.0.68.9", Since: 1},
+		"redis-1": {Set: "redis", Index: 1, Phase: "Pending", Since: 1},
+		"redis-2": {Set: "redis", Index: 2, Phase: "Running", IP: "127.0.68.10", Since: 1, Annotations: map[string]string{sentinelAnnotation: noPort}},
+	}})
+	f := collecttest.Prompt(t, func(now time.Time) (*facts.Facts, error) { return c.Collect(t.Context(), s, now) })
+	require.Contains(t, f.Members["redis-0"].Unknown["role"], "no answer within")
+	require.False(t, *f.Members["redis-1"].Healthy, "Kubernetes says that it does not run")
+	require.False(t, *f.Members["redis-2"].Healthy, "the address refuses")
+	require.Nil(t, f.Election)
 }

@@ -19,6 +19,7 @@ import (
 
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/test/certs"
+	"assent.dev/assent/test/wait"
 )
 
 func folder(t *testing.T, keys map[string]string) credentials.Folder {
@@ -83,12 +84,7 @@ func TestAServerThatNeverShowsItsCertificateHoldsNoConnectionForLong(t *testing.
 	c := New("", "default")
 	var answer any
 	require.ErrorIs(t, c.Get(ctx, "https://"+listener.Addr().String(), &answer), context.Canceled)
-	select {
-	case err := <-ended:
-		require.NoError(t, err)
-	case <-time.After(dialTimeout + 5*time.Second):
-		require.Fail(t, "it is still connected")
-	}
+	require.NoError(t, wait.Receive(t, "the client to hang up", ended))
 }
 
 func TestWhoAsksIsReadFromFilesEachTime(t *testing.T) {

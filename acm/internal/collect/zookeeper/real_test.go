@@ -1,10 +1,15 @@
+//go:build systems
+
 package zookeeper
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,6 +52,36 @@ func startEnsemble(t *testing.T, network string, more ...string) *collecttest.Cl
 	return c
 }
 
+// kept matches the lines that are recorded. The others of mntr and conf are hundreds of metrics, and paths.
+var kept = map[string]*regexp.Regexp{
+	"srvr": regexp.MustCompile(`.+`),
+	"mntr": regexp.MustCompile(`(?m)^(This ZooKeeper|zk_(server_state|peer_state|synced_|learners|quorum_size)).*`),
+	"conf": regexp.MustCompile(`(?m)^(This ZooKeeper|serverId|server\.|peerType).*`),
+}
+
+// asRecorded holds the members' replies to the case.
+func asRecorded(t *testing.T, c *collecttest.Cluster, name string) {
+	t.Helper()
+	recordings.Check(t, name, func() any {
+		all := recorded{}
+		for i := range 3 {
+			all[c.Pod(i)] = map[string][]string{}
+			for word, lines := range kept {
+				conn, err := net.Dial("tcp", c.Address(i)+":2181")
+				if err != nil {
+					continue
+				}
+				fmt.Fprint(conn, word)
+				if reply, err := io.ReadAll(conn); err == nil {
+					all[c.Pod(i)][word] = lines.FindAllString(string(reply), -1)
+				}
+				require.NoError(t, conn.Close())
+			}
+		}
+		return all
+	})
+}
+
 const allWords = "4lw.commands.whitelist=*"
 
 func led(f *facts.Facts) bool { return f.Election != nil && f.Election.Leader != "" }
@@ -68,6 +103,7 @@ func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 		require.Empty(t, m.Unknown, pod)
 	}
 	require.Equal(t, f.Election, c.Collect(all).Election, "the same leader leads since the same time")
+	asRecorded(t, c, "steady")
 
 	t.Run("a lost follower is a voter that is down", func(t *testing.T) { lostFollower(t, c, all) })
 	t.Run("a slow member is unknown and delays nobody", func(t *testing.T) { slowMember(t, c, all) })
@@ -90,6 +126,7 @@ func lostFollower(t *testing.T, c *collecttest.Cluster, all *facts.Snapshot) {
 	require.True(t, *m.Voter, "the others know that it votes")
 	require.Equal(t, before.Election, f.Election)
 	require.Equal(t, 2, collecttest.Healthy(f))
+	asRecorded(t, c, "follower_killed")
 	c.Start(lost)
 	c.Until("it is back", all, well)
 }
@@ -150,6 +187,7 @@ func lostQuorum(t *testing.T, c *collecttest.Cluster, all *facts.Snapshot) {
 	require.Equal(t, map[string]any{"serving": false}, f.Raw.(map[string]any)["members"].(map[string]any)["zk-0"])
 	since := f.Election.Since
 	require.Equal(t, since, c.Collect(all).Election.Since, "the absence began when it was first seen")
+	asRecorded(t, c, "no_majority")
 	c.Kill(0)
 	require.Nil(t, c.Collect(all).Election, "nobody answers, so nothing is known")
 }

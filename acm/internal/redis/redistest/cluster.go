@@ -6,11 +6,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/test/wait"
 )
 
 // Nodes are the servers of a Redis Cluster, called redis-<i>, which know no other until they meet. They take one another for dead after
@@ -48,13 +49,7 @@ func (n *Nodes) Join() {
 	args := []string{"--cluster", "create", "--cluster-replicas", "1", "--cluster-yes"}
 	for i := range 6 {
 		address := net.JoinHostPort(n.Address(i), "6379")
-		require.Eventually(n.T, func() bool {
-			connection, err := net.Dial("tcp", address)
-			if err == nil {
-				_ = connection.Close() // it listens, which is all
-			}
-			return err == nil
-		}, time.Minute, 10*time.Millisecond, address)
+		wait.NoError(n.T, address+" to listen", func() error { return ask.Listens(n.T.Context(), address) })
 		args = append(args, address)
 	}
 	out, err := exec.Command("redis-cli", args...).CombinedOutput()
