@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"assent.dev/assent/acm/internal/collect/ask"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,6 +29,8 @@ type Web struct {
 	Recordings
 	// Ports are those of the real servers, by the annotation that gives the collector another one.
 	Ports map[string]int
+	// Lines matches those that are recorded of a body that is not JSON. If it is nil, all are.
+	Lines *regexp.Regexp
 }
 
 // responses are those of one pod, by path and query. They are nil if the pod refuses connections.
@@ -58,6 +62,7 @@ func (w Web) Check(t *testing.T, name string, kind collect.Kind, pods *facts.Sna
 		defer c.Close()
 		w.collect(t, c, pods, all, func(pod string, port int, r *http.Request) response {
 			got := forward(r, net.JoinHostPort(pods.Pods().Get(pod).IP, strconv.Itoa(port)))
+			got.Lines = slices.DeleteFunc(got.Lines, func(line string) bool { return w.Lines != nil && !w.Lines.MatchString(line) })
 			mu.Lock()
 			defer mu.Unlock()
 			all[pod][r.RequestURI] = got

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,7 +16,11 @@ const (
 )
 
 // The answers in testdata are those of real nodes: see real_test.go.
-var recordings = ct.Web{Ports: map[string]int{portAnnotation: defaultPort, metricsAnnotation: metricsPort}}
+var recordings = ct.Web{
+	Ports: map[string]int{portAnnotation: defaultPort, metricsAnnotation: metricsPort},
+	// The other metrics have the host's name, and figures of the scrape itself.
+	Lines: regexp.MustCompile(`_raft_|^$`),
+}
 
 func critical(f *facts.Facts) map[string]any { return ct.Raw(f, "critical").(map[string]any) }
 
