@@ -177,12 +177,12 @@ func TestAFailingCollectorBacksOffAndKeepsItsOldFacts(t *testing.T) {
 	s := wait.Receive(t, "a new collector", b.made)
 	wait.Receive(t, "a collection to begin", s.begun)
 	b.finish(s, nil)
-	wait := DefaultInterval
+	pause := DefaultInterval
 	for range 6 {
-		b.pass(wait)
+		b.pass(pause)
 		wait.Receive(t, "a collection to begin", s.begun)
 		b.finish(s, errors.New("bad settings"))
-		wait = min(2*wait, DefaultMostBackOff)
+		pause = min(2*pause, DefaultMostBackOff)
 	}
 	source := b.app.Snapshot().Collectors()["x"]
 	require.False(t, source.OK)
@@ -205,7 +205,7 @@ func TestACollectorThatPanicsHasFailedAndBeginsAnew(t *testing.T) {
 	b.app.o.Log = funcr.New(func(_, line string) { logged = append(logged, line) }, funcr.Options{})
 	b.app.Configure(declaring(nil, "x"))
 	wait.Receive(t, "a publication", b.published)
-	wait := DefaultInterval
+	pause := DefaultInterval
 	for range 3 {
 		s := wait.Receive(t, "a new collector", b.made)
 		wait.Receive(t, "a collection to begin", s.begun)
@@ -214,8 +214,8 @@ func TestACollectorThatPanicsHasFailedAndBeginsAnew(t *testing.T) {
 		require.False(t, source.OK)
 		require.Equal(t, "a fault of this ACM, whose log says where: panic: oops", source.Error)
 		require.True(t, s.closed.Load())
-		wait *= 2
-		b.pass(wait - time.Millisecond)
+		pause *= 2
+		b.pass(pause - time.Millisecond)
 		none(t, b.made)
 		b.pass(time.Millisecond)
 	}

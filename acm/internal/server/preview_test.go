@@ -1,7 +1,6 @@
 package server
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -9,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"assent.dev/assent/acm/internal/facts"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -52,6 +52,7 @@ func TestMetricsTellApplicationsOfOneNameApart(t *testing.T) {
 		r := request(1)
 		r.Application.Cluster = cluster
 		w.evaluate(r)
+		w.source("etcd").Apply(facts.Changes{Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: 1}}})
 	}
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(w.server.Metrics())
@@ -70,7 +71,7 @@ func TestMetricsTellApplicationsOfOneNameApart(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"lease_held", "lease_failing", "lease_epoch", "last_evaluate_age_seconds", "collector_ok", "facts_age_seconds"} {
-		require.Equal(t, []string{"one/default/etcd", "two/default/etcd"}, slices.Compact(series["assent_acm_"+name]), name)
+		require.Equal(t, []string{"one/default/etcd", "two/default/etcd"}, series["assent_acm_"+name], name)
 	}
 }
 

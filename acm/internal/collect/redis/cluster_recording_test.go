@@ -4,6 +4,7 @@ package redis
 
 import (
 	"net"
+	"os/exec"
 	"regexp"
 	"strings"
 	"syscall"
@@ -19,7 +20,7 @@ import (
 )
 
 // kept matches the lines of INFO and CLUSTER INFO that are recorded, and all of CLUSTER NODES.
-var kept = regexp.MustCompile(`(?m)^(redis_version|connected_(clients|slaves)|loading|aof_enabled|instantaneous_ops_per_sec|role|slave_repl_offset|` +
+var kept = regexp.MustCompile(`(?m)^(redis_version|connected_(clients|slaves)|loading|instantaneous_ops_per_sec|role|slave_repl_offset|` +
 	`master_(link_status|sync_in_progress|replid|repl_offset)|cluster_(state|slots_assigned|current_epoch)|[0-9a-f]{40} [\d.]*):[^\r\n]*`)
 
 // recordedCluster has the masters 0, 1 and 2, and their replicas 4, 5 and 3.
@@ -95,6 +96,12 @@ func TestRealRedisClusterAnswersAsRecorded(t *testing.T) {
 	c, all := recordedCluster{Nodes: redistest.NewNodes(t, "127.0.21")}, []int{0, 1, 2, 3, 4, 5}
 	c.Set, c.Collector = "redis-cluster", newClusterCollector()
 	c.all = c.Pods(all...)
+	command := c.Command
+	c.Command = func(i int) *exec.Cmd { // as in a cluster, the pod is only the first label of the name
+		cmd := command(i)
+		cmd.Args = append(cmd.Args, "--cluster-announce-hostname", c.Pod(i)+".x")
+		return cmd
+	}
 	c.Start(all...)
 	for i, slots := range [][2]int{{0, 5460}, {5461, 10922}, {10923, 16383}} {
 		c.do(i, "CLUSTER", "ADDSLOTSRANGE", slots[0], slots[1])
@@ -117,9 +124,8 @@ func TestRealRedisClusterAnswersAsRecorded(t *testing.T) {
 	c.Until("a full copy", c.all, func(f *facts.Facts) bool { return ct.Healthy(f) == 6 && ct.IsNot(f.Members[pod(3)].CaughtUp) })
 	c.sees("fail", 0, all...)
 	c.check("full_copy", all...)
-	c.Kill(3) // the process that sends the copy keeps the delay
 	c.do(2, "CONFIG", "SET", "rdb-key-save-delay", 0)
-	c.Start(3)
+	c.do(2, "FLUSHALL") // ends the child that sends the copy, which has kept the delay (flushAllDataAndResetRDB)
 	c.whole(all...)
 
 	c.do(1, "CLUSTER", "SETSLOT", 0, "IMPORTING", c.id(0))
@@ -142,13 +148,13 @@ func TestRealRedisClusterAnswersAsRecorded(t *testing.T) {
 	before := c.answers(0)
 	c.Freeze(0)
 	c.leads(first, 4)
+	c.Signal(0, syscall.SIGCONT)
+	c.whole(all...)
 	clusterRecordings.Check(t, "old_master_back", func() any {
 		answers := c.answers(all[1:]...)
 		answers[pod(0)] = before[pod(0)]
 		return answers
 	})
-	c.Signal(0, syscall.SIGCONT)
-	c.whole(all...)
 
 	removed := c.id(3)
 	c.do(3, "CLUSTER", "RESET")
