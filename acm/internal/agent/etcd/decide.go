@@ -49,7 +49,7 @@ type step struct {
 	why string
 }
 
-func wait(format string, args ...any) step { return step{why: fmt.Sprintf(format, args...)} }
+func noAction(format string, args ...any) step { return step{why: fmt.Sprintf(format, args...)} }
 
 // decide looks what of a need is still to be done.
 func decide(n need, members []member) step {
@@ -61,28 +61,28 @@ func decide(n need, members []member) step {
 	case transferLeader:
 		return decideTransfer(n, members)
 	}
-	return wait("this agent knows no %s", n.Action)
+	return noAction("this agent knows no %s", n.Action)
 }
 
 func decideAdd(n need, members []member) step {
 	url := n.Parameters.PeerURL
 	if url == "" {
-		return wait("the need has no parameter peer_url")
+		return noAction("the need has no parameter peer_url")
 	}
 	for i := range members {
 		m := &members[i]
 		switch {
 		case !slices.Contains(m.peerURLs, url):
 		case !m.learner:
-			return wait("%s is a voter", n.Subject)
+			return noAction("%s is a voter", n.Subject)
 		case !m.started():
-			return wait("%s is announced and has not started yet", n.Subject)
+			return noAction("%s is announced and has not started yet", n.Subject)
 		default:
 			return step{do: promote, member: m.id, why: m.label() + " has started"}
 		}
 	}
 	if i := slices.IndexFunc(members, func(m member) bool { return m.learner }); i >= 0 {
-		return wait("%s is still a learner, and etcd takes one at a time", members[i].label())
+		return noAction("%s is still a learner, and etcd takes one at a time", members[i].label())
 	}
 	return step{do: add, url: url, why: "its pod is made once it is announced"}
 }
@@ -90,7 +90,7 @@ func decideAdd(n need, members []member) step {
 func decideRemove(n need, members []member) step {
 	m := find(n, members)
 	if m == nil {
-		return wait("%s is no member", n.Subject)
+		return noAction("%s is no member", n.Subject)
 	}
 	if m.learner {
 		return step{do: remove, member: m.id, why: "its pod goes for good"}
@@ -112,7 +112,7 @@ func decideRemove(n need, members []member) step {
 		needed = (voters-1)/2 + 1
 	}
 	if up < needed {
-		return wait("refused: without %s %d of %d voters would be up, %d are needed", n.Subject, up, voters, needed)
+		return noAction("refused: without %s %d of %d voters would be up, %d are needed", n.Subject, up, voters, needed)
 	}
 	return step{do: remove, member: m.id, why: fmt.Sprintf("its pod goes for good; %d of %d voters stay up, %d are needed", up, voters, needed)}
 }
@@ -141,11 +141,11 @@ func find(n need, members []member) *member {
 func decideTransfer(n need, members []member) step {
 	i := slices.IndexFunc(members, func(m member) bool { return m.leads })
 	if i < 0 {
-		return wait("nobody leads")
+		return noAction("nobody leads")
 	}
 	leader := &members[i]
 	if leader.name != n.Subject {
-		return wait("%s leads", leader.label())
+		return noAction("%s leads", leader.label())
 	}
 	var next *member
 	for i := range members {
@@ -158,7 +158,7 @@ func decideTransfer(n need, members []member) step {
 		}
 	}
 	if next == nil {
-		return wait("no other voter is caught up")
+		return noAction("no other voter is caught up")
 	}
 	return step{do: transfer, member: next.id, leader: leader.clientURLs, why: n.Subject + " is to be stopped; next is " + next.label()}
 }
