@@ -162,9 +162,14 @@ func TestRealRedisClusterAnswersAsRecorded(t *testing.T) {
 		c.do(i, "CLUSTER", "FORGET", removed)
 	}
 	c.check("one_removed", all...)
+	for _, i := range []int{0, 1, 2, 4, 5} { // for a minute after CLUSTER FORGET, they ignore gossip about it
+		c.do(3, "CLUSTER", "MEET", c.Address(i), 6379)
+	}
+	c.do(3, "CLUSTER", "REPLICATE", c.id(2))
+	c.whole(all...)
 
 	c.Kill(4, 5)
-	c.sees("fail?", 2, 0, 1, 2)
+	c.sees("fail?", 2, 0, 1, 2, 3)
 	c.check("masters_lost", 0, 1, 2, 3)
 	require.Len(t, raw(c.Collect(c.all))["not_ok"], 4)
 }

@@ -67,7 +67,7 @@ func (s *servers) asRecorded(t *testing.T, name string) {
 		answers := map[string]any{}
 		for _, target := range s.collector.ask(t.Context(), s.pods) {
 			if server := target.server.Value; server != nil {
-				maps.DeleteFunc(server.Info, func(field, _ string) bool { return field != "aof_enabled" && !kept.MatchString(field + ":") })
+				maps.DeleteFunc(server.Info, func(field, _ string) bool { return field != "aof_enabled" && !kept.MatchString(field+":") })
 			}
 			answers[target.pod], answers[target.pod+ofSentinel] = target.server.Answer, target.sentinel.Answer
 		}
