@@ -107,8 +107,8 @@ func TestAPodThatAnswersIsHealthyUnlessTheMappingSaysOtherwise(t *testing.T) {
 
 func TestOneAddressTellsOfTheWholeApplication(t *testing.T) {
 	answers := map[string]string{"/default/db": `{"leader": "db-1", "shards": {"a": {"leader": "db-0", "replicas": ["db-0", "db-1"], "in_sync": ["db-0"]}}, "nodes": {"db-0": true}}`}
-	serve(t, "127.0.90.7:80", answers)
-	c := Kind("")(db, settings(t, `{"cluster": {"url": "http://127.0.90.7/{namespace}/{application}",
+	serve(t, "127.0.90.7:8080", answers)
+	c := Kind("")(db, settings(t, `{"cluster": {"url": "http://127.0.90.7:8080/{namespace}/{application}",
 		"shards": ".shards | map_values(. + {min_in_sync: 1})", "election": "{leader}", "members": ".nodes | map_values({healthy: .})", "raw": "{size: (.shards | length)}"}}`))
 	defer c.Close()
 	s := pods(map[string]string{"db-0": "127.0.90.1"})
@@ -208,7 +208,7 @@ func TestAMisspelledFieldIsRefusedWhereItIsWrittenOut(t *testing.T) {
 func TestAMemberWithAFieldThatNoneHasIsNotTakenForHealthy(t *testing.T) {
 	serve(t, "127.0.90.1:8090", map[string]string{"/": `{"field": "helthy", "value": false}`})
 	serve(t, "127.0.90.2:8090", map[string]string{"/": `{"field": "Healthy", "value": null}`})
-	serve(t, "127.0.90.7:80", map[string]string{"/": `{"db-0": {"helthy": true}}`})
+	serve(t, "127.0.90.7:8080", map[string]string{"/": `{"db-0": {"helthy": true}}`})
 	one := Kind("")(db, settings(t, `{"pod": {"path": "/", "member": "{(.field): .value}"}}`))
 	defer one.Close()
 	f := collected(t, one, pods(map[string]string{"db-0": "127.0.90.1", "db-1": "127.0.90.2"}), 1)
@@ -216,7 +216,7 @@ func TestAMemberWithAFieldThatNoneHasIsNotTakenForHealthy(t *testing.T) {
 		require.Nil(t, m.Healthy)
 		require.Contains(t, m.Unknown["healthy"], "lthy\" instead: no such field; known: caught_up")
 	}
-	all := Kind("")(db, settings(t, `{"cluster": {"url": "http://127.0.90.7/", "members": "."}}`))
+	all := Kind("")(db, settings(t, `{"cluster": {"url": "http://127.0.90.7:8080/", "members": "."}}`))
 	defer all.Close()
 	m := collected(t, all, pods(nil), 1).Members["db-0"]
 	require.Nil(t, m.Healthy)
