@@ -17,8 +17,9 @@ const network = "127.0.71"
 // The answers in testdata are those of real servers: see real_test.go.
 var replay = ct.Replay[mysql.State]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{
 	Exact: []string{"server_id"},
-	// After the comma come the transactions that a member has received, if it has any yet.
-	Random: regexp.MustCompile(`,$`),
+	// After the comma come the transactions that a member has received, if it has any yet. A member is in the
+	// state ERROR only until its agent takes it OFFLINE.
+	Random: regexp.MustCompile(`,$|^(ERROR|OFFLINE)$`),
 }}
 
 type answers = map[string]ask.Answer[mysql.State]
