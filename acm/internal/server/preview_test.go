@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"assent.dev/assent/acm/internal/facts"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -51,11 +52,27 @@ func TestMetricsTellApplicationsOfOneNameApart(t *testing.T) {
 		r := request(1)
 		r.Application.Cluster = cluster
 		w.evaluate(r)
+		w.source("etcd").Apply(facts.Changes{Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: 1}}})
 	}
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(w.server.Metrics())
-	_, err := registry.Gather()
+	families, err := registry.Gather()
 	require.NoError(t, err)
+	series := map[string][]string{}
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			labels := map[string]string{}
+			for _, l := range m.GetLabel() {
+				labels[l.GetName()] = l.GetValue()
+			}
+			if labels["application"] != "" {
+				series[family.GetName()] = append(series[family.GetName()], labels["cluster"]+"/"+labels["namespace"]+"/"+labels["application"])
+			}
+		}
+	}
+	for _, name := range []string{"lease_held", "lease_failing", "lease_epoch", "last_evaluate_age_seconds", "collector_ok", "facts_age_seconds"} {
+		require.Equal(t, []string{"one/default/etcd", "two/default/etcd"}, series["assent_acm_"+name], name)
+	}
 }
 
 func TestPreviewOfAnApplicationWithoutAPolicyLeavesNoTrace(t *testing.T) {
