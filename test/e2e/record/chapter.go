@@ -24,7 +24,7 @@ type answer struct{ node, state string }
 func (r *Recorder) Chapter() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.maxByUs, r.deletions, r.mostPods = 0, 0, len(r.pods)
+	r.maxByUs, r.deletions, r.mostPods, r.leastReady = 0, 0, len(r.pods), len(r.pods)
 	r.handovers, r.needs, r.led, r.stops, r.answers = nil, nil, nil, nil, nil
 	r.count()
 }
@@ -41,6 +41,30 @@ func (r *Recorder) MostPods() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mostPods
+}
+
+// Ready is how many Pods are Ready and not terminating.
+func (r *Recorder) Ready() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.readyPods()
+}
+
+// LeastReady is the least that Ready was since the last call of Chapter.
+func (r *Recorder) LeastReady() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.leastReady
+}
+
+func (r *Recorder) readyPods() int {
+	n := 0
+	for _, pod := range r.pods {
+		if pod.DeletionTimestamp == nil && ready(pod) {
+			n++
+		}
+	}
+	return n
 }
 
 // Answers are the states that a Node's answer to its mark went through in this part.

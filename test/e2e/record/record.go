@@ -49,6 +49,7 @@ type Recorder struct {
 	byUs       map[string]bool
 	deletions  int
 	mostPods   int
+	leastReady int
 	lines      []string
 }
 
@@ -359,6 +360,7 @@ func (r *Recorder) count() {
 		}
 	}
 	r.maxByUs = max(r.maxByUs, n)
+	r.leastReady = min(r.leastReady, r.readyPods())
 }
 
 // takenDown says whether a grant to take the pod down is not finished.

@@ -1,0 +1,194 @@
+//go:build integration
+
+package realnode
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/e2e/load"
+	"assent.dev/assent/test/e2e/record"
+	"assent.dev/assent/test/wait"
+)
+
+const (
+	members         = 3
+	sampleNamespace = "sample"
+)
+
+// disruptEtcd runs config/samples/etcd.yaml, with its agents.
+func (f *fixture) disruptEtcd(t *testing.T) {
+	sample, err := os.ReadFile(filepath.Join(root, "config", "samples", "etcd.yaml"))
+	require.NoError(t, err)
+	kubectl(t, "create", "namespace", sampleNamespace)
+	create(t, strings.ReplaceAll(string(sample), "namespace: default", "namespace: "+sampleNamespace))
+	f.awaitSet(t, sampleNamespace, "etcd")
+	etcd := f.loadEtcd(t, sampleNamespace)
+
+	etcd.part(t, "rollout", func() {
+		restartEtcd(t, "rollout")
+		f.awaitSet(t, sampleNamespace, "etcd")
+		require.Equal(t, members, etcd.recorder.Deletions())
+	})
+	etcd.part(t, "drain", func() {
+		name := f.pods(t, sampleNamespace)[0].Spec.NodeName
+		t.Log(kubectl(t, "drain", name, "--timeout="+wait.Limit.String()))
+		etcd.awaitWrites(t)
+		kubectl(t, "uncordon", name)
+		etcd.awaitMembers(t)
+		f.awaitSet(t, sampleNamespace, "etcd")
+		require.Equal(t, 1, etcd.recorder.Deletions())
+	})
+	etcd.part(t, "power cut, with a rollout", func() {
+		n := f.nodeToLose(t)
+		t.Logf("%s loses power", n.name)
+		n.powerOff(t)
+		n.awaitReady(t, corev1.ConditionUnknown)
+		restartEtcd(t, "power-cut")
+		f.awaitRefusal(t)
+		etcd.awaitWrites(t)
+		t.Logf("%s boots", n.name)
+		n.powerOn(t)
+		n.startKubelet(t)
+		n.awaitReady(t, corev1.ConditionTrue)
+		etcd.awaitMembers(t)
+		f.awaitSet(t, sampleNamespace, "etcd")
+		require.Equal(t, members, etcd.recorder.Deletions())
+	})
+}
+
+func restartEtcd(t *testing.T, id string) {
+	kubectl(t, "patch", "lss", "etcd", "-n", sampleNamespace, "--type=merge", "-p", fmt.Sprintf(`{"spec": {"restart": {"id": %q}}}`, id))
+}
+
+// nodeToLose is the node of the operator's leader. It is another one only if no replica of the operator, or of the ACM, would be left:
+// their spread over nodes is a mere preference.
+func (f *fixture) nodeToLose(t *testing.T) *node {
+	for _, name := range []string{"assent-operator", "assent-acm"} {
+		kubectl(t, "rollout", "status", "deployment", name, "-n", assentNamespace, "--timeout="+wait.Limit.String())
+	}
+	leaders := kubectl(t, "get", "leases", "-n", assentNamespace, "-o", "jsonpath={.items[*].spec.holderIdentity}")
+	pods := f.pods(t, assentNamespace)
+	var chosen *node
+	for _, n := range f.nodes {
+		left, leads := map[string]bool{}, false
+		for _, pod := range pods {
+			if pod.Spec.NodeName != n.name {
+				left[pod.Labels["app.kubernetes.io/name"]] = true
+			} else if strings.Contains(leaders, pod.Name) {
+				leads = true
+			}
+		}
+		if len(left) == 2 && (leads || chosen == nil) {
+			chosen = n
+		}
+	}
+	return chosen
+}
+
+// awaitRefusal returns once the policy has made a step wait. The codes acm.* only say that it has not answered.
+func (f *fixture) awaitRefusal(t *testing.T) {
+	wait.NoError(t, "the policy to hold the rollout", func() error {
+		var operations v1alpha1.OperationList
+		if err := f.client.List(t.Context(), &operations, client.InNamespace(sampleNamespace)); err != nil {
+			return err
+		}
+		var seen []string
+		for _, operation := range operations.Items {
+			for _, in := range operation.Status.Instances {
+				for _, reason := range in.Reasons {
+					if !operation.Ended() && in.State == v1alpha1.Waiting && !strings.HasPrefix(reason.Code, "acm.") {
+						return nil
+					}
+					seen = append(seen, reason.Code)
+				}
+			}
+		}
+		return fmt.Errorf("the reasons are %v", seen)
+	})
+}
+
+// loadedEtcd is the etcd of one namespace, under write load and watched from outside.
+type loadedEtcd struct {
+	*fixture
+	namespace string
+	recorder  *record.Recorder
+	writer    *load.Writer
+}
+
+func (f *fixture) loadEtcd(t *testing.T, namespace string) *loadedEtcd {
+	nodes := map[string]bool{}
+	for _, pod := range f.pods(t, namespace) {
+		nodes[pod.Spec.NodeName] = true
+	}
+	require.Len(t, nodes, members, "each member needs a node of its own")
+	recorder, err := record.Start(t.Context(), f.config, namespace, t.Output())
+	require.NoError(t, err)
+	t.Cleanup(recorder.Stop)
+	addresses := func() []string { return slices.Sorted(maps.Values(recorder.Addresses(2379))) }
+	wait.For(t, "the members' addresses", func() bool { return len(addresses()) == members })
+	store, err := load.Etcd(addresses())
+	require.NoError(t, err)
+	t.Cleanup(func() { store.Close() })
+	return &loadedEtcd{f, namespace, recorder, load.Start(t.Context(), store, addresses, 20*time.Millisecond)}
+}
+
+// part runs do, reads back every write so far, and adds a row to the table. Each part takes exactly one member down at a time.
+func (e *loadedEtcd) part(t *testing.T, name string, do func()) {
+	e.awaitMembers(t)
+	e.recorder.Chapter()
+	e.recorder.Say("== %s", name)
+	before, begun := e.writer.Acknowledged(), time.Now()
+	do()
+	e.awaitWrites(t)
+	report, err := e.writer.Check(t.Context())
+	require.NoError(t, err)
+	r := row{name, report.Acknowledged - before, len(report.Lost), members - e.recorder.LeastReady(), time.Since(begun)}
+	e.table = append(e.table, r)
+	require.Empty(t, report.Lost, "acknowledged writes that are lost")
+	require.Equal(t, 1, r.down, "most members down at once")
+}
+
+// awaitWrites shows that a majority works now.
+func (e *loadedEtcd) awaitWrites(t *testing.T) {
+	t.Helper()
+	before := e.writer.Acknowledged()
+	wait.For(t, "ten more acknowledged writes", func() bool { return e.writer.Acknowledged() >= before+10 })
+}
+
+func (e *loadedEtcd) awaitMembers(t *testing.T) {
+	t.Helper()
+	wait.For(t, "all members to be Ready", func() bool { return e.recorder.Ready() == members })
+}
+
+type row struct {
+	part                     string
+	acknowledged, lost, down int
+	took                     time.Duration
+}
+
+type table []row
+
+func (rows table) print(t *testing.T) {
+	if len(rows) == 0 {
+		return
+	}
+	w := tabwriter.NewWriter(t.Output(), 0, 0, 2, ' ', 0)
+	fmt.Fprint(w, "\npart\tacknowledged writes\tlost writes\tmost members down at once\tseconds\n")
+	for _, r := range rows {
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%.0f\n", r.part, r.acknowledged, r.lost, r.down, r.took.Seconds())
+	}
+	require.NoError(t, w.Flush())
+}

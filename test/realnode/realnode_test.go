@@ -1,0 +1,111 @@
+//go:build integration
+
+package realnode
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/e2e/tour"
+	"assent.dev/assent/test/wait"
+)
+
+const assentNamespace = "assent-system"
+
+// fixture is the site, and what the subtests share on it.
+type fixture struct {
+	*site
+	// steps of the tour. The first installs Assent, the second starts etcd, and the last removes Assent.
+	steps     []tour.Step
+	installed bool
+	table     table
+}
+
+// TestRealNodes has one site for all subtests. Each can run alone.
+func TestRealNodes(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "config", "TOUR.md"))
+	require.NoError(t, err)
+	steps, err := tour.Parse(string(page), "kustomize")
+	require.NoError(t, err)
+	f := &fixture{site: startSite(t), steps: steps}
+	defer func() { f.table.print(t) }()
+	for _, c := range []struct {
+		name string
+		run  func(*testing.T)
+	}{
+		{"tour", f.followTour},
+		{"image_changed_back_without_kubelet", f.changeImageBack},
+		{"image_and_memory_in_one_edit", f.changeImageAndMemory},
+		{"ACM_outage", f.stopACM},
+		// Last, since the API server may keep a connection to a webhook that has lost power, and a drain would depend on that.
+		{"etcd", f.disruptEtcd},
+	} {
+		passed := t.Run(c.name, func(t *testing.T) {
+			f.install(t)
+			c.run(t)
+		})
+		if !passed {
+			f.describe(t)
+			return // the site is in a state that the others do not expect
+		}
+	}
+}
+
+func (f *fixture) install(t *testing.T) {
+	if !f.installed {
+		require.NoError(t, f.terminal(t).Play(t.Context(), f.steps[:1]))
+		f.installed = true
+	}
+}
+
+// terminal is a folder in which the page's paths work as in the repository.
+func (f *fixture) terminal(t *testing.T) *tour.Terminal {
+	dir, err := os.MkdirTemp(f.data(), "terminal")
+	require.NoError(t, err)
+	for _, name := range []string{"config", "test"} {
+		target, err := filepath.Abs(filepath.Join(root, name))
+		require.NoError(t, err)
+		require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
+	}
+	return &tour.Terminal{Dir: dir, Env: os.Environ(), Out: t.Output()}
+}
+
+// followTour runs the page's commands, under write load as soon as there is an etcd. The page holds the checks.
+func (f *fixture) followTour(t *testing.T) {
+	terminal := f.terminal(t)
+	require.NoError(t, terminal.Play(t.Context(), f.steps[1:2]))
+	etcd := f.loadEtcd(t, "default")
+	f.installed = false
+	etcd.part(t, "tour", func() { require.NoError(t, terminal.Play(t.Context(), f.steps[2:])) })
+	kubectl(t, "delete", "statefulset", "etcd", "--cascade=foreground")
+}
+
+func (f *fixture) describe(t *testing.T) {
+	out, err := exec.Command("bash", "-c", `kubectl get nodes,pods -A -o wide; kubectl get lss,op,spod -A
+		kubectl events -A --types=Warning | tail -n 30`).CombinedOutput()
+	t.Logf("the cluster (%v):\n%s", err, out)
+}
+
+// awaitSet returns once the LiStatefulSet has carried out its present spec, and all its pods are available.
+func (f *fixture) awaitSet(t *testing.T, namespace, name string) {
+	t.Helper()
+	wait.NoError(t, "LiStatefulSet "+name+" to be Ready", func() error {
+		var set v1alpha1.LiStatefulSet
+		if err := f.client.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: name}, &set); err != nil {
+			return err
+		}
+		if set.Status.ObservedGeneration != set.Generation || !meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionReady) {
+			return fmt.Errorf("%d available, %d updated: %+v", set.Status.AvailableReplicas, set.Status.UpdatedReplicas, set.Status.Summary)
+		}
+		return nil
+	})
+	t.Logf("LiStatefulSet %s is Ready", name)
+}
