@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -34,7 +35,9 @@ func (f *fixture) disruptEtcd(t *testing.T) {
 	require.NoError(t, err)
 	kubectl(t, "create", "namespace", sampleNamespace)
 	create(t, strings.ReplaceAll(string(sample), "namespace: default", "namespace: "+sampleNamespace))
+	kubectl(t, "patch", "lss", "etcd", "-n", sampleNamespace, "--type=merge", "-p", `{"spec": {"eviction": {"pdb": "DenyAll"}}}`)
 	f.awaitSet(t, sampleNamespace, "etcd")
+	f.awaitDenyAll(t, sampleNamespace)
 	etcd := f.loadEtcd(t, sampleNamespace)
 
 	etcd.part(t, "rollout", func() {
@@ -45,6 +48,7 @@ func (f *fixture) disruptEtcd(t *testing.T) {
 	etcd.part(t, "drain", func() {
 		name := f.pods(t, sampleNamespace)[0].Spec.NodeName
 		t.Log(kubectl(t, "drain", name, "--timeout="+wait.Limit.String()))
+		require.Contains(t, kubectl(t, "get", "op", "-n", sampleNamespace), string(v1alpha1.Disrupt), "the policy was asked")
 		etcd.awaitWrites(t)
 		kubectl(t, "uncordon", name)
 		etcd.awaitMembers(t)
@@ -66,6 +70,18 @@ func (f *fixture) disruptEtcd(t *testing.T) {
 		etcd.awaitMembers(t)
 		f.awaitSet(t, sampleNamespace, "etcd")
 		require.Equal(t, members, etcd.recorder.Deletions())
+	})
+}
+
+// awaitDenyAll returns once etcd's PDB refuses every eviction. The default one lets a first eviction pass when the webhook does not
+// answer within two seconds, so whether the policy is asked would depend on the machine's speed.
+func (f *fixture) awaitDenyAll(t *testing.T, namespace string) {
+	wait.Value(t, "a PDB that allows no eviction", func() policyv1.PodDisruptionBudget {
+		var pdb policyv1.PodDisruptionBudget
+		require.NoError(t, client.IgnoreNotFound(f.client.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "etcd-eviction-guard"}, &pdb)))
+		return pdb
+	}, func(pdb policyv1.PodDisruptionBudget) bool {
+		return pdb.Status.ObservedGeneration == pdb.Generation && pdb.Status.CurrentHealthy == members && pdb.Status.DisruptionsAllowed == 0
 	})
 }
 
@@ -98,7 +114,7 @@ func (f *fixture) nodeToLose(t *testing.T) *node {
 	return chosen
 }
 
-// awaitRefusal returns once the policy has made a step wait. The codes acm.* only say that it has not answered.
+// awaitRefusal returns once the policy has made a step wait, since etcd would lose its majority.
 func (f *fixture) awaitRefusal(t *testing.T) {
 	wait.NoError(t, "the policy to hold the rollout", func() error {
 		var operations v1alpha1.OperationList
@@ -109,7 +125,7 @@ func (f *fixture) awaitRefusal(t *testing.T) {
 		for _, operation := range operations.Items {
 			for _, in := range operation.Status.Instances {
 				for _, reason := range in.Reasons {
-					if !operation.Ended() && in.State == v1alpha1.Waiting && !strings.HasPrefix(reason.Code, "acm.") {
+					if !operation.Ended() && in.State == v1alpha1.Waiting && reason.Code == "quorum.majority" {
 						return nil
 					}
 					seen = append(seen, reason.Code)

@@ -12,7 +12,9 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,7 +35,7 @@ const root = "../.."
 func TestMain(m *testing.M) {
 	flag.Parse()
 	inSite := os.Getpid() == 1 && os.Getenv("SITE") != ""
-	if inSite || flag.Lookup("test.list").Value.String() != "" || flag.Lookup("test.run").Value.String() == "^$" {
+	if inSite || !selected() {
 		os.Exit(m.Run())
 	}
 	if os.Geteuid() != 0 {
@@ -48,6 +50,13 @@ func TestMain(m *testing.M) {
 		fmt.Println("FAIL:", err)
 		os.Exit(1)
 	}
+}
+
+// selected is false if the flags leave no test to run, so that nothing is built in vain.
+func selected() bool {
+	pattern := flag.Lookup("test.run").Value.String()
+	matches, err := regexp.MatchString(pattern, "TestRealNodes")
+	return flag.Lookup("test.list").Value.String() == "" && (matches || err != nil || strings.Contains(pattern, "/"))
 }
 
 func runInSite() (err error) {
@@ -73,8 +82,8 @@ func runInSite() (err error) {
 		return err
 	}
 	// Without its test log, go test never caches the result: it does not know what the images are built from.
-	args := append(append([]string{self}, os.Args[1:]...), "-test.testlogfile=")
-	cmd := exec.Command("unshare", append(append([]string{"--net"}, ownNamespaces...), append([]string{"bash", "-c", siteScript, "site.sh"}, args...)...)...)
+	test := slices.Concat([]string{self}, os.Args[1:], []string{"-test.testlogfile="})
+	cmd := exec.Command("unshare", slices.Concat([]string{"--net"}, ownNamespaces, []string{"bash", "-c", siteScript, "site.sh"}, test)...)
 	// Nothing of the caller's environment: no variable may lead a client to another cluster, or to a proxy.
 	cmd.Env = append(env, "SITE="+w.dir, "HOME="+filepath.Join(w.dir, "data"), "HIERARCHIES="+strings.Join(w.hierarchies, " "))
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr

@@ -45,7 +45,7 @@ func TestRealNodes(t *testing.T) {
 		{"image_changed_back_without_kubelet", f.changeImageBack},
 		{"image_and_memory_in_one_edit", f.changeImageAndMemory},
 		{"ACM_outage", f.stopACM},
-		// Last, since the API server may keep a connection to a webhook that has lost power, and a drain would depend on that.
+		// Last, since the API server may keep its connection to a webhook that has lost power, and then waits for each call.
 		{"etcd", f.disruptEtcd},
 	} {
 		passed := t.Run(c.name, func(t *testing.T) {
@@ -82,6 +82,8 @@ func (f *fixture) terminal(t *testing.T) *tour.Terminal {
 func (f *fixture) followTour(t *testing.T) {
 	terminal := f.terminal(t)
 	require.NoError(t, terminal.Play(t.Context(), f.steps[1:2]))
+	kubectl(t, "annotate", "statefulset", "etcd", "assent.dev/eviction.pdb=DenyAll")
+	f.awaitDenyAll(t, "default")
 	etcd := f.loadEtcd(t, "default")
 	f.installed = false
 	etcd.part(t, "tour", func() { require.NoError(t, terminal.Play(t.Context(), f.steps[2:])) })
