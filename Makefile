@@ -139,7 +139,7 @@ test: kubernetes-version test-rego ## The quick tier, without root or system pac
 	@go test -C config/release/images -vet=off -count=1 -timeout 2m ./...
 
 .PHONY: test-integration
-test-integration: test-tagged test-race ## Installation, packages, the console, upgrades from released commits, real nodes (as root), and the race detector
+test-integration: test-nodes test-tagged test-race ## Installation, packages, the console, upgrades from released commits, real nodes (as root), and the race detector
 
 .PHONY: test-systems
 test-systems: ## Real databases: their answers against the recordings, their agents, and a short scenario under load (APP as for e2e)
@@ -153,10 +153,15 @@ test-all: ## The three tiers, and every long target and benchmark that the docum
 
 ##@ Parts of the tiers, and long targets
 
+.PHONY: test-nodes
+test-nodes: controlplane ## Assent's own images on three real nodes, with etcd under write load and a table at the end (needs root)
+	$(call say,real nodes)
+	@$(GOTEST) -tier integration ./test/realnode -- -v -timeout 30m $(TESTFLAGS)
+
 .PHONY: test-tagged
-test-tagged: integration-tools controlplane ## The tests with the build tag integration
+test-tagged: integration-tools controlplane ## The other tests with the build tag integration
 	$(call say,integration tests)
-	@$(GOTEST) -tier integration ./test/realnode $(SLOWEST) ./... -- -p 2 -timeout 40m $(TESTFLAGS)
+	@$(GOTEST) -tier integration $(SLOWEST) ./... -- -skip '^TestRealNodes$$' $(SIDE_BY_SIDE) -timeout 40m $(TESTFLAGS)
 
 .PHONY: test-race
 test-race: integration-tools controlplane ## The quick tests of the operator and the ACM under the race detector
@@ -223,9 +228,9 @@ test-oldest test-next: controlplane
 	@ASSENT_APP=etcd go test -tags integration,systems -count=1 -timeout 30m -run 'TheMainJob|Labeled|^TestWholeLife' $(TESTFLAGS) ./test/e2e
 
 .PHONY: test-released
-test-released: controlplane ## The released operator with today's ACM and the other way round, on a real etcd (not part of test: it builds them from git)
-	$(call say,the released programs with those of today)
-	@go test -tags released -parallel 2 -count=1 -timeout 45m -run '^TestReleased' $(TESTFLAGS) ./test/e2e
+test-released: controlplane ## Upgrades from both released commits, and each released binary with today's other one on a real etcd
+	$(call say,the released binaries with those of today)
+	@go test -tags integration,released -parallel 2 -count=1 -timeout 45m -run '^TestReleased' $(TESTFLAGS) ./test/e2e
 
 .PHONY: test-release
 test-release: controlplane ## go install in both ways with the main job, and make release twice (not part of test: it compiles everything for two architectures)

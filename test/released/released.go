@@ -47,9 +47,6 @@ func Source(ctx context.Context, root, commit string) (string, error) {
 	return dir, nil
 }
 
-// Unpack is Source for the first released commit.
-func Unpack(ctx context.Context, root, _ string) (string, error) { return Source(ctx, root, Commit) }
-
 // cacheDir is $ASSENT_CACHE/released, else assent/released in the user's cache folder.
 func cacheDir() (string, error) {
 	base := os.Getenv("ASSENT_CACHE")

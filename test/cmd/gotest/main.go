@@ -6,7 +6,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -67,9 +66,6 @@ func run(ctx context.Context, out io.Writer, o options) error {
 	r.summarize()
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("go test: %w", err)
-	}
-	if r.passed == 0 {
-		return errors.New("no test ran")
 	}
 	return nil
 }

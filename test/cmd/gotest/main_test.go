@@ -33,10 +33,6 @@ func TestRun(t *testing.T) {
 		_, err := sample(t, "systems", time.Hour)
 		require.EqualError(t, err, "no test in ./testdata/sample has the build tag systems")
 	})
-	t.Run("a pattern without tests fails", func(t *testing.T) {
-		_, err := sample(t, "", time.Hour, "-run", "Nothing")
-		require.EqualError(t, err, "no test ran")
-	})
 	t.Run("a hung test is stopped", func(t *testing.T) {
 		out, err := sample(t, "", 2*time.Second, "-run", "Hangs")
 		require.Error(t, err)

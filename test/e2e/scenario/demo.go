@@ -36,6 +36,8 @@ type Options struct {
 	Application Application
 	// Released is the program that runs in its released version; empty: none.
 	Released stack.Program
+	// Commit is that released version; empty: the first.
+	Commit string
 	// Programs is a folder in which the operator and the ACM are built already; empty: the run builds them.
 	Programs string
 }
@@ -75,7 +77,7 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	so := stack.Options{Dir: o.Dir, Root: o.Root, Released: o.Released, Programs: o.Programs, Nodes: o.Nodes, Out: o.Out, Bundles: []string{"default", o.Application.bundle()}}
+	so := stack.Options{Dir: o.Dir, Root: o.Root, Released: o.Released, Commit: o.Commit, Programs: o.Programs, Nodes: o.Nodes, Out: o.Out, Bundles: []string{"default", o.Application.bundle()}}
 	if o.Application.Policies != nil {
 		so.Policies = func(bundles string) error { return o.Application.Policies(bundles, addresses.prefix) }
 	}

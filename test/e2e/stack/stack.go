@@ -54,6 +54,8 @@ type Options struct {
 	// Released is the program that runs in its released version, as in the middle of an upgrade; empty: none. The bundles
 	// are then the released ones, too.
 	Released Program
+	// Commit is that released version; empty: the first.
+	Commit string
 	// Nodes to run as local processes; none when the control plane's kwok plays them.
 	Nodes []localnode.Node
 	// Bundles that the ACM gets, of those in bundles/: it runs the tests of each edited one whenever it starts.
@@ -159,7 +161,7 @@ func (s *Stack) sourceOf(p Program) string {
 
 func (s *Stack) build(ctx context.Context) (err error) {
 	if s.o.Released != "" {
-		if s.released, err = released.Unpack(ctx, s.o.Root, string(s.o.Released)); err != nil {
+		if s.released, err = released.Source(ctx, s.o.Root, cmp.Or(s.o.Commit, released.Commit)); err != nil {
 			return err
 		}
 	}
