@@ -17,7 +17,8 @@ concurrency:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
+    # Real nodes need cgroups v1, and fail on a runner that has only v2, as GitHub's own do. Name another in the variable RUNNER.
+    runs-on: ${{ vars.RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 95 }}
     # The tests install Debian's databases. Real nodes make namespaces and cgroups, and their overlay file systems
     # cannot lie on the container's own: hence the volume.

@@ -27,6 +27,10 @@ const Configuration = "assent-operator-webhook"
 // every is how often the Secret and the configurations are looked at: what somebody removed is back within it.
 const every = time.Minute
 
+// firstRetry follows a failure, and doubles up to every. kubectl applies the webhook configurations last, so the operator
+// may start before they exist; until they have its CA, the API server skips the webhooks.
+const firstRetry = time.Second
+
 // +kubebuilder:rbac:groups="",resources=secrets,resourceNames=assent-operator-webhook,verbs=get;update,namespace=assent-system
 // +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=mutatingwebhookconfigurations;validatingwebhookconfigurations,resourceNames=assent-operator-webhook,verbs=get;update
 
@@ -63,14 +67,22 @@ func (k *Keeper) NeedLeaderElection() bool { return false }
 func (k *Keeper) Start(ctx context.Context) error {
 	ticker := k.Clock.NewTicker(every)
 	defer ticker.Stop()
-	for {
-		if err := k.Keep(ctx); ctx.Err() == nil {
+	for pause := firstRetry; ; {
+		err := k.Keep(ctx)
+		if ctx.Err() == nil {
 			k.tell(err)
+		}
+		var retry <-chan time.Time
+		if err == nil {
+			pause = firstRetry
+		} else if pause < every {
+			retry, pause = k.Clock.After(pause), 2*pause
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C():
+		case <-retry:
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/go-logr/logr/funcr"
@@ -139,6 +140,24 @@ func TestWhatSomebodyTakesAwayIsBackWithinAMinute(t *testing.T) {
 	at.Step(61 * day)
 	wait.For(t, "the renewal of what runs out", func() bool { return !bytes.Equal(old, shown(t, k)) })
 	require.Equal(t, authorities, trusted(t, c))
+	cancel()
+	require.NoError(t, <-ended)
+}
+
+func TestKeeperRetriesSoonWhenItStartsBeforeTheConfigurations(t *testing.T) {
+	_, c := installed(t)
+	late := configurations(t, c)[1]
+	require.NoError(t, c.Delete(t.Context(), late))
+	at := clocktesting.NewFakeClock(start)
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- keeper(c, at).Start(ctx) }()
+	wait.For(t, "a retry beside the ticker", func() bool { return at.Waiters() == 2 })
+
+	late.SetResourceVersion("")
+	require.NoError(t, c.Create(t.Context(), late))
+	at.Step(time.Second)
+	wait.For(t, "the CA in every webhook", func() bool { return !slices.Contains(trusted(t, c), "") })
 	cancel()
 	require.NoError(t, <-ended)
 }
