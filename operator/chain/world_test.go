@@ -47,6 +47,7 @@ type world struct {
 	term    int64
 	// restarts after the process was killed at a write.
 	restarts int
+	rounds   int
 	// bad is the image that never becomes ready; held are pods whose termination is not finished.
 	bad  string
 	held map[string]bool
@@ -147,6 +148,10 @@ func (c *watchful) Delete(ctx context.Context, o client.Object, opts ...client.D
 
 // round lets everybody do what there is to do, once.
 func (w *world) round() {
+	// A sign of life: eight of these tests share the cores, also under the race detector.
+	if w.rounds++; w.rounds%10 == 0 {
+		w.Logf("round %d", w.rounds)
+	}
 	w.cache.begin()
 	for _, link := range w.links {
 		if link.Name == w.skip {

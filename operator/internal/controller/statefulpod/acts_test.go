@@ -7,9 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/wrap"
+	"assent.dev/assent/test/wrap/live"
 )
 
 func gated(s *v1alpha1.StatefulPodSpec) { s.Gated = true }
@@ -233,7 +235,15 @@ func TestALostPodWaitsForApprovalWhereTheSetWantsThat(t *testing.T) {
 func TestAPodCarriesTheZoneThatItsEnvironmentTellsOf(t *testing.T) {
 	w := newWorld(t)
 	w.runs(plain)
-	require.Equal(t, "a", w.pod().Labels[corev1.LabelTopologyZone], "Kubernetes copies it from the node")
+	// The API server copies it from the node since 1.35, where the feature gate PodTopologyLabelsAdmission is on by default.
+	cp, _ := live.Cluster(t)
+	reported, err := cp.Version()
+	require.NoError(t, err)
+	zone := "a"
+	if version.MustParseGeneric(reported).LessThan(version.MajorMinor(1, 35)) {
+		zone = ""
+	}
+	require.Equal(t, zone, w.pod().Labels[corev1.LabelTopologyZone])
 	for _, e := range w.pod().Spec.Containers[0].Env {
 		if e.Name == "ASSENT_ZONE" {
 			require.Equal(t, "metadata.labels['"+corev1.LabelTopologyZone+"']", e.ValueFrom.FieldRef.FieldPath)
