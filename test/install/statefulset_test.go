@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -215,7 +216,13 @@ func (r reader) emptiesANode() {
 }
 
 func (r reader) sharesAService() {
+	// A Service's name may begin with a digit since 1.36, where the feature gate RelaxedServiceNameValidation is on by default.
+	reported, err := r.cp.Version()
+	require.NoError(r, err)
 	longest := "1" + strings.Repeat("x", 51)
+	if version.MustParseGeneric(reported).LessThan(version.MajorMinor(1, 36)) {
+		longest = strings.Repeat("x", 52)
+	}
 	r.starts("db", 3)
 	r.starts(longest, 1, "replicas: 3", "clientService: {ports: [{port: 1}]}")
 	const endpoints = `kubectl get endpointslices -l kubernetes.io/service-name=%s -o jsonpath='{.items[*].endpoints[*].%s}'`

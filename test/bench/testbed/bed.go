@@ -106,7 +106,7 @@ func (b *Bed) start(ctx context.Context, c Cluster) (err error) {
 		ControlPlane: controlplane.Options{
 			Kwok: true, KwokStages: c.KwokStages,
 			// One file, however large: what is rotated away would not be counted.
-			APIServerArgs:         append([]string{"--audit-policy-file=" + policy, "--audit-log-path=" + log, "--audit-log-maxsize=100000"}, c.APIServerArgs...),
+			APIServerArgs:         append([]string{maxUnavailableGate, "--audit-policy-file=" + policy, "--audit-log-path=" + log, "--audit-log-maxsize=100000"}, c.APIServerArgs...),
 			ControllerManagerArgs: []string{"--controllers=" + strings.Join(early, ",")},
 		},
 	})

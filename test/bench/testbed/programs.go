@@ -11,6 +11,9 @@ import (
 	"assent.dev/assent/test/e2e/stack"
 )
 
+// maxUnavailableGate lets a StatefulSet roll several pods at once. It is on by default only since Kubernetes 1.37.
+const maxUnavailableGate = "--feature-gates=MaxUnavailableStatefulSet=true"
+
 // Process names a process, or several that are measured together.
 type Process string
 
@@ -60,7 +63,7 @@ func (b *Bed) RunControllers(as Process, names ...string) error {
 		return err
 	}
 	return b.Run(as, exec.Command(path, "--controllers="+strings.Join(names, ","), "--kubeconfig="+b.ControlPlane.Kubeconfig(),
-		"--leader-elect=false", "--use-service-account-credentials=true", "--kube-api-qps=2000", "--kube-api-burst=4000", "--secure-port=0"))
+		maxUnavailableGate, "--leader-elect=false", "--use-service-account-credentials=true", "--kube-api-qps=2000", "--kube-api-burst=4000", "--secure-port=0"))
 }
 
 // pids are those of all that runs now.
