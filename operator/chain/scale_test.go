@@ -148,19 +148,17 @@ func (s *scale) read(cached client.Reader) {
 	}
 }
 
-// frozen lists the objects of a kind as they are when it is asked, and tells of no change.
+// frozen lists the objects of a kind as they are now, and tells of no change.
 func (s *scale) frozen(o apiruntime.Object) toolscache.ListerWatcher {
 	gvk, err := apiutil.GVKForObject(o, s.scheme)
 	require.NoError(s, err)
+	// Not in the informer's goroutine: the server has no lock.
+	list := &metav1.List{ListMeta: metav1.ListMeta{ResourceVersion: strconv.FormatInt(s.server.Version(), 10)}}
+	for _, item := range s.server.Objects(gvk) {
+		list.Items = append(list.Items, apiruntime.RawExtension{Object: item.DeepCopyObject()})
+	}
 	return toolscache.ToListWatcherWithWatchListSemantics(&toolscache.ListWatch{
-		ListWithContextFunc: func(context.Context, metav1.ListOptions) (apiruntime.Object, error) {
-			items := s.server.Objects(gvk)
-			list := &metav1.List{ListMeta: metav1.ListMeta{ResourceVersion: strconv.FormatInt(s.server.Version(), 10)}}
-			for _, item := range items {
-				list.Items = append(list.Items, apiruntime.RawExtension{Object: item.DeepCopyObject()})
-			}
-			return list, nil
-		},
+		ListWithContextFunc:  func(context.Context, metav1.ListOptions) (apiruntime.Object, error) { return list, nil },
 		WatchFuncWithContext: func(context.Context, metav1.ListOptions) (watch.Interface, error) { return watch.NewFake(), nil },
 	}, onlyLists{})
 }

@@ -52,7 +52,9 @@ func run(ctx context.Context, out io.Writer, o options) error {
 		}
 		args, o.packages = append(args, "-run", pattern), packages
 	}
-	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, o.packages, o.flags)...)
+	// -json has all output anyway. With -v, a subtest's end would be told only with its parent's.
+	flags := slices.DeleteFunc(slices.Clone(o.flags), func(f string) bool { return f == "-v" })
+	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, o.packages, flags)...)
 	cmd.Stderr = os.Stderr
 	stream, err := cmd.StdoutPipe()
 	if err != nil {
@@ -61,7 +63,7 @@ func run(ctx context.Context, out io.Writer, o options) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	r := newReport(out, slices.Contains(o.flags, "-v"))
+	r := newReport(out, len(flags) < len(o.flags))
 	follow(events(stream), r, cmd.Process.Pid, o.silence)
 	r.summarize()
 	if err := cmd.Wait(); err != nil {

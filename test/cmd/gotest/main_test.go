@@ -27,7 +27,8 @@ func TestRun(t *testing.T) {
 		out, err := sample(t, "integration", time.Hour, "-v")
 		require.NoError(t, err)
 		require.Contains(t, out, "it ran")
-		require.Contains(t, out, "\n1 passed, 0 failed\n")
+		require.Less(t, strings.Index(out, "--- PASS: TestTagged/first"), strings.Index(out, "it ran"), "a subtest that has ended is not silent")
+		require.Contains(t, out, "\n2 passed, 0 failed\n")
 	})
 	t.Run("a tier without tests fails", func(t *testing.T) {
 		_, err := sample(t, "systems", time.Hour)

@@ -4,4 +4,7 @@ package sample
 
 import "testing"
 
-func TestTagged(t *testing.T) { t.Log("it ran") }
+func TestTagged(t *testing.T) {
+	t.Run("first", func(*testing.T) {})
+	t.Log("it ran")
+}
