@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// Short picks the parts of a life that `make test` runs: an update, the drain of the leader's node, and a lost node.
+// Short picks the parts of a life that `make test-systems` runs: an update, the drain of the leader's node, and a lost node.
 func Short(lives []Life) []Life {
 	var short []Life
 	for _, id := range []string{"DI11 ", "DI08 ", "NL01 "} {
