@@ -45,6 +45,9 @@ func TestALabelGuardsAStatefulSet(t *testing.T) {
 	t.Run("with a wrong, a missing and a reinstalled admission policy", func(t *testing.T) { brokenRule(away.in(t), address) })
 }
 
+// deletePod does not wait: kubectl watches the name, and may take the recreated Pod for the old one and wait for ever.
+const deletePod = "delete pod --wait=false "
+
 var labeledStories = map[string]func(*tenant){
 	"an update goes in the policy's order, and the label comes off":  updateInAnyOrder,
 	"a strategy without rollingUpdate goes from the top down":        updateFromTheTop,
@@ -229,7 +232,7 @@ func capIsShared(u *tenant) {
 // A pod that no node takes stays down. The edit that mends it is carried out by a person in one case, and by Assent in the other.
 func brokenUpdate(u *tenant) {
 	u.guardedBy("gate")
-	for pod, mend := range map[string]string{"db-0": "delete pod db-0", "db-1": "label pod db-1 go=deployment"} {
+	for pod, mend := range map[string]string{"db-0": deletePod + "db-0", "db-1": "label pod db-1 go=deployment"} {
 		before := u.pods()
 		u.kubectl("patch statefulset db -p", `{"spec":{"template":{"spec":{"nodeSelector":{"broken":"yes"}}}}}`)
 		u.kubectl("label pod " + pod + " go=deployment")
@@ -309,7 +312,7 @@ func withoutACM(u *tenant) {
 	u.awaits("deployment db-2 Waiting acm.unavailable")
 	u.report("db-0", `{"phase":"Failed"}`)
 	u.awaits("pod db-0 v2 ready")
-	u.kubectl("delete pod db-1")
+	u.kubectl(deletePod + "db-1")
 	u.awaits("pod db-1 v2 ready", "deployment db-0 Withdrawn", "deployment db-1 Withdrawn", "set db 3 Waiting")
 	u.requireReplaced(before, "db-0", "db-1")
 }
@@ -320,7 +323,7 @@ func withoutOperator(u *tenant) {
 	u.prints("get statefulset db -o jsonpath=generation={.status.observedGeneration}", "generation=3")
 	u.report("db-0", `{"phase":"Failed"}`)
 	u.awaits("pod db-0 v3 ready")
-	u.kubectl("delete pod db-1")
+	u.kubectl(deletePod + "db-1")
 	u.awaits("pod db-1 v3 ready")
 	u.awaitsHold(statefulSetController, "db-1")
 	u.requireReplaced(before, "db-0", "db-1")
