@@ -71,7 +71,7 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	if err != nil {
 		return err
 	}
-	if err := addWebhooks(mgr, o, r.nodes, keeper, connections); err != nil {
+	if err := addWebhooks(mgr, o, r, keeper, connections); err != nil {
 		return errors.Join(err, closeAll())
 	}
 	m, err := metrics.New(ctrlmetrics.Registry)
@@ -211,7 +211,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 		}
 	}
 	// Only the leader tells what waits, so that a sum counts each set once.
-	if err := ctrlmetrics.Registry.Register(metrics.NewCluster(mgr.GetCache(), r.nodes)); err != nil {
+	if err := ctrlmetrics.Registry.Register(metrics.NewCluster(mgr.GetCache(), r.nodes, r.guarded...)); err != nil {
 		return fmt.Errorf("registering the metrics of sets and nodes: %w", err)
 	}
 	mgr.GetLogger().Info("leading", "session", id, "term", c.Term, "handedOver", c.Inherited > 0)

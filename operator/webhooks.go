@@ -20,7 +20,7 @@ import (
 )
 
 // addWebhooks serves them in every replica, leading or not. A replica is ready only when it can answer.
-func addWebhooks(mgr ctrl.Manager, o *options, nodes bool, keeper *certificate.Keeper, acms acm.Connections) error {
+func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keeper, acms acm.Connections) error {
 	if o.webhookAddress == "0" {
 		return nil
 	}
@@ -34,13 +34,13 @@ func addWebhooks(mgr ctrl.Manager, o *options, nodes bool, keeper *certificate.K
 	policies := acm.Policies{Cluster: o.cluster, Connections: acms}
 	admission.Register(server, admission.Options{
 		Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
-		ACMs: slices.Sorted(maps.Keys(acms)), Nodes: nodes, PolicyFault: policies.Fault, FindPolicy: policies.Find,
+		ACMs: slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
 	})
-	answers := func(r *http.Request) error {
-		if err := keeper.Ready(r); err != nil {
+	answers := func(probe *http.Request) error {
+		if err := keeper.Ready(probe); err != nil {
 			return err
 		}
-		return server.StartedChecker()(r)
+		return server.StartedChecker()(probe)
 	}
 	if err := errors.Join(mgr.Add(server), mgr.AddReadyzCheck("webhooks", answers)); err != nil {
 		return fmt.Errorf("adding the webhooks: %w", err)

@@ -10,4 +10,7 @@ resources:
   - deletion.yaml
   - scale_in.yaml
   - pods.yaml
+  - claims.yaml
+  - evictions.yaml
+  - scale_to_zero.yaml
   - stand_ins.yaml

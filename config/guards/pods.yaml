@@ -11,6 +11,11 @@ spec:
     apiVersion: apps/v1
     kind: StatefulSet
   matchConstraints:
+    # Every namespace has this label. But pods may outlive their namespace, and a rule that matches one then fails the request
+    # whatever its failurePolicy (Dispatch in k8s.io/apiserver). A selector that cannot be evaluated is ignored instead.
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: Exists}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -53,15 +58,20 @@ spec:
       message: "Assent deletes this pod once its policy approves; see: kubectl get op"
     - expression: "!variables.probe || !variables.guarded"
       messageExpression: >-
-        'statefulSetControllers=[' + variables.statefulSetControllers + '] otherControllers=[' + variables.otherControllers + ']'
+        'statefulSetControllers=[' + variables.statefulSetControllers + '] otherControllers=[' + variables.otherControllers + '] with claims and evictions'
 ---
 # Each labeled StatefulSet of the pod's namespace is a parameter. So the label counts at once, also while the operator is away.
+# Each parameter costs the API server time, which pods of other kinds are spared.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-pods
 spec:
   policyName: assent-guarded-pods
+  matchResources:
+    objectSelector:
+      matchExpressions:
+        - {key: statefulset.kubernetes.io/pod-name, operator: Exists}
   paramRef:
     selector:
       matchExpressions:

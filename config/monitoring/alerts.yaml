@@ -66,6 +66,23 @@ spec:
               The data of a deleted claim is lost when its pod stops.
             command: kubectl assent status {{ $labels.set }} -n {{ $labels.namespace }}
 
+        - alert: AssentNotGuarded
+          expr: max by (namespace, set) (assent_operator_workload_guarded) == 0
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: A workload has the label, and is not guarded.
+            description: Rollouts, scale-ins or evictions of {{ $labels.namespace }}/{{ $labels.set }} do not wait for its policy, or wait for ever.
+            command: kubectl assent why {{ $labels.set }} -n {{ $labels.namespace }}
+
+        - alert: AssentGuardEnded
+          expr: sum(increase(assent_operator_guards_ended_total[15m])) > 0
+          labels: {severity: warning}
+          annotations:
+            summary: A workload has lost its guard.
+            description: Its pods run on, and no policy is asked. If nobody meant that, a tool has dropped the label.
+            command: kubectl get events --all-namespaces --field-selector reason=GuardEnded
+
         - alert: AssentOverrideActive
           expr: max by (namespace, set) (assent_operator_override_active) == 1
           keep_firing_for: 2m

@@ -1,5 +1,6 @@
-# Every webhook has failurePolicy Ignore: without the operator sets are edited, pods are evicted and namespaces go as ever. What
+# Every webhook has failurePolicy Ignore: without the operator sets are edited, other pods are evicted and namespaces go as ever. What
 # must hold at any time is in the rules of the kinds and in config/guards. The operator writes each caBundle.
+# Overlays patch the webhooks by their position, so a new one goes last.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -52,6 +53,23 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2
+  # Answers kubectl drain and autoscalers for our pods, and lets all others pass. It marks what passes: config/guards/evictions.yaml
+  # refuses the rest.
+  - name: evictions.assent.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: assent-operator-webhook
+        namespace: assent-system
+        path: /answer-evictions
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods/eviction]
+    failurePolicy: Ignore
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 2
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -76,23 +94,29 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 5
-  # Answers kubectl drain and autoscalers for our pods, and lets all others pass.
-  - name: evictions.assent.dev
+  # Warns whoever ends a guard, perhaps without knowing. It refuses nothing.
+  - name: guard-ends.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:
       service:
         name: assent-operator-webhook
         namespace: assent-system
-        path: /answer-evictions
+        path: /review-guard-ends
     rules:
-      - apiGroups: [""]
+      - apiGroups: [apps]
         apiVersions: [v1]
-        operations: [CREATE]
-        resources: [pods/eviction]
+        operations: [UPDATE, DELETE]
+        resources: [statefulsets]
+    objectSelector:
+      matchExpressions:
+        - {key: assent.dev/policy, operator: Exists}
+    matchConditions:
+      - name: without-the-label
+        expression: "object == null || !('assent.dev/policy' in object.metadata.?labels.orValue({}))"
     failurePolicy: Ignore
-    sideEffects: NoneOnDryRun
+    sideEffects: None
     timeoutSeconds: 2
-  # Warns whoever labels a StatefulSet of a policy or an option that does not exist. It refuses nothing.
+  # Warns whoever labels a StatefulSet of what weakens its guard. It refuses nothing.
   - name: guards.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:

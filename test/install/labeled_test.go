@@ -65,6 +65,20 @@ var labeledStories = map[string]func(*tenant){
 	"an operator that deletes its pods is held":                      operatorIsHeld,
 	"a ReplicaSet's pods have random names":                          replicaSetIsHeld,
 	"a kind that lists its pods is held":                             podSetIsHeld,
+	"a denied scale-in keeps pods and data: OrderedReady":            deniedScaleInKeepsAll("OrderedReady"),
+	"a denied scale-in keeps pods and data: Parallel":                deniedScaleInKeepsAll("Parallel"),
+	"a claim that its pod owns survives an update":                   claimIsTakenBack,
+	"zero replicas need a confirmation if the data goes":             zeroNeedsAConfirmation,
+	"a pod comes back above a broken update":                         podComesBackAboveABrokenUpdate,
+	"the refusal of a new pod is shown":                              refusalOfAPodIsShown,
+	"a refused eviction is no order":                                 refusalIsNoOrder,
+	"the own budget holds unready pods as in Kubernetes":             budgetHoldsUnreadyPods,
+	"a drain below a partition is asked as the update that it is":    drainBelowAPartitionIsAnUpdate,
+	"a pod that tolerates the cordon restarts once":                  tolerantPodRestartsOnce,
+	"what weakens the guard is told once":                            weaknessesAreToldOnce,
+	"the end of the guard is told":                                   endIsTold,
+	"pods that cannot be labeled are held, and that is told":         podsCannotBeLabeled,
+	"a pod that outlives its namespace can be deleted":               podOutlivesItsNamespace,
 }
 
 func updateInAnyOrder(u *tenant) {
@@ -111,9 +125,10 @@ func partitionHolds(u *tenant) {
 }
 
 func scaleInWaits(u *tenant) {
-	u.guardedBy("gate", u.localVolumes(), "persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}")
+	u.guardedBy("gate", u.localVolumes(), deletesWhenScaled)
 	before := u.pods()
-	u.kubectl("scale statefulset db --replicas=0")
+	u.kubectl("annotate statefulset db assent.dev/confirm-replicas=0@1")
+	u.prints("scale statefulset db --replicas=0", "db scaled")
 	u.awaits("scale-in db-2 Waiting gate.closed: deletes data: true")
 	u.requireReplaced(before)
 	u.kubectl("label pod db-2 go=scale-in")
@@ -247,7 +262,7 @@ func brokenUpdate(u *tenant) {
 
 func policyIsMissing(u *tenant) {
 	u.running()
-	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy=gaet"), `has no effect: no bundle is called "gaet"; known: default, gate`)
+	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy=gaet"), `has no effect: no bundle is called "gaet"; known: default, gate, keep`)
 	u.prints("describe statefulset db", "NotGuarded")
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits(`(pod db-\d v2 ready\n){3}`, "0 sets")
@@ -327,6 +342,7 @@ func withoutOperator(u *tenant) {
 	u.awaits("pod db-1 v3 ready")
 	u.awaitsHold(statefulSetController, "db-1")
 	u.requireReplaced(before, "db-0", "db-1")
+	evictionsWithoutOperator(u)
 
 	// A controller manager without service accounts is held too, but may clear a lost node.
 	const manager = "system:kube-controller-manager"

@@ -44,18 +44,30 @@ defer contains r if {
 }
 `
 
+// keepPolicy denies scale-ins, and leaves all else to the cap.
+const keepPolicy = `package apps.keep
+
+defer := set()
+
+deny contains {"code": "x.keep", "message": "no"} if input.operation.leaves == true
+
+approve if count(deny) == 0
+`
+
 const (
 	statefulSetController = "system:serviceaccount:kube-system:statefulset-controller"
 	heldText              = "Assent deletes this pod once its policy approves"
 )
 
-// serveGate runs an ACM with the policies gate and default.
+// serveGate runs an ACM with the policies gate, keep and default.
 func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string) *program {
 	t.Helper()
 	bundles := t.TempDir()
-	write(t, filepath.Join(bundles, "gate"), "policy.rego", gatePolicy)
-	write(t, filepath.Join(bundles, "gate"), ".manifest", `{"roots": ["apps/gate"], "rego_version": 1, "metadata": {"assent": {
-		"contract": "v1", "collectors": {"kubernetes": {"max_age_seconds": 10}}, "groups": {"go": {"labels": ["go"]}}}}}`)
+	for name, policy := range map[string]string{"gate": gatePolicy, "keep": keepPolicy} {
+		write(t, filepath.Join(bundles, name), "policy.rego", policy)
+		write(t, filepath.Join(bundles, name), ".manifest", `{"roots": ["apps/`+name+`"], "rego_version": 1, "metadata": {"assent": {
+			"contract": "v1", "collectors": {"kubernetes": {"max_age_seconds": 10}}, "groups": {"go": {"labels": ["go"]}}}}}`)
+	}
 	require.NoError(t, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
 	return startACM(t, cp, address, bundles)
 }
@@ -110,6 +122,14 @@ func (u *tenant) kubectl(command string, more ...string) string {
 	return out
 }
 
+// refused runs a command that must fail, and returns what it printed.
+func (u *tenant) refused(command string) string {
+	u.Helper()
+	out, err := u.try("", strings.Fields(command)...)
+	require.Error(u, err, "kubectl %s: %s", command, out)
+	return out
+}
+
 func (u *tenant) apply(manifest string) {
 	u.Helper()
 	out, err := u.try(strings.ReplaceAll(manifest, "TENANT", u.ns), "apply", "-f", "-")
@@ -146,7 +166,9 @@ func (u *tenant) running(more ...string) {
 func (u *tenant) guardedBy(policy string, more ...string) {
 	u.Helper()
 	u.running(more...)
-	require.Equal(u, "statefulset.apps/db labeled\n", u.kubectl("label statefulset db assent.dev/policy="+policy))
+	out := u.kubectl("label statefulset db assent.dev/policy=" + policy)
+	weak := regexp.MustCompile(`type: (RollingUpdate|OnDelete)|whenScaled: Delete`).FindAllString(strings.Join(more, "\n"), -1)
+	require.Regexp(u, fmt.Sprintf(`^(Warning: (spec.updateStrategy|whenScaled).*\n){%d}statefulset.apps/db labeled\n$`, len(weak)), out)
 	u.awaits("set db 3 Stable")
 }
 

@@ -75,6 +75,8 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 		"AssentClaimNotGrowing":  {`assent_operator_set_claims_pending_since_timestamp_seconds{reason="Growing"}`: ever},
 		"AssentClaimUnusable":    {`assent_operator_set_claims_pending_since_timestamp_seconds{reason="Waiting"}`: ever},
 		"AssentOverrideActive":   {`assent_operator_override_active{set="db"}`: "1x100"},
+		"AssentNotGuarded":       {`assent_operator_workload_guarded{set="db"}`: "0x100"},
+		"AssentGuardEnded":       {`assent_operator_guards_ended_total`: "0+1x100"},
 		"AssentPolicyRefused":    {`assent_acm_bundle_invalid{pod="a"}`: "1x100", `assent_acm_bundle_invalid{pod="b"}`: "1x100"},
 		"AssentCollectorFailing": {`assent_acm_collector_ok{collector="etcd"}`: "0x100"},
 		"AssentOperatorDown":     {`assent_operator_leading{pod="a"}`: "0x100", `assent_operator_leading{pod="b"}`: "0x100"},

@@ -159,13 +159,23 @@ func TestComingFromAStatefulSet(t *testing.T) {
 			})
 		}
 	})
-	t.Run("A02 the budget protects while the operator is away", func(t *testing.T) {
+	t.Run("A02 nothing is evicted while the operator is away, or what the budget allows", func(t *testing.T) {
 		r := left
 		r.T = t
 		r.prints(`kubectl get pdb -o jsonpath='{.items[*].status.currentHealthy}'`, "3", "1")
-		require.NoError(t, r.evict("db-0"))
+		for _, set := range []string{"db", "strict"} {
+			err := r.evict(set + "-0")
+			require.ErrorContains(t, err, unansweredText)
+			_, wayOut, _ := strings.Cut(err.Error(), "decide meanwhile: ")
+			r.prints(wayOut, "patched")
+		}
+		wait.NoError(t, "the budget's consent", func() error { return r.evict("db-0") })
 		require.ErrorContains(t, r.evict("db-1"), "disruption budget")
-		require.ErrorContains(t, r.evict("strict-0"), "disruption budget")
+		wait.For(t, "the other budget's refusal", func() bool {
+			err := r.evict("strict-0")
+			require.Error(t, err)
+			return strings.Contains(err.Error(), "disruption budget")
+		})
 	})
 }
 

@@ -216,12 +216,20 @@ spec:
                 properties:
                   pdb:
                     description: |-
-                      PDB says which PodDisruptionBudget protects the pods while the webhook is away. Managed (default) allows one eviction
-                      when all pods are ready. DenyAll allows none, so node autoscalers do not even ask. None keeps no budget.
+                      PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
+                      DenyAll allows none, so node autoscalers do not even ask. None keeps no budget.
                     enum:
                     - Managed
                     - DenyAll
                     - None
+                    type: string
+                  unanswered:
+                    description: |-
+                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse (default) needs config/guards.
+                      PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
+                    enum:
+                    - Refuse
+                    - PDB
                     type: string
                 type: object
               guards:
@@ -229,6 +237,10 @@ spec:
                   Guards makes this set the stand-in of a workload with the label assent.dev/policy. That workload's controller makes the pods.
                   Only the operator writes a stand-in.
                 properties:
+                  currentRevision:
+                    description: CurrentRevision is the one at which a deleted pod
+                      below the partition comes back.
+                    type: string
                   generation:
                     description: Generation of the workload that this was made from.
                     format: int64
@@ -252,7 +264,7 @@ spec:
                     type: boolean
                   partition:
                     description: Partition is the lowest index for which revision
-                      holds. Lower indices keep their revision.
+                      holds.
                     format: int32
                     type: integer
                   policyFound:
@@ -263,9 +275,60 @@ spec:
                     description: Problem says what the workload asks for and does
                       not get.
                     type: string
+                  refused:
+                    description: Refused is the API server's answer while it does
+                      not let a pod be labeled or made.
+                    type: string
                   revision:
                     description: Revision at which a deleted pod comes back.
                     type: string
+                  selector:
+                    description: Selector finds the pods from their creation on, before
+                      they have our labels.
+                    properties:
+                      matchExpressions:
+                        description: matchExpressions is a list of label selector
+                          requirements. The requirements are ANDed.
+                        items:
+                          description: |-
+                            A label selector requirement is a selector that contains values, a key, and an operator that
+                            relates the key and values.
+                          properties:
+                            key:
+                              description: key is the label key that the selector
+                                applies to.
+                              type: string
+                            operator:
+                              description: |-
+                                operator represents a key's relationship to a set of values.
+                                Valid operators are In, NotIn, Exists and DoesNotExist.
+                              type: string
+                            values:
+                              description: |-
+                                values is an array of string values. If the operator is In or NotIn,
+                                the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                                the values array must be empty. This array is replaced during a strategic
+                                merge patch.
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          required:
+                          - key
+                          - operator
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      matchLabels:
+                        additionalProperties:
+                          type: string
+                        description: |-
+                          matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                          map is equivalent to an element of matchExpressions, whose key field is "key", the
+                          operator is "In", and the values array contains only "value". The requirements are ANDed.
+                        type: object
+                    type: object
+                    x-kubernetes-map-type: atomic
                 required:
                 - generation
                 - hold

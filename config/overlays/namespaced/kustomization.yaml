@@ -34,6 +34,9 @@ patches:
       - op: add
         path: /webhooks/1/namespaceSelector
         value: *here
+      - op: add
+        path: /webhooks/2/namespaceSelector
+        value: *here
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook

@@ -1,7 +1,7 @@
 # Accounts, roles and bundles of config/default, but the operator and the ACM run outside the cluster, as
 # programs of whoever works on them, under these accounts: `make demo` and the tests. The API server reaches the
 # webhooks at 127.0.0.1:9443: run the operator with --webhook-bind-address=127.0.0.1:9443 --webhook-host=127.0.0.1, or
-# without; then nobody answers, and everything goes on.
+# without; then nobody answers, and everything goes on but the eviction of our pods.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -22,6 +22,9 @@ patches:
       - op: replace
         path: /webhooks/1/clientConfig
         value: {url: "https://127.0.0.1:9443/hear-deletions"}
+      - op: replace
+        path: /webhooks/2/clientConfig
+        value: {url: "https://127.0.0.1:9443/answer-evictions"}
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook
@@ -31,7 +34,7 @@ patches:
         value: {url: "https://127.0.0.1:9443/review-sets"}
       - op: replace
         path: /webhooks/1/clientConfig
-        value: {url: "https://127.0.0.1:9443/answer-evictions"}
+        value: {url: "https://127.0.0.1:9443/review-guard-ends"}
       - op: replace
         path: /webhooks/2/clientConfig
         value: {url: "https://127.0.0.1:9443/review-guards"}

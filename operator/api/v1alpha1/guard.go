@@ -1,5 +1,7 @@
 package v1alpha1
 
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 // Labels and annotations of the guard, which protects pods that another controller makes.
 const (
 	// LabelPolicy on a StatefulSet asks for the guard, and names the policy.
@@ -11,6 +13,10 @@ const (
 	LabelUnguarded = "assent.dev/unguarded"
 	// AnnotationDeletionWish on a guarded StatefulPod is the UID of the last Pod that its controller was not allowed to delete.
 	AnnotationDeletionWish = "assent.dev/deletion-wish"
+	// AnnotationDeletionWishAt is when that controller last tried (RFC 3339). A wish that is not repeated expires.
+	AnnotationDeletionWishAt = "assent.dev/deletion-wish-at"
+	// AnnotationGuardedBy on a stand-in names its policy once rollouts, scale-ins and evictions of all its pods are held.
+	AnnotationGuardedBy = "assent.dev/guarded-by"
 )
 
 // Hold is how the admission policy assent-guarded-pods recognizes a guarded Pod.
@@ -35,9 +41,15 @@ type Guards struct {
 	Indices string `json:"indices,omitempty"`
 	// Revision at which a deleted pod comes back.
 	Revision string `json:"revision"`
-	// Partition is the lowest index for which revision holds. Lower indices keep their revision.
+	// Partition is the lowest index for which revision holds.
 	// +optional
 	Partition int32 `json:"partition,omitempty"`
+	// CurrentRevision is the one at which a deleted pod below the partition comes back.
+	// +optional
+	CurrentRevision string `json:"currentRevision,omitempty"`
+	// Selector finds the pods from their creation on, before they have our labels.
+	// +optional
+	Selector *metav1.LabelSelector `json:"selector,omitempty"`
 	// OnDelete: a pod is updated only when somebody wants it deleted or evicted.
 	// +optional
 	OnDelete bool `json:"onDelete,omitempty"`
@@ -50,14 +62,26 @@ type Guards struct {
 	// Problem says what the workload asks for and does not get.
 	// +optional
 	Problem string `json:"problem,omitempty"`
+	// Refused is the API server's answer while it does not let a pod be labeled or made.
+	// +optional
+	Refused string `json:"refused,omitempty"`
 }
 
 // StandsIn says whether the set stands in for a guarded workload. A nil set does not.
 func (s *LiStatefulSet) StandsIn() bool { return s != nil && s.Spec.Guards != nil }
 
+// RevisionOf is the revision at which the index's pod comes back after a delete; empty when that is not known.
+func (g *Guards) RevisionOf(index int32) string {
+	if index < g.Partition {
+		return g.CurrentRevision
+	}
+	return g.Revision
+}
+
 // Updates says whether deleting the pod brings it back at another revision than the approved one.
 func (g *Guards) Updates(pod *StatefulPod) bool {
-	return pod.Spec.Index >= g.Partition && pod.Spec.Revision != g.Revision
+	next := g.RevisionOf(pod.Spec.Index)
+	return next != "" && next != pod.Spec.Revision
 }
 
 // PausedBy names what a user removes to end a pause.

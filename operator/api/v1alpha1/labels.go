@@ -38,6 +38,8 @@ const (
 	AnnotationConfirmDeletion = "assent.dev/confirm-deletion"
 	// AnnotationEvictionWish on a StatefulPod records, as JSON, an eviction that was asked for.
 	AnnotationEvictionWish = "assent.dev/eviction-wish"
+	// AnnotationAnswered on an Eviction says that the webhook has let it pass.
+	AnnotationAnswered = "assent.dev/answered"
 	// AnnotationMaintenance on a Node asks for it: "temporary" or "permanent". A taint of the same key and value does too.
 	AnnotationMaintenance = "assent.dev/maintenance"
 	// AnnotationMaintenanceID on a Node is the requester's own name for the request; it is given back in the answer.

@@ -236,12 +236,26 @@ const (
 
 // Eviction says how the Eviction API is answered.
 type Eviction struct {
-	// PDB says which PodDisruptionBudget protects the pods while the webhook is away. Managed (default) allows one eviction
-	// when all pods are ready. DenyAll allows none, so node autoscalers do not even ask. None keeps no budget.
+	// PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
+	// DenyAll allows none, so node autoscalers do not even ask. None keeps no budget.
 	// +optional
 	// +kubebuilder:validation:Enum=Managed;DenyAll;None
 	PDB PDBMode `json:"pdb,omitempty"`
+	// Unanswered says what becomes of an eviction while the operator does not answer. Refuse (default) needs config/guards.
+	// PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
+	// +optional
+	// +kubebuilder:validation:Enum=Refuse;PDB
+	Unanswered UnansweredMode `json:"unanswered,omitempty"`
 }
+
+// UnansweredMode is what becomes of an eviction that the operator does not answer.
+type UnansweredMode string
+
+// Modes for unanswered evictions.
+const (
+	UnansweredRefuse UnansweredMode = "Refuse"
+	UnansweredPDB    UnansweredMode = "PDB"
+)
 
 // ScaleInRules limit and confirm removals.
 type ScaleInRules struct {

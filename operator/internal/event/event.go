@@ -25,6 +25,7 @@ const (
 	ReasonGuarded                  = "Guarded"
 	ReasonNotGuarded               = "NotGuarded"
 	ReasonGuardIncomplete          = "GuardIncomplete"
+	ReasonGuardEnded               = "GuardEnded"
 	ReasonNameTaken                = "NameTaken"
 	ReasonRevisionCreated          = "RevisionCreated"
 	ReasonRevisionRemoved          = "RevisionRemoved"
@@ -70,6 +71,8 @@ var plain = map[string]struct{ kind, action string }{
 	ReasonGuarded:                  {corev1.EventTypeNormal, "Guard"},
 	ReasonNotGuarded:               {corev1.EventTypeWarning, "Guard"},
 	ReasonGuardIncomplete:          {corev1.EventTypeWarning, "Guard"},
+	ReasonGuardEnded:               {corev1.EventTypeWarning, "Guard"},
+	ReasonPodRestored:              {corev1.EventTypeNormal, "Restore"},
 	ReasonAdjusted:                 {corev1.EventTypeNormal, "Adjust"},
 	ReasonPodLost:                  {corev1.EventTypeWarning, "Observe"},
 	ReasonPodWaits:                 {corev1.EventTypeWarning, "CreatePod"},

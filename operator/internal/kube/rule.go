@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -15,10 +16,14 @@ import (
 )
 
 // Rule is the setting of the admission policy assent-guarded-pods: the users who may not delete a guarded Pod.
-type Rule struct{ StatefulSetControllers, OtherControllers []string }
+type Rule struct {
+	StatefulSetControllers, OtherControllers []string
+	// Old: it came with no rules for claims and evictions.
+	Old bool
+}
 
 // ruleAnswer matches the message with which config/guards/pods.yaml refuses a probe.
-var ruleAnswer = regexp.MustCompile(`statefulSetControllers=\[(.*)\] otherControllers=\[(.*)\]`)
+var ruleAnswer = regexp.MustCompile(`statefulSetControllers=\[(.*)\] otherControllers=\[(.*)\]( with claims and evictions)?`)
 
 // ReadRule asks the API server by a dry run, so the answer is what is in force. It is nil without the admission policy.
 func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, error) {
@@ -29,15 +34,19 @@ func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, er
 //
 // A StatefulSet may need HoldByPod too. An API server stops watching StatefulSets when the admission policy is deleted, and does
 // not begin again when it comes back (ensureParamsForPolicyLocked in k8s.io/apiserver starts a shared informer only once).
-func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (v1alpha1.Hold, error) {
-	rule, err := probe(ctx, c, metav1.ObjectMeta{Namespace: w.GetNamespace(), OwnerReferences: []metav1.OwnerReference{w.AsOwner()}})
-	if err != nil || rule != nil {
-		return v1alpha1.HoldByOwner, err
+func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (hold v1alpha1.Hold, old bool, err error) {
+	hold = v1alpha1.HoldByOwner
+	rule, err := probe(ctx, c, metav1.ObjectMeta{
+		Namespace: w.GetNamespace(), OwnerReferences: []metav1.OwnerReference{w.AsOwner()}, Labels: map[string]string{appsv1.StatefulSetPodNameLabel: ""},
+	})
+	if err == nil && rule == nil {
+		hold = v1alpha1.HoldByPod
+		rule, err = ReadRule(ctx, c, w.GetNamespace())
 	}
-	if rule, err = ReadRule(ctx, c, w.GetNamespace()); rule == nil {
-		return "", err
+	if rule == nil {
+		return "", false, err
 	}
-	return v1alpha1.HoldByPod, nil
+	return hold, rule.Old, nil
 }
 
 // probe shows the admission policy an object with a Pod's labels or owner. It is a Revision, since a cluster's own rules for Pods
@@ -52,5 +61,5 @@ func probe(ctx context.Context, c client.Writer, like metav1.ObjectMeta) (*Rule,
 	if lists == nil {
 		return nil, fmt.Errorf("asking for the admission policy assent-guarded-pods by a dry run: %w", err)
 	}
-	return &Rule{StatefulSetControllers: strings.Split(lists[1], ","), OtherControllers: strings.Split(lists[2], ",")}, nil
+	return &Rule{StatefulSetControllers: strings.Split(lists[1], ","), OtherControllers: strings.Split(lists[2], ","), Old: lists[3] == ""}, nil
 }

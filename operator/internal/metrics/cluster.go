@@ -10,6 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -24,6 +26,7 @@ var (
 	stalledDesc = describe("set_stalled_since_timestamp_seconds", "Unix time since which the set is Stalled.", "namespace", "set", "reason")
 	waitingDesc = describe("set_waiting_since_timestamp_seconds", "Unix time since which the set waits with no step in flight.", "namespace", "set", "reason")
 	claimsDesc  = describe("set_claims_pending_since_timestamp_seconds", "Unix time since which claims of the set are not as wanted.", "namespace", "set", "reason")
+	guardedDesc = describe("workload_guarded", "1 if the labeled workload's rollouts, scale-ins and evictions are all held, else 0.", "namespace", "set")
 	drainDesc   = describe("node_drain_waiting_since_timestamp_seconds", "Unix time since which a pod waits to leave the node.", "node", "reason")
 )
 
@@ -36,17 +39,18 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 type Cluster struct {
 	cache   client.Reader
 	nodes   bool
+	guarded []schema.GroupVersionKind
 	reasons codes
 }
 
-// NewCluster reads from a cache. nodes says whether the cache has Nodes.
-func NewCluster(cache client.Reader, nodes bool) *Cluster {
-	return &Cluster{cache: cache, nodes: nodes}
+// NewCluster reads from a cache. nodes says whether the cache has Nodes. Of the guarded kinds it has the labeled workloads.
+func NewCluster(cache client.Reader, nodes bool, guarded ...schema.GroupVersionKind) *Cluster {
+	return &Cluster{cache: cache, nodes: nodes, guarded: guarded}
 }
 
 // Describe lists the metrics.
 func (c *Cluster) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{stateDesc, stalledDesc, waitingDesc, claimsDesc, drainDesc} {
+	for _, d := range []*prometheus.Desc{stateDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, drainDesc} {
 		ch <- d
 	}
 }
@@ -60,6 +64,9 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 	if err == nil && c.nodes {
 		err = c.cache.List(ctx, nodes, client.UnsafeDisableDeepCopy)
 	}
+	if err == nil {
+		err = c.collectGuards(ctx, ch, sets.Items)
+	}
 	if err != nil {
 		ch <- prometheus.NewInvalidMetric(stateDesc, fmt.Errorf("reading the cache: %w", err))
 		return
@@ -72,6 +79,34 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 	for node, w := range drainWaits(operations.Items, nodes.Items) {
 		c.send(ch, drainDesc, w, node)
 	}
+}
+
+// collectGuards also tells of a workload that has asked and got no stand-in.
+func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric, sets []v1alpha1.LiStatefulSet) error {
+	held := map[types.UID]bool{}
+	for i := range sets {
+		if owner := metav1.GetControllerOfNoCopy(&sets[i]); owner != nil && sets[i].StandsIn() {
+			held[owner.UID] = sets[i].Annotations[v1alpha1.AnnotationGuardedBy] != ""
+		}
+	}
+	byName := map[types.NamespacedName]bool{}
+	for _, kind := range c.guarded {
+		list := &unstructured.UnstructuredList{}
+		list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
+		if err := c.cache.List(ctx, list, client.HasLabels{v1alpha1.LabelPolicy}, client.UnsafeDisableDeepCopy); err != nil {
+			return err
+		}
+		for i := range list.Items {
+			if w := &list.Items[i]; w.GetDeletionTimestamp() == nil {
+				others, shared := byName[client.ObjectKeyFromObject(w)]
+				byName[client.ObjectKeyFromObject(w)] = held[w.GetUID()] && (others || !shared)
+			}
+		}
+	}
+	for key, guarded := range byName {
+		ch <- prometheus.MustNewConstMetric(guardedDesc, prometheus.GaugeValue, boolean(guarded), key.Namespace, key.Name)
+	}
+	return nil
 }
 
 func (c *Cluster) collectSet(ch chan<- prometheus.Metric, set *v1alpha1.LiStatefulSet, step wait) {

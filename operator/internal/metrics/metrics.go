@@ -25,6 +25,7 @@ type Metrics struct {
 	unavailable *prometheus.GaugeVec
 	overrides   *prometheus.GaugeVec
 	leading     prometheus.Gauge
+	guardsEnded prometheus.Counter
 
 	codes codes
 
@@ -48,12 +49,15 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 		leading: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: "assent", Subsystem: "operator", Name: "leading", Help: "1 while this process leads.",
 		}),
+		guardsEnded: prometheus.NewCounter(prometheus.CounterOpts{
+			Namespace: "assent", Subsystem: "operator", Name: "guards_ended_total", Help: "Workloads whose pods lost their guard and run on.",
+		}),
 		byApplication: map[string]map[InstanceKey]int{},
 	}
 	if reg == nil {
 		return m, nil
 	}
-	for _, c := range []prometheus.Collector{m.decisions, m.instances, m.grants, m.acts, m.writes, m.requests, m.up, m.unavailable, m.overrides, m.leading} {
+	for _, c := range []prometheus.Collector{m.decisions, m.instances, m.grants, m.acts, m.writes, m.requests, m.up, m.unavailable, m.overrides, m.leading, m.guardsEnded} {
 		if err := reg.Register(c); err != nil {
 			return nil, fmt.Errorf("registering a metric: %w", err)
 		}
@@ -127,6 +131,9 @@ func (m *Metrics) ForgetSet(namespace, set string) {
 	m.unavailable.DeleteLabelValues(namespace, set)
 	m.overrides.DeleteLabelValues(namespace, set)
 }
+
+// GuardEnded counts a workload whose pods run on without their guard.
+func (m *Metrics) GuardEnded() { m.guardsEnded.Inc() }
 
 // Leading tells whether this process leads.
 func (m *Metrics) Leading(yes bool) { m.leading.Set(boolean(yes)) }

@@ -37,7 +37,7 @@ func TestEveryMetricIsNamedAsPrometheusWants(t *testing.T) {
 	m.Instances("ns/db", map[InstanceKey]int{{"deployment", "Waiting"}: 2})
 	families, err := reg.Gather()
 	require.NoError(t, err)
-	require.Len(t, families, 9)
+	require.Len(t, families, 10)
 	for _, f := range families {
 		require.True(t, strings.HasPrefix(f.GetName(), "assent_operator_"), f.GetName())
 		require.NotEmpty(t, f.GetHelp(), f.GetName())

@@ -2,5 +2,5 @@
 // answers, from its caches. All webhooks are such that Kubernetes goes on without them: what must hold at any time is in the
 // rules of the kinds and in config/guards, so an error here lets a request pass rather than refuse what may be right.
 //
-// Writes: annotation assent.dev/eviction-wish of StatefulPods. Pods are created in dry runs only.
+// Writes: the annotations for wishes to evict or delete, on StatefulPods. Pods are created and changed in dry runs only.
 package webhook

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
+	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,19 +21,25 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/guard"
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
 )
 
-// fieldOwner owns the recorded evictions.
-const fieldOwner = client.FieldOwner("assent-webhook")
-
 // evictionLimit is for all that an answer needs, below the 2 s that the API server waits.
-const evictionLimit = 1500 * time.Millisecond
+const evictionLimit = 1800 * time.Millisecond
 
 // evictions answers whoever wants a pod off its node.
 type evictions struct{ Options }
 
-// Handle lets pass what is not ours, at the cost of one look into a cache.
+// subject is what the caches have for a pod's name.
+type subject struct {
+	key types.NamespacedName
+	// statefulPod of that name, and the guarded workload after which the pod may be named. Either may be nil.
+	statefulPod *v1alpha1.StatefulPod
+	workload    *guard.Workload
+}
+
+// Handle lets pass what is not ours, at the cost of a look into the caches.
 func (e *evictions) Handle(ctx context.Context, req admission.Request) admission.Response {
 	ctx, cancel := context.WithTimeout(ctx, evictionLimit)
 	defer cancel()
@@ -39,41 +47,74 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	if err := json.Unmarshal(req.Object.Raw, eviction); err != nil {
 		return pass(ctx, fmt.Errorf("reading the eviction: %w", err))
 	}
-	key := types.NamespacedName{Namespace: req.Namespace, Name: req.Name}
-	spod := &v1alpha1.StatefulPod{}
-	if found, err := kube.Get(ctx, e.Cached, key, spod); err != nil {
+	s, err := e.find(ctx, types.NamespacedName{Namespace: req.Namespace, Name: req.Name})
+	if err != nil {
 		return pass(ctx, err)
-	} else if !found {
-		return admission.Allowed("")
+	}
+	if s.statefulPod == nil && !s.workload.Asks() {
+		return answered(eviction, nil)
 	}
 	var refusal *plan.Refusal
+	var request plan.EvictionRequest
 	// "Wait" is safe from the cache. "Go" and "gone" need a live read: the caller may switch the node off.
 	for _, reader := range []client.Reader{e.Cached, e.Live} {
-		request, err := e.observe(ctx, reader, spod, eviction.DeleteOptions)
-		if err != nil {
-			refusal = &plan.Refusal{Text: fmt.Sprintf("StatefulPod %s could not be looked at: %v; ask again", spod.Name, err)}
-			break
+		if request, err = e.observe(ctx, reader, s); err != nil {
+			return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", req.Name, err)})
 		}
-		request.User = req.UserInfo.Username
-		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone {
+		if request.User, refusal = req.UserInfo.Username, nil; !meansAnother(eviction, request.Pod) {
+			refusal = plan.ToRefusal(request)
+		}
+		if refusal != nil && !refusal.Gone {
 			break
 		}
 	}
 	if refusal == nil {
-		return admission.Allowed("")
+		return answered(eviction, request.Pod)
 	}
-	if refusal.Record != nil && !dry(req, eviction) {
-		if err := e.record(ctx, spod, refusal.Record); err != nil {
-			log.FromContext(ctx).Error(err, "the next attempt will be recorded")
-		}
+	if refusal.Record == nil || dry(req, eviction) {
+		return refuse(refusal)
 	}
+	taken, err := e.wish(ctx, s.statefulPod, refusal)
+	if err != nil {
+		log.FromContext(ctx).Error(err, "the next attempt will be recorded")
+	}
+	if taken {
+		return answered(eviction, request.Pod) // the API server finds it terminating, and reports success
+	}
+	return refuse(refusal)
+}
+
+// answered lets an eviction pass, with the mark that config/guards/evictions.yaml looks for. The API server reads the pod anew, by
+// name. So an answer about one Pod is bound to it, and cannot hit a successor.
+func answered(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response {
+	metav1.SetMetaDataAnnotation(&eviction.ObjectMeta, v1alpha1.AnnotationAnswered, "true")
+	patches := []jsonpatch.Operation{jsonpatch.NewOperation("add", "/metadata/annotations", eviction.Annotations)}
+	switch o := eviction.DeleteOptions; {
+	case about == nil:
+	case o == nil:
+		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions", metav1.NewPreconditionDeleteOptions(string(about.UID))))
+	case o.Preconditions == nil:
+		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/preconditions", metav1.NewUIDPreconditions(string(about.UID))))
+	case o.Preconditions.UID == nil || *o.Preconditions.UID == "":
+		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/preconditions/uid", about.UID))
+	}
+	return admission.Patched("", patches...)
+}
+
+func refuse(r *plan.Refusal) admission.Response {
 	code, reason := int32(http.StatusTooManyRequests), metav1.StatusReasonTooManyRequests
-	if refusal.Gone {
+	if r.Gone {
 		code, reason = http.StatusNotFound, metav1.StatusReasonNotFound
 	}
-	answer := admission.Errored(code, errors.New(refusal.Text))
+	answer := admission.Errored(code, errors.New(r.Text))
 	answer.Result.Reason = reason
 	return answer
+}
+
+// meansAnother says whether the eviction is for another Pod of this name. The API server will say that this is not it.
+func meansAnother(eviction *policyv1.Eviction, pod *corev1.Pod) bool {
+	o := eviction.DeleteOptions
+	return pod != nil && o != nil && o.Preconditions != nil && o.Preconditions.UID != nil && *o.Preconditions.UID != "" && *o.Preconditions.UID != pod.UID
 }
 
 // dry says whether nothing may be written. kubectl says so in the eviction, where the API server does not look for it.
@@ -82,18 +123,29 @@ func dry(req admission.Request, eviction *policyv1.Eviction) bool {
 		eviction.DeleteOptions != nil && slices.Contains(eviction.DeleteOptions.DryRun, metav1.DryRunAll)
 }
 
+func (e *evictions) find(ctx context.Context, key types.NamespacedName) (subject, error) {
+	s := subject{key: key, statefulPod: &v1alpha1.StatefulPod{}}
+	found, err := kube.Get(ctx, e.Cached, key, s.statefulPod)
+	if !found {
+		s.statefulPod = nil
+	}
+	if end := strings.LastIndex(key.Name, "-"); err == nil && end > 0 {
+		s.workload, err = kube.Workload(ctx, e.Cached, types.NamespacedName{Namespace: key.Namespace, Name: key.Name[:end]}, e.Guarded...)
+	}
+	return s, err
+}
+
 // observe gathers what the answer depends on, Pod and Node through the reader.
-func (e *evictions) observe(ctx context.Context, r client.Reader, spod *v1alpha1.StatefulPod, o *metav1.DeleteOptions) (plan.EvictionRequest, error) {
-	request := plan.EvictionRequest{StatefulPod: spod, Now: e.Clock.Now()}
+func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (plan.EvictionRequest, error) {
+	request := plan.EvictionRequest{StatefulPod: s.statefulPod, Now: e.Clock.Now()}
 	pod := &corev1.Pod{}
-	found, err := kube.Get(ctx, r, client.ObjectKeyFromObject(spod), pod)
-	if err != nil {
+	found, err := kube.Get(ctx, r, s.key, pod)
+	if !found {
 		return request, err
 	}
-	if another := o != nil && o.Preconditions != nil && o.Preconditions.UID != nil && *o.Preconditions.UID != pod.UID; !found || another {
-		return request, nil // the API server will say that there is no such Pod
+	if request.Pod = pod; s.workload.Holds(pod) {
+		request.Guarded = strings.ToLower(s.workload.GetKind()) + "/" + s.workload.GetName()
 	}
-	request.Pod = pod
 	if node := (&corev1.Node{}); e.Nodes && pod.Spec.NodeName != "" {
 		if found, err = kube.Get(ctx, r, types.NamespacedName{Name: pod.Spec.NodeName}, node); err != nil {
 			return request, err
@@ -102,21 +154,10 @@ func (e *evictions) observe(ctx context.Context, r client.Reader, spod *v1alpha1
 			request.Node = node
 		}
 	}
-	reads := &kube.Reads{From: e.Cached, Namespace: spod.Namespace}
-	request.Operations = kube.List(ctx, reads, &v1alpha1.OperationList{}, client.MatchingLabels{v1alpha1.LabelSet: spod.Spec.Set}).Items
+	if s.statefulPod == nil {
+		return request, nil
+	}
+	reads := &kube.Reads{From: e.Cached, Namespace: s.key.Namespace}
+	request.Operations = kube.List(ctx, reads, &v1alpha1.OperationList{}, client.MatchingLabels{v1alpha1.LabelSet: s.statefulPod.Spec.Set}).Items
 	return request, reads.Err
-}
-
-// record stores the eviction on the StatefulPod, from where the maintenance controller takes it.
-func (e *evictions) record(ctx context.Context, spod *v1alpha1.StatefulPod, eviction *plan.Eviction) error {
-	text, err := eviction.Encode()
-	if err != nil {
-		return err
-	}
-	next := spod.DeepCopy()
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationEvictionWish, text)
-	if err := e.Writer.Patch(ctx, next, client.MergeFrom(spod), fieldOwner); err != nil {
-		return fmt.Errorf("recording an eviction on %s: %w", spod.Name, err)
-	}
-	return nil
 }

@@ -1,15 +1,19 @@
 package webhook
 
 import (
+	"encoding/json"
 	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -31,6 +35,8 @@ func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
 	require.True(t, apierrors.IsTooManyRequests(err))
 	require.EqualError(t, err, `admission webhook "evictions.assent.dev" denied the request: StatefulPod db-0 leaves its node when its policy approves; `+
 		"keep asking. The operator is told and makes an operation of it: kubectl get op -n "+w.ns)
+	require.Contains(t, w.recorded("db-0"), `"lapsed":true`, "the caller may never ask again")
+	require.True(t, apierrors.IsTooManyRequests(w.evict(ours, nil)))
 	first := w.recorded("db-0")
 	require.Contains(t, first, fmt.Sprintf(`"podUID":%q,"node":%q,"user":"admin"`, ours.UID, n1))
 	require.True(t, apierrors.IsTooManyRequests(w.evict(ours, nil)))
@@ -45,7 +51,9 @@ func TestDI06_ASuccessorOnAnotherNodeIsNotEvictedInPlaceOfTheOneThatWas(t *testi
 	spod := w.statefulPod("db-0")
 	n1, n2 := w.node("n1"), w.node("n2")
 	old := w.pod("db-0", n1, spod)
-	require.True(t, apierrors.IsTooManyRequests(w.evict(old, nil)))
+	for range 2 {
+		require.True(t, apierrors.IsTooManyRequests(w.evict(old, nil)))
+	}
 	require.NoError(t, w.Delete(t.Context(), old, client.GracePeriodSeconds(0)))
 	require.True(t, apierrors.IsNotFound(w.evict(old, nil)), "there is none")
 
@@ -94,4 +102,31 @@ func TestTheStockKubectlDrainsANode(t *testing.T) {
 	require.Contains(t, out.String(), "node/"+n1+" drained")
 	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(next), next))
 	require.Nil(t, next.DeletionTimestamp, "the successor stays")
+}
+
+func TestAnswered(t *testing.T) {
+	grace := ptr.To[int64](7)
+	for name, options := range map[string]*metav1.DeleteOptions{
+		"no options":       nil,
+		"no preconditions": {GracePeriodSeconds: grace},
+		"a version only":   {Preconditions: &metav1.Preconditions{ResourceVersion: ptr.To("3")}},
+		"an empty UID":     metav1.NewPreconditionDeleteOptions(""),
+	} {
+		t.Run("is bound to the Pod with "+name, func(t *testing.T) {
+			eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "db-0", Annotations: map[string]string{"a": "b"}}, DeleteOptions: options}
+			sent, err := json.Marshal(eviction)
+			require.NoError(t, err)
+			text, err := json.Marshal(answered(eviction.DeepCopy(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "old"}}).Patches)
+			require.NoError(t, err)
+			patch, err := jsonpatch.DecodePatch(text)
+			require.NoError(t, err)
+			patched, err := patch.Apply(sent)
+			require.NoError(t, err)
+			got := &policyv1.Eviction{}
+			require.NoError(t, json.Unmarshal(patched, got))
+			require.Equal(t, map[string]string{"a": "b", "assent.dev/answered": "true"}, got.Annotations)
+			require.Equal(t, types.UID("old"), *got.DeleteOptions.Preconditions.UID)
+			require.Equal(t, ptr.Deref(options, metav1.DeleteOptions{}).GracePeriodSeconds, got.DeleteOptions.GracePeriodSeconds)
+		})
+	}
 }

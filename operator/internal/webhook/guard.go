@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -17,16 +19,15 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // reviewGuard warns whoever labels a StatefulSet of what it will not get. It never refuses: a chart must install as it did.
 func (o Options) reviewGuard(ctx context.Context, req admission.Request) admission.Response {
-	object := &unstructured.Unstructured{}
-	if err := object.UnmarshalJSON(req.Object.Raw); err != nil {
-		return pass(ctx, fmt.Errorf("reading the StatefulSet: %w", err))
+	w, err := readWorkload(req.Object.Raw)
+	if err != nil {
+		return pass(ctx, err)
 	}
-	w, err := guard.Read(object)
+	old, err := readWorkload(req.OldObject.Raw)
 	if err != nil {
 		return pass(ctx, err)
 	}
@@ -38,35 +39,77 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	if why := cmp.Or(w.Unfit(), guard.BadPolicyName(set.Spec.Policy), o.FindPolicy(ctx, set).Missing); why != "" {
 		warnings = append(warnings, fmt.Sprintf("label %s=%s has no effect: %s", v1alpha1.LabelPolicy, set.Spec.Policy, why))
 	}
-	if rule, err := kube.ReadRule(ctx, o.Writer, req.Namespace); err == nil && rule == nil {
+	switch rule, err := kube.ReadRule(ctx, o.Writer, req.Namespace); {
+	case err != nil:
+	case rule == nil:
 		warnings = append(warnings, guard.NoRule)
+	case rule.Old:
+		warnings = append(warnings, guard.OldRules)
+	}
+	// A weakness may be a choice, so each is told once.
+	warnings = append(warnings, slices.DeleteFunc(w.Weaknesses(), func(s string) bool { return slices.Contains(old.Weaknesses(), s) })...)
+	if old != nil && !old.Asks() {
+		warnings = slices.Concat(warnings, besideHelm(w, req), o.tryLabel(ctx, w))
 	}
 	return admission.Allowed("").WithWarnings(warnings...)
 }
 
-// hearDeletion records that another controller wants to delete a guarded Pod. The admission policy refuses that next: the API
-// server calls mutating webhooks first. If this webhook is away, the Pod stays and the controller's next try is heard.
-func (o Options) hearDeletion(ctx context.Context, req admission.Request) admission.Response {
-	pod, spod := &corev1.Pod{}, &v1alpha1.StatefulPod{}
-	if err := json.Unmarshal(req.OldObject.Raw, pod); err != nil {
-		return pass(ctx, fmt.Errorf("reading the Pod: %w", err))
+// readWorkload is nil for a request without that object.
+func readWorkload(raw []byte) (*guard.Workload, error) {
+	if len(raw) == 0 {
+		return nil, nil
 	}
-	found, err := kube.Get(ctx, o.Cached, client.ObjectKeyFromObject(pod), spod)
+	object := &unstructured.Unstructured{}
+	if err := object.UnmarshalJSON(raw); err != nil {
+		return nil, fmt.Errorf("reading the StatefulSet: %w", err)
+	}
+	return guard.Read(object)
+}
+
+// besideHelm warns of a label that kubectl puts on what Helm has installed.
+func besideHelm(w *guard.Workload, req admission.Request) []string {
+	release, options := w.GetAnnotations()["meta.helm.sh/release-name"], metav1.UpdateOptions{}
+	if release == "" || json.Unmarshal(req.Options.Raw, &options) != nil || !strings.HasPrefix(options.FieldManager, "kubectl") {
+		return nil
+	}
+	return []string{fmt.Sprintf("helm upgrade --force-replace drops this label, which ends the guard; put it into the values of release %s", release)}
+}
+
+// tryLabel labels one of the Pods in a dry run. A rule that came after the Pods may refuse every update of them.
+func (o Options) tryLabel(ctx context.Context, w *guard.Workload) []string {
+	pods := &corev1.PodList{}
+	err := o.Live.List(ctx, pods, client.InNamespace(w.GetNamespace()), client.MatchingLabelsSelector{Selector: w.Selector}, client.Limit(10))
+	at := slices.IndexFunc(pods.Items, func(p corev1.Pod) bool { return metav1.IsControlledBy(&p, w) })
+	if err != nil || at < 0 {
+		return nil // the stand-in will tell
+	}
+	next := pods.Items[at].DeepCopy()
+	metav1.SetMetaDataLabel(&next.ObjectMeta, v1alpha1.LabelSet, w.GetName())
+	if err := o.Writer.Patch(ctx, next, client.MergeFrom(&pods.Items[at]), client.DryRunAll); kube.IsRefused(err) {
+		return []string{guard.Refusal(guard.Plan{}, err.Error())}
+	}
+	return nil
+}
+
+// reviewGuardEnd warns whoever takes the label away, or deletes the StatefulSet and leaves its pods.
+func reviewGuardEnd(ctx context.Context, req admission.Request) admission.Response {
+	old, err := readWorkload(req.OldObject.Raw)
 	if err != nil {
 		return pass(ctx, err)
 	}
-	heard := spod.Annotations[v1alpha1.AnnotationDeletionWish] == string(pod.UID)
-	if !found || heard || ptr.Deref(req.DryRun, false) || statefulpod.Terminal(pod) {
+	if !old.Asks() {
 		return admission.Allowed("")
 	}
-	rule, err := kube.ReadRule(ctx, o.Writer, req.Namespace)
-	if rule != nil && slices.Contains(rule.OtherControllers, req.UserInfo.Username) {
-		next := spod.DeepCopy()
-		metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationDeletionWish, string(pod.UID))
-		err = o.Writer.Patch(ctx, next, client.MergeFrom(spod), fieldOwner)
+	policy := old.GetLabels()[v1alpha1.LabelPolicy]
+	if req.Operation != admissionv1.Delete {
+		return admission.Allowed("").WithWarnings(fmt.Sprintf(
+			"the guard of %s ends: without the label %s=%s, Kubernetes updates, scales in and evicts its pods unasked, also what waits now",
+			old.GetName(), v1alpha1.LabelPolicy, policy))
 	}
-	if err != nil {
-		return pass(ctx, err)
+	options := metav1.DeleteOptions{}
+	if json.Unmarshal(req.Options.Raw, &options) != nil || ptr.Deref(options.PropagationPolicy, "") != metav1.DeletePropagationOrphan {
+		return admission.Allowed("")
 	}
-	return admission.Allowed("")
+	return admission.Allowed("").WithWarnings(fmt.Sprintf(
+		"the guard of %s ends, and its pods stay; give their next StatefulSet the label %s=%s", old.GetName(), v1alpha1.LabelPolicy, policy))
 }

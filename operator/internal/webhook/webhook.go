@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,6 +20,7 @@ const (
 	PathReview   = "/review-sets"
 	PathEviction = "/answer-evictions"
 	PathGuard    = "/review-guards"
+	PathGuardEnd = "/review-guard-ends"
 	PathDeletion = "/hear-deletions"
 )
 
@@ -38,6 +40,8 @@ type Options struct {
 	ACMs []string
 	// Nodes may be read.
 	Nodes bool
+	// Guarded are the kinds of workloads that may ask for the guard. The cache has those that do.
+	Guarded []schema.GroupVersionKind
 	// PolicyFault asks an ACM what is wrong with a policy as such; empty when nothing, or when nobody can tell.
 	PolicyFault func(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string
 	// FindPolicy asks the set's ACM whether it has the set's policy.
@@ -51,6 +55,7 @@ func Register(s webhook.Server, o Options) {
 		PathReview:   &sets{o},
 		PathEviction: &evictions{o},
 		PathGuard:    admission.HandlerFunc(o.reviewGuard),
+		PathGuardEnd: admission.HandlerFunc(reviewGuardEnd),
 		PathDeletion: admission.HandlerFunc(o.hearDeletion),
 	} {
 		// A panic that is recovered is a refusal; one that breaks the connection lets the request pass.

@@ -2,7 +2,9 @@ package guard
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,12 +26,39 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 			return fmt.Errorf("removing the stand-in: %w", err)
 		}
 	}
+	if p.Ended != "" {
+		c.tellEnd(in, p.Ended)
+	}
+	if err := c.relabel(ctx, p.Wishes, func(m metav1.ObjectMeta) client.Object { return &v1alpha1.StatefulPod{ObjectMeta: m} }); err != nil {
+		return err
+	}
 	if p.StandIn != nil {
 		return c.store(ctx, in, p.StandIn)
 	}
-	if err := c.relabel(ctx, p.Claims, func(m metav1.ObjectMeta) client.Object { return &corev1.PersistentVolumeClaim{ObjectMeta: m} }); err != nil {
+	claims := slices.Concat(p.Rescued, p.Claims)
+	if err := c.relabel(ctx, claims, func(m metav1.ObjectMeta) client.Object { return &corev1.PersistentVolumeClaim{ObjectMeta: m} }); err != nil {
 		return err
 	}
+	// A Pod that cannot be labeled keeps no other from coming back.
+	return errors.Join(
+		c.enlist(ctx, p),
+		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], false) }),
+		kube.Each(len(p.Remakes), c.deps.Parallel, func(i int) error { return c.remake(ctx, in.Workload, p.Remakes[i]) }),
+	)
+}
+
+// tellEnd records the event where people look: on the workload, if there still is one.
+func (c *Controller) tellEnd(in plan.Input, why string) {
+	var regarding client.Object = in.Set
+	if in.Workload != nil {
+		regarding = in.Workload.Unstructured
+	}
+	event.Emit(c.deps.Events, regarding, event.ReasonGuardEnded, why)
+	c.deps.Metrics.GuardEnded()
+}
+
+// enlist labels the Pods, and then creates their StatefulPods.
+func (c *Controller) enlist(ctx context.Context, p plan.Plan) error {
 	if err := c.relabel(ctx, p.Pods, func(m metav1.ObjectMeta) client.Object { return &corev1.Pod{ObjectMeta: m} }); err != nil {
 		return err
 	}
@@ -45,21 +74,26 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 // store writes the stand-in, and tells the workload's owner what is new. The write is strict: an older CRD would drop
 // spec.guards, and the set would make pods of its own.
 func (c *Controller) store(ctx context.Context, in plan.Input, set *v1alpha1.LiStatefulSet) (err error) {
-	strict, problem := client.FieldValidation(metav1.FieldValidationStrict), set.Spec.Guards.Problem
+	strict := client.FieldValidation(metav1.FieldValidationStrict)
+	was, wasBy := &v1alpha1.Guards{}, ""
 	if in.Set == nil {
 		err = c.deps.Writer.Create(ctx, set, strict)
 	} else {
+		was, wasBy = in.Set.Spec.Guards, in.Set.Annotations[v1alpha1.AnnotationGuardedBy]
 		err = c.deps.Writer.Update(ctx, set, strict)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the stand-in: %w", err)
 	}
-	if in.Set == nil || in.Set.Spec.Policy != set.Spec.Policy {
+	if by := set.Annotations[v1alpha1.AnnotationGuardedBy]; by != "" && by != wasBy {
 		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuarded,
 			fmt.Sprintf("policy %s decides when a pod may go; see: kubectl get lss %s", set.Spec.Policy, set.Name))
 	}
-	if problem != "" && (in.Set == nil || in.Set.Spec.Guards.Problem != problem) {
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, problem)
+	if g := set.Spec.Guards; g.Problem != "" && g.Problem != was.Problem {
+		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, g.Problem)
+	}
+	if g := set.Spec.Guards; g.Refused != "" && g.Refused != was.Refused {
+		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, g.Refused)
 	}
 	return nil
 }

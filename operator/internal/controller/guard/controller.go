@@ -85,10 +85,18 @@ func (c *Controller) step(ctx context.Context, req reconcile.Request) (time.Dura
 		p = plan.Make(in)
 		err = c.apply(ctx, in, p)
 	}
-	if kube.IsRefused(err) && !kube.IsNamespaceTerminating(err) && in.Workload.Asks() {
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, "its pods wait, because the API server refuses: "+err.Error())
+	if !kube.IsRefused(err) || kube.IsNamespaceTerminating(err) || !in.Workload.Asks() {
+		return p.Again, err
 	}
-	return p.Again, err
+	in.PodsRefused = plan.Refusal(p, err.Error())
+	if p.StandIn != nil || p.NotGuarded != "" { // there is no stand-in that could show it
+		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, in.PodsRefused)
+		return 0, err
+	}
+	if p = plan.Make(in); p.StandIn == nil {
+		return p.Again, nil
+	}
+	return p.Again, c.store(ctx, in, p.StandIn)
 }
 
 // Requests is the workload that a change of an object concerns.

@@ -19,6 +19,7 @@ import (
 
 // observe reads what a cache has too: the workload, and what has our labels.
 func (c *Controller) observe(ctx context.Context, r client.Reader, key types.NamespacedName) (in plan.Input, err error) {
+	in.Now = c.deps.Clock.Now()
 	if in.Workload, err = kube.Workload(ctx, r, key, c.Kinds...); err != nil {
 		return in, err
 	}
@@ -52,7 +53,7 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 			in.Policy = c.FindPolicy(ctx, wanted)
 		}
 	}
-	if in.Hold, err = kube.HoldOf(ctx, c.deps.Writer, w); err != nil {
+	if in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w); err != nil {
 		return in, err
 	}
 	// A Pod that was made for a later spec would look like one too many.
@@ -74,7 +75,7 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 		known[in.Claims[i].Name] = true
 	}
 	for i := range pods {
-		for _, name := range w.ClaimNames(&pods[i]) {
+		for _, name := range w.ClaimNames(pods[i].Name) {
 			if claim := (&corev1.PersistentVolumeClaim{}); in.Set.StandsIn() && !known[name] && reads.Get(ctx, name, claim) {
 				in.Claims = append(in.Claims, *claim)
 			}

@@ -3,6 +3,7 @@ package statefulpod
 import (
 	"context"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -13,7 +14,7 @@ import (
 )
 
 // confirmGuarded reads a guarded pod's workload live before the Pod is deleted. It returns errOvertaken if the workload has
-// changed since the approval.
+// changed since the approval, or if a Pod that is to come back would take its data with it.
 func (c *Controller) confirmGuarded(ctx context.Context, spod *v1alpha1.StatefulPod) error {
 	if !spod.Spec.Guarded {
 		return nil
@@ -27,8 +28,27 @@ func (c *Controller) confirmGuarded(ctx context.Context, spod *v1alpha1.Stateful
 	}
 	owner := metav1.GetControllerOf(set)
 	w, err := kube.Workload(ctx, c.deps.Live, client.ObjectKeyFromObject(set), schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
-	if err == nil && (!guard.DoesAsGranted(w, set, spod) || w.GetUID() != owner.UID) {
+	switch {
+	case err != nil:
+		return err
+	case !guard.DoesAsGranted(w, set, spod), w.GetUID() != owner.UID:
 		return errOvertaken
 	}
-	return err
+	reads := &kube.Reads{From: c.deps.Live, Namespace: spod.Namespace}
+	for _, name := range w.ClaimNames(spod.Name) {
+		claim := &corev1.PersistentVolumeClaim{}
+		if spod.Spec.State == v1alpha1.Running && reads.Get(ctx, name, claim) && guard.GoesWithItsPod(claim) {
+			return errOvertaken // the guard is about to take the claim back
+		}
+	}
+	return reads.Err
+}
+
+// letGo says whether a guarded Pod only seems lost: its guard has ended, and the cache has no Pod without our labels.
+func (c *Controller) letGo(ctx context.Context, spod *v1alpha1.StatefulPod) bool {
+	if !spod.Spec.Guarded {
+		return false
+	}
+	set, err := c.ownerOf(ctx, c.deps.Live, spod)
+	return err == nil && set == nil
 }

@@ -31,15 +31,15 @@ func (c *Controller) writeStatus(ctx context.Context, in plan.Input, p plan.Plan
 		return 0, fmt.Errorf("writing the status of StatefulPod %s: %w", next.Name, err)
 	}
 	c.deps.StatefulPods.Note(next)
-	c.tell(in.StatefulPod, next, p)
+	c.tell(ctx, in.StatefulPod, next, p)
 	c.deps.Traces.Reported(ctx, in.StatefulPod, next)
 	return 0, nil
 }
 
-func (c *Controller) tell(before, after *v1alpha1.StatefulPod, p plan.Plan) {
+func (c *Controller) tell(ctx context.Context, before, after *v1alpha1.StatefulPod, p plan.Plan) {
 	lost := meta.FindStatusCondition(after.Status.Conditions, v1alpha1.ConditionPodLost)
 	if meta.IsStatusConditionTrue(after.Status.Conditions, v1alpha1.ConditionPodLost) &&
-		!meta.IsStatusConditionTrue(before.Status.Conditions, v1alpha1.ConditionPodLost) {
+		!meta.IsStatusConditionTrue(before.Status.Conditions, v1alpha1.ConditionPodLost) && !c.letGo(ctx, after) {
 		event.Emit(c.deps.Events, after, event.ReasonPodLost, lost.Message)
 	}
 	if after.Status.Impossible != before.Status.Impossible && p.Impossible != "" {

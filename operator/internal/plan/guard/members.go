@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // member is a Pod of the workload with its index.
@@ -29,6 +30,14 @@ func (m member) deletionWish() string {
 	return m.statefulPod.Annotations[v1alpha1.AnnotationDeletionWish]
 }
 
+// wantedRestart is that UID, or else the one of the last restart.
+func (m member) wantedRestart() string {
+	if m.statefulPod == nil {
+		return ""
+	}
+	return statefulpod.WantedRestart(m.statefulPod)
+}
+
 // isNew says whether the member still needs a StatefulPod of this set. One of an earlier set may have the name for a moment.
 func (m member) isNew(set *v1alpha1.LiStatefulSet) bool {
 	return m.pod.DeletionTimestamp == nil && (m.statefulPod == nil || !metav1.IsControlledBy(m.statefulPod, set))
@@ -45,7 +54,7 @@ func toMembers(in Input) []member {
 	var members []member
 	for i := range in.Pods {
 		if pod := &in.Pods[i]; metav1.IsControlledBy(pod, in.Workload) {
-			m := member{pod: pod, index: in.Workload.indexOf(pod), statefulPod: byName[pod.Name]}
+			m := member{pod: pod, index: in.Workload.indexOf(pod.Name, pod.Labels), statefulPod: byName[pod.Name]}
 			if m.statefulPod != nil {
 				m.index = m.statefulPod.Spec.Index
 			}
@@ -65,20 +74,20 @@ func toMembers(in Input) []member {
 }
 
 // indexOf is the number in the Pod's name, or the index that it was given; -1 if it has neither.
-func (w *Workload) indexOf(pod *corev1.Pod) int32 {
+func (w *Workload) indexOf(pod string, podLabels map[string]string) int32 {
 	const generated = 5 // the API server ends a generated name with so many characters, which may all be digits
-	suffix := strings.TrimPrefix(pod.Name, w.GetName()+"-")
+	suffix := strings.TrimPrefix(pod, w.GetName()+"-")
 	if n, err := strconv.ParseUint(suffix, 10, 31); err == nil && (w.statefulSet != nil || len(suffix) < generated) {
 		return int32(n)
 	}
-	if index, _, ok := v1alpha1.IdentityOf(pod.Labels); ok {
+	if index, _, ok := v1alpha1.IdentityOf(podLabels); ok {
 		return index
 	}
 	return -1
 }
 
-// wantedIndices are the indices that the workload wants to keep. A StatefulSet names them. Of other kinds only the number is
-// known: if there are too many, those go that have no Pod, and then those that the controller tried to delete.
+// wantedIndices are the indices that the workload wants to keep. A StatefulSet and a list of pods name them. Of other kinds only the
+// number is known: if there are too many, those go that have no Pod, and then those that the controller tried to delete.
 func wantedIndices(in Input, members []member) []int32 {
 	w := in.Workload
 	if w.statefulSet != nil {
@@ -87,6 +96,9 @@ func wantedIndices(in Input, members []member) []int32 {
 			indices[i] = firstOrdinal(w.statefulSet) + int32(i)
 		}
 		return indices
+	}
+	if w.listed != nil {
+		return listedIndices(in, members)
 	}
 	const stays, asked, gone, removed = 0, 1, 2, 3
 	rank := map[int32]int{}
@@ -115,4 +127,34 @@ func wantedIndices(in Input, members []member) []int32 {
 		indices = indices[:len(indices)-1]
 	}
 	return indices
+}
+
+// listedIndices are those of the pods that the workload lists. One that was never seen and has no number takes a free index.
+func listedIndices(in Input, members []member) []int32 {
+	known, used := map[string]int32{}, map[int32]bool{}
+	for i := range in.StatefulPods {
+		s := &in.StatefulPods[i]
+		known[s.Name], used[s.Spec.Index] = s.Spec.Index, true
+	}
+	for _, m := range members {
+		known[m.pod.Name], used[m.index] = m.index, true
+	}
+	var indices []int32
+	for _, name := range in.Workload.listed {
+		index, ok := known[name]
+		if !ok {
+			index = in.Workload.indexOf(name, nil)
+		}
+		indices, used[index] = append(indices, index), true
+	}
+	var free int32
+	for i := range indices {
+		for ; indices[i] < 0; free++ {
+			if !used[free] {
+				indices[i] = free
+			}
+		}
+	}
+	slices.Sort(indices)
+	return slices.Compact(indices)
 }

@@ -49,6 +49,7 @@ var options = map[string]option{
 	"disruption.nodeGroup":      choice(func(s *spec) *v1alpha1.NodeGroupMode { return &made(&s.Disruption).NodeGroup }, "Strict", "Together"),
 	"disruption.return":         choice(func(s *spec) *v1alpha1.ReturnMode { return &made(&s.Disruption).Return }, "Auto", "SameNode"),
 	"eviction.pdb":              choice(func(s *spec) *v1alpha1.PDBMode { return &made(&s.Eviction).PDB }, "Managed", "DenyAll", "None"),
+	"eviction.unanswered":       choice(func(s *spec) *v1alpha1.UnansweredMode { return &made(&s.Eviction).Unanswered }, "Refuse", "PDB"),
 }
 
 // ownPodsOnly are the fields that work only where Assent makes the pods.
@@ -105,6 +106,8 @@ func readOption(name, value, workload string, into *spec) (problem string) {
 		return ""
 	case known:
 		return fmt.Sprintf("write %s, not %.40q", o.want, value)
+	case optionPrefix+name == v1alpha1.AnnotationConfirmReplicas: // config/guards reads it
+		return ""
 	case slices.Contains(ownPodsOnly, field):
 		return fmt.Sprintf("%s needs pods that Assent makes itself; to get them, run: kubectl assent take-over %s", field, workload)
 	case optionPrefix+name == v1alpha1.AnnotationBreakGlass:

@@ -3,7 +3,9 @@ package guard
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,20 +38,30 @@ type Input struct {
 	Policy question.PolicyLookup
 	// Hold is how the API server would hold the pods; empty when the admission policy is not installed.
 	Hold v1alpha1.Hold
-	// Refused is why the API server does not take the stand-in.
-	Refused string
+	// OldRules: the admission policies are of a release that held neither claims nor evictions.
+	OldRules bool
+	// Refused is why the API server does not take the stand-in, and PodsRefused why it did not just now let a pod be labeled or made.
+	Refused, PodsRefused string
+	Now                  time.Time
 }
 
 // Plan is what to write, in the order of its fields.
 type Plan struct {
 	// Remove the stand-in. Garbage collection removes what it owns, which is no Pod and no claim.
 	Remove bool
+	// Ended says that the pods go on unguarded, and why.
+	Ended string
+	// Wishes are StatefulPods whose deletion wish has expired.
+	Wishes []Relabel
 	// StandIn to store; without a resourceVersion it is new.
 	StandIn *v1alpha1.LiStatefulSet
-	// Claims and Pods whose labels change.
-	Claims, Pods []Relabel
+	// Rescued are claims whose owners change. Claims and Pods are those whose labels do.
+	Rescued, Claims, Pods []Relabel
 	// StatefulPods to create.
 	StatefulPods []v1alpha1.StatefulPod
+	// Clear are Pods that have ended, and Remakes those that are missing.
+	Clear   []*corev1.Pod
+	Remakes []Remake
 	// NotGuarded says why the workload does not get the guard that it asks for.
 	NotGuarded string
 	// Again is when to look again; zero for never.
@@ -58,7 +70,19 @@ type Plan struct {
 
 // Idle says whether there is nothing to write and nothing to look for.
 func (p *Plan) Idle() bool {
-	return !p.Remove && p.StandIn == nil && len(p.Claims)+len(p.Pods)+len(p.StatefulPods) == 0 && p.Again == 0
+	return !p.Remove && p.StandIn == nil && len(p.Wishes) == 0 && !p.enlists() && !p.remakes() && p.Again == 0
+}
+
+func (p *Plan) enlists() bool {
+	return len(p.Rescued)+len(p.Claims)+len(p.Pods)+len(p.StatefulPods) > 0
+}
+
+func (p *Plan) remakes() bool { return len(p.Clear)+len(p.Remakes) > 0 }
+
+func (p *Plan) again(in time.Duration) {
+	if p.Again == 0 || in < p.Again {
+		p.Again = in
+	}
 }
 
 // Make plans one step.
@@ -79,20 +103,48 @@ func Make(in Input) Plan {
 	if !w.observed() {
 		return Plan{} // its controller writes the status, and the watch brings it
 	}
-	members := toMembers(in)
+	return keep(in, toMembers(in))
+}
+
+// keep plans for a workload that is guarded. The stand-in comes first: everything else is made from it.
+func keep(in Input, members []member) Plan {
+	var p Plan
+	expire(in, members, &p)
 	set := toStandIn(in, members)
 	if in.Set == nil || !equality.Semantic.DeepEqual(set.Spec, in.Set.Spec) {
-		return Plan{StandIn: set}
+		p.StandIn = set
+		return p
 	}
-	p := enlist(in, members)
-	switch g := set.Spec.Guards; {
-	case len(members) < w.expectedPods(), slices.ContainsFunc(members, func(m member) bool { return m.isNew(in.Set) }):
-		p.Again = podRetry
-	case !g.PolicyFound, g.Problem != "", w.statefulSet != nil && g.Hold != v1alpha1.HoldByOwner:
+	enlist(in, members, &p)
+	p.Rescued = rescue(in)
+	remake(in, members, &p)
+	unknown := slices.ContainsFunc(members, func(m member) bool { return m.isNew(in.Set) })
+	g := set.Spec.Guards
+	if g.Refused = cmp.Or(in.PodsRefused, g.Refused); !p.enlists() && !p.remakes() {
+		g.Refused = ""
+	}
+	switch {
+	case !in.holdsAll():
+		delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
+	case !p.enlists() && !unknown:
+		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.AnnotationGuardedBy, set.Spec.Policy)
+	}
+	if g.Refused != in.Set.Spec.Guards.Refused || !maps.Equal(set.Annotations, in.Set.Annotations) {
+		return Plan{StandIn: set, Again: p.Again}
+	}
+	switch w := in.Workload; {
+	case g.Refused != "":
 		p.Again = problemRetry
+	case len(members) < w.expectedPods(), unknown:
+		p.again(podRetry)
+	case !g.PolicyFound, g.Problem != "", w.statefulSet != nil && g.Hold != v1alpha1.HoldByOwner:
+		p.again(problemRetry)
 	}
 	return p
 }
+
+// holdsAll says whether the API server holds deletes, claims and evictions.
+func (in *Input) holdsAll() bool { return in.Hold != "" && !in.OldRules }
 
 // hadPolicy says whether the workload is guarded by a policy that was found.
 func (in *Input) hadPolicy() bool { return in.Set.StandsIn() && in.Set.Spec.Guards.PolicyFound }
@@ -115,4 +167,14 @@ func noPolicy(in Input) string {
 		return fmt.Sprintf("label %s: no ACM answers whether policy %s exists by now", v1alpha1.LabelPolicy, policy)
 	}
 	return ""
+}
+
+// Refusal words the API server's refusal of what was planned. Of several answers, one line each, the first will do.
+func Refusal(planned Plan, answer string) string {
+	answer, _, _ = strings.Cut(answer, "\n")
+	if !planned.enlists() && planned.remakes() {
+		return "the API server refuses: " + answer
+	}
+	return "its pods are neither updated nor evicted, because the API server refuses: " + answer +
+		"; allow that, or take the label " + v1alpha1.LabelPolicy + " away until the pods meet the rule"
 }

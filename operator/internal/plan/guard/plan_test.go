@@ -99,6 +99,7 @@ func TestWhatCannotBeGuardedIsToldAndNotHeld(t *testing.T) {
 	for want, change := range map[string]func(*appsv1.StatefulSet){
 		"write RollingUpdate or OnDelete": func(s *appsv1.StatefulSet) { s.Spec.UpdateStrategy.Type = "Recreate" },
 		"spec.selector: would not match":  func(s *appsv1.StatefulSet) { s.Spec.Selector.MatchLabels[v1alpha1.LabelApplication] = "other" },
+		"spec.ordinals.start":             func(s *appsv1.StatefulSet) { s.Spec.Ordinals = &appsv1.StatefulSetOrdinals{Start: 1<<31 - 1} },
 		"at most 100000 pods":             func(s *appsv1.StatefulSet) { s.Spec.Replicas = ptr.To[int32](1 << 30) },
 	} {
 		in := running(statefulSet(t, change))

@@ -18,6 +18,5 @@ func Suppose(standIn *v1alpha1.LiStatefulSet, live *appsv1.StatefulSet, edited *
 	}
 	s.Status.CurrentRevision, w.statefulSet = s.Status.UpdateRevision, s
 	in := Input{Workload: &w, Set: standIn, Hold: standIn.Spec.Guards.Hold, Policy: question.PolicyLookup{Found: true}}
-	strategy := s.Spec.UpdateStrategy
-	return toStandIn(in, nil), strategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && strategy.RollingUpdate == nil
+	return toStandIn(in, nil), FromTheTop(s)
 }

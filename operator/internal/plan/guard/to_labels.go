@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -22,8 +23,8 @@ var ourLabels = []string{
 }
 
 // enlist makes the members known to the chain and to the ACM, which both find pods by their labels.
-func enlist(in Input, members []member) Plan {
-	p, claims := Plan{}, map[string]*corev1.PersistentVolumeClaim{}
+func enlist(in Input, members []member, p *Plan) {
+	claims := map[string]*corev1.PersistentVolumeClaim{}
 	for i := range in.Claims {
 		claims[in.Claims[i].Name] = &in.Claims[i]
 	}
@@ -34,7 +35,7 @@ func enlist(in Input, members []member) Plan {
 			v1alpha1.LabelGuard: string(in.Set.Spec.Guards.Hold), v1alpha1.LabelApplication: in.Set.ApplicationName(),
 			v1alpha1.LabelSet: in.Set.Name, v1alpha1.LabelIndex: strconv.Itoa(int(m.index)), v1alpha1.LabelIncarnation: "0",
 		}
-		for _, name := range in.Workload.ClaimNames(m.pod) {
+		for _, name := range in.Workload.ClaimNames(m.pod.Name) {
 			if c := claims[name]; c != nil {
 				p.Claims = relabel(p.Claims, &c.ObjectMeta, labels.Merge(c.Labels, identity))
 			}
@@ -42,7 +43,7 @@ func enlist(in Input, members []member) Plan {
 		next := labels.Merge(m.pod.Labels, identity)
 		delete(next, v1alpha1.LabelUnguarded)
 		next[v1alpha1.LabelRevision] = in.Workload.revisionOf(m.pod)
-		if wish := m.deletionWish(); wish != "" && wish != string(m.pod.UID) { // this Pod is the restart that was wanted
+		if wish := m.wantedRestart(); wish != "" && wish != string(m.pod.UID) { // this Pod is the restart that was wanted
 			next[v1alpha1.LabelRestart] = wish
 		}
 		p.Pods = relabel(p.Pods, &m.pod.ObjectMeta, next)
@@ -55,17 +56,16 @@ func enlist(in Input, members []member) Plan {
 			p.Pods = relabel(p.Pods, &pod.ObjectMeta, without(pod.Labels, in.Workload.podLabels))
 		}
 	}
-	return p
 }
 
 // ClaimNames are the claims that a StatefulSet makes for the Pod.
-func (w *Workload) ClaimNames(pod *corev1.Pod) []string {
+func (w *Workload) ClaimNames(pod string) []string {
 	if w.statefulSet == nil {
 		return nil
 	}
 	var names []string
 	for i := range w.statefulSet.Spec.VolumeClaimTemplates {
-		names = append(names, v1alpha1.ClaimName(w.statefulSet.Spec.VolumeClaimTemplates[i].Name, pod.Name))
+		names = append(names, v1alpha1.ClaimName(w.statefulSet.Spec.VolumeClaimTemplates[i].Name, pod))
 	}
 	return names
 }
@@ -89,6 +89,9 @@ func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels ma
 // release gives everything back. With a reason the workload still has its label, so its Pods need one that frees them.
 func release(in Input, why string) Plan {
 	p := Plan{Remove: in.Set.StandsIn()}
+	if p.Remove && in.Set.Annotations[v1alpha1.AnnotationGuardedBy] != "" {
+		p.Ended = ended(in, why)
+	}
 	var own map[string]string
 	if in.Workload != nil {
 		own = in.Workload.podLabels
@@ -107,6 +110,22 @@ func release(in Input, why string) Plan {
 		p.Pods = relabel(p.Pods, &in.Pods[i].ObjectMeta, next)
 	}
 	return p
+}
+
+// ended says why pods that were guarded run on without the guard; empty if they go with their workload.
+func ended(in Input, why string) string {
+	w := in.Workload
+	switch {
+	case why != "":
+	case w != nil && w.GetDeletionTimestamp() == nil:
+		why = "the label " + v1alpha1.LabelPolicy + " is gone"
+	case w != nil && slices.Contains(w.GetFinalizers(), metav1.FinalizerOrphanDependents),
+		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p) == nil }):
+		why = "the " + in.Set.Spec.Guards.Kind + " was deleted without its pods"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s", in.Set.Spec.Policy, in.Set.Name, why)
 }
 
 // without are the labels without the guard's. Those that the workload sets itself stay: its selector may need them.

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"strings"
@@ -15,11 +14,14 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/indexrange"
-	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // NoRule is the problem of a cluster without the admission policy.
 const NoRule = "the admission policy assent-guarded-pods is not installed, so controllers delete pods without an approval; " +
+	"run: kubectl apply --server-side -k config/guards"
+
+// OldRules is the problem of a cluster whose admission policies are older than the operator.
+const OldRules = "config/guards is of an earlier release, so a held scale-in can lose a volume, and evictions pass while the operator is away; " +
 	"run: kubectl apply --server-side -k config/guards"
 
 // toStandIn says in a LiStatefulSet what the workload wants. The stand-in's annotations stay: an override is written there.
@@ -44,6 +46,11 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	}
 	if in.Hold == "" {
 		problems = append(problems, NoRule)
+	} else if in.OldRules {
+		problems = append(problems, OldRules)
+	}
+	if in.Set != nil {
+		g.Refused = in.Set.Spec.Guards.Refused
 	}
 	g.Problem = strings.Join(problems, "; ")
 	if w.statefulSet != nil {
@@ -69,6 +76,13 @@ func (w *Workload) AsOwner() metav1.OwnerReference {
 func fromStatefulSet(s *appsv1.StatefulSet, into *spec) {
 	g := into.Guards
 	g.Revision, g.Partition, g.OnDelete = s.Status.UpdateRevision, partition(s), s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
+	if g.Partition > firstOrdinal(s) {
+		g.CurrentRevision = s.Status.CurrentRevision
+	}
+	if g.Selector = s.Spec.Selector.DeepCopy(); g.Selector != nil { // a chart's Jobs and Deployments may have the same labels
+		g.Selector.MatchExpressions = append(g.Selector.MatchExpressions,
+			metav1.LabelSelectorRequirement{Key: appsv1.StatefulSetPodNameLabel, Operator: metav1.LabelSelectorOpExists})
+	}
 	into.MinReadySeconds, into.PodManagementPolicy = s.Spec.MinReadySeconds, s.Spec.PodManagementPolicy
 	if r := s.Spec.PersistentVolumeClaimRetentionPolicy; r != nil { // the policy is told that a scale-in deletes data
 		into.Retention = &v1alpha1.Retention{WhenScaled: v1alpha1.RetentionPolicy(r.WhenScaled)}
@@ -85,12 +99,8 @@ func (w *Workload) template() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, err := json.Marshal(written)
-	if err != nil {
-		return nil, err
-	}
 	template := &corev1.PodTemplateSpec{}
-	fields, err := unknown.Decode(raw, template)
+	fields, err := decode(written, template)
 	if err != nil {
 		return nil, err
 	}

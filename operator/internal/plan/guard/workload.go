@@ -2,6 +2,8 @@ package guard
 
 import (
 	"fmt"
+	"math"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -26,6 +28,8 @@ type Workload struct {
 	// Selector finds its pods. It may find others too.
 	Selector labels.Selector
 	replicas int32
+	// listed are the names in spec.pods; nil unless that names all pods.
+	listed []string
 	// podLabels are those of its pod template.
 	podLabels map[string]string
 	// statefulSet is nil for other kinds.
@@ -36,15 +40,21 @@ type Workload struct {
 func Read(o *unstructured.Unstructured) (*Workload, error) {
 	var common struct {
 		Spec struct {
-			Selector *metav1.LabelSelector        `json:"selector"`
-			Replicas *int32                       `json:"replicas"`
-			Pods     []struct{}                   `json:"pods"`
-			Template metav1.PartialObjectMetadata `json:"template"`
+			Selector *metav1.LabelSelector          `json:"selector"`
+			Replicas *int32                         `json:"replicas"`
+			Pods     []metav1.PartialObjectMetadata `json:"pods"`
+			Template metav1.PartialObjectMetadata   `json:"template"`
 		} `json:"spec"`
 	}
 	err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &common)
 	s := &common.Spec
 	w := &Workload{Unstructured: o, Selector: labels.Everything(), replicas: ptr.Deref(s.Replicas, int32(len(s.Pods))), podLabels: s.Template.Labels}
+	if s.Pods != nil && !slices.ContainsFunc(s.Pods, func(p metav1.PartialObjectMetadata) bool { return p.Name == "" }) {
+		w.listed, w.replicas = make([]string, len(s.Pods)), int32(len(s.Pods))
+		for i := range s.Pods {
+			w.listed[i] = s.Pods[i].Name
+		}
+	}
 	if err == nil && s.Selector != nil {
 		w.Selector, err = metav1.LabelSelectorAsSelector(s.Selector)
 	}
@@ -67,10 +77,22 @@ func (w *Workload) Asks() bool {
 	return labeled && w.GetDeletionTimestamp() == nil
 }
 
+// Holds says whether the Pod is one of a workload that asks for the guard, and has not been let go for want of its policy.
+func (w *Workload) Holds(pod *corev1.Pod) bool {
+	if !w.Asks() || !metav1.IsControlledBy(pod, w) {
+		return false
+	}
+	policy, freed := pod.Labels[v1alpha1.LabelUnguarded]
+	return (!freed || policy != w.GetLabels()[v1alpha1.LabelPolicy]) && w.Unfit() == ""
+}
+
 // Unfit says why the workload cannot be guarded, and what to change; empty when it can.
 func (w *Workload) Unfit() string {
 	if w.replicas < 0 || w.replicas > maxReplicas {
 		return fmt.Sprintf("spec.replicas: at most %d pods can be guarded", maxReplicas)
+	}
+	if s := w.statefulSet; s != nil && firstOrdinal(s) > math.MaxInt32-2*maxReplicas {
+		return fmt.Sprintf("spec.ordinals.start: write at most %d", math.MaxInt32-2*maxReplicas)
 	}
 	// Under Recreate the controller makes no pod while an old one exists (recreateDeleteAndWait in Kubernetes).
 	if s := w.statefulSet; s != nil && s.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType {
@@ -112,6 +134,23 @@ func (w *Workload) revisionOf(pod *corev1.Pod) string {
 		return hash
 	}
 	return w.GetName()
+}
+
+// wants says whether a StatefulSet wants the index.
+func (w *Workload) wants(index int32) bool {
+	return index >= firstOrdinal(w.statefulSet) && index-firstOrdinal(w.statefulSet) < w.replicas
+}
+
+// CurrentRevision is the one that a StatefulSet's last complete rollout brought.
+func (w *Workload) CurrentRevision() string { return w.statefulSet.Status.CurrentRevision }
+
+// nextRevision is the one at which a StatefulSet makes a missing pod. Unlike a pod that is still to be deleted, it is not in the status.
+func (w *Workload) nextRevision(index int32) string {
+	s := w.statefulSet
+	if index < partition(s) || FromTheTop(s) && index < firstOrdinal(s)+s.Status.CurrentReplicas {
+		return s.Status.CurrentRevision
+	}
+	return s.Status.UpdateRevision
 }
 
 func firstOrdinal(s *appsv1.StatefulSet) int32 {

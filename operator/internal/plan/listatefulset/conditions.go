@@ -160,8 +160,8 @@ func (v *view) stalled() metav1.Condition {
 	case v.problem() != nil:
 	case v.conflict != "":
 		problem = &specProblem{reasonConflict, v.conflict}
-	case v.in.Set.StandsIn() && v.in.Set.Spec.Guards.Problem != "":
-		problem = &specProblem{reasonGuardIncomplete, v.in.Set.Spec.Guards.Problem}
+	case v.in.Set.StandsIn() && v.in.Set.Spec.Guards.Refused+v.in.Set.Spec.Guards.Problem != "":
+		problem = &specProblem{reasonGuardIncomplete, cmp.Or(v.in.Set.Spec.Guards.Refused, v.in.Set.Spec.Guards.Problem)}
 	case denied != "":
 		problem = &specProblem{reasonDenied, denied}
 	case v.refused() != "":

@@ -1,6 +1,7 @@
 package listatefulset
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -49,10 +50,10 @@ func guardedIndex(i int32, s desired, g *v1alpha1.Guards) v1alpha1.StagedIndex {
 	restarts := e.Restart != pod.Spec.Restart || e.Restart != "" && statefulpod.Open(pod)
 	leaves := block != nil && slices.ContainsFunc(block.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i })
 	switch {
-	case i >= g.Partition && (!g.OnDelete || restarts || leaves || !g.Updates(pod)):
-		e.Revision = g.Revision
-	case restarts:
-		e.Revision = pod.Spec.Revision
+	case restarts, leaves && g.Updates(pod):
+		e.Revision = cmp.Or(g.RevisionOf(i), pod.Spec.Revision)
+	case i >= g.Partition && !g.OnDelete, !g.Updates(pod) && (i >= g.Partition || statefulpod.Open(pod)):
+		e.Revision = g.RevisionOf(i)
 	}
 	return e
 }
@@ -62,7 +63,7 @@ func guardedIndex(i int32, s desired, g *v1alpha1.Guards) v1alpha1.StagedIndex {
 func budgetOfWorkload(mine *policyv1.PodDisruptionBudget, others []string) budgets {
 	out := budgets{guard: condition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "there is no pod to evict")}
 	if len(others) > 0 {
-		out.guard.Message = "PodDisruptionBudget " + strings.Join(others, ", ") + " must agree with the policy, and decides alone while the eviction webhook is away"
+		out.guard.Message = "PodDisruptionBudget " + strings.Join(others, ", ") + " must agree with the policy"
 	}
 	if mine != nil && mine.DeletionTimestamp.IsZero() {
 		out.remove = append(out.remove, *mine)

@@ -210,7 +210,7 @@ func (v *view) unavailable() string {
 	for _, i := range v.facts.layout.wanted {
 		p := v.facts.desired.statefulPods[i]
 		switch {
-		case p == nil && v.in.Set.StandsIn():
+		case p == nil && v.in.Set.StandsIn() && v.in.Set.Spec.Guards.Refused == "":
 			lines = append(lines, fmt.Sprintf("pod %d: %s %s has not made it yet", i, v.in.Set.Spec.Guards.Kind, v.in.Set.Name))
 		case p == nil:
 		case !available(p):

@@ -28,8 +28,8 @@ type budgets struct {
 // BudgetName names the set's PodDisruptionBudget.
 func BudgetName(set *v1alpha1.LiStatefulSet) string { return set.Name + "-eviction-guard" }
 
-// toBudgets wants a PodDisruptionBudget for the time in which the eviction webhook, which asks,
-// is away. Those of others are never touched; one that selects our pods is told of.
+// toBudgets wants a PodDisruptionBudget for node autoscalers, which plan with it, and for evictions that nobody answers and
+// nothing refuses. Those of others are never touched; one that selects our pods is told of.
 func toBudgets(in Input) budgets {
 	want := budget(in.Set, minAvailable(in))
 	var mine *policyv1.PodDisruptionBudget
@@ -103,9 +103,13 @@ func minAvailable(in Input) int32 {
 // budget uses minAvailable. A maxUnavailable would need the scale subresource of the pods' controller, which is the
 // StatefulPod and has none: such a budget never syncs (getExpectedPodCount in Kubernetes' disruption controller).
 func budget(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptionBudget {
+	selector := &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: set.Name}}
+	if set.StandsIn() && set.Spec.Guards.Selector != nil { // a Pod that is made while the operator is away lacks our label
+		selector = set.Spec.Guards.Selector
+	}
 	return &policyv1.PodDisruptionBudget{ObjectMeta: ownMeta(set, BudgetName(set)), Spec: policyv1.PodDisruptionBudgetSpec{
 		MinAvailable: ptr.To(intstr.FromInt32(available)),
-		Selector:     &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: set.Name}},
+		Selector:     selector,
 	}}
 }
 

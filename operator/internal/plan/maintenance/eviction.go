@@ -18,6 +18,8 @@ type Eviction struct {
 	Node   string `json:"node"`
 	// Emptied: the node was closed or marked when it was asked for, so opening it again calls the eviction off.
 	Emptied bool `json:"emptied,omitempty"`
+	// Lapsed: it was asked for once and refused. It orders nothing, and is kept only to recognize a client that asks again.
+	Lapsed bool `json:"lapsed,omitempty"`
 	// User who asked for it.
 	User string `json:"user,omitempty"`
 	// LastSeen is when it was last asked for.
@@ -44,4 +46,10 @@ func EvictionOf(pod *v1alpha1.StatefulPod) (*Eviction, error) {
 		return nil, fmt.Errorf("reading annotation %s of %s: %w", v1alpha1.AnnotationEvictionWish, pod.Name, err)
 	}
 	return e, nil
+}
+
+// Lapsed says whether the eviction that is recorded on a StatefulPod orders nothing anymore.
+func Lapsed(pod *v1alpha1.StatefulPod) bool {
+	e, err := EvictionOf(pod)
+	return err == nil && e != nil && e.Lapsed
 }

@@ -21,7 +21,7 @@ func asked(s *scene) EvictionRequest {
 
 func TestWhatIsNotOursOrOnItsWayOutIsEvictedAsEver(t *testing.T) {
 	for name, change := range map[string]func(*EvictionRequest){
-		"no such pod":       func(r *EvictionRequest) { r.Pod = nil },
+		"on no node":        func(r *EvictionRequest) { r.Pod.Spec.NodeName = "" },
 		"no StatefulPod":    func(r *EvictionRequest) { r.StatefulPod = nil },
 		"somebody else's":   func(r *EvictionRequest) { r.Pod.OwnerReferences = nil },
 		"terminating":       func(r *EvictionRequest) { r.Pod.DeletionTimestamp = &metav1.Time{Time: noon} },
@@ -143,4 +143,45 @@ func TestDI06_WhoEvictedAPodIsNotGivenItsSuccessor(t *testing.T) {
 			require.Equal(t, "the pod db-0 that you evicted from node n1 is gone; this one is its successor, and stays", got.Text)
 		}
 	}
+}
+
+func TestToRefusal(t *testing.T) {
+	t.Run("a pod that is not there is gone, so that no successor is hit", func(t *testing.T) {
+		r := asked(newScene(aNode("n1").cordoned()))
+		r.Pod = nil
+		require.True(t, ToRefusal(r).Gone)
+	})
+	t.Run("a guarded pod waits before it has a StatefulPod", func(t *testing.T) {
+		r := asked(newScene(aNode("n1").cordoned()))
+		r.StatefulPod, r.Guarded = nil, "statefulset/db"
+		refusal := ToRefusal(r)
+		require.Contains(t, refusal.Text, "kubectl describe statefulset/db")
+		require.Nil(t, refusal.Record)
+	})
+	for name, c := range map[string]struct {
+		user string
+		ago  time.Duration
+		once bool
+	}{
+		"who asks again is heard":         {"kim", time.Second, false},
+		"another user asks for the first": {"lee", time.Second, true},
+		"a much later call is a first":    {"kim", evictionLasts, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := asked(newScene(aNode("n1")))
+			first := ToRefusal(r)
+			require.True(t, first.Once)
+			first.Record.Lapsed = true
+			text, err := first.Record.Encode()
+			require.NoError(t, err)
+			metav1.SetMetaDataAnnotation(&r.StatefulPod.ObjectMeta, v1alpha1.AnnotationEvictionWish, text)
+			r.User, r.Now = c.user, r.Now.Add(c.ago)
+			next := ToRefusal(r)
+			require.Equal(t, c.once, next.Once)
+			require.False(t, next.Record.Lapsed)
+		})
+	}
+	t.Run("a closed node speaks for the caller", func(t *testing.T) {
+		require.False(t, ToRefusal(asked(newScene(aNode("n1").cordoned()))).Once)
+	})
 }

@@ -106,8 +106,13 @@ func (h *NodeView) guarded(mark *Mark) (noSwap, notClosed string) {
 		noSwap = reason(question.CodeMaintenanceInvalid, first(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
 			"move its data yourself, or run kubectl assent take-over on its StatefulSet")
 	}
-	if len(all) > 0 && !closed(h.Node) {
+	switch {
+	case len(all) == 0:
+	case !closed(h.Node):
 		notClosed = reason(question.CodeMaintenanceSchedulable, first(all)+": its controller might put it back here; cordon the node")
+	default:
+		notClosed = reason(question.CodeNotAsked, first(all)+": no Operation asks for it yet; none will if the pod tolerates "+
+			"the cordon and the node's taints, since it would come straight back: add a NoExecute taint, or narrow its tolerations")
 	}
 	return noSwap, notClosed
 }

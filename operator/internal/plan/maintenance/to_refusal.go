@@ -16,14 +16,18 @@ const (
 	recordEvery = 30 * time.Second
 	// rememberedFor is how long somebody who evicted a pod is taken to mean that one, and not its successor of the same name.
 	rememberedFor = 10 * time.Minute
+	// stillAsking is how long after a recorded eviction the same drain may still be retrying.
+	stillAsking = recordEvery + 15*time.Second
 )
 
 // EvictionRequest is a call of the Eviction API, with the objects that the answer depends on.
 type EvictionRequest struct {
 	// Pod of that name; nil when there is none.
 	Pod *corev1.Pod
-	// StatefulPod of that name; nil when there is none: then the pod is not ours.
+	// StatefulPod of that name; nil when there is none.
 	StatefulPod *v1alpha1.StatefulPod
+	// Guarded names the Pod's controller if that is guarded, as kubectl takes it. Such a Pod is ours before the operator has labeled it.
+	Guarded string
 	// Node that the pod is on; nil when it is on none or may not be read.
 	Node *corev1.Node
 	// Operations of the StatefulPod's set.
@@ -39,13 +43,23 @@ type Refusal struct {
 	Text string
 	// Record is to be stored on the StatefulPod; nil when it is there already.
 	Record *Eviction
+	// Once: nothing says yet that the caller will ask again. The record then holds only while the caller waits for the answer.
+	Once bool
 }
 
-// ToRefusal answers an eviction. Nil lets it pass: the pod is not ours, or it is on its way out or ended anyway.
+// ToRefusal answers an eviction. Nil lets it pass: the pod is not ours, or it runs nothing that could be missed.
 func ToRefusal(r EvictionRequest) *Refusal {
 	p := r.Pod
-	if r.StatefulPod == nil || !statefulpod.Owned(r.StatefulPod, p) || p.DeletionTimestamp != nil || statefulpod.Terminal(p) {
+	owned := r.StatefulPod != nil && statefulpod.Owned(r.StatefulPod, p)
+	switch {
+	case p == nil:
+		// Were it passed on, the API server might find a successor by then.
+		return &Refusal{Gone: true, Text: "there is no such pod"}
+	case !owned && r.Guarded == "", p.DeletionTimestamp != nil, statefulpod.Terminal(p):
 		return nil
+	case !owned:
+		return &Refusal{Text: fmt.Sprintf("pod %s is guarded, and the operator has not taken it up yet; keep asking. If this lasts: kubectl describe %s -n %s",
+			p.Name, r.Guarded, p.Namespace)}
 	}
 	last, err := EvictionOf(r.StatefulPod)
 	if err != nil {
@@ -55,10 +69,16 @@ func ToRefusal(r EvictionRequest) *Refusal {
 		return &Refusal{Gone: true, Text: fmt.Sprintf(
 			"the pod %s that you evicted from node %s is gone; this one is its successor, and stays", p.Name, last.Node)}
 	}
+	if p.Spec.NodeName == "" {
+		return nil // it runs nowhere, and the Eviction API asks no budget for it either (canIgnorePDB)
+	}
 	op, instance := r.operation()
 	answer := &Refusal{Text: explain.ForEviction(r.StatefulPod, op, instance)}
 	emptied := r.emptied()
-	if last == nil || last.PodUID != string(p.UID) || last.Emptied != emptied || r.Now.Sub(last.LastSeen) >= recordEvery {
+	first := last == nil || last.PodUID != string(p.UID) || last.Lapsed && (last.User != r.User || r.Now.Sub(last.LastSeen) >= evictionLasts)
+	// A closed node speaks for itself. Elsewhere a client may take a refusal for final and try the next pod, as the descheduler does.
+	answer.Once = first && !emptied
+	if first || last.Lapsed || last.Emptied != emptied || r.Now.Sub(last.LastSeen) >= recordEvery {
 		answer.Record = &Eviction{PodUID: string(p.UID), Node: p.Spec.NodeName, Emptied: emptied, User: r.User, LastSeen: r.Now}
 	}
 	return answer
@@ -68,8 +88,13 @@ func ToRefusal(r EvictionRequest) *Refusal {
 // successor's node is being emptied too, the user means the successor. The same is assumed if that node cannot be read:
 // one more move is safer than a false "gone".
 func (r *EvictionRequest) chases(last *Eviction) bool {
-	if last.User != r.User || last.PodUID == string(r.Pod.UID) || last.Node == r.Pod.Spec.NodeName || r.Now.Sub(last.LastSeen) >= rememberedFor {
+	ago := r.Now.Sub(last.LastSeen)
+	switch {
+	case last.Lapsed, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
 		return false
+	case last.Node == r.Pod.Spec.NodeName:
+		// A pod that tolerates the cordon comes straight back, each time. Plain Kubernetes ends the drain after one restart.
+		return last.Emptied && ago < stillAsking && r.emptied() && !keepsAway(r.Node, r.Pod.Spec.Tolerations)
 	}
 	return r.Pod.Spec.NodeName == "" || r.Node != nil && !r.emptied()
 }

@@ -196,13 +196,14 @@ func (p *planner) candidateOf(s *v1alpha1.StatefulPod) (candidate, bool) {
 	return candidate{request: request, statefulPod: s.Name, incarnation: s.Spec.Incarnation}, true
 }
 
-// emptied says whether somebody wants the StatefulPod's pod off the node, so that it cannot come back there. What a pod
-// that was taken tolerates is in its Revision.
+// emptied says whether somebody wants the StatefulPod's pod off the node, so that it cannot come back there.
 func (p *planner) emptied(s *v1alpha1.StatefulPod, node string) bool {
 	n := p.Nodes[node]
-	if n == nil {
-		return false
-	}
+	return n != nil && Emptied(n, p.tolerations(s))
+}
+
+// tolerations are those of the StatefulPod's Pod. What a pod that was taken tolerates is in its Revision.
+func (p *planner) tolerations(s *v1alpha1.StatefulPod) []corev1.Toleration {
 	pod := p.Pods[s.Name]
 	if r := p.Revisions[s.Spec.Revision]; pod == nil && r != nil {
 		if made, _, err := statefulpod.ToPod(s, r); err == nil {
@@ -210,9 +211,9 @@ func (p *planner) emptied(s *v1alpha1.StatefulPod, node string) bool {
 		}
 	}
 	if pod == nil {
-		return Emptied(n, nil)
+		return nil
 	}
-	return Emptied(n, pod.Spec.Tolerations)
+	return pod.Spec.Tolerations
 }
 
 // uid names the Pod that the request is about: the Pod on the node, or else the last one there.
@@ -244,7 +245,7 @@ func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1al
 	case s.Spec.Guarded:
 		// There is no swap, and Kubernetes clears a lost node. The pod is deleted once it cannot come straight back.
 		request.Mode = Temporary
-		return request, !Lost(n) && mark != nil && mark.Mode != "" && closed(n) && !needsSwap(s, mark)
+		return request, !Lost(n) && mark != nil && mark.Mode != "" && closed(n) && keepsAway(n, p.tolerations(s)) && !needsSwap(s, mark)
 	case Lost(n):
 		request.Cause, request.NodeGone = v1alpha1.CauseNodeLost, true
 		return request, true
@@ -272,6 +273,14 @@ func needsSwap(s *v1alpha1.StatefulPod, mark *Mark) bool {
 func (p *planner) evicted(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) v1alpha1.MaintenanceWish {
 	e, err := EvictionOf(s)
 	if err == nil && e == nil {
+		return v1alpha1.MaintenanceWish{}
+	}
+	if err == nil && e.Lapsed {
+		if ends := e.LastSeen.Add(evictionLasts); p.Now.Before(ends) {
+			p.lookAgain(ends)
+		} else {
+			p.out.Over = append(p.out.Over, s.Name)
+		}
 		return v1alpha1.MaintenanceWish{}
 	}
 	if err == nil && e.Node != "" && e.Node == node && !p.over(e, s, pod) {

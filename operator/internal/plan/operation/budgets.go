@@ -5,9 +5,11 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
@@ -24,19 +26,35 @@ func LooksAtBudgets(in Input) bool {
 }
 
 // withinBudget keeps a guarded pod under the disruption budget that it had before the guard. The operator deletes the Pod, and
-// Kubernetes checks budgets only for evictions. A Pod that is not Ready takes nothing from a budget.
+// Kubernetes checks budgets only for evictions. The rules are those of the Eviction API (EvictionREST.Create in Kubernetes).
 func (w *world) withinBudget(i *instance) v1alpha1.Reason {
-	if w.forced(i) || !statefulpod.Ready(i.pod()) {
+	pod := i.pod()
+	if w.forced(i) || pod.DeletionTimestamp != nil || statefulpod.Terminal(pod) || pod.Status.Phase == corev1.PodPending {
 		return v1alpha1.Reason{}
 	}
+	var b *policyv1.PodDisruptionBudget
 	for n := range w.in.Budgets {
-		b := &w.in.Budgets[n]
-		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-		if err == nil && selector.Matches(labels.Set(i.pod().Labels)) && !metav1.IsControlledBy(b, i.set) && w.left(b, i.set.Name) < 1 {
-			return v1alpha1.Reason{Code: question.CodeCapFull, Message: fmt.Sprintf("PodDisruptionBudget %s allows no disruption; asked once it does", b.Name)}
+		next := &w.in.Budgets[n]
+		selector, err := metav1.LabelSelectorAsSelector(next.Spec.Selector)
+		switch {
+		case err != nil, !selector.Matches(labels.Set(pod.Labels)), metav1.IsControlledBy(next, i.set):
+		case b != nil:
+			return v1alpha1.Reason{Code: question.CodeCapFull, Message: fmt.Sprintf(
+				"PodDisruptionBudgets %s and %s both select the pod, and Kubernetes evicts no such pod; delete one", min(b.Name, next.Name), max(b.Name, next.Name))}
+		default:
+			b = next
 		}
 	}
-	return v1alpha1.Reason{}
+	if b == nil || w.left(b, i.set.Name) > 0 || !statefulpod.Ready(pod) && w.sparesUnready(b, i.set.Name) {
+		return v1alpha1.Reason{}
+	}
+	return v1alpha1.Reason{Code: question.CodeCapFull, Message: fmt.Sprintf("PodDisruptionBudget %s allows no disruption; asked once it does", b.Name)}
+}
+
+// sparesUnready says whether a pod that is not Ready may go although the budget has no disruption left.
+func (w *world) sparesUnready(b *policyv1.PodDisruptionBudget, set string) bool {
+	healthy := min(b.Status.CurrentHealthy, b.Status.ExpectedPods-int32(len(w.caps.sets[set].unavailable)))
+	return ptr.Deref(b.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow || b.Status.DesiredHealthy > 0 && healthy >= b.Status.DesiredHealthy
 }
 
 // left is how many disruptions a budget allows. Its status does not know of grants yet, nor of a spec that it has not observed.

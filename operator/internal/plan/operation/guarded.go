@@ -42,7 +42,7 @@ func (w *world) guardedObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("%s %s is making the Pod again", i.set.Spec.Guards.Kind, i.set.Name)}
 	case i.op.Spec.Type == v1alpha1.Disrupt && i.set.Spec.Guards.Updates(s):
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
-			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", i.set.Spec.Guards.Revision)}
+			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", i.set.Spec.Guards.RevisionOf(s.Spec.Index))}
 	case i.op.Spec.Type == v1alpha1.Disrupt:
 		return w.withinBudget(i)
 	case i.op.Spec.Type == v1alpha1.Deployment:
@@ -54,9 +54,9 @@ func (w *world) guardedObstacle(i *instance) v1alpha1.Reason {
 	return v1alpha1.Reason{}
 }
 
-// updatedToLeave says whether a pod is updated only because it leaves its node: OnDelete would not update it otherwise.
+// updatedToLeave says whether a pod is updated only because it leaves its node: OnDelete or a partition would leave it as it is.
 func (w *world) updatedToLeave(i *instance) bool {
-	return i.set.Spec.Guards.OnDelete &&
+	return i.op.Spec.Type == v1alpha1.Deployment && i.set.StandsIn() && (i.set.Spec.Guards.OnDelete || i.spec.Index < i.set.Spec.Guards.Partition) &&
 		slices.ContainsFunc(w.indexes[i.op.Spec.PodIndex].Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i.spec.Index })
 }
 

@@ -75,7 +75,6 @@ func (w *world) deriveStatus(i *instance) {
 		restore: i.op.Spec.Cause == v1alpha1.CauseRestore, before: i.before.State, beforeStage: i.before.Stage, desiredChange: i.desiredChange,
 		rules: w.rulesOf(i), session: w.in.Session, now: w.in.Now,
 	}
-	v.rules.deletesClaims = v.rules.deletesClaims && !i.set.StandsIn() // Kubernetes deletes them with the Pod
 	v.parked = func(stage v1alpha1.Stage, next bool) bool {
 		last := w.lastDecisionOf(i, stage, next)
 		return last.Verdict == question.Deny && last.Key == keyOf(i.op, i.spec, stage) && w.in.Now.Before(last.RetryAt)

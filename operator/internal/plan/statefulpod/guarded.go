@@ -13,7 +13,10 @@ func WantedRestart(spod *v1alpha1.StatefulPod) string {
 
 // stepGuarded only deletes, as approved. The workload's controller makes the Pod and its claims, and replaces a Pod that failed.
 func stepGuarded(in Input, p *Plan) {
-	if Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && awaitsAct(in) {
+	switch {
+	case in.Pod == nil:
+		deleteClaims(in, p)
+	case Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && awaitsAct(in):
 		act(in, p)
 	}
 }

@@ -1,0 +1,59 @@
+# With whenScaled: Delete, the StatefulSet controller makes a surplus Pod the owner of its claims before it tries to delete that Pod.
+# From then on the data would go with the Pod, whatever ends it. So no Pod may come to own a guarded claim. The operator deletes the
+# claims once the policy approves that.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-guarded-claims
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: apps/v1
+    kind: StatefulSet
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [persistentvolumeclaims]
+  matchConditions:
+    - name: guarded
+      expression: >-
+        params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
+        oldObject.metadata.?labels[?'assent.dev/set'].orValue('') == params.metadata.name
+  validations:
+    - expression: >-
+        object.metadata.?ownerReferences.orValue([]).all(o, o.kind != 'Pod' ||
+        oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid))
+      reason: Forbidden
+      message: "Assent deletes this claim once its policy approves; see: kubectl get op"
+---
+# The StatefulSet is a parameter so that the hold ends with its label, also while the operator is away.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-guarded-claims
+spec:
+  policyName: assent-guarded-claims
+  matchResources:
+    objectSelector:
+      matchLabels:
+        assent.dev/guard: by-owner
+  paramRef:
+    selector:
+      matchExpressions:
+        - {key: assent.dev/policy, operator: Exists}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-guarded-claims-by-label
+spec:
+  policyName: assent-guarded-claims
+  matchResources:
+    objectSelector:
+      matchLabels:
+        assent.dev/guard: by-pod
+  validationActions: [Deny]

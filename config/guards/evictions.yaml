@@ -1,0 +1,89 @@
+# No answer means no eviction. The operator's webhook marks each eviction that it lets pass; these rules refuse an unmarked one if
+# the pod is ours. A PodDisruptionBudget cannot do that: it counts a member on a dead node as healthy for most of a minute.
+#
+# An eviction names its pod and shows no label of it. So each set of the namespace is a parameter, and the pod's name decides.
+# Evictions are everybody's, hence failurePolicy Ignore: see pods.yaml.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-guarded-evictions
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: apps/v1
+    kind: StatefulSet
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods/eviction]
+  matchConditions:
+    - name: unanswered
+      expression: "!('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+    - name: its-pod
+      expression: >-
+        request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
+  validations:
+    - expression: >-
+        has(params.metadata.deletionTimestamp) || params.spec.updateStrategy.type == 'Recreate' ||
+        params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue('').trim() == 'PDB'
+      reason: Forbidden
+      messageExpression: >-
+        'the Assent operator did not answer, so nobody knows whether ' + request.name + ' can be spared. Try again, and see: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. To let the PodDisruptionBudget decide meanwhile: kubectl annotate statefulset ' + params.metadata.name + ' -n ' + request.namespace + ' assent.dev/eviction.unanswered=PDB'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-guarded-evictions
+spec:
+  policyName: assent-guarded-evictions
+  paramRef:
+    selector:
+      matchExpressions:
+        - {key: assent.dev/policy, operator: Exists}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+# The same for a LiStatefulSet, and for the stand-in of a workload that the rule above does not see.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-evictions
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: assent.dev/v1alpha1
+    kind: LiStatefulSet
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods/eviction]
+  matchConditions:
+    - name: unanswered
+      expression: "!('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+    # Other kinds than StatefulSet may generate the end of a name.
+    - name: its-pod
+      expression: >-
+        request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches(
+        params.spec.?guards.?kind.orValue('StatefulSet') == 'StatefulSet' ? '^-[0-9]+(-i[0-9]+)?$' : '^-[a-z0-9]+$')
+  validations:
+    - expression: >-
+        has(params.metadata.deletionTimestamp) || params.spec.?guards.?hold.orValue('') == 'by-owner' ||
+        params.spec.?eviction.?unanswered.orValue('') == 'PDB'
+      reason: Forbidden
+      messageExpression: >-
+        'the Assent operator did not answer, so nobody knows whether ' + request.name + ' can be spared. Try again, and see: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. ' + (has(params.spec.guards) ? 'If you know that it can: kubectl delete pod ' + request.name + ' -n ' + request.namespace : 'To let the PodDisruptionBudget decide meanwhile: kubectl patch lss ' + params.metadata.name + ' -n ' + request.namespace + " --type=merge -p '{\"spec\":{\"eviction\":{\"unanswered\":\"PDB\"}}}'")
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-evictions
+spec:
+  policyName: assent-evictions
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]

@@ -1,0 +1,76 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/event"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/guard"
+)
+
+// +kubebuilder:rbac:groups=apps,resources=controllerrevisions,verbs=get
+// +kubebuilder:rbac:groups="",resources=pods,verbs=create;delete
+// +kubebuilder:rbac:groups="",resources=persistentvolumeclaims,verbs=create
+
+// remake makes a Pod in the StatefulSet controller's place. If that was faster, its Pod is as good.
+func (c *Controller) remake(ctx context.Context, w *plan.Workload, m plan.Remake) error {
+	revision, err := c.revision(ctx, w, m.Revision)
+	if err != nil {
+		return err
+	}
+	pod, fields, err := w.ToPod(m.Index, revision)
+	switch {
+	case err != nil:
+	case m.DryRun:
+		err = kube.Create(ctx, c.deps.Writer, pod, fields, client.DryRunAll)
+	case m.Held == nil:
+		if err = c.createClaims(ctx, w, pod.Name); err == nil {
+			err = kube.Create(ctx, c.deps.Writer, pod, fields)
+		}
+	default:
+		// The StatefulPods were listed before the Pods. In between, the scale-in may have been approved and carried out.
+		now := &v1alpha1.StatefulPod{}
+		if found, err := kube.Get(ctx, c.deps.Live, client.ObjectKeyFromObject(m.Held), now); !found || now.Spec.State != v1alpha1.Running {
+			return err
+		}
+		err = kube.Create(ctx, c.deps.Writer, pod, fields)
+	}
+	if err == nil && !m.DryRun {
+		event.Emit(c.deps.Events, w.Unstructured, event.ReasonPodRestored, "created the missing Pod "+pod.Name+", which the StatefulSet controller might not")
+	}
+	if err = client.IgnoreAlreadyExists(err); err != nil {
+		return fmt.Errorf("making pod %s-%d: %w", w.GetName(), m.Index, err)
+	}
+	return nil
+}
+
+// revision reads a ControllerRevision. One that no Pod uses may have been pruned; the current one never is (truncateHistory in Kubernetes).
+func (c *Controller) revision(ctx context.Context, w *plan.Workload, name string) (*appsv1.ControllerRevision, error) {
+	for _, name := range []string{name, w.CurrentRevision()} {
+		revision := &appsv1.ControllerRevision{}
+		if found, err := kube.Get(ctx, c.deps.Live, types.NamespacedName{Namespace: w.GetNamespace(), Name: name}, revision); err != nil || found {
+			return revision, err
+		}
+	}
+	return nil, errors.New("ControllerRevision " + name + " does not exist")
+}
+
+func (c *Controller) createClaims(ctx context.Context, w *plan.Workload, pod string) error {
+	for n := range w.ClaimNames(pod) {
+		claim, fields, err := w.ToClaim(n, pod)
+		if err == nil {
+			err = client.IgnoreAlreadyExists(kube.Create(ctx, c.deps.Writer, claim, fields))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

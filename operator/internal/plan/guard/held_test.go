@@ -1,0 +1,151 @@
+package guard
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/ptr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
+
+// scaledToTwo is a guarded set with a claim for each pod, whose scale-in waits.
+func scaledToTwo(t *testing.T, management appsv1.PodManagementPolicyType) Input {
+	workload := func(replicas int32) *Workload {
+		return statefulSet(t, func(s *appsv1.StatefulSet) {
+			s.Spec.Replicas, s.Spec.PodManagementPolicy = &replicas, management
+			s.Spec.VolumeClaimTemplates = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}}}
+		})
+	}
+	in := running(workload(3))
+	in.Now = noon
+	settle(t, &in)
+	for i := range in.Pods {
+		in.Pods[i].Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		labels := in.StatefulPods[i].DeepCopy().Labels
+		in.Claims = append(in.Claims, corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("data-db-", i), Labels: labels}})
+	}
+	in.Workload = workload(2)
+	settle(t, &in)
+	return in
+}
+
+func TestRemake(t *testing.T) {
+	lose := func(i int) func(*Input) { return func(in *Input) { in.Pods = slices.Delete(in.Pods, i, i+1) } }
+	for name, c := range map[string]struct {
+		management appsv1.PodManagementPolicyType
+		change     func(*Input)
+		made       []int32
+	}{
+		"nothing is missing":                      {"Parallel", func(*Input) {}, nil},
+		"a held pod comes back":                   {"OrderedReady", lose(2), []int32{2}},
+		"a wanted pod behind a held one":          {"Parallel", lose(0), []int32{0}},
+		"the controller gets to a lower pod":      {"OrderedReady", lose(0), nil},
+		"a pod whose scale-in is approved is not": {"Parallel", func(in *Input) { lose(2)(in); in.StatefulPods[2].Spec.State = v1alpha1.Stopped }, nil},
+		"a held pod without its data is not":      {"Parallel", func(in *Input) { lose(2)(in); in.Claims = in.Claims[:2] }, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := scaledToTwo(t, c.management)
+			c.change(&in)
+			var made []int32
+			for _, m := range settle(t, &in).Remakes {
+				if !m.DryRun {
+					made = append(made, m.Index)
+				}
+			}
+			require.Equal(t, c.made, made)
+		})
+	}
+	t.Run("a pod that its node rejects is cleared after a pause", func(t *testing.T) {
+		in := scaledToTwo(t, "Parallel")
+		in.Pods[2].Status.Phase, in.Pods[2].CreationTimestamp.Time = corev1.PodFailed, noon
+		require.Empty(t, Make(in).Clear)
+		in.Now = noon.Add(Make(in).Again * 5)
+		require.Len(t, Make(in).Clear, 1)
+	})
+}
+
+func TestRescue(t *testing.T) {
+	in := scaledToTwo(t, "Parallel")
+	for i := range in.Claims {
+		in.Claims[i].OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: fmt.Sprint("db-", i)}}
+	}
+	require.Len(t, Make(in).Rescued, 3)
+	require.Empty(t, Make(in).Rescued[2].To.OwnerReferences)
+	in.OldRules = true
+	require.Len(t, settle(t, &in).Rescued, 2, "the controller would hand the surplus pod's claim over again and again")
+	require.Equal(t, OldRules, in.Set.Spec.Guards.Problem)
+	require.Empty(t, in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
+}
+
+func TestToPod(t *testing.T) {
+	w := scaledToTwo(t, "Parallel").Workload
+	pod, fields, err := w.ToPod(2, &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: "db-a"}, Data: runtime.RawExtension{Raw: []byte(
+		`{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"db"}},"spec":{"future":1,"volumes":[{"name":"data"},{"name":"tmp"}]}}}}`)}})
+	require.NoError(t, err)
+	require.Equal(t, []string{"spec.future"}, fields.Paths)
+	require.Equal(t, map[string]string{
+		"app": "db", "statefulset.kubernetes.io/pod-name": "db-2", "apps.kubernetes.io/pod-index": "2", "controller-revision-hash": "db-a",
+	}, pod.Labels)
+	require.Len(t, pod.Spec.Volumes, 2)
+	require.Equal(t, "data-db-2", pod.Spec.Volumes[1].PersistentVolumeClaim.ClaimName)
+	claim, _, err := w.ToClaim(0, pod.Name)
+	require.NoError(t, err)
+	require.Equal(t, metav1.ObjectMeta{Name: "data-db-2", Labels: map[string]string{"app": "db"}}, claim.ObjectMeta)
+}
+
+func TestGuardedIsSaidOnceEveryPodIsHeld(t *testing.T) {
+	in := running(statefulSet(t, nil))
+	for i := range in.Pods {
+		in.Pods[i].Labels[v1alpha1.LabelUnguarded] = "etcd"
+	}
+	in.Set = Make(in).StandIn
+	require.Empty(t, in.Set.Annotations)
+	require.Nil(t, Make(in).StandIn, "the pods come first")
+	settle(t, &in)
+	require.Equal(t, "etcd", in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
+}
+
+func TestADeletionWishExpires(t *testing.T) {
+	in := scaledToTwo(t, "Parallel")
+	for i := range in.StatefulPods {
+		in.StatefulPods[i].Annotations = map[string]string{
+			v1alpha1.AnnotationDeletionWish: "uid", v1alpha1.AnnotationDeletionWishAt: noon.Format(time.RFC3339),
+		}
+	}
+	require.Empty(t, Make(in).Wishes)
+	require.True(t, Heard(&in.StatefulPods[0], "uid", noon))
+	require.False(t, Heard(&in.StatefulPods[0], "uid", noon.Add(wishLasts/2)), "a repeated try is recorded in time")
+	in.Now = noon.Add(wishLasts)
+	expired := Make(in).Wishes
+	require.Len(t, expired, 2, "the pod too many is still to go")
+	require.Empty(t, expired[0].To.Annotations)
+}
+
+func TestAListOfPodsSaysWhichOnesAreWanted(t *testing.T) {
+	for want, names := range map[string][]string{"0,2": {"db-0", "db-2"}, "0-3,7": {"db-0", "db-1", "db-2", "db-7", "other"}, "": {}} {
+		pods := []any{}
+		for _, name := range names {
+			pods = append(pods, map[string]any{"metadata": map[string]any{"name": name}})
+		}
+		o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "PodSet", "spec": map[string]any{"pods": pods}}}
+		o.SetName("db")
+		o.SetLabels(map[string]string{v1alpha1.LabelPolicy: "etcd"})
+		w, err := Read(o)
+		require.NoError(t, err)
+		in := running(w)
+		settle(t, &in)
+		require.Equal(t, want, in.Set.Spec.Guards.Indices)
+		require.Equal(t, ptr.To(int32(len(names))), in.Set.Spec.Replicas)
+	}
+}

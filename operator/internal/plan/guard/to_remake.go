@@ -1,0 +1,133 @@
+package guard
+
+import (
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// patience is how long a Pod is missing before the API server is asked why, and how old a Pod must be to be cleared: one that its
+// node rejects at once would else be made without a pause.
+const patience = 5 * time.Second
+
+// Remake is a missing Pod of a StatefulSet.
+type Remake struct {
+	Index    int32
+	Revision string
+	// Held is the StatefulPod of a Pod that the StatefulSet no longer wants. It must still be Running when the Pod is made.
+	Held *v1alpha1.StatefulPod
+	// DryRun: the StatefulSet controller should have made the Pod. Its own event may be lost: our refusals use up its budget of events.
+	DryRun bool
+}
+
+// remaker finds the pods that Kubernetes would bring back without the guard, and does not with it.
+type remaker struct {
+	Input
+	plan         *Plan
+	pods         map[int32]*corev1.Pod
+	statefulPods map[int32]*v1alpha1.StatefulPod
+}
+
+// remake plans them. It follows updateStatefulSet in Kubernetes.
+func remake(in Input, members []member, p *Plan) {
+	w := in.Workload
+	if w.statefulSet == nil {
+		return
+	}
+	r := remaker{Input: in, plan: p, pods: map[int32]*corev1.Pod{}, statefulPods: map[int32]*v1alpha1.StatefulPod{}}
+	surplus := false
+	for _, m := range members {
+		r.pods[m.index] = m.pod
+		surplus = surplus || !w.wants(m.index) && m.pod.DeletionTimestamp == nil
+	}
+	for i := range in.StatefulPods {
+		s := &in.StatefulPods[i]
+		if !metav1.IsControlledBy(s, in.Set) {
+			continue
+		}
+		// The controller makes no pod beyond replicas. But until its scale-in is approved, the application counts on this one.
+		if r.statefulPods[s.Spec.Index] = s; !w.wants(s.Spec.Index) && s.Spec.State == v1alpha1.Running {
+			r.bring(Remake{Index: s.Spec.Index, Revision: s.Spec.Revision, Held: s})
+		}
+	}
+	if w.statefulSet.Spec.PodManagementPolicy == appsv1.ParallelPodManagement {
+		r.parallel(surplus)
+	} else {
+		r.ordered()
+	}
+}
+
+// parallel: since Kubernetes 1.38 the controller turns to surplus pods first, and gives up at our refusal.
+func (r *remaker) parallel(surplus bool) {
+	for _, i := range wantedIndices(r.Input, nil) {
+		if surplus {
+			r.bring(Remake{Index: i, Revision: r.Workload.nextRevision(i)})
+		} else if r.pods[i] == nil {
+			r.ask(i)
+			return
+		}
+	}
+}
+
+// ordered: the controller stops at the lowest pod that is not Ready. Its own updates go from the top down, so a bad one keeps no
+// other pod from coming back. Ours go in the policy's order.
+func (r *remaker) ordered() {
+	stoppedByUs := false
+	for _, i := range wantedIndices(r.Input, nil) {
+		pod, s := r.pods[i], r.statefulPods[i]
+		switch {
+		case statefulpod.Ready(pod) && !statefulpod.Terminal(pod):
+			continue
+		case pod != nil && s != nil && statefulpod.Open(s) && s.Spec.Grant.Type == v1alpha1.Deployment:
+			stoppedByUs = true
+			continue
+		case stoppedByUs && s != nil && !statefulpod.Open(s):
+			r.bring(Remake{Index: i, Revision: s.Spec.Revision}) // as it was: the new revision has not proven itself
+		case !stoppedByUs && pod == nil:
+			r.ask(i)
+		}
+		return
+	}
+}
+
+// bring makes a missing Pod, and first clears one that has ended.
+func (r *remaker) bring(m Remake) {
+	pod := r.pods[m.Index]
+	switch {
+	case pod == nil && r.hasClaims(m):
+		r.plan.Remakes = append(r.plan.Remakes, m)
+		r.plan.again(podRetry)
+	case pod == nil, pod.DeletionTimestamp != nil, !statefulpod.Terminal(pod):
+	case r.Now.Sub(pod.CreationTimestamp.Time) < patience:
+		r.plan.again(podRetry)
+	default:
+		r.plan.Clear = append(r.plan.Clear, pod)
+	}
+}
+
+// hasClaims says whether the Pod would find its claims. A wanted Pod gets new ones. A held one is nothing without its data.
+func (r *remaker) hasClaims(m Remake) bool {
+	for _, name := range r.Workload.ClaimNames(v1alpha1.PodName(r.Workload.GetName(), m.Index, 0)) {
+		at := slices.IndexFunc(r.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
+		if at < 0 && m.Held != nil || at >= 0 && r.Claims[at].DeletionTimestamp != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// ask plans a dry run of a Pod that is overdue.
+func (r *remaker) ask(index int32) {
+	if s := r.statefulPods[index]; s != nil && (s.Status.Available || s.Status.Since != nil && r.Now.Sub(s.Status.Since.Time) < patience) {
+		r.plan.again(patience)
+		return
+	}
+	r.plan.Remakes = append(r.plan.Remakes, Remake{Index: index, Revision: r.Workload.nextRevision(index), DryRun: true})
+	r.plan.again(problemRetry)
+}

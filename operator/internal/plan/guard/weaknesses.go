@@ -1,0 +1,44 @@
+package guard
+
+import (
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// TopDown is the weakness of a StatefulSet that names only the type of its update strategy.
+const TopDown = "spec.updateStrategy: without rollingUpdate, pods are updated from the highest down, even the leader first or a broken pod last; " +
+	"for the policy's order, add rollingUpdate: {partition: 0}"
+
+// FromTheTop says whether only the highest old pod of a StatefulSet can be updated. See partition.
+func FromTheTop(s *appsv1.StatefulSet) bool {
+	return s.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && s.Spec.UpdateStrategy.RollingUpdate == nil
+}
+
+// Weaknesses say what makes a StatefulSet's guard do less than its owner may expect, and what to change. A nil workload has none.
+func (w *Workload) Weaknesses() (all []string) {
+	if !w.Asks() || w.statefulSet == nil {
+		return nil
+	}
+	s := w.statefulSet
+	if FromTheTop(s) {
+		all = append(all, TopDown)
+	}
+	if s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
+		all = append(all, "spec.updateStrategy: with OnDelete, whoever deletes a pod to update it does not ask the policy, unless its account is "+
+			"in otherControllers of the admission policy assent-guarded-pods")
+	}
+	if owner := metav1.GetControllerOf(s); owner != nil {
+		all = append(all, fmt.Sprintf("%s %s owns this StatefulSet and may drop the label %s, which ends the guard; have it set the label",
+			owner.Kind, owner.Name, v1alpha1.LabelPolicy))
+	}
+	r := s.Spec.PersistentVolumeClaimRetentionPolicy
+	if r != nil && r.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType && len(s.Spec.VolumeClaimTemplates) > 0 {
+		all = append(all, "whenScaled: Delete: a scale-in deletes data once the policy approves, and at once if the label is taken away meanwhile; "+
+			"Retain keeps the data")
+	}
+	return all
+}

@@ -1,0 +1,21 @@
+package maintenance
+
+import (
+	"slices"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+)
+
+// keepsAway says whether the scheduler puts no new pod with these tolerations on the node. A cordon counts as a taint, which a pod
+// may tolerate (the scheduler's plugin NodeUnschedulable).
+func keepsAway(n *corev1.Node, tolerations []corev1.Toleration) bool {
+	taints := n.Spec.Taints
+	if n.Spec.Unschedulable {
+		taints = append(slices.Clone(taints), corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule})
+	}
+	return slices.ContainsFunc(taints, func(t corev1.Taint) bool {
+		return t.Effect != corev1.TaintEffectPreferNoSchedule &&
+			!slices.ContainsFunc(tolerations, func(o corev1.Toleration) bool { return o.ToleratesTaint(logr.Discard(), &t, true) })
+	})
+}
