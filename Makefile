@@ -28,6 +28,8 @@ SEED      ?=
 FIRST_SEED ?= 1
 FUZZTIME  ?= 30s
 SOAK      ?= 5m
+CHAOS     ?= 30m
+CUTS      ?= 20
 KEEP      ?=
 BENCH     ?= .
 PODS      ?= 1000
@@ -55,7 +57,7 @@ SLOWEST      := ./test/install ./test/e2e ./operator/chain ./test/simulation ./o
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL := test verify test-integration test-systems e2e race soak fuzz mutate simulate test-seeds test-released test-release test-oldest test-next \
+ALL := test verify test-integration test-systems e2e race soak fuzz mutate simulate test-twins chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
@@ -158,6 +160,16 @@ test-nodes: controlplane ## Assent's own images on three real nodes, with etcd u
 	$(call say,real nodes)
 	@$(GOTEST) -tier integration ./test/realnode -- -v -timeout 30m $(TESTFLAGS)
 
+.PHONY: chaos
+chaos: controlplane ## A labeled etcd on real nodes meets power cuts, partitions and kills beside drains, rollouts and scaling (needs root; CHAOS=30m FIRST_SEED=1)
+	$(call say,chaos on real nodes for $(CHAOS))
+	@go test -tags integration -count=1 -v -timeout 0 ./test/realnode $(TESTFLAGS) -chaos='$(CHAOS)' -chaos-seed='$(FIRST_SEED)'
+
+.PHONY: test-power-cuts
+test-power-cuts: controlplane ## Cut the power of the operator's node again and again: no eviction of a labeled etcd may pass (needs root; CUTS=20)
+	$(call say,$(CUTS) power cuts on real nodes)
+	@go test -tags integration -count=1 -v -timeout 0 ./test/realnode $(TESTFLAGS) -power-cuts='$(CUTS)'
+
 .PHONY: test-tagged
 test-tagged: integration-tools controlplane ## The other tests with the build tag integration
 	$(call say,integration tests)
@@ -258,6 +270,12 @@ test-e2e: servers controlplane ## The demo's scenarios and a short life of each 
 e2e: ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, opensearch, patroni, rabbitmq, redis, redis-cluster, zookeeper or all)
 	$(call say,end to end: $(APP))
 	@.ci/systems whole '$(APP)' $(TESTFLAGS)
+
+.PHONY: test-twins
+test-twins: controlplane ## The same seeded histories for a plain StatefulSet and a labeled one, on the real controllers (SEEDS=200 FIRST_SEED=1)
+	$(call say,twins: $(SEEDS) histories)
+	@ASSENT_HISTORIES='$(SEEDS)' ASSENT_FIRST_SEED='$(FIRST_SEED)' go test -count=1 -v -timeout 120m \
+		-run '^TestALabelGuardsAStatefulSet$$/^with_the_operator$$/^(without_an_ACM|twins)$$' $(TESTFLAGS) ./test/install
 
 .PHONY: simulate
 simulate: ## Random faults, stale reads and answers against the whole chain in memory (SEEDS=1000, or SEED=17 for one)

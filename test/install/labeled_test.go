@@ -31,14 +31,8 @@ func TestALabelGuardsAStatefulSet(t *testing.T) {
 		t.Run("without an ACM", func(t *testing.T) { withoutACM(away.in(t)) })
 		acm := serveGate(t, cp, address)
 		away.in(t).awaits("deployment db-2 Waiting gate.closed")
-		t.Run("and an ACM", func(t *testing.T) {
-			for name, story := range labeledStories {
-				t.Run(name, func(t *testing.T) {
-					t.Parallel()
-					story(newTenant(t, cp, c))
-				})
-			}
-		})
+		t.Run("and an ACM", func(t *testing.T) { tell(t, cp, c, labeledStories) })
+		t.Run("twins", func(t *testing.T) { tell(t, cp, c, twinStories(t, cp, c)) })
 		requireNothingForbidden(t, acm, operator)
 	})
 	t.Run("without the operator", func(t *testing.T) { withoutOperator(away.in(t)) })
@@ -262,7 +256,7 @@ func brokenUpdate(u *tenant) {
 
 func policyIsMissing(u *tenant) {
 	u.running()
-	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy=gaet"), `has no effect: no bundle is called "gaet"; known: default, gate, keep`)
+	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy=gaet"), `has no effect: no bundle is called "gaet"; known: default, gate, keep, open`)
 	u.prints("describe statefulset db", "NotGuarded")
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits(`(pod db-\d v2 ready\n){3}`, "0 sets")

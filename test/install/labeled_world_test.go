@@ -2,12 +2,14 @@ package install_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -54,16 +56,18 @@ deny contains {"code": "x.keep", "message": "no"} if input.operation.leaves == t
 approve if count(deny) == 0
 `
 
+const openPolicy = "package apps.open\n\ndeny := set()\n\ndefer := set()\n\napprove if count(deny | defer) == 0\n"
+
 const (
 	statefulSetController = "system:serviceaccount:kube-system:statefulset-controller"
 	heldText              = "Assent deletes this pod once its policy approves"
 )
 
-// serveGate runs an ACM with the policies gate, keep and default.
+// serveGate runs an ACM with the policies gate, keep, open and default.
 func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string) *program {
 	t.Helper()
 	bundles := t.TempDir()
-	for name, policy := range map[string]string{"gate": gatePolicy, "keep": keepPolicy} {
+	for name, policy := range map[string]string{"gate": gatePolicy, "keep": keepPolicy, "open": openPolicy} {
 		write(t, filepath.Join(bundles, name), "policy.rego", policy)
 		write(t, filepath.Join(bundles, name), ".manifest", `{"roots": ["apps/`+name+`"], "rego_version": 1, "metadata": {"assent": {
 			"contract": "v1", "collectors": {"kubernetes": {"max_age_seconds": 10}}, "groups": {"go": {"labels": ["go"]}}}}}`)
@@ -99,6 +103,20 @@ func newTenant(t *testing.T, cp *controlplane.ControlPlane, c client.Client) *te
 		}
 	})
 	return u
+}
+
+// tell runs each story in a tenant of its own. Stories mostly wait, so more run at once than t.Parallel would allow on two cores.
+func tell(t *testing.T, cp *controlplane.ControlPlane, c client.Client, stories map[string]func(*tenant)) {
+	var running sync.WaitGroup
+	places := make(chan struct{}, 5)
+	for _, name := range slices.Sorted(maps.Keys(stories)) {
+		places <- struct{}{}
+		running.Go(func() {
+			defer func() { <-places }()
+			t.Run(name, func(t *testing.T) { stories[name](newTenant(t, cp, c)) })
+		})
+	}
+	running.Wait()
 }
 
 // in is the same tenant for a subtest.

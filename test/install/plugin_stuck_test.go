@@ -36,6 +36,7 @@ var stuckSituations = map[string]func(*onCall){
 	"the Service is somebody else's":          serviceIsTaken,
 	"two sets of an application disagree":     setsDisagree,
 	"the label names no policy":               labelHasNoEffect,
+	"a rollout goes from the top down":        rolloutIsTopDown,
 }
 
 func policyDefers(u *onCall) {
@@ -228,4 +229,15 @@ func labelHasNoEffect(u *onCall) {
 	u.awaitsHold(statefulSetController, "db-0")
 	u.does("kubectl assent guard db --off", done)
 	u.says("kubectl assent status", done, "No sets here")
+}
+
+func rolloutIsTopDown(u *onCall) {
+	u.guardedBy("default", "updateStrategy: {type: RollingUpdate}", "podManagementPolicy: Parallel")
+	u.setReady("db-0", corev1.ConditionFalse)
+	u.awaits("set db 2 ")
+	u.kubectl("set image statefulset db main=v2")
+	u.awaits("deployment db-2 Waiting")
+	answer := u.says("kubectl assent why db", waits, "pods are updated from the highest down")
+	u.does(u.command(answer, `"partition":0`), done)
+	u.awaits(updated, "set db 3 Stable")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -35,9 +36,7 @@ func (f *fixture) disruptEtcd(t *testing.T) {
 	require.NoError(t, err)
 	kubectl(t, "create", "namespace", sampleNamespace)
 	create(t, strings.ReplaceAll(string(sample), "namespace: default", "namespace: "+sampleNamespace))
-	kubectl(t, "patch", "lss", "etcd", "-n", sampleNamespace, "--type=merge", "-p", `{"spec": {"eviction": {"pdb": "DenyAll"}}}`)
 	f.awaitSet(t, sampleNamespace, "etcd")
-	f.awaitDenyAll(t, sampleNamespace)
 	etcd := f.loadEtcd(t, sampleNamespace)
 
 	etcd.part(t, "rollout", func() {
@@ -47,7 +46,13 @@ func (f *fixture) disruptEtcd(t *testing.T) {
 	})
 	etcd.part(t, "drain", func() {
 		name := f.pods(t, sampleNamespace)[0].Spec.NodeName
-		t.Log(kubectl(t, "drain", name, "--timeout="+wait.Limit.String()))
+		wait.NoError(t, "the drain, which ends with an error if the webhook is late", func() error {
+			out, err := exec.Command("kubectl", "drain", name, "--timeout="+wait.Limit.String()).CombinedOutput()
+			if t.Log(string(out)); !strings.Contains(string(out), "did not answer") {
+				return wait.Final(err)
+			}
+			return err
+		})
 		require.Contains(t, kubectl(t, "get", "op", "-n", sampleNamespace), string(v1alpha1.Disrupt), "the policy was asked")
 		etcd.awaitWrites(t)
 		kubectl(t, "uncordon", name)
@@ -57,24 +62,43 @@ func (f *fixture) disruptEtcd(t *testing.T) {
 	})
 	etcd.part(t, "power cut, with a rollout", func() {
 		n := f.nodeToLose(t)
-		t.Logf("%s loses power", n.name)
-		n.powerOff(t)
-		n.awaitReady(t, corev1.ConditionUnknown)
+		t.Logf("%d evictions were refused, none passed", etcd.cutPower(t, n))
 		restartEtcd(t, "power-cut")
 		f.awaitRefusal(t)
 		etcd.awaitWrites(t)
-		t.Logf("%s boots", n.name)
-		n.powerOn(t)
-		n.startKubelet(t)
-		n.awaitReady(t, corev1.ConditionTrue)
+		n.boot(t)
 		etcd.awaitMembers(t)
 		f.awaitSet(t, sampleNamespace, "etcd")
 		require.Equal(t, members, etcd.recorder.Deletions())
 	})
 }
 
-// awaitDenyAll returns once etcd's PDB refuses every eviction. The default one lets a first eviction pass when the webhook does not
-// answer within two seconds, so whether the policy is asked would depend on the machine's speed.
+// cutPower asks for evictions from before the cut until Kubernetes has noticed it, and counts the refusals. The first call leaves the
+// API server with a connection to the webhook, perhaps on that node. They are dry runs, which order nothing and meet the same checks.
+func (e *loadedEtcd) cutPower(t *testing.T, n *node) (refused int) {
+	pods := e.pods(t, e.namespace)
+	evict := func() {
+		for _, pod := range pods {
+			if pod.Spec.NodeName == n.name {
+				continue
+			}
+			err := e.client.SubResource("eviction").Create(t.Context(), &pod, &policyv1.Eviction{}, client.DryRunAll)
+			require.Regexp(t, "leaves its node when its policy approves|did not answer|ask again", fmt.Sprint(err), "the eviction of %s", pod.Name)
+			refused++
+		}
+	}
+	evict()
+	t.Logf("%s loses power", n.name)
+	n.powerOff(t)
+	wait.NoError(t, "Kubernetes to notice", func() error {
+		evict()
+		return n.isReady(t, corev1.ConditionUnknown)
+	})
+	return refused
+}
+
+// awaitDenyAll returns once etcd's PDB refuses every eviction. It answers 429 when the webhook is late, so that a drain goes on
+// whatever the machine's speed.
 func (f *fixture) awaitDenyAll(t *testing.T, namespace string) {
 	wait.Value(t, "a PDB that allows no eviction", func() policyv1.PodDisruptionBudget {
 		var pdb policyv1.PodDisruptionBudget

@@ -92,18 +92,28 @@ func (n *node) stopKubelet(t *testing.T) {
 	})
 }
 
+// boot brings a node back after a power cut.
+func (n *node) boot(t *testing.T) {
+	t.Logf("%s boots", n.name)
+	n.powerOn(t)
+	n.startKubelet(t)
+	n.awaitReady(t, corev1.ConditionTrue)
+}
+
 func (n *node) awaitReady(t *testing.T, status corev1.ConditionStatus) {
 	t.Helper()
-	wait.NoError(t, fmt.Sprintf("Node %s to have Ready=%s", n.name, status), func() error {
-		var object corev1.Node
-		if err := n.site.client.Get(t.Context(), client.ObjectKey{Name: n.name}, &object); err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(object.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady && c.Status == status }) {
-			return fmt.Errorf("it has %+v", object.Status.Conditions)
-		}
-		return nil
-	})
+	wait.NoError(t, fmt.Sprintf("Node %s to have Ready=%s", n.name, status), func() error { return n.isReady(t, status) })
+}
+
+func (n *node) isReady(t *testing.T, status corev1.ConditionStatus) error {
+	var object corev1.Node
+	if err := n.site.client.Get(t.Context(), client.ObjectKey{Name: n.name}, &object); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(object.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady && c.Status == status }) {
+		return fmt.Errorf("it has %+v", object.Status.Conditions)
+	}
+	return nil
 }
 
 func ip(t *testing.T, format string, args ...any) {

@@ -37,17 +37,25 @@ func TestRealNodes(t *testing.T) {
 	require.NoError(t, err)
 	f := &fixture{site: startSite(t), steps: steps}
 	defer func() { f.table.print(t) }()
-	for _, c := range []struct {
+	type subtest struct {
 		name string
 		run  func(*testing.T)
-	}{
+	}
+	subtests := []subtest{
 		{"tour", f.followTour},
 		{"image_changed_back_without_kubelet", f.changeImageBack},
 		{"image_and_memory_in_one_edit", f.changeImageAndMemory},
 		{"ACM_outage", f.stopACM},
 		// Last, since the API server may keep its connection to a webhook that has lost power, and then waits for each call.
 		{"etcd", f.disruptEtcd},
-	} {
+	}
+	switch {
+	case *chaosFor > 0:
+		subtests = []subtest{{"chaos", f.chaos}}
+	case *powerCuts > 0:
+		subtests = []subtest{{"power_cuts", f.cutPowerOften}}
+	}
+	for _, c := range subtests {
 		passed := t.Run(c.name, func(t *testing.T) {
 			f.install(t)
 			c.run(t)
@@ -82,7 +90,7 @@ func (f *fixture) terminal(t *testing.T) *tour.Terminal {
 func (f *fixture) followTour(t *testing.T) {
 	terminal := f.terminal(t)
 	require.NoError(t, terminal.Play(t.Context(), f.steps[1:2]))
-	kubectl(t, "annotate", "statefulset", "etcd", "assent.dev/eviction.pdb=DenyAll")
+	kubectl(t, "annotate", "statefulset", "etcd", "assent.dev/eviction.pdb=DenyAll", "assent.dev/eviction.unanswered=PDB")
 	f.awaitDenyAll(t, "default")
 	etcd := f.loadEtcd(t, "default")
 	f.installed = false

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -9,9 +10,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -165,4 +169,31 @@ func TestTheManualNamesEveryMetricOfSetsAndNodes(t *testing.T) {
 	for _, f := range families {
 		require.Contains(t, string(manual), "| `"+strings.TrimPrefix(f.GetName(), "assent_operator_")+"` |")
 	}
+}
+
+func TestALabeledWorkloadCountsAsGuardedOnceItsStandInSaysSo(t *testing.T) {
+	scheme := runtime.NewScheme()
+	require.NoError(t, errors.Join(v1alpha1.AddToScheme(scheme), appsv1.AddToScheme(scheme)))
+	cache := fake.NewClientBuilder().WithScheme(scheme)
+	for _, name := range []string{"held", "beginning", "unfit"} {
+		w := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID(name), Labels: map[string]string{v1alpha1.LabelPolicy: "etcd"}}}
+		standIn := setIn(name, "")
+		standIn.Spec.Guards, standIn.OwnerReferences = &v1alpha1.Guards{}, []metav1.OwnerReference{*metav1.NewControllerRef(w, schema.GroupVersionKind{})}
+		if name == "held" {
+			standIn.Annotations = map[string]string{v1alpha1.AnnotationGuardedBy: "etcd"}
+		}
+		if cache.WithObjects(w); name != "unfit" {
+			cache.WithObjects(standIn)
+		}
+	}
+	reg := prometheus.NewPedanticRegistry()
+	require.NoError(t, reg.Register(NewCluster(cache.Build(), false, appsv1.SchemeGroupVersion.WithKind("StatefulSet"))))
+	families, err := reg.Gather()
+	require.NoError(t, err)
+	require.Len(t, families, 1)
+	got := map[string]float64{}
+	for _, m := range families[0].GetMetric() {
+		got[m.GetLabel()[1].GetValue()] = m.GetGauge().GetValue()
+	}
+	require.Equal(t, map[string]float64{"held": 1, "beginning": 0, "unfit": 0}, got)
 }

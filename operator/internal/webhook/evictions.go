@@ -15,6 +15,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -54,6 +55,7 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	if s.statefulPod == nil && !s.workload.Asks() {
 		return answered(eviction, nil)
 	}
+	uid := meant(eviction)
 	var refusal *plan.Refusal
 	var request plan.EvictionRequest
 	// "Wait" is safe from the cache. "Go" and "gone" need a live read: the caller may switch the node off.
@@ -61,7 +63,8 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 		if request, err = e.observe(ctx, reader, s); err != nil {
 			return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", req.Name, err)})
 		}
-		if request.User, refusal = req.UserInfo.Username, nil; !meansAnother(eviction, request.Pod) {
+		request.User, request.ByUID, refusal = req.UserInfo.Username, uid != "", nil
+		if uid == "" || request.Pod == nil || request.Pod.UID == uid { // else the API server will say that this is another Pod
 			refusal = plan.ToRefusal(request)
 		}
 		if refusal != nil && !refusal.Gone {
@@ -95,7 +98,7 @@ func answered(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions", metav1.NewPreconditionDeleteOptions(string(about.UID))))
 	case o.Preconditions == nil:
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/preconditions", metav1.NewUIDPreconditions(string(about.UID))))
-	case o.Preconditions.UID == nil || *o.Preconditions.UID == "":
+	case meant(eviction) == "":
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/preconditions/uid", about.UID))
 	}
 	return admission.Patched("", patches...)
@@ -111,10 +114,12 @@ func refuse(r *plan.Refusal) admission.Response {
 	return answer
 }
 
-// meansAnother says whether the eviction is for another Pod of this name. The API server will say that this is not it.
-func meansAnother(eviction *policyv1.Eviction, pod *corev1.Pod) bool {
-	o := eviction.DeleteOptions
-	return pod != nil && o != nil && o.Preconditions != nil && o.Preconditions.UID != nil && *o.Preconditions.UID != "" && *o.Preconditions.UID != pod.UID
+// meant is the UID of the Pod that the eviction is for; empty when any of that name will do.
+func meant(eviction *policyv1.Eviction) types.UID {
+	if o := eviction.DeleteOptions; o != nil && o.Preconditions != nil {
+		return ptr.Deref(o.Preconditions.UID, "")
+	}
+	return ""
 }
 
 // dry says whether nothing may be written. kubectl says so in the eviction, where the API server does not look for it.

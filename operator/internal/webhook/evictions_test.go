@@ -61,6 +61,9 @@ func TestDI06_ASuccessorOnAnotherNodeIsNotEvictedInPlaceOfTheOneThatWas(t *testi
 	err := w.evict(next, nil)
 	require.True(t, apierrors.IsNotFound(err))
 	require.ErrorContains(t, err, "the pod db-0 that you evicted from node "+n1+" is gone; this one is its successor, and stays")
+	named := metav1.NewPreconditionDeleteOptions(string(next.UID))
+	named.DryRun = []string{metav1.DryRunAll}
+	require.True(t, apierrors.IsTooManyRequests(w.evict(next, named)), "who names the successor means it")
 
 	node := &corev1.Node{}
 	require.NoError(t, w.Get(t.Context(), client.ObjectKey{Name: n2}, node))

@@ -33,7 +33,9 @@ type EvictionRequest struct {
 	// Operations of the StatefulPod's set.
 	Operations []v1alpha1.Operation
 	User       string
-	Now        time.Time
+	// ByUID: the caller has named the Pod by its UID, and so means no predecessor.
+	ByUID bool
+	Now   time.Time
 }
 
 // Refusal is the answer to an eviction that Kubernetes must not carry out.
@@ -90,7 +92,7 @@ func ToRefusal(r EvictionRequest) *Refusal {
 func (r *EvictionRequest) chases(last *Eviction) bool {
 	ago := r.Now.Sub(last.LastSeen)
 	switch {
-	case last.Lapsed, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
+	case r.ByUID, last.Lapsed, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
 		return false
 	case last.Node == r.Pod.Spec.NodeName:
 		// A pod that tolerates the cordon comes straight back, each time. Plain Kubernetes ends the drain after one restart.

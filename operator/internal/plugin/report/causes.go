@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -154,6 +155,19 @@ func (r *Reporter) setCauses(set *look.Set) []Cause {
 		}
 	}
 	return causes
+}
+
+// topDown names the StatefulSet's update strategy where it keeps lower pods waiting behind a rollout's step.
+func (r *Reporter) topDown(a *Why, set *look.Set) []Cause {
+	w := set.Workload
+	if len(a.Causes) == 0 || w == nil || !guard.FromTheTop(w) || w.Status.CurrentReplicas < 2 || w.Status.CurrentRevision == w.Status.UpdateRevision {
+		return nil
+	}
+	anyOrder := func(s situation) Way {
+		return Way{"let the policy choose the order", s.patch(`{"updateStrategy":{"rollingUpdate":{"partition":0}}}`)}
+	}
+	s, until := situation{Shell: r.Shell, set: set}, advice{endsWhen: "the highest old pod is updated", ways: []way{anyOrder}}
+	return []Cause{s.cause("set/"+set.Name, "Waiting", nil, inspect.Reason{Message: guard.TopDown}, until)}
 }
 
 // cause is one of a set or a node.

@@ -91,7 +91,7 @@ func (r *Reporter) addSet(a *Why, set *look.Set) {
 	if len(a.Causes) > 0 && meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionStalled) {
 		a.Outcome = NeedsPerson
 	}
-	for _, c := range r.setCauses(set) {
+	for _, c := range append(r.setCauses(set), r.topDown(a, set)...) {
 		if !slices.ContainsFunc(a.Causes, func(told Cause) bool { return told.EndsWhen == c.EndsWhen }) {
 			a.add(c)
 		}
