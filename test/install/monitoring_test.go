@@ -68,12 +68,21 @@ func TestEachAlertFiresForItsCauseAndEachPanelShowsSomething(t *testing.T) {
 	w.mendThings(node)
 	w.alerts()
 
+	w.running()
+	w.kubectl("label statefulset db assent.dev/policy=default")
+	w.alerts(`AssentNotGuarded{namespace="TENANT", set="db"}`)
+	apply(t, w.cp, "guards", nowhere)
+	w.alerts()
+	w.kubectl("label statefulset db assent.dev/policy-")
+	w.alerts(`AssentGuardEnded`)
+
 	require.NoError(t, w.acm.cmd.Process.Kill())
 	w.prometheus.awaitSeries(t, `up{job="assent-acm"} == 0`)
 	w.patchLSS("forced", `"replicas": 2`)
-	w.alerts(`AssentACMDown`, `AssentACMNotAnswering{acm="default"}`, `AssentSetWaiting{namespace="TENANT", reason="acm.unavailable", set="forced"}`)
+	w.alerts(`AssentGuardEnded`, `AssentACMDown`, `AssentACMNotAnswering{acm="default"}`,
+		`AssentSetWaiting{namespace="TENANT", reason="acm.unavailable", set="forced"}`)
 	require.NoError(t, w.operator.cmd.Process.Signal(syscall.SIGTERM))
-	w.alerts(`AssentACMDown`, `AssentOperatorDown`)
+	w.alerts(`AssentGuardEnded`, `AssentACMDown`, `AssentOperatorDown`)
 
 	for _, g := range shippedRules(t).Groups {
 		for _, r := range g.Rules {
@@ -227,6 +236,7 @@ func (w *watched) mendThings(node string) {
 var explains = map[model.LabelValue]string{
 	"AssentPolicyRefused":    `seeing/typo\.rego:\d+`,
 	"AssentCollectorFailing": `http +false`,
+	"AssentGuardEnded":       `statefulset/db +policy default no longer decides`,
 	"AssentOperatorDown":     `Name: +assent-operator-`,
 	"AssentACMDown":          `Name: +assent-acm-`,
 	"AssentACMNotAnswering":  `acm\.unavailable`,
@@ -253,6 +263,8 @@ func (w *watched) alerts(want ...string) {
 func (w *watched) explain(name model.LabelValue, a *promv1.Alert) {
 	command := string(a.Annotations["command"])
 	switch {
+	case name == "AssentNotGuarded":
+		require.Equal(w, fmt.Sprintf("kubectl assent why %s -n %s", a.Labels["set"], w.ns), command)
 	case a.Labels["set"] != "":
 		require.Equal(w, fmt.Sprintf("kubectl assent status %s -n %s", a.Labels["set"], w.ns), command)
 	case a.Labels["node"] != "":

@@ -167,7 +167,7 @@ func TestComingFromAStatefulSet(t *testing.T) {
 			err := r.evict(set + "-0")
 			require.ErrorContains(t, err, unansweredText)
 			_, wayOut, _ := strings.Cut(err.Error(), "decide meanwhile: ")
-			r.prints(wayOut, "patched")
+			require.Contains(t, r.outcome(wayOut)(), set+" patched")
 		}
 		wait.NoError(t, "the budget's consent", func() error { return r.evict("db-0") })
 		require.ErrorContains(t, r.evict("db-1"), "disruption budget")
