@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -29,10 +31,11 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 		return err
 	}
 	server := webhook.NewServer(webhook.Options{Host: host, Port: port, TLSOpts: []func(*tls.Config){
-		func(c *tls.Config) { c.GetCertificate = keeper.Certificate },
+		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where stoppable would end shared connections.
+		func(c *tls.Config) { c.GetCertificate, c.NextProtos = keeper.Certificate, []string{"http/1.1"} },
 	}})
 	policies := acm.Policies{Cluster: o.cluster, Connections: acms}
-	admission.Register(server, admission.Options{
+	admission.Register(stoppable{server}, admission.Options{
 		Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
 		ACMs: slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
 	})
@@ -46,6 +49,25 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 		return fmt.Errorf("adding the webhooks: %w", err)
 	}
 	return nil
+}
+
+// callLimit ends a call for which the API server no longer waits. It is above every timeoutSeconds in config/webhook.
+const callLimit = 10 * time.Second
+
+// stoppable is a server that drops no call when it stops, provided that it has left its Service's endpoints.
+type stoppable struct{ webhook.Server }
+
+// Register serves a webhook.
+func (s stoppable) Register(path string, hook http.Handler) {
+	s.Server.Register(path, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// A connection that is kept open stays with this replica whatever the endpoints say, and the API server does not repeat a
+		// call that meets the connection's end.
+		w.Header().Set("Connection", "close")
+		// controller-runtime waits for calls in flight, but cancels their contexts first.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), callLimit)
+		defer cancel()
+		hook.ServeHTTP(w, r.WithContext(ctx))
+	}))
 }
 
 // webhookListener reads --webhook-bind-address.

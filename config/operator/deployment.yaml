@@ -72,6 +72,11 @@ spec:
               containerPort: 8081
             - name: webhook
               containerPort: 9443
+          # The kubelet stops a pod while the Service's endpoints still name it. Until they have moved on, the replica works as ever.
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: 5
           livenessProbe:
             httpGet:
               path: /healthz

@@ -3,6 +3,7 @@ kind: Kustomization
 resources:
   - deployment.yaml
   - network_policy.yaml
+  - pod_disruption_budget.yaml
 images:
   - name: assent/operator
     newTag: dev
