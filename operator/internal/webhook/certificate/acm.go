@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"maps"
 )
 
 // +kubebuilder:rbac:groups="",resources=secrets,resourceNames=assent-acm;assent-ask,verbs=get;update,namespace=assent-system
@@ -33,30 +34,33 @@ func (k *Keeper) keepForACM(ctx context.Context, authority map[string][]byte) er
 	}
 	renew := func(h holder) renewal {
 		return func(have map[string][]byte) (map[string][]byte, error) {
-			return renewFor(h, have, authority, k.Clock.Now(), k.Random)
+			return renewFor(h, have, authority, &k.rotation, k.Clock.Now(), k.Random)
 		}
 	}
-	client := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
-	var have map[string][]byte
-	if own := k.own.Load(); own != nil {
-		have = *own
-	}
-	next, err := renew(holder{name: nameOperator, uses: client})(have)
-	if err != nil {
-		return err
-	}
-	if next != nil {
-		k.own.Store(&next)
-	}
 	// A replica is also a client of the others. Behind a port-forward it is called by its bare name, or as localhost.
-	_, err = k.content(ctx, k.ACM.Secret, renew(holder{
+	ofACM, err := k.content(ctx, k.ACM.Secret, renew(holder{
 		name: nameACM, hosts: append([]string{nameACM, "localhost"}, k.ACM.Hosts...), uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}))
-	if k.ACM.AskSecret == "" {
-		return err
+	client := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+	if k.ACM.AskSecret != "" {
+		_, askErr := k.content(ctx, k.ACM.AskSecret, renew(holder{name: nameAsk, uses: client}))
+		err = errors.Join(err, askErr)
 	}
-	_, askErr := k.content(ctx, k.ACM.AskSecret, renew(holder{name: nameAsk, uses: client}))
-	return errors.Join(err, askErr)
+	own := map[string][]byte{}
+	if have := k.own.Load(); have != nil {
+		own = maps.Clone(*have)
+	}
+	// A new replica learns from the ACM's Secret under which CA the ACM may still serve.
+	own[KeyTrusted] = join(k.Clock.Now(), own[KeyTrusted], ofACM[KeyTrusted])
+	next, ownErr := renew(holder{name: nameOperator, uses: client})(own)
+	if ownErr != nil {
+		return errors.Join(err, ownErr)
+	}
+	if next != nil {
+		own = next
+	}
+	k.own.Store(&own)
+	return err
 }
 
 // ToACM is what the operator shows to the ACM now, and whom it trusts.

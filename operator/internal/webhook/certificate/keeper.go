@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
@@ -28,11 +27,10 @@ const Configuration = "assent-operator-webhook"
 const every = time.Minute
 
 // firstRetry follows a failure, and doubles up to every. kubectl applies the webhook configurations last, so the operator
-// may start before they exist; until they have its CA, the API server skips the webhooks.
+// may start before they exist; until they have its CA, the API server cannot call the webhooks.
 const firstRetry = time.Second
 
 // +kubebuilder:rbac:groups="",resources=secrets,resourceNames=assent-operator-webhook,verbs=get;update,namespace=assent-system
-// +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=mutatingwebhookconfigurations;validatingwebhookconfigurations,resourceNames=assent-operator-webhook,verbs=get;update
 
 // Keeper renews the certificate, serves it and makes the API server trust it, in every replica. Of two that renew at once,
 // one write wins and both use it.
@@ -55,7 +53,8 @@ type Keeper struct {
 
 	serving atomic.Pointer[tls.Certificate]
 	// own is the operator's certificate as a client, in the form of a Secret's content.
-	own atomic.Pointer[map[string][]byte]
+	own      atomic.Pointer[map[string][]byte]
+	rotation rotation
 	// told is the last thing that was logged, so that each is once.
 	told string
 }
@@ -94,34 +93,55 @@ func (k *Keeper) tell(err error) {
 	}
 	if text := err.Error(); text != k.told {
 		k.told = text
-		k.Log.Error(err, "certificates are not kept. Without the webhooks', sets are checked after they are written, and evictions are refused by disruption budgets only. Without the ACM's, steps wait")
+		k.Log.Error(err, "certificates are not kept. Without the webhooks', sets are checked after they are written, and evictions get no answer. Without the ACM's, steps wait")
 	}
 }
 
 // Keep brings Secrets, certificates and configurations up to date once.
 func (k *Keeper) Keep(ctx context.Context) error {
+	for {
+		if err := k.keep(ctx); !apierrors.IsConflict(err) {
+			return err
+		}
+	}
+}
+
+func (k *Keeper) keep(ctx context.Context) error {
+	// The configurations are read before the Secret. Otherwise a CA that another replica adds in between would look outdated.
+	configurations, absent, untrusted := k.readConfigurations(ctx)
 	content, err := k.content(ctx, k.Name, func(have map[string][]byte) (map[string][]byte, error) {
 		return Renew(have, k.Names, k.Clock.Now(), k.Random)
 	})
 	if err != nil {
 		return err
 	}
+	k.rotation.observe(content[KeyTrusted], k.Clock.Now())
+	for _, o := range configurations {
+		untrusted = errors.Join(untrusted, k.trust(ctx, o))
+	}
 	forACM := k.keepForACM(ctx, content)
-	if k.NoWebhooks {
-		return forACM
+	if untrusted == nil && client.IgnoreNotFound(forACM) == nil {
+		k.rotation.published(k.Clock.Now())
+	}
+	return errors.Join(untrusted, errors.Join(absent...), forACM, k.serve(content, untrusted == nil))
+}
+
+// serve switches to the Secret's certificate once the API servers have had time to learn its CA. A replica that has none, or
+// one that is about to expire, only waits until the CA is written.
+func (k *Keeper) serve(content map[string][]byte, written bool) error {
+	old := k.serving.Load()
+	usable := old != nil && k.Clock.Now().Add(phaseLength).Before(old.Leaf.NotAfter)
+	if k.NoWebhooks || k.rotation.phase == announcing && (usable || !written) {
+		return nil
 	}
 	pair, err := Serving(content)
 	if err != nil {
-		return errors.Join(forACM, err)
+		return err
 	}
-	if old := k.serving.Swap(pair); old == nil || !bytes.Equal(old.Certificate[0], pair.Certificate[0]) {
+	if k.serving.Store(pair); old == nil || !bytes.Equal(old.Certificate[0], pair.Certificate[0]) {
 		k.Log.Info("serving webhooks under a new certificate", "names", k.Names, "until", pair.Leaf.NotAfter)
 	}
-	return errors.Join(
-		forACM,
-		k.trust(ctx, &admissionv1.MutatingWebhookConfiguration{}, content[KeyTrusted]),
-		k.trust(ctx, &admissionv1.ValidatingWebhookConfiguration{}, content[KeyTrusted]),
-	)
+	return nil
 }
 
 // renewal gives a Secret's next content, or nil when it stays.
@@ -151,47 +171,6 @@ func (k *Keeper) content(ctx context.Context, name string, renew renewal) (map[s
 			return nil, fmt.Errorf("writing Secret %s/%s: %w", k.Namespace, name, err)
 		}
 	}
-}
-
-// trust writes the authorities into a webhook configuration.
-func (k *Keeper) trust(ctx context.Context, o client.Object, authorities []byte) error {
-	err := k.Live.Get(ctx, types.NamespacedName{Name: k.Name}, o)
-	if apierrors.IsForbidden(err) {
-		return fmt.Errorf("this account has no right to %T %s, as it should be for one namespace: unless it is there, a cluster administrator copies %s of Secret %s/%s into it",
-			o, k.Name, KeyTrusted, k.Namespace, k.Name)
-	}
-	if err != nil {
-		return fmt.Errorf("reading %T %s: %w", o, k.Name, err)
-	}
-	changed := false
-	for _, c := range clientConfigs(o) {
-		if !bytes.Equal(c.CABundle, authorities) {
-			c.CABundle, changed = authorities, true
-		}
-	}
-	if !changed {
-		return nil
-	}
-	// In a conflict the other replica wrote the same, or somebody else something that the next look will see.
-	if err := k.Writer.Update(ctx, o); err != nil && !apierrors.IsConflict(err) {
-		return fmt.Errorf("writing the authority into %T %s: %w", o, k.Name, err)
-	}
-	return nil
-}
-
-func clientConfigs(o client.Object) []*admissionv1.WebhookClientConfig {
-	var all []*admissionv1.WebhookClientConfig
-	switch o := o.(type) {
-	case *admissionv1.MutatingWebhookConfiguration:
-		for i := range o.Webhooks {
-			all = append(all, &o.Webhooks[i].ClientConfig)
-		}
-	case *admissionv1.ValidatingWebhookConfiguration:
-		for i := range o.Webhooks {
-			all = append(all, &o.Webhooks[i].ClientConfig)
-		}
-	}
-	return all
 }
 
 // Certificate is for tls.Config.GetCertificate.

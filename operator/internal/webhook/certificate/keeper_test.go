@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ func TestMain(m *testing.M) { controlplane.Main(m) }
 const home = "assent-system"
 
 // webhooks is how many config/webhook has.
-const webhooks = 5
+const webhooks = 6
 
 // installed is an API server with an empty Secret and configurations without an authority, as they are first applied.
 func installed(t *testing.T) (*controlplane.ControlPlane, client.Client) {
@@ -134,7 +135,11 @@ func TestWhatSomebodyTakesAwayIsBackWithinAMinute(t *testing.T) {
 
 	empty(t, c)
 	at.Step(every)
-	wait.For(t, "the CA to be back", full)
+	wait.For(t, "the CA to be back", func() bool {
+		authority := string(secret(t, c).Data[KeyTrusted])
+		return authority != "" && !slices.ContainsFunc(trusted(t, c), func(bundle string) bool { return !strings.HasPrefix(bundle, authority) })
+	})
+	wait.For(t, "the old CA to go", func() bool { at.Step(every); return full() })
 
 	old, authorities := shown(t, k), trusted(t, c)
 	at.Step(61 * day)

@@ -34,6 +34,8 @@ const (
 	authorityLeast = 365 * 24 * time.Hour
 	servingLife    = 90 * 24 * time.Hour
 	servingLeast   = 30 * 24 * time.Hour
+	// servingDelay is how long a due renewal waits for a new CA to be announced.
+	servingDelay = 24 * time.Hour
 	// skew is how far clocks may differ.
 	skew = time.Hour
 )
@@ -72,7 +74,7 @@ func Renew(have map[string][]byte, names []string, now time.Time, random io.Read
 		}
 		next[KeyTrusted] = encode(trusted...)
 	}
-	if good(have, webhooks, trusted, now) {
+	if good(have, webhooks, trusted, servingLeast, now) {
 		if !fresh {
 			return nil, nil
 		}
@@ -82,9 +84,13 @@ func Renew(have map[string][]byte, names []string, now time.Time, random io.Read
 }
 
 // renewFor is Renew for a holder who must not have the authority's key. Authority is the content that Renew keeps.
-func renewFor(h holder, have, authority map[string][]byte, now time.Time, random io.Reader) (map[string][]byte, error) {
-	next := map[string][]byte{KeyTrusted: authority[KeyTrusted], keyServing: have[keyServing], keyServingKey: have[keyServingKey]}
-	if good(have, h, unexpired(authority[KeyTrusted], now), now) {
+func renewFor(h holder, have, authority map[string][]byte, r *rotation, now time.Time, random io.Reader) (map[string][]byte, error) {
+	next := map[string][]byte{KeyTrusted: r.trusted(have[KeyTrusted], now), keyServing: have[keyServing], keyServingKey: have[keyServingKey]}
+	issuers, least := authority[KeyTrusted], servingLeast
+	if r.phase == announcing {
+		issuers, least = next[KeyTrusted], servingLeast-servingDelay
+	}
+	if good(have, h, unexpired(issuers, now), least, now) {
 		if maps.EqualFunc(have, next, bytes.Equal) {
 			return nil, nil
 		}
@@ -106,10 +112,10 @@ func Serving(content map[string][]byte) (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// good says whether the certificate will do for a while, for all hosts and with one of the authorities.
-func good(have map[string][]byte, h holder, trusted []*x509.Certificate, now time.Time) bool {
+// good says whether the certificate will do for at least that long, for all hosts and with one of the authorities.
+func good(have map[string][]byte, h holder, trusted []*x509.Certificate, least time.Duration, now time.Time) bool {
 	pair, err := Serving(have)
-	if err != nil || pair.Leaf.NotAfter.Sub(now) < servingLeast {
+	if err != nil || pair.Leaf.NotAfter.Sub(now) < least {
 		return false
 	}
 	roots := x509.NewCertPool()

@@ -1,0 +1,75 @@
+package certificate
+
+import (
+	"bytes"
+	"slices"
+	"time"
+)
+
+// phase is how far a change of the CAs has come.
+type phase int
+
+const (
+	// announcing: the new CAs are trusted beside the old ones, and everybody keeps the certificate in use.
+	announcing phase = iota
+	// switching: certificates of the new CAs replace the others. The old CAs stay trusted.
+	switching
+	// settled: only the Secret's CAs are trusted.
+	settled
+)
+
+// phaseLength lets a change reach everybody. Another replica reads the Secret within a minute. A kubelet updates the ACM's
+// files within its syncFrequency, one minute by default, plus the delay of its cache.
+const phaseLength = 5 * time.Minute
+
+// rotation follows the CAs in the Secret. Each replica has its own. A new replica begins with announcing, since it cannot know
+// what the others still serve.
+type rotation struct {
+	// current is the Secret's ca.crt. previous are the CAs that it replaced, while this replica may still serve under them.
+	current, previous []byte
+	phase             phase
+	// since is when the phase's CAs were first written everywhere; zero until then.
+	since time.Time
+}
+
+// observe takes the Secret's CAs, and advances by at most one phase.
+func (r *rotation) observe(authorities []byte, now time.Time) {
+	switch {
+	case !bytes.Equal(authorities, r.current):
+		*r = rotation{current: authorities, previous: join(now, r.current, r.previous)}
+	case r.phase < settled && !r.since.IsZero() && now.Sub(r.since) >= phaseLength:
+		*r = rotation{current: r.current, phase: r.phase + 1}
+	}
+}
+
+// published starts the phase's time, unless it runs.
+func (r *rotation) published(now time.Time) {
+	if r.since.IsZero() {
+		r.since = now
+	}
+}
+
+// trusted gives the CAs for a place that has these so far.
+func (r *rotation) trusted(have []byte, now time.Time) []byte {
+	if r.phase == settled {
+		return r.current
+	}
+	return join(now, r.current, have, r.previous)
+}
+
+// join appends to the first bundle the unexpired certificates of the others that it lacks.
+func join(now time.Time, first []byte, others ...[]byte) []byte {
+	joined, have := slices.Clone(first), unexpired(first, now)
+	for _, other := range others {
+		for _, c := range unexpired(other, now) {
+			if slices.ContainsFunc(have, c.Equal) {
+				continue
+			}
+			if len(joined) > 0 && !bytes.HasSuffix(joined, []byte("\n")) {
+				joined = append(joined, '\n')
+			}
+			joined, have = append(joined, encode(c)...), append(have, c)
+		}
+	}
+	return joined
+}
