@@ -850,18 +850,44 @@ spec:
                       >= 0 : type(self.spec.resources.requests[''storage'']) != int
                       || type(oldSelf.spec.resources.requests[''storage'']) != int
                       || int(self.spec.resources.requests[''storage'']) >= int(oldSelf.spec.resources.requests[''storage'']))'
-                  - message: of spec, only spec.resources.requests.storage can change,
-                      since nothing else of a claim does; write the other fields as
-                      they were, and create a new LiStatefulSet for other volumes
-                    rule: '[dyn(self.spec.?accessModes), dyn(self.spec.?selector),
-                      dyn(self.spec.?storageClassName), dyn(self.spec.?volumeMode),
-                      dyn(self.spec.?volumeName), dyn(self.spec.?volumeAttributesClassName),
-                      dyn(self.spec.?dataSource), dyn(self.spec.?dataSourceRef), dyn(self.spec.?resources.?limits)]
-                      == [dyn(oldSelf.spec.?accessModes), dyn(oldSelf.spec.?selector),
-                      dyn(oldSelf.spec.?storageClassName), dyn(oldSelf.spec.?volumeMode),
-                      dyn(oldSelf.spec.?volumeName), dyn(oldSelf.spec.?volumeAttributesClassName),
-                      dyn(oldSelf.spec.?dataSource), dyn(oldSelf.spec.?dataSourceRef),
-                      dyn(oldSelf.spec.?resources.?limits)]'
+                  - message: 'spec.accessModes: cannot be changed; change only spec.resources.requests.storage
+                      and write the other fields as they were, or create a new LiStatefulSet
+                      for other volumes'
+                    rule: '[dyn(self.spec.?accessModes.orValue([]))] == [dyn(oldSelf.spec.?accessModes.orValue([]))]'
+                  - message: 'spec.volumeMode: cannot be changed; change only spec.resources.requests.storage
+                      and write the other fields as they were, or create a new LiStatefulSet
+                      for other volumes'
+                    rule: '[dyn(self.spec.?volumeMode.orValue(''Filesystem''))] ==
+                      [dyn(oldSelf.spec.?volumeMode.orValue(''Filesystem''))]'
+                  - message: 'spec.volumeName: cannot be changed; change only spec.resources.requests.storage
+                      and write the other fields as they were, or create a new LiStatefulSet
+                      for other volumes'
+                    rule: '[dyn(self.spec.?volumeName.orValue(''''))] == [dyn(oldSelf.spec.?volumeName.orValue(''''))]'
+                  - message: 'spec.volumeAttributesClassName: cannot be changed; change
+                      only spec.resources.requests.storage and write the other fields
+                      as they were, or create a new LiStatefulSet for other volumes'
+                    rule: '[dyn(self.spec.?volumeAttributesClassName.orValue(''''))]
+                      == [dyn(oldSelf.spec.?volumeAttributesClassName.orValue(''''))]'
+                  - message: 'spec.selector: cannot be changed; change only spec.resources.requests.storage
+                      and write the other fields as they were, or create a new LiStatefulSet
+                      for other volumes'
+                    rule: '[dyn(self.spec.?selector)] == [dyn(oldSelf.spec.?selector)]'
+                  - message: 'spec.storageClassName: cannot be changed; change only
+                      spec.resources.requests.storage and write the other fields as
+                      they were, or create a new LiStatefulSet for other volumes'
+                    rule: '[dyn(self.spec.?storageClassName)] == [dyn(oldSelf.spec.?storageClassName)]'
+                  - message: 'spec.dataSource: cannot be changed; change only spec.resources.requests.storage
+                      and write the other fields as they were, or create a new LiStatefulSet
+                      for other volumes'
+                    rule: '[dyn(self.spec.?dataSource)] == [dyn(oldSelf.spec.?dataSource)]'
+                  - message: 'spec.dataSourceRef: cannot be changed; change only spec.resources.requests.storage
+                      and write the other fields as they were, or create a new LiStatefulSet
+                      for other volumes'
+                    rule: '[dyn(self.spec.?dataSourceRef)] == [dyn(oldSelf.spec.?dataSourceRef)]'
+                  - message: 'spec.resources.limits: cannot be changed; change only
+                      spec.resources.requests.storage and write the other fields as
+                      they were, or create a new LiStatefulSet for other volumes'
+                    rule: '[dyn(self.spec.?resources.?limits.orValue({}))] == [dyn(oldSelf.spec.?resources.?limits.orValue({}))]'
                   - message: write name, and any labels and annotations, beside spec
                       and not under metadata
                     rule: self.name != '' && !has(self.metadata)

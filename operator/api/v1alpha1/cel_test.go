@@ -125,7 +125,31 @@ func claimTemplates(storage ...string) []any {
 	return all
 }
 
+// inClaim sets a field in the spec of the base's claim template.
+func inClaim(path string, value any) func(object) {
+	return func(o object) {
+		templates := claimTemplates("1Gi")
+		set("spec."+path, value)(templates[0].(map[string]any))
+		set("spec.volumeClaimTemplates", templates)(o)
+	}
+}
+
+func changedClaim(path string, value any) refusal {
+	return refusal{
+		object: "set", created: true, edit: inClaim(path, value), field: "spec." + path + ": cannot be changed", advice: "write the other fields as they were",
+	}
+}
+
 var refusals = map[string]refusal{
+	"other access modes":                       changedClaim("accessModes", []any{"ReadWriteMany"}),
+	"another volume mode":                      changedClaim("volumeMode", "Block"),
+	"another volume":                           changedClaim("volumeName", "pv-1"),
+	"other volume attributes":                  changedClaim("volumeAttributesClassName", "fast"),
+	"a selector of volumes":                    changedClaim("selector", map[string]any{"matchLabels": map[string]any{"disk": "ssd"}}),
+	"no storage class in place of the default": changedClaim("storageClassName", ""),
+	"a data source":                            changedClaim("dataSource", map[string]any{"kind": "PersistentVolumeClaim", "name": "old"}),
+	"a reference to a data source":             changedClaim("dataSourceRef", map[string]any{"kind": "PersistentVolumeClaim", "name": "old"}),
+	"a limit of storage":                       changedClaim("resources.limits", map[string]any{"storage": "2Gi"}),
 	"a name too long for pods and claims": {
 		object: "set", edit: set("metadata.name", strings.Repeat("a", 53)),
 		field: "metadata.name", advice: "at most 52 characters",
@@ -275,6 +299,10 @@ var accepted = map[string]struct {
 		set("spec.application", o["metadata"].(map[string]any)["name"])(o)
 	}},
 	"the identity's default, written":      {"set", set("spec.identity", "Incarnation")},
+	"the volume mode's default, written":   {"set", inClaim("volumeMode", "Filesystem")},
+	"an empty volume name":                 {"set", inClaim("volumeName", "")},
+	"no volume attributes, written":        {"set", inClaim("volumeAttributesClassName", "")},
+	"empty limits of storage":              {"set", inClaim("resources.limits", map[string]any{})},
 	"another number of pods":               {"set", set("spec.replicas", int64(5))},
 	"a budget in pods":                     {"set", set("spec.maxUnavailable", int64(2))},
 	"a budget in per cent":                 {"set", set("spec.maxUnavailable", "34%")},
