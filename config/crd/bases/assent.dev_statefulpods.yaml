@@ -463,6 +463,14 @@ spec:
                   Parameters of the approval under which the pod starts: annotations without the assent.dev/ prefix. They are for that
                   start alone: once the pod has been ready they are taken off it, and a Pod that replaces it without an approval gets none.
                 type: object
+              replicas:
+                default: 0
+                description: |-
+                  Replicas is how many pods a PodDisruptionBudget expects on account of this one. The set's first pod stands for all, and
+                  the others for none. The listatefulset controller writes it while a PodDisruptionBudget needs it. It scales nothing.
+                format: int32
+                minimum: 0
+                type: integer
               restart:
                 description: Restart id approved.
                 type: string
@@ -656,4 +664,7 @@ spec:
     served: true
     storage: true
     subresources:
+      scale:
+        specReplicasPath: .spec.replicas
+        statusReplicasPath: .status.replicas
       status: {}

@@ -54,6 +54,8 @@ const (
 	AnnotationAbandoned = "assent.dev/abandoned"
 	// AnnotationEcho is written on a Pod of a large application. Once the operator's watch shows it, the watch is known to be current.
 	AnnotationEcho = "assent.dev/echo"
+	// AnnotationReplicas is written on a Pod so that Kubernetes reads the spec.replicas of its StatefulPod again.
+	AnnotationReplicas = "assent.dev/replicas"
 	// AnnotationFromTemplate on a claim records, as JSON, the labels and annotations that it got from an edited template.
 	AnnotationFromTemplate = "assent.dev/from-template"
 	// AnnotationFilling is on a claim of a pod that is to take another's place and has never been available: until then the index's

@@ -22,6 +22,7 @@ const (
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
+// +kubebuilder:subresource:scale:specpath=.spec.replicas,statuspath=.status.replicas
 // +kubebuilder:resource:shortName=spod,categories=assent
 // +kubebuilder:printcolumn:name="Approved",type=string,JSONPath=`.spec.state`
 // +kubebuilder:printcolumn:name="Revision",type=string,JSONPath=`.spec.revision`
@@ -60,6 +61,12 @@ type StatefulPodSpec struct {
 	// Guarded: another controller owns and makes the Pod and its claims. The operator only deletes the Pod, as approved.
 	// +optional
 	Guarded bool `json:"guarded,omitempty"`
+	// Replicas is how many pods a PodDisruptionBudget expects on account of this one. The set's first pod stands for all, and
+	// the others for none. The listatefulset controller writes it while a PodDisruptionBudget needs it. It scales nothing.
+	// +optional
+	// +kubebuilder:default=0
+	// +kubebuilder:validation:Minimum=0
+	Replicas int32 `json:"replicas,omitempty"`
 	// Revision approved.
 	Revision string `json:"revision"`
 	// Restart id approved.

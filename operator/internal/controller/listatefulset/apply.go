@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -19,7 +20,7 @@ const fieldOwner = client.FieldOwner(plan.FieldOwner)
 // destructive says whether a plan may only be carried out if live reads lead to the same.
 func destructive(p plan.Plan) bool {
 	return !p.Adoption.Empty() || len(p.Revisions)+len(p.Unused)+len(p.Services)+len(p.RemoveServices)+len(p.RemoveBudgets)+len(p.Claims) > 0 ||
-		!p.IndexChanges.Empty() || p.Budget != nil
+		!p.IndexChanges.Empty() || p.Budget != nil || !p.Scale.Empty()
 }
 
 // adopt makes the set the owner of what nobody owns, if that is still as it was read.
@@ -60,7 +61,26 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	if err := c.prune(ctx, in.Set, p.Unused); err != nil {
 		return err
 	}
-	return errors.Join(c.applyServices(ctx, p), c.applyBudgets(ctx, p), c.own(ctx, in, p.Claims))
+	return errors.Join(c.applyServices(ctx, p), c.applyBudgets(ctx, p), c.own(ctx, in, p.Claims), c.applyScale(ctx, p.Scale))
+}
+
+func (c *Controller) applyScale(ctx context.Context, s plan.Scale) error {
+	for i := range s.StatefulPods {
+		next := &s.StatefulPods[i]
+		if err := c.deps.Writer.Update(ctx, next); err != nil {
+			return fmt.Errorf("writing spec.replicas of StatefulPod %s: %w", next.Name, err)
+		}
+		c.deps.StatefulPods.Note(next)
+	}
+	if s.Pod == nil {
+		return nil
+	}
+	next := s.Pod.DeepCopy()
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationReplicas, s.Replicas)
+	if err := c.deps.Writer.Patch(ctx, next, client.MergeFrom(s.Pod)); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("annotating Pod %s: %w", next.Name, err)
+	}
+	return nil
 }
 
 func (c *Controller) applyIndexes(ctx context.Context, in plan.Input, s plan.IndexChanges) error {

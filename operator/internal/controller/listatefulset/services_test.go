@@ -130,19 +130,16 @@ func TestClaimsGetAndLoseTheirOwnerWithTheRetention(t *testing.T) {
 	require.Empty(t, owners(v1alpha1.RetentionRetain))
 }
 
-// With the controllers of Kubernetes: which budget refuses evictions of pods whose controller has no scale.
-func TestOnlyABudgetOfMoreThanThereAreRefusesEvictionsQuietly(t *testing.T) {
+// With the controllers of Kubernetes: a PDB that allows nothing is counted, and raises no warning.
+func TestPDBThatAllowsNothing(t *testing.T) {
 	all := controlplane.Options{ControllerManager: true, ControllerManagerArgs: []string{
 		"--controllers=disruption-controller,serviceaccount-controller,root-ca-certificate-publisher-controller", // the last two make it ready
 	}}
-	for name, test := range map[string]struct {
-		spec  func(*policyv1.PodDisruptionBudgetSpec)
-		syncs bool
-	}{
-		"as the set's": {nil, true},
-		"maxUnavailable: 0": {func(s *policyv1.PodDisruptionBudgetSpec) {
+	for name, edit := range map[string]func(*policyv1.PodDisruptionBudgetSpec){
+		"as the set's": nil,
+		"maxUnavailable: 0": func(s *policyv1.PodDisruptionBudgetSpec) {
 			s.MinAvailable, s.MaxUnavailable = nil, ptr.To(intstr.FromInt32(0))
-		}, false},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, all)
@@ -151,8 +148,8 @@ func TestOnlyABudgetOfMoreThanThereAreRefusesEvictionsQuietly(t *testing.T) {
 			b := &policyv1.PodDisruptionBudget{}
 			require.NoError(t, w.Get(t.Context(), keyOf(w.ns, "db-eviction-guard"), b))
 			require.Equal(t, int32(math.MaxInt32), b.Spec.MinAvailable.IntVal)
-			if test.spec != nil {
-				test.spec(&b.Spec)
+			if edit != nil {
+				edit(&b.Spec)
 				require.NoError(t, w.Update(t.Context(), b))
 			}
 			pod := w.run(w.statefulPod(w.set("db"), 0, w.revisions()[0]))
@@ -162,7 +159,7 @@ func TestOnlyABudgetOfMoreThanThereAreRefusesEvictionsQuietly(t *testing.T) {
 				failed := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
 				return synced || failed != nil && failed.Reason == policyv1.SyncFailedReason
 			})
-			require.Equal(t, test.syncs, b.Status.CurrentHealthy == 1)
+			require.EqualValues(t, 1, b.Status.CurrentHealthy)
 			require.Zero(t, b.Status.DisruptionsAllowed)
 			err := w.SubResource("eviction").Create(t.Context(), pod, &policyv1.Eviction{})
 			require.True(t, apierrors.IsTooManyRequests(err), "%v", err)
@@ -176,11 +173,7 @@ func TestOnlyABudgetOfMoreThanThereAreRefusesEvictionsQuietly(t *testing.T) {
 				}
 				return reasons
 			}
-			if test.syncs {
-				require.Empty(t, warnings())
-			} else { // events are written apart from the status
-				wait.For(t, "a warning about the PDB", func() bool { return len(warnings()) > 0 })
-			}
+			require.Empty(t, warnings())
 		})
 	}
 }

@@ -141,7 +141,7 @@ func (w *world) settle() *world {
 // nothing says whether a plan writes nothing but perhaps the set's status.
 func nothing(p Plan) bool {
 	return len(p.Revisions)+len(p.RevisionStatus)+len(p.Unused)+len(p.Claims) == 0 && p.IndexChanges.Empty() &&
-		len(p.Services)+len(p.RemoveServices)+len(p.RemoveBudgets) == 0 && p.Budget == nil
+		len(p.Services)+len(p.RemoveServices)+len(p.RemoveBudgets) == 0 && p.Budget == nil && p.Scale.Empty()
 }
 
 func statefulPod(set string, index int32, revision string) v1alpha1.StatefulPod {

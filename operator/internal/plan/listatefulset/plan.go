@@ -30,7 +30,7 @@ type Input struct {
 	Claims []corev1.PersistentVolumeClaim
 	// Marked are claims, by UID, that were marked in this process so that nobody prunes them. It is only read.
 	Marked map[types.UID]bool
-	// Pods of the set. They may be stale: they feed the status and decide nothing.
+	// Pods of the set. They may be stale: they feed the status, and no Pod is removed on their account.
 	Pods []corev1.Pod
 	// Resting are blocks as an earlier plan on the same Basis left them. The lists have nothing of those.
 	// Such a look is only good for the statuses.
@@ -59,6 +59,8 @@ type Plan struct {
 	RemoveBudgets  []policyv1.PodDisruptionBudget
 	// Claims whose owners, labels or annotations change, as they should be.
 	Claims []corev1.PersistentVolumeClaim
+	// Scale is what a PodDisruptionBudget of the user needs to count the pods.
+	Scale Scale
 	// RevisionStatus has the Revisions whose status changes.
 	RevisionStatus []v1alpha1.Revision
 	// Unused Revisions beyond the history limit, oldest first. Removing one wants a live look first.
@@ -92,7 +94,7 @@ func Make(in Input) Plan {
 	services, budgets := toServices(in, r), toBudgets(in)
 	p.Services, p.RemoveServices = services.apply, services.remove
 	p.Budget, p.RemoveBudgets = budgets.apply, budgets.remove
-	p.Claims = toClaims(in)
+	p.Claims, p.Scale = toClaims(in), toScale(in, s, l)
 	p.RevisionStatus = toRevisionStatus(in, r)
 	p.Unused = unused(in, r)
 	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: budgets.guard, unfit: unfit}
@@ -108,4 +110,12 @@ func newestGeneration(indexes []v1alpha1.PodIndex) int64 {
 		newest = max(newest, indexes[i].Spec.SetGeneration)
 	}
 	return newest
+}
+
+// earlier compares two deadlines. The zero time is never.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }

@@ -74,7 +74,7 @@ func (in Input) awake(indices []int32) []int32 {
 // toResting plans which blocks the next look may leave out. None while the PodIndexes or the claims are to change, or something
 // may be taken over. None of a stopped set, whose claims tell its members, nor beside an override, which may name any Operation.
 func toResting(in Input, f facts, p Plan) map[string]*Block {
-	changes := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.Claims) > 0
+	changes := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.Claims) > 0 || !p.Scale.Empty()
 	found := len(in.Found.Indexes)+len(in.Found.StatefulPods) > 0
 	if int(in.Size()) <= in.WholeUpTo || changes || found || len(stopped(in)) > 0 || in.Set.Annotations[v1alpha1.AnnotationBreakGlass] != "" {
 		return nil

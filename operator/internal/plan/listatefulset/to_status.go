@@ -50,8 +50,8 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 	v := look(in, f)
 	var again time.Time
 	v.late, again = v.overdue()
-	if o := v.override.active(); o != nil && (again.IsZero() || o.Until.Time.Before(again)) {
-		again = o.Until.Time
+	if o := v.override.active(); o != nil {
+		again = earlier(again, o.Until.Time)
 	}
 	old := in.Set.Status
 	s := v1alpha1.LiStatefulSetStatus{

@@ -1,0 +1,67 @@
+//go:build integration
+
+package chain
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
+	"assent.dev/assent/test/wrap"
+)
+
+// disruptionController runs without the garbage collector. That one would discover the API before our CRDs are there, and the
+// controller manager would not know them for 30 s.
+var disruptionController = controlplane.Options{ControllerManager: true, ControllerManagerArgs: []string{
+	"--controllers=disruption-controller,serviceaccount-controller,root-ca-certificate-publisher-controller",
+}}
+
+func TestUsersPDB(t *testing.T) {
+	for name, spec := range map[string]policyv1.PodDisruptionBudgetSpec{
+		"maxUnavailable": {MaxUnavailable: new(intstr.FromInt32(1))},
+		"percentage":     {MinAvailable: new(intstr.FromString("60%"))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, disruptionController)
+			w.accounts()
+			w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
+				s.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone}
+			}))
+			w.rest()
+			spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: "db"}}
+			require.NoError(t, w.Create(t.Context(), &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: "chart"}, Spec: spec}))
+			status := func() string {
+				b := &policyv1.PodDisruptionBudget{}
+				require.True(t, w.get("chart", b))
+				return fmt.Sprintf("%d of %d, %d may go", b.Status.CurrentHealthy, b.Status.ExpectedPods, b.Status.DisruptionsAllowed)
+			}
+			withoutOperator := func(want string) {
+				wait.Value(t, want, status, func(have string) bool { return have == want })
+			}
+			withOperator := func(want string) {
+				w.eventually(want, func() bool { return status() == want })
+				w.rest()
+			}
+			withoutOperator("3 of 0, 0 may go")
+			withOperator("3 of 3, 1 may go")
+
+			w.kill("db-2")
+			withoutOperator("2 of 3, 0 may go")
+			withOperator("3 of 3, 1 may go")
+			w.kill("db-0")
+			withoutOperator("2 of 0, 0 may go")
+			withOperator("3 of 3, 1 may go")
+
+			w.edit("db", func(s *v1alpha1.LiStatefulSetSpec) { s.Replicas, s.ReservedIndices = new(int32(4)), []int32{0} })
+			w.rest()
+			withOperator("4 of 4, 1 may go")
+		})
+	}
+}

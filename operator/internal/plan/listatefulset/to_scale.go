@@ -1,0 +1,85 @@
+package listatefulset
+
+import (
+	"slices"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// Scale lets a PDB with maxUnavailable or a percentage count the set's pods.
+//
+// Kubernetes expects the sum of the scales of the controllers of the Pods that exist (getExpectedScale in its disruption
+// controller). With a scale of 1 for each StatefulPod, a missing Pod would not be missed, and the PDB would let all go one after
+// another. So the first StatefulPod has the set's replicas, and the others 0. While the first Pod is missing, Kubernetes expects
+// no pod, and then allows no eviction (updatePdbStatus).
+type Scale struct {
+	// StatefulPods whose spec.replicas changes. The first one comes first, so that too many are expected in between.
+	StatefulPods []v1alpha1.StatefulPod
+	// Pod is to be annotated with Replicas; nil if none. The disruption controller watches Pods, and not their controllers.
+	Pod      *corev1.Pod
+	Replicas string
+}
+
+// Empty says whether there is nothing to write.
+func (s Scale) Empty() bool { return len(s.StatefulPods) == 0 && s.Pod == nil }
+
+func toScale(in Input, s desired, l layout) Scale {
+	replicas := Replicas(in.Set)
+	needed, behind := false, false
+	for i := range in.Budgets {
+		if b := &in.Budgets[i]; needsScale(b) && (selects(b, in.Pods) || slices.ContainsFunc(in.Resting, selectedBy(b))) {
+			needed, behind = true, behind || b.Status.ExpectedPods < replicas
+		}
+	}
+	if !needed || in.Set.StandsIn() {
+		return Scale{}
+	}
+	out, first := Scale{Replicas: strconv.Itoa(int(replicas))}, firstStatefulPod(in, s, l)
+	write := func(p *v1alpha1.StatefulPod, n int32) {
+		if p.Spec.Replicas != n {
+			next := p.DeepCopy()
+			next.Spec.Replicas = n
+			out.StatefulPods = append(out.StatefulPods, *next)
+		}
+	}
+	if first != nil {
+		write(first, replicas)
+	}
+	for i := range in.StatefulPods {
+		if p := &in.StatefulPods[i]; p != first {
+			write(p, 0)
+		}
+	}
+	if first == nil || !behind && first.Spec.Replicas == replicas {
+		return out
+	}
+	for i := range in.Pods {
+		if pod := &in.Pods[i]; metav1.IsControlledBy(pod, first) && pod.Annotations[v1alpha1.AnnotationReplicas] != out.Replicas {
+			out.Pod = pod
+		}
+	}
+	return out
+}
+
+// needsScale is false only for a minAvailable that is a number (getExpectedPodCount in the disruption controller).
+func needsScale(b *policyv1.PodDisruptionBudget) bool {
+	return b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String
+}
+
+func selectedBy(b *policyv1.PodDisruptionBudget) func(*Block) bool {
+	return func(r *Block) bool { return slices.Contains(r.selectedBy, b.Name) }
+}
+
+// firstStatefulPod is that of the lowest wanted index; nil if there is none, or if its block is idle.
+func firstStatefulPod(in Input, s desired, l layout) *v1alpha1.StatefulPod {
+	if len(l.wanted) == 0 || slices.ContainsFunc(in.Resting, func(b *Block) bool { return len(b.wanted) > 0 && b.wanted[0].First < l.wanted[0] }) {
+		return nil
+	}
+	return s.statefulPods[l.wanted[0]]
+}
