@@ -102,6 +102,10 @@ func TestThereAndBackGivesTheSameStatefulSet(t *testing.T) {
 		"{}", "spec: {serviceName: ''}", "spec: {updateStrategy: {type: OnDelete, rollingUpdate: null}}",
 		"metadata: {annotations: {assent.dev/paused: Rollout}}", "spec: {volumeClaimTemplates: [{metadata: {labels: {app: db}}}]}",
 		"spec: {selector: {matchLabels: null, matchExpressions: [{key: app, operator: Exists}]}}",
+		"spec: {volumeClaimTemplates: [{metadata: {labels: {app: storage}}}]}",
+		"spec: {volumeClaimTemplates: [{metadata: {namespace: shop, finalizers: [example.com/keep]}}]}",
+		"spec: {updateStrategy: {rollingUpdate: null}}", "spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 2}}}",
+		"spec: {template: {spec: {hostname: ignored, subdomain: ignored}}}", "spec: {template: {metadata: {labels: {assent.dev/policy: etcd}}}}",
 	} {
 		first, second := withStatefulSet(), withSet()
 		edit(first.statefulSet, change)
@@ -145,9 +149,10 @@ template: {metadata: {annotations: {assent.dev/kafka-port: "9093"}, labels: {app
 volumeClaimTemplates: [{name: data, labels: {backup: daily, app: db}}]`), &j.Set.Spec)
 	require.Equal(t, map[string]string{"team": "a"}, j.Set.Labels)
 	require.Equal(t, map[string]int32{"data-db-1": 1, "data-db-2": 2, "data-db-5": 5}, j.Claims)
-	for _, want := range []string{"roll back release shop", "The template loses assent.dev/policy", "write minAvailable as a number"} {
+	for _, want := range []string{"roll back release shop", "The template loses assent.dev/policy", "PodDisruptionBudget  stays"} {
 		require.Contains(t, notes, want)
 	}
+	require.NotContains(t, notes, "will allow no eviction")
 }
 
 func TestASetThatNeverWasAStatefulSetKeepsItsVariablesAndHearsWhatItLoses(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -29,6 +30,28 @@ type origin struct {
 	NoService bool `json:"noService,omitempty"`
 	// OnDelete was the update strategy.
 	OnDelete bool `json:"onDelete,omitempty"`
+	// Rolling was the update strategy, if that was of the type RollingUpdate.
+	Rolling *appsv1.StatefulSetUpdateStrategy `json:"rolling,omitempty"`
+	// Claims has of each claim template the labels that the selector overwrote, and metadata such as a namespace.
+	Claims map[string]metav1.ObjectMeta `json:"claims,omitempty"`
+	// Template has the fields that the pod template lost.
+	Template lostOfTemplate `json:"template,omitzero"`
+}
+
+// lostOfTemplate is what a StatefulSet ignores in its pod template, or what the operator reserves. Without it, the first manifest
+// would replace every pod.
+type lostOfTemplate struct {
+	Hostname    string            `json:"hostname,omitempty"`
+	Subdomain   string            `json:"subdomain,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	Annotations map[string]string `json:"annotations,omitempty"`
+}
+
+// lacking copies the entries of all that kept does not have, or has with another value.
+func lacking(all, kept map[string]string) map[string]string {
+	rest := maps.Clone(all)
+	maps.DeleteFunc(rest, func(k, v string) bool { have, found := kept[k]; return found && have == v })
+	return rest
 }
 
 // foreign copies labels or annotations without the operator's.

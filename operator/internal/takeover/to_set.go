@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -62,19 +63,13 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 	if p := s.PersistentVolumeClaimRetentionPolicy; p != nil {
 		set.Spec.Retention = &v1alpha1.Retention{WhenScaled: v1alpha1.RetentionPolicy(p.WhenScaled), WhenDeleted: v1alpha1.RetentionPolicy(p.WhenDeleted)}
 	}
-	from := origin{Selector: s.Selector, ClaimLabels: map[string][]string{}, NoService: s.ServiceName == ""}
-	from.OnDelete = s.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
+	from := toOrigin(s)
 	if from.NoService {
 		set.Spec.ServiceName = old.Name // without one the operator would make a Service, or stall at one that is not headless
 		r.note("There is no serviceName: pods that are made later get the subdomain %s.", old.Name)
 	}
 	// The StatefulSet controller adds the selector's labels to each claim (getPersistentVolumeClaims).
 	for _, c := range s.VolumeClaimTemplates {
-		for _, key := range slices.Sorted(maps.Keys(s.Selector.MatchLabels)) {
-			if _, own := c.Labels[key]; !own {
-				from.ClaimLabels[c.Name] = append(from.ClaimLabels[c.Name], key)
-			}
-		}
 		set.Spec.VolumeClaimTemplates = append(set.Spec.VolumeClaimTemplates, v1alpha1.VolumeClaimTemplate{
 			Name: c.Name, Labels: merged(c.Labels, s.Selector.MatchLabels), Annotations: c.Annotations, Spec: c.Spec,
 		})
@@ -86,6 +81,35 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 	metav1.SetMetaDataAnnotation(&set.ObjectMeta, annotationOrigin, string(text))
 	set.Spec.Template.Raw, err = toTemplate(old, r)
 	return set, err
+}
+
+// toOrigin notes what toSet leaves out or overwrites.
+func toOrigin(s *appsv1.StatefulSetSpec) origin {
+	t := &s.Template
+	from := origin{
+		Selector: s.Selector, ClaimLabels: map[string][]string{}, Claims: map[string]metav1.ObjectMeta{}, NoService: s.ServiceName == "",
+		OnDelete: s.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType,
+		Template: lostOfTemplate{Hostname: t.Spec.Hostname, Subdomain: t.Spec.Subdomain},
+	}
+	if labels, annotations := lacking(t.Labels, foreign(t.Labels)), lacking(t.Annotations, usersAnnotations(t.Annotations)); len(labels)+len(annotations) > 0 {
+		from.Template.Labels, from.Template.Annotations = labels, annotations
+	}
+	if s.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType {
+		from.Rolling = &s.UpdateStrategy
+	}
+	for _, c := range s.VolumeClaimTemplates {
+		for _, key := range slices.Sorted(maps.Keys(s.Selector.MatchLabels)) {
+			if _, own := c.Labels[key]; !own {
+				from.ClaimLabels[c.Name] = append(from.ClaimLabels[c.Name], key)
+			}
+		}
+		rest := c.ObjectMeta
+		rest.Name, rest.Annotations, rest.Labels = "", nil, lacking(c.Labels, merged(c.Labels, s.Selector.MatchLabels))
+		if !equality.Semantic.DeepEqual(rest, metav1.ObjectMeta{}) {
+			from.Claims[c.Name] = rest
+		}
+	}
+	return from
 }
 
 // takeOptions carries over what the guard reads, and the update strategy.
@@ -176,10 +200,6 @@ func keepBudgets(v *view, set *v1alpha1.LiStatefulSet, r *report) {
 		}
 		set.Spec.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone}
 		r.note("%s stays, so the set makes none (spec.eviction.pdb: None). While the operator runs, the policy alone answers evictions.", describe(&b))
-		// The other forms need the scale subresource of a pod's controller (getExpectedPodCount of the disruption controller).
-		if least := b.Spec.MinAvailable; least == nil || least.Type != intstr.Int {
-			r.note("%s will allow no eviction, which stops node autoscalers: write minAvailable as a number into it.", describe(&b))
-		}
 	}
 }
 

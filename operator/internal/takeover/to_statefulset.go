@@ -61,6 +61,9 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *
 	}
 	// Without a partition, a pod that is deleted out of order comes back with the old template (newVersionedStatefulSetPod).
 	next.Spec.UpdateStrategy.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{Partition: new(int32)}
+	if from.Rolling != nil {
+		next.Spec.UpdateStrategy = *from.Rolling
+	}
 	if from.OnDelete && s.Paused == v1alpha1.PausedRollout {
 		s.Paused, next.Spec.UpdateStrategy = "", appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
 		r.note("spec.paused: Rollout becomes the update strategy OnDelete.")
@@ -76,7 +79,7 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *
 	}
 	name, services := map[string]string{labelName: v.name}, ownServices(v)
 	if !selects(from.Selector, t.Labels) {
-		next.Spec.Selector, from.ClaimLabels = &metav1.LabelSelector{MatchLabels: name}, nil
+		next.Spec.Selector, from.ClaimLabels, from.Claims = &metav1.LabelSelector{MatchLabels: name}, nil, nil
 	}
 	if next.Spec.Selector != from.Selector || len(services) > 0 {
 		next.Spec.Template.Labels = merged(t.Labels, name)
@@ -85,12 +88,32 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *
 		r.note("%s stays, and is yours from now on. It selects the pods by their new label %s.", describe(service), labelName)
 	}
 	for _, c := range s.VolumeClaimTemplates {
-		maps.DeleteFunc(c.Labels, func(key, _ string) bool { return slices.Contains(from.ClaimLabels[c.Name], key) })
-		next.Spec.VolumeClaimTemplates = append(next.Spec.VolumeClaimTemplates, corev1.PersistentVolumeClaim{
-			ObjectMeta: metav1.ObjectMeta{Name: c.Name, Labels: c.Labels, Annotations: c.Annotations}, Spec: c.Spec,
-		})
+		next.Spec.VolumeClaimTemplates = append(next.Spec.VolumeClaimTemplates, toClaimTemplate(c, from))
 	}
+	from.Template.restore(&next.Spec.Template)
 	return next
+}
+
+// toClaimTemplate undoes what the take-over did to a claim template. Kubernetes refuses any change of one, so the first manifest
+// applies only if it is exactly as it was.
+func toClaimTemplate(c v1alpha1.VolumeClaimTemplate, from origin) corev1.PersistentVolumeClaim {
+	m := from.Claims[c.Name]
+	maps.DeleteFunc(c.Labels, func(key, _ string) bool { return slices.Contains(from.ClaimLabels[c.Name], key) })
+	m.Name, m.Labels, m.Annotations = c.Name, overlaid(c.Labels, m.Labels), c.Annotations
+	return corev1.PersistentVolumeClaim{ObjectMeta: m, Spec: c.Spec}
+}
+
+func (l lostOfTemplate) restore(t *corev1.PodTemplateSpec) {
+	t.Spec.Hostname, t.Spec.Subdomain = cmp.Or(t.Spec.Hostname, l.Hostname), cmp.Or(t.Spec.Subdomain, l.Subdomain)
+	t.Labels, t.Annotations = overlaid(t.Labels, l.Labels), overlaid(t.Annotations, l.Annotations)
+}
+
+// overlaid is merged, but leaves a nil map nil if there is nothing to add.
+func overlaid(under, over map[string]string) map[string]string {
+	if len(over) == 0 {
+		return under
+	}
+	return merged(under, over)
 }
 
 func lowestIndex(v *view) int32 {
