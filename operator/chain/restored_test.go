@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -17,13 +16,6 @@ import (
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
-
-func withVolumes(s *v1alpha1.LiStatefulSetSpec) {
-	s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data", Spec: corev1.PersistentVolumeClaimSpec{
-		AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
-		Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}},
-	}}}
-}
 
 // backup is what a tool saves of a namespace's sets: every object without what only its API server knows, and mostly without owners.
 func (w *world) backup(owners bool) []client.Object {
@@ -179,4 +171,57 @@ func TestA01APodWaitsForItsClaimRatherThanBeginWithAnEmptyOne(t *testing.T) {
 	require.Equal(t, []string{"db-0=app:3", "db-1=app:3", "db-2=app:3"}, into.images())
 	require.Equal(t, late.UID, into.claims()["data-db-1"])
 	require.False(t, apierrors.IsNotFound(w.Get(t.Context(), client.ObjectKeyFromObject(late), late)))
+}
+
+func TestRestoredPods(t *testing.T) {
+	type spec = v1alpha1.LiStatefulSetSpec
+	unchanged := func(*spec) {}
+	for name, c := range map[string]struct {
+		// edits come before the backup.
+		edits []func(*spec)
+		// ownKinds: the backup has Revisions, PodIndexes and StatefulPods.
+		ownKinds bool
+	}{
+		"only the set and its PVCs": {edits: []func(*spec){unchanged}},
+		"a restart that the set no longer names": {edits: []func(*spec){
+			func(s *spec) { s.Restart = &v1alpha1.Restart{ID: "monday", Indices: []int32{1}} }, func(s *spec) { s.Restart = nil },
+		}},
+		"a set whose restores need an approval": {ownKinds: true, edits: []func(*spec){
+			func(s *spec) { s.Restore, s.Template = v1alpha1.RestoreRequireApproval, wrap.Template("app:2") },
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, kubernetesControllers)
+			w.accounts()
+			w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2).Edit(withVolumes))
+			for _, edit := range c.edits {
+				w.rest()
+				w.edit("db", edit)
+			}
+			w.rest()
+			var saved []client.Object
+			for _, o := range w.backup(false) {
+				switch o.(type) {
+				case *v1alpha1.LiStatefulSet, *corev1.PersistentVolumeClaim:
+					saved = append(saved, o)
+				default:
+					if c.ownKinds {
+						saved = append(saved, o)
+					}
+				}
+			}
+			for _, name := range w.podNames() {
+				pod := w.pod(name)
+				saved = append(saved, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: pod.Labels, Annotations: pod.Annotations}, Spec: pod.Spec})
+			}
+			into := w.restore(saved, nothingElse)
+			pods, claims := into.uids(), into.claims()
+			into.rest()
+			status := into.status("db")
+			require.Equal(t, "Stable", status.Summary.State, into.describe())
+			require.EqualValues(t, 2, status.AvailableReplicas)
+			require.Equal(t, pods, into.uids(), "no pod restarts")
+			require.Equal(t, claims, into.claims())
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -78,6 +79,19 @@ func asRestored(set *v1alpha1.LiStatefulSet, p *v1alpha1.StatefulPod) *v1alpha1.
 		next.Spec.State = v1alpha1.Stopped
 	}
 	return next
+}
+
+// restoredRestarts gives the restart ids of the Pods without an owner, by index.
+func restoredRestarts(pods []corev1.Pod) map[int32]string {
+	ids := map[int32]string{}
+	for i := range pods {
+		if pod := &pods[i]; ownerless(pod) {
+			if index, ok := v1alpha1.IndexOf(pod.Labels); ok {
+				ids[index] = pod.Labels[v1alpha1.LabelRestart]
+			}
+		}
+	}
+	return ids
 }
 
 func ownerless(o metav1.Object) bool {

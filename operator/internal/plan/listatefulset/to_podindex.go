@@ -27,6 +27,8 @@ type desired struct {
 	before map[int32]v1alpha1.StagedIndex
 	// statefulPods has the newest StatefulPod of each index.
 	statefulPods map[int32]*v1alpha1.StatefulPod
+	// restored has the restart ids of Pods without an owner. Such a Pod is only adopted with the id that it has.
+	restored map[int32]string
 }
 
 func readDesired(in Input) desired {
@@ -34,6 +36,7 @@ func readDesired(in Input) desired {
 		blocks:       make(map[int32]*v1alpha1.PodIndex, len(in.Indexes)),
 		before:       make(map[int32]v1alpha1.StagedIndex, v1alpha1.BlockSize*len(in.Indexes)),
 		statefulPods: statefulpod.Newest(in.StatefulPods),
+		restored:     restoredRestarts(in.Pods),
 	}
 	for i := range in.Indexes {
 		x := &in.Indexes[i]
@@ -142,13 +145,16 @@ func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedInde
 // now, so that it is not restarted for it.
 func restartOf(i int32, s desired, l layout) string {
 	old, pod := s.before[i], s.statefulPods[i]
+	id := old.Restart
 	switch {
 	case l.restart != "" && (len(l.restarted) == 0 || l.restarted[i]):
-		return l.restart
+		id = l.restart
 	case old.Presence != v1alpha1.Present && pod != nil:
-		return pod.Spec.Restart // back before it was gone
+		id = pod.Spec.Restart // back before it was gone
+	case old.Presence != v1alpha1.Present:
+		id = s.restored[i]
 	}
-	return old.Restart
+	return id
 }
 
 func newPodIndex(set *v1alpha1.LiStatefulSet, block int32, indices []v1alpha1.StagedIndex) v1alpha1.PodIndex {

@@ -157,7 +157,7 @@ func step(in Input, p *Plan) {
 			wake(p, nodeRetry) // it waits for its node, and another one may join that will do
 		}
 	case running && adoptable(in):
-		p.Verb, p.Pod = AdoptPod, adopted(in)
+		adopt(in, p)
 	case len(in.StatefulPod.OwnerReferences) == 0 && len(in.Pod.OwnerReferences) == 0:
 		// A take-over or a restore is under way. Nobody must be advised to delete this Pod.
 		wake(p, waitRetry)

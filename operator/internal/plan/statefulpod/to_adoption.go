@@ -11,7 +11,10 @@ import (
 // made from what is approved, under its hostname and on its claims. Nothing is taken away by that.
 func adoptable(in Input) bool {
 	s, pod := in.StatefulPod, in.Pod
-	if len(pod.OwnerReferences) > 0 || pod.DeletionTimestamp != nil || inHand(s) != nil || awaitsApproval(s) {
+	if len(pod.OwnerReferences) > 0 || pod.DeletionTimestamp != nil {
+		return false
+	}
+	if g := inHand(s); g != nil && g.Stage != v1alpha1.StageAdd {
 		return false
 	}
 	index, incarnation, ok := v1alpha1.IdentityOf(pod.Labels)
@@ -20,6 +23,14 @@ func adoptable(in Input) bool {
 		same = same && uses(pod, claim)
 	}
 	return same && AtApproved(s, pod) && goesBy(s, pod)
+}
+
+// adopt starts nothing, so spec.restore has no say. An add stage needs its approval all the same: a StatefulPod whose grant is
+// not acted on may be deleted, and its Pod would go with it.
+func adopt(in Input, p *Plan) {
+	if awaitsApproval(in.StatefulPod) || permitted(in, p) {
+		p.Verb, p.Pod = AdoptPod, adopted(in)
+	}
 }
 
 // adopted is the Pod with the StatefulPod as its owner.

@@ -9,19 +9,24 @@ import (
 	"assent.dev/assent/operator/internal/plan/approval"
 )
 
-// create makes a missing Pod. The first Pod of an add stage needs the approval in hand, and so does every one that got lost
-// of a set that wants it so; else a Pod that should run is put back without asking anybody.
-func create(in Input, p *Plan) {
+// permitted says whether the StatefulPod may get a Pod. The first Pod of an add stage needs the approval in hand, and so does
+// every one that got lost of a set that wants it so; else a Pod that should run is put back without asking anybody.
+func permitted(in Input, p *Plan) bool {
 	g := inHand(in.StatefulPod)
-	switch {
-	case g != nil && g.Stage == v1alpha1.StageAdd && !made(in):
-		if !usable(in) {
-			p.CreateClaims, p.Wait = nil, ""
-			return
-		}
-		p.Decision = g.Decision
-	case awaitsApproval(in.StatefulPod):
+	first := g != nil && g.Stage == v1alpha1.StageAdd && !made(in)
+	if first && !usable(in) || awaitsApproval(in.StatefulPod) {
 		p.CreateClaims, p.Wait = nil, ""
+		return false
+	}
+	if first {
+		p.Decision = g.Decision
+	}
+	return true
+}
+
+// create makes a missing Pod.
+func create(in Input, p *Plan) {
+	if !permitted(in, p) {
 		return
 	}
 	if p.Wait == "" {
@@ -38,7 +43,7 @@ func create(in Input, p *Plan) {
 		return
 	}
 	p.Verb, p.Pod, p.Unknown = CreatePod, pod, fields
-	p.Restores = p.Decision == "" && !Removing(g)
+	p.Restores = p.Decision == "" && !Removing(inHand(in.StatefulPod))
 }
 
 // made says whether the first Pod of an open add stage has existed: it is recorded, or this leadership term remembers
