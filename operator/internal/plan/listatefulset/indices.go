@@ -23,6 +23,8 @@ type layout struct {
 	// restart is the id asked for, of those in restarted; of all when that is empty.
 	restart   string
 	restarted map[int32]bool
+	// remounts has the indices whose volumes wait for a restart.
+	remounts remounts
 	// guards is nil unless the set is a stand-in.
 	guards *v1alpha1.Guards
 }
@@ -41,7 +43,7 @@ func toLayout(in Input, s desired) layout {
 	l := layout{wanted: wantedIndices(in.Set, cmp.Or(s.top(in.Resting), stoppedTop(in.Set)))}
 	l.canary = toCanaries(in.Set, l.wanted, s.before)
 	l.wanted = in.awake(l.wanted)
-	l.leaving = leaving(in, s, l.wanted)
+	l.leaving, l.remounts = leaving(in, s, l.wanted), toRemounts(in, s)
 	if r := in.Set.Spec.Restart; r != nil {
 		l.restart, l.restarted = r.ID, indexSet(r.Indices)
 	}

@@ -145,16 +145,19 @@ func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedInde
 // now, so that it is not restarted for it.
 func restartOf(i int32, s desired, l layout) string {
 	old, pod := s.before[i], s.statefulPods[i]
-	id := old.Restart
+	id, asked := old.Restart, ""
 	switch {
 	case l.restart != "" && (len(l.restarted) == 0 || l.restarted[i]):
-		id = l.restart
+		id, asked = l.restart, l.restart
 	case old.Presence != v1alpha1.Present && pod != nil:
 		id = pod.Spec.Restart // back before it was gone
 	case old.Presence != v1alpha1.Present:
 		id = s.restored[i]
 	}
-	return id
+	if pod == nil {
+		return id
+	}
+	return l.remounts.restart(pod, id, asked)
 }
 
 func newPodIndex(set *v1alpha1.LiStatefulSet, block int32, indices []v1alpha1.StagedIndex) v1alpha1.PodIndex {

@@ -75,7 +75,7 @@ func TestOP30_AClaimThatGrowsSaysWhatItWaitsFor(t *testing.T) {
 		"the provider fails": {[]func(*corev1.PersistentVolumeClaim){sized("20Gi", "10Gi"), with(corev1.PersistentVolumeClaimControllerResizeError, "no space")},
 			"claim data-db-0 has 10Gi of 20Gi: ControllerResizeError: no space", 0},
 		"the file system waits": {[]func(*corev1.PersistentVolumeClaim){sized("20Gi", "10Gi"), with(corev1.PersistentVolumeClaimFileSystemResizePending, "x")},
-			"claim data-db-0 has 10Gi of 20Gi: the file system grows when the volume is mounted next; if that does not happen by itself, restart the pod (spec.restart)", 0},
+			"claim data-db-0 has 10Gi of 20Gi: the file system grows when the volume is mounted next; if that does not happen by itself, the pod restarts with an approval", 0},
 	} {
 		p := Make(statefulPod().wants("data", "20Gi").claim("data-db-0", c.change...).pod("u1", "r1").Input)
 		require.Len(t, p.GrowClaims, c.grows, name)

@@ -178,7 +178,7 @@ func resizing(claim *corev1.PersistentVolumeClaim) string {
 		}
 		switch c.Type {
 		case corev1.PersistentVolumeClaimFileSystemResizePending:
-			return "the file system grows when the volume is mounted next; if that does not happen by itself, restart the pod (spec.restart)"
+			return "the file system grows when the volume is mounted next; if that does not happen by itself, the pod restarts with an approval"
 		case corev1.PersistentVolumeClaimControllerResizeError, corev1.PersistentVolumeClaimNodeResizeError, corev1.PersistentVolumeClaimResizing:
 			told = reasonText(string(c.Type), c.Message)
 		}
