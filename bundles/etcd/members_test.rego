@@ -481,3 +481,8 @@ test_addresses_follow_the_template if {
 	moved := ask(3, {"operation": {"type": "swap", "pod": "etcd-2-i1", "counterpart": "etcd-2"}, "options": object.union(options, own)})
 	need(moved).parameters.peer_url == "https://etcd-2-i1/etcd/default/2/3/1"
 }
+
+test_the_agent_is_asked_to_remove_a_voter_that_is_down if {
+	down := {"pods": {"etcd-2": {"ready": false}}, "members": {"etcd-2": {"healthy": false, "caught_up": false}}}
+	testing.expect(ask(3, object.union(leave("etcd-2"), down)), "defer", {"etcd.still_registered"})
+}

@@ -65,6 +65,22 @@ defer contains r if {
 }
 
 # METADATA
+# title: A member that is down gets time to return before it is scaled in
+# description: It may only be restarting, and would count as a voter that is down for ever.
+# custom:
+#   codes: [etcd.absent_voter]
+# related_resources:
+#   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
+defer contains r if {
+	data.acm.checks.quorum.absent_voter_leaves
+	not asked("member.remove")
+	r := {
+		"code": "etcd.absent_voter",
+		"message": sprintf("%s is down and still registered; it gets time to return, unless you remove it: etcdctl member remove ID", [input.operation.pod]),
+	}
+}
+
+# METADATA
 # title: Go
 # description: Every check has answered and none objects.
 approve if acm.clear

@@ -234,9 +234,9 @@ test_op_14_three_to_two_is_denied_while_a_member_is_down if {
 	d.retry_after == 30
 }
 
-test_op_14_the_member_that_is_down_may_be_scaled_in if testing.expect(
+test_op_14_the_member_that_is_down_costs_no_quorum_and_waits_for_its_removal if testing.expect(
 	on(data.apps.etcd_test.follower_down, scale_in("etcd-2")),
-	"approve", set(),
+	"defer", {"etcd.absent_voter"},
 )
 
 test_op_14_five_to_one_stops_at_the_majority_of_five if {
@@ -330,4 +330,14 @@ test_a_removed_member_comes_back_only_where_an_agent_puts_its_data_aside if {
 	testing.expect(ask(back), "deny", {"old_claims.outdated"})
 	with_agent := {"pods": {name: {"groups": {"agent": "etcd"}} | some name in names}}
 	not "old_claims.outdated" in ask(object.union(back, with_agent)).codes
+}
+
+test_a_voter_that_is_down_is_scaled_in_once_it_is_removed if {
+	down := {
+		"operation": {"type": "scale-in", "pod": "etcd-2"},
+		"pods": {"etcd-2": {"ready": false, "available": false}},
+		"members": {"etcd-2": {"healthy": false, "caught_up": false}},
+	}
+	testing.expect(ask(down), "defer", {"etcd.absent_voter"})
+	testing.expect(ask(object.union(down, {"members": {"etcd-2": {"voter": false}}})), "approve", set())
 }

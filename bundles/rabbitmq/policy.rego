@@ -161,6 +161,21 @@ defer contains r if {
 }
 
 # METADATA
+# title: A member that is down gets time to return before it is scaled in
+# description: It may only be restarting, and would count as a voter that is down for ever.
+# custom:
+#   codes: [rabbitmq.absent_voter]
+# related_resources:
+#   - ref: https://www.rabbitmq.com/docs/clustering#removing-nodes
+defer contains r if {
+	data.acm.checks.quorum.absent_voter_leaves
+	r := {
+		"code": "rabbitmq.absent_voter",
+		"message": sprintf("%s is down and still registered; it gets time to return, unless you remove it: rabbitmqctl forget_cluster_node NODE", [input.operation.pod]),
+	}
+}
+
+# METADATA
 # title: Go
 # description: Every check has answered and none objects.
 approve if acm.clear

@@ -177,3 +177,14 @@ test_a_node_that_was_forgotten_does_not_come_back_with_its_old_data if {
 	only_stopped := {"members": {"rabbit@mq-3.mq.default": {"healthy": false, "caught_up": true}}}
 	testing.expect(ask(object.union(back, only_stopped)), "approve", set())
 }
+
+test_a_voter_that_is_down_is_scaled_in_once_it_is_removed if {
+	down := {
+		"operation": {"type": "scale-in", "pod": "mq-2"},
+		"pods": {"mq-2": {"ready": false, "available": false}},
+		"members": {"mq-2": {"healthy": false, "caught_up": false}},
+		"shards": {"//orders": {"replicas": ["mq-0", "mq-1"]}},
+	}
+	testing.expect(ask(down), "defer", {"rabbitmq.absent_voter"})
+	testing.expect(ask(object.union(down, {"members": {"mq-2": {"voter": false}}})), "approve", set())
+}

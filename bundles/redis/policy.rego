@@ -98,6 +98,21 @@ moves_first if input.operation.pod in data.facts.raw.redis.volatile
 moves_first if input.operation.type == "swap"
 
 # METADATA
+# title: A member that is down gets time to return before it is scaled in
+# description: It may only be restarting, and would count as a voter that is down for ever.
+# custom:
+#   codes: [redis.absent_voter]
+# related_resources:
+#   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
+defer contains r if {
+	data.acm.checks.quorum.absent_voter_leaves
+	r := {
+		"code": "redis.absent_voter",
+		"message": sprintf("%s is down and still registered; it gets time to return, unless you remove it: SENTINEL RESET redis on each Sentinel", [input.operation.pod]),
+	}
+}
+
+# METADATA
 # title: Go
 # description: Every check has answered and none objects.
 approve if acm.clear

@@ -232,3 +232,13 @@ test_an_old_server_comes_back_only_where_an_agent_asks_whom_to_follow if {
 	testing.expect(on(well, back), "deny", {"old_claims.outdated"})
 	testing.expect(on(well, object.union(back, with_agent)), "approve", set())
 }
+
+test_a_voter_that_is_down_is_scaled_in_once_it_is_removed if {
+	down := {
+		"operation": {"type": "scale-in", "pod": "redis-2"},
+		"pods": {"redis-2": {"ready": false, "available": false}},
+		"members": {"redis-2": {"healthy": false, "caught_up": false}},
+	}
+	testing.expect(on(well, down), "defer", {"redis.absent_voter"})
+	testing.expect(on(well, object.union(down, {"members": {"redis-2": {"voter": false}}})), "approve", set())
+}

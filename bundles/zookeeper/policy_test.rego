@@ -128,3 +128,13 @@ test_a_server_that_was_removed_does_not_come_back_with_its_old_configuration if 
 	never_left := {"members": {"server-4": {"healthy": false, "caught_up": true}}}
 	testing.expect(ask(object.union(back, never_left)), "approve", set())
 }
+
+test_a_voter_that_is_down_is_scaled_in_once_it_is_removed if {
+	down := {
+		"operation": {"type": "scale-in", "pod": "zk-2"},
+		"pods": {"zk-2": {"ready": false, "available": false}},
+		"members": {"zk-2": {"healthy": false, "caught_up": false}},
+	}
+	testing.expect(ask(down), "defer", {"zookeeper.absent_voter"})
+	testing.expect(ask(object.union(down, {"members": {"zk-2": {"voter": false}}})), "approve", set())
+}

@@ -33,6 +33,11 @@ options := {
 		"default": 60,
 		"description": "how long a member must have been down before it may be replaced while the majority is lost",
 	},
+	"absent_seconds": {
+		"type": "seconds",
+		"default": 600,
+		"description": "how long the scale-in of a voter that is down waits for its return or removal, in bundles that ask for that",
+	},
 }
 
 # METADATA
@@ -110,6 +115,35 @@ shrinks_below_majority if {
 	q.up_after < q.up
 	q.voters > 1
 	q.up_after < q.needed
+}
+
+# METADATA
+# title: A voter that is down is scaled in
+# description: >
+#   For bundles whose members stay registered until somebody removes them. Such a member can neither leave by itself
+#   nor be taken out by its agent. One that does not return in absent_seconds is taken for dead, or its scale-in would
+#   never end. A stop of the whole application removes nobody.
+absent_voter_leaves if {
+	input.operation.type == "scale-in"
+	input.operation.leaves == true
+	pod.dead
+	not input.application.bootstrapping == true
+	not data.acm.checks.stop.whole
+	may_vote
+	since := max([input.operation.waiting_since, object.get(input.target, "since", 0)])
+	input.now < since + object.get(input.options.quorum, "absent_seconds", 600)
+}
+
+# METADATA
+# title: The pod's member may be a voter
+# description: A collector lists the member of a missing pod under the name that the application has for it.
+may_vote if input.target.member.voter == true
+
+may_vote if {
+	not input.target.member.voter == false
+	some name, member in data.facts.members
+	member.voter == true
+	not data.facts.pods[name]
 }
 
 # METADATA

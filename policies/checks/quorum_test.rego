@@ -402,3 +402,45 @@ test_po_06_an_effect_that_is_not_said_is_unknown if {
 	some r in quorum.defer with input as object.remove(w.input, {"target"})
 	r.code == "quorum.unknown"
 }
+
+absent(spec) if {
+	w := testing.world(of(three, object.union({"operation": {"type": "scale-in"}}, spec)))
+	quorum.absent_voter_leaves with input as w.input with data.facts as w.facts
+}
+
+restarting := {"pods": {"db-1": dead}, "members": {"db-1": sick}}
+
+test_a_voter_that_is_down_leaves if {
+	absent(restarting)
+	not absent({"pods": {"db-1": dead}})
+	not absent({"members": {"db-1": sick}})
+	not absent(object.union(restarting, {"members": {"db-1": {"voter": false}}}))
+	not absent(object.union(restarting, {"operation": {"type": "swap", "stage": "remove"}}))
+	not absent(object.union(restarting, {"operation": {"stage": "release"}}))
+}
+
+# The scale-in was first asked, and the pod went down, that many seconds ago.
+ago(asked, down) := object.union(restarting, {"operation": {"waiting_since": testing.now - asked}, "pods": {"db-1": {"since": testing.now - down}}})
+
+test_a_voter_that_does_not_return_is_given_up if {
+	absent(ago(599, 9000))
+	absent(ago(9000, 599))
+	not absent(ago(600, 600))
+	absent(object.union(ago(600, 600), {"options": {"quorum": {"absent_seconds": 601}}}))
+}
+
+test_a_first_start_and_a_stop_leave_no_voter_behind if {
+	w := testing.world(of(three, object.union(restarting, {"operation": {"type": "scale-in"}})))
+	not quorum.absent_voter_leaves with input as object.union(w.input, {"application": {"bootstrapping": true}}) with data.facts as w.facts
+	not quorum.absent_voter_leaves with input as w.input with data.facts as w.facts with data.acm.checks.stop.whole as true
+}
+
+# The member of db-3 is not listed under its pod's name.
+unlisted(members) := {"operation": {"pod": "db-3"}, "pods": {"db-3": dead}, "members": members}
+
+test_a_voter_without_a_pod_may_be_the_one_that_leaves if {
+	absent(unlisted({"server-4": object.union(sick, {"voter": true})}))
+	not absent(unlisted({}))
+	not absent(unlisted({"server-4": object.union(sick, {"voter": false})}))
+	not absent(unlisted({"server-4": object.union(sick, {"voter": true}), "db-3": object.union(sick, {"voter": false})}))
+}
