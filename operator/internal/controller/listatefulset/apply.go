@@ -76,7 +76,7 @@ func (c *Controller) applyScale(ctx context.Context, s plan.Scale) error {
 		return nil
 	}
 	next := s.Pod.DeepCopy()
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationReplicas, s.Replicas)
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationReplicas, s.Mark)
 	if err := c.deps.Writer.Patch(ctx, next, client.MergeFrom(s.Pod)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("annotating Pod %s: %w", next.Name, err)
 	}

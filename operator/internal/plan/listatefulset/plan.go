@@ -99,7 +99,7 @@ func Make(in Input) Plan {
 	p.Unused = unused(in, r)
 	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: budgets.guard, unfit: unfit}
 	p.Status, p.LookAgain = toStatus(in, f)
-	p.LookAgain = earlier(p.LookAgain, l.remounts.next)
+	p.LookAgain = earlier(p.LookAgain, earlier(l.remounts.next, p.Scale.next))
 	p.Resting = toResting(in, f, p)
 	p.StatusUrgent = urgent(in.Set.Status, p.Status)
 	return p

@@ -2,11 +2,14 @@ package listatefulset
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 func TestScale(t *testing.T) {
@@ -24,6 +27,18 @@ func TestScale(t *testing.T) {
 		require.EqualValues(t, 3, s.StatefulPods[0].Spec.Replicas)
 		require.NotNil(t, s.Pod)
 		require.Equal(t, "db-0", s.Pod.Name)
+	})
+	t.Run("a PDB that does not count a new set is reminded for two minutes", func(t *testing.T) {
+		w := set("db", 3, "app:1").settle()
+		w.StatefulPods[0].CreationTimestamp, w.StatefulPods[0].Spec.Replicas = metav1.NewTime(noon), 3
+		w.Budgets = append(w.Budgets, policyv1.PodDisruptionBudget{Spec: policyv1.PodDisruptionBudgetSpec{MaxUnavailable: &one, Selector: &metav1.LabelSelector{}}})
+		for p := Make(w.Input); !p.LookAgain.IsZero(); p = Make(w.Input) {
+			require.NotNil(t, p.Scale.Pod)
+			w.Pods[0].Annotations = map[string]string{v1alpha1.AnnotationReplicas: p.Scale.Mark}
+			require.True(t, Make(w.Input).Scale.Empty())
+			w.Now = p.LookAgain
+		}
+		require.Equal(t, noon.Add(2*time.Minute), w.Now)
 	})
 	t.Run("other PDBs cost no write", func(t *testing.T) {
 		require.True(t, plan(policyv1.PodDisruptionBudgetSpec{MinAvailable: &one}, "db").Empty())

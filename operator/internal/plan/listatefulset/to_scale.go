@@ -3,9 +3,11 @@ package listatefulset
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -21,10 +23,19 @@ import (
 type Scale struct {
 	// StatefulPods whose spec.replicas changes. The first one comes first, so that too many are expected in between.
 	StatefulPods []v1alpha1.StatefulPod
-	// Pod is to be annotated with Replicas; nil if none. The disruption controller watches Pods, and not their controllers.
-	Pod      *corev1.Pod
-	Replicas string
+	// Pod is to be annotated with Mark; nil if none. The disruption controller watches Pods, and not their controllers.
+	Pod  *corev1.Pod
+	Mark string
+	// next is when to mark the Pod again; zero for never.
+	next time.Time
 }
+
+// The controller manager discovers a new CRD within 30 s. It does not try a PDB again by itself, so the Pod of a new
+// StatefulPod is marked every markEvery for markFor, until the PDB counts.
+const (
+	markEvery = 10 * time.Second
+	markFor   = 2 * time.Minute
+)
 
 // Empty says whether there is nothing to write.
 func (s Scale) Empty() bool { return len(s.StatefulPods) == 0 && s.Pod == nil }
@@ -34,13 +45,14 @@ func toScale(in Input, s desired, l layout) Scale {
 	needed, behind := false, false
 	for i := range in.Budgets {
 		if b := &in.Budgets[i]; needsScale(b) && (selects(b, in.Pods) || slices.ContainsFunc(in.Resting, selectedBy(b))) {
-			needed, behind = true, behind || b.Status.ExpectedPods < replicas
+			allowed := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
+			needed, behind = true, behind || b.Status.ExpectedPods < replicas || allowed != nil && allowed.Reason == policyv1.SyncFailedReason
 		}
 	}
 	if !needed || in.Set.StandsIn() {
 		return Scale{}
 	}
-	out, first := Scale{Replicas: strconv.Itoa(int(replicas))}, firstStatefulPod(in, s, l)
+	out, first := Scale{}, firstStatefulPod(in, s, l)
 	write := func(p *v1alpha1.StatefulPod, n int32) {
 		if p.Spec.Replicas != n {
 			next := p.DeepCopy()
@@ -56,15 +68,22 @@ func toScale(in Input, s desired, l layout) Scale {
 			write(p, 0)
 		}
 	}
-	if first == nil || !behind && first.Spec.Replicas == replicas {
-		return out
-	}
-	for i := range in.Pods {
-		if pod := &in.Pods[i]; metav1.IsControlledBy(pod, first) && pod.Annotations[v1alpha1.AnnotationReplicas] != out.Replicas {
-			out.Pod = pod
-		}
+	if first != nil && (behind || first.Spec.Replicas != replicas) {
+		out.mark(in, first)
 	}
 	return out
+}
+
+func (s *Scale) mark(in Input, first *v1alpha1.StatefulPod) {
+	s.Mark = strconv.Itoa(int(Replicas(in.Set)))
+	if age := in.Now.Sub(first.CreationTimestamp.Time); age < markFor {
+		s.Mark, s.next = s.Mark+" after "+age.Truncate(markEvery).String(), in.Now.Add(markEvery)
+	}
+	for i := range in.Pods {
+		if pod := &in.Pods[i]; metav1.IsControlledBy(pod, first) && pod.Annotations[v1alpha1.AnnotationReplicas] != s.Mark {
+			s.Pod = pod
+		}
+	}
 }
 
 // needsScale is false only for a minAvailable that is a number (getExpectedPodCount in the disruption controller).
