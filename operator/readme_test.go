@@ -95,7 +95,7 @@ func TestTheManualNamesEveryMetric(t *testing.T) {
 	m.Override("ns", "db", true)
 	families, err := reg.Gather()
 	require.NoError(t, err)
-	require.Len(t, families, 10)
+	require.Len(t, families, 11)
 	for _, f := range families {
 		name, ours := strings.CutPrefix(f.GetName(), "assent_operator_")
 		require.True(t, ours, f.GetName())

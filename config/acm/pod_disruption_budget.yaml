@@ -6,6 +6,8 @@ metadata:
   namespace: assent-system
 spec:
   maxUnavailable: 1
+  # By default Kubernetes evicts no replica while none is ready: a broken ACM would hold its nodes for ever.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: assent-acm

@@ -100,8 +100,7 @@ func minAvailable(in Input) int32 {
 	return max(Replicas(in.Set), in.Size(), 1) - 1
 }
 
-// budget uses minAvailable. A maxUnavailable would need the scale subresource of the pods' controller, which is the
-// StatefulPod and has none: such a budget never syncs (getExpectedPodCount in Kubernetes' disruption controller).
+// budget uses minAvailable. A maxUnavailable would need further writes: see Scale.
 func budget(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptionBudget {
 	selector := &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: set.Name}}
 	if set.StandsIn() && set.Spec.Guards.Selector != nil { // a Pod that is made while the operator is away lacks our label
