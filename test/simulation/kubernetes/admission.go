@@ -1,0 +1,94 @@
+package kubernetes
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/simulation/apiserver"
+)
+
+// Controller is the user name of the StatefulSet controller.
+const Controller = "system:serviceaccount:kube-system:statefulset-controller"
+
+// Admission is pods.yaml, claims.yaml and evictions.yaml of config/guards, for StatefulSets. A label counts at once.
+type Admission struct{ API *apiserver.Server }
+
+// Admit refuses that the StatefulSet controller deletes a guarded Pod, and that anybody hands a guarded PVC to a Pod.
+func (a Admission) Admit(w apiserver.Write) error {
+	switch old := w.Before.(type) {
+	case *corev1.Pod:
+		if w.Verb == apiserver.Delete && w.Actor == Controller && a.guarded(old) && !lost(old) {
+			return apierrors.NewForbidden(corev1.Resource("pods"), old.Name, errors.New("the policy has not approved"))
+		}
+	case *corev1.PersistentVolumeClaim:
+		if w.Verb == apiserver.Update && a.guardedPVC(old) && gainsPodOwner(old, w.After) {
+			return apierrors.NewForbidden(corev1.Resource("persistentvolumeclaims"), old.Name, errors.New("no Pod may own it"))
+		}
+	}
+	return nil
+}
+
+// AdmitEviction refuses an eviction that the operator's webhook has not marked, if the pod's name is of a labeled set.
+func (a Admission) AdmitEviction(e *policyv1.Eviction) error {
+	ours := slices.ContainsFunc(a.labeled(e.Namespace), func(set *appsv1.StatefulSet) bool {
+		return e.Name == set.Name+"-"+strconv.Itoa(Ordinal(e.Name))
+	})
+	if ours && !metav1.HasAnnotation(e.ObjectMeta, v1alpha1.AnnotationAnswered) {
+		return apierrors.NewForbidden(corev1.Resource("pods"), e.Name, errors.New("the operator did not answer"))
+	}
+	return nil
+}
+
+// Probe answers the dry run by which the operator learns whether the admission policy is in force.
+func (a Admission) Probe(o client.Object) error {
+	if _, ok := o.(*v1alpha1.Revision); !ok || o.GetName() != "assent-guard-probe" || !a.guarded(o) {
+		return nil
+	}
+	return apierrors.NewBadRequest("statefulSetControllers=[" + Controller + "] otherControllers=[] with claims and evictions")
+}
+
+func (a Admission) guarded(pod client.Object) bool {
+	if pod.GetLabels()[v1alpha1.LabelGuard] == string(v1alpha1.HoldByPod) {
+		return true
+	}
+	return slices.ContainsFunc(a.labeled(pod.GetNamespace()), func(set *appsv1.StatefulSet) bool {
+		return metav1.IsControlledBy(pod, set) && pod.GetLabels()[v1alpha1.LabelUnguarded] != set.Labels[v1alpha1.LabelPolicy]
+	})
+}
+
+// guardedPVC goes by the labels that the operator has given the PVC.
+func (a Admission) guardedPVC(pvc *corev1.PersistentVolumeClaim) bool {
+	hold := v1alpha1.Hold(pvc.Labels[v1alpha1.LabelGuard])
+	return hold == v1alpha1.HoldByPod || hold == v1alpha1.HoldByOwner &&
+		slices.ContainsFunc(a.labeled(pvc.Namespace), func(set *appsv1.StatefulSet) bool { return set.Name == pvc.Labels[v1alpha1.LabelSet] })
+}
+
+func gainsPodOwner(old, next client.Object) bool {
+	return slices.ContainsFunc(next.GetOwnerReferences(), func(o metav1.OwnerReference) bool {
+		return o.Kind == PodKind.Kind && !slices.ContainsFunc(old.GetOwnerReferences(), func(was metav1.OwnerReference) bool { return was.UID == o.UID })
+	})
+}
+
+// labeled are the parameters of the admission policies.
+func (a Admission) labeled(namespace string) []*appsv1.StatefulSet {
+	var sets []*appsv1.StatefulSet
+	for _, o := range a.API.Objects(StatefulSetKind) {
+		if o.GetNamespace() == namespace && o.GetLabels()[v1alpha1.LabelPolicy] != "" {
+			sets = append(sets, o.(*appsv1.StatefulSet))
+		}
+	}
+	return sets
+}
+
+func lost(pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp != nil || Ended(pod) || has(pod, corev1.DisruptionTarget)
+}
