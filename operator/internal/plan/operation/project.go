@@ -120,12 +120,21 @@ func single(v view) status {
 	switch {
 	case g == nil, g.Stage == v1alpha1.StageDrain && !statefulpod.Open(v.statefulPod):
 		return ungranted(v)
+	case g.Stage == v1alpha1.StageRelease && v.recreated():
+		return status{state: v1alpha1.Succeeded, stage: g.Stage}
 	case g.Stage == v1alpha1.StageRelease && !statefulpod.Open(v.statefulPod):
 		return status{state: v1alpha1.Acting, stage: g.Stage, todo: todoRemove}
 	case !statefulpod.Open(v.statefulPod):
 		return status{state: v1alpha1.Succeeded, stage: g.Stage}
 	}
 	return underGrant(v)
+}
+
+// recreated says whether a guarded pod's controller has created the Pod again after its PVCs were deleted. The StatefulPod
+// then stays, for the new Pod.
+func (v *view) recreated() bool {
+	deleted := statefulpod.EvidenceOf(v.statefulPod, v.pod) == statefulpod.Acted || v.approval != nil && v.approval.Phase == approval.Acted
+	return v.statefulPod.Spec.Guarded && v.pod != nil && deleted
 }
 
 // underGrant is an instance with an open grant.

@@ -231,3 +231,17 @@ func TestARestoreEndsOnceThePodIsThere(t *testing.T) {
 		}
 	}
 }
+
+func TestProject(t *testing.T) {
+	for name, s := range map[string]scene{
+		"guarded_pod_recreated_after_a_finished_release": {grant: "finished"},
+		"guarded_pod_recreated_before_the_status_tells":  {grant: "mine", phase: approval.Acted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s.kind, s.pod, s.desiredChange = v1alpha1.ScaleIn, "up", changeCalledOff
+			v := s.view()
+			v.statefulPod.Spec.Guarded, v.statefulPod.Spec.Grant.Stage = true, v1alpha1.StageRelease
+			require.Equal(t, status{state: v1alpha1.Succeeded, stage: v1alpha1.StageRelease}, project(v))
+		})
+	}
+}
