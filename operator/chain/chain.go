@@ -4,6 +4,8 @@ package chain
 
 import (
 	"fmt"
+	"net/http"
+	"net/url"
 	"time"
 
 	"k8s.io/client-go/tools/events"
@@ -11,6 +13,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	ctrlwebhook "sigs.k8s.io/controller-runtime/pkg/webhook"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm"
@@ -26,6 +29,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/session"
 	"assent.dev/assent/operator/internal/traces"
+	"assent.dev/assent/operator/internal/webhook"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/proto/telemetry/tracing"
 )
@@ -40,6 +44,8 @@ type (
 	Answer = question.Answer
 	// PolicyStatus is what an ACM says of a policy.
 	PolicyStatus = question.PolicyStatus
+	// PolicyLookup is whether an ACM has a policy.
+	PolicyLookup = question.PolicyLookup
 	// Standing is the former name of PolicyStatus.
 	//
 	// Deprecated: Use PolicyStatus.
@@ -134,6 +140,14 @@ func New(o Options) ([]Link, error) {
 		links = append(links, Link{"guard", guard.New(deps, o.Guard)})
 	}
 	return links, nil
+}
+
+// Evictions is the webhook that answers evictions, on the same caches as the links.
+func Evictions(o Options) http.Handler {
+	server := ctrlwebhook.NewServer(ctrlwebhook.Options{}) // never started: it only routes
+	webhook.Register(server, webhook.Options{Cached: o.Cached, Live: o.Live, Writer: o.Writer, Clock: o.Clock, Nodes: o.Nodes, Guarded: o.Guard.Kinds})
+	handler, _ := server.WebhookMux().Handler(&http.Request{URL: &url.URL{Path: webhook.PathEviction}})
+	return handler
 }
 
 // Encode is a question as it goes to an ACM.

@@ -39,7 +39,7 @@ type application struct {
 	collected  time.Time
 	collectNow bool
 	// underway is a collection that has begun and is not published; begun and published are the pods by UID that it,
-	// and the last one that an ACM got, found to be members.
+	// and the last one that an ACM got, found to be members, up or down.
 	underway         *inprocess.Changes
 	begun, published map[string]types.UID
 }
@@ -198,9 +198,7 @@ func (a *application) begin() {
 			fact.Role = "leader"
 		}
 		members[name] = fact
-		if m.up {
-			a.begun[name] = m.uid
-		}
+		a.begun[name] = m.uid
 	}
 	a.underway = &inprocess.Changes{Reports: []inprocess.Report{{
 		Collector: "etcd", OK: true, AsOf: unix(now),

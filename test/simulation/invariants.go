@@ -59,6 +59,9 @@ func (v *invariants) misfortune() { v.misfortuneAt = v.w.Clock.Now() }
 
 // before looks at a write that is about to happen.
 func (v *invariants) before(wr apiserver.Write) {
+	if v.w.guarded != nil {
+		v.w.guarded.watch.before(wr)
+	}
 	if wr.Verb == apiserver.Delete && wr.Kind == "PersistentVolumeClaim" && wr.Actor != namespaceController && wr.Actor != onCall && !v.claimsGo {
 		v.claimRemoved(wr)
 	}
@@ -232,7 +235,7 @@ func (v *invariants) upAt(at place) bool {
 // claimRemoved: only under an approval of that stage, of what no pod uses; or after the set that owned it, by the garbage
 // collector, which takes nothing that has a living owner or none.
 func (v *invariants) claimRemoved(wr apiserver.Write) {
-	if wr.Actor == "garbage-collector" {
+	if wr.Actor == apiserver.GarbageCollector {
 		return
 	}
 	for _, s := range objects[*v1alpha1.StatefulPod](v.w, statefulPodKind) {

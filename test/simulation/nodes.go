@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/simulation/kubernetes"
 )
 
 // nodes are the scheduler and the kubelets: they bind pods, start them, report them Ready and let go of those that stop.
@@ -34,6 +35,7 @@ func (n *nodes) possible(ctx context.Context) []func() {
 				continue
 			}
 			actions = append(actions, func() { n.must(n.client.Delete(ctx, pod, noGrace)) })
+		case kubernetes.Ended(pod):
 		case pod.Spec.NodeName == "":
 			if node := n.place(pod); node != "" {
 				actions = append(actions, func() { n.bind(ctx, pod, node) })
@@ -161,13 +163,19 @@ func (n *nodes) misfortune(ctx context.Context) {
 	pod := pods[n.w.Rand.IntN(len(pods))]
 	n.w.watch.misfortune()
 	if n.w.chance(500) && pod.DeletionTimestamp == nil {
-		n.w.note("somebody deletes Pod %s", pod.Name)
-		n.must(n.w.API.Client("somebody").Delete(ctx, pod))
+		n.kill(ctx, pod)
 		return
 	}
 	if pod.DeletionTimestamp == nil && readyPod(pod) && !n.dead(pod) {
 		n.crash(ctx, pod, time.Duration(n.w.Rand.IntN(20000))*time.Millisecond)
 	}
+}
+
+// kill is a person who deletes a Pod.
+func (n *nodes) kill(ctx context.Context, pod *corev1.Pod) {
+	n.w.note("somebody deletes Pod %s", pod.Name)
+	n.w.watch.misfortune()
+	n.must(n.w.API.Client("somebody").Delete(ctx, pod))
 }
 
 // crash ends a pod's process, which comes back after a while.
@@ -176,6 +184,17 @@ func (n *nodes) crash(ctx context.Context, pod *corev1.Pod, d time.Duration) {
 	n.w.watch.misfortune()
 	n.crashed[pod.UID] = n.w.Clock.Now().Add(d)
 	n.run(ctx, pod, false)
+}
+
+// fail ends a pod for good, as a kubelet under pressure does.
+func (n *nodes) fail(ctx context.Context, seen *corev1.Pod) {
+	n.w.note("Pod %s fails", seen.Name)
+	n.w.watch.misfortune()
+	pod := seen.DeepCopy()
+	pod.Status = corev1.PodStatus{Phase: corev1.PodFailed, Conditions: []corev1.PodCondition{
+		{Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: metav1.NewTime(n.w.Clock.Now())},
+	}}
+	n.must(n.client.Status().Update(ctx, pod))
 }
 
 func (n *nodes) must(err error) {

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -19,6 +20,7 @@ import (
 	"assent.dev/assent/operator/chain"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/simulation/apiserver"
+	"assent.dev/assent/test/simulation/kubernetes"
 )
 
 // errRefused is how the simulated server refuses for no good reason.
@@ -29,14 +31,15 @@ const questionTimeout = 2 * time.Second
 
 // process is one life of the operator: its caches, queues and leadership term begin and end with it.
 type process struct {
-	w      *World
-	actor  string
-	cache  *apiserver.Cache
-	links  []chain.Link
-	asker  *asker
-	queue  map[item]bool
-	timers map[item]time.Time
-	errors map[item]int
+	w       *World
+	actor   string
+	cache   *apiserver.Cache
+	options chain.Options
+	links   []chain.Link
+	asker   *asker
+	queue   map[item]bool
+	timers  map[item]time.Time
+	errors  map[item]int
 	// orderlySince is when the last leader ended that did not hand over.
 	orderlySince time.Time
 	// frozenUntil is until when no watch of it delivers.
@@ -54,15 +57,17 @@ func (w *World) startOperator() {
 	w.sessions++
 	term := w.sessions
 	p := &process{
-		w: w, actor: fmt.Sprintf("operator-%d", w.sessions), cache: w.API.NewCache(),
+		w: w, actor: fmt.Sprintf("operator-%d", w.sessions), cache: w.API.NewCacheOf(w.cached),
 		queue: map[item]bool{}, timers: map[item]time.Time{}, errors: map[item]int{},
 	}
 	p.asker = &asker{p: p, inbox: map[types.NamespacedName]chain.Answer{}, pending: map[types.NamespacedName]uint64{}, followed: map[types.NamespacedName]string{}, notified: map[types.NamespacedName]bool{}, told: map[types.NamespacedName]chain.PolicyStatus{}}
 	api := w.API.Client(p.actor)
-	links, err := chain.New(chain.Options{
+	p.options = chain.Options{
 		Cached: p.cache, Live: api, Writer: api, Clock: w.Clock, Session: p.actor, Term: int64(w.sessions), Asker: p.asker, Timeout: questionTimeout,
 		Nodes: true, RestAtAnySize: w.resting, Inherited: w.handedOver, Leads: func() bool { return w.sessions == term },
-	})
+	}
+	p.options.Guard.Kinds, p.options.Guard.FindPolicy = []schema.GroupVersionKind{kubernetes.StatefulSetKind}, w.findPolicy
+	links, err := chain.New(p.options)
 	if err != nil {
 		panic(err)
 	}
@@ -86,6 +91,9 @@ func (p *process) stop() {
 }
 
 func (p *process) enqueue(o client.Object) {
+	if _, ok := o.(*appsv1.StatefulSet); ok {
+		o = apiserver.Unstructured(o) // as the operator watches it
+	}
 	for i := range p.links {
 		for _, r := range p.links[i].Requests(o) {
 			p.queue[item{i, r}] = true
@@ -146,19 +154,7 @@ func (p *process) due() []time.Time {
 // reconcile runs one request of one controller; a crash in it ends the process.
 func (p *process) reconcile(ctx context.Context, it item) {
 	delete(p.queue, it)
-	defer func() {
-		if r := recover(); r != nil {
-			if _, ours := r.(crash); !ours {
-				panic(r)
-			}
-			p.stop()
-			if p.w.operator == p {
-				p.w.operator = nil
-			} else {
-				p.w.zombie = nil
-			}
-		}
-	}()
+	defer p.endOnCrash()
 	result, err := p.links[it.link].Reconcile(ctx, it.request)
 	switch {
 	case err != nil:
@@ -172,6 +168,23 @@ func (p *process) reconcile(ctx context.Context, it item) {
 		p.again(it, result.RequeueAfter)
 	default:
 		p.errors[it] = 0
+	}
+}
+
+// endOnCrash is deferred by whatever runs the operator's code.
+func (p *process) endOnCrash() {
+	r := recover()
+	if r == nil {
+		return
+	}
+	if _, ours := r.(crash); !ours {
+		panic(r)
+	}
+	p.stop()
+	if p.w.operator == p {
+		p.w.operator = nil
+	} else {
+		p.w.zombie = nil
 	}
 }
 

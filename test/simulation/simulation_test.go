@@ -185,6 +185,10 @@ func (w *World) keep(t *testing.T, seed uint64) {
 	if t.Failed() {
 		t.Logf("replay it with: make simulate SEED=%d", seed)
 	}
+	w.writeLog(t)
+}
+
+func (w *World) writeLog(t *testing.T) {
 	if path := os.Getenv("ASSENT_LOG"); path != "" {
 		require.NoError(t, os.WriteFile(path, []byte(w.Tail(len(w.log))), 0o600))
 	}
@@ -202,12 +206,24 @@ func runWithFaults(t *testing.T, w *World, seed uint64, replicas int32, ordinals
 		s.Ordinals = ordinals
 	})
 	w.settle(ctx, t, patience)
-	w.faults = Faults{Refuse: 20, Lose: 20, Late: 30, Crash: 10, RestartACM: 4, Drop: 30, Double: 50, Kill: 4, Slow: 300, Zombie: 2, HandOver: 4}
-	w.attended = true
-	for i := range troubled {
+	w.trouble(ctx, t, upkeep, func(i int) {
 		if i%150 == 0 {
 			w.whim(ctx)
 		}
+	})
+	w.end(ctx)
+	w.settle(ctx, t, patience)
+	w.quiet(ctx, t)
+	require.Positive(t, w.watch.approvals)
+}
+
+// trouble steps with every fault, and then mends the nodes. The user may act before each step.
+func (w *World) trouble(ctx context.Context, t *testing.T, upkeep bool, user func(step int)) {
+	t.Helper()
+	w.faults = Faults{Refuse: 20, Lose: 20, Late: 30, Crash: 10, RestartACM: 4, Drop: 30, Double: 50, Kill: 4, Slow: 300, Zombie: 2, HandOver: 4}
+	w.attended = true
+	for i := range troubled {
+		user(i)
 		if i%200 == 100 && upkeep {
 			w.upkeep(ctx)
 		}
@@ -220,8 +236,4 @@ func runWithFaults(t *testing.T, w *World, seed uint64, replicas int32, ordinals
 	}
 	w.faults = Faults{}
 	w.mend(ctx)
-	w.end(ctx)
-	w.settle(ctx, t, patience)
-	w.quiet(ctx, t)
-	require.Positive(t, w.watch.approvals)
 }

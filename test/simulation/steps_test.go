@@ -51,7 +51,7 @@ func (w *World) until(ctx context.Context, t testing.TB, what string, so func() 
 		w.Step(ctx)
 		w.requireInvariants(t)
 	}
-	require.Fail(t, "it never came to "+what, "%s", w.Tail(120))
+	require.Fail(t, "it never came to "+what, "not settled: %v\n%s", w.settled(), w.Tail(120))
 }
 
 // during steps for a while of the world's time and looks after each step.

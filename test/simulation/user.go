@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,6 +14,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/simulation/apiserver"
+	"assent.dev/assent/test/simulation/kubernetes"
 )
 
 // template is a pod template that differs by version; version "broken" never becomes Ready.
@@ -129,7 +131,11 @@ func (w *World) settled() error {
 		return fmt.Errorf("there is no set")
 	}
 	for _, set := range sets {
-		if err := w.settledSet(set); err != nil {
+		check := w.settledSet
+		if set.StandsIn() {
+			check = w.guarded.settled
+		}
+		if err := check(set); err != nil {
 			return fmt.Errorf("set %s: %w", set.Name, err)
 		}
 	}
@@ -203,6 +209,14 @@ func describe(wr apiserver.Write) string {
 	case *v1alpha1.LiStatefulSet:
 		if wr.Verb == apiserver.Status {
 			extra = fmt.Sprintf(" %s, %d available, %d updated", o.Status.Summary.State, o.Status.AvailableReplicas, o.Status.UpdatedReplicas)
+		}
+	case *appsv1.StatefulSet:
+		if s := o.Status; wr.Verb == apiserver.Status {
+			extra = fmt.Sprintf(" %d pods, %d ready, %d at %s, %d at %s", s.Replicas, s.ReadyReplicas, s.CurrentReplicas, s.CurrentRevision, s.UpdatedReplicas, s.UpdateRevision)
+		}
+	case *corev1.Pod:
+		if wr.Verb == apiserver.Create && kubernetes.RevisionOf(o) != "" {
+			extra = fmt.Sprintf(" at %s, image %s", kubernetes.RevisionOf(o), o.Spec.Containers[0].Image)
 		}
 	case *v1alpha1.PodIndex:
 		if wr.Verb == apiserver.Status {

@@ -1,5 +1,5 @@
 // Package simulation runs the whole chain in memory, one small step after another in an order that a seed decides: the
-// operator's five controllers and the ACM's own decision code with the shipped bundles, over an API server, nodes and an
+// operator's controllers and the ACM's own decision code with the shipped bundles, over an API server, nodes and an
 // application that are models. Caches lag, answers are late or lost, writes are refused or their answers lost, processes
 // die after any write. After every step the invariants are checked; when the faults end, everything must settle.
 package simulation
@@ -23,6 +23,7 @@ import (
 	"assent.dev/assent/acm/inprocess"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/simulation/apiserver"
+	"assent.dev/assent/test/simulation/kubernetes"
 )
 
 var (
@@ -100,6 +101,8 @@ type World struct {
 	app           *application
 	nodes         *nodes
 	watch         *invariants
+	// guarded is nil unless the first set is a labeled StatefulSet.
+	guarded *guarded
 	// maxStep is how much time a step takes at most. A larger world does more in the same time.
 	maxStep time.Duration
 	// crashAfter ends the operator right after that many writes of its own; 0 is never.
@@ -161,6 +164,9 @@ func ofOperator(wr apiserver.Write) bool { return strings.HasPrefix(wr.Actor, "o
 
 // admit is asked about every write before it is stored.
 func (w *World) admit(wr apiserver.Write) error {
+	if err := (kubernetes.Admission{API: w.API}).Admit(wr); err != nil {
+		return err
+	}
 	if ofOperator(wr) && w.refuse != nil {
 		if err := w.refuse(wr); err != nil {
 			w.note("REFUSED %s: %v", wr, err)
@@ -187,6 +193,9 @@ func (w *World) delayed(wr apiserver.Write) bool {
 // stored is told every write after it happened.
 func (w *World) stored(wr apiserver.Write) error {
 	w.note("%s", describe(wr))
+	if w.guarded != nil {
+		w.guarded.stored(wr)
+	}
 	// A write that lands late is stored while its sender does something else, or is dead.
 	if !ofOperator(wr) || w.landing {
 		return nil
@@ -238,6 +247,9 @@ func (w *World) possible(ctx context.Context) []func() {
 	}
 	actions = append(actions, w.nodes.possible(ctx)...)
 	actions = append(actions, w.app.possible()...)
+	if w.guarded != nil {
+		actions = append(actions, w.guarded.possible(ctx)...)
+	}
 	if w.operator == nil && !w.operatorAway {
 		actions = append(actions, w.startOperator)
 	}

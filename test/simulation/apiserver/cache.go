@@ -22,14 +22,33 @@ type Cache struct {
 }
 
 // NewCache lists everything as it is now and follows the changes from here on.
-func (s *Server) NewCache() *Cache {
+func (s *Server) NewCache() *Cache { return s.NewCacheOf(func(client.Object) bool { return true }) }
+
+// NewCacheOf has only the objects that are selected. One that no longer is counts as deleted, as in a watch with a selector.
+func (s *Server) NewCacheOf(selected func(client.Object) bool) *Cache {
 	c := &Cache{scheme: s.scheme, objects: tables{}, queues: map[schema.GroupVersionKind][]Change{}}
+	last := map[id]client.Object{}
 	for gvk, t := range s.objects {
 		for key, o := range t.byKey {
-			c.objects.put(id{gvk, key}, o)
+			if selected(o) {
+				c.objects.put(id{gvk, key}, o)
+				last[id{gvk, key}] = o
+			}
 		}
 	}
-	c.stop = s.Watch(func(ch Change) { c.queues[ch.GVK] = append(c.queues[ch.GVK], ch) })
+	c.stop = s.Watch(func(ch Change) {
+		i := id{ch.GVK, client.ObjectKeyFromObject(ch.Object)}
+		if !selected(ch.Object) {
+			if last[i] == nil {
+				return
+			}
+			ch.Object, ch.Deleted = last[i], true
+		}
+		if last[i] = ch.Object; ch.Deleted {
+			delete(last, i)
+		}
+		c.queues[ch.GVK] = append(c.queues[ch.GVK], ch)
+	})
 	return c
 }
 

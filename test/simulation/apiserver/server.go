@@ -19,6 +19,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -29,6 +30,9 @@ import (
 
 // ErrLost is what a client sees when its connection broke after the request was sent: the write may have happened.
 var ErrLost = errors.New("connection lost while waiting for the answer")
+
+// GarbageCollector is the actor that deletes what has lost its owners.
+const GarbageCollector = "garbage-collector"
 
 // Verb of a write.
 type Verb string
@@ -149,8 +153,12 @@ func (s *Server) create(actor string, obj client.Object, dry bool) error {
 	if err != nil {
 		return err
 	}
+	created, err := s.typed(i.gvk, obj)
+	if err != nil {
+		return err
+	}
 	if s.Hooks.Policy != nil {
-		if err := s.Hooks.Policy(obj); err != nil {
+		if err := s.Hooks.Policy(created); err != nil {
 			return err
 		}
 	}
@@ -168,7 +176,6 @@ func (s *Server) create(actor string, obj client.Object, dry bool) error {
 		e.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: corev1.NamespaceTerminatingCause, Field: "metadata.namespace"}}
 		return e
 	}
-	created := obj.DeepCopyObject().(client.Object)
 	s.uids++
 	created.SetUID(types.UID(fmt.Sprintf("uid-%06d", s.uids)))
 	created.SetGeneration(1)
@@ -352,7 +359,7 @@ func (s *Server) HasGarbage() bool { return len(s.garbage()) > 0 }
 func (s *Server) CollectGarbage() {
 	for _, o := range s.garbage() {
 		// The collector retries until it succeeds; a refusal by a hook leaves the object for the next round.
-		_ = s.delete("garbage-collector", o, nil, nil) //nolint:errcheck // see above
+		_ = s.delete(GarbageCollector, o, nil, nil) //nolint:errcheck // see above
 	}
 }
 
@@ -442,7 +449,36 @@ func decoded(obj client.Object) (client.Object, error) {
 	return out, nil
 }
 
-// copyInto makes dst a copy of src; both are pointers to the same type.
+// typed is a copy of the object as the server stores it, also if it came unstructured.
+func (s *Server) typed(gvk schema.GroupVersionKind, obj client.Object) (client.Object, error) {
+	u, ok := obj.(*unstructured.Unstructured)
+	if !ok {
+		return obj.DeepCopyObject().(client.Object), nil
+	}
+	out, err := s.scheme.New(gvk)
+	if err == nil {
+		err = runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, out)
+	}
+	if err != nil {
+		return nil, apierrors.NewBadRequest(err.Error())
+	}
+	return out.(client.Object), nil
+}
+
+// Unstructured is a stored object as a client without its type gets it.
+func Unstructured(obj client.Object) *unstructured.Unstructured {
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	if err != nil {
+		panic(err) // only types of the scheme are stored
+	}
+	return &unstructured.Unstructured{Object: content}
+}
+
+// copyInto makes dst a copy of src. dst is unstructured, or of the same type.
 func copyInto(dst, src client.Object) {
+	if u, ok := dst.(*unstructured.Unstructured); ok {
+		*u = *Unstructured(src)
+		return
+	}
 	reflect.ValueOf(dst).Elem().Set(reflect.ValueOf(src.DeepCopyObject()).Elem())
 }
