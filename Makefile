@@ -238,6 +238,7 @@ test-next: ## The same on a Kubernetes that is newer than the operator's librari
 test-oldest test-next: controlplane
 	$(call say,tests on the $(ASSENT_KUBERNETES) Kubernetes)
 	@ASSENT_APP=etcd go test -tags integration,systems -count=1 -timeout 30m -run 'TheMainJob|Labeled|^TestWholeLife' $(TESTFLAGS) ./test/e2e
+	@go test -count=1 -timeout 30m -run '^(TestModel|TestALabelGuardsAStatefulSet)$$' $(TESTFLAGS) ./test/simulation/kubernetes ./test/install
 
 .PHONY: test-released
 test-released: controlplane ## Upgrades from both released commits, and each released binary with today's other one on a real etcd

@@ -11,34 +11,37 @@ spec:
     apiVersion: apps/v1
     kind: StatefulSet
   matchConstraints:
+    # For claims that outlive their namespace: see pods.yaml.
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: Exists}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [persistentvolumeclaims]
   matchConditions:
+    - name: owned
+      expression: "object.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Pod')"
     - name: guarded
       expression: >-
         params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
-        oldObject.metadata.?labels[?'assent.dev/set'].orValue('') == params.metadata.name
+        oldObject.metadata.?labels[?'assent.dev/unguarded'] != optional.of(params.metadata.labels['assent.dev/policy'])
   validations:
     - expression: >-
-        object.metadata.?ownerReferences.orValue([]).all(o, o.kind != 'Pod' ||
-        oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid))
+        !object.metadata.ownerReferences.exists(o, o.kind == 'Pod' &&
+        !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid) &&
+        (params == null || o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')))
       reason: Forbidden
       message: "Assent deletes this claim once its policy approves; see: kubectl get op"
 ---
-# The StatefulSet is a parameter so that the hold ends with its label, also while the operator is away.
+# The StatefulSet is a parameter so that the hold begins and ends with its label, also while the operator is away.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-claims
 spec:
   policyName: assent-guarded-claims
-  matchResources:
-    objectSelector:
-      matchLabels:
-        assent.dev/guard: by-owner
   paramRef:
     selector:
       matchExpressions:

@@ -255,11 +255,15 @@ func brokenUpdate(u *tenant) {
 }
 
 func policyIsMissing(u *tenant) {
-	u.running()
+	u.running(u.localVolumes(), deletesWhenScaled)
 	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy=gaet"), `has no effect: no bundle is called "gaet"; known: default, gate, keep, open`)
 	u.prints("describe statefulset db", "NotGuarded")
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits(`(pod db-\d v2 ready\n){3}`, "0 sets")
+	u.kubectl("scale statefulset db --replicas=2")
+	u.prints("get pvc data-db-2", "NotFound")
+	u.kubectl("scale statefulset db --replicas=3")
+	u.awaits("pod db-2 v2 ready")
 
 	u.kubectl("label --overwrite statefulset db assent.dev/policy=gate")
 	u.awaitsHold(statefulSetController, "db-2")

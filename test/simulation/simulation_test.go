@@ -102,7 +102,7 @@ var failedSeeds = []uint64{272, 428, 494, 520}
 const quickSeeds = 7
 
 // seeds are ASSENT_SEED alone. Or they are ASSENT_SEEDS seeds from ASSENT_FIRST_SEED on, and the failed ones.
-func seeds(t *testing.T) []uint64 {
+func seeds(t *testing.T, failed ...uint64) []uint64 {
 	t.Helper()
 	number := func(name string, fallback uint64) uint64 {
 		text := os.Getenv(name)
@@ -116,7 +116,7 @@ func seeds(t *testing.T) []uint64 {
 	if one := number("ASSENT_SEED", 0); one > 0 {
 		return []uint64{one}
 	}
-	all, first := slices.Clone(failedSeeds), number("ASSENT_FIRST_SEED", 1)
+	all, first := slices.Concat(failedSeeds, failed), number("ASSENT_FIRST_SEED", 1)
 	for n := range number("ASSENT_SEEDS", quickSeeds) {
 		all = append(all, first+n)
 	}

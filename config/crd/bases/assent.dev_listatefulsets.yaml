@@ -329,6 +329,10 @@ spec:
                         type: object
                     type: object
                     x-kubernetes-map-type: atomic
+                  topDown:
+                    description: 'TopDown: the partition follows the rollout, since
+                      the workload''s controller can update only its highest old pod.'
+                    type: boolean
                 required:
                 - generation
                 - hold

@@ -8,7 +8,7 @@ const (
 	LabelPolicy = "assent.dev/policy"
 	// LabelGuard is on the Pods and claims of a guarded workload. Its value is a Hold.
 	LabelGuard = "assent.dev/guard"
-	// LabelUnguarded lets a Pod's controller delete it although its StatefulSet has LabelPolicy. It carries that policy, so a
+	// LabelUnguarded frees a Pod or a claim although its StatefulSet has LabelPolicy. It carries that policy, so a
 	// corrected label holds at once.
 	LabelUnguarded = "assent.dev/unguarded"
 	// AnnotationDeletionWish on a guarded StatefulPod is the UID of the last Pod that its controller was not allowed to delete.
@@ -50,6 +50,9 @@ type Guards struct {
 	// Selector finds the pods from their creation on, before they have our labels.
 	// +optional
 	Selector *metav1.LabelSelector `json:"selector,omitempty"`
+	// TopDown: the partition follows the rollout, since the workload's controller can update only its highest old pod.
+	// +optional
+	TopDown bool `json:"topDown,omitempty"`
 	// OnDelete: a pod is updated only when somebody wants it deleted or evicted.
 	// +optional
 	OnDelete bool `json:"onDelete,omitempty"`

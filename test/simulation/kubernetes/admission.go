@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -30,7 +31,7 @@ func (a Admission) Admit(w apiserver.Write) error {
 			return apierrors.NewForbidden(corev1.Resource("pods"), old.Name, errors.New("the policy has not approved"))
 		}
 	case *corev1.PersistentVolumeClaim:
-		if w.Verb == apiserver.Update && a.guardedPVC(old) && gainsPodOwner(old, w.After) {
+		if w.Verb == apiserver.Update && a.guardedPVC(old, w.After) && gainsPodOwner(old, w.After) {
 			return apierrors.NewForbidden(corev1.Resource("persistentvolumeclaims"), old.Name, errors.New("no Pod may own it"))
 		}
 	}
@@ -65,11 +66,13 @@ func (a Admission) guarded(pod client.Object) bool {
 	})
 }
 
-// guardedPVC goes by the labels that the operator has given the PVC.
-func (a Admission) guardedPVC(pvc *corev1.PersistentVolumeClaim) bool {
-	hold := v1alpha1.Hold(pvc.Labels[v1alpha1.LabelGuard])
-	return hold == v1alpha1.HoldByPod || hold == v1alpha1.HoldByOwner &&
-		slices.ContainsFunc(a.labeled(pvc.Namespace), func(set *appsv1.StatefulSet) bool { return set.Name == pvc.Labels[v1alpha1.LabelSet] })
+// guardedPVC goes by the name of the Pod that is to own the PVC.
+func (a Admission) guardedPVC(pvc *corev1.PersistentVolumeClaim, next client.Object) bool {
+	return pvc.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldByPod) || slices.ContainsFunc(a.labeled(pvc.Namespace), func(set *appsv1.StatefulSet) bool {
+		itsPod := regexp.MustCompile("^" + regexp.QuoteMeta(set.Name) + `-\d+$`)
+		return pvc.Labels[v1alpha1.LabelUnguarded] != set.Labels[v1alpha1.LabelPolicy] &&
+			slices.ContainsFunc(next.GetOwnerReferences(), func(o metav1.OwnerReference) bool { return itsPod.MatchString(o.Name) })
+	})
 }
 
 func gainsPodOwner(old, next client.Object) bool {

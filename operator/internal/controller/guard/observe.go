@@ -76,7 +76,7 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 	}
 	for i := range pods {
 		for _, name := range w.ClaimNames(pods[i].Name) {
-			if claim := (&corev1.PersistentVolumeClaim{}); in.Set.StandsIn() && !known[name] && reads.Get(ctx, name, claim) {
+			if claim := (&corev1.PersistentVolumeClaim{}); !known[name] && reads.Get(ctx, name, claim) {
 				in.Claims = append(in.Claims, *claim)
 			}
 		}

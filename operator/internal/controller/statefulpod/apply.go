@@ -54,7 +54,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		if again, err := c.wantedAgain(ctx, in.StatefulPod); err != nil || again {
 			return err
 		}
-		if err := c.confirmGuarded(ctx, in.StatefulPod); err != nil {
+		if err := c.confirmGuarded(ctx, in.StatefulPod, in.Pod); err != nil {
 			return err
 		}
 		return c.under(ctx, in, p, act)

@@ -15,7 +15,7 @@ import (
 
 // confirmGuarded reads a guarded pod's workload live before the Pod is deleted. It returns errOvertaken if the workload has
 // changed since the approval, or if a Pod that is to come back would take its data with it.
-func (c *Controller) confirmGuarded(ctx context.Context, spod *v1alpha1.StatefulPod) error {
+func (c *Controller) confirmGuarded(ctx context.Context, spod *v1alpha1.StatefulPod, pod *corev1.Pod) error {
 	if !spod.Spec.Guarded {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (c *Controller) confirmGuarded(ctx context.Context, spod *v1alpha1.Stateful
 	switch {
 	case err != nil:
 		return err
-	case !guard.DoesAsGranted(w, set, spod), w.GetUID() != owner.UID:
+	case !guard.DoesAsGranted(w, set, spod, pod), w.GetUID() != owner.UID:
 		return errOvertaken
 	}
 	reads := &kube.Reads{From: c.deps.Live, Namespace: spod.Namespace}

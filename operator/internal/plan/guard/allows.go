@@ -3,13 +3,15 @@ package guard
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/indexrange"
 )
 
 // DoesAsGranted says whether deleting the Pod now has the effect that was approved. The workload's controller decides what
 // follows a delete. After an edit of the workload, an approved restart could be an update or a scale-in.
-func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod) bool {
+func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod, present *corev1.Pod) bool {
 	g := standIn.Spec.Guards
 	ranges, err := indexrange.Parse(g.Indices)
 	if err != nil || !w.Asks() || w.GetGeneration() != g.Generation {
@@ -18,6 +20,13 @@ func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.S
 	returns := slices.Contains(indexrange.Indices(ranges), pod.Spec.Index)
 	if pod.Spec.State == v1alpha1.Stopped {
 		return !returns
+	}
+	if s := w.statefulSet; s != nil && FromTheTop(s) && present != nil { // the status decides, and changes without an edit
+		after := *s
+		if w.revisionOf(present) == s.Status.CurrentRevision {
+			after.Status.CurrentReplicas--
+		}
+		return returns && nextRevision(&after, pod.Spec.Index) == pod.Spec.Revision
 	}
 	return returns && !g.Updates(pod)
 }

@@ -142,9 +142,9 @@ func TestADeleteMustStillDoWhatWasApproved(t *testing.T) {
 			in.Set = p.StandIn
 		}
 		pod := &in.StatefulPods[2]
-		require.Equal(t, c.restart, DoesAsGranted(in.Workload, in.Set, pod), name)
+		require.Equal(t, c.restart, DoesAsGranted(in.Workload, in.Set, pod, &in.Pods[2]), name)
 		pod.Spec.State = v1alpha1.Stopped
-		require.Equal(t, c.scaleIn, DoesAsGranted(in.Workload, in.Set, pod), name)
+		require.Equal(t, c.scaleIn, DoesAsGranted(in.Workload, in.Set, pod, &in.Pods[2]), name)
 	}
 }
 

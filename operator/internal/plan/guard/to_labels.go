@@ -37,11 +37,10 @@ func enlist(in Input, members []member, p *Plan) {
 		}
 		for _, name := range in.Workload.ClaimNames(m.pod.Name) {
 			if c := claims[name]; c != nil {
-				p.Claims = relabel(p.Claims, &c.ObjectMeta, labels.Merge(c.Labels, identity))
+				p.Claims = relabel(p.Claims, &c.ObjectMeta, held(c.Labels, identity))
 			}
 		}
-		next := labels.Merge(m.pod.Labels, identity)
-		delete(next, v1alpha1.LabelUnguarded)
+		next := held(m.pod.Labels, identity)
 		next[v1alpha1.LabelRevision] = in.Workload.revisionOf(m.pod)
 		if wish := m.wantedRestart(); wish != "" && wish != string(m.pod.UID) { // this Pod is the restart that was wanted
 			next[v1alpha1.LabelRestart] = wish
@@ -56,6 +55,13 @@ func enlist(in Input, members []member, p *Plan) {
 			p.Pods = relabel(p.Pods, &pod.ObjectMeta, without(pod.Labels, in.Workload.podLabels))
 		}
 	}
+}
+
+// held are the labels of a Pod or a claim under the guard.
+func held(have, identity map[string]string) map[string]string {
+	next := labels.Merge(have, identity)
+	delete(next, v1alpha1.LabelUnguarded)
+	return next
 }
 
 // ClaimNames are the claims that a StatefulSet makes for the Pod.
@@ -86,7 +92,7 @@ func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels ma
 	}
 }
 
-// release gives everything back. With a reason the workload still has its label, so its Pods need one that frees them.
+// release gives everything back. With a reason the workload still has its label, so its Pods and claims need one that frees them.
 func release(in Input, why string) Plan {
 	p := Plan{Remove: in.Set.StandsIn()}
 	if p.Remove && in.Set.Annotations[v1alpha1.AnnotationGuardedBy] != "" {
@@ -99,15 +105,18 @@ func release(in Input, why string) Plan {
 	if why != "" {
 		p.NotGuarded, p.Again = why+"; until then its pods are treated as without Assent", problemRetry
 	}
-	for i := range in.Claims {
-		p.Claims = relabel(p.Claims, &in.Claims[i].ObjectMeta, without(in.Claims[i].Labels, own))
-	}
-	for i := range in.Pods {
-		next := without(in.Pods[i].Labels, own)
+	freed := func(have map[string]string) map[string]string {
+		next := without(have, own)
 		if why != "" {
 			next[v1alpha1.LabelUnguarded] = in.Workload.GetLabels()[v1alpha1.LabelPolicy]
 		}
-		p.Pods = relabel(p.Pods, &in.Pods[i].ObjectMeta, next)
+		return next
+	}
+	for i := range in.Claims {
+		p.Claims = relabel(p.Claims, &in.Claims[i].ObjectMeta, freed(in.Claims[i].Labels))
+	}
+	for i := range in.Pods {
+		p.Pods = relabel(p.Pods, &in.Pods[i].ObjectMeta, freed(in.Pods[i].Labels))
 	}
 	return p
 }

@@ -67,7 +67,7 @@ func remake(in Input, members []member, p *Plan) {
 func (r *remaker) parallel(surplus bool) {
 	for _, i := range wantedIndices(r.Input, nil) {
 		if surplus {
-			r.bring(Remake{Index: i, Revision: r.Workload.nextRevision(i)})
+			r.bring(Remake{Index: i, Revision: nextRevision(r.Workload.statefulSet, i)})
 		} else if r.pods[i] == nil {
 			r.ask(i)
 			return
@@ -84,16 +84,22 @@ func (r *remaker) ordered() {
 		switch {
 		case statefulpod.Ready(pod) && !statefulpod.Terminal(pod):
 			continue
-		case pod != nil && s != nil && statefulpod.Open(s) && s.Spec.Grant.Type == v1alpha1.Deployment:
+		case r.hangs(pod, s):
 			stoppedByUs = true
 			continue
-		case stoppedByUs && s != nil && !statefulpod.Open(s):
+		case stoppedByUs && s != nil && (!statefulpod.Open(s) || s.Spec.Grant.Type == v1alpha1.Disrupt):
 			r.bring(Remake{Index: i, Revision: s.Spec.Revision}) // as it was: the new revision has not proven itself
 		case !stoppedByUs && pod == nil:
 			r.ask(i)
 		}
 		return
 	}
+}
+
+// hangs says whether the Pod has not come up since we updated it. A drain may have moved it meanwhile.
+func (r *remaker) hangs(pod *corev1.Pod, s *v1alpha1.StatefulPod) bool {
+	return pod != nil && s != nil && !statefulpod.Terminal(pod) && statefulpod.Open(s) &&
+		(s.Spec.Grant.Type == v1alpha1.Deployment || r.Workload.revisionOf(pod) != r.Workload.CurrentRevision())
 }
 
 // bring makes a missing Pod, and first clears one that has ended.
@@ -128,6 +134,6 @@ func (r *remaker) ask(index int32) {
 		r.plan.again(patience)
 		return
 	}
-	r.plan.Remakes = append(r.plan.Remakes, Remake{Index: index, Revision: r.Workload.nextRevision(index), DryRun: true})
+	r.plan.Remakes = append(r.plan.Remakes, Remake{Index: index, Revision: nextRevision(r.Workload.statefulSet, index), DryRun: true})
 	r.plan.again(problemRetry)
 }

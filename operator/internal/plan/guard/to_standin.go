@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -54,7 +55,7 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	}
 	g.Problem = strings.Join(problems, "; ")
 	if w.statefulSet != nil {
-		fromStatefulSet(w.statefulSet, &set.Spec)
+		fromStatefulSet(w.statefulSet, &set.Spec, func(index int32) string { return lastRevision(in, members, index) })
 	}
 	if in.Set != nil && in.Set.Spec.Guards.Revision == g.Revision {
 		set.Spec.Template = in.Set.Spec.Template // the API server stores the same template in other bytes
@@ -66,6 +67,17 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	return set
 }
 
+// lastRevision is that of the index's Pod, or of the one that it had; empty when none was seen.
+func lastRevision(in Input, members []member, index int32) string {
+	if at := slices.IndexFunc(members, func(m member) bool { return m.index == index }); at >= 0 {
+		return in.Workload.revisionOf(members[at].pod)
+	}
+	if at := slices.IndexFunc(in.StatefulPods, func(s v1alpha1.StatefulPod) bool { return s.Spec.Index == index }); at >= 0 {
+		return in.StatefulPods[at].Status.PodRevision
+	}
+	return ""
+}
+
 // AsOwner refers to the workload. It does not block the workload's deletion, which would need a right to change the workload.
 func (w *Workload) AsOwner() metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: w.GetAPIVersion(), Kind: w.GetKind(), Name: w.GetName(), UID: w.GetUID(), Controller: ptr.To(true)}
@@ -73,9 +85,14 @@ func (w *Workload) AsOwner() metav1.OwnerReference {
 
 // fromStatefulSet adds what only a StatefulSet tells. No pod or claim is made from the templates. They serve to ask the API
 // server and the scheduler about a pod's successor before the pod is deleted.
-func fromStatefulSet(s *appsv1.StatefulSet, into *spec) {
+func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index int32) string) {
 	g := into.Guards
 	g.Revision, g.Partition, g.OnDelete = s.Status.UpdateRevision, partition(s), s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
+	if g.TopDown = FromTheTop(s) && s.Status.CurrentRevision != s.Status.UpdateRevision; g.TopDown && s.Status.CurrentReplicas > 0 {
+		if r := revisionOf(g.Partition); r != "" && r != s.Status.CurrentRevision {
+			g.Partition++ // its deletion does not lower the count of old pods
+		}
+	}
 	if g.Partition > firstOrdinal(s) {
 		g.CurrentRevision = s.Status.CurrentRevision
 	}

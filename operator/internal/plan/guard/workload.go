@@ -145,8 +145,7 @@ func (w *Workload) wants(index int32) bool {
 func (w *Workload) CurrentRevision() string { return w.statefulSet.Status.CurrentRevision }
 
 // nextRevision is the one at which a StatefulSet makes a missing pod. Unlike a pod that is still to be deleted, it is not in the status.
-func (w *Workload) nextRevision(index int32) string {
-	s := w.statefulSet
+func nextRevision(s *appsv1.StatefulSet, index int32) string {
 	if index < partition(s) || FromTheTop(s) && index < firstOrdinal(s)+s.Status.CurrentReplicas {
 		return s.Status.CurrentRevision
 	}

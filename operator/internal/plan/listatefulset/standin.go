@@ -50,7 +50,8 @@ func guardedIndex(i int32, s desired, g *v1alpha1.Guards) v1alpha1.StagedIndex {
 	restarts := e.Restart != pod.Spec.Restart || e.Restart != "" && statefulpod.Open(pod)
 	leaves := block != nil && slices.ContainsFunc(block.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i })
 	switch {
-	case restarts, leaves && g.Updates(pod):
+	// What is left of an earlier rollout may be broken. The controller would delete it too, and make it at the current revision.
+	case restarts, g.Updates(pod) && (leaves || g.TopDown && !available(pod)):
 		e.Revision = cmp.Or(g.RevisionOf(i), pod.Spec.Revision)
 	case i >= g.Partition && !g.OnDelete, !g.Updates(pod) && (i >= g.Partition || statefulpod.Open(pod)):
 		e.Revision = g.RevisionOf(i)

@@ -14,7 +14,8 @@ func WantedRestart(spod *v1alpha1.StatefulPod) string {
 // stepGuarded only deletes, as approved. The workload's controller makes the Pod and its claims, and replaces a Pod that failed.
 func stepGuarded(in Input, p *Plan) {
 	switch {
-	case in.Pod == nil:
+	// A deletion of claims that cannot be acted on anymore is abandoned, also if the Pod is back meanwhile.
+	case in.Pod == nil, DeletesClaims(in.StatefulPod) && !usable(in):
 		deleteClaims(in, p)
 	case Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && awaitsAct(in):
 		act(in, p)
