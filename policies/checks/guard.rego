@@ -124,17 +124,17 @@ holds_departures if {
 # METADATA
 # title: The eviction only restarts the pod
 # description: >
-#   A pod that is evicted from an open node comes right back. An eviction from a cordoned node is part of a drain.
+#   A pod that is evicted from an open node comes right back. An eviction from a closed node is part of a drain.
 restarted_by_eviction if {
 	input.operation.type == "disruption"
 	input.operation.cause == "eviction"
-	not cordoned
+	not closed
 }
 
 # METADATA
-# title: The pod's node is cordoned
-# description: kubectl drain cordons a node before it evicts.
-cordoned if data.facts.nodes[input.target.node].schedulable == false
+# title: The pod's node is closed
+# description: Before they evict, kubectl drain cordons a node, and autoscalers taint it.
+closed if data.facts.nodes[input.target.node].schedulable == false
 
 # METADATA
 # title: How many pods are still to go

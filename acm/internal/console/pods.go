@@ -97,7 +97,7 @@ func noteOf(n *facts.Node) string {
 	case n.Maintenance != "none" && n.Maintenance != "":
 		return n.Maintenance + " maintenance"
 	case !n.Schedulable:
-		return "cordoned"
+		return "cordoned or tainted"
 	}
 	return ""
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -24,19 +23,26 @@ func List(ctx context.Context, client kubernetes.Interface, namespace, applicati
 	if err != nil {
 		return facts.Changes{}, fmt.Errorf("listing the pods: %w", err)
 	}
-	c, asked := facts.Changes{Pods: map[string]*facts.Pod{}, Nodes: map[string]*facts.Node{}}, map[string]bool{"": true}
+	hosted := map[string]tolerations{}
+	for i := range pods.Items {
+		p := &pods.Items[i]
+		if hosted[p.Spec.NodeName] == nil {
+			hosted[p.Spec.NodeName] = tolerations{}
+		}
+		hosted[p.Spec.NodeName][p.Labels[labelSet]] = p.Spec.Tolerations
+	}
+	delete(hosted, "")
+	c := facts.Changes{Pods: map[string]*facts.Pod{}, Nodes: map[string]*facts.Node{}}
+	for name, sets := range hosted {
+		switch n, err := client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{}); {
+		case err == nil:
+			c.Nodes[name] = nodeFacts(n, sets)
+		case !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err):
+			return facts.Changes{}, fmt.Errorf("reading node %s: %w", name, err)
+		}
+	}
 	for i := range pods.Items {
 		p, zone := &pods.Items[i], ""
-		if name := p.Spec.NodeName; !asked[name] {
-			asked[name] = true
-			var n *corev1.Node
-			switch n, err = client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{}); {
-			case err == nil:
-				c.Nodes[name] = nodeFacts(n)
-			case !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err):
-				return facts.Changes{}, fmt.Errorf("reading node %s: %w", name, err)
-			}
-		}
 		if n := c.Nodes[p.Spec.NodeName]; n != nil {
 			zone = n.Zone
 		}

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -29,7 +30,7 @@ func trim(object any) (any, error) {
 	switch o := object.(type) {
 	case *corev1.Pod:
 		p := &corev1.Pod{
-			ObjectMeta: trimMeta(&o.ObjectMeta), Spec: corev1.PodSpec{NodeName: o.Spec.NodeName},
+			ObjectMeta: trimMeta(&o.ObjectMeta), Spec: corev1.PodSpec{NodeName: o.Spec.NodeName, Tolerations: tolerationsOf(o)},
 			Status: corev1.PodStatus{Phase: o.Status.Phase, PodIP: o.Status.PodIP},
 		}
 		if ready := condition(o, corev1.PodReady); ready != nil {
@@ -126,8 +127,9 @@ func ours(annotations map[string]string) map[string]string {
 	return out
 }
 
-func nodeFacts(n *corev1.Node) *facts.Node {
-	f := &facts.Node{Schedulable: !n.Spec.Unschedulable, Zone: n.Labels[corev1.LabelTopologyZone], Maintenance: "none"}
+func nodeFacts(n *corev1.Node, pods tolerations) *facts.Node {
+	f := &facts.Node{Zone: n.Labels[corev1.LabelTopologyZone], Maintenance: "none"}
+	f.Schedulable = !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, pods.repelledBy)
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady {
 			f.Ready = c.Status == corev1.ConditionTrue

@@ -27,6 +27,6 @@ func TestTrimmedPodsAndNodesGiveTheSameFacts(t *testing.T) {
 	for i := range p.nodes {
 		trimmed, err := trim(&p.nodes[i])
 		require.NoError(t, err)
-		require.Equal(t, nodeFacts(&p.nodes[i]), nodeFacts(trimmed.(*corev1.Node)))
+		require.Equal(t, nodeFacts(&p.nodes[i], nil), nodeFacts(trimmed.(*corev1.Node), nil))
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
@@ -47,7 +48,7 @@ type view struct {
 	groups map[string][]string
 	sink   func(facts.Changes)
 	// nodes are the nodes it has been told of.
-	nodes map[string]bool
+	nodes map[string]tolerations
 }
 
 // New makes a source; Run delivers.
@@ -130,7 +131,7 @@ func (s *Source) Problem() string {
 
 // Open sends all that is known of an application, and from then on every change, until closed.
 func (s *Source) Open(namespace, application string, groups map[string][]string, sink func(facts.Changes)) func() {
-	v := &view{key: namespace + "/" + application, groups: groups, sink: sink, nodes: map[string]bool{}}
+	v := &view{key: namespace + "/" + application, groups: groups, sink: sink, nodes: map[string]tolerations{}}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.views[v.key] = append(s.views[v.key], v)
@@ -166,14 +167,18 @@ func (s *Source) changes() facts.Changes {
 	return facts.Changes{At: decision.Unix(s.clock.Now()), Seen: s.seen, Pods: map[string]*facts.Pod{}, Nodes: map[string]*facts.Node{}}
 }
 
-// include puts a pod, and its node when that is new to the view, among the changes.
+// include puts a pod, and its node when the view may not know its facts, among the changes.
 func (s *Source) include(c *facts.Changes, v *view, p *corev1.Pod) {
 	zone := ""
 	if n := s.node(p.Spec.NodeName); n != nil {
 		zone = n.Labels[corev1.LabelTopologyZone]
-		if !v.nodes[n.Name] {
-			v.nodes[n.Name] = true
-			c.Nodes[n.Name] = nodeFacts(n)
+		if v.nodes[n.Name] == nil {
+			v.nodes[n.Name] = tolerations{}
+		}
+		sets, set := v.nodes[n.Name], p.Labels[labelSet]
+		if was, known := sets[set]; !known || !slices.Equal(was, p.Spec.Tolerations) {
+			sets[set] = p.Spec.Tolerations
+			c.Nodes[n.Name] = nodeFacts(n, sets)
 		}
 	}
 	if f := podFacts(p, zone, v.groups); f != nil {
@@ -238,17 +243,17 @@ func (s *Source) nodeChanged(o any) {
 		}
 	}
 	for v := range s.allViews {
-		if !v.nodes[n.Name] && len(hosted[v.key]) == 0 {
+		if v.nodes[n.Name] == nil && len(hosted[v.key]) == 0 {
 			continue
 		}
 		c := s.changes()
 		for _, p := range hosted[v.key] {
 			s.include(&c, v, p)
 		}
-		if v.nodes[n.Name] {
+		if sets := v.nodes[n.Name]; sets != nil {
 			c.Nodes[n.Name] = nil
 			if there != nil {
-				c.Nodes[n.Name] = nodeFacts(there)
+				c.Nodes[n.Name] = nodeFacts(there, sets)
 			} else {
 				delete(v.nodes, n.Name)
 			}
@@ -261,7 +266,8 @@ func (s *Source) nodeChanged(o any) {
 
 // nodeUpdated ignores what changes no fact, such as a heartbeat.
 func (s *Source) nodeUpdated(was, is any) {
-	if *nodeFacts(was.(*corev1.Node)) != *nodeFacts(is.(*corev1.Node)) {
+	a, b := was.(*corev1.Node), is.(*corev1.Node)
+	if *nodeFacts(a, nil) != *nodeFacts(b, nil) || !equality.Semantic.DeepEqual(a.Spec.Taints, b.Spec.Taints) {
 		s.nodeChanged(is)
 	}
 }

@@ -60,6 +60,10 @@ func TestTheAnswerToAMark(t *testing.T) {
 		"nothing of ours is there, closed by the mark itself": {
 			newYard(aNode("n1").tainted(v1alpha1.AnnotationMaintenance, Temporary, noSchedule)), Clear, 0, "",
 		},
+		"nothing of ours is there, closed by Karpenter": {newYard(aNode("n1").marked(Temporary).tainted("karpenter.sh/disrupted", "", noSchedule)), Clear, 0, ""},
+		"nothing of ours is there, closed by cluster-autoscaler": {
+			newYard(aNode("n1").marked(Temporary).tainted("ToBeDeletedByClusterAutoscaler", "1", noSchedule)), Clear, 0, "",
+		},
 		"nothing of ours is there, but may come": {
 			newYard(aNode("n1").marked(Temporary)), Waiting, 0,
 			"maintenance.schedulable: none of ours is here, but pods may still be put here; cordon the node, or make the mark a taint: assent.dev/maintenance=temporary:NoSchedule",

@@ -99,10 +99,14 @@ func tainted(n *corev1.Node, key string) bool {
 	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == key })
 }
 
-// closed says whether no new pod can be put on the node: it is cordoned, or its mark is a taint that keeps pods away.
+// closingTaints are ours, and those that Karpenter and cluster-autoscaler put on a node before they empty it. Any other taint may
+// be one that dedicates the node to the very pods that are to stay away.
+var closingTaints = []string{v1alpha1.AnnotationMaintenance, "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler"}
+
+// closed says whether no new pod can be put on the node: it is cordoned, or has a taint that stands for a cordon.
 func closed(n *corev1.Node) bool {
 	return n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
-		return t.Key == v1alpha1.AnnotationMaintenance && t.Effect != corev1.TaintEffectPreferNoSchedule
+		return slices.Contains(closingTaints, t.Key) && t.Effect != corev1.TaintEffectPreferNoSchedule
 	})
 }
 
