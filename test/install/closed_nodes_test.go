@@ -21,7 +21,7 @@ import (
 	"assent.dev/assent/test/wrap"
 )
 
-// The stock scheduler says that there is no place, and whoever evicts reads it.
+// Whoever evicts reads that there is no place.
 func TestA07_PodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.T) {
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
@@ -48,8 +48,8 @@ func TestA07_PodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.
 		}
 		return said
 	}
-	words := regexp.MustCompile(`Waiting for node.no_place: it stays until another node takes it: 0/\d+ nodes are available`)
-	wait.For(t, "both are told the scheduler's reason", func() bool {
+	words := regexp.MustCompile(`Waiting for node.no_place: all other nodes are cordoned, tainted or marked`)
+	wait.For(t, "both are told the reason", func() bool {
 		said := evict()
 		return len(said) == 2 && !slices.ContainsFunc(said, func(s string) bool { return !words.MatchString(s) })
 	})
@@ -64,11 +64,6 @@ func TestA07_PodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.
 		evict()
 		now := podsOf(t, c, "closed")
 		return len(now) == 2 && now[0].Spec.NodeName == "spare" && now[1].Spec.NodeName == "spare"
-	})
-	wait.For(t, "no placeholder is left", func() bool {
-		left := &corev1.PodList{}
-		require.NoError(t, c.List(t.Context(), left, client.InNamespace("default"), client.HasLabels{v1alpha1.LabelPlaceFor}))
-		return len(left.Items) == 0
 	})
 	requireNothingForbidden(t, acm, operator)
 }

@@ -194,7 +194,7 @@ func noNodeHasRoom(u *onCall) {
 	node := u.pods()["db-1"].Spec.NodeName
 	drain := u.starts("kubectl drain " + node + " --pod-selector=app=db")
 	u.awaits("disruption db-1 Waiting node.no_place")
-	answer := u.says("kubectl assent why node/"+node, waits, `disruption \(eviction\)`, "node.no_place: .*nodes are available", "another node has room")
+	answer := u.says("kubectl assent why node/"+node, waits, `disruption \(eviction\)`, "node.no_place: all other nodes are cordoned", "another node is open")
 	u.does(u.command(answer, "get nodes"), done, "SchedulingDisabled")
 	u.kubectl("uncordon -l tenant=" + u.ns + ",kubernetes.io/hostname!=" + node)
 	require.Zero(u, drain.ends())

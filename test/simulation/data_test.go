@@ -57,8 +57,9 @@ func TestAnIndexThatComesBackFindsTheDataThatItHadLast(t *testing.T) {
 		}
 		w.mark(ctx, "n2", "permanent")
 		w.until(ctx, t, "a new one that waits for a place", func() bool { return w.pod("db-2-i1") != nil })
-		w.mark(ctx, "n2", "")
+		w.machineEdit(ctx, "n2", "unmarked and still cordoned", func(n *corev1.Node) { delete(n.Annotations, v1alpha1.AnnotationMaintenance) })
 		w.until(ctx, t, "the old one alone", func() bool { return w.watch.readyOf("db-2") && w.watch.statefulPod("db-2-i1") == nil })
+		w.mark(ctx, "n2", "")
 		require.Contains(t, w.claimUIDs(), "data-db-2-i1")
 	}
 	for name, c := range map[string]struct {

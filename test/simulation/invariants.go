@@ -96,7 +96,10 @@ func (v *invariants) podRemoved(wr apiserver.Write) {
 	}
 	spod := v.statefulPod(pod.Name)
 	idle := spod != nil && (spod.Spec.Grant == nil || spod.Status.Finished == spod.Spec.Grant.Decision)
-	if pod.Spec.NodeName == "" && idle || pod.Spec.NodeName != "" && maintenanceLost(v.w.machine(pod.Spec.NodeName)) {
+	// A Pod that was told to avoid a node is recreated without that rule, also in the middle of a step.
+	misplaced := spod != nil && (idle || string(pod.UID) != spod.Spec.Grant.PodUID) &&
+		slices.ContainsFunc(spod.Spec.AvoidNodes, func(node string) bool { return !admits(pod, node) })
+	if pod.Spec.NodeName == "" && (idle || misplaced) || pod.Spec.NodeName != "" && maintenanceLost(v.w.machine(pod.Spec.NodeName)) {
 		return // nothing runs there anymore, or ever did
 	}
 	if spod == nil || spod.Spec.Grant == nil {

@@ -72,7 +72,11 @@ var scenarios = []scenario{
 	},
 	{
 		name: "disruption of a pod that can run elsewhere", policy: "etcd",
-		first: marking("n1", "temporary"), until: cleared("n1"), then: marking("n1", ""),
+		first: marking("n1", "temporary"), then: marking("n1", ""),
+		until: func(w *World) bool { // a Pod that has no node yet may return to one that opens
+			p := w.pod("db-1")
+			return cleared("n1")(w) && p != nil && p.Spec.NodeName != ""
+		},
 		pods: map[string]string{"db-0": "n0", "db-1": "n3", "db-2": "n2"}, deletions: 1,
 	},
 	{

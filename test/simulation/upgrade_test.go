@@ -124,7 +124,11 @@ func (l *life) rests(t *testing.T, n int) {
 
 // goesOn makes the edits that the user had not made by the last recorded change, and requires the scenario's end.
 func (l *life) goesOn(t *testing.T, w *World, last released.Change) {
-	ctx := t.Context()
+	ctx, end := t.Context(), l.scenario
+	// The user has opened the node again before the new Pod had a node. So that Pod may return there.
+	if p := w.pod("db-1"); last.Edits > 1 && !l.local && end.pods["db-1"] != "" && (p == nil || p.Spec.NodeName == "") {
+		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1": "", "db-2": end.pods["db-2"]}
+	}
 	if last.Edits < 1 {
 		l.first(ctx, w)
 	}
@@ -141,7 +145,6 @@ func (l *life) goesOn(t *testing.T, w *World, last released.Change) {
 		require.Equal(t, l.deletions, last.Deletions+w.watch.deletions, "%s", w.Tail(200))
 	}
 	// A new leader may withdraw a swap whose new Pod was not made yet. The next swap gives that pod the next number.
-	end := l.scenario
 	if node, swaps := end.pods["db-1-i1"]; swaps && slices.ContainsFunc(w.log, func(line string) bool { return strings.HasSuffix(line, "delete StatefulPod/db-1-i1") }) {
 		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1-i2": node, "db-2": end.pods["db-2"]}
 	}

@@ -18,7 +18,7 @@ const (
 	LabelRestart = "assent.dev/restart"
 	// LabelOperationType carries an Operation's type.
 	LabelOperationType = "assent.dev/operation-type"
-	// LabelPlaceFor carries the application's name on a placeholder: a Pod that never runs and asks the scheduler for a place for another.
+	// LabelPlaceFor carries the application's name on a placeholder Pod of an earlier release. The operator deletes those.
 	LabelPlaceFor = "assent.dev/place-for"
 
 	// AnnotationParameterPrefix precedes approval parameters on a Pod.

@@ -32,6 +32,7 @@ import (
 // +kubebuilder:rbac:groups=assent.dev,resources=listatefulsets/status,verbs=update
 // +kubebuilder:rbac:groups=assent.dev,resources=podindices,verbs=get;list;watch
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
+// +kubebuilder:rbac:groups="",resources=nodes,verbs=list;watch
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
 const (
@@ -90,10 +91,10 @@ type application struct {
 	lastDecisions map[plan.Ref]plan.LastDecision
 	// policyStatus as last heard in this leadership term; nil before.
 	policyStatus *question.PolicyStatus
+	// swept: no placeholder of an earlier release is left.
+	swept bool
 	// dryRuns by Revision, for the targets of open deployments.
 	dryRuns map[string]dryRun
-	// places of pods that have to leave their node; nil before the first look.
-	places places
 }
 
 // New makes the controller. Answers that take longer than timeout are dropped.
@@ -149,7 +150,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: kube.Sooner(wait, next)}, err
 }
 
-// report asks the ACM and the scheduler, and tells people and pods what a look has found. It returns when to look again.
+// report asks the ACM, and tells people and pods what a look has found. It returns when to look again.
 func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan, app *application) (time.Duration, error) {
 	// The ACM thinks while the statuses are written.
 	wait := c.ask(in.Application, app, p)
@@ -169,12 +170,8 @@ func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan, app
 	if err != nil {
 		return 0, err
 	}
-	sought, err := c.seekPlaces(ctx, in.Application, app, p.Seekers)
-	if err != nil {
-		return 0, err
-	}
 	shown, err := c.writeSets(ctx, p)
-	return kube.Sooner(kube.Sooner(kube.Sooner(wait, told), sought), shown), err
+	return kube.Sooner(kube.Sooner(wait, told), shown), err
 }
 
 // decide looks, and confirms the look before anything is granted: a pod that a lagging cache still shows as available would be
@@ -210,10 +207,13 @@ func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *a
 	if err := c.tryOut(ctx, &in, app); err != nil {
 		return in, plan.Plan{}, err
 	}
-	if err := c.readPlaces(ctx, name, app); err != nil {
-		return in, plan.Plan{}, err
+	if !app.swept {
+		if err := c.deletePlaceholders(ctx, name); err != nil {
+			return in, plan.Plan{}, err
+		}
+		app.swept = true
 	}
-	in.LastDecisions, in.PolicyStatus, in.Places = app.lastDecisions, app.policyStatus, app.places
+	in.LastDecisions, in.PolicyStatus = app.lastDecisions, app.policyStatus
 	in.ExclusiveFor = in.Age + c.deps.Session.Inherited
 	if app.beganHere = app.beganHere || in.Size() == 0; app.beganHere {
 		in.ExclusiveFor += always
@@ -253,7 +253,7 @@ func (c *Controller) forget(name types.NamespacedName, p plan.Plan) {
 	app.looks.Lock()
 	app.gone = map[string]bool{}
 	app.looks.Unlock()
-	app.lastDecisions, app.policyStatus, app.places = map[plan.Ref]plan.LastDecision{}, nil, nil
+	app.lastDecisions, app.policyStatus = map[plan.Ref]plan.LastDecision{}, nil
 	app.requestState = plan.RequestState{Number: app.requestState.Number}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -46,7 +47,7 @@ func (c *Controller) tryOut(ctx context.Context, in *plan.Input, app *applicatio
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		last := app.dryRuns[name]
 		if !in.Now.Before(last.Until) {
-			text, err := c.refusal(ctx, wanted[name])
+			text, err := c.refusal(ctx, wanted[name], in.Pods)
 			if err != nil {
 				return err
 			}
@@ -70,7 +71,7 @@ func (t dryRun) next(text string, now time.Time) dryRun {
 
 // refusal says why the API server would not take the StatefulPod's Pod; empty when it would, and when only the Pod that
 // is there stands against it.
-func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod) (string, error) {
+func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, pods []corev1.Pod) (string, error) {
 	revision, err := c.revisionOf(ctx, spod)
 	if apierrors.IsNotFound(err) && spod.Spec.Guarded {
 		return "", nil // its workload has the template
@@ -78,7 +79,7 @@ func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod) (s
 	if err != nil {
 		return fmt.Sprintf("Revision %s does not exist", spod.Spec.Revision), client.IgnoreNotFound(err)
 	}
-	pod, fields, err := statefulpod.ToPod(spod, revision)
+	pod, fields, err := plan.SuccessorPod(spod, revision, pods)
 	if err != nil {
 		return err.Error(), nil
 	}

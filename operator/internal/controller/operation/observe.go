@@ -134,6 +134,13 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Loo
 		}
 		in.Claims = claims.Items
 	}
+	if c.deps.Nodes && plan.LooksAtNodes(*in) {
+		nodes := &corev1.NodeList{}
+		if err := c.deps.Cached.List(ctx, nodes, kube.Shared); err != nil {
+			return fmt.Errorf("listing nodes: %w", err)
+		}
+		in.Nodes = nodes.Items
+	}
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: in.Application.Namespace}
 	if plan.LooksAtBudgets(*in) {
 		in.Budgets = kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items

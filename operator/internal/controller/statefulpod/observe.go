@@ -15,6 +15,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -53,7 +54,7 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 			in.Claims = append(in.Claims, claim)
 		}
 	}
-	for _, look := range []func(context.Context, client.Reader, *plan.Input) error{c.revisions, c.siblings, c.retention, c.node} {
+	for _, look := range []func(context.Context, client.Reader, *plan.Input) error{c.revisions, c.siblings, c.retention, c.node, c.avoided} {
 		if err := look(ctx, r, &in); err != nil {
 			return in, false, err
 		}
@@ -148,6 +149,33 @@ func (c *Controller) node(ctx context.Context, r client.Reader, in *plan.Input) 
 		in.NodeGone = index != nil && proven(index, in, node)
 	}
 	return c.volumes(ctx, in)
+}
+
+// avoided finds out which nodes a new Pod has to be told to avoid. Where Nodes may not be read, no mark is seen either.
+func (c *Controller) avoided(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
+	s := in.StatefulPod
+	if len(s.Spec.AvoidNodes) == 0 || s.Spec.Guarded || in.Pod != nil && in.Pod.Spec.NodeName != "" {
+		return nil
+	}
+	if in.Revision, err = c.revision(ctx, s.Namespace, s.Spec.Revision); err != nil || in.Revision == nil {
+		return err
+	}
+	pod, _, err := plan.ToPod(s, in.Revision)
+	if err != nil {
+		return nil //nolint:nilerr // the plan reads the same template, and says so
+	}
+	for _, name := range s.Spec.AvoidNodes {
+		node, found := &corev1.Node{}, false
+		if c.deps.Nodes {
+			if found, err = kube.Get(ctx, c.deps.Cached, types.NamespacedName{Name: name}, node, kube.Shared); err != nil {
+				return err
+			}
+		}
+		if !found || !maintenance.MustAvoid(node, pod.Spec.Tolerations) {
+			in.Unavoided = append(in.Unavoided, name)
+		}
+	}
+	return nil
 }
 
 // seenBlock is the StatefulPod's block as the cache has it, nil when it has none. It is shared: never change it.

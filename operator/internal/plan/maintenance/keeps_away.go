@@ -3,7 +3,6 @@ package maintenance
 import (
 	"slices"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 )
 
@@ -14,8 +13,5 @@ func keepsAway(n *corev1.Node, tolerations []corev1.Toleration) bool {
 	if n.Spec.Unschedulable {
 		taints = append(slices.Clone(taints), corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule})
 	}
-	return slices.ContainsFunc(taints, func(t corev1.Taint) bool {
-		return t.Effect != corev1.TaintEffectPreferNoSchedule &&
-			!slices.ContainsFunc(tolerations, func(o corev1.Toleration) bool { return o.ToleratesTaint(logr.Discard(), &t, true) })
-	})
+	return slices.ContainsFunc(taints, func(t corev1.Taint) bool { return repels(t, tolerations) })
 }

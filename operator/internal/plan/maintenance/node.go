@@ -120,10 +120,19 @@ var conditions = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.
 func Emptied(n *corev1.Node, tolerations []corev1.Toleration) bool {
 	return n.Spec.Unschedulable || MarkOf(n) != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
 		condition := slices.ContainsFunc(conditions, func(prefix string) bool { return strings.HasPrefix(t.Key, prefix) })
-		return t.Effect != corev1.TaintEffectPreferNoSchedule && !condition && !slices.ContainsFunc(tolerations, func(o corev1.Toleration) bool {
-			return o.ToleratesTaint(logr.Discard(), &t, true)
-		})
+		return !condition && repels(t, tolerations)
 	})
+}
+
+// MustAvoid says whether a new Pod with these tolerations has to be told to stay off the node: it is not to run there, yet the
+// scheduler could put it there.
+func MustAvoid(n *corev1.Node, tolerations []corev1.Toleration) bool {
+	return (Emptied(n, tolerations) || Lost(n)) && !keepsAway(n, tolerations)
+}
+
+func repels(t corev1.Taint, tolerations []corev1.Toleration) bool {
+	return t.Effect != corev1.TaintEffectPreferNoSchedule &&
+		!slices.ContainsFunc(tolerations, func(o corev1.Toleration) bool { return o.ToleratesTaint(logr.Discard(), &t, true) })
 }
 
 // Lost says whether the node provably runs nothing: it does not exist (n is nil), or it is tainted out-of-service and

@@ -62,8 +62,8 @@ type Input struct {
 	Budgets []policyv1.PodDisruptionBudget
 	// Refused says, by Revision, why the API server would not take a Pod of it, and until when that holds.
 	Refused map[string]statefulpod.Refusal
-	// Places are what the scheduler says, by pod, of those that have to leave their node; nothing of those that nobody asked about.
-	Places map[string]Place
+	// Nodes of the cluster, while LooksAtNodes; none where they may not be read.
+	Nodes []corev1.Node
 	// Absent names StatefulPods that a live read proved absent; OperationsGone the same of Operations.
 	Absent         map[string]bool
 	OperationsGone map[string]bool
@@ -117,8 +117,6 @@ type Plan struct {
 	Question question.Question
 	// About is what the question says of the pods it asks for.
 	About map[Ref]About
-	// Seekers are pods for which the scheduler is to look for a place, or to keep one. For no others.
-	Seekers []Seeker
 	// Resting are the blocks that the next look may leave out unless they change, by name. Woken: it has to ask about more of them.
 	Resting map[string]*Block
 	Woken   bool

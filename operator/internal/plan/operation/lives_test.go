@@ -27,9 +27,7 @@ type life struct {
 	// refuses names stages that are not approved; stays names pods that never become available.
 	refuses map[v1alpha1.Stage]bool
 	stays   map[string]bool
-	// full: no node takes a pod.
-	full bool
-	next int
+	next    int
 	// said is where the Operation's first instance stood, each once.
 	said []string
 }
@@ -41,9 +39,6 @@ func follow(t *testing.T, w *store, op string) *life {
 // turn plans, approves what is asked, and lets the StatefulPods follow their specs, each once.
 func (l *life) turn() {
 	p := l.step()
-	if l.schedule(p) {
-		p = l.step()
-	}
 	s := l.operation(l.op).Status.Instances[0]
 	if line := fmt.Sprintf("%s %s", s.Stage, s.State); len(l.said) == 0 || l.said[len(l.said)-1] != line {
 		l.said = append(l.said, line)

@@ -16,9 +16,6 @@ type group struct{ set, node string }
 func (w *world) groupNodes() {
 	w.groups, w.denied = map[group][]*instance{}, map[string]*instance{}
 	for _, i := range w.instances {
-		if w.in.Places[i.spec.Pod].Missing != "" && !i.status.state.Ended() {
-			w.placeless = append(w.placeless, i.spec.Pod)
-		}
 		node := i.op.Spec.Target.Node
 		if node == "" || i.status.state.Ended() {
 			continue

@@ -1,37 +1,30 @@
 package operation
 
 import (
-	"maps"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/approval"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 )
 
-const noRoom = "0/3 nodes are available: 3 node(s) were unschedulable."
-
-// schedule answers those that seek a place, and says whether that is news.
-func (l *life) schedule(p Plan) bool {
-	before := l.Places
-	l.Places = map[string]Place{}
-	for _, s := range p.Seekers {
-		place, known := before[s.StatefulPod.Name]
-		switch {
-		case known && place.Found != l.full:
-		case l.full:
-			place = Place{Missing: noRoom, Since: l.Now}
-		default:
-			place = Place{Found: true, Since: l.Now}
-		}
-		l.Places[s.StatefulPod.Name] = place
+// closeAll cordons the nodes n1 and n2, in the minute in which the Operations were created.
+func (w *store) closeAll() {
+	w.Nodes = nil
+	for _, name := range []string{"n1", "n2"} {
+		w.Nodes = append(w.Nodes, corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.NodeSpec{Unschedulable: true}})
 	}
-	return !maps.Equal(before, l.Places)
+	for i := range w.Operations {
+		w.Operations[i].CreationTimestamp.Time = w.Now
+	}
 }
+
+func (w *store) open(node int) { w.Nodes[node].Spec.Unschedulable = false }
 
 func TestA07_NobodyIsStoppedWhileNoNodeTakesHim(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -47,22 +40,20 @@ func TestA07_NobodyIsStoppedWhileNoNodeTakesHim(t *testing.T) {
 			w := marked(c.mode, c.change...)
 			uid := w.pod("db-0").UID
 			l := follow(t, w, w.leaveNode(v1alpha1.OperationType(c.kind)))
-			l.full = true
+			w.closeAll()
 			l.turns(100)
 			require.Equal(t, uid, w.pod("db-0").UID)
 			require.False(t, w.statefulPod("db-0").Spec.OutOfService)
 			op := w.operation(l.op)
 			require.Equal(t, "node.no_place", op.Status.Reason)
-			require.Equal(t, "db-0: it stays until another node takes it: "+noRoom, op.Status.Message)
+			require.Contains(t, op.Status.Message, "db-0: all other nodes are cordoned, tainted or marked; it stays until one is open")
 			p := Make(w.Input)
 			require.Empty(t, asks(p), "the ACM is free to let others go")
 			require.Empty(t, p.Question.State.Holding)
-			require.Len(t, p.Seekers, 1, "what waits for a place is what makes an autoscaler add a node")
 
-			l.full = false
+			w.open(1)
 			l.turns(12)
 			require.True(t, w.operation(l.op).Ended(), "%v", l.said)
-			require.Empty(t, Make(w.Input).Seekers)
 		})
 	}
 }
@@ -73,38 +64,63 @@ func anyNode(s *v1alpha1.LiStatefulSetSpec) {
 	s.Disruption = &v1alpha1.Disruption{Return: v1alpha1.ReturnAnyNode}
 }
 
-func TestAPlaceIsKeptUntilThePodHasLeftAndNotForOneThatMayNotLeave(t *testing.T) {
-	w := marked(maintenance.Temporary)
-	op := w.leaveNode(v1alpha1.Disrupt)
-	require.Empty(t, w.step().Seekers, "nobody has approved it")
-	w.approve("d1", op, "db-0")
-	p := w.step()
-	require.Empty(t, p.Grants, "the scheduler has not answered")
-	require.Empty(t, p.Void)
-	require.Len(t, p.Seekers, 1)
-	require.Equal(t, []string{"n1"}, p.Seekers[0].StatefulPod.Spec.AvoidNodes)
+func TestHasPlace(t *testing.T) {
+	taint := func(w *store) {
+		w.Nodes[1].Spec = corev1.NodeSpec{Taints: []corev1.Taint{{Key: "karpenter.sh/disrupted", Effect: corev1.TaintEffectNoSchedule}}}
+	}
+	for name, c := range map[string]struct {
+		change func(*store)
+		waits  bool
+	}{
+		"all are cordoned":     {func(*store) {}, true},
+		"the other is tainted": {taint, true},
+		"the taint is tolerated": {func(w *store) {
+			taint(w)
+			w.pod("db-0").Spec.Tolerations = []corev1.Toleration{{Key: "karpenter.sh/disrupted", Operator: corev1.TolerationOpExists}}
+		}, false},
+		"the pod does not select the open node": {func(w *store) {
+			pool := map[string]string{"pool": "db"}
+			w.Nodes[0].Labels, w.Nodes[1].Labels, w.pod("db-0").Spec.NodeSelector = pool, pool, pool
+			w.Nodes = append(w.Nodes, corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n3"}})
+		}, true},
+		"another node is open":           {func(w *store) { w.open(1) }, false},
+		"its own node is open":           {func(w *store) { w.open(0) }, false},
+		"there is no other node":         {func(w *store) { w.Nodes = w.Nodes[:1] }, false},
+		"nodes may not be read":          {func(w *store) { w.Nodes = nil }, false},
+		"the pod is down":                {func(w *store) { w.pod("db-0").Status.Conditions[0].Status = corev1.ConditionFalse }, false},
+		"the wait is nearly over":        {func(w *store) { w.Now = w.Now.Add(placeWait - time.Second) }, true},
+		"only a Pending Pod gets a node": {func(w *store) { w.Now = w.Now.Add(placeWait) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := marked(maintenance.Temporary)
+			op := w.leaveNode(v1alpha1.Disrupt)
+			w.closeAll()
+			c.change(w)
+			p := w.step()
+			if !c.waits {
+				require.Equal(t, []string{"db-0"}, asks(p))
+				return
+			}
+			require.Equal(t, []string{"db-0 Waiting node.no_place"}, states(p, w, op))
+			require.Equal(t, w.Now.Add(placeRetry), p.Wake)
+		})
+	}
 
-	w.Places = map[string]Place{"db-0": {Found: true, Since: w.Now}}
-	p = w.step()
-	require.Len(t, p.Grants, 1)
-	require.Len(t, p.Seekers, 1)
-	w.Now = w.Now.Add(10 * time.Second)
-	require.Len(t, Make(w.Input).Seekers, 1, "its Pod still runs")
-	w.act("db-0")
-	require.Empty(t, Make(w.Input).Seekers)
-
-	w = marked(maintenance.Temporary)
-	w.leaveNode(v1alpha1.Disrupt)
-	w.Places = map[string]Place{"db-0": {Found: true, Since: w.Now}}
-	require.Len(t, Make(w.Input).Seekers, 1)
-	w.Now = w.Now.Add(placeKept)
-	require.Empty(t, Make(w.Input).Seekers, "others may need it")
+	t.Run("a rollout that began long before the drain", func(t *testing.T) {
+		w := marked(maintenance.Temporary)
+		w.index("db").Spec.Maintenance[0].Emptied = true
+		op := w.stage("db", "r2").addOperation("db", v1alpha1.Deployment, 2, "r2", 0)
+		w.leaveNode(v1alpha1.Disrupt)
+		w.closeAll()
+		w.operation(op).CreationTimestamp.Time = w.Now.Add(-time.Hour)
+		require.Empty(t, asks(w.step()))
+	})
 }
 
 func TestAForcedOperationGoesOnWithoutAPlace(t *testing.T) {
 	w := marked(maintenance.Temporary)
 	op := w.leaveNode(v1alpha1.Disrupt)
-	w.Places = map[string]Place{"db-0": {Missing: noRoom, Since: w.Now}}
+	w.closeAll()
 	w.step()
 	require.Equal(t, "node.no_place", w.operation(op).Status.Reason)
 	w.Sets[0].Annotations = map[string]string{
@@ -124,12 +140,11 @@ func TestA07_ARolloutStopsNobodyWhoseNodeIsEmptiedWhileNoOtherTakesHim(t *testin
 	w.stage("db", "r2")
 	uid := w.pod("db-0").UID
 	l := follow(t, w, w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0))
-	l.full = true
+	w.closeAll()
 	l.turns(20)
 	require.Equal(t, uid, w.pod("db-0").UID)
 	require.Equal(t, "node.no_place", w.operation(l.op).Status.Reason)
-	require.Equal(t, "r2", Make(w.Input).Seekers[0].StatefulPod.Spec.Revision)
-	l.full = false
+	w.open(1)
 	l.turns(8)
 	require.True(t, w.operation(l.op).Ended(), "%v", l.said)
 
@@ -137,5 +152,6 @@ func TestA07_ARolloutStopsNobodyWhoseNodeIsEmptiedWhileNoOtherTakesHim(t *testin
 	w.index("db").Spec.Maintenance[0].Emptied = true
 	w.stage("db", "r2").pod("db-0").Status.Conditions[0].Status = corev1.ConditionFalse
 	w.approve("d1", w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0), "db-0")
+	w.closeAll()
 	require.Len(t, w.step().Grants, 1, "a repair does not wait")
 }

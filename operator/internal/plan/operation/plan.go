@@ -27,7 +27,6 @@ func Make(in Input) Plan {
 	w.show(&p)
 	w.showPolicy(&p)
 	w.ask(&p)
-	w.seek(&p)
 	p.Full = w.capsFull(&p)
 	w.rest(&p)
 	w.wake(&p)
@@ -135,6 +134,9 @@ func (w *world) wake(p *Plan) {
 	for _, i := range w.instances {
 		if i.status.state == v1alpha1.Denied {
 			consider(i.lastDecision.RetryAt)
+		}
+		if i.status.state == v1alpha1.Waiting && i.lastDecision.Code() == question.CodeNoPlace {
+			consider(w.in.Now.Add(placeRetry))
 		}
 		if s := i.statefulPod(); s != nil && s.Spec.OutOfService {
 			consider(i.since(w.in.Now).Add(drainFor(i.set)))

@@ -54,7 +54,7 @@ func (w *world) grant(p *Plan) {
 			inst.lastDecision = systemDeferral(inst.lastDecision, why)
 			continue
 		}
-		if s := inst.carrier(); s != nil && !w.replaceable(s, inst) || pending+len(p.Grants) >= maxPending || w.awaitsPlace(inst) {
+		if s := inst.carrier(); s != nil && !w.replaceable(s, inst) || pending+len(p.Grants) >= maxPending {
 			continue
 		}
 		p.Grants = append(p.Grants, w.record(inst, h))

@@ -50,8 +50,6 @@ type world struct {
 	// groups are the disruptions of each set and node; denied names an instance that may not leave a node.
 	groups map[group][]*instance
 	denied map[string]*instance
-	// placeless are the pods of live instances for which the scheduler finds no node.
-	placeless []string
 	// waiting counts the pods of such a group that come back nowhere else, whether or not they are to leave yet.
 	waiting map[group]int32
 	caps    *caps

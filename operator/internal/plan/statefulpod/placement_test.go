@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -86,4 +87,42 @@ func TestAPodDoesNotAvoidTheOnlyNodeThatHasItsData(t *testing.T) {
 	require.Equal(t, ClearPod, Make(l.Input).Verb, "it was made before that was known, and can never begin")
 	l.Pod = nil
 	require.Nil(t, Make(l.Input).Pod.Spec.Affinity.NodeAffinity)
+}
+
+func TestAvoidNodes(t *testing.T) {
+	// waiting has a Pending Pod that avoids n1.
+	waiting := func(t *testing.T, template string) Input {
+		l := statefulPod()
+		l.StatefulPod.Spec.AvoidNodes = []string{"n1"}
+		if template != "" {
+			l.Revision.Spec.Template.Raw = []byte(template)
+		}
+		made := Make(l.Input).Pod
+		require.False(t, Selects(made, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}))
+		l.pod("u1", "r1", func(p *corev1.Pod) { p.Spec = made.Spec }, pendingPod)
+		return l.Input
+	}
+	t.Run("the node has to be avoided", func(t *testing.T) {
+		p := Make(waiting(t, ""))
+		require.Equal(t, Nothing, p.Verb)
+		require.Equal(t, nodeRetry, p.Wake)
+	})
+	t.Run("it need not be avoided anymore", func(t *testing.T) {
+		in := waiting(t, "")
+		in.Unavoided = []string{"n1"}
+		require.Equal(t, ClearPod, Make(in).Verb)
+		in.Pod = nil
+		require.Nil(t, Make(in).Pod.Spec.Affinity.NodeAffinity)
+	})
+	t.Run("a node has taken the Pod", func(t *testing.T) {
+		in := waiting(t, "")
+		in.Unavoided, in.Pod.Spec.NodeName = []string{"n1"}, "n2"
+		require.Equal(t, Nothing, Make(in).Verb)
+	})
+	t.Run("the template avoids it too", func(t *testing.T) {
+		in := waiting(t, `{"spec": {"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
+			{"matchFields": [{"key": "metadata.name", "operator": "NotIn", "values": ["n1"]}]}]}}}}}`)
+		in.Unavoided = []string{"n1"}
+		require.Equal(t, Nothing, Make(in).Verb, "a new Pod would be the same")
+	})
 }

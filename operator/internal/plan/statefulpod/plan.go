@@ -15,14 +15,14 @@ import (
 // waitRetry is when to look again at something that is waited for and that no watch announces.
 const waitRetry = 2 * time.Second
 
-// nodeRetry is when to look again whether another node can take a pod that waits for its own.
+// nodeRetry is when to look again at the nodes for a pod that waits for one.
 const nodeRetry = 10 * time.Second
 
 // Input is one look at a StatefulPod. Nothing in it is changed.
 type Input struct {
 	StatefulPod *v1alpha1.StatefulPod
 	// Revision that the StatefulPod's spec names, and the one that the Pod was made from; nil when they do not exist.
-	// They are only looked at when a Pod is missing, or is to be updated in place.
+	// They are only looked at when a Pod is missing, may be misplaced, or is to be updated in place.
 	Revision, From *v1alpha1.Revision
 	// Admitted is what the API server would make of a new Pod of Revision; nil when it cannot be asked. Only looked at for an update in place.
 	Admitted *corev1.Pod
@@ -38,6 +38,9 @@ type Input struct {
 	Retained bool
 	// NodeGone: there is proof that nothing runs anymore on the node that the Pod is on, or was on last.
 	NodeGone bool
+	// Unavoided are those of the StatefulPod's AvoidNodes that a new Pod needs no rule for: they keep it away themselves, or may
+	// have it back.
+	Unavoided []string
 	// Reach says where the StatefulPod's volumes can be used; nil when nobody has looked.
 	Reach *Reach
 	// Session that looks.
@@ -174,7 +177,7 @@ func step(in Input, p *Plan) {
 		act(in, p)
 	case running && Terminal(in.Pod) && EvidenceOf(in.StatefulPod, in.Pod) != Changed:
 		clearEnded(in, p)
-	case running && misplaced(in.StatefulPod, in.Pod) && EvidenceOf(in.StatefulPod, in.Pod) != Changed:
+	case running && misplaced(in) && EvidenceOf(in.StatefulPod, in.Pod) != Changed:
 		p.Verb = ClearPod
 	default:
 		tend(in, p)
@@ -206,6 +209,9 @@ func tendClaims(in Input, p *Plan) {
 // tend keeps a Pod that stays: into service when it can serve, and rid of what was for its start only or was asked of its node
 // in vain.
 func tend(in Input, p *Plan) {
+	if len(avoided(in.StatefulPod, in.Pod)) > 0 {
+		wake(p, nodeRetry) // it may become misplaced
+	}
 	if serves(in) {
 		p.Verb, p.Pod = ServePod, withGate(in.Pod, corev1.ConditionTrue, in.Now)
 		return

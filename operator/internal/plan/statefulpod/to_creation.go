@@ -37,7 +37,7 @@ func create(in Input, p *Plan) {
 	if p.Wait != "" {
 		return
 	}
-	pod, fields, err := ToPod(in.StatefulPod, in.Revision)
+	pod, fields, err := nextPod(in)
 	if err != nil {
 		p.wait(err.Error())
 		return

@@ -5,8 +5,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // nodeName is the only field of nodes that a selector may name.
@@ -38,19 +40,54 @@ func hasData(spod *v1alpha1.StatefulPod, node string) bool {
 	return spod.Status.NodeBound && spod.Status.Node == node
 }
 
-// misplaced says whether a Pod that no node has taken yet avoids the only one that has its data. It was made before that was
-// known, and has never run.
-func misplaced(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
-	a := pod.Spec.Affinity
-	if !pending(pod) || a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
-		return false
+// nextPod is the Pod to create now. It names no node that it need not avoid: Karpenter adds no node for a Pod with matchFields or
+// with a requirement on the hostname (Provisioner.Validate), and a Pod that names a node cannot return there after a reboot.
+func nextPod(in Input) (*corev1.Pod, unknown.Fields, error) {
+	spod := *in.StatefulPod
+	spod.Spec.AvoidNodes = slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(n string) bool { return slices.Contains(in.Unavoided, n) })
+	return ToPod(&spod, in.Revision)
+}
+
+// avoided are the nodes that a Pod without a node avoids because its StatefulPod says so.
+func avoided(spod *v1alpha1.StatefulPod, pod *corev1.Pod) []string {
+	required := requiredOf(pod)
+	if !pending(pod) || required == nil {
+		return nil
 	}
-	terms := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
-	return len(terms) > 0 && !slices.ContainsFunc(terms, func(t corev1.NodeSelectorTerm) bool {
-		return !slices.ContainsFunc(t.MatchFields, func(f corev1.NodeSelectorRequirement) bool {
-			return f.Operator == corev1.NodeSelectorOpNotIn && len(f.Values) == 1 && hasData(spod, f.Values[0])
+	return slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(node string) bool {
+		return !slices.ContainsFunc(required.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
+			return slices.ContainsFunc(t.MatchFields, func(f corev1.NodeSelectorRequirement) bool {
+				return f.Operator == corev1.NodeSelectorOpNotIn && slices.Contains(f.Values, node)
+			})
 		})
 	})
+}
+
+// misplaced says whether a Pod that no node has taken yet avoids a node that a new Pod would not: that node's maintenance is
+// over, or it turns out to have the data. The Pod has never run, and its affinity cannot change.
+func misplaced(in Input) bool {
+	old := avoided(in.StatefulPod, in.Pod)
+	if len(old) == 0 || in.Revision == nil {
+		return false
+	}
+	next, _, err := nextPod(in)
+	if err != nil {
+		return false
+	}
+	still := avoided(in.StatefulPod, next)
+	return slices.ContainsFunc(old, func(node string) bool { return !slices.Contains(still, node) })
+}
+
+// Selects says whether the Pod's node selector and required node affinity allow the node.
+func Selects(pod *corev1.Pod, node *corev1.Node) bool {
+	return labels.ValidatedSetSelector(pod.Spec.NodeSelector).Matches(labels.Set(node.Labels)) && matchesNode(requiredOf(pod), node)
+}
+
+func requiredOf(pod *corev1.Pod) *corev1.NodeSelector {
+	if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil {
+		return a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	}
+	return nil
 }
 
 // requireAlso lets the pod be only where both what it requires and the selector allow it. The terms of each are alternatives.

@@ -57,18 +57,20 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	return r
 }
 
-// usableOn says whether a node fulfills a volume's required affinity, by the rules of Kubernetes' scheduler: one of the terms is enough, of
-// a term all requirements are needed, and a term without any fits no node. One that cannot be read is usable nowhere.
+// usableOn says whether a node fulfills a volume's required affinity. One that cannot be read is usable nowhere.
 func usableOn(volume *corev1.PersistentVolume, node *corev1.Node) bool {
 	if volume == nil {
 		return false
 	}
-	if volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
-		return true
-	}
-	fields := labels.Set{nodeName: node.Name}
-	return slices.ContainsFunc(volume.Spec.NodeAffinity.Required.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
-		return len(t.MatchExpressions)+len(t.MatchFields) > 0 && fulfills(node.Labels, t.MatchExpressions) && fulfills(fields, t.MatchFields)
+	return volume.Spec.NodeAffinity == nil || matchesNode(volume.Spec.NodeAffinity.Required, node)
+}
+
+// matchesNode follows the rules of Kubernetes' scheduler: one of the terms is enough, of a term all requirements are needed, and a
+// term without any fits no node. Without a selector every node fits.
+func matchesNode(selector *corev1.NodeSelector, node *corev1.Node) bool {
+	return selector == nil || slices.ContainsFunc(selector.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
+		return len(t.MatchExpressions)+len(t.MatchFields) > 0 && fulfills(node.Labels, t.MatchExpressions) &&
+			fulfills(labels.Set{nodeName: node.Name}, t.MatchFields)
 	})
 }
 

@@ -131,9 +131,8 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 		op := &in.Operations[o]
 		for _, i := range op.Spec.Instances {
 			step := Step{Set: op.Spec.Set, Pod: i.Pod, Index: i.Index, Type: op.Spec.Type}
-			// Nobody has asked the scheduler for a place.
 			d := decisions[operation.Ref{Operation: op.Name, Pod: i.Pod}]
-			if code := d.Code(); code != "" && code != question.CodeNotAsked && code != question.CodeNoPlace {
+			if code := d.Code(); code != "" && code != question.CodeNotAsked {
 				step.Obstacle = d.Reasons[0]
 			}
 			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && operation.StaysDown(sets[op.Spec.Set], pods[i.Pod])

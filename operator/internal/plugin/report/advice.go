@@ -48,7 +48,7 @@ var byCode = map[string]advice{
 	question.CodePodRefused:   {endsWhen: "the API server accepts the Pod", person: true, ways: []way{quota, callOff}},
 	question.CodeNodeGroup:    {endsWhen: "that many pods may be down at once, or the node is no longer emptied", person: true, ways: []way{callOff, together}},
 	question.CodeNodeDenied:   {endsWhen: "the denied pod may leave too, or the node is no longer emptied", person: true, ways: []way{whyNode, callOff}},
-	question.CodeNoPlace:      {endsWhen: "another node has room for the pod", ways: []way{nodes, callOff, force}},
+	question.CodeNoPlace:      {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{nodes, callOff, force}},
 	question.CodeClaimDeleted: {endsWhen: "the data is safe: " + explain.ClaimDeletedAdvice, person: true, ways: []way{describeClaims}},
 
 	question.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}},
