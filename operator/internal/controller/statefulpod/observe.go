@@ -54,7 +54,7 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 			in.Claims = append(in.Claims, claim)
 		}
 	}
-	for _, look := range []func(context.Context, client.Reader, *plan.Input) error{c.revisions, c.siblings, c.retention, c.node, c.avoided} {
+	for _, look := range []func(context.Context, client.Reader, *plan.Input) error{c.revisions, c.siblings, c.retention, c.node, c.avoided, c.evictable} {
 		if err := look(ctx, r, &in); err != nil {
 			return in, false, err
 		}
@@ -123,6 +123,19 @@ func (c *Controller) retention(ctx context.Context, r client.Reader, in *plan.In
 	}
 	set, err := c.ownerOf(ctx, r, in.StatefulPod)
 	in.Retained = set == nil || set.Spec.Retention == nil || set.Spec.Retention.WhenScaled != v1alpha1.RetentionDelete
+	return err
+}
+
+// evictable reads whether the set lets autoscalers ask. With DenyAll they are to leave its nodes alone, and cluster-autoscaler
+// does not let a PDB keep it from trying a Pod that is safe to evict.
+func (c *Controller) evictable(ctx context.Context, _ client.Reader, in *plan.Input) error {
+	s := in.StatefulPod
+	if s.Spec.Guarded || in.Pod != nil && !plan.NeedsSafeToEvict(in.Pod) {
+		return nil
+	}
+	set := &v1alpha1.LiStatefulSet{}
+	found, err := kube.Get(ctx, c.deps.Cached, types.NamespacedName{Namespace: s.Namespace, Name: s.Spec.Set}, set, kube.Shared)
+	in.Evictable = found && (set.Spec.Eviction == nil || set.Spec.Eviction.PDB != v1alpha1.PDBDenyAll)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package statefulpod
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -36,6 +37,8 @@ type Input struct {
 	SiblingPods []corev1.Pod
 	// Retained: the set keeps claims after a scale-in. Read only before claims are deleted.
 	Retained bool
+	// Evictable: the set lets autoscalers ask for evictions. Read only while the Pod is missing or NeedsSafeToEvict.
+	Evictable bool
 	// NodeGone: there is proof that nothing runs anymore on the node that the Pod is on, or was on last.
 	NodeGone bool
 	// Unavoided are those of the StatefulPod's AvoidNodes that a new Pod needs no rule for: they keep it away themselves, or may
@@ -83,7 +86,7 @@ const (
 	TakeOutOfService Verb = "drain"
 	// AdoptPod makes the StatefulPod its owner: it has none, and is as the StatefulPod's would be.
 	AdoptPod Verb = "adopt"
-	// LabelPod gives it the labels of a StatefulSet's pod.
+	// LabelPod gives it the labels of a StatefulSet's pod, or tells cluster-autoscaler that it is like one.
 	LabelPod Verb = "label"
 	// ServePod puts it into service.
 	ServePod Verb = "serve"
@@ -224,7 +227,8 @@ func tend(in Input, p *Plan) {
 		p.Verb, p.Pod = ResizePod, undone
 		return
 	}
-	if next := labeled(in.StatefulPod, in.Pod); next != nil {
+	next := labeled(in.StatefulPod, in.Pod)
+	if next = cmp.Or(evictable(in, cmp.Or(next, in.Pod)), next); next != nil {
 		p.Verb, p.Pod = LabelPod, next
 	}
 }

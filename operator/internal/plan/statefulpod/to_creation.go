@@ -1,6 +1,7 @@
 package statefulpod
 
 import (
+	"cmp"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -42,7 +43,7 @@ func create(in Input, p *Plan) {
 		p.wait(err.Error())
 		return
 	}
-	p.Verb, p.Pod, p.Unknown = CreatePod, pod, fields
+	p.Verb, p.Pod, p.Unknown = CreatePod, cmp.Or(evictable(in, pod), pod), fields
 	p.Restores = p.Decision == "" && !Removing(inHand(in.StatefulPod))
 }
 
