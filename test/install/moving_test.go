@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wait"
@@ -38,6 +39,8 @@ func TestMovingPods(t *testing.T) {
 	}
 	run("labeled leaves although all nodes are closed", leavesClosedNodes)
 	run("a taint holds a departure in a wide fault", taintHoldsDeparture)
+	run("pods that never existed hold no drain, and a missing one does", drainedUnderQuota)
+	run("a pod that is missing when the label is set counts", missingBeforeTheLabel)
 	run("a rule for pods sees the StatefulSet's own", ruleSeesTheWorkloadsPod)
 }
 
@@ -56,9 +59,9 @@ func (u *tenant) evicts(name string) {
 
 func (u *tenant) asksToEvict(pod *corev1.Pod) {
 	u.Helper()
-	if err := u.c.SubResource("eviction").Create(u.Context(), pod, &policyv1.Eviction{}); !apierrors.IsTooManyRequests(err) && !apierrors.IsNotFound(err) {
-		require.NoError(u, err)
-	}
+	eviction := &policyv1.Eviction{DeleteOptions: metav1.NewPreconditionDeleteOptions(string(pod.UID))}
+	err := u.c.SubResource("eviction").Create(u.Context(), pod, eviction)
+	require.True(u, err == nil || apierrors.IsTooManyRequests(err) || apierrors.IsNotFound(err) || apierrors.IsConflict(err), "%v", err)
 }
 
 // awaitsUnschedulable returns the Pod once it is one for which an autoscaler adds a node.
@@ -73,7 +76,7 @@ func evictedInPlace(u *tenant, start func(*tenant)) {
 	u.kubectl("delete node " + u.ns + "-3")
 	start(u)
 	before := u.pods()
-	u.asksToEvict(before["db-1"])
+	u.evicts("db-1")
 	u.awaits("disruption db-1 Succeeded", "set db 3 Stable")
 	u.requireReplaced(before, "db-1")
 }
@@ -148,4 +151,53 @@ spec:
 	u.requireReplaced(before)
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits(`(pod db-\d v2 ready\n){3}`)
+}
+
+// limitsPods sets the namespace's quota, and waits until it is in force.
+func (u *tenant) limitsPods(n string) {
+	u.Helper()
+	u.apply(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: small}, spec: {hard: {pods: "` + n + `"}}}`)
+	u.prints("get quota small -o jsonpath=hard={.status.hard.pods}", "hard="+n)
+}
+
+func drainedUnderQuota(u *tenant) {
+	u.guardedBy("default")
+	u.limitsPods("4")
+	u.kubectl("scale statefulset db --replicas=8")
+	u.awaits("set db 4 ")
+	before := u.pods()
+	node := before["db-1"].Spec.NodeName
+	u.kubectl("cordon " + node)
+	u.evicts("db-1")
+	u.kubectl("uncordon " + node)
+	u.awaits("disruption db-1 Succeeded", "set db 4 ")
+	u.requireReplaced(before, "db-1")
+
+	before = u.pods()
+	u.kubectl("set image statefulset db main=v2")
+	u.awaits("deployment db-3 Waiting pod.busy: StatefulSet db has yet to create 4 of its pods")
+	u.kubectl("set image statefulset db main=v1")
+	u.awaits("deployment db-3 Withdrawn")
+
+	u.limitsPods("3")
+	u.kubectl(deletePod + "db-3")
+	u.awaits("3 pods", "set db 3 ")
+	u.kubectl("cordon " + before["db-0"].Spec.NodeName)
+	u.asksToEvict(before["db-0"])
+	u.awaits("disruption db-0 Waiting .*2 of 4 pods would be down")
+	u.requireReplaced(before, "db-3")
+}
+
+func missingBeforeTheLabel(u *tenant) {
+	u.running()
+	u.limitsPods("2")
+	u.kubectl(deletePod + "db-2")
+	u.awaits("2 pods")
+	u.kubectl("label statefulset db assent.dev/policy=default")
+	u.awaits("set db 2 ")
+	before := u.pods()
+	u.kubectl("cordon " + before["db-0"].Spec.NodeName)
+	u.asksToEvict(before["db-0"])
+	u.awaits("disruption db-0 Waiting .*2 of 3 pods would be down")
+	u.requireReplaced(before)
 }

@@ -30,11 +30,16 @@ func Of(maxUnavailable *intstr.IntOrString, pods int) int32 {
 	return int32(max(1, n))
 }
 
+// Served says whether the StatefulPod makes its index count. A guarded one exists only for a Pod that was seen.
+func Served(s *v1alpha1.StatefulPod) bool { return s.Status.EverAvailable || s.Spec.Guarded }
+
 // EverAvailable keeps the indices that have been available once. The set's status remembers them. It may lag, so served says
-// whether a StatefulPod of the index has been available. If the status cannot be read, every index counts. So does every
-// index of a guarded workload: a pod that is down may have served before the guard began.
+// whether a StatefulPod of the index has Served. If the status cannot be read, every index counts.
+//
+// A guarded workload's pods join unasked, so there an index counts once it has had a Pod. All count that were wanted when the
+// guard began, which is until the first status: a pod that is missing then may have served before.
 func EverAvailable(set *v1alpha1.LiStatefulSet, indices []int32, served func(index int32) bool) []int32 {
-	if set.StandsIn() {
+	if set.StandsIn() && set.Status.ObservedGeneration == 0 {
 		return slices.Clone(indices)
 	}
 	ranges, err := indexrange.Parse(set.Status.EverAvailable)

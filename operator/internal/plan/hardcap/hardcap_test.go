@@ -10,6 +10,16 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
+func TestEverAvailable(t *testing.T) {
+	wanted, seen := []int32{0, 1, 2, 3, 4}, func(i int32) bool { return i == 3 }
+	set := &v1alpha1.LiStatefulSet{Spec: v1alpha1.LiStatefulSetSpec{Guards: &v1alpha1.Guards{}}}
+	t.Run("when the guard begins", func(t *testing.T) { require.Equal(t, wanted, EverAvailable(set, wanted, seen)) })
+	t.Run("a guarded pod that never existed", func(t *testing.T) {
+		set.Status.ObservedGeneration, set.Status.EverAvailable = 1, "0-2"
+		require.Equal(t, []int32{0, 1, 2, 3}, EverAvailable(set, wanted, seen))
+	})
+}
+
 func TestAPercentageRefersToTheWantedPodsThatHaveServed(t *testing.T) {
 	for name, c := range map[string]struct {
 		spec, remembered  string

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/hardcap"
 	"assent.dev/assent/operator/internal/plan/indexrange"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
@@ -257,8 +258,13 @@ func everAvailable(in Input, f facts) string {
 		}
 	}
 	for i := range in.StatefulPods {
-		if in.StatefulPods[i].Status.EverAvailable {
+		if hardcap.Served(&in.StatefulPods[i]) {
 			kept[in.StatefulPods[i].Spec.Index] = true
+		}
+	}
+	if in.Set.StandsIn() { // the first status has to remember what counted until then
+		for _, i := range hardcap.EverAvailable(in.Set, f.layout.wanted, func(int32) bool { return false }) {
+			kept[i] = true
 		}
 	}
 	ever := indexrange.Of(slices.Collect(maps.Keys(kept)))

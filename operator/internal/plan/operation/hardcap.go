@@ -91,7 +91,9 @@ func (w *world) countCaps() *caps {
 	c := &caps{sets: map[string]*budget{}, application: newBudget(w.applicationMaxUnavailable()), together: w.together()}
 	for _, n := range w.names {
 		c.sets[n] = newBudget(w.maxUnavailable(n))
-		for _, i := range w.everAvailable(n, w.wanted[n]) {
+		counted := w.everAvailable(n, w.wanted[n])
+		w.uncreated[n] = len(w.wanted[n]) - len(counted)
+		for _, i := range counted {
 			if !w.available(indexKey{n, i}) {
 				c.miss(indexKey{n, i})
 			}

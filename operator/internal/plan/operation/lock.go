@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -128,7 +129,7 @@ func (w *world) inTheWay(i *instance) v1alpha1.Reason {
 		if why := keepsData(i); why.Code != "" {
 			return why
 		}
-		return w.hasSuccessor(i)
+		return cmp.Or(w.hasSuccessor(i), w.createdFirst(i))
 	case v1alpha1.Disrupt:
 		if why := keepsData(i); why.Code != "" {
 			return why

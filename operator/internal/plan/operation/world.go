@@ -63,7 +63,9 @@ type world struct {
 	possible map[[2]string]bool
 	// missing caches, by set, the wanted indices that are not available.
 	missing map[string][]int32
-	claims  map[string]*corev1.PersistentVolumeClaim
+	// uncreated counts, by set, the wanted indices that no cap counts yet.
+	uncreated map[string]int
+	claims    map[string]*corev1.PersistentVolumeClaim
 	// conflict says in what the sets differ; empty when they agree.
 	conflict string
 }
@@ -78,6 +80,7 @@ func newWorld(in Input) *world {
 		byRef: make(map[Ref]*instance, len(in.LastDecisions)), byOperation: map[string][]*instance{},
 		revisions: map[string]*v1alpha1.Revision{}, swaps: map[indexKey][]*instance{}, grows: map[string]int32{}, limits: map[string]int32{},
 		possible: map[[2]string]bool{}, claims: make(map[string]*corev1.PersistentVolumeClaim, len(in.Claims)), missing: map[string][]int32{},
+		uncreated: map[string]int{},
 	}
 	for i := range in.Claims {
 		w.claims[in.Claims[i].Name] = &in.Claims[i]
@@ -256,7 +259,7 @@ func (w *world) everAvailable(set string, indices []int32) []int32 {
 // served says, for an index of the set, whether one of its StatefulPods has been available.
 func (w *world) served(set string) func(int32) bool {
 	return func(index int32) bool {
-		return slices.ContainsFunc(w.byIndex[indexKey{set, index}], func(s *v1alpha1.StatefulPod) bool { return s.Status.EverAvailable })
+		return slices.ContainsFunc(w.byIndex[indexKey{set, index}], hardcap.Served)
 	}
 }
 

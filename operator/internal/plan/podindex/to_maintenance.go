@@ -100,7 +100,7 @@ func (l *ledger) maxUnavailable() int32 {
 	}
 	served := map[int32]bool{}
 	for i := range l.in.StatefulPods {
-		if s := &l.in.StatefulPods[i]; s.Status.EverAvailable {
+		if s := &l.in.StatefulPods[i]; hardcap.Served(s) {
 			served[s.Spec.Index] = true
 		}
 	}
