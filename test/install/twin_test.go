@@ -110,12 +110,21 @@ func (h *history) settle() {
 	}
 	h.both(func(w *twin) {
 		wait.NoError(h.T, "namespace "+w.ns+" to finish", func() error {
-			return w.finished(goal{h.replicas, h.partition, image, h.deletes, h.denies && w == h.labeled})
+			g := goal{h.replicas, h.partition, image, h.deletes, h.denies && w == h.labeled}
+			if g.held && h.behindHeldPods() {
+				g.image = ""
+			}
+			return w.finished(g)
 		})
 	})
 	if len(h.labeled.pods()) > h.replicas {
 		h.labeled.awaits(`scale-in db-\d Denied x.keep`)
 	}
+}
+
+// behindHeldPods says whether an update has to wait for a denied scale-in: from the top down, the surplus pods would be first.
+func (h *history) behindHeldPods() bool {
+	return h.strategy == "{type: RollingUpdate}" && len(h.labeled.pods()) > h.replicas
 }
 
 func (h *history) setTemplate(broken bool) {
@@ -194,7 +203,7 @@ func (h *history) evict() {
 
 // breakAndUndo rolls out pods that no node takes. Kubernetes replaces such a pod only once a person has deleted it.
 func (h *history) breakAndUndo() {
-	if h.strategy == "{type: OnDelete}" || h.partition >= h.replicas {
+	if h.strategy == "{type: OnDelete}" || h.partition >= h.replicas || h.behindHeldPods() {
 		h.fail()
 		return
 	}

@@ -82,7 +82,9 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 		log.FromContext(ctx).Error(err, "the next attempt will be recorded")
 	}
 	if taken {
-		return answered(eviction, request.Pod) // the API server finds it terminating, and reports success
+		going := request.Pod.DeepCopy()
+		going.DeletionTimestamp = &metav1.Time{Time: request.Now}
+		return answered(eviction, going) // the API server finds it terminating, and reports success
 	}
 	return refuse(refusal)
 }
@@ -94,6 +96,12 @@ func answered(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response
 	patches := []jsonpatch.Operation{jsonpatch.NewOperation("add", "/metadata/annotations", eviction.Annotations)}
 	switch o := eviction.DeleteOptions; {
 	case about == nil:
+	// A precondition would fail with 409 once the successor is there, which ends kubectl drain. A dry run harms neither Pod, and
+	// does all that an eviction does to a terminating one, unless it is to shorten the grace period.
+	case about.DeletionTimestamp != nil && o == nil:
+		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions", metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}))
+	case about.DeletionTimestamp != nil && !hurries(o, about):
+		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/dryRun", []string{metav1.DryRunAll}))
 	case o == nil:
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions", metav1.NewPreconditionDeleteOptions(string(about.UID))))
 	case o.Preconditions == nil:
@@ -102,6 +110,11 @@ func answered(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/preconditions/uid", about.UID))
 	}
 	return admission.Patched("", patches...)
+}
+
+// hurries says whether the options leave a terminating Pod less time than it has.
+func hurries(o *metav1.DeleteOptions, pod *corev1.Pod) bool {
+	return o.GracePeriodSeconds != nil && *o.GracePeriodSeconds < ptr.Deref(pod.DeletionGracePeriodSeconds, 0)
 }
 
 func refuse(r *plan.Refusal) admission.Response {

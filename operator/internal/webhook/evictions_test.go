@@ -133,3 +133,19 @@ func TestAnswered(t *testing.T) {
 		})
 	}
 }
+
+func TestTheEvictionOfATerminatingPodSucceedsAndCannotHitItsSuccessor(t *testing.T) {
+	w := newWorld(t)
+	pod := w.pod("db-0", w.node("n1"), w.statefulPod("db-0"))
+	require.NoError(t, w.Delete(t.Context(), pod))
+	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
+	version := pod.ResourceVersion
+	for _, options := range []*metav1.DeleteOptions{nil, {}, {GracePeriodSeconds: pod.DeletionGracePeriodSeconds}} {
+		require.NoError(t, w.evict(pod, options))
+	}
+	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
+	require.Equal(t, version, pod.ResourceVersion, "they write nothing")
+	require.NoError(t, w.evict(pod, metav1.NewDeleteOptions(1)))
+	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
+	require.EqualValues(t, 1, *pod.DeletionGracePeriodSeconds)
+}

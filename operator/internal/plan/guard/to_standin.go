@@ -84,7 +84,7 @@ func (w *Workload) AsOwner() metav1.OwnerReference {
 }
 
 // fromStatefulSet adds what only a StatefulSet tells. No pod or claim is made from the templates. They serve to ask the API
-// server and the scheduler about a pod's successor before the pod is deleted.
+// server about a pod's successor before the pod is deleted.
 func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index int32) string) {
 	g := into.Guards
 	g.Revision, g.Partition, g.OnDelete = s.Status.UpdateRevision, partition(s), s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType

@@ -95,8 +95,8 @@ func (r *EvictionRequest) chases(last *Eviction) bool {
 	case r.ByUID, last.Lapsed, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
 		return false
 	case last.Node == r.Pod.Spec.NodeName:
-		// A pod that tolerates the cordon comes straight back, each time. Plain Kubernetes ends the drain after one restart.
-		return last.Emptied && ago < stillAsking && r.emptied() && !keepsAway(r.Node, r.Pod.Spec.Tolerations)
+		// To an open node, or one whose cordon it tolerates, a pod may come straight back each time. Plain Kubernetes restarts it once.
+		return ago < stillAsking && r.Node != nil && last.Emptied == r.emptied() && !keepsAway(r.Node, r.Pod.Spec.Tolerations)
 	}
 	return r.Pod.Spec.NodeName == "" || r.Node != nil && !r.emptied()
 }
