@@ -69,7 +69,8 @@ func playHistory(labeled, plain *tenant, seed uint64) {
 		h.episode(pick(h, h.update, h.scale, h.scale, h.evict, h.fail, h.fail, h.breakAndUndo, h.movePartition))
 	}
 	h.episode(func() { h.scaleTo(mostPods) }) // the way out of a denied scale-in
-	labeled.awaits(fmt.Sprintf("set db %d Stable", mostPods))
+	// For some minutes the status tells of a pod that has failed twice.
+	labeled.awaits(fmt.Sprintf(`set db %d (Stable|Restoring db-\d: serves again)`, mostPods))
 }
 
 func pick[T any](h *history, choices ...T) T { return choices[h.IntN(len(choices))] }

@@ -50,7 +50,8 @@ func TestOneSeedHasOneLog(t *testing.T) {
 			require.Equal(t, first, run(seed, name, kind), "seed %d on %s", seed, name)
 		}
 	}
-	require.Equal(t, runGuarded(t, 3).log, runGuarded(t, 3).log, "a labeled StatefulSet")
+	guarded := runGuarded(t, 3).log
+	require.Equal(t, guarded, runGuarded(t, 3).log, "a labeled StatefulSet")
 }
 
 // A log is only worth reading if an invariant that is broken ends up in it.

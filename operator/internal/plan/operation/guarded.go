@@ -59,6 +59,3 @@ func (w *world) updatedToLeave(i *instance) bool {
 	return i.op.Spec.Type == v1alpha1.Deployment && i.set.StandsIn() && (i.set.Spec.Guards.OnDelete || i.spec.Index < i.set.Spec.Guards.Partition) &&
 		slices.ContainsFunc(w.indexes[i.op.Spec.PodIndex].Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i.spec.Index })
 }
-
-// hasTemplate says whether a stand-in knows how its workload makes pods.
-func hasTemplate(set *v1alpha1.LiStatefulSet) bool { return string(set.Spec.Template.Raw) != "{}" }

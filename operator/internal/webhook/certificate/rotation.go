@@ -37,8 +37,11 @@ func (r *rotation) observe(authorities []byte, now time.Time) {
 	switch {
 	case !bytes.Equal(authorities, r.current):
 		*r = rotation{current: authorities, previous: join(now, r.current, r.previous)}
-	case r.phase < settled && !r.since.IsZero() && now.Sub(r.since) >= phaseLength:
-		*r = rotation{current: r.current, phase: r.phase + 1}
+	case r.since.IsZero(), now.Sub(r.since) < phaseLength:
+	case r.phase == announcing:
+		*r = rotation{current: r.current, phase: switching}
+	case r.phase == switching:
+		*r = rotation{current: r.current, phase: settled}
 	}
 }
 
