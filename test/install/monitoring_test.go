@@ -68,10 +68,11 @@ func TestEachAlertFiresForItsCauseAndEachPanelShowsSomething(t *testing.T) {
 	w.mendThings(node)
 	w.alerts()
 
-	w.running()
-	w.kubectl("label statefulset db assent.dev/policy=default")
-	w.alerts(`AssentNotGuarded{namespace="TENANT", set="db"}`)
 	apply(t, w.cp, "guards", nowhere)
+	w.running()
+	w.kubectl("label statefulset db assent.dev/policy=misspelled")
+	w.alerts(`AssentNotGuarded{namespace="TENANT", set="db"}`)
+	w.kubectl("label --overwrite statefulset db assent.dev/policy=default")
 	w.alerts()
 	w.kubectl("label statefulset db assent.dev/policy-")
 	w.alerts(`AssentGuardEnded`)
@@ -245,6 +246,7 @@ var explains = map[model.LabelValue]string{
 // alerts waits until exactly these fire, and runs the command of each that is new.
 func (w *watched) alerts(want ...string) {
 	w.Helper()
+	w.Log("alerts:", want)
 	for i := range want {
 		want[i] = strings.ReplaceAll(want[i], "TENANT", w.ns)
 	}
