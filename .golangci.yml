@@ -223,6 +223,7 @@ linters:
         - {pattern: '^uuid\.New', msg: "inject randomness"}
         - {pattern: '^(testing\.)?(T|B|TB|F|common|t|b|tb)\.Skip(f|Now)?$', msg: "a test that cannot run fails"}
         - {pattern: '^(fmt\.Print(|f|ln)|print|println)$', msg: "write to an injected io.Writer"}
+        - {pattern: '^v1alpha1\.(LiStatefulSet\.StandsIn|LiStatefulSetSpec\.Guards|StatefulPodSpec\.Guarded)$', msg: "ask a workload.Kind"}
         - {pattern: '^os\.Exit$', msg: "return an error; only main exits"}
 
     funlen:
@@ -287,6 +288,13 @@ linters:
       - path-except: (_test\.go$|^test/|test/[a-z_]+\.go$)
         linters: [forbidigo]
         text: wait through test/wait
+      # The chain knows the two kinds of set through one interface. That is built on plan/statefulpod, which tells whose a Pod or a claim is.
+      - path-except: ^operator/internal/(plan|controller)/
+        linters: [forbidigo]
+        text: ask a workload\.Kind
+      - path: (/(guard|workload)/|/plan/statefulpod/(evidence|to_claim)\.go$|_test\.go$)
+        linters: [forbidigo]
+        text: ask a workload\.Kind
       # Chance and time enter at the top.
       - path: ^(operator|operator/cmd/kubectl-assent|acm|policies/reference|config/release/packaging)/main\.go$
         linters: [forbidigo]

@@ -57,7 +57,7 @@ func (g *guarded) set() *appsv1.StatefulSet {
 	return objects[*appsv1.StatefulSet](g.w, kubernetes.StatefulSetKind)[0]
 }
 
-// pods are the StatefulSet's own, without placeholders.
+// pods are the StatefulSet's own.
 func (g *guarded) pods() []*corev1.Pod {
 	return slices.DeleteFunc(objects[*corev1.Pod](g.w, podKind), func(p *corev1.Pod) bool { return !g.owns(p) })
 }

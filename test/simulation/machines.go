@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -124,9 +123,7 @@ func (n *nodes) place(pod *corev1.Pod) string {
 	preferred := "n" + pod.Labels[v1alpha1.LabelIndex]
 	taken := map[string]bool{}
 	for _, p := range objects[*corev1.Pod](n.w, podKind) {
-		if !strings.HasSuffix(p.Name, "-place") { // a pod does not avoid the node that its placeholder keeps for it
-			taken[p.Spec.NodeName] = true
-		}
+		taken[p.Spec.NodeName] = true
 	}
 	best := ""
 	for _, m := range all {

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 )
 
 // readLimit ends a scrape that waits for a cache. Prometheus gives up after ten seconds by default.
@@ -85,8 +86,8 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric, sets []v1alpha1.LiStatefulSet) error {
 	held := map[types.UID]bool{}
 	for i := range sets {
-		if owner := metav1.GetControllerOfNoCopy(&sets[i]); owner != nil && sets[i].StandsIn() {
-			held[owner.UID] = sets[i].Annotations[v1alpha1.AnnotationGuardedBy] != ""
+		if owner, ok := guard.Held(&sets[i]); ok {
+			held[owner] = true
 		}
 	}
 	byName := map[types.NamespacedName]bool{}

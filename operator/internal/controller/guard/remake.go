@@ -25,7 +25,7 @@ func (c *Controller) remake(ctx context.Context, w *plan.Workload, m plan.Remake
 	if err != nil {
 		return err
 	}
-	pod, fields, err := w.ToPod(m.Index, revision)
+	pod, fields, err := w.ToPod(m, revision)
 	switch {
 	case err != nil:
 	case m.DryRun:

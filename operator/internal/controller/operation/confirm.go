@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/approval"
 	plan "assent.dev/assent/operator/internal/plan/operation"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Up to fewPods are listed live before every grant: one more that is down may be the quorum. The cache of a larger application
@@ -67,7 +68,8 @@ func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, e
 	var sure, unsure []v1alpha1.PodIndex
 	for _, x := range in.Indexes {
 		vouches := func(s v1alpha1.LiStatefulSet) bool {
-			return s.Name == x.Spec.Set && s.Generation == x.Spec.SetGeneration && !s.StandsIn()
+			// What is wanted of a pod that another controller creates also changes without an edit.
+			return s.Name == x.Spec.Set && s.Generation == x.Spec.SetGeneration && workload.Of(&s).Creates()
 		}
 		if !leaving[x.Name] && slices.ContainsFunc(in.Sets, vouches) {
 			sure = append(sure, x)

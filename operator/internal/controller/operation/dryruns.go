@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 	plan "assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=create
@@ -73,15 +74,17 @@ func (t dryRun) next(text string, now time.Time) dryRun {
 // is there stands against it.
 func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, pods []corev1.Pod) (string, error) {
 	revision, err := c.revisionOf(ctx, spod)
-	if apierrors.IsNotFound(err) && spod.Spec.Guarded {
-		return "", nil // its workload has the template
+	if apierrors.IsNotFound(err) {
+		revision = nil
+	} else if err != nil {
+		return fmt.Sprintf("Revision %s cannot be read", spod.Spec.Revision), err
 	}
-	if err != nil {
-		return fmt.Sprintf("Revision %s does not exist", spod.Spec.Revision), client.IgnoreNotFound(err)
-	}
-	pod, fields, err := plan.SuccessorPod(spod, revision, pods)
-	if err != nil {
+	pod, fields, err := workload.OfPod(spod).NextPod(spod, revision, pods)
+	switch {
+	case err != nil:
 		return err.Error(), nil
+	case pod == nil:
+		return "", nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, dryRunLimit)
 	defer cancel()

@@ -1,6 +1,7 @@
 package statefulpod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 	"assent.dev/assent/operator/internal/session"
 )
 
@@ -54,8 +56,8 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		if again, err := c.wantedAgain(ctx, in.StatefulPod); err != nil || again {
 			return err
 		}
-		if err := c.confirmGuarded(ctx, in.StatefulPod, in.Pod); err != nil {
-			return err
+		if may, err := workload.OfPod(in.StatefulPod).MayDelete(live{ctx, c, in.StatefulPod}, in.StatefulPod, in.Pod); !may {
+			return cmp.Or(err, errOvertaken)
 		}
 		return c.under(ctx, in, p, act)
 	case p.Decision != "" && p.Verb != plan.Abandon && p.Verb != plan.AbandonClaimDeletion:

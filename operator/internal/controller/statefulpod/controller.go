@@ -22,6 +22,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/approval"
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 	"assent.dev/assent/operator/internal/session"
 )
 
@@ -90,7 +91,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		c.seen.Forget(req.NamespacedName)
 		return reconcile.Result{}, err
 	}
-	p := plan.Make(in)
+	p := step(in)
 	if !acts(p) {
 		return c.report(ctx, in, p)
 	}
@@ -103,7 +104,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 			return reconcile.Result{}, err
 		}
 		c.settleSeen(in)
-		p = plan.Make(in)
+		p = step(in)
 		err = c.applyLive(ctx, in, p)
 	}
 	if err != nil {
@@ -137,7 +138,7 @@ func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan) (re
 		again = true
 	}
 	if again {
-		p = plan.Make(in)
+		p = step(in)
 	}
 	wait, err := c.writeStatus(ctx, in, p)
 	if err != nil || wait > 0 {
@@ -178,11 +179,11 @@ func (c *Controller) settle(ctx context.Context, in plan.Input, p plan.Plan, err
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
 	case kube.IsRefused(err) && changes && !kube.IsOverQuota(err):
 		in.Impossible = fmt.Sprintf("the API server refuses to update the Pod in place: %v", err)
-		return c.report(ctx, in, plan.Make(in))
+		return c.report(ctx, in, step(in))
 	case kube.IsRefused(err), apierrors.IsInternalError(err) && (p.Verb == plan.CreatePod || len(p.CreateClaims) > 0):
 		in.LastError = fmt.Sprintf("the API server refuses: %v", err)
 		wait := c.creation.note(client.ObjectKeyFromObject(in.StatefulPod), in.LastError, in.Now)
-		_, err := c.writeStatus(ctx, in, plan.Make(in))
+		_, err := c.writeStatus(ctx, in, step(in))
 		return reconcile.Result{RequeueAfter: wait}, err
 	}
 	return reconcile.Result{}, err
@@ -255,3 +256,6 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&v1alpha1.PodIndex{}, at).
 		Complete(c)
 }
+
+// step plans as the pod's kind of set does.
+func step(in plan.Input) plan.Plan { return workload.OfPod(in.StatefulPod).Step(in) }

@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // observe looks at a StatefulPod through a reader. It returns false if the StatefulPod is gone or going. What only some
@@ -54,7 +55,11 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 			in.Claims = append(in.Claims, claim)
 		}
 	}
-	for _, look := range []func(context.Context, client.Reader, *plan.Input) error{c.revisions, c.siblings, c.retention, c.node, c.avoided, c.evictable} {
+	looks := []func(context.Context, client.Reader, *plan.Input) error{c.siblings, c.retention, c.node}
+	if workload.OfPod(in.StatefulPod).Creates() {
+		looks = append(looks, c.revisions, c.avoided, c.evictable)
+	}
+	for _, look := range looks {
 		if err := look(ctx, r, &in); err != nil {
 			return in, false, err
 		}
@@ -78,7 +83,7 @@ func (c *Controller) newest(r client.Reader, pod *corev1.Pod) *corev1.Pod {
 // revisions looks at what a missing Pod is made from, and at what one was made from that is to be updated in place.
 func (c *Controller) revisions(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
 	updates := plan.Updates(in.StatefulPod, in.Pod)
-	if in.Pod != nil && !updates || in.StatefulPod.Spec.Guarded {
+	if in.Pod != nil && !updates {
 		return nil
 	}
 	if in.Revision, err = c.revision(ctx, in.StatefulPod.Namespace, in.StatefulPod.Spec.Revision); err != nil || !updates {
@@ -130,7 +135,7 @@ func (c *Controller) retention(ctx context.Context, r client.Reader, in *plan.In
 // does not let a PDB keep it from trying a Pod that is safe to evict.
 func (c *Controller) evictable(ctx context.Context, _ client.Reader, in *plan.Input) error {
 	s := in.StatefulPod
-	if s.Spec.Guarded || in.Pod != nil && !plan.NeedsSafeToEvict(in.Pod) {
+	if in.Pod != nil && !plan.NeedsSafeToEvict(in.Pod) {
 		return nil
 	}
 	set := &v1alpha1.LiStatefulSet{}
@@ -167,7 +172,7 @@ func (c *Controller) node(ctx context.Context, r client.Reader, in *plan.Input) 
 // avoided finds out which nodes a new Pod has to be told to avoid. Where Nodes may not be read, no mark is seen either.
 func (c *Controller) avoided(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
 	s := in.StatefulPod
-	if len(s.Spec.AvoidNodes) == 0 || s.Spec.Guarded || in.Pod != nil && in.Pod.Spec.NodeName != "" {
+	if len(s.Spec.AvoidNodes) == 0 || in.Pod != nil && in.Pod.Spec.NodeName != "" {
 		return nil
 	}
 	if in.Revision, err = c.revision(ctx, s.Namespace, s.Spec.Revision); err != nil || in.Revision == nil {

@@ -50,3 +50,9 @@ func (c *Controller) tell(ctx context.Context, before, after *v1alpha1.StatefulP
 		event.Emit(c.deps.Events, after, event.ReasonPodWaits, after.Status.Message)
 	}
 }
+
+// letGo says whether a Pod only seems lost: its set has gone. When a guard ends, the cache has no Pod without our labels.
+func (c *Controller) letGo(ctx context.Context, spod *v1alpha1.StatefulPod) bool {
+	set, err := c.ownerOf(ctx, c.deps.Live, spod)
+	return err == nil && set == nil && len(spod.OwnerReferences) > 0
+}

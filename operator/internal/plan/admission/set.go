@@ -18,6 +18,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/override"
 	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Edit is a LiStatefulSet that somebody writes.
@@ -62,7 +63,7 @@ func Review(e Edit) Verdict {
 	if ChangesOverride(e.Set, e.Old) {
 		r.breakGlass()
 	}
-	if !e.Set.StandsIn() && !reflect.DeepEqual(r.Old.Spec, e.Set.Spec) {
+	if workload.Of(e.Set).Creates() && !reflect.DeepEqual(r.Old.Spec, e.Set.Spec) {
 		for _, check := range []func(){r.namesake, r.acm, r.templates, r.claims, r.canaries, r.clientService, r.budget} {
 			check()
 		}

@@ -22,11 +22,7 @@ func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.S
 		return !returns
 	}
 	if s := w.statefulSet; s != nil && FromTheTop(s) && present != nil { // the status decides, and changes without an edit
-		after := *s
-		if w.revisionOf(present) == s.Status.CurrentRevision {
-			after.Status.CurrentReplicas--
-		}
-		return returns && nextRevision(&after, pod.Spec.Index) == pod.Spec.Revision
+		return returns && nextRevision(s, pod.Spec.Index, oldPods(s, w.revisionOf(present))) == pod.Spec.Revision
 	}
 	return returns && !g.Updates(pod)
 }

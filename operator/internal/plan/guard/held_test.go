@@ -66,6 +66,14 @@ func TestRemake(t *testing.T) {
 			require.Equal(t, c.made, made)
 		})
 	}
+	t.Run("a pod has our labels from its creation on", func(t *testing.T) {
+		in := scaledToTwo(t, "Parallel")
+		had := in.Pods[2].Labels
+		lose(2)(&in)
+		labels := settle(t, &in).Remakes[0].Labels
+		require.Subset(t, had, labels)
+		require.Equal(t, "2", labels[v1alpha1.LabelIndex])
+	})
 	t.Run("a pod that its node rejects is cleared after a pause", func(t *testing.T) {
 		in := scaledToTwo(t, "Parallel")
 		in.Pods[2].Status.Phase, in.Pods[2].CreationTimestamp.Time = corev1.PodFailed, noon
@@ -90,7 +98,7 @@ func TestRescue(t *testing.T) {
 
 func TestToPod(t *testing.T) {
 	w := scaledToTwo(t, "Parallel").Workload
-	pod, fields, err := w.ToPod(2, &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: "db-a"}, Data: runtime.RawExtension{Raw: []byte(
+	pod, fields, err := w.ToPod(Remake{Index: 2}, &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: "db-a"}, Data: runtime.RawExtension{Raw: []byte(
 		`{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"db"}},"spec":{"future":1,"volumes":[{"name":"data"},{"name":"tmp"}]}}}}`)}})
 	require.NoError(t, err)
 	require.Equal(t, []string{"spec.future"}, fields.Paths)

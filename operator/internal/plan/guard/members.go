@@ -62,15 +62,25 @@ func toMembers(in Input) []member {
 		}
 	}
 	slices.SortFunc(members, func(a, b member) int { return strings.Compare(a.pod.Name, b.pod.Name) })
-	var free int32
+	free := freeIndices(used)
 	for i := range members {
-		for ; members[i].index < 0; free++ {
-			if !used[free] {
-				members[i].index = free
-			}
+		if members[i].index < 0 {
+			members[i].index = free()
 		}
 	}
 	return members
+}
+
+// freeIndices hands out those that are not used, from the lowest on.
+func freeIndices(used map[int32]bool) func() int32 {
+	var next int32
+	return func() int32 {
+		for used[next] {
+			next++
+		}
+		used[next] = true
+		return next
+	}
 }
 
 // indexOf is the number in the Pod's name, or the index that it was given; -1 if it has neither.
@@ -147,12 +157,10 @@ func listedIndices(in Input, members []member) []int32 {
 		}
 		indices, used[index] = append(indices, index), true
 	}
-	var free int32
+	free := freeIndices(used)
 	for i := range indices {
-		for ; indices[i] < 0; free++ {
-			if !used[free] {
-				indices[i] = free
-			}
+		if indices[i] < 0 {
+			indices[i] = free()
 		}
 	}
 	slices.Sort(indices)

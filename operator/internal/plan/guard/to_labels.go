@@ -31,20 +31,13 @@ func enlist(in Input, members []member, p *Plan) {
 	// An older PodIndex may still call a new pod's index absent, which would begin a scale-in.
 	staged := !slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return x.Spec.SetGeneration != in.Set.Generation })
 	for _, m := range members {
-		identity := map[string]string{
-			v1alpha1.LabelGuard: string(in.Set.Spec.Guards.Hold), v1alpha1.LabelApplication: in.Set.ApplicationName(),
-			v1alpha1.LabelSet: in.Set.Name, v1alpha1.LabelIndex: strconv.Itoa(int(m.index)), v1alpha1.LabelIncarnation: "0",
-		}
+		identity := m.identity(in.Set)
 		for _, name := range in.Workload.ClaimNames(m.pod.Name) {
 			if c := claims[name]; c != nil {
 				p.Claims = relabel(p.Claims, &c.ObjectMeta, held(c.Labels, identity))
 			}
 		}
-		next := held(m.pod.Labels, identity)
-		next[v1alpha1.LabelRevision] = in.Workload.revisionOf(m.pod)
-		if wish := m.wantedRestart(); wish != "" && wish != string(m.pod.UID) { // this Pod is the restart that was wanted
-			next[v1alpha1.LabelRestart] = wish
-		}
+		next := m.labels(in.Set, in.Workload.revisionOf(m.pod))
 		p.Pods = relabel(p.Pods, &m.pod.ObjectMeta, next)
 		if m.statefulPod == nil && m.isNew(in.Set) && staged {
 			p.StatefulPods = append(p.StatefulPods, toStatefulPod(in.Set, m, identity, next))
@@ -55,6 +48,24 @@ func enlist(in Input, members []member, p *Plan) {
 			p.Pods = relabel(p.Pods, &pod.ObjectMeta, without(pod.Labels, in.Workload.podLabels))
 		}
 	}
+}
+
+// identity are the labels that a member's Pod and claims share.
+func (m member) identity(set *v1alpha1.LiStatefulSet) map[string]string {
+	return map[string]string{
+		v1alpha1.LabelGuard: string(set.Spec.Guards.Hold), v1alpha1.LabelApplication: set.ApplicationName(),
+		v1alpha1.LabelSet: set.Name, v1alpha1.LabelIndex: strconv.Itoa(int(m.index)), v1alpha1.LabelIncarnation: "0",
+	}
+}
+
+// labels are those that its Pod is to have.
+func (m member) labels(set *v1alpha1.LiStatefulSet, revision string) map[string]string {
+	all := held(m.pod.Labels, m.identity(set))
+	all[v1alpha1.LabelRevision] = revision
+	if wish := m.wantedRestart(); wish != "" && wish != string(m.pod.UID) { // this Pod is the restart that was wanted
+		all[v1alpha1.LabelRestart] = wish
+	}
+	return all
 }
 
 // held are the labels of a Pod or a claim under the guard.

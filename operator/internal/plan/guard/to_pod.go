@@ -16,9 +16,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
-// ToPod is the Pod that the StatefulSet controller makes of a revision (newStatefulSetPod in Kubernetes), with the fields that its Go
-// type lacks.
-func (w *Workload) ToPod(index int32, revision *appsv1.ControllerRevision) (*corev1.Pod, unknown.Fields, error) {
+// ToPod is the missing Pod, made of a ControllerRevision, with the fields that its Go type lacks.
+func (w *Workload) ToPod(m Remake, revision *appsv1.ControllerRevision) (*corev1.Pod, unknown.Fields, error) {
 	var patch struct {
 		Spec struct {
 			Template map[string]json.RawMessage `json:"template"`
@@ -28,22 +27,54 @@ func (w *Workload) ToPod(index int32, revision *appsv1.ControllerRevision) (*cor
 		return nil, unknown.Fields{}, fmt.Errorf("reading ControllerRevision %s: %w", revision.Name, err)
 	}
 	delete(patch.Spec.Template, "$patch")
-	pod := &corev1.Pod{}
-	fields, err := decode(patch.Spec.Template, pod)
-	if err != nil {
-		return nil, fields, fmt.Errorf("reading the template of ControllerRevision %s: %w", revision.Name, err)
+	from := podSource{set: w.GetName(), namespace: w.GetNamespace(), service: w.statefulSet.Spec.ServiceName, owners: []metav1.OwnerReference{w.AsOwner()}}
+	for i := range w.statefulSet.Spec.VolumeClaimTemplates {
+		from.volumes = append(from.volumes, w.statefulSet.Spec.VolumeClaimTemplates[i].Name)
 	}
-	name := v1alpha1.PodName(w.GetName(), index, 0)
+	pod, fields, err := from.toPod(m.Index, revision.Name, patch.Spec.Template)
+	if err == nil && m.Labels != nil {
+		pod.Labels = labels.Merge(labels.Merge(pod.Labels, m.Labels), labels.Set{v1alpha1.LabelRevision: revision.Name})
+	}
+	return pod, fields, err
+}
+
+// Successor is the Pod that a StatefulSet would make of a stand-in's Revision. Any other Pod of the set tells its owner and Service.
+func Successor(s *v1alpha1.StatefulPod, revision *v1alpha1.Revision, sibling *corev1.Pod) (*corev1.Pod, unknown.Fields, error) {
+	from := podSource{set: s.Spec.Set, namespace: s.Namespace, service: sibling.Spec.Subdomain}
+	if owner := metav1.GetControllerOf(sibling); owner != nil {
+		owner.BlockOwnerDeletion = nil // to set it needs a right to change the owner
+		from.owners = []metav1.OwnerReference{*owner}
+	}
+	for i := range s.Spec.Claims {
+		from.volumes = append(from.volumes, s.Spec.Claims[i].Name)
+	}
+	return from.toPod(s.Spec.Index, revision.Name, json.RawMessage(revision.Spec.Template.Raw))
+}
+
+// podSource is what a StatefulSet adds to its template.
+type podSource struct {
+	set, namespace, service string
+	owners                  []metav1.OwnerReference
+	// volumes are the names of its claim templates.
+	volumes []string
+}
+
+// toPod follows newStatefulSetPod in Kubernetes.
+func (s podSource) toPod(index int32, revision string, template any) (*corev1.Pod, unknown.Fields, error) {
+	pod := &corev1.Pod{}
+	fields, err := decode(template, pod)
+	if err != nil {
+		return nil, fields, fmt.Errorf("reading the template of revision %s: %w", revision, err)
+	}
+	name := v1alpha1.PodName(s.set, index, 0)
 	pod.ObjectMeta = metav1.ObjectMeta{
-		Name: name, GenerateName: w.GetName() + "-", Namespace: w.GetNamespace(), OwnerReferences: []metav1.OwnerReference{w.AsOwner()},
-		Annotations: pod.Annotations, Finalizers: pod.Finalizers,
+		Name: name, GenerateName: s.set + "-", Namespace: s.namespace, OwnerReferences: s.owners, Annotations: pod.Annotations, Finalizers: pod.Finalizers,
 		Labels: labels.Merge(pod.Labels, labels.Set{
-			appsv1.StatefulSetPodNameLabel: name, appsv1.PodIndexLabel: strconv.Itoa(int(index)), appsv1.ControllerRevisionHashLabelKey: revision.Name,
+			appsv1.StatefulSetPodNameLabel: name, appsv1.PodIndexLabel: strconv.Itoa(int(index)), appsv1.ControllerRevisionHashLabelKey: revision,
 		}),
 	}
-	pod.Spec.Hostname, pod.Spec.Subdomain = name, w.statefulSet.Spec.ServiceName
-	for i := range w.statefulSet.Spec.VolumeClaimTemplates {
-		volume := w.statefulSet.Spec.VolumeClaimTemplates[i].Name
+	pod.Spec.Hostname, pod.Spec.Subdomain = name, s.service
+	for _, volume := range s.volumes {
 		pod.Spec.Volumes = append(slices.DeleteFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == volume }), corev1.Volume{
 			Name:         volume,
 			VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: v1alpha1.ClaimName(volume, name)}},

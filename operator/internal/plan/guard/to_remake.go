@@ -22,6 +22,8 @@ type Remake struct {
 	Revision string
 	// Held is the StatefulPod of a Pod that the StatefulSet no longer wants. It must still be Running when the Pod is made.
 	Held *v1alpha1.StatefulPod
+	// Labels are ours. The chain sees no Pod without them, and would decide about a serving member as about a missing one.
+	Labels map[string]string
 	// DryRun: the StatefulSet controller should have made the Pod. Its own event may be lost: our refusals use up its budget of events.
 	DryRun bool
 }
@@ -67,7 +69,7 @@ func remake(in Input, members []member, p *Plan) {
 func (r *remaker) parallel(surplus bool) {
 	for _, i := range wantedIndices(r.Input, nil) {
 		if surplus {
-			r.bring(Remake{Index: i, Revision: nextRevision(r.Workload.statefulSet, i)})
+			r.bring(Remake{Index: i, Revision: nextRevision(r.Workload.statefulSet, i, 0)})
 		} else if r.pods[i] == nil {
 			r.ask(i)
 			return
@@ -96,10 +98,15 @@ func (r *remaker) ordered() {
 	}
 }
 
-// hangs says whether the Pod has not come up since we updated it. A drain may have moved it meanwhile.
+// hangs says whether the Pod has not come up since we updated it. A drain may have moved it meanwhile, and the grant may have been
+// taken back: the status still tells of a step that never finished.
 func (r *remaker) hangs(pod *corev1.Pod, s *v1alpha1.StatefulPod) bool {
-	return pod != nil && s != nil && !statefulpod.Terminal(pod) && statefulpod.Open(s) &&
-		(s.Spec.Grant.Type == v1alpha1.Deployment || r.Workload.revisionOf(pod) != r.Workload.CurrentRevision())
+	if pod == nil || s == nil || statefulpod.Terminal(pod) {
+		return false
+	}
+	open := statefulpod.Open(s)
+	return open && s.Spec.Grant.Type == v1alpha1.Deployment ||
+		(open || s.Status.Acted != s.Status.Finished) && r.Workload.revisionOf(pod) != r.Workload.CurrentRevision()
 }
 
 // bring makes a missing Pod, and first clears one that has ended.
@@ -107,6 +114,7 @@ func (r *remaker) bring(m Remake) {
 	pod := r.pods[m.Index]
 	switch {
 	case pod == nil && r.hasClaims(m):
+		m.Labels = member{pod: &corev1.Pod{}, index: m.Index, statefulPod: r.statefulPods[m.Index]}.labels(r.Set, m.Revision)
 		r.plan.Remakes = append(r.plan.Remakes, m)
 		r.plan.again(podRetry)
 	case pod == nil, pod.DeletionTimestamp != nil, !statefulpod.Terminal(pod):
@@ -134,6 +142,6 @@ func (r *remaker) ask(index int32) {
 		r.plan.again(patience)
 		return
 	}
-	r.plan.Remakes = append(r.plan.Remakes, Remake{Index: index, Revision: nextRevision(r.Workload.statefulSet, index), DryRun: true})
+	r.plan.Remakes = append(r.plan.Remakes, Remake{Index: index, Revision: nextRevision(r.Workload.statefulSet, index, 0), DryRun: true})
 	r.plan.again(problemRetry)
 }

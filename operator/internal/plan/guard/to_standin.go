@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -87,12 +88,10 @@ func (w *Workload) AsOwner() metav1.OwnerReference {
 // server about a pod's successor before the pod is deleted.
 func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index int32) string) {
 	g := into.Guards
-	g.Revision, g.Partition, g.OnDelete = s.Status.UpdateRevision, partition(s), s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
-	if g.TopDown = FromTheTop(s) && s.Status.CurrentRevision != s.Status.UpdateRevision; g.TopDown && s.Status.CurrentReplicas > 0 {
-		if r := revisionOf(g.Partition); r != "" && r != s.Status.CurrentRevision {
-			g.Partition++ // its deletion does not lower the count of old pods
-		}
-	}
+	g.Revision, g.OnDelete = s.Status.UpdateRevision, s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
+	g.TopDown = FromTheTop(s) && s.Status.CurrentRevision != s.Status.UpdateRevision
+	next := cmp.Or(revisionOf(partition(s, 1)), s.Status.CurrentRevision) // of the pod that is the next to go
+	g.Partition = partition(s, oldPods(s, next))
 	if g.Partition > firstOrdinal(s) {
 		g.CurrentRevision = s.Status.CurrentRevision
 	}
@@ -126,4 +125,13 @@ func (w *Workload) template() ([]byte, error) {
 	maps.DeleteFunc(template.Labels, ours)
 	maps.DeleteFunc(template.Annotations, ours)
 	return fields.Encode(template)
+}
+
+// Held is the workload whose rollouts, scale-ins and evictions the set holds; ok is false when it holds none, or not yet all.
+func Held(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
+	owner := metav1.GetControllerOfNoCopy(set)
+	if owner == nil || !set.StandsIn() {
+		return "", false
+	}
+	return owner.UID, set.Annotations[v1alpha1.AnnotationGuardedBy] != ""
 }

@@ -144,14 +144,6 @@ func (w *Workload) wants(index int32) bool {
 // CurrentRevision is the one that a StatefulSet's last complete rollout brought.
 func (w *Workload) CurrentRevision() string { return w.statefulSet.Status.CurrentRevision }
 
-// nextRevision is the one at which a StatefulSet makes a missing pod. Unlike a pod that is still to be deleted, it is not in the status.
-func nextRevision(s *appsv1.StatefulSet, index int32) string {
-	if index < partition(s) || FromTheTop(s) && index < firstOrdinal(s)+s.Status.CurrentReplicas {
-		return s.Status.CurrentRevision
-	}
-	return s.Status.UpdateRevision
-}
-
 func firstOrdinal(s *appsv1.StatefulSet) int32 {
 	if s.Spec.Ordinals == nil {
 		return 0
@@ -159,8 +151,17 @@ func firstOrdinal(s *appsv1.StatefulSet) int32 {
 	return s.Spec.Ordinals.Start
 }
 
-// partition is the lowest ordinal that comes back at the update revision (newVersionedStatefulSetPod in Kubernetes).
-func partition(s *appsv1.StatefulSet) int32 {
+// nextRevision is the one at which a StatefulSet makes the pod, once so many of its old pods have been deleted.
+func nextRevision(s *appsv1.StatefulSet, index, deleted int32) string {
+	if index < partition(s, deleted) {
+		return s.Status.CurrentRevision
+	}
+	return s.Status.UpdateRevision
+}
+
+// partition is the lowest ordinal that comes back at the update revision, once so many old pods have been deleted
+// (newVersionedStatefulSetPod in Kubernetes).
+func partition(s *appsv1.StatefulSet, deleted int32) int32 {
 	strategy := s.Spec.UpdateStrategy
 	switch {
 	case strategy.Type != appsv1.RollingUpdateStatefulSetStrategyType:
@@ -171,6 +172,14 @@ func partition(s *appsv1.StatefulSet) int32 {
 		return 0
 	}
 	// Many charts write the type alone. Then rollingUpdate gets no default, and every ordinal below the count of old pods comes
-	// back old. The deleted pod no longer counts, so the highest old pod is the one that can be updated.
-	return firstOrdinal(s) + max(0, s.Status.CurrentReplicas-1)
+	// back old. A deleted pod no longer counts, so the highest old pod is the one that can be updated.
+	return firstOrdinal(s) + max(0, s.Status.CurrentReplicas-deleted)
+}
+
+// oldPods is 1 for a pod that status.currentReplicas counts, and else 0.
+func oldPods(s *appsv1.StatefulSet, revision string) int32 {
+	if revision == s.Status.CurrentRevision {
+		return 1
+	}
+	return 0
 }

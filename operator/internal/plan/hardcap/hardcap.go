@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // MaxUnavailable is how many pods of the set may be down at once. A percentage refers to the wanted indices that have been
@@ -31,15 +32,22 @@ func Of(maxUnavailable *intstr.IntOrString, pods int) int32 {
 }
 
 // Served says whether the StatefulPod makes its index count. A guarded one exists only for a Pod that was seen.
-func Served(s *v1alpha1.StatefulPod) bool { return s.Status.EverAvailable || s.Spec.Guarded }
+func Served(s *v1alpha1.StatefulPod) bool {
+	return s.Status.EverAvailable || !workload.OfPod(s).Creates()
+}
+
+// FoundRunning says whether every wanted index counts, since the set has just taken up pods that another controller creates.
+// A pod that is missing then may have served before. The first status remembers them.
+func FoundRunning(set *v1alpha1.LiStatefulSet) bool {
+	return set.Status.ObservedGeneration == 0 && !workload.Of(set).Creates()
+}
 
 // EverAvailable keeps the indices that have been available once. The set's status remembers them. It may lag, so served says
 // whether a StatefulPod of the index has Served. If the status cannot be read, every index counts.
 //
-// A guarded workload's pods join unasked, so there an index counts once it has had a Pod. All count that were wanted when the
-// guard began, which is until the first status: a pod that is missing then may have served before.
+// A guarded workload's pods join unasked, so there an index counts once it has had a Pod.
 func EverAvailable(set *v1alpha1.LiStatefulSet, indices []int32, served func(index int32) bool) []int32 {
-	if set.StandsIn() && set.Status.ObservedGeneration == 0 {
+	if FoundRunning(set) {
 		return slices.Clone(indices)
 	}
 	ranges, err := indexrange.Parse(set.Status.EverAvailable)

@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Reasons of the set's conditions.
@@ -133,7 +134,7 @@ func (v *view) isReady() metav1.Condition {
 		return condition(v1alpha1.ConditionReady, false, reasonOperationsOpen, counts)
 	case v.pending:
 		return condition(v1alpha1.ConditionReady, false, reasonStaging, counts)
-	case v.avail < v.wanted || v.updated < v.wanted && !v.in.Set.StandsIn() || v.exist != v.wanted:
+	case v.avail < v.wanted || v.updated < v.wanted && workload.Of(v.in.Set).Creates() || v.exist != v.wanted:
 		return condition(v1alpha1.ConditionReady, false, reasonUnavailable, counts)
 	}
 	return condition(v1alpha1.ConditionReady, true, reasonAvailable, counts)
@@ -154,14 +155,14 @@ func (v *view) reconciling(stalled metav1.Condition, waitingFor string) metav1.C
 
 // stalled is for what somebody has to look at.
 func (v *view) stalled() metav1.Condition {
-	denied := v.denied()
+	denied, guard := v.denied(), workload.FactsOf(v.in.Set)
 	problem := cmp.Or(v.problem(), v.facts.services.problem)
 	switch {
 	case v.problem() != nil:
 	case v.conflict != "":
 		problem = &specProblem{reasonConflict, v.conflict}
-	case v.in.Set.StandsIn() && v.in.Set.Spec.Guards.Refused+v.in.Set.Spec.Guards.Problem != "":
-		problem = &specProblem{reasonGuardIncomplete, cmp.Or(v.in.Set.Spec.Guards.Refused, v.in.Set.Spec.Guards.Problem)}
+	case guard.Refused+guard.Problem != "":
+		problem = &specProblem{reasonGuardIncomplete, cmp.Or(guard.Refused, guard.Problem)}
 	case denied != "":
 		problem = &specProblem{reasonDenied, denied}
 	case v.refused() != "":

@@ -7,6 +7,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Replicas is the number of pods the set wants.
@@ -14,6 +15,7 @@ func Replicas(set *v1alpha1.LiStatefulSet) int32 { return ptr.Deref(set.Spec.Rep
 
 // layout is which indices are wanted and what each is for.
 type layout struct {
+	set *v1alpha1.LiStatefulSet
 	// wanted indices, ascending, without those at rest.
 	wanted []int32
 	// canary that a wanted index belongs to; the others are the baseline.
@@ -25,8 +27,6 @@ type layout struct {
 	restarted map[int32]bool
 	// remounts has the indices whose volumes wait for a restart.
 	remounts remounts
-	// guards is nil unless the set is a stand-in.
-	guards *v1alpha1.Guards
 }
 
 func (l layout) wants(index int32) bool {
@@ -35,12 +35,11 @@ func (l layout) wants(index int32) bool {
 }
 
 func toLayout(in Input, s desired) layout {
-	if in.Set.StandsIn() {
-		l := guardedLayout(in.Set.Spec.Guards, s)
-		l.wanted = in.awake(l.wanted)
-		return l
+	wanted, known := workload.Of(in.Set).Indices(in.Set, cmp.Or(s.top(in.Resting), stoppedTop(in.Set)))
+	if !known {
+		wanted = s.known(layout{}) // so that none is scaled in
 	}
-	l := layout{wanted: wantedIndices(in.Set, cmp.Or(s.top(in.Resting), stoppedTop(in.Set)))}
+	l := layout{set: in.Set, wanted: wanted}
 	l.canary = toCanaries(in.Set, l.wanted, s.before)
 	l.wanted = in.awake(l.wanted)
 	l.leaving, l.remounts = leaving(in, s, l.wanted), toRemounts(in, s)
@@ -48,38 +47,6 @@ func toLayout(in Input, s desired) layout {
 		l.restart, l.restarted = r.ID, indexSet(r.Indices)
 	}
 	return l
-}
-
-// wantedIndices are the lowest ones from ordinals.start on that are not reserved. Those that scaleIn names are the last
-// wanted of all below top, the end of the indices in use: they go first and come back first.
-//
-// top matters only if scaleIn names indices. Writing the result may lower top, but never below the end of the result.
-// So planning again gives the same indices. The order of the writes keeps that true after a crash between two blocks: see anchor.
-func wantedIndices(set *v1alpha1.LiStatefulSet, top int32) []int32 {
-	n := int(Replicas(set))
-	reserved, named := indexSet(set.Spec.ReservedIndices), map[int32]bool{}
-	if set.Spec.ScaleIn != nil {
-		named = indexSet(set.Spec.ScaleIn.Indices)
-	}
-	wanted := make([]int32, 0, n)
-	var last []int32
-	for i := set.FirstIndex(); i < top && len(wanted) < n; i++ {
-		switch {
-		case reserved[i]:
-		case named[i]:
-			last = append(last, i)
-		default:
-			wanted = append(wanted, i)
-		}
-	}
-	wanted = append(wanted, last[:min(len(last), n-len(wanted))]...)
-	for i := max(top, set.FirstIndex()); len(wanted) < n; i++ {
-		if !reserved[i] {
-			wanted = append(wanted, i)
-		}
-	}
-	slices.Sort(wanted)
-	return wanted
 }
 
 // anchor is the block that has to be written before all others, if there is one: that of the highest wanted index, while

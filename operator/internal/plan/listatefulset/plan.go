@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Input is one look at a set and everything that belongs to it. Nothing in it is changed.
@@ -91,10 +92,12 @@ func Make(in Input) Plan {
 		p.Revisions = r.create
 		p.IndexChanges = toPodIndexes(in, s, l, r)
 	}
-	services, budgets := toServices(in, r), toBudgets(in)
+	services, budgets := services{}, toBudgets(in)
+	if workload.Of(in.Set).Creates() {
+		services, p.Claims, p.Scale = toServices(in, r), toClaims(in), toScale(in, s, l)
+	}
 	p.Services, p.RemoveServices = services.apply, services.remove
 	p.Budget, p.RemoveBudgets = budgets.apply, budgets.remove
-	p.Claims, p.Scale = toClaims(in), toScale(in, s, l)
 	p.RevisionStatus = toRevisionStatus(in, r)
 	p.Unused = unused(in, r)
 	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: budgets.guard, unfit: unfit}

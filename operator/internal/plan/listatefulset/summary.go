@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/explain"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // States of the summary.
@@ -105,8 +106,8 @@ func (v *view) idle() v1alpha1.Summary {
 		return v1alpha1.Summary{State: stateWaiting, WaitingFor: explain.OperationForSet(waiting), Since: waiting.Status.Since}
 	case v.in.Taken != "":
 		return v1alpha1.Summary{State: stateWaiting, WaitingFor: v.taken()}
-	case v.in.Set.StandsIn() && v.in.Set.Spec.Guards.Refused != "":
-		return v1alpha1.Summary{State: stateWaiting, WaitingFor: v.in.Set.Spec.Guards.Refused}
+	case workload.FactsOf(v.in.Set).Refused != "":
+		return v1alpha1.Summary{State: stateWaiting, WaitingFor: workload.FactsOf(v.in.Set).Refused}
 	case v.pending:
 		return v1alpha1.Summary{State: v.direction(), WaitingFor: "Operations to be made"}
 	case v.facts.revisions.misfit != nil:
@@ -212,8 +213,8 @@ func (v *view) unavailable() string {
 	for _, i := range v.facts.layout.wanted {
 		p := v.facts.desired.statefulPods[i]
 		switch {
-		case p == nil && v.in.Set.StandsIn():
-			lines = append(lines, fmt.Sprintf("pod %d: %s %s has not made it yet", i, v.in.Set.Spec.Guards.Kind, v.in.Set.Name))
+		case p == nil && !workload.Of(v.in.Set).Creates():
+			lines = append(lines, fmt.Sprintf("pod %d: %s %s has not made it yet", i, workload.FactsOf(v.in.Set).Kind, v.in.Set.Name))
 		case p == nil:
 		case !available(p):
 			lines = append(lines, p.Name+": "+cmp.Or(p.Status.Message, "not available"))

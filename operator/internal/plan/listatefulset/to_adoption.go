@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Found is what carries the set's label and is not owned by this very set: an earlier set's of its name, or nobody's, as after a restore
@@ -130,7 +131,8 @@ func misfit(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) str
 	if p.Spec.Application != in.Set.ApplicationName() {
 		return fmt.Sprintf("it is of application %s; %s", p.Spec.Application, remove)
 	}
-	if p.Spec.Guarded != in.Set.StandsIn() {
+	kind := workload.OfPod(p)
+	if kind != workload.Of(in.Set) {
 		return "another controller made its Pod; " + remove
 	}
 	for _, have := range slices.Concat(in.StatefulPods, taken) {
@@ -138,7 +140,7 @@ func misfit(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) str
 			return fmt.Sprintf("index %d has %s; %s", p.Spec.Index, have.Name, remove)
 		}
 	}
-	if p.Spec.State != v1alpha1.Running || p.Spec.Guarded {
+	if p.Spec.State != v1alpha1.Running || !kind.Creates() {
 		return ""
 	}
 	for _, name := range statefulpod.ClaimNames(p) {

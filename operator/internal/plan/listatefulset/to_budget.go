@@ -1,6 +1,7 @@
 package listatefulset
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"reflect"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // budgets is what is to become of the set's PodDisruptionBudget.
@@ -44,7 +46,7 @@ func toBudgets(in Input) budgets {
 		}
 	}
 	slices.Sort(others)
-	if in.Set.StandsIn() && (len(others) > 0 || mine == nil && len(in.Pods) == 0 && int(in.Size()) == len(in.StatefulPods)) {
+	if !workload.Of(in.Set).Creates() && (len(others) > 0 || mine == nil && len(in.Pods) == 0 && int(in.Size()) == len(in.StatefulPods)) {
 		return budgetOfWorkload(mine, others)
 	}
 	taken := slices.ContainsFunc(in.Budgets, func(b policyv1.PodDisruptionBudget) bool {
@@ -102,10 +104,8 @@ func minAvailable(in Input) int32 {
 
 // budget uses minAvailable. A maxUnavailable would need further writes: see Scale.
 func budget(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptionBudget {
-	selector := &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: set.Name}}
-	if set.StandsIn() && set.Spec.Guards.Selector != nil { // a Pod that is made while the operator is away lacks our label
-		selector = set.Spec.Guards.Selector
-	}
+	// A Pod that another controller makes while the operator is away lacks our label.
+	selector := cmp.Or(workload.FactsOf(set).Selector, &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: set.Name}})
 	return &policyv1.PodDisruptionBudget{ObjectMeta: ownMeta(set, BudgetName(set)), Spec: policyv1.PodDisruptionBudgetSpec{
 		MinAvailable: ptr.To(intstr.FromInt32(available)),
 		Selector:     selector,

@@ -18,9 +18,6 @@ import (
 // toClaims returns the claims whose owners, labels or annotations must change, ready to store. A claim is marked against
 // pruning once in each process, so the operator does not fight a tool that removes the annotations.
 func toClaims(in Input) []corev1.PersistentVolumeClaim {
-	if in.Set.StandsIn() {
-		return nil
-	}
 	used, templates := usedClaims(in.StatefulPods), claimTemplates(in)
 	var changed []corev1.PersistentVolumeClaim
 	for i := range in.Claims {

@@ -8,6 +8,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // IndexChanges is what changes in the set's blocks, in the order of the writes: Create, then Update. Both lists go from the
@@ -27,6 +28,8 @@ type desired struct {
 	before map[int32]v1alpha1.StagedIndex
 	// statefulPods has the newest StatefulPod of each index.
 	statefulPods map[int32]*v1alpha1.StatefulPod
+	// leaves has the indices whose pods are to leave their nodes.
+	leaves map[int32]bool
 	// restored has the restart ids of Pods without an owner. Such a Pod is only adopted with the id that it has.
 	restored map[int32]string
 }
@@ -36,6 +39,7 @@ func readDesired(in Input) desired {
 		blocks:       make(map[int32]*v1alpha1.PodIndex, len(in.Indexes)),
 		before:       make(map[int32]v1alpha1.StagedIndex, v1alpha1.BlockSize*len(in.Indexes)),
 		statefulPods: statefulpod.Newest(in.StatefulPods),
+		leaves:       map[int32]bool{},
 		restored:     restoredRestarts(in.Pods),
 	}
 	for i := range in.Indexes {
@@ -43,6 +47,9 @@ func readDesired(in Input) desired {
 		s.blocks[x.Spec.Block] = x
 		for _, e := range x.Spec.Indices {
 			s.before[e.Index] = e
+		}
+		for m := range x.Spec.Maintenance {
+			s.leaves[x.Spec.Maintenance[m].Index] = true
 		}
 	}
 	return s
@@ -132,13 +139,12 @@ func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedInde
 		return old
 	case !l.wants(i):
 		return v1alpha1.StagedIndex{Index: i, Presence: v1alpha1.Absent}
-	case l.guards != nil:
-		return guardedIndex(i, s, l.guards)
 	}
-	return v1alpha1.StagedIndex{
-		Index: i, Presence: v1alpha1.Present, Canary: l.canary[i],
-		Revision: r.of(l.canary[i], old, s.statefulPods[i]), Restart: restartOf(i, s, l),
-	}
+	pod := s.statefulPods[i]
+	return workload.Of(l.set).Member(l.set, workload.Member{
+		BySpec: v1alpha1.StagedIndex{Index: i, Presence: v1alpha1.Present, Canary: l.canary[i], Revision: r.of(l.canary[i], old, pod), Restart: restartOf(i, s, l)},
+		Pod:    pod, Available: pod != nil && available(pod), Leaves: s.leaves[i],
+	})
 }
 
 // restartOf is the id of the last restart that was asked of the index. A pod made anew is made for the one that is asked for

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // hashLength is how many hex digits of the content's SHA-256 a Revision's name carries: with 40 bits, two of a
@@ -56,8 +57,8 @@ func RevisionName(set string, canonical []byte, attempt int) string {
 
 // toRevisions finds the Revision of each template by content, not by name, so that an equal one is never made twice.
 func toRevisions(in Input, s desired) revisions {
-	if in.Set.StandsIn() {
-		return guardedRevisions(in)
+	if name := workload.FactsOf(in.Set).Revision; name != "" {
+		return namedRevision(in, name)
 	}
 	a := newArchive(in, s)
 	r := revisions{canaries: map[string]revision{}}

@@ -49,7 +49,7 @@ func toScale(in Input, s desired, l layout) Scale {
 			needed, behind = true, behind || b.Status.ExpectedPods < replicas || allowed != nil && allowed.Reason == policyv1.SyncFailedReason
 		}
 	}
-	if !needed || in.Set.StandsIn() {
+	if !needed {
 		return Scale{}
 	}
 	out, first := Scale{}, firstStatefulPod(in, s, l)

@@ -31,9 +31,6 @@ type services struct {
 // toServices wants the governing Service and, if the spec asks for one, that of the clients. Others that the set made before
 // are removed. One of somebody else is left alone.
 func toServices(in Input, r revisions) services {
-	if in.Set.StandsIn() {
-		return services{}
-	}
 	have := map[string]*corev1.Service{}
 	for i := range in.Services {
 		have[in.Services[i].Name] = &in.Services[i]

@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/hardcap"
 	"assent.dev/assent/operator/internal/plan/indexrange"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // facts is what the other parts of the plan found out.
@@ -202,7 +203,7 @@ func (v *view) unreserved() bool {
 		}
 		for _, e := range x.Spec.Indices {
 			pod := v.facts.desired.statefulPods[e.Index]
-			leftToWorkload := v.in.Set.StandsIn() && e.Presence == v1alpha1.Present && (pod == nil || e.Revision == "")
+			leftToWorkload := !workload.Of(v.in.Set).Creates() && e.Presence == v1alpha1.Present && (pod == nil || e.Revision == "")
 			if !leftToWorkload && differs(e, pod) {
 				return true
 			}
@@ -262,8 +263,8 @@ func everAvailable(in Input, f facts) string {
 			kept[in.StatefulPods[i].Spec.Index] = true
 		}
 	}
-	if in.Set.StandsIn() { // the first status has to remember what counted until then
-		for _, i := range hardcap.EverAvailable(in.Set, f.layout.wanted, func(int32) bool { return false }) {
+	if hardcap.FoundRunning(in.Set) {
+		for _, i := range f.layout.wanted {
 			kept[i] = true
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // budgetRetry is when to look at the users' disruption budgets again. They matter too seldom for a watch.
@@ -21,7 +22,7 @@ const budgetRetry = 2 * time.Second
 
 // LooksAtBudgets says whether a guarded pod may be waiting to leave its node.
 func LooksAtBudgets(in Input) bool {
-	return slices.ContainsFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.StandsIn() }) &&
+	return slices.ContainsFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return !workload.Of(&s).Creates() }) &&
 		slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return len(x.Spec.Maintenance) > 0 })
 }
 

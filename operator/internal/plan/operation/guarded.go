@@ -8,13 +8,14 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // follow approves a guarded Pod as its controller made it, after the Pod before it failed or a person deleted it. The status must
 // name this very Pod: a lagging cache may still show the one before.
 func (w *world) follow(s *v1alpha1.StatefulPod) *change {
 	pod := w.pods[s.Name]
-	if !s.Spec.Guarded || pod == nil || s.Status.PodUID != string(pod.UID) || statefulpod.AtApproved(s, pod) && s.Spec.State == v1alpha1.Running {
+	if workload.OfPod(s).Creates() || pod == nil || s.Status.PodUID != string(pod.UID) || statefulpod.AtApproved(s, pod) && s.Spec.State == v1alpha1.Running {
 		return nil
 	}
 	open := statefulpod.Open(s)
@@ -33,29 +34,43 @@ func (w *world) follow(s *v1alpha1.StatefulPod) *change {
 	}}
 }
 
-// guardedObstacle keeps a delete from doing more, or less, than the step that would be approved.
-func (w *world) guardedObstacle(i *instance) v1alpha1.Reason {
-	s, pod := i.statefulPod(), i.pod()
+// doesAsAsked keeps a delete from doing more, or less, than the step that would be approved. Only another controller's Pod can.
+func (w *world) doesAsAsked(i *instance) v1alpha1.Reason {
+	s, pod, kind := i.statefulPod(), i.pod(), workload.Of(i.set)
 	switch {
-	case !i.set.StandsIn() || s == nil || i.op.Spec.Type == v1alpha1.ScaleIn:
+	case kind.Creates() || s == nil || i.op.Spec.Type == v1alpha1.ScaleIn:
 	case pod == nil, !statefulpod.AtApproved(s, pod):
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("%s %s is making the Pod again", i.set.Spec.Guards.Kind, i.set.Name)}
-	case i.op.Spec.Type == v1alpha1.Disrupt && i.set.Spec.Guards.Updates(s):
+		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("%s %s is making the Pod again", workload.FactsOf(i.set).Kind, i.set.Name)}
+	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
-			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", i.set.Spec.Guards.RevisionOf(s.Spec.Index))}
+			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
 	case i.op.Spec.Type == v1alpha1.Disrupt:
 		return w.withinBudget(i)
+	case i.op.Spec.Type == v1alpha1.Deployment && w.updatedToLeave(i):
+		return cmp.Or(w.lowerFirst(i), w.withinBudget(i))
 	case i.op.Spec.Type == v1alpha1.Deployment:
-		if w.updatedToLeave(i) {
-			return cmp.Or(w.lowerFirst(i), w.withinBudget(i))
-		}
-		return w.lowerFirst(i) // with OrderedReady it would not come back before the lower ones (processReplica in Kubernetes)
+		// With OrderedReady it would not come back before the lower ones (processReplica in Kubernetes).
+		return cmp.Or(w.createdFirst(i), w.lowerFirst(i))
 	}
 	return v1alpha1.Reason{}
 }
 
+// createdFirst: no serving pod is updated while a wanted one has never had a Pod. No cap counts that one, yet Kubernetes too
+// creates all pods before it updates any (updateStatefulSet). A drain does not wait for it.
+func (w *world) createdFirst(i *instance) v1alpha1.Reason {
+	n := w.uncreated[i.set.Name]
+	if n == 0 || w.down(i.statefulPod()) || w.forced(i) || w.leavesNode(i) {
+		return v1alpha1.Reason{}
+	}
+	return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
+		"%s %s has yet to create %d of its pods; asked once they exist", workload.FactsOf(i.set).Kind, i.set.Name, n)}
+}
+
 // updatedToLeave says whether a pod is updated only because it leaves its node: OnDelete or a partition would leave it as it is.
 func (w *world) updatedToLeave(i *instance) bool {
-	return i.op.Spec.Type == v1alpha1.Deployment && i.set.StandsIn() && (i.set.Spec.Guards.OnDelete || i.spec.Index < i.set.Spec.Guards.Partition) &&
-		slices.ContainsFunc(w.indexes[i.op.Spec.PodIndex].Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i.spec.Index })
+	return i.op.Spec.Type == v1alpha1.Deployment && !workload.Of(i.set).RollsOut(i.set, i.spec.Index) && w.leavesNode(i)
+}
+
+func (w *world) leavesNode(i *instance) bool {
+	return slices.ContainsFunc(w.indexes[i.op.Spec.PodIndex].Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i.spec.Index })
 }

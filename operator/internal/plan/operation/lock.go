@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"cmp"
 	"fmt"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -96,7 +95,7 @@ func (w *world) obstacle(i *instance) v1alpha1.Reason {
 	if w.evictionLapsed(i) {
 		return reasonOf(question.CodeStateChanged)
 	}
-	if why := w.guardedObstacle(i); why.Code != "" {
+	if why := w.doesAsAsked(i); why.Code != "" {
 		return why
 	}
 	return w.hasPlace(i)
@@ -129,7 +128,7 @@ func (w *world) inTheWay(i *instance) v1alpha1.Reason {
 		if why := keepsData(i); why.Code != "" {
 			return why
 		}
-		return cmp.Or(w.hasSuccessor(i), w.createdFirst(i))
+		return w.hasSuccessor(i)
 	case v1alpha1.Disrupt:
 		if why := keepsData(i); why.Code != "" {
 			return why

@@ -27,19 +27,3 @@ func (w *world) lowerFirst(i *instance) v1alpha1.Reason {
 	}
 	return v1alpha1.Reason{}
 }
-
-// createdFirst: no serving pod of a guarded workload is updated while a wanted one has never had a Pod. No cap counts that one,
-// yet Kubernetes too creates all pods before it updates any (updateStatefulSet). A drain does not wait for it.
-func (w *world) createdFirst(i *instance) v1alpha1.Reason {
-	if !i.set.StandsIn() || w.down(i.statefulPod()) || w.forced(i) {
-		return v1alpha1.Reason{}
-	}
-	if slices.ContainsFunc(w.indexes[i.op.Spec.PodIndex].Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i.spec.Index }) {
-		return v1alpha1.Reason{}
-	}
-	if n := w.uncreated[i.set.Name]; n > 0 {
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
-			"%s %s has yet to create %d of its pods; asked once they exist", i.set.Spec.Guards.Kind, i.set.Name, n)}
-	}
-	return v1alpha1.Reason{}
-}

@@ -10,6 +10,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/approval"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // desiredChange says whether the instance's change is still desired.
@@ -134,7 +135,7 @@ func single(v view) status {
 // then stays, for the new Pod.
 func (v *view) recreated() bool {
 	deleted := statefulpod.EvidenceOf(v.statefulPod, v.pod) == statefulpod.Acted || v.approval != nil && v.approval.Phase == approval.Acted
-	return v.statefulPod.Spec.Guarded && v.pod != nil && deleted
+	return !workload.OfPod(v.statefulPod).Creates() && v.pod != nil && deleted
 }
 
 // underGrant is an instance with an open grant.

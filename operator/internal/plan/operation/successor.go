@@ -2,14 +2,9 @@ package operation
 
 import (
 	"fmt"
-	"slices"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // Successors are, by Revision, pods as open deployments want them, one of each: the API server is asked about their Pods before any
@@ -37,19 +32,6 @@ func Successors(in Input) map[string]*v1alpha1.StatefulPod {
 		wanted[target.Revision] = next
 	}
 	return wanted
-}
-
-// SuccessorPod is the Pod that would be created for one of Successors. A guarded one gets its owner and subdomain from any Pod of
-// its set.
-func SuccessorPod(s *v1alpha1.StatefulPod, revision *v1alpha1.Revision, pods []corev1.Pod) (*corev1.Pod, unknown.Fields, error) {
-	if !s.Spec.Guarded {
-		return statefulpod.ToPod(s, revision)
-	}
-	present := &corev1.Pod{}
-	if i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Labels[v1alpha1.LabelSet] == s.Spec.Set }); i >= 0 {
-		present = &pods[i]
-	}
-	return statefulpod.ToWorkloadPod(s, revision, present)
 }
 
 // hasSuccessor: no Pod is taken down for one that the API server would not take in its place.

@@ -12,6 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/override"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 const (
@@ -45,7 +46,7 @@ func (w *world) hasPlace(i *instance) v1alpha1.Reason {
 // leave whenever Kubernetes would let them.
 func (w *world) moves(i *instance) bool {
 	s := i.old.statefulPod
-	if i.set == nil || i.set.StandsIn() || i.old.pod == nil || w.down(s) || w.lost(i) {
+	if i.set == nil || !workload.Of(i.set).Creates() || i.old.pod == nil || w.down(s) || w.lost(i) {
 		return false
 	}
 	elsewhere := !waitsForNode(i.set, s) && !s.Status.NodeBound

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // maxAvoided is how many nodes a StatefulPod remembers to keep away from.
@@ -121,7 +122,7 @@ func (i *instance) run(s *v1alpha1.StatefulPod) {
 func (i *instance) clearNode(s *v1alpha1.StatefulPod) {
 	node := i.op.Spec.Target.Node
 	s.Spec.Gated = i.set.Spec.TrafficDrain != nil
-	if waitsForNode(i.set, s) && !s.Spec.Guarded { // a guarded Pod is made again at once, and waits as Pending
+	if waitsForNode(i.set, s) && workload.OfPod(s).Creates() { // a guarded Pod is made again at once, and waits as Pending
 		s.Spec.State, s.Spec.Node = v1alpha1.Stopped, node
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/indexrange"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // operationKey is what the indices of one Operation have in common.
@@ -62,7 +63,7 @@ func (l *ledger) needs(e v1alpha1.StagedIndex) (operationKey, bool) {
 	switch {
 	case e.Presence != v1alpha1.Present:
 		return operationKey{}, false
-	case l.in.Set.StandsIn() && (pod == nil || pod.Spec.State == v1alpha1.Stopped || e.Revision == "" || e.Restart != statefulpod.WantedRestart(pod)):
+	case !workload.Of(l.in.Set).Creates() && (pod == nil || pod.Spec.State == v1alpha1.Stopped || e.Revision == "" || e.Restart != statefulpod.WantedRestart(pod)):
 		// The workload's controller adds pods. Another restart than the pod's own is from a PodIndex that lags.
 		return operationKey{}, false
 	case pod != nil && lost(pod) && (pod.Spec.Revision == e.Revision || l.holds(v1alpha1.SwapPods, e.Index)):
@@ -173,7 +174,7 @@ func (l *ledger) instance(index int32) v1alpha1.ClaimedInstance {
 
 func instanceOf(p *v1alpha1.StatefulPod) v1alpha1.ClaimedInstance {
 	i := v1alpha1.ClaimedInstance{Index: p.Spec.Index, Incarnation: p.Spec.Incarnation, RevisionFrom: p.Spec.Revision}
-	if p.Spec.Guarded {
+	if !workload.OfPod(p).Creates() { // its name may be any
 		i.Pod = p.Name
 	}
 	return i

@@ -11,8 +11,10 @@ func WantedRestart(spod *v1alpha1.StatefulPod) string {
 	return cmp.Or(spod.Annotations[v1alpha1.AnnotationDeletionWish], spod.Spec.Restart)
 }
 
-// stepGuarded only deletes, as approved. The workload's controller makes the Pod and its claims, and replaces a Pod that failed.
-func stepGuarded(in Input, p *Plan) {
+// MakeDeletes is Make for a pod that another controller creates, with its claims, and replaces when it fails. It only deletes, as approved.
+func MakeDeletes(in Input) Plan { return planWith(in, onlyDelete) }
+
+func onlyDelete(in Input, p *Plan) {
 	switch {
 	// A deletion of claims that cannot be acted on anymore is abandoned, also if the Pod is back meanwhile.
 	case in.Pod == nil, DeletesClaims(in.StatefulPod) && !usable(in):

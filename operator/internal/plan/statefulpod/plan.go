@@ -135,14 +135,12 @@ type Plan struct {
 	Wake time.Duration
 }
 
-// Make plans one step. With the same input after the step was done it plans nothing.
-func Make(in Input) Plan {
+// Make plans one step for a pod that the operator creates. With the same input after the step was done it plans nothing.
+func Make(in Input) Plan { return planWith(in, step) }
+
+func planWith(in Input, step func(Input, *Plan)) Plan {
 	p := Plan{Impossible: in.Impossible}
-	switch {
-	case in.StatefulPod.DeletionTimestamp != nil:
-	case in.StatefulPod.Spec.Guarded:
-		stepGuarded(in, &p)
-	default:
+	if in.StatefulPod.DeletionTimestamp == nil {
 		step(in, &p)
 	}
 	toStatus(in, &p)

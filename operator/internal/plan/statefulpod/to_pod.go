@@ -31,43 +31,6 @@ const (
 // ToPod makes the StatefulPod's Pod from the approved Revision, and returns the fields that the Pod's type lacks. It errs if
 // the Revision's template is no pod template.
 func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod, unknown.Fields, error) {
-	pod, fields, err := fromTemplate(spod, revision)
-	if err != nil {
-		return nil, fields, err
-	}
-	pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(spod, v1alpha1.GroupVersion.WithKind("StatefulPod"))}
-	setLabels(spod, pod)
-	if !started(spod) {
-		setParameters(spod, pod)
-	}
-	setNames(spod, &pod.Spec)
-	setEnv(spod, &pod.Spec)
-	tolerateUnreachable(&pod.Spec)
-	place(spod, &pod.Spec)
-	if spod.Spec.Gated && !Gated(pod) {
-		pod.Spec.ReadinessGates = append(pod.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: v1alpha1.GateInService})
-	}
-	return pod, fields, nil
-}
-
-// ToWorkloadPod is the Pod that a guarded StatefulSet creates from the Revision in place of the present one (newStatefulSetPod in
-// Kubernetes). It has none of our additions.
-func ToWorkloadPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, present *corev1.Pod) (*corev1.Pod, unknown.Fields, error) {
-	pod, fields, err := fromTemplate(spod, revision)
-	if err != nil {
-		return nil, fields, err
-	}
-	pod.Labels[appsv1.ControllerRevisionHashLabelKey] = revision.Name
-	pod.Spec.Hostname, pod.Spec.Subdomain = spod.Name, present.Spec.Subdomain
-	if owner := metav1.GetControllerOf(present); owner != nil {
-		owner.BlockOwnerDeletion = nil // to set it needs a right to change the owner
-		pod.OwnerReferences = []metav1.OwnerReference{*owner}
-	}
-	return pod, fields, nil
-}
-
-// fromTemplate is what the Pods of both kinds of set have in common.
-func fromTemplate(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod, unknown.Fields, error) {
 	template := corev1.PodTemplateSpec{}
 	fields, err := unknown.Decode(revision.Spec.Template.Raw, &template)
 	if err != nil {
@@ -80,6 +43,18 @@ func fromTemplate(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*cor
 		Spec: template.Spec,
 	}
 	setVolumes(spod, &pod.Spec)
+	pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(spod, v1alpha1.GroupVersion.WithKind("StatefulPod"))}
+	setLabels(spod, pod)
+	if !started(spod) {
+		setParameters(spod, pod)
+	}
+	setNames(spod, &pod.Spec)
+	setEnv(spod, &pod.Spec)
+	tolerateUnreachable(&pod.Spec)
+	place(spod, &pod.Spec)
+	if spod.Spec.Gated && !Gated(pod) {
+		pod.Spec.ReadinessGates = append(pod.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: v1alpha1.GateInService})
+	}
 	return pod, fields, nil
 }
 

@@ -5,20 +5,15 @@ package change
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 )
@@ -46,29 +41,6 @@ func (e Editor) patch(ctx context.Context, o client.Object, patch object, option
 	return e.Client.Patch(ctx, o, client.RawPatch(types.MergePatchType, raw), options...)
 }
 
-// workloadOf is the owner of a stand-in, with nothing but its name.
-func workloadOf(set *look.Set) (*unstructured.Unstructured, error) {
-	owner := metav1.GetControllerOf(set)
-	if owner == nil {
-		return nil, fmt.Errorf("the stand-in %s has no owner, and the operator is about to make it anew; try again", set.Name)
-	}
-	o := &unstructured.Unstructured{}
-	o.SetAPIVersion(owner.APIVersion)
-	o.SetKind(owner.Kind)
-	o.SetNamespace(set.Namespace)
-	o.SetName(owner.Name)
-	return o, nil
-}
-
-// statefulSetOf reads the StatefulSet of a stand-in. Other kinds have fields that Assent does not know.
-func (e Editor) statefulSetOf(ctx context.Context, set *look.Set) (*appsv1.StatefulSet, error) {
-	if kind := set.WorkloadKind(); kind != guard.StatefulSetKind.Kind {
-		return nil, fmt.Errorf("%s is a %s, and this command knows only the fields of StatefulSets and LiStatefulSets", set.Name, kind)
-	}
-	s := &appsv1.StatefulSet{}
-	return s, e.Client.Get(ctx, client.ObjectKeyFromObject(set), s)
-}
-
 // Pause holds back new steps. The empty mode resumes.
 func (e Editor) Pause(ctx context.Context, set *look.Set, mode v1alpha1.PauseMode) (string, error) {
 	var value any // null removes it
@@ -77,39 +49,13 @@ func (e Editor) Pause(ctx context.Context, set *look.Set, mode v1alpha1.PauseMod
 		what := map[v1alpha1.PauseMode]string{v1alpha1.PausedRollout: "no update or restart begins", v1alpha1.PausedAll: "no step begins"}[mode]
 		value, said = mode, fmt.Sprintf("%s is paused: %s. Approved steps finish. To go on: %s", set.Name, what, e.Shell.Kubectl(set.Namespace, "assent", "resume", set.Name))
 	}
-	if !set.StandsIn() {
-		return said, e.patch(ctx, set.DeepCopy(), object{"spec": object{"paused": value}})
-	}
-	workload, err := workloadOf(set)
-	if err != nil {
-		return "", err
-	}
-	return said, e.patch(ctx, workload, annotations(object{guard.Option("paused"): value}))
+	return said, e.sourceOf(set).pause(ctx, value)
 }
 
 // Restart restarts the named pods, or all, one approval at a time.
 func (e Editor) Restart(ctx context.Context, set *look.Set, pods []string) (string, error) {
 	said := fmt.Sprintf("%s restarts as its policy allows%s. To follow: %s", set.Name, ifPaused(set), e.watch(set))
-	if !set.StandsIn() {
-		indices, err := indicesOf(set, pods)
-		if err != nil {
-			return "", err
-		}
-		restart := object{"id": e.Now.UTC().Format("20060102-150405.000"), "indices": indices}
-		return said, e.patch(ctx, set.DeepCopy(), object{"spec": object{"restart": restart}})
-	}
-	s, err := e.statefulSetOf(ctx, set)
-	switch {
-	case err != nil:
-		return "", err
-	case len(pods) > 0:
-		return "", fmt.Errorf("--pod: a StatefulSet restarts all its pods or none; leave --pod out, or run: %s", e.Shell.Kubectl(set.Namespace, "assent", "take-over", set.Name))
-	case s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
-		return "", errors.New("spec.updateStrategy is OnDelete, so no pod would restart; write RollingUpdate there first")
-	}
-	// The annotation of kubectl rollout restart.
-	mark := annotations(object{"kubectl.kubernetes.io/restartedAt": e.Now.UTC().Format(time.RFC3339Nano)})
-	return said, e.patch(ctx, s, object{"spec": object{"template": mark}})
+	return said, e.sourceOf(set).restart(ctx, pods)
 }
 
 func ifPaused(set *look.Set) string {

@@ -8,11 +8,9 @@ import (
 	"io"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
@@ -56,17 +54,9 @@ type Supposer struct {
 	*look.Cluster
 }
 
-// live is the object that users edit.
-func (s Supposer) live(ctx context.Context, set *look.Set) (client.Object, error) {
-	if set.StandsIn() {
-		return s.statefulSetOf(ctx, set)
-	}
-	return set.DeepCopy(), nil
-}
-
 // Scale supposes another number of replicas.
 func (s Supposer) Scale(ctx context.Context, set *look.Set, replicas int32) (report.Edit, error) {
-	live, err := s.live(ctx, set)
+	live, err := s.sourceOf(set).live(ctx)
 	if err != nil {
 		return report.Edit{}, err
 	}
@@ -78,7 +68,7 @@ func (s Supposer) Apply(ctx context.Context, set *look.Set, manifest *unstructur
 	if manifest.GetKind() != set.WorkloadKind() {
 		return report.Edit{}, fmt.Errorf("%s is a %s in the file and a %s in the cluster; take-over and give-back change the kind", set.Name, manifest.GetKind(), set.WorkloadKind())
 	}
-	live, err := s.live(ctx, set)
+	live, err := s.sourceOf(set).live(ctx)
 	if err != nil {
 		return report.Edit{}, err
 	}
@@ -97,7 +87,7 @@ func (s Supposer) Apply(ctx context.Context, set *look.Set, manifest *unstructur
 		return report.Edit{}, err
 	}
 	var patch []byte
-	if set.StandsIn() {
+	if _, kind := s.sourceOf(set).blank(); kind == types.StrategicMergePatchType {
 		schema := strategicpatch.PatchMetaFromStruct{T: strategicpatch.GetTagStructTypeOrDie(live)}
 		patch, err = strategicpatch.CreateThreeWayMergePatch([]byte(last), wanted, current, schema, true)
 	} else {
@@ -111,49 +101,27 @@ func (s Supposer) Apply(ctx context.Context, set *look.Set, manifest *unstructur
 
 // patched lets the API server try the patch, with its defaults and refusals. For an account that may not, it patches a copy.
 func (s Supposer) patched(ctx context.Context, set *look.Set, live client.Object, patch []byte) (report.Edit, error) {
-	kind, edited := types.MergePatchType, client.Object(&v1alpha1.LiStatefulSet{})
-	if set.StandsIn() {
-		kind, edited = types.StrategicMergePatchType, &appsv1.StatefulSet{}
-	}
+	edited, kind := s.sourceOf(set).blank()
 	edited.SetNamespace(set.Namespace)
 	edited.SetName(set.Name)
 	// The guards refuse with Forbidden too. A patch that changes nothing tells whether the right is missing.
 	err := s.Editor.Client.Patch(ctx, edited, client.RawPatch(kind, patch), client.DryRunAll, client.FieldValidation("Strict"))
 	if apierrors.IsForbidden(err) && apierrors.IsForbidden(s.patch(ctx, edited, object{}, client.DryRunAll)) {
 		s.Lack("the API server's defaults and refusals: you may not try an edit of %s", set.Name)
-		err = patchCopy(live, patch, edited)
+		err = patchCopy(live, kind, patch, edited)
 	}
 	if err != nil {
 		return report.Edit{}, fmt.Errorf("this edit of %s would be refused: %w", set.Name, err)
 	}
-	if own, is := edited.(*v1alpha1.LiStatefulSet); is {
-		return report.Edit{Set: set, Edited: own}, nil
-	}
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(edited)
-	if err != nil {
-		return report.Edit{}, err
-	}
-	o := &unstructured.Unstructured{Object: content}
-	o.SetGroupVersionKind(guard.StatefulSetKind)
-	w, err := guard.Read(o)
-	switch {
-	case err != nil:
-		return report.Edit{}, err
-	case !w.Asks():
-		return report.Edit{}, fmt.Errorf("this edit takes the label %s from %s, so Kubernetes would go on without asking", v1alpha1.LabelPolicy, set.Name)
-	case w.Unfit() != "":
-		return report.Edit{}, fmt.Errorf("after this edit %s cannot be guarded: %s", set.Name, w.Unfit())
-	}
-	standIn, fromTheTop := guard.Suppose(set.LiStatefulSet, live.(*appsv1.StatefulSet), w)
-	return report.Edit{Set: set, Edited: standIn, FromTheTop: fromTheTop}, nil
+	return s.sourceOf(set).supposed(live, edited)
 }
 
-func patchCopy(live client.Object, patch []byte, into client.Object) error {
+func patchCopy(live client.Object, kind types.PatchType, patch []byte, into client.Object) error {
 	raw, err := json.Marshal(live)
 	if err != nil {
 		return err
 	}
-	if _, builtIn := live.(*appsv1.StatefulSet); builtIn {
+	if kind == types.StrategicMergePatchType {
 		raw, err = strategicpatch.StrategicMergePatch(raw, patch, live)
 	} else {
 		raw, err = jsonpatch.MergePatch(raw, patch)

@@ -9,12 +9,8 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/duration"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plugin/look"
@@ -34,17 +30,10 @@ func (e Editor) Undo(ctx context.Context, set *look.Set, to string) (string, err
 	if to == "" && set.Behind() {
 		return "", errors.New("the operator has not seen the newest edit yet, so nobody knows what to go back to; try again, or give --to")
 	}
-	var workload *appsv1.StatefulSet
-	var all []earlier
-	for i := range set.Revisions {
-		r := &set.Revisions[i]
-		all = append(all, earlier{r.Name, r.CreationTimestamp.Time, r.Spec.Template.Raw})
-	}
-	if set.StandsIn() {
-		var err error
-		if workload, all, err = e.history(ctx, set); err != nil {
-			return "", err
-		}
+	from := e.sourceOf(set)
+	all, err := from.history(ctx)
+	if err != nil {
+		return "", err
 	}
 	problem := fmt.Sprintf("--to: %s has no revision %.80q", set.Name, to)
 	if status := set.Status; to == "" && status.CurrentRevision != status.UpdateRevision {
@@ -59,30 +48,8 @@ func (e Editor) Undo(ctx context.Context, set *look.Set, to string) (string, err
 		return "", errors.New(problem + e.choices(set, all))
 	}
 	said := fmt.Sprintf("%s goes back to %s as its policy allows%s.", set.Name, to, ifPaused(set))
-	if workload != nil { // kubectl rollout undo applies the same patch
-		return said, e.Client.Patch(ctx, workload, client.RawPatch(types.StrategicMergePatchType, all[at].template))
-	}
-	said += " Edits of spec.template have no effect until you run: " + e.Shell.Kubectl(set.Namespace, "assent", "undo", set.Name, "--cancel")
-	return said, e.patch(ctx, set.DeepCopy(), object{"spec": object{"revision": to}})
-}
-
-// history are the ControllerRevisions of a guarded StatefulSet.
-func (e Editor) history(ctx context.Context, set *look.Set) (*appsv1.StatefulSet, []earlier, error) {
-	s, err := e.statefulSetOf(ctx, set)
-	if err != nil {
-		return nil, nil, err
-	}
-	list := &appsv1.ControllerRevisionList{}
-	if err := e.Client.List(ctx, list, client.InNamespace(s.Namespace), client.MatchingLabels(s.Spec.Selector.MatchLabels)); err != nil {
-		return nil, nil, err
-	}
-	var all []earlier
-	for i := range list.Items {
-		if r := &list.Items[i]; metav1.IsControlledBy(r, s) {
-			all = append(all, earlier{r.Name, r.CreationTimestamp.Time, r.Data.Raw})
-		}
-	}
-	return s, all, nil
+	besides, err := from.undo(ctx, all[at])
+	return said + besides, err
 }
 
 // choices has a command for each other revision, the newest first.
@@ -119,8 +86,5 @@ func images(template []byte) string {
 
 // CancelUndo lets spec.template count again.
 func (e Editor) CancelUndo(ctx context.Context, set *look.Set) (string, error) {
-	if set.StandsIn() {
-		return "", errors.New("--cancel: an undo of a StatefulSet has changed its template; apply the template that you want, or give --to")
-	}
-	return set.Name + " follows spec.template again", e.patch(ctx, set.DeepCopy(), object{"spec": object{"revision": nil}})
+	return set.Name + " follows spec.template again", e.sourceOf(set).cancelUndo(ctx)
 }

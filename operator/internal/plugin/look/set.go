@@ -5,6 +5,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Set is a LiStatefulSet or a stand-in, with the objects that the operator makes of it.
@@ -25,16 +26,11 @@ func (s *Set) ApplicationKey() types.NamespacedName {
 }
 
 // WorkloadKind is the kind of the object that users edit.
-func (s *Set) WorkloadKind() string {
-	if s.StandsIn() {
-		return s.Spec.Guards.Kind
-	}
-	return "LiStatefulSet"
-}
+func (s *Set) WorkloadKind() string { return workload.FactsOf(s.LiStatefulSet).Kind }
 
 // Behind says whether the status is about an earlier edit.
 func (s *Set) Behind() bool {
-	return s.Status.ObservedGeneration < s.Generation || s.Workload != nil && s.Spec.Guards.Generation < s.Workload.Generation
+	return s.Status.ObservedGeneration < s.Generation || s.Workload != nil && workload.FactsOf(s.LiStatefulSet).Generation < s.Workload.Generation
 }
 
 // Step is one pod's part of an Operation.

@@ -1,0 +1,39 @@
+package statefulpod
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+// live makes the reads of the last check before a delete. It lasts for that one check, and so may hold its context.
+type live struct {
+	ctx  context.Context
+	c    *Controller
+	spod *v1alpha1.StatefulPod
+}
+
+func (l live) Set() (*v1alpha1.LiStatefulSet, error) {
+	return l.c.ownerOf(l.ctx, l.c.deps.Live, l.spod)
+}
+
+func (l live) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
+	owner := metav1.GetControllerOf(standIn)
+	return kube.Workload(l.ctx, l.c.deps.Live, client.ObjectKeyFromObject(standIn), schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+}
+
+func (l live) Claim(name string) (*corev1.PersistentVolumeClaim, error) {
+	claim := &corev1.PersistentVolumeClaim{}
+	if found, err := kube.Get(l.ctx, l.c.deps.Live, types.NamespacedName{Namespace: l.spod.Namespace, Name: name}, claim); !found {
+		return nil, err
+	}
+	return claim, nil
+}

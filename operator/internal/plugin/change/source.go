@@ -1,0 +1,35 @@
+package change
+
+import (
+	"context"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/internal/plan/workload"
+	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/report"
+)
+
+// source is the object in which users write what they want of a set: the LiStatefulSet itself, or a guarded workload.
+type source interface {
+	pause(ctx context.Context, mode any) error
+	restart(ctx context.Context, pods []string) error
+	history(ctx context.Context) ([]earlier, error)
+	// undo returns what the person has to know besides.
+	undo(ctx context.Context, to earlier) (string, error)
+	cancelUndo(ctx context.Context) error
+
+	live(ctx context.Context) (client.Object, error)
+	// blank is an empty object of its kind, and the kind of patch that kubectl sends for it.
+	blank() (client.Object, types.PatchType)
+	// supposed is what the set would be if the live object were edited so.
+	supposed(live, edited client.Object) (report.Edit, error)
+}
+
+func (e Editor) sourceOf(set *look.Set) source {
+	if workload.Of(set.LiStatefulSet).Creates() {
+		return ownSource{e, set}
+	}
+	return guardedSource{e, set}
+}

@@ -1,0 +1,118 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/report"
+)
+
+// guardedSource is the owner of a stand-in.
+type guardedSource struct {
+	Editor
+	set *look.Set
+}
+
+// statefulSet reads it. Other kinds have fields that Assent does not know.
+func (s guardedSource) statefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
+	if kind := s.set.WorkloadKind(); kind != guard.StatefulSetKind.Kind {
+		return nil, fmt.Errorf("%s is a %s, and this command knows only the fields of StatefulSets and LiStatefulSets", s.set.Name, kind)
+	}
+	o := &appsv1.StatefulSet{}
+	return o, s.Client.Get(ctx, client.ObjectKeyFromObject(s.set), o)
+}
+
+func (s guardedSource) pause(ctx context.Context, mode any) error {
+	owner := metav1.GetControllerOf(s.set)
+	if owner == nil {
+		return fmt.Errorf("the stand-in %s has no owner, and the operator is about to make it anew; try again", s.set.Name)
+	}
+	o := &unstructured.Unstructured{}
+	o.SetAPIVersion(owner.APIVersion)
+	o.SetKind(owner.Kind)
+	o.SetNamespace(s.set.Namespace)
+	o.SetName(owner.Name)
+	return s.patch(ctx, o, annotations(object{guard.Option("paused"): mode}))
+}
+
+func (s guardedSource) restart(ctx context.Context, pods []string) error {
+	o, err := s.statefulSet(ctx)
+	switch {
+	case err != nil:
+		return err
+	case len(pods) > 0:
+		return fmt.Errorf("--pod: a StatefulSet restarts all its pods or none; leave --pod out, or run: %s", s.Shell.Kubectl(o.Namespace, "assent", "take-over", o.Name))
+	case o.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
+		return errors.New("spec.updateStrategy is OnDelete, so no pod would restart; write RollingUpdate there first")
+	}
+	// The annotation of kubectl rollout restart.
+	mark := annotations(object{"kubectl.kubernetes.io/restartedAt": s.Now.UTC().Format(time.RFC3339Nano)})
+	return s.patch(ctx, o, object{"spec": object{"template": mark}})
+}
+
+// history are its ControllerRevisions.
+func (s guardedSource) history(ctx context.Context) ([]earlier, error) {
+	o, err := s.statefulSet(ctx)
+	if err != nil {
+		return nil, err
+	}
+	list := &appsv1.ControllerRevisionList{}
+	if err := s.Client.List(ctx, list, client.InNamespace(o.Namespace), client.MatchingLabels(o.Spec.Selector.MatchLabels)); err != nil {
+		return nil, err
+	}
+	var all []earlier
+	for i := range list.Items {
+		if r := &list.Items[i]; metav1.IsControlledBy(r, o) {
+			all = append(all, earlier{r.Name, r.CreationTimestamp.Time, r.Data.Raw})
+		}
+	}
+	return all, nil
+}
+
+// undo sends the patch that kubectl rollout undo sends.
+func (s guardedSource) undo(ctx context.Context, to earlier) (string, error) {
+	o := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: s.set.Namespace, Name: s.set.Name}}
+	return "", s.Client.Patch(ctx, o, client.RawPatch(types.StrategicMergePatchType, to.template))
+}
+
+func (guardedSource) cancelUndo(context.Context) error {
+	return errors.New("--cancel: an undo of a StatefulSet has changed its template; apply the template that you want, or give --to")
+}
+
+func (s guardedSource) live(ctx context.Context) (client.Object, error) { return s.statefulSet(ctx) }
+
+func (guardedSource) blank() (client.Object, types.PatchType) {
+	return &appsv1.StatefulSet{}, types.StrategicMergePatchType
+}
+
+func (s guardedSource) supposed(live, edited client.Object) (report.Edit, error) {
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(edited)
+	if err != nil {
+		return report.Edit{}, err
+	}
+	o := &unstructured.Unstructured{Object: content}
+	o.SetGroupVersionKind(guard.StatefulSetKind)
+	w, err := guard.Read(o)
+	switch {
+	case err != nil:
+		return report.Edit{}, err
+	case !w.Asks():
+		return report.Edit{}, fmt.Errorf("this edit takes the label %s from %s, so Kubernetes would go on without asking", v1alpha1.LabelPolicy, s.set.Name)
+	case w.Unfit() != "":
+		return report.Edit{}, fmt.Errorf("after this edit %s cannot be guarded: %s", s.set.Name, w.Unfit())
+	}
+	standIn, fromTheTop := guard.Suppose(s.set.LiStatefulSet, live.(*appsv1.StatefulSet), w)
+	return report.Edit{Set: s.set, Edited: standIn, FromTheTop: fromTheTop}, nil
+}
