@@ -56,7 +56,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		if again, err := c.wantedAgain(ctx, in.StatefulPod); err != nil || again {
 			return err
 		}
-		if may, err := workload.OfPod(in.StatefulPod).MayDelete(live{ctx, c, in.StatefulPod}, in.StatefulPod, in.Pod); !may {
+		if may, err := workload.OfPod(in.StatefulPod).MayDelete(lastReads{ctx, c, in.StatefulPod}, in.StatefulPod, in.Pod); !may {
 			return cmp.Or(err, errOvertaken)
 		}
 		return c.under(ctx, in, p, act)

@@ -15,22 +15,22 @@ import (
 )
 
 // live makes the reads of the last check before a delete. It lasts for that one check, and so may hold its context.
-type live struct {
+type lastReads struct {
 	ctx  context.Context
 	c    *Controller
 	spod *v1alpha1.StatefulPod
 }
 
-func (l live) Set() (*v1alpha1.LiStatefulSet, error) {
+func (l lastReads) Set() (*v1alpha1.LiStatefulSet, error) {
 	return l.c.ownerOf(l.ctx, l.c.deps.Live, l.spod)
 }
 
-func (l live) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
+func (l lastReads) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
 	owner := metav1.GetControllerOf(standIn)
 	return kube.Workload(l.ctx, l.c.deps.Live, client.ObjectKeyFromObject(standIn), schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
 }
 
-func (l live) Claim(name string) (*corev1.PersistentVolumeClaim, error) {
+func (l lastReads) Claim(name string) (*corev1.PersistentVolumeClaim, error) {
 	claim := &corev1.PersistentVolumeClaim{}
 	if found, err := kube.Get(l.ctx, l.c.deps.Live, types.NamespacedName{Namespace: l.spod.Namespace, Name: name}, claim); !found {
 		return nil, err
