@@ -80,7 +80,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: A workload has lost its guard.
-            description: Its pods run on, and no policy is asked. If nobody meant that, a tool has dropped the label.
+            description: Its pods run on, and no policy is asked. If nobody meant that, a tool has dropped the label. A take-over ends the guard too, and its policy goes on.
             command: kubectl get events --all-namespaces --field-selector reason=GuardEnded
 
         - alert: AssentOverrideActive
