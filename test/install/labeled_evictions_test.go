@@ -82,7 +82,7 @@ func tolerantPodRestartsOnce(u *tenant) {
 	node := before["db-1"].Spec.NodeName
 	u.kubectl("cordon", node)
 	u.kubectl("annotate node " + node + " assent.dev/maintenance=temporary")
-	u.prints("get node "+node+` -o jsonpath={.metadata.annotations.assent\.dev/maintenance-status}`, "it would come straight back")
+	u.prints("get node "+node+` -o jsonpath={.metadata.annotations.assent\.dev/maintenance-status}`, "it would come straight back: add a NoSchedule taint")
 	u.requireReplaced(before)
 	u.drains(node)()
 	u.awaits("set db 3 Stable")

@@ -112,7 +112,7 @@ func (h *NodeView) guarded(mark *Mark) (noSwap, notClosed string) {
 		notClosed = reason(question.CodeMaintenanceSchedulable, first(all)+": its controller might put it back here; cordon the node")
 	default:
 		notClosed = reason(question.CodeNotAsked, first(all)+": no Operation asks for it yet; none will if the pod tolerates "+
-			"the cordon and the node's taints, since it would come straight back: add a NoExecute taint, or narrow its tolerations")
+			"the cordon and the node's taints, since it would come straight back: add a NoSchedule taint that it does not tolerate, or narrow its tolerations")
 	}
 	return noSwap, notClosed
 }
