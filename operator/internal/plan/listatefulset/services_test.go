@@ -118,6 +118,19 @@ func TestThePodDisruptionBudgetAllowsNothingOrGoesWhenAskedTo(t *testing.T) {
 	requireCondition(t, w.Set.Status, v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, "spec.eviction.pdb is None")
 }
 
+func TestEvictionGuarded(t *testing.T) {
+	for unanswered, want := range map[v1alpha1.UnansweredMode]string{
+		"":                        "so config/guards refuses such evictions",
+		v1alpha1.UnansweredRefuse: "so config/guards refuses such evictions",
+		v1alpha1.UnansweredPDB:    "one eviction at a time while the eviction webhook is away and spec.eviction.unanswered is PDB$",
+	} {
+		t.Run("unanswered="+string(unanswered), func(t *testing.T) {
+			w := set("db", 3, "a").edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Eviction = &v1alpha1.Eviction{Unanswered: unanswered} }).settle()
+			require.Regexp(t, want, meta.FindStatusCondition(w.Set.Status.Conditions, v1alpha1.ConditionEvictionGuarded).Message)
+		})
+	}
+}
+
 func TestABudgetOfSomebodyElseIsToldOfAndNeverTouched(t *testing.T) {
 	theirs := func(name, app string) policyv1.PodDisruptionBudget {
 		return policyv1.PodDisruptionBudget{

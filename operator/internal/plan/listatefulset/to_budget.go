@@ -61,11 +61,14 @@ func toBudgets(in Input) budgets {
 		out.apply = want
 	}
 	out.guard = guarded(want.Name, budgetMode(in.Set), taken, others)
+	if e := in.Set.Spec.Eviction; e == nil || e.Unanswered != v1alpha1.UnansweredPDB {
+		out.guard.Message += ". spec.eviction.unanswered is Refuse, so config/guards refuses such evictions before any PodDisruptionBudget is asked"
+	}
 	return out
 }
 
 func guarded(name string, mode v1alpha1.PDBMode, taken bool, others []string) metav1.Condition {
-	rest, off := "while the eviction webhook is away", mode == v1alpha1.PDBNone
+	rest, off := "while the eviction webhook is away and spec.eviction.unanswered is PDB", mode == v1alpha1.PDBNone
 	switch {
 	case taken:
 		return condition(v1alpha1.ConditionEvictionGuarded, false, reasonBudgetTaken, fmt.Sprintf(
