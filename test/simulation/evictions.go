@@ -66,6 +66,9 @@ func (w *World) callEviction(ctx context.Context, pod *corev1.Pod) error {
 	if err := (kubernetes.Admission{API: w.API}).AdmitEviction(eviction); err != nil {
 		return err
 	}
+	if o := eviction.DeleteOptions; o != nil && len(o.DryRun) > 0 {
+		return nil // the webhook leaves the delete to the operator
+	}
 	return kubernetes.Evict(ctx, w.API.Client(evictionAPI), client.ObjectKeyFromObject(pod))
 }
 

@@ -21,57 +21,84 @@ import (
 const fieldOwner = client.FieldOwner("assent-webhook")
 
 const (
-	// approvalLimit is how long a caller who may not ask again waits for an approval, and deleteLimit for the delete after a late one.
+	// approvalLimit is how long a caller who may not ask again waits for an approval.
 	approvalLimit = 1200 * time.Millisecond
-	deleteLimit   = 300 * time.Millisecond
 	// lookEvery is how often the cache is looked at meanwhile.
 	lookEvery = 5 * time.Millisecond
 )
 
 // wish records a refused eviction on the StatefulPod, from where the maintenance controller takes it. A caller who may not ask
-// again is kept waiting: either the Pod is taken meanwhile and the eviction succeeds, or the wish lapses with the refusal.
-func (e *evictions) wish(ctx context.Context, spod *v1alpha1.StatefulPod, r *plan.Refusal) (taken bool, err error) {
-	if err := e.record(ctx, spod, *r.Record); err != nil || !r.Once {
+// again is kept waiting: either the Pod's removal is granted meanwhile and the eviction succeeds, or the wish lapses with the refusal.
+func (e *evictions) wish(ctx context.Context, request plan.EvictionRequest, r *plan.Refusal) (taken bool, err error) {
+	spod, wish := request.StatefulPod, *r.Record
+	if r.Once {
+		reads := &kube.Reads{From: e.Cached, Namespace: spod.Namespace}
+		set := kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, client.MatchingLabels{v1alpha1.LabelSet: spod.Spec.Set})
+		wish.Lapsed = reads.Err != nil || request.Served(set.Items)
+	}
+	if err := e.record(ctx, spod, wish); err != nil || !r.Once || wish.Lapsed {
 		return false, err
 	}
-	if e.goes(ctx, spod, r.Record.PodUID, approvalLimit) {
+	key := client.ObjectKeyFromObject(spod)
+	if e.goes(ctx, key, wish) {
 		return true, nil
 	}
 	// The API server may have given up on this call by now. The wish must lapse all the same.
 	late, cancel := context.WithTimeout(context.WithoutCancel(ctx), evictionLimit)
 	defer cancel()
-	granted, err := e.lapse(late, client.ObjectKeyFromObject(spod), *r.Record)
-	return granted && e.goes(ctx, spod, r.Record.PodUID, deleteLimit), err
+	err = e.amend(late, key, wish, func(spod *v1alpha1.StatefulPod, stored *plan.Eviction) {
+		// A quick Pod may be back already, under a later grant.
+		reads := &kube.Reads{From: e.Live, Namespace: key.Namespace}
+		taken = granted(spod, wish) || !stays(late, reads, key.Name, wish) && reads.Err == nil
+		stored.Lapsed = !taken
+	})
+	return taken, err
 }
 
-// goes says whether the Pod terminates, or is gone, within the limit.
-func (e *evictions) goes(ctx context.Context, spod *v1alpha1.StatefulPod, uid string, limit time.Duration) bool {
-	seen := false // a cache that lags may not have had this Pod yet
-	return wait.PollUntilContextTimeout(ctx, lookEvery, limit, true, func(ctx context.Context) (bool, error) {
-		pod := &corev1.Pod{}
-		found, err := kube.Get(ctx, e.Cached, client.ObjectKeyFromObject(spod), pod)
-		stays := found && string(pod.UID) == uid && pod.DeletionTimestamp == nil
-		seen = seen || found && string(pod.UID) == uid
-		return err == nil && seen && !stays, err
+func granted(spod *v1alpha1.StatefulPod, wish plan.Eviction) bool {
+	return statefulpod.Removing(spod.Spec.Grant) && spod.Spec.Grant.PodUID == wish.PodUID
+}
+
+func stays(ctx context.Context, reads *kube.Reads, name string, wish plan.Eviction) bool {
+	pod := &corev1.Pod{}
+	return reads.Get(ctx, name, pod) && string(pod.UID) == wish.PodUID && pod.DeletionTimestamp == nil
+}
+
+// goes says whether the Pod is taken within approvalLimit. It waits for the delete too: the Eviction API asks no PDB about a Pod that terminates.
+func (e *evictions) goes(ctx context.Context, key client.ObjectKey, wish plan.Eviction) bool {
+	return wait.PollUntilContextTimeout(ctx, lookEvery, approvalLimit, true, func(ctx context.Context) (bool, error) {
+		reads, spod := &kube.Reads{From: e.Cached, Namespace: key.Namespace}, &v1alpha1.StatefulPod{}
+		// Without the grant, a cache that lags may just not have this Pod yet.
+		return !stays(ctx, reads, key.Name, wish) && reads.Get(ctx, key.Name, spod) && granted(spod, wish), reads.Err
 	}) == nil
 }
 
-// lapse takes a wish back, unless the Pod's removal is granted by now or somebody has asked since.
-func (e *evictions) lapse(ctx context.Context, key client.ObjectKey, wish plan.Eviction) (granted bool, err error) {
-	err = retry.RetryOnConflict(retry.DefaultRetry, func() error {
+// told notes that the caller's eviction has ended, by a success or a 404.
+func (e *evictions) told(ctx context.Context, request plan.EvictionRequest) error {
+	wish := request.Awaited()
+	if wish == nil {
+		return nil
+	}
+	return e.amend(ctx, client.ObjectKeyFromObject(request.StatefulPod), *wish, func(_ *v1alpha1.StatefulPod, stored *plan.Eviction) { stored.Told = true })
+}
+
+// amend changes a recorded wish under an optimistic lock, unless somebody has asked since.
+func (e *evictions) amend(ctx context.Context, key client.ObjectKey, wish plan.Eviction, change func(*v1alpha1.StatefulPod, *plan.Eviction)) error {
+	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		spod := &v1alpha1.StatefulPod{}
 		if found, err := kube.Get(ctx, e.Live, key, spod); !found {
 			return err
 		}
-		granted = statefulpod.Removing(spod.Spec.Grant) && spod.Spec.Grant.PodUID == wish.PodUID
 		stored, err := plan.EvictionOf(spod)
-		if err != nil || granted || stored == nil || !stored.LastSeen.Equal(wish.LastSeen) {
+		if err != nil || stored == nil || !stored.LastSeen.Equal(wish.LastSeen) {
 			return err
 		}
-		wish.Lapsed = true
-		return e.record(ctx, spod, wish, client.MergeFromWithOptimisticLock{})
+		next := *stored
+		if change(spod, &next); next == *stored {
+			return nil
+		}
+		return e.record(ctx, spod, next, client.MergeFromWithOptimisticLock{})
 	})
-	return granted, err
 }
 
 func (e *evictions) record(ctx context.Context, spod *v1alpha1.StatefulPod, wish plan.Eviction, options ...client.MergeFromOption) error {

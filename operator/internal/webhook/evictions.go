@@ -71,22 +71,30 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 			break
 		}
 	}
-	if refusal == nil {
+	switch {
+	case !dry(req, eviction) && e.remember(ctx, request, refusal):
+		going := request.Pod.DeepCopy()
+		going.DeletionTimestamp = &metav1.Time{Time: request.Now}
+		return answered(eviction, going) // the operator deletes it, and the API server only reports success
+	case refusal == nil:
 		return answered(eviction, request.Pod)
 	}
-	if refusal.Record == nil || dry(req, eviction) {
-		return refuse(refusal)
+	return refuse(refusal)
+}
+
+// remember writes what later answers depend on, and says whether the Pod was taken meanwhile.
+func (e *evictions) remember(ctx context.Context, request plan.EvictionRequest, refusal *plan.Refusal) (taken bool) {
+	var err error
+	switch {
+	case refusal == nil, refusal.Gone:
+		err = e.told(ctx, request)
+	case refusal.Record != nil:
+		taken, err = e.wish(ctx, request, refusal)
 	}
-	taken, err := e.wish(ctx, s.statefulPod, refusal)
 	if err != nil {
 		log.FromContext(ctx).Error(err, "the next attempt will be recorded")
 	}
-	if taken {
-		going := request.Pod.DeepCopy()
-		going.DeletionTimestamp = &metav1.Time{Time: request.Now}
-		return answered(eviction, going) // the API server finds it terminating, and reports success
-	}
-	return refuse(refusal)
+	return taken
 }
 
 // answered lets an eviction pass, with the mark that config/guards/evictions.yaml looks for. The API server reads the pod anew, by

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,7 +56,7 @@ func TestDI06_ASuccessorOnAnotherNodeIsNotEvictedInPlaceOfTheOneThatWas(t *testi
 		require.True(t, apierrors.IsTooManyRequests(w.evict(old, nil)))
 	}
 	require.NoError(t, w.Delete(t.Context(), old, client.GracePeriodSeconds(0)))
-	require.True(t, apierrors.IsNotFound(w.evict(old, nil)), "there is none")
+	require.True(t, apierrors.IsNotFound(w.evict(old, &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}})), "there is none")
 
 	next := w.pod("db-0", n2, spod)
 	err := w.evict(next, nil)
@@ -64,6 +65,8 @@ func TestDI06_ASuccessorOnAnotherNodeIsNotEvictedInPlaceOfTheOneThatWas(t *testi
 	named := metav1.NewPreconditionDeleteOptions(string(next.UID))
 	named.DryRun = []string{metav1.DryRunAll}
 	require.True(t, apierrors.IsTooManyRequests(w.evict(next, named)), "who names the successor means it")
+
+	require.True(t, apierrors.IsTooManyRequests(w.evict(next, &metav1.DeleteOptions{DryRun: named.DryRun})), "and so does who was told")
 
 	node := &corev1.Node{}
 	require.NoError(t, w.Get(t.Context(), client.ObjectKey{Name: n2}, node))
@@ -136,11 +139,13 @@ func TestAnswered(t *testing.T) {
 
 func TestTheEvictionOfATerminatingPodSucceedsAndCannotHitItsSuccessor(t *testing.T) {
 	w := newWorld(t)
-	pod := w.pod("db-0", w.node("n1"), w.statefulPod("db-0"))
+	node, spod := w.node("n1"), w.statefulPod("db-0")
+	pod := w.pod("db-0", node, spod)
 	require.NoError(t, w.Delete(t.Context(), pod))
 	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
 	version := pod.ResourceVersion
-	for _, options := range []*metav1.DeleteOptions{nil, {}, {GracePeriodSeconds: pod.DeletionGracePeriodSeconds}} {
+	patient := []*metav1.DeleteOptions{nil, {}, {GracePeriodSeconds: ptr.To(*pod.DeletionGracePeriodSeconds)}}
+	for _, options := range patient {
 		require.NoError(t, w.evict(pod, options))
 	}
 	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
@@ -148,4 +153,21 @@ func TestTheEvictionOfATerminatingPodSucceedsAndCannotHitItsSuccessor(t *testing
 	require.NoError(t, w.evict(pod, metav1.NewDeleteOptions(1)))
 	require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
 	require.EqualValues(t, 1, *pod.DeletionGracePeriodSeconds)
+
+	// The successor takes the name after the webhook's last read, and before the API server's.
+	for _, options := range append(patient, metav1.NewDeleteOptions(0)) {
+		err := w.evictOvertaken(pod.DeepCopy(), options, func() {
+			require.NoError(t, w.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
+			pod = w.pod("db-0", node, spod)
+		})
+		if slices.Contains(patient, options) {
+			require.NoError(t, err)
+		} else {
+			require.True(t, apierrors.IsConflict(err), "a shorter grace period is bound to the old Pod: %v", err)
+		}
+		now := &corev1.Pod{}
+		require.NoError(t, w.Get(t.Context(), client.ObjectKeyFromObject(pod), now))
+		require.Equal(t, pod.ResourceVersion, now.ResourceVersion, "the successor is untouched")
+		require.NoError(t, w.Delete(t.Context(), pod))
+	}
 }

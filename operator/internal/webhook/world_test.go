@@ -6,8 +6,10 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/go-logr/logr"
@@ -18,9 +20,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/webhook/certificate"
@@ -99,10 +103,43 @@ func serve(cp *controlplane.ControlPlane, c client.Client) error {
 	server := webhook.NewServer(webhook.Options{Host: host, Port: number, TLSOpts: []func(*tls.Config){
 		func(c *tls.Config) { c.GetCertificate = keeper.Certificate },
 	}})
-	Register(server, Options{Cached: c, Live: c, Writer: c, Clock: clock.RealClock{}, ACMs: []string{"default"}, Nodes: true, PolicyFault: fault})
+	Register(pausing{server}, Options{Cached: c, Live: c, Writer: c, Clock: clock.RealClock{}, ACMs: []string{"default"}, Nodes: true, PolicyFault: fault})
 	ended := make(chan error, 1)
 	go func() { ended <- server.Start(ctx) }() // if it does not serve, the first test says so
 	return nil
+}
+
+// pausing is a server that holds its answers back while a test has something in pause.
+type pausing struct{ webhook.Server }
+
+// pause is called once an eviction's answer is made. The tests of this package run one after another.
+var pause atomic.Pointer[func()]
+
+func (s pausing) Register(path string, hook http.Handler) {
+	if a := hook.(*admission.Webhook); path == PathEviction {
+		handler := a.Handler
+		a.Handler = admission.HandlerFunc(func(ctx context.Context, req admission.Request) admission.Response {
+			answer := handler.Handle(ctx, req)
+			if meanwhile := pause.Swap(nil); meanwhile != nil {
+				(*meanwhile)()
+			}
+			return answer
+		})
+	}
+	s.Server.Register(path, hook)
+}
+
+// evictOvertaken evicts a pod. Between the webhook's answer and the API server's own read of the pod, meanwhile runs.
+func (w *world) evictOvertaken(p *corev1.Pod, o *metav1.DeleteOptions, meanwhile func()) error {
+	answered, ended := make(chan struct{}), make(chan error, 1)
+	held, release := context.WithCancel(w.Context())
+	defer release()
+	pause.Store(ptr.To(func() { close(answered); <-held.Done() }))
+	go func() { ended <- w.evict(p, o) }()
+	wait.Receive(w.T, "the webhook's answer", answered)
+	meanwhile()
+	release()
+	return wait.Receive(w.T, "the API server's answer", ended)
 }
 
 // fault speaks for an ACM that has no bundle of one name.

@@ -20,6 +20,8 @@ type Eviction struct {
 	Emptied bool `json:"emptied,omitempty"`
 	// Lapsed: it was asked for once and refused. It orders nothing, and is kept only to recognize a client that asks again.
 	Lapsed bool `json:"lapsed,omitempty"`
+	// Told: the caller gets no further refusal for this Pod, so its next eviction of the name means the successor.
+	Told bool `json:"told,omitempty"`
 	// User who asked for it.
 	User string `json:"user,omitempty"`
 	// LastSeen is when it was last asked for.

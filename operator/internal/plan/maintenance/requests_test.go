@@ -241,7 +241,7 @@ func TestHowLongAnEvictionIsWanted(t *testing.T) {
 		"asked for two minutes ago":                {aNode("n1"), 2 * time.Minute, false, false, 0},
 		"long ago, still cordoned":                 {aNode("n1").cordoned(), time.Hour, false, true, 0},
 		"taken, still cordoned":                    {aNode("n1").cordoned(), time.Hour, true, true, 0},
-		"taken, the node takes pods":               {aNode("n1"), time.Second, true, false, 0},
+		"taken, the node takes pods":               {aNode("n1"), time.Minute, true, false, 0},
 		"taken, the node boots":                    {aNode("n1").reports(corev1.ConditionFalse), time.Second, true, true, 119 * time.Second},
 		"taken, the node never came back":          {aNode("n1").reports(corev1.ConditionUnknown), 2 * time.Minute, true, false, 0},
 		"taken, cordoned, the node never returned": {aNode("n1").cordoned().reports(corev1.ConditionUnknown), time.Hour, true, true, 0},
@@ -263,6 +263,18 @@ func TestHowLongAnEvictionIsWanted(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestToRequests(t *testing.T) {
+	t.Run("a pod that was just taken from an open node returns, and its evictor is remembered", func(t *testing.T) {
+		s := newScene(aNode("n1"))
+		spod := s.statefulPod(0, 0, "n1")
+		s.evicted(spod, time.Second)
+		s.taken(spod)
+		w := s.write()
+		require.Empty(t, w.List)
+		require.Empty(t, w.Over)
+	})
 }
 
 func TestWithoutARightToReadNodesEvictionsAreStillHeard(t *testing.T) {

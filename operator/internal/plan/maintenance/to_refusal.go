@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,6 +19,8 @@ const (
 	rememberedFor = 10 * time.Minute
 	// stillAsking is how long after a recorded eviction the same drain may still be retrying.
 	stillAsking = recordEvery + 15*time.Second
+	// onePass is how long a client may take to get from one pod of a set to the next.
+	onePass = 15 * time.Second
 )
 
 // EvictionRequest is a call of the Eviction API, with the objects that the answer depends on.
@@ -80,10 +83,30 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	first := last == nil || last.PodUID != string(p.UID) || last.Lapsed && (last.User != r.User || r.Now.Sub(last.LastSeen) >= evictionLasts)
 	// A closed node speaks for itself. Elsewhere a client may take a refusal for final and try the next pod, as the descheduler does.
 	answer.Once = first && !emptied
-	if first || last.Lapsed || last.Emptied != emptied || r.Now.Sub(last.LastSeen) >= recordEvery {
-		answer.Record = &Eviction{PodUID: string(p.UID), Node: p.Spec.NodeName, Emptied: emptied, User: r.User, LastSeen: r.Now}
+	if first || last.Lapsed || last.Told && last.User == r.User || last.Emptied != emptied || r.Now.Sub(last.LastSeen) >= recordEvery {
+		answer.Record = &Eviction{PodUID: string(p.UID), Node: p.Spec.NodeName, Emptied: emptied, Told: answer.Once, User: r.User, LastSeen: r.Now}
 	}
 	return answer
+}
+
+// Awaited is the recorded eviction whose end the caller has not been told; nil when there is none.
+func (r *EvictionRequest) Awaited() *Eviction {
+	if r.StatefulPod == nil {
+		return nil
+	}
+	if last, err := EvictionOf(r.StatefulPod); err == nil && last != nil && last.User == r.User && !last.Told && !last.Lapsed {
+		return last
+	}
+	return nil
+}
+
+// Served says whether the caller has just had the eviction of another pod of the set ordered, on an open node. It may take that one
+// for failed, and be looking for a substitute: the Eviction API reads the pod after the webhook has answered, and says 404 if it is gone.
+func (r *EvictionRequest) Served(set []v1alpha1.StatefulPod) bool {
+	return slices.ContainsFunc(set, func(s v1alpha1.StatefulPod) bool {
+		e, err := EvictionOf(&s)
+		return err == nil && e != nil && s.Name != r.StatefulPod.Name && e.User == r.User && !e.Lapsed && !e.Emptied && r.Now.Sub(e.LastSeen) < onePass
+	})
 }
 
 // chases says whether the user still means the evicted Pod and not its successor: kubectl drain retries by name. If the
@@ -92,7 +115,7 @@ func ToRefusal(r EvictionRequest) *Refusal {
 func (r *EvictionRequest) chases(last *Eviction) bool {
 	ago := r.Now.Sub(last.LastSeen)
 	switch {
-	case r.ByUID, last.Lapsed, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
+	case r.ByUID, last.Lapsed, last.Told, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
 		return false
 	case last.Node == r.Pod.Spec.NodeName:
 		// To an open node, or one whose cordon it tolerates, a pod may come straight back each time. Plain Kubernetes restarts it once.

@@ -287,7 +287,7 @@ func (p *planner) evicted(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string)
 		return v1alpha1.MaintenanceWish{Mode: Temporary, Cause: v1alpha1.CauseEviction, Node: e.Node, PodUID: e.PodUID}
 	}
 	// Keep the record while the caller could mistake the successor for the evicted Pod.
-	if err == nil && e.Node != "" && succeeded(e, s, pod) && p.Now.Before(e.LastSeen.Add(rememberedFor)) {
+	if err == nil && e.Node != "" && p.succeeded(e, s, pod) && p.Now.Before(e.LastSeen.Add(rememberedFor)) {
 		p.lookAgain(e.LastSeen.Add(rememberedFor))
 		return v1alpha1.MaintenanceWish{}
 	}
@@ -295,10 +295,11 @@ func (p *planner) evicted(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string)
 	return v1alpha1.MaintenanceWish{}
 }
 
-// succeeded says whether another pod has taken the evicted one's place, or is about to.
-func succeeded(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
+// succeeded says whether another pod has taken the evicted one's place, or is about to. One that was just taken from an open node
+// comes straight back.
+func (p *planner) succeeded(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	if pod == nil {
-		return s.Spec.State != v1alpha1.Stopped
+		return s.Spec.State != v1alpha1.Stopped || !e.Emptied && p.Now.Sub(e.LastSeen) < stillAsking
 	}
 	return string(pod.UID) != e.PodUID
 }
