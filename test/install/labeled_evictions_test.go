@@ -73,6 +73,21 @@ func drainBelowAPartitionIsAnUpdate(u *tenant) {
 	u.awaits("pod db-2 v1 ready", `(?s)deployment db-2 Succeeded.*deployment db-2 Succeeded`, "set db 3 Stable")
 }
 
+func unscheduledPodKeepsItsRevision(u *tenant) {
+	u.guardedBy("gate", "updateStrategy: {type: OnDelete}")
+	u.kubectl("cordon -l tenant=" + u.ns)
+	u.kubectl(deletePod + "db-2")
+	u.prints("get pod db-2 -o jsonpath={.status.conditions[0].reason}", corev1.PodReasonUnschedulable)
+	u.awaitsAnswer("db-2", "<nil>")
+	before := u.pods()
+	u.kubectl("set image statefulset db main=v2")
+	require.ErrorContains(u, u.evict("db-2"), "might come back at a revision that is not approved")
+	u.requireReplaced(before)
+	u.kubectl("set image statefulset db main=v1")
+	wait.NoError(u.T, "the eviction", func() error { return u.evict("db-2") })
+	u.requireReplaced(before, "db-2")
+}
+
 func tolerantPodRestartsOnce(u *tenant) {
 	u.apply(strings.Replace(workload("StatefulSet", "db", u.localVolumes()), "      containers:",
 		"      tolerations: [{operator: Exists, effect: NoSchedule}]\n      containers:", 1))

@@ -68,6 +68,7 @@ var labeledStories = map[string]func(*tenant){
 	"a refused eviction is no order":                                 refusalIsNoOrder,
 	"the own budget holds unready pods as in Kubernetes":             budgetHoldsUnreadyPods,
 	"a drain below a partition is asked as the update that it is":    drainBelowAPartitionIsAnUpdate,
+	"an unscheduled pod is not evicted into another revision":        unscheduledPodKeepsItsRevision,
 	"a pod that tolerates the cordon restarts once":                  tolerantPodRestartsOnce,
 	"what weakens the guard is told once":                            weaknessesAreToldOnce,
 	"the end of the guard is told":                                   endIsTold,

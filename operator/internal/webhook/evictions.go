@@ -183,7 +183,23 @@ func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (pl
 	if s.statefulPod == nil {
 		return request, nil
 	}
+	if request.Guarded != "" && pod.Spec.NodeName == "" {
+		if request.Changes, err = changes(ctx, r, s, pod); err != nil {
+			return request, err
+		}
+	}
 	reads := &kube.Reads{From: e.Cached, Namespace: s.key.Namespace}
 	request.Operations = kube.List(ctx, reads, &v1alpha1.OperationList{}, client.MatchingLabels{v1alpha1.LabelSet: s.statefulPod.Spec.Set}).Items
 	return request, reads.Err
+}
+
+// changes says whether deleting a guarded Pod might do more than restart it. It is the check before the operator's own deletes.
+func changes(ctx context.Context, r client.Reader, s subject, pod *corev1.Pod) (bool, error) {
+	key, standIn := client.ObjectKeyFromObject(s.workload), &v1alpha1.LiStatefulSet{}
+	w, err := kube.Workload(ctx, r, key, s.workload.GroupVersionKind())
+	if err != nil || !w.Asks() {
+		return false, err
+	}
+	found, err := kube.Get(ctx, r, key, standIn)
+	return !found || !metav1.IsControlledBy(standIn, w) || !guard.DoesAsGranted(w, standIn, s.statefulPod, pod), err
 }

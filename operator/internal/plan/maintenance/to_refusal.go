@@ -31,6 +31,8 @@ type EvictionRequest struct {
 	StatefulPod *v1alpha1.StatefulPod
 	// Guarded names the Pod's controller if that is guarded, as kubectl takes it. Such a Pod is ours before the operator has labeled it.
 	Guarded string
+	// Changes: the Pod is on no node, and its controller might not bring it back at the approved revision.
+	Changes bool
 	// Node that the pod is on; nil when it is on none or may not be read.
 	Node *corev1.Node
 	// Operations of the StatefulPod's set.
@@ -73,6 +75,11 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	if last != nil && r.chases(last) {
 		return &Refusal{Gone: true, Text: fmt.Sprintf(
 			"the pod %s that you evicted from node %s is gone; this one is its successor, and stays", p.Name, last.Node)}
+	}
+	if r.Changes {
+		// Its volumes would meet another version unasked. No drain waits for such a pod, so the refusal orders nothing.
+		return &Refusal{Text: fmt.Sprintf("pod %[1]s is on no node, and might come back at a revision that is not approved; see: kubectl get op -n %[2]s. "+
+			"If its data can take that: kubectl delete pod %[1]s -n %[2]s", p.Name, p.Namespace)}
 	}
 	if p.Spec.NodeName == "" {
 		return nil // it runs nowhere, and the Eviction API asks no budget for it either (canIgnorePDB)
