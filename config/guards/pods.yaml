@@ -27,6 +27,13 @@ spec:
         operations: [CREATE]
         resources: [revisions]
         resourceNames: [assent-guard-probe]
+  # The API server evaluates the rule once for each labeled StatefulSet of the namespace. A condition that fails ends that early.
+  # It cannot test the user instead, since conditions see no variables.
+  matchConditions:
+    - name: its-owner
+      expression: >-
+        params == null ||
+        (request.operation == 'CREATE' ? object : oldObject).metadata.?ownerReferences.orValue([]).exists(o, o.uid == params.metadata.uid)
   variables:
     # Setting: who Kubernetes' StatefulSet controller is, with and without --use-service-account-credentials.
     - name: statefulSetControllers
@@ -41,7 +48,6 @@ spec:
     - name: guarded
       expression: >-
         params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
-        variables.pod.metadata.?ownerReferences.orValue([]).exists(o, o.uid == params.metadata.uid) &&
         variables.pod.metadata.?labels[?'assent.dev/unguarded'] != optional.of(params.metadata.labels['assent.dev/policy'])
     - name: byController
       expression: >-
