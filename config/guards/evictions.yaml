@@ -3,6 +3,9 @@
 #
 # An eviction names its pod and shows no label of it. So each set of the namespace is a parameter, and the pod's name decides.
 # Evictions are everybody's, hence failurePolicy Ignore: see pods.yaml.
+#
+# The operator may not evict. It learns whether a rule holds, and whether the webhook answers, by a dry run of the Revision
+# assent-eviction-probe, which takes the same way.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -18,14 +21,24 @@ spec:
         apiVersions: [v1]
         operations: [CREATE]
         resources: [pods/eviction]
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [revisions]
+        resourceNames: [assent-eviction-probe]
   matchConditions:
     - name: unanswered
-      expression: "!('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+      expression: "request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
     - name: its-pod
       expression: >-
+        request.resource.resource == 'revisions' ?
+        object.metadata.labels['assent.dev/guard'] == 'by-owner' && object.spec.set == (params == null ? '' : params.metadata.name) :
         request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
   validations:
+    - expression: "request.resource.resource != 'revisions'"
+      messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
     - expression: >-
+        request.resource.resource == 'revisions' ||
         has(params.metadata.deletionTimestamp) || params.spec.updateStrategy.type == 'Recreate' ||
         params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue('').trim() == 'PDB'
       reason: Forbidden
@@ -45,6 +58,21 @@ spec:
     parameterNotFoundAction: Allow
   validationActions: [Deny]
 ---
+# For the probe that comes before a StatefulSet has its label.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-guarded-evictions-probe
+spec:
+  policyName: assent-guarded-evictions
+  matchResources:
+    resourceRules:
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [revisions]
+  validationActions: [Deny]
+---
 # The same for a LiStatefulSet, and for the stand-in of a workload that the rule above does not see.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -61,16 +89,26 @@ spec:
         apiVersions: [v1]
         operations: [CREATE]
         resources: [pods/eviction]
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [revisions]
+        resourceNames: [assent-eviction-probe]
   matchConditions:
     - name: unanswered
-      expression: "!('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+      expression: "request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
     # Other kinds than StatefulSet may generate the end of a name.
     - name: its-pod
       expression: >-
+        request.resource.resource == 'revisions' ?
+        object.metadata.labels['assent.dev/guard'] == 'by-pod' && object.spec.set == params.metadata.name :
         request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches(
         params.spec.?guards.?kind.orValue('StatefulSet') == 'StatefulSet' ? '^-[0-9]+(-i[0-9]+)?$' : '^-[a-z0-9]+$')
   validations:
+    - expression: "request.resource.resource != 'revisions'"
+      messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
     - expression: >-
+        request.resource.resource == 'revisions' ||
         has(params.metadata.deletionTimestamp) || params.spec.?guards.?hold.orValue('') == 'by-owner' ||
         params.spec.?eviction.?unanswered.orValue('') == 'PDB'
       reason: Forbidden

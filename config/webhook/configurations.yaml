@@ -67,6 +67,14 @@ webhooks:
         apiVersions: [v1]
         operations: [CREATE]
         resources: [pods/eviction]
+      # By a dry run of one Revision the operator learns whether the API server reaches this webhook.
+      - apiGroups: [assent.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [revisions]
+    matchConditions:
+      - name: eviction-or-probe
+        expression: "request.resource.resource != 'revisions' || request.name == 'assent-eviction-probe'"
     failurePolicy: Ignore
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2

@@ -33,6 +33,7 @@ func TestALabelGuardsAStatefulSet(t *testing.T) {
 		away.in(t).awaits("deployment db-2 Waiting gate.closed")
 		t.Run("and an ACM", func(t *testing.T) { tell(t, cp, c, labeledStories) })
 		t.Run("twins", func(t *testing.T) { tell(t, cp, c, twinStories(t, cp, c)) })
+		t.Run("and a missing part for evictions", func(t *testing.T) { evictionsAreNotHeld(newTenant(t, cp, c)) })
 		requireNothingForbidden(t, acm, operator)
 	})
 	t.Run("without the operator", func(t *testing.T) { withoutOperator(away.in(t)) })

@@ -72,6 +72,32 @@ spec: {policyName: TENANT, validationActions: [Deny]}
 	u.awaits("set db 3 Stable")
 }
 
+// evictionsAreNotHeld takes parts of the installation away, so no other story may run meanwhile.
+func evictionsAreNotHeld(u *tenant) {
+	const noWebhook, noRule = "the webhook evictions.assent.dev does not answer", "config/guards/evictions.yaml is not in force"
+	const label, webhook = "label --overwrite statefulset db assent.dev/policy=gate", "patch mutatingwebhookconfiguration assent-operator-webhook --type=json -p"
+	u.running()
+	u.kubectl(webhook, `[{"op":"replace","path":"/webhooks/2/objectSelector","value":{"matchLabels":{"no":"object"}}}]`)
+	u.prints(label+" --dry-run=server", "Warning: "+noWebhook)
+	u.kubectl(label)
+	u.awaits("set db 3 Waiting " + noWebhook)
+	u.prints("get events --field-selector reason=GuardIncomplete", noWebhook)
+
+	u.kubectl("patch validatingadmissionpolicy assent-guarded-evictions --type=json -p",
+		`[{"op":"add","path":"/spec/matchConditions/0","value":{"name":"never","expression":"false"}}]`)
+	u.prints(label+" --dry-run=server", "Warning: "+noRule)
+	u.kubectl(webhook, `[{"op":"remove","path":"/webhooks/2/objectSelector"}]`)
+	u.kubectl("label pod db-0 changed=1") // so that the test need not wait for the operator's next try
+	u.awaits("set db 3 Waiting " + noRule)
+	require.Empty(u, u.kubectl("get events --field-selector reason=Guarded -o name"))
+
+	u.kubectl("patch validatingadmissionpolicy assent-guarded-evictions --type=json -p", `[{"op":"remove","path":"/spec/matchConditions/0"}]`)
+	wait.For(u.T, "the end of the warning", func() bool { return !strings.Contains(u.kubectl(label+" --dry-run=server"), "Warning") })
+	u.kubectl("label pod db-1 changed=1")
+	u.prints("get events --field-selector reason=Guarded", "policy gate decides")
+	u.kubectl("label statefulset db assent.dev/policy-")
+}
+
 // People remove a namespace's finalizers by force, and clean up later.
 func podOutlivesItsNamespace(u *tenant) {
 	u.prints("get serviceaccount default -o name", "serviceaccount/default")

@@ -48,6 +48,9 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	if err := json.Unmarshal(req.Object.Raw, eviction); err != nil {
 		return pass(ctx, fmt.Errorf("reading the eviction: %w", err))
 	}
+	if req.Resource.Resource == "revisions" { // the probe of kube.EvictionProblem
+		return answered(eviction, nil)
+	}
 	s, err := e.find(ctx, types.NamespacedName{Namespace: req.Namespace, Name: req.Name})
 	if err != nil {
 		return pass(ctx, err)

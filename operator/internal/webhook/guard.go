@@ -45,6 +45,10 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 		warnings = append(warnings, guard.NoRule)
 	case rule.Old:
 		warnings = append(warnings, guard.OldRules)
+	default:
+		if problem, err := kube.EvictionProblem(ctx, o.Writer, req.Namespace, "", v1alpha1.HoldByOwner); err == nil && problem != "" {
+			warnings = append(warnings, problem)
+		}
 	}
 	// A weakness may be a choice, so each is told once.
 	warnings = append(warnings, slices.DeleteFunc(w.Weaknesses(), func(s string) bool { return slices.Contains(old.Weaknesses(), s) })...)

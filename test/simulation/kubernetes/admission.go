@@ -49,8 +49,11 @@ func (a Admission) AdmitEviction(e *policyv1.Eviction) error {
 	return nil
 }
 
-// Probe answers the dry run by which the operator learns whether the admission policy is in force.
+// Probe answers the dry runs by which the operator learns whether the admission policies are in force.
 func (a Admission) Probe(o client.Object) error {
+	if _, ok := o.(*v1alpha1.Revision); ok && o.GetName() == "assent-eviction-probe" {
+		return apierrors.NewBadRequest("evictions are held; answered=true")
+	}
 	if _, ok := o.(*v1alpha1.Revision); !ok || o.GetName() != "assent-guard-probe" || !a.guarded(o) {
 		return nil
 	}

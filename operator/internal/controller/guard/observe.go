@@ -56,6 +56,12 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 	if in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w); err != nil {
 		return in, err
 	}
+	// The admission policy knows other holds than by the owner from the stand-in, so that has to exist first.
+	if in.Hold == v1alpha1.HoldByOwner || in.Hold != "" && in.Set != nil {
+		if in.EvictionProblem, err = kube.EvictionProblem(ctx, c.deps.Writer, key.Namespace, key.Name, in.Hold); err != nil {
+			return in, err
+		}
+	}
 	// A Pod that was made for a later spec would look like one too many.
 	now, err := kube.Workload(ctx, c.deps.Live, key, w.GroupVersionKind())
 	if err == nil && (!now.Asks() || now.GetGeneration() != w.GetGeneration()) {

@@ -96,6 +96,19 @@ func TestRescue(t *testing.T) {
 	require.Empty(t, in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
 }
 
+func TestGuarded(t *testing.T) {
+	t.Run("is not said while evictions are not held", func(t *testing.T) {
+		in := running(statefulSet(t, nil))
+		in.EvictionProblem = NoEvictionWebhook
+		require.Equal(t, problemRetry, settle(t, &in).Again)
+		require.Equal(t, NoEvictionWebhook, in.Set.Spec.Guards.Problem)
+		require.Empty(t, in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
+		in.EvictionProblem = ""
+		require.Zero(t, settle(t, &in))
+		require.Equal(t, "etcd", in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
+	})
+}
+
 func TestToPod(t *testing.T) {
 	w := scaledToTwo(t, "Parallel").Workload
 	pod, fields, err := w.ToPod(Remake{Index: 2}, &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: "db-a"}, Data: runtime.RawExtension{Raw: []byte(

@@ -40,6 +40,8 @@ type Input struct {
 	Hold v1alpha1.Hold
 	// OldRules: the admission policies are of a release that held neither claims nor evictions.
 	OldRules bool
+	// EvictionProblem is why evictions would not wait for the policy; empty when they would.
+	EvictionProblem string
 	// Refused is why the API server does not take the stand-in, and PodsRefused why it did not just now let a pod be labeled or made.
 	Refused, PodsRefused string
 	Now                  time.Time
@@ -124,7 +126,7 @@ func keep(in Input, members []member) Plan {
 		g.Refused = ""
 	}
 	switch {
-	case !in.holdsAll():
+	case in.missingPart() != "":
 		delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
 	case !p.enlists() && !unknown:
 		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.AnnotationGuardedBy, set.Spec.Policy)
@@ -143,8 +145,19 @@ func keep(in Input, members []member) Plan {
 	return p
 }
 
-// holdsAll says whether the API server holds deletes, claims and evictions.
-func (in *Input) holdsAll() bool { return in.Hold != "" && !in.OldRules }
+// missingPart says what the installation lacks to hold deletes, PVCs and evictions; empty when nothing.
+func (in *Input) missingPart() string {
+	switch {
+	case in.Hold == "":
+		return NoRule
+	case in.OldRules:
+		return OldRules
+	}
+	return in.EvictionProblem
+}
+
+// holdsPVCs says whether the API server keeps Pods from owning their PVCs.
+func (in *Input) holdsPVCs() bool { return in.Hold != "" && !in.OldRules }
 
 // hadPolicy says whether the workload is guarded by a policy that was found.
 func (in *Input) hadPolicy() bool { return in.Set.StandsIn() && in.Set.Spec.Guards.PolicyFound }

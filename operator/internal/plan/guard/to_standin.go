@@ -26,6 +26,14 @@ const NoRule = "the admission policy assent-guarded-pods is not installed, so co
 const OldRules = "config/guards is of an earlier release, so a held scale-in can lose a volume, and evictions pass while the operator is away; " +
 	"run: kubectl apply --server-side -k config/guards"
 
+// NoEvictionRule is the problem of a cluster that lacks an admission policy or a binding of config/guards/evictions.yaml.
+const NoEvictionRule = "config/guards/evictions.yaml is not in force, so evictions pass while the operator is away; " +
+	"run: kubectl apply --server-side -k config/guards"
+
+// NoEvictionWebhook is the problem of an API server that does not ask the eviction webhook, or gets no answer.
+const NoEvictionWebhook = "the webhook evictions.assent.dev does not answer the API server, so the policy is asked about no eviction; " +
+	"apply config/default, and check that the API server reaches the operator and trusts its CA"
+
 // toStandIn says in a LiStatefulSet what the workload wants. The stand-in's annotations stay: an override is written there.
 func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	w, set := in.Workload, in.Set.DeepCopy()
@@ -46,10 +54,8 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 		problems = append(problems, fmt.Sprintf("label %s: %s; policy %s goes on deciding",
 			v1alpha1.LabelPolicy, cmp.Or(in.Policy.Missing, "no ACM answers whether that policy exists"), set.Spec.Policy))
 	}
-	if in.Hold == "" {
-		problems = append(problems, NoRule)
-	} else if in.OldRules {
-		problems = append(problems, OldRules)
+	if part := in.missingPart(); part != "" {
+		problems = append(problems, part)
 	}
 	if in.Set != nil {
 		g.Refused = in.Set.Spec.Guards.Refused
