@@ -1,5 +1,6 @@
 # No answer means no eviction. The operator's webhook marks each eviction that it lets pass; these rules refuse an unmarked one if
 # the pod is ours. A PodDisruptionBudget cannot do that: it counts a member on a dead node as healthy for most of a minute.
+# A client can write the mark itself. A rule cannot tell who wrote it, and knows no secret that it could share with the webhook.
 #
 # An eviction names its pod and shows no label of it. So each set of the namespace is a parameter, and the pod's name decides.
 # Evictions are everybody's, hence failurePolicy Ignore: see pods.yaml.

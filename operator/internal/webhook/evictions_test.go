@@ -31,6 +31,8 @@ func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
 	dry := &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}
 	require.True(t, apierrors.IsTooManyRequests(w.evict(ours, dry)))
 	require.Empty(t, w.recorded("db-0"), "a dry run writes nothing")
+	marked := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"assent.dev/answered": "true"}}, DeleteOptions: dry}
+	require.True(t, apierrors.IsTooManyRequests(w.SubResource("eviction").Create(t.Context(), ours, marked)), "a client's own mark is no answer")
 
 	err := w.evict(ours, nil)
 	require.True(t, apierrors.IsTooManyRequests(err))
