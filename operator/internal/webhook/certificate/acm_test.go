@@ -63,7 +63,7 @@ func TestOperatorAndACMTrustEachOtherThroughTheRenewalOfEverything(t *testing.T)
 		require.NoError(t, verify(leaf, roots, "", x509.ExtKeyUsageClientAuth, at.Now()), "a replica asks another")
 		before = now
 	}
-	require.NotEqual(t, first.Data[KeyTrusted], before.Data[KeyTrusted], "the authority was renewed on the way")
+	require.NotEqual(t, first.Data[KeyTrusted], before.Data[KeyTrusted], "the CA was renewed on the way")
 }
 
 func TestNobodyElseCanSignOrAnswerAsTheACM(t *testing.T) {

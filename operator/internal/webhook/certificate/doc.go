@@ -1,3 +1,3 @@
-// Package certificate keeps an authority in one Secret that all replicas share, and what it signs: the certificates of
+// Package certificate keeps a CA in one Secret that all replicas share, and what it signs: the certificates of
 // the webhooks, of the ACM, and of the ACM's clients. It needs no cert-manager and no restart.
 package certificate

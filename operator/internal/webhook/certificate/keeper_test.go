@@ -32,7 +32,7 @@ const home = "assent-system"
 // webhooks is how many config/webhook has.
 const webhooks = 6
 
-// installed is an API server with an empty Secret and configurations without an authority, as they are first applied.
+// installed is an API server with an empty Secret and configurations without a CA, as they are first applied.
 func installed(t *testing.T) (*controlplane.ControlPlane, client.Client) {
 	t.Helper()
 	cp, c := live.Cluster(t)
@@ -72,7 +72,7 @@ func secret(t *testing.T, c client.Client) *corev1.Secret {
 	return s
 }
 
-// trusted are the authorities that the API server has for each webhook.
+// trusted are the CAs that the API server has for each webhook.
 func trusted(t *testing.T, c client.Client) []string {
 	t.Helper()
 	var all []string

@@ -19,7 +19,7 @@ import (
 
 // Keys of the Secret.
 const (
-	// KeyTrusted holds every authority to trust, in PEM, the one that signs first.
+	// KeyTrusted holds every CA to trust, in PEM, the one that signs first.
 	KeyTrusted = "ca.crt"
 	// keyAuthority is the private key of the first of them.
 	keyAuthority  = "ca.key"
@@ -27,7 +27,7 @@ const (
 	keyServingKey = "tls.key"
 )
 
-// An authority is renewed a year before its end, so that whoever has to copy it by hand has time; a serving certificate
+// A CA is renewed a year before its end, so that whoever has to copy it by hand has time; a serving certificate
 // after two thirds of its life.
 const (
 	authorityLife  = 10 * 365 * 24 * time.Hour
@@ -50,7 +50,7 @@ type holder struct {
 }
 
 // Renew gives a Secret's next content, or nil when what it has is good for all names (DNS names or IP addresses). It does
-// one thing at a time: a new authority leaves the serving certificate of the old one in use, and both are trusted, until
+// one thing at a time: a new CA leaves the serving certificate of the old one in use, and both are trusted, until
 // that is due. Content that cannot be read is made anew.
 func Renew(have map[string][]byte, names []string, now time.Time, random io.Reader) (map[string][]byte, error) {
 	if len(names) == 0 {
@@ -83,7 +83,7 @@ func Renew(have map[string][]byte, names []string, now time.Time, random io.Read
 	return next, issue(next, signer, webhooks, now, random)
 }
 
-// renewFor is Renew for a holder who must not have the authority's key. Authority is the content that Renew keeps.
+// renewFor is Renew for a holder who must not have the CA's key. The argument authority is the content that Renew keeps.
 func renewFor(h holder, have, authority map[string][]byte, r *rotation, now time.Time, random io.Reader) (map[string][]byte, error) {
 	next := map[string][]byte{KeyTrusted: r.trusted(have[KeyTrusted], now), keyServing: have[keyServing], keyServingKey: have[keyServingKey]}
 	issuers, least := authority[KeyTrusted], servingLeast
@@ -98,7 +98,7 @@ func renewFor(h holder, have, authority map[string][]byte, r *rotation, now time
 	}
 	signer, err := tls.X509KeyPair(authority[KeyTrusted], authority[keyAuthority])
 	if err != nil {
-		return nil, fmt.Errorf("reading the authority: %w", err)
+		return nil, fmt.Errorf("reading the CA: %w", err)
 	}
 	return next, issue(next, signer, h, now, random)
 }
@@ -112,7 +112,7 @@ func Serving(content map[string][]byte) (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// good says whether the certificate will do for at least that long, for all hosts and with one of the authorities.
+// good says whether the certificate will do for at least that long, for all hosts and with one of the CAs.
 func good(have map[string][]byte, h holder, trusted []*x509.Certificate, least time.Duration, now time.Time) bool {
 	pair, err := Serving(have)
 	if err != nil || pair.Leaf.NotAfter.Sub(now) < least {

@@ -26,7 +26,7 @@ func renewed(t *testing.T, have map[string][]byte, now time.Time, names ...strin
 	return next
 }
 
-// trusts checks the serving certificate as the API server does, with the authorities that it was given.
+// trusts checks the serving certificate as the API server does, with the CAs that it was given.
 func trusts(t *testing.T, authorities []byte, content map[string][]byte, now time.Time, names ...string) {
 	t.Helper()
 	pair, err := Serving(content)
@@ -61,7 +61,7 @@ func TestTheServingCertificateIsRenewedUnderTheSameAuthority(t *testing.T) {
 	trusts(t, old[KeyTrusted], other, start, "10.0.0.1")
 }
 
-// Whoever still trusts only the old authority, or only serves the old certificate, is never cut off.
+// Whoever still trusts only the old CA, or only serves the old certificate, is never cut off.
 func TestANewAuthorityIsMadeKnownBeforeItSigns(t *testing.T) {
 	first := renewed(t, nil, start)
 	end := start.Add(authorityLife - authorityLeast)
