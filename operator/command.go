@@ -64,7 +64,7 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 	f.StringVar(&o.askSecret, "ask-secret", "", "keep a certificate in this Secret with which people may read from that ACM (default: none)")
 	f.StringVar(&o.acmTLS.Certificate, "acm-tls-cert", "", "file with the certificate (PEM) to show to all ACMs, in place of --acm-secret; rotated files count from the next connection on")
 	f.StringVar(&o.acmTLS.Key, "acm-tls-key", "", "file with its key")
-	f.StringVar(&o.acmTLS.CA, "acm-tls-ca", "", "file with the authorities that sign the ACMs' certificates")
+	f.StringVar(&o.acmTLS.CA, "acm-tls-ca", "", "file with the CAs that sign the ACMs' certificates")
 	c.MarkFlagsRequiredTogether("acm-tls-cert", "acm-tls-key", "acm-tls-ca")
 	f.StringVar(&o.cluster, "cluster", "default", "name of this cluster, as ACMs and policies know it")
 	f.StringVar(&o.namespace, "namespace", "", "only look at this namespace (default: all)")

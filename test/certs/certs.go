@@ -34,7 +34,7 @@ type Authority struct {
 	key         *ecdsa.PrivateKey
 }
 
-// New makes an authority that is valid for an hour.
+// New makes a CA that is valid for an hour.
 func New(t testing.TB, name string) *Authority {
 	t.Helper()
 	a := &Authority{t: t}
@@ -44,7 +44,7 @@ func New(t testing.TB, name string) *Authority {
 	return a
 }
 
-// Issue writes a certificate, its key and the authority into dir, as a Secret has them. Names are IP addresses, URIs or
+// Issue writes a certificate, its key and the CA into dir, as a Secret has them. Names are IP addresses, URIs or
 // DNS names; the first is the common name too. The certificate serves servers and clients.
 func (a *Authority) Issue(dir string, names ...string) {
 	a.t.Helper()
@@ -69,7 +69,7 @@ func (a *Authority) Issue(dir string, names ...string) {
 	a.write(dir, CA, "CERTIFICATE", a.certificate.Raw)
 }
 
-// Trust adds another authority to those that dir trusts.
+// Trust adds another CA to those that dir trusts.
 func (a *Authority) Trust(dir string) {
 	a.t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, CA))
@@ -78,7 +78,7 @@ func (a *Authority) Trust(dir string) {
 	require.NoError(a.t, os.WriteFile(filepath.Join(dir, CA), text, 0o600))
 }
 
-// sign signs with the authority's key, or, while there is none, lets the certificate sign itself.
+// sign signs with the CA's key, or, while there is none, lets the certificate sign itself.
 func (a *Authority) sign(template *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -18,7 +18,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// writeCerts makes an authority, the API server's certificate and the key that signs service account tokens.
+// writeCerts makes a CA, the API server's certificate and the key that signs service account tokens.
 func writeCerts(dir string) error {
 	authority, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -31,7 +31,7 @@ func writeCerts(dir string) error {
 	}
 	rootDER, err := x509.CreateCertificate(rand.Reader, root, root, &authority.PublicKey, authority)
 	if err != nil {
-		return fmt.Errorf("signing the authority: %w", err)
+		return fmt.Errorf("signing the CA: %w", err)
 	}
 	serving, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -78,8 +78,8 @@ func writePEM(path, kind string, der []byte) error {
 	return nil
 }
 
-// writeKubeconfig writes a kubeconfig with one cluster and one token. The authority (PEM) is in it, not beside it:
-// client-go keeps connections by what a kubeconfig says, and would trust the former authority of the same file.
+// writeKubeconfig writes a kubeconfig with one cluster and one token. The CA (PEM) is in it, not beside it:
+// client-go keeps connections by what a kubeconfig says, and would trust the former CA of the same file.
 func writeKubeconfig(path, server string, ca []byte, token string) error {
 	cfg := clientcmdapi.NewConfig()
 	cfg.Clusters["local"] = &clientcmdapi.Cluster{Server: server, CertificateAuthorityData: ca}

@@ -154,7 +154,7 @@ func (c *ControlPlane) secured(port int, certs string) []string {
 	}
 }
 
-// awaitServiceAccount waits for the default one, without which no pod can be made, and the authority that pods trust.
+// awaitServiceAccount waits for the default one, without which no pod can be made, and the CA that pods trust.
 func (c *ControlPlane) awaitServiceAccount(ctx context.Context, controllerManager *component) error {
 	clients, err := kubernetes.NewForConfig(c.config)
 	if err != nil {

@@ -156,7 +156,7 @@ func (c *ControlPlane) writeAdmin() error {
 	c.kubeconfig = c.path("admin.kubeconfig")
 	ca, err := os.ReadFile(c.path("ca.crt"))
 	if err != nil {
-		return fmt.Errorf("reading our own authority: %w", err)
+		return fmt.Errorf("reading our own CA: %w", err)
 	}
 	if err := writeKubeconfig(c.kubeconfig, c.url(apiServerPort), ca, token); err != nil {
 		return err
@@ -249,7 +249,7 @@ func (c *ControlPlane) KubeconfigFor(ctx context.Context, namespace, name string
 	}
 	cluster := c.Config()
 	if err := rest.LoadTLSFiles(cluster); err != nil {
-		return "", fmt.Errorf("reading the cluster's authority: %w", err)
+		return "", fmt.Errorf("reading the cluster's CA: %w", err)
 	}
 	// A namespace has no dot: no two accounts share a file.
 	path := c.path(namespace + "." + name + ".kubeconfig")

@@ -64,7 +64,7 @@ func TestTheNamespacedOperatorNeedsRightsInItsNamespaceOnly(t *testing.T) {
 	require.False(t, asked("kube-system"), "the other namespaces are none of its business")
 }
 
-// trustByHand copies the authority from the operator's Secret into the webhook configurations.
+// trustByHand copies the CA from the operator's Secret into the webhook configurations.
 func trustByHand(t *testing.T, c client.Client) {
 	t.Helper()
 	secret := &corev1.Secret{}

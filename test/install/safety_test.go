@@ -60,7 +60,7 @@ func TestTheInstalledACMAnswersNoStrangerAndApprovesNothingForPeople(t *testing.
 
 	list, evaluate := ask(withFiles(person, person))
 	require.Equal(t, []codes.Code{codes.OK, codes.PermissionDenied}, []codes.Code{list, evaluate})
-	for name, shown := range map[string]credentials.TransportCredentials{"plain": insecure.NewCredentials(), "another authority": withFiles(stranger, person)} {
+	for name, shown := range map[string]credentials.TransportCredentials{"plain": insecure.NewCredentials(), "another CA": withFiles(stranger, person)} {
 		list, evaluate := ask(shown)
 		require.Equal(t, []codes.Code{codes.Unavailable, codes.Unavailable}, []codes.Code{list, evaluate}, name)
 	}

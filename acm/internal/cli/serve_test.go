@@ -352,7 +352,7 @@ func TestServeSaysHowOpenItIs(t *testing.T) {
 		clients, want string
 	}{
 		"plain":          {want: "gRPC is not encrypted and whoever reaches it may ask"},
-		"every client":   {files: ours, want: "every client with a certificate of the authority may ask about everything"},
+		"every client":   {files: ours, want: "every client with a certificate of the CA may ask about everything"},
 		"whom to know":   {clients: "clients.yaml", want: "--clients tells clients apart by their certificates: add --tls-cert"},
 		"no such client": {files: ours, clients: "/nowhere", want: "reading the clients: stat /nowhere"},
 		"no certificate": {files: transport.Files{Certificate: "/nowhere", Key: ours.Key, CA: ours.CA}, want: "reading certificate /nowhere"},

@@ -20,7 +20,7 @@ func tlsFlags(cmd *cobra.Command, files *transport.Files) {
 	f := cmd.Flags()
 	f.StringVar(&files.Certificate, "tls-cert", "", "file with the certificate (PEM) to show to the other side, for example /tls/tls.crt; empty: no TLS")
 	f.StringVar(&files.Key, "tls-key", "", "file with its key, for example /tls/tls.key")
-	f.StringVar(&files.CA, "tls-ca", "", "file with the authorities that sign the other side's certificates, for example /tls/ca.crt")
+	f.StringVar(&files.CA, "tls-ca", "", "file with the CAs that sign the other side's certificates, for example /tls/ca.crt")
 	cmd.MarkFlagsRequiredTogether("tls-cert", "tls-key", "tls-ca")
 }
 
@@ -49,7 +49,7 @@ func guard(files transport.Files, clients string, log logr.Logger) ([]grpc.Serve
 	}
 	options := []grpc.ServerOption{grpc.Creds(shown)}
 	if clients == "" {
-		log.Info("every client with a certificate of the authority may ask about everything; --clients limits that", "authority", files.CA)
+		log.Info("every client with a certificate of the CA may ask about everything; --clients limits that", "authority", files.CA)
 		return options, nil, nil
 	}
 	file, err := access.Open(clients, log)

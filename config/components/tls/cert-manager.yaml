@@ -1,4 +1,4 @@
-# For clusters with cert-manager: an authority of our own, and a certificate each for ACM and operator that it renews.
+# For clusters with cert-manager: a CA of our own, and a certificate each for ACM and operator that it renews.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:

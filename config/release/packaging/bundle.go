@@ -15,7 +15,7 @@ import (
 //	webhook configurations                        A ClusterServiceVersion has no matchConditions for webhooks, and OLM
 //	                                              gives the configurations random names. The operator finds them by name.
 //	Secret                                        OLM overwrites a bundle's Secrets in every upgrade. Ours come empty, and
-//	                                              the operator keeps its authorities in them.
+//	                                              the operator keeps its CAs in them.
 var inBundle = []string{
 	"ClusterRole", "ClusterRoleBinding", "ConfigMap", "CustomResourceDefinition", "Deployment", "NetworkPolicy",
 	"PodDisruptionBudget", "Role", "RoleBinding", "Service", "ServiceAccount",

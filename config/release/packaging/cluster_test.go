@@ -141,7 +141,7 @@ func (c *cluster) webhooks(name string) (hooks []admissionv1.WebhookClientConfig
 	return hooks, nil
 }
 
-// reachable checks that a Service exists, and that the Secret of its name has a certificate for it from the authorities.
+// reachable checks that a Service exists, and that the Secret of its name has a certificate for it from the CAs.
 func (c *cluster) reachable(service, namespace string, authorities []byte) error {
 	if _, err := c.api.CoreV1().Services(namespace).Get(c.t.Context(), service, metav1.GetOptions{}); err != nil {
 		return err
@@ -153,7 +153,7 @@ func (c *cluster) reachable(service, namespace string, authorities []byte) error
 	block, _ := pem.Decode(secret.Data[corev1.TLSCertKey])
 	roots := x509.NewCertPool()
 	if block == nil || !roots.AppendCertsFromPEM(authorities) {
-		return fmt.Errorf("%s has no certificate, or no authority", service)
+		return fmt.Errorf("%s has no certificate, or no CA", service)
 	}
 	certificate, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {

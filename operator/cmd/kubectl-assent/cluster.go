@@ -54,7 +54,7 @@ func (c *cluster) acmFlags(cmd *cobra.Command) {
 	f.DurationVar(&o.Timeout, "acm-timeout", 10*time.Second, "how long to wait for one answer of the ACM")
 	f.StringVar(&o.TLS.Certificate, "tls-cert", "", "file with your certificate (PEM), for an ACM with TLS")
 	f.StringVar(&o.TLS.Key, "tls-key", "", "file with its key")
-	f.StringVar(&o.TLS.CA, "tls-ca", "", "file with the authorities that sign the ACM's certificate")
+	f.StringVar(&o.TLS.CA, "tls-ca", "", "file with the CAs that sign the ACM's certificate")
 	f.StringVar(&o.ServerName, "tls-server-name", "", "name in the ACM's certificate (default: the host of --acm, else assent-acm.NAMESPACE.svc)")
 	for _, name := range []string{"tls-cert", "tls-key", "tls-ca"} {
 		complete(cmd, name, files)

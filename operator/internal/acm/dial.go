@@ -22,7 +22,7 @@ import (
 // Connections to ACMs, by the name that a set's spec.acm says.
 type Connections map[string]grpc.ClientConnInterface
 
-// Files are the operator's certificate, its key and the authorities of the ACMs' certificates.
+// Files are the operator's certificate, its key and the CAs of the ACMs' certificates.
 type Files = transport.Files
 
 // Security says how connections are encrypted. Files go first, and count for every ACM. Without either a connection is plain.

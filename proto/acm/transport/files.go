@@ -21,7 +21,7 @@ type Files struct {
 	// Certificate may hold intermediate ones after its own.
 	Certificate string
 	Key         string
-	// CA holds the authorities that sign the certificates of the other end.
+	// CA holds the CAs that sign the certificates of the other end.
 	CA string
 }
 
@@ -35,7 +35,7 @@ func (f Files) OrFromEnvironment() Files {
 }
 
 // Credentials are for a server or a client. The first read of the files must succeed.
-// They are read again at every handshake, so a rotated certificate or authority counts from the next connection on.
+// They are read again at every handshake, so a rotated certificate or CA counts from the next connection on.
 // While the files cannot be read, their last good content stays in use.
 //
 // Problem gets each read error, and the reason for each refused client. It may be nil, and is called concurrently.

@@ -104,7 +104,7 @@ func TestRotatedFilesCountFromTheNextConnectionOn(t *testing.T) {
 	require.NoError(t, ask(t, address, grpc.WithTransportCredentials(credentials)))
 
 	next.Issue(server.dir, "127.0.0.1")
-	require.Error(t, ask(t, address, grpc.WithTransportCredentials(credentials)), "the old authority is trusted no more")
+	require.Error(t, ask(t, address, grpc.WithTransportCredentials(credentials)), "the old CA is trusted no more")
 	next.Issue(client.dir, "operator")
 	require.NoError(t, ask(t, address, grpc.WithTransportCredentials(credentials)))
 	require.Zero(t, client.problems.Load())

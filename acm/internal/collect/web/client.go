@@ -30,7 +30,7 @@ type Client struct {
 }
 
 // New makes a client that shows what the folder holds: username and password, or a token; tls.crt and tls.key. It
-// trusts ca.crt, else the authorities of the system.
+// trusts ca.crt, else the CAs of the system.
 func New(secrets credentials.Folder, namespace string) *Client {
 	dialTLS := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
