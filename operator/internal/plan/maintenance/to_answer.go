@@ -15,6 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/explain"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // NodeView is a Node with our objects on it. The planner does not change it.
@@ -95,7 +96,7 @@ func (h *NodeView) guarded(mark *Mark) (noSwap, notClosed string) {
 	bound, all := map[string]bool{}, map[string]bool{}
 	for i := range h.StatefulPods {
 		s := &h.StatefulPods[i]
-		if s.Spec.Guarded {
+		if !workload.OfPod(s).Creates() {
 			all[s.Namespace+"/"+s.Name] = true
 		}
 		if needsSwap(s, mark) {

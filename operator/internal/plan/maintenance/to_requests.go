@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Block is one look at a block of indices. Nothing in it is changed.
@@ -242,7 +243,7 @@ func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1al
 		request.RequestID, request.Deadline = mark.RequestID, mark.Deadline
 	}
 	switch {
-	case s.Spec.Guarded:
+	case !workload.OfPod(s).Creates():
 		// There is no swap, and Kubernetes clears a lost node. The pod is deleted once it cannot come straight back.
 		request.Mode = Temporary
 		return request, !Lost(n) && mark != nil && mark.Mode != "" && closed(n) && keepsAway(n, p.tolerations(s)) && !needsSwap(s, mark)
@@ -266,7 +267,7 @@ func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1al
 
 // needsSwap says whether a guarded pod is to leave for good the only node that has its volumes.
 func needsSwap(s *v1alpha1.StatefulPod, mark *Mark) bool {
-	return s.Spec.Guarded && mark.Mode == Permanent && s.Status.NodeBound
+	return !workload.OfPod(s).Creates() && mark.Mode == Permanent && s.Status.NodeBound
 }
 
 // evicted is what a recorded eviction wants; nothing when it is over, which is noted.
