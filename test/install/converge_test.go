@@ -4,11 +4,17 @@ package install_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes"
 
+	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wait"
 )
 
@@ -18,6 +24,7 @@ func TestNeighborsConverge(t *testing.T) {
 	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
 	operator, acm := startOperator(t, cp, "default", address), serveGate(t, cp, address)
 	load := serveLoadMetric(newTenant(t, cp, c))
+	handedOver := watchPVCsOfPods(t, cp)
 	tell(t, cp, c, map[string]func(*tenant){
 		"helm waits for the approval":                     helmWaits("--wait"),
 		"helm waits for the approval, in Helm 3's way":    helmWaits(asHelm3),
@@ -29,7 +36,31 @@ func TestNeighborsConverge(t *testing.T) {
 		"an autoscaler follows the load":                  func(u *tenant) { autoscalerFollowsLoad(u, load) },
 		"argo stays synced and prunes nothing of Assent":  argoStaysSynced,
 	})
+	require.Empty(t, handedOver(), "these PVCs would have gone with their Pods")
 	requireNothingForbidden(t, acm, operator)
+}
+
+// watchPVCsOfPods returns a function that ends the watch, and names each PVC that a Pod has owned. Reading the PVCs would miss
+// most of them: the operator takes them back.
+func watchPVCsOfPods(t *testing.T, cp *controlplane.ControlPlane) func() []string {
+	t.Helper()
+	changes, err := kubernetes.NewForConfigOrDie(cp.Config()).CoreV1().PersistentVolumeClaims("").Watch(t.Context(), metav1.ListOptions{})
+	require.NoError(t, err)
+	owned, ended := sets.New[string](), make(chan struct{})
+	go func() {
+		defer close(ended)
+		for change := range changes.ResultChan() {
+			pvc, is := change.Object.(*corev1.PersistentVolumeClaim)
+			if is && slices.ContainsFunc(pvc.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Pod" }) {
+				owned.Insert(pvc.Namespace + "/" + pvc.Name)
+			}
+		}
+	}()
+	return func() []string {
+		changes.Stop()
+		wait.Receive(t, "the end of the watch", ended)
+		return sets.List(owned)
+	}
 }
 
 const (
