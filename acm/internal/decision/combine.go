@@ -92,10 +92,12 @@ func Failed(err *SystemError) Judgement {
 // Blocked is the judgement when something beyond the policy stands in the way as well: an approval
 // becomes a defer, and whatever the policy said is shown beside the system's reason.
 func (j Judgement) Blocked(err *SystemError) Judgement {
-	if j.Verdict == Approve {
-		j.Verdict = Defer
-	}
 	j.Reasons = append(j.Reasons, Reason{Code: err.Code, Message: err.Message, Details: err.Details})
+	if j.Verdict == Deny {
+		// Unsorted: the first reason is the one that is shown, and a denial outlasts what else stood in its way.
+		return j
+	}
+	j.Verdict = Defer
 	return j.finish()
 }
 

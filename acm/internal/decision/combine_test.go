@@ -136,7 +136,9 @@ func TestBeyondTheCapAnApprovalBecomesADeferAndReasonsStay(t *testing.T) {
 	require.Equal(t, Defer, Combine(Outcome{Approve: true}, nil).Blocked(full).Verdict)
 	j := Combine(Outcome{Defer: []any{said("a.b")}}, nil).Blocked(full)
 	require.Equal(t, []string{"a.b", CodeCapFull}, codesOf(j.Reasons))
-	require.Equal(t, Deny, Combine(Outcome{Deny: []any{said("a.b")}}, nil).Blocked(full).Verdict)
+	denied := Combine(Outcome{Deny: []any{said("x.y")}}, nil).Blocked(full)
+	require.Equal(t, Deny, denied.Verdict)
+	require.Equal(t, []string{"x.y", CodeCapFull}, []string{denied.Reasons[0].Code, denied.Reasons[1].Code}, "the first reason is the one that is shown")
 }
 
 func TestParametersAreTextsUnderAnnotationNames(t *testing.T) {
