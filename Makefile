@@ -340,6 +340,7 @@ generate-api: ## Write deep copies, CRDs and the two roles from the Go types and
 	$(call say,generating deep copies plus CRDs plus roles)
 	@$(TOOL) controller-gen object paths=./operator/api/...
 	@$(TOOL) controller-gen crd paths=./operator/api/... output:crd:dir=config/crd/bases
+	@go run ./config/crd/narrow config/crd/bases/*.yaml
 	@$(TOOL) controller-gen rbac:roleName=assent-operator paths=./operator/... output:rbac:dir=config/rbac/operator
 	@$(TOOL) controller-gen rbac:roleName=assent-acm paths=./acm/... output:rbac:dir=config/rbac/acm
 

@@ -127,7 +127,7 @@ func newManager(config *rest.Config, o *options, lease *leader.Lease, r reach) (
 		&corev1.Pod{}: only, &corev1.PersistentVolumeClaim{}: only, &corev1.Node{}: {Transform: slim},
 		&corev1.Service{}: {Transform: func(o any) (any, error) { return o, nil }}, // its managedFields tell which ports are ours
 	}}
-	cached.DefaultTransform = cache.TransformStripManagedFields()
+	cached.DefaultTransform, cached.NewInformer = cache.TransformStripManagedFields(), kube.NewInformer
 	kinds := kube.Watched()
 	if r.nodes {
 		kinds = append(kinds, &corev1.Node{})

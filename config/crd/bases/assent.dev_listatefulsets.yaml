@@ -93,6 +93,7 @@ spec:
                 description: 'ApplicationMaxUnavailable is the same cap over all sets
                   of the application. Default: the largest of its sets''.'
                 format: int32
+                maximum: 2147483647
                 minimum: 1
                 type: integer
               canaries:
@@ -108,6 +109,7 @@ spec:
                     count:
                       description: Count of pods.
                       format: int32
+                      maximum: 2147483647
                       minimum: 1
                       type: integer
                     indices:
@@ -115,6 +117,7 @@ spec:
                         not want is left out.
                       items:
                         format: int32
+                        maximum: 2147483647
                         minimum: 0
                         type: integer
                       maxItems: 256
@@ -180,6 +183,8 @@ spec:
                           - type: string
                           description: 'TargetPort of the pods, number or name. Default:
                             port.'
+                          maximum: 2147483647
+                          minimum: -2147483648
                           x-kubernetes-int-or-string: true
                       required:
                       - port
@@ -266,6 +271,8 @@ spec:
                     description: Partition is the lowest index for which revision
                       holds.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   policyFound:
                     description: 'PolicyFound: an ACM has had spec.policy. From then
@@ -353,6 +360,8 @@ spec:
                 description: |-
                   MaxUnavailable is the operator's own hard cap for this set, whatever the policy says. It is a number, or a
                   percentage of the wanted pods that have been available once, rounded up. Default 1.
+                maximum: 2147483647
+                minimum: -2147483648
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: 'maxUnavailable: want a number of at least 1, or 1% to
@@ -362,6 +371,7 @@ spec:
                 description: MinReadySeconds is how long a pod must be Ready before
                   it counts as available.
                 format: int32
+                maximum: 2147483647
                 minimum: 0
                 type: integer
               ordinals:
@@ -411,6 +421,7 @@ spec:
                 description: ProgressDeadlineSeconds is how long a pod may take to
                   become available before a condition says so. Default 600.
                 format: int32
+                maximum: 2147483647
                 minimum: 1
                 type: integer
               replicas:
@@ -426,6 +437,7 @@ spec:
                   one that is in use adds the index that takes its place first, and removes it once that has been available.
                 items:
                   format: int32
+                  maximum: 2147483647
                   minimum: 0
                   type: integer
                 maxItems: 256
@@ -447,6 +459,7 @@ spec:
                       the id that they had last.
                     items:
                       format: int32
+                      maximum: 2147483647
                       minimum: 0
                       type: integer
                     maxItems: 256
@@ -495,6 +508,7 @@ spec:
                 description: RevisionHistoryLimit is how many unused Revisions are
                   kept. Default 10.
                 format: int32
+                maximum: 2147483647
                 minimum: 0
                 type: integer
               scaleIn:
@@ -507,6 +521,7 @@ spec:
                       indices, and would bring them back in place of its highest.
                     items:
                       format: int32
+                      maximum: 2147483647
                       minimum: 0
                       type: integer
                     maxItems: 256
@@ -542,6 +557,7 @@ spec:
                     description: MaxOpen swaps of this set at once, from the approval
                       of the first stage to the end. Default 1.
                     format: int32
+                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   order:
@@ -576,6 +592,7 @@ spec:
                       TimeoutSeconds is how long a pod may be out of service and wait for the approval to stop it; then it goes back into
                       service and waits anew. Default 300.
                     format: int32
+                    maximum: 2147483647
                     minimum: 1
                     type: integer
                 type: object
@@ -737,7 +754,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                pattern: ^(\+|-)?([0-9]{1,32}(\.[0-9]{0,32})?|\.[0-9]{1,32})([KMGTPE]i|[numkMGTPE]|[eE](\+|-)?[0-9]{1,2})?$
                                 x-kubernetes-int-or-string: true
                               description: |-
                                 Limits describes the maximum amount of compute resources allowed.
@@ -748,7 +765,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                pattern: ^(\+|-)?([0-9]{1,32}(\.[0-9]{0,32})?|\.[0-9]{1,32})([KMGTPE]i|[numkMGTPE]|[eE](\+|-)?[0-9]{1,2})?$
                                 x-kubernetes-int-or-string: true
                               description: |-
                                 Requests describes the minimum amount of compute resources required.
@@ -946,6 +963,8 @@ spec:
                 description: AvailableReplicas have been Ready for minReadySeconds
                   on their approved revision.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               canaries:
                 description: 'Canaries: one a canary of the spec.'
@@ -954,6 +973,8 @@ spec:
                   properties:
                     available:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     indices:
                       description: Indices that belong to it, as ranges such as "3,7-9".
@@ -968,6 +989,8 @@ spec:
                       description: Wanted pods of it, and how many are available at
                         its revision.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                   required:
                   - available
@@ -982,6 +1005,7 @@ spec:
                 description: CanariesDoneAt is when the last canary became available;
                   absent while there is none or not all are.
                 format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               conditions:
                 description: |-
@@ -996,6 +1020,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     message:
                       description: |-
@@ -1078,6 +1103,8 @@ spec:
                     description: Indices that it is limited to; all when empty.
                     items:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     type: array
                     x-kubernetes-list-type: atomic
@@ -1087,6 +1114,7 @@ spec:
                   until:
                     description: Until when it holds.
                     format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                     type: string
                 required:
                 - by
@@ -1096,6 +1124,8 @@ spec:
               readyReplicas:
                 description: ReadyReplicas have a Ready pod.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               removedPods:
                 description: RemovedPods keeps spec.takenDownAt of the StatefulPods
@@ -1108,6 +1138,7 @@ spec:
                       description: TakenDownAt is as in the StatefulPod's spec.
                       items:
                         format: date-time
+                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{6}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                         type: string
                       type: array
                       x-kubernetes-list-type: atomic
@@ -1123,6 +1154,8 @@ spec:
               replicas:
                 description: Replicas that exist (have a StatefulPod).
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               selector:
                 description: Selector of the set's pods, as text.
@@ -1133,6 +1166,7 @@ spec:
                   since:
                     description: Since when the state holds.
                     format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                     type: string
                   state:
                     description: 'State in one word: Stable, ScalingOut, ScalingIn,
@@ -1151,6 +1185,8 @@ spec:
                 description: 'UpdatedReplicas are available at the Revision that is
                   wanted of them: updateRevision, or their canary''s.'
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
             type: object
             x-kubernetes-preserve-unknown-fields: true

@@ -82,6 +82,7 @@ spec:
               deadline:
                 description: Deadline by which maintenance happens anyway.
                 format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               generation:
                 description: Generation of the PodIndex that asked for it.
@@ -95,9 +96,13 @@ spec:
                       type: string
                     incarnation:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     index:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     pod:
                       description: Pod is the StatefulPod's and the Pod's name.
@@ -106,6 +111,8 @@ spec:
                       description: Replacement is the new pod's replacement number
                         (swap only). Pod names the old pod.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     revisionFrom:
                       type: string
@@ -159,6 +166,7 @@ spec:
               completedAt:
                 description: CompletedAt is when the last instance ended.
                 format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               conditions:
                 description: 'Conditions: Complete.'
@@ -171,6 +179,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     message:
                       description: |-
@@ -236,6 +245,8 @@ spec:
                       type: string
                     index:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     key:
                       description: Key that a denial holds for.
@@ -280,10 +291,12 @@ spec:
                     retryAt:
                       description: RetryAt is when a denial is looked at again.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     since:
                       description: Since when the state holds.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     stage:
                       description: Stage is one part of an operation that needs an
@@ -319,6 +332,7 @@ spec:
                       description: WaitingSince is when the first question about this
                         instance was asked.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                   required:
                   - index
@@ -342,6 +356,7 @@ spec:
               since:
                 description: Since when State and Reason hold.
                 format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               state:
                 description: 'State for people: that of the instance furthest on the

@@ -74,6 +74,7 @@ spec:
                 description: 'Block number: this object covers the indices 256*block
                   to 256*block+255.'
                 format: int32
+                maximum: 2147483647
                 minimum: 0
                 type: integer
               indices:
@@ -88,6 +89,7 @@ spec:
                       type: string
                     index:
                       format: int32
+                      maximum: 2147483647
                       minimum: 0
                       type: integer
                     presence:
@@ -129,6 +131,7 @@ spec:
                       description: Deadline after which it will happen anyway, as
                         the Node's annotation says.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     emptied:
                       description: |-
@@ -137,6 +140,8 @@ spec:
                       type: boolean
                     index:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     mode:
                       enum:
@@ -194,6 +199,7 @@ spec:
                     deadline:
                       description: Deadline by which maintenance happens anyway.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     generation:
                       description: Generation of the PodIndex that the reservation
@@ -210,9 +216,13 @@ spec:
                             type: string
                           incarnation:
                             format: int32
+                            maximum: 2147483647
+                            minimum: -2147483648
                             type: integer
                           index:
                             format: int32
+                            maximum: 2147483647
+                            minimum: -2147483648
                             type: integer
                           pod:
                             description: Pod is the name of a guarded pod, which need
@@ -226,6 +236,8 @@ spec:
                             description: Replacement is the new pod's replacement
                               number (swap only).
                             format: int32
+                            maximum: 2147483647
+                            minimum: -2147483648
                             type: integer
                           revisionFrom:
                             description: RevisionFrom is the pod's Revision at the
@@ -281,9 +293,13 @@ spec:
                   properties:
                     incarnation:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     index:
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                   required:
                   - incarnation
@@ -297,6 +313,8 @@ spec:
               open:
                 description: Open Operations.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               sequence:
                 description: Sequence of the last Operation reserved; never goes back.
@@ -305,10 +323,14 @@ spec:
               settled:
                 description: Settled indices are as wanted.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               wanted:
                 description: Wanted indices in this block.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
             type: object
         required:

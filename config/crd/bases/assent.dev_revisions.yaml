@@ -76,10 +76,13 @@ spec:
                   LastUsed is when the set last wanted it, for itself or for a canary; absent while it does. The history limit removes the
                   oldest unused first.
                 format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               pods:
                 description: Pods whose desired or approved revision this is.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
             type: object
         required:

@@ -224,7 +224,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                pattern: ^(\+|-)?([0-9]{1,32}(\.[0-9]{0,32})?|\.[0-9]{1,32})([KMGTPE]i|[numkMGTPE]|[eE](\+|-)?[0-9]{1,2})?$
                                 x-kubernetes-int-or-string: true
                               description: |-
                                 Limits describes the maximum amount of compute resources allowed.
@@ -235,7 +235,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                pattern: ^(\+|-)?([0-9]{1,32}(\.[0-9]{0,32})?|\.[0-9]{1,32})([KMGTPE]i|[numkMGTPE]|[eE](\+|-)?[0-9]{1,2})?$
                                 x-kubernetes-int-or-string: true
                               description: |-
                                 Requests describes the minimum amount of compute resources required.
@@ -440,15 +440,19 @@ spec:
                 type: string
               incarnation:
                 format: int32
+                maximum: 2147483647
                 minimum: 0
                 type: integer
               index:
                 format: int32
+                maximum: 2147483647
                 minimum: 0
                 type: integer
               minReadySeconds:
                 description: MinReadySeconds as in the set when the grant was made.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               node:
                 description: Node that the Pod has to be on; empty for any.
@@ -469,6 +473,7 @@ spec:
                   Replicas is how many pods a PodDisruptionBudget expects on account of this one. The set's first pod stands for all, and
                   the others for none. The listatefulset controller writes it while a PodDisruptionBudget needs it. It scales nothing.
                 format: int32
+                maximum: 2147483647
                 minimum: 0
                 type: integer
               restart:
@@ -499,6 +504,7 @@ spec:
                   first. Policies that limit the pace read the last 24 hours.
                 items:
                   format: date-time
+                  pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{6}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                   type: string
                 type: array
                 x-kubernetes-list-type: atomic
@@ -541,6 +547,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     message:
                       description: |-
@@ -605,6 +612,8 @@ spec:
                   times:
                     description: Times is how many they are.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 required:
                 - lastUID
@@ -652,6 +661,7 @@ spec:
               since:
                 description: Since when Available has its value.
                 format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               started:
                 description: 'Started names the last decision whose parameters a pod

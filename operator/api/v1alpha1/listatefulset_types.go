@@ -45,6 +45,8 @@ type LiStatefulSetList struct {
 	metav1.TypeMeta `json:",inline"`
 	metav1.ListMeta `json:"metadata,omitempty"`
 	Items           []LiStatefulSet `json:"items"`
+	// Unreadable has a line for each stored set that Items lacks, since its type cannot hold it: "namespace/name: why".
+	Unreadable []string `json:"-"`
 }
 
 // LiStatefulSetSpec is what the user wants.
