@@ -1,5 +1,6 @@
 # spec.deletionProtection holds for the set and for the namespace it is in. A namespace that is being deleted all the same,
 # because the second policy could not be asked, must not hang: there the first one gives way.
+# It does not hold for a stand-in, whose spec nobody could edit to take the protection away.
 #
 # A set is not deleted without its pods (kubectl delete --cascade=orphan): nobody would look after them.
 apiVersion: admissionregistration.k8s.io/v1
@@ -19,7 +20,7 @@ spec:
       expression: >-
         !(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager'])
   validations:
-    - expression: "!has(oldObject.spec.deletionProtection) || !oldObject.spec.deletionProtection"
+    - expression: "has(oldObject.spec.guards) || !has(oldObject.spec.deletionProtection) || !oldObject.spec.deletionProtection"
       reason: Forbidden
       message: "spec.deletionProtection: is true, so this set is not deleted; set it to false first"
     - expression: >-
@@ -54,7 +55,7 @@ spec:
         operations: [DELETE]
         resources: [namespaces]
   validations:
-    - expression: "!has(params.spec.deletionProtection) || !params.spec.deletionProtection"
+    - expression: "has(params.spec.guards) || !has(params.spec.deletionProtection) || !params.spec.deletionProtection"
       reason: Forbidden
       messageExpression: >-
         'LiStatefulSet ' + params.metadata.name + ' in this namespace has spec.deletionProtection; set it to false first, or delete what else is in the namespace by itself'

@@ -20,6 +20,10 @@ spec:
     - name: standIn
       expression: "request.operation == 'CREATE' ? has(object.spec.guards) : has(oldObject.spec.guards)"
   validations:
+    # Anybody may create a stand-in, since a restore from a backup does.
+    - expression: "request.operation != 'CREATE' || !variables.standIn || !object.spec.?deletionProtection.orValue(false)"
+      reason: Forbidden
+      message: "spec.deletionProtection: a set with spec.guards has none; remove spec.guards, which only the operator writes"
     - expression: "!variables.operator || variables.standIn"
       reason: Forbidden
       message: "the operator writes only LiStatefulSets with spec.guards"

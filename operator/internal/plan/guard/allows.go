@@ -6,18 +6,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/indexrange"
 )
 
 // DoesAsGranted says whether deleting the Pod now has the effect that was approved. The workload's controller decides what
 // follows a delete. After an edit of the workload, an approved restart could be an update or a scale-in.
 func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod, present *corev1.Pod) bool {
 	g := standIn.Spec.Guards
-	ranges, err := indexrange.Parse(g.Indices)
-	if err != nil || !w.Asks() || w.GetGeneration() != g.Generation {
+	wanted, known := Indices(standIn)
+	if !known || !w.Asks() || w.GetGeneration() != g.Generation {
 		return false
 	}
-	returns := slices.Contains(indexrange.Indices(ranges), pod.Spec.Index)
+	returns := slices.Contains(wanted, pod.Spec.Index)
 	if pod.Spec.State == v1alpha1.Stopped {
 		return !returns
 	}

@@ -135,3 +135,16 @@ func Held(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
 	}
 	return owner.UID, set.Annotations[v1alpha1.AnnotationGuardedBy] != ""
 }
+
+// Indices are those that a stand-in's workload wants. Anybody may create a stand-in, so known is false beyond a workload's limits.
+func Indices(standIn *v1alpha1.LiStatefulSet) (indices []int32, known bool) {
+	ranges, err := indexrange.Parse(standIn.Spec.Guards.Indices)
+	var count int64
+	for _, r := range ranges {
+		count += int64(r.Last) - int64(r.First) + 1
+	}
+	if err != nil || count > maxReplicas {
+		return nil, false
+	}
+	return indexrange.Indices(ranges), true
+}

@@ -47,8 +47,8 @@ func Join(lists ...[]Range) []Range {
 func Indices(ranges []Range) []int32 {
 	var out []int32
 	for _, r := range ranges {
-		for i := r.First; i <= r.Last; i++ {
-			out = append(out, i)
+		for i := int64(r.First); i <= int64(r.Last); i++ { // an int32 would never pass the highest one
+			out = append(out, int32(i))
 		}
 	}
 	return out

@@ -9,7 +9,6 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plan/indexrange"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/unknown"
 )
@@ -18,8 +17,7 @@ import (
 type guarded struct{}
 
 func (guarded) Indices(set *v1alpha1.LiStatefulSet, _ int32) ([]int32, bool) {
-	ranges, err := indexrange.Parse(set.Spec.Guards.Indices)
-	return indexrange.Indices(ranges), err == nil
+	return guard.Indices(set)
 }
 
 // Member has no revision where the pod may stay as it is. A delete that its controller was refused becomes a restart.

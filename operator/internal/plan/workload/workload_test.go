@@ -92,3 +92,13 @@ func TestMayDelete(t *testing.T) {
 		})
 	}
 }
+
+func TestIndicesOfAStandIn(t *testing.T) {
+	for text, want := range map[string]int{"0-99999": 100000, "2147483647": 1, "0-100000": 0, "0-2147483647": 0, "none": 0} {
+		set := standIn()
+		set.Spec.Guards.Indices = text
+		indices, known := workload.Of(set).Indices(set, 0)
+		require.Len(t, indices, want, text)
+		require.Equal(t, want > 0, known, text)
+	}
+}
