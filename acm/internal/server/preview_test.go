@@ -84,3 +84,18 @@ func TestPreviewOfAnApplicationWithoutAPolicyLeavesNoTrace(t *testing.T) {
 	require.ErrorContains(t, err, "acm preview --policy")
 	require.Empty(t, w.server.all())
 }
+
+func TestANameThatCouldLeaveItsPathOrQueryIsRefused(t *testing.T) {
+	w := acm(t, "a", approving())
+	for _, name := range []string{"127.0.0.1:80/../../team-a/db", `x"} or up{namespace="team-a`, "..", "db\x1b[2J"} {
+		for _, a := range []*acmv1.Application{{Namespace: "default", Name: name, Policy: "etcd"}, {Namespace: name, Name: "db", Policy: "etcd"}} {
+			_, previewed := w.acm.Preview(t.Context(), &acmv1.PreviewRequest{Application: a, Type: acmv1.OperationType_OPERATION_TYPE_DISRUPTION, Node: "n"})
+			_, evaluated := w.acm.Evaluate(t.Context(), &acmv1.EvaluateRequest{Application: a})
+			for _, err := range []error{previewed, evaluated} {
+				require.Equal(t, codes.InvalidArgument, status.Code(err), name)
+				require.ErrorContains(t, err, "is no name of Kubernetes")
+			}
+		}
+	}
+	require.Empty(t, w.server.all())
+}

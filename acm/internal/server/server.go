@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/decision"
@@ -169,6 +170,12 @@ func (s *Server) admit(ctx context.Context, a *acmv1.Application, evaluate bool)
 	}
 	if a.GetName() == "" || a.GetNamespace() == "" {
 		return status.Error(codes.InvalidArgument, "application.namespace and application.name are needed")
+	}
+	// The names become parts of paths, URLs and queries, and the namespace alone says who may ask.
+	for field, name := range map[string]string{"namespace": a.GetNamespace(), "name": a.GetName()} {
+		if len(content.IsDNS1123Subdomain(name)) > 0 {
+			return status.Errorf(codes.InvalidArgument, "application.%s: %.80q is no name of Kubernetes; write lower-case letters, digits, '-' and '.'", field, name)
+		}
 	}
 	return s.allow(namesOf(ctx), a.GetCluster(), a.GetNamespace(), evaluate)
 }
