@@ -67,12 +67,13 @@ func (n noPolicy) Policy(string) (Policy, *decision.SystemError) { return nil, &
 
 // pushed are facts that the test brings in.
 type pushed struct {
+	configured atomic.Pointer[Manifest]
 	*facts.Store
 	refreshed atomic.Int32
 }
 
-func (p *pushed) Configure(Manifest) {}
-func (p *pushed) Refresh()           { p.refreshed.Add(1) }
+func (p *pushed) Configure(m Manifest) { p.configured.Store(&m) }
+func (p *pushed) Refresh()             { p.refreshed.Add(1) }
 
 // fixture is an evaluator with everything around it.
 type fixture struct {

@@ -2,7 +2,9 @@ package evaluator
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"assent.dev/assent/acm/internal/decision"
@@ -40,7 +42,11 @@ func (ev *Evaluator) Preview(ctx context.Context, q Query) (decision.Answer, *de
 	if fault != nil {
 		return refuse(fault)
 	}
-	ev.Facts.Configure(policy.Manifest())
+	if fault := ev.collectFor(q.Application.Policy, policy.Manifest()); fault != nil {
+		s := ev.supposed(q, ev.Facts.Snapshot())
+		s.Instances = append(s.Instances, unseen(q, ev.Facts.Snapshot())...)
+		return ev.quiet().refuse(s, fault), fault
+	}
 	snapshot := ev.Facts.Snapshot()
 	if !podsKnown(snapshot) {
 		return refuse(&decision.SystemError{
@@ -52,6 +58,36 @@ func (ev *Evaluator) Preview(ctx context.Context, q Query) (decision.Answer, *de
 	b := quiet.newBatch(ctx, quiet.complete(s, snapshot, flight, now), policy, snapshot, flight, now)
 	b.locked = maps.Clone(flight.Steps())
 	return decision.Answer{Decisions: b.run(ctx)}, nil
+}
+
+// collectFor starts a policy's collectors, unless an operator has named another policy. That one's collectors go on, and the
+// application's credentials go to no other server. The other policy is previewed if their facts will do for it.
+func (ev *Evaluator) collectFor(name string, wants Manifest) *decision.SystemError {
+	if ev.last == nil || ev.last.Application.Policy == name {
+		ev.Facts.Configure(wants)
+		return nil
+	}
+	deciding := ev.last.Application.Policy
+	if live, fault := ev.Policies.Policy(deciding); fault == nil && live.Manifest().covers(wants) {
+		return nil
+	}
+	return &decision.SystemError{Code: decision.CodeFactsMissing, Message: fmt.Sprintf(
+		"policy %s needs other facts than policy %s, which decides, and a preview changes no collector; try it with: acm collect", name, deciding)}
+}
+
+// covers says whether all that another manifest collects is collected alike.
+func (m Manifest) covers(other Manifest) bool {
+	for name, wanted := range other.Collectors {
+		if has, ok := m.Collectors[name]; !ok || !reflect.DeepEqual(has.Settings, wanted.Settings) {
+			return false
+		}
+	}
+	for name, keys := range other.Groups {
+		if !slices.Equal(m.Groups[name], keys) {
+			return false
+		}
+	}
+	return true
 }
 
 // podsKnown says whether a pod that the snapshot does not have is none of the application's. Before the first facts, and
