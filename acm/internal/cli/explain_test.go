@@ -138,3 +138,15 @@ func TestExplainFindsADecisionInALog(t *testing.T) {
 		})
 	}
 }
+
+func TestAReasonCannotCommandTheTerminal(t *testing.T) {
+	dir := bundletest.Write(t, t.TempDir(), "app", bundletest.Files{
+		".manifest":   bundletest.Manifest("app"),
+		"policy.rego": "package apps.app\n\ndeny := set()\n\napprove if data.acm.clear\n\n" + `defer contains {"code": "own.hidden", "message": "a\u001b[2Kb\u009bc"} if input.operation.pod`,
+	})
+	for _, command := range []string{"explain", "eval"} {
+		_, out := acm(command, "--bundle", dir, "--facts", write(t, "facts.json", appFacts), "--operation", write(t, "op.yaml", "{type: deployment, pod: app-0}"))
+		require.Contains(t, out, `a\u001b[2Kb\u009bc`, command)
+		require.NotContains(t, out, "\x1b", command)
+	}
+}

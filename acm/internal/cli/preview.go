@@ -41,7 +41,9 @@ the Secret assent-ask.`,
 			"  acm preview --address localhost:50051 --namespace shop --application ledger --type deployment --pod ledger-1\n" +
 			"  acm preview --address localhost:50051 --namespace shop --application ledger --type disruption --node worker-7",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return runPreview(cmd.Context(), cmd.OutOrStdout(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return runPreview(cmd.Context(), asText{cmd.OutOrStdout()}, o)
+		},
 	}
 	o.flags(cmd)
 	f := cmd.Flags()

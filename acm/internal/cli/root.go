@@ -47,7 +47,7 @@ func Main(args []string, env Env) int {
 		return 0
 	}
 	if !errors.Is(err, errFailed) {
-		fmt.Fprintln(env.Stderr, "acm:", strings.TrimSpace(err.Error()))
+		fmt.Fprintln(asText{env.Stderr}, "acm:", strings.TrimSpace(err.Error()))
 	}
 	if !begun {
 		fmt.Fprintln(env.Stderr, howTo(cmd))
