@@ -7,6 +7,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/memory"
 	"assent.dev/assent/acm/internal/panics"
 )
 
@@ -90,7 +91,7 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 	if l.collector == nil {
 		l.collector = l.kind(l.ref, l.settings)
 	}
-	found, err := l.collector.Collect(ctx, l.store.Snapshot(), began)
+	found, err := l.collector.Collect(memory.Allow(ctx), l.store.Snapshot(), began)
 	if err == nil && ctx.Err() == nil {
 		l.publish(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
 	}

@@ -10,6 +10,7 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/memory"
 )
 
 // Once runs each collector of a manifest one time, on the given pods and nodes.
@@ -27,7 +28,7 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 			continue
 		}
 		collector, began := kinds[name](a, m.Collectors[name].Settings), clk.Now()
-		found, err := collector.Collect(ctx, store.Snapshot(), began)
+		found, err := collector.Collect(memory.Allow(ctx), store.Snapshot(), began)
 		collector.Close()
 		report := facts.Report{Collector: name, AsOf: decision.Unix(began), OK: true, Facts: found}
 		if err != nil {

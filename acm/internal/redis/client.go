@@ -37,15 +37,20 @@ var quiet = sync.OnceFunc(logging.Disable)
 func (s Secrets) client(address, prefix string) *Client {
 	quiet()
 	address = Bracketed(address)
+	hook := &charging{}
 	c := goredis.NewClient(&goredis.Options{
 		Addr: address, DialerRetries: 1, MaxRetries: -1, ContextTimeoutEnabled: true, Protocol: 2, DisableIdentity: true,
 		Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
-			return s.Dial(ctx, network, address, s.Namespace)
+			conn, err := s.Dial(ctx, network, address, s.Namespace)
+			if err != nil {
+				return nil, err
+			}
+			return &boundedConn{Conn: conn, allowance: &hook.allowance}, nil
 		},
 		MaintNotificationsConfig:   &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 		CredentialsProviderContext: func(context.Context) (string, string, error) { return s.Login(prefix) },
 	})
-	c.AddHook(discreet{})
+	c.AddHook(hook)
 	return c
 }
 

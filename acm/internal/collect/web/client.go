@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -19,9 +18,6 @@ import (
 
 // dialTimeout is needed because http.Transport keeps connecting after a request is canceled.
 const dialTimeout = 3 * time.Second
-
-// most is how many bytes an answer may have. A cluster with 100,000 shards tells of them in a third of it.
-const most = 64 << 20
 
 // Client asks servers of one application. It may be used by several goroutines at once.
 type Client struct {
@@ -40,6 +36,7 @@ func New(secrets credentials.Folder, namespace string) *Client {
 	return &Client{secrets: secrets, http: http.Client{
 		Transport: &http.Transport{
 			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DialTLSContext: dialTLS, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
+			MaxResponseHeaderBytes: mostHeader,
 		},
 		// Whoever is asked answers for itself.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -73,6 +70,9 @@ func (s *Status) Error() string {
 func (c *Client) Get(ctx context.Context, url string, into any) error {
 	text, err := c.Text(ctx, url, "application/json")
 	if err != nil {
+		return err
+	}
+	if err := affordJSON(ctx, text); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(text, into); err != nil {
@@ -126,12 +126,10 @@ func (c *Client) do(request *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }() // all that counts was read, or the error is told
-	text, err := io.ReadAll(io.LimitReader(response.Body, most+1))
+	text, err := readBody(request.Context(), response)
 	switch {
 	case err != nil:
 		return nil, err
-	case len(text) > most:
-		return nil, fmt.Errorf("answers with more than %d MiB", most>>20)
 	case response.StatusCode != http.StatusOK:
 		return nil, &Status{Code: response.StatusCode, Excerpt: c.beginning(text), Body: text}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/acm/internal/memory"
 )
 
 // mostReply bounds what is read of one reply.
@@ -37,9 +38,15 @@ func (w words) ask(ctx context.Context, address, word string) (string, error) {
 	if _, err := io.WriteString(conn, word); err != nil {
 		return "", fmt.Errorf("sending %s: %w", word, err)
 	}
-	reply, err := io.ReadAll(io.LimitReader(conn, mostReply))
+	reply, err := io.ReadAll(io.LimitReader(conn, mostReply+1))
 	if err != nil {
 		return "", fmt.Errorf("reading the reply to %s: %w", word, err)
+	}
+	if len(reply) > mostReply {
+		return "", fmt.Errorf("answers %s with more than %d MiB", word, mostReply>>20)
+	}
+	if err := memory.AllowanceOf(ctx).Spend(len(reply)); err != nil {
+		return "", err
 	}
 	return string(reply), refusal(word, string(reply))
 }

@@ -1,0 +1,36 @@
+package memory
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+)
+
+// errSpent is what a member's facts say once its application's replies have used up the allowance.
+var errSpent = fmt.Errorf("the replies of this application would take more than %d MiB of memory in one collection", Most>>20)
+
+// Allowance bounds what all replies of one collection cost together. Nothing is given back: a collector keeps what it has decoded
+// until its last pod has answered. A nil Allowance has no bound.
+type Allowance struct{ spent atomic.Int64 }
+
+type allowanceKey struct{}
+
+// Allow gives a collection a new Allowance of Most bytes.
+func Allow(ctx context.Context) context.Context {
+	return context.WithValue(ctx, allowanceKey{}, &Allowance{})
+}
+
+// AllowanceOf is that of the collection; nil outside one.
+func AllowanceOf(ctx context.Context) *Allowance {
+	a, _ := ctx.Value(allowanceKey{}).(*Allowance)
+	return a
+}
+
+// Spend is called before the bytes are allocated. What it refuses is not counted, so smaller replies still fit.
+func (a *Allowance) Spend(bytes int) error {
+	if a != nil && a.spent.Add(int64(bytes)) > Most {
+		a.spent.Add(-int64(bytes))
+		return errSpent
+	}
+	return nil
+}

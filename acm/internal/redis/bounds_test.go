@@ -1,0 +1,83 @@
+package redis
+
+import (
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/memory"
+)
+
+// answering is the address of a server that sends the text to whoever connects.
+func answering(t *testing.T, text string) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go func() {
+				defer conn.Close()
+				_, _ = io.WriteString(conn, text)
+				_, _ = io.Copy(io.Discard, conn)
+			}()
+		}
+	}()
+	return l.Addr().String()
+}
+
+func TestBounds(t *testing.T) {
+	for name, c := range map[string]struct{ reply, want string }{
+		"a declared string":       {"$99999999999999\r\n", "more than 8 MiB"},
+		"a declared array":        {"*8000000\r\n", "more than 8 MiB"},
+		"a declared map":          {"%99999999999999\r\n", "more than 8 MiB"},
+		"a length behind zeros":   {"$" + strings.Repeat("0", 40) + "99999999999999\r\n", "no number"},
+		"a line without an end":   {"+" + strings.Repeat("x", mostReply), "more than 8 MiB"},
+		"strings that add up":     {"*2\r\n" + strings.Repeat("$5000000\r\n"+strings.Repeat("x", 5000000)+"\r\n", 2), "more than 8 MiB"},
+		"arrays within arrays":    {strings.Repeat("*1\r\n", 1000), "nested more than 16 deep"},
+		"attributes without ends": {strings.Repeat("|0\r\n", 1000), "nested more than 16 deep"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			client := Secrets{}.Server(answering(t, c.reply))
+			defer client.Close()
+			require.ErrorContains(t, client.Do(t.Context(), "info").Err(), c.want)
+		})
+	}
+	t.Run("the replies of one collection add up", func(t *testing.T) {
+		ctx := memory.Allow(t.Context())
+		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.Most-100))
+		client := Secrets{}.Server(answering(t, "$1000\r\n"))
+		defer client.Close()
+		require.ErrorContains(t, client.Do(ctx, "info").Err(), "in one collection")
+	})
+	t.Run("a connection has any number of replies", func(t *testing.T) {
+		r, reply := &replies{}, "*3\r\n$-1\r\n*0\r\n*2\r\n:1\r\n$1000000\r\n"+strings.Repeat("*\n", 500000)+"\r\n"
+		require.NoError(t, r.scan([]byte(strings.Repeat(reply, 20)), nil))
+		require.Empty(t, r.open)
+	})
+}
+
+// However the network cuts a stream, it is judged alike.
+func FuzzReplies(f *testing.F) {
+	for _, seed := range []string{"*2\r\n$1\r\na\r\n%1\r\n+k\r\n:1\r\n", "|1\r\n+a\r\n+b\r\n$-1\r\n", "$9999999999\r\n", "*x\r\n\n"} {
+		f.Add([]byte(seed), uint8(3))
+	}
+	f.Fuzz(func(t *testing.T, stream []byte, size uint8) {
+		whole, cut := &replies{}, &replies{}
+		want := whole.scan(stream, nil)
+		var got error
+		for part := range slices.Chunk(stream, int(size)+1) {
+			if got = cut.scan(part, nil); got != nil {
+				break
+			}
+		}
+		require.Equal(t, want, got)
+		if want == nil {
+			require.Equal(t, []int{whole.cost, whole.bulk, len(whole.open)}, []int{cut.cost, cut.bulk, len(cut.open)})
+		}
+	})
+}
