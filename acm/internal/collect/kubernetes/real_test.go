@@ -225,3 +225,21 @@ func TestCO09_WithoutTheRightToListNothingIsKnownAndItIsSaid(t *testing.T) {
 		return source.OK && source.Error == ""
 	})
 }
+
+func TestAPodThatLeavesItsApplicationIsGoneFromItsFacts(t *testing.T) {
+	c := newCluster(t)
+	pods := []*corev1.Pod{c.pod("db", 0, ""), c.pod("db", 1, "")}
+	s := c.run(c.client)
+	wait.Receive(t, "the first list", s.Synced())
+	store, published := watched()
+	t.Cleanup(s.Open(c.ns, "db", nil, func(ch facts.Changes) { store.Apply(ch) }))
+	require.Equal(t, 2, store.Snapshot().Pods().Len())
+
+	pods[0].Labels[labelApplication] = "other"
+	delete(pods[1].Labels, labelApplication)
+	for _, p := range pods {
+		_, err := c.client.CoreV1().Pods(c.ns).Update(t.Context(), p, metav1.UpdateOptions{})
+		require.NoError(t, err)
+	}
+	publishes(t, store, published, "both have left", func(s *facts.Snapshot) bool { return s.Pods().Len() == 0 })
+}

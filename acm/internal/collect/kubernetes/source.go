@@ -75,7 +75,7 @@ func (s *Source) Run(ctx context.Context) error {
 		return fmt.Errorf("preparing the caches: %w", err)
 	}
 	podEvents, err := s.pods.AddEventHandler(cache.ResourceEventHandlerFuncs{
-		AddFunc: s.podChanged, UpdateFunc: func(_, o any) { s.podChanged(o) }, DeleteFunc: s.podGone,
+		AddFunc: s.podChanged, UpdateFunc: s.podUpdated, DeleteFunc: s.podGone,
 	})
 	if err != nil {
 		return fmt.Errorf("watching pods: %w", err)
@@ -198,6 +198,14 @@ func (s *Source) node(name string) *corev1.Node {
 }
 
 func (s *Source) podChanged(o any) { s.podEvent(o, s.include) }
+
+// podUpdated also tells the application that a pod has left, by a change of its label.
+func (s *Source) podUpdated(was, is any) {
+	if !slices.Equal(keyOf(was.(*corev1.Pod)), keyOf(is.(*corev1.Pod))) {
+		s.podGone(was)
+	}
+	s.podChanged(is)
+}
 
 func (s *Source) podGone(o any) {
 	s.podEvent(o, func(c *facts.Changes, _ *view, p *corev1.Pod) { c.Pods[p.Name] = nil })
