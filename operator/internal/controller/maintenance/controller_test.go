@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -342,3 +343,17 @@ func (broken) Get(context.Context, client.ObjectKey, client.Object, ...client.Ge
 }
 
 func (broken) List(context.Context, client.ObjectList, ...client.ListOption) error { return errBroken }
+
+func TestAPodThatHasOnlyOurLabelKeepsNoNodeWaiting(t *testing.T) {
+	w := three(t)
+	for name, set := range map[string]string{"web": "nothing", "empty": "", "odd": "No_Name"} {
+		require.NoError(t, w.Create(t.Context(), &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: name, Labels: map[string]string{v1alpha1.LabelSet: set}},
+			Spec:       corev1.PodSpec{NodeName: w.name("n2"), Containers: []corev1.Container{{Name: "main", Image: "app:1"}}},
+		}))
+	}
+	w.mark("n2", plan.Temporary)
+	w.stop(2)
+	w.reconcile("n2")
+	require.Equal(t, "Clear 0", w.answer("n2"))
+}

@@ -151,7 +151,15 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 	if err := r.List(ctx, pods, opts...); err != nil {
 		return h, fmt.Errorf("listing the pods on node %s: %w", n.Name, err)
 	}
-	h.Pods = pods.Items
+	for i := range pods.Items {
+		ours, err := ofASet(ctx, r, &pods.Items[i])
+		if err != nil {
+			return h, err
+		}
+		if ours {
+			h.Pods = append(h.Pods, pods.Items[i])
+		}
+	}
 	if err := c.deps.Cached.List(ctx, ops, append(c.by(fieldOperationNode, n.Name), kube.Shared)...); err != nil {
 		return h, fmt.Errorf("listing the operations about node %s: %w", n.Name, err)
 	}
@@ -159,6 +167,14 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 	var err error
 	h.StatefulPods, err = c.statefulPodsOn(ctx, n.Name)
 	return h, err
+}
+
+// ofASet says whether a Pod with our label has a StatefulPod or a set. Anybody may write the label, and nobody would ever move such a Pod.
+func ofASet(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, error) {
+	reads := &kube.Reads{From: r, Namespace: pod.Namespace}
+	set := pod.Labels[v1alpha1.LabelSet]
+	found := reads.Get(ctx, pod.Name, &v1alpha1.StatefulPod{}) || set != "" && reads.Get(ctx, set, &v1alpha1.LiStatefulSet{})
+	return found, reads.Err
 }
 
 func (c *Controller) statefulPodsOn(ctx context.Context, node string) ([]v1alpha1.StatefulPod, error) {
