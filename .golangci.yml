@@ -4,7 +4,7 @@ version: "2"
 run:
   relative-path-mode: cfg
   timeout: 20m
-  build-tags: [integration, systems, released, release, charts]
+  build-tags: [integration, systems, released, release, charts, neighbors]
 
 linters:
   default: none

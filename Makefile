@@ -57,7 +57,7 @@ SLOWEST      := ./test/install ./test/e2e ./operator/chain ./test/simulation ./o
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL := test verify test-integration test-systems e2e race soak fuzz mutate simulate test-twins chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
+ALL := test verify test-integration test-systems e2e race soak fuzz mutate simulate test-twins test-neighbors chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
@@ -277,6 +277,11 @@ test-twins: controlplane ## The same seeded histories for a plain StatefulSet an
 	$(call say,twins: $(SEEDS) histories)
 	@ASSENT_HISTORIES='$(SEEDS)' ASSENT_FIRST_SEED='$(FIRST_SEED)' go test -count=1 -v -timeout 120m \
 		-run '^TestALabelGuardsAStatefulSet$$/^with_the_operator$$/^(without_an_ACM|twins)$$' $(TESTFLAGS) ./test/install
+
+.PHONY: test-neighbors
+test-neighbors: integration-tools controlplane ## Karpenter, cluster-autoscaler and the descheduler empty nodes; Helm and Argo CD meet a held scale-in (it builds them first)
+	$(call say,real neighbors)
+	@go test -tags neighbors -count=1 -v -timeout 60m -run '^TestNeighbors' $(TESTFLAGS) ./test/install
 
 .PHONY: simulate
 simulate: ## Random faults, stale reads and answers against the whole chain in memory (SEEDS=1000, or SEED=17 for one)

@@ -91,6 +91,22 @@ func build(ctx context.Context, out io.Writer, module, built string, p program, 
 	}
 }
 
+// sourceOf returns the folder of the Go module that gives a pinned module the package.
+func sourceOf(ctx context.Context, out io.Writer, pinned, pkg string) (string, error) {
+	modules, err := modulesDir()
+	if err != nil {
+		return "", err
+	}
+	// Asking for a package, not for the module, downloads the module when it is missing.
+	list := exec.CommandContext(ctx, "go", "list", "-find", "-f", "{{.Module.Dir}}", pkg)
+	list.Dir, list.Env, list.Stderr = filepath.Join(modules, pinned), append(os.Environ(), "GOWORK=off"), out
+	found, err := list.Output()
+	if err != nil {
+		return "", fmt.Errorf("finding the module of %s: %w", pkg, err)
+	}
+	return strings.TrimSpace(string(found)), nil
+}
+
 // linkerFlags stamp the version in, without which Kubernetes calls itself v0.0.0 and gates features by that.
 func linkerFlags(p program) string {
 	const flags = "-s -w"

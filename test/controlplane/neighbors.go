@@ -1,0 +1,43 @@
+package controlplane
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+)
+
+// neighbors evict pods. binaries/neighbors pins them, and Ensure never builds them.
+var neighbors = []program{
+	{"karpenter", "neighbors", "./karpenter", "v1.14.1"},
+	{"cluster-autoscaler", "neighbors", "./cluster-autoscaler", "v0.0.0-k8s.v1.37.0"},
+	{"descheduler", "neighbors", "sigs.k8s.io/descheduler/cmd/descheduler", "v0.36.0"},
+}
+
+// Neighbor returns the path of karpenter, cluster-autoscaler or descheduler, built when it is missing.
+func Neighbor(ctx context.Context, out io.Writer, name string) (string, error) {
+	i := slices.IndexFunc(neighbors, func(p program) bool { return p.name == name })
+	if i < 0 {
+		return "", fmt.Errorf("no neighbor %q", name)
+	}
+	p := neighbors[i]
+	files := []string{"go.mod", "go.sum"}
+	if p.pkg == "./"+name {
+		files = append(files, filepath.Join(name, "main.go"))
+	}
+	dir, err := cacheFor(p.name+"-"+p.version, []string{p.module}, files...)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(dir, p.name), buildMissing(ctx, out, &downloader{}, dir, []program{p})
+}
+
+// KarpenterCRDs returns the folders with the CRDs of Karpenter and of its kwok provider.
+func KarpenterCRDs(ctx context.Context, out io.Writer) ([]string, error) {
+	source, err := sourceOf(ctx, out, "neighbors", "sigs.k8s.io/karpenter/pkg/apis")
+	if err != nil {
+		return nil, err
+	}
+	return []string{filepath.Join(source, "pkg", "apis", "crds"), filepath.Join(source, "kwok", "apis", "crds")}, nil
+}
