@@ -17,8 +17,9 @@ import (
 func deschedulerScenarios(t *testing.T) map[string]func(members) {
 	path := neighbor(t, "descheduler")
 	return map[string]func(members){
-		"a tainted node": func(m members) { taintIsViolated(descheduler{m, path}) },
-		"a limit of one": func(m members) { limitOfOne(descheduler{m, path}) },
+		"a tainted node":                  func(m members) { taintIsViolated(descheduler{m, path}) },
+		"a limit of one":                  func(m members) { limitOfOne(descheduler{m, path}) },
+		"a limit of one on tainted nodes": func(m members) { limitOfOneOnTaintedNodes(descheduler{m, path}) },
 	}
 }
 
@@ -84,4 +85,17 @@ func limitOfOne(d descheduler) {
 	})
 	d.awaits(`disruption db-\d Succeeded`, allReady, "set db 3 Stable")
 	require.Len(d, d.restarted(before), 1)
+}
+
+// Each refusal makes the descheduler try the next pod. Only the first one is an order.
+func limitOfOneOnTaintedNodes(d descheduler) {
+	before := d.start()
+	for _, pod := range before {
+		d.kubectl("taint node", pod.Spec.NodeName, "example.com/dedicated=other:NoSchedule")
+	}
+	evicted, refused := d.run(d.account("descheduler"), "RemovePodsViolatingNodeTaints", "")
+	require.Equal(d, []int{0, 3}, []int{evicted, refused})
+	first := d.awaitsDeferred(before, 1)
+	d.approve()
+	d.awaitsMoved(before, first...)
 }

@@ -31,8 +31,11 @@ const (
 // again is kept waiting: either the Pod's removal is granted meanwhile and the eviction succeeds, or the wish lapses with the refusal.
 func (e *evictions) wish(ctx context.Context, request plan.EvictionRequest, r *plan.Refusal) (taken bool, err error) {
 	spod, wish := request.StatefulPod, *r.Record
-	if r.Once {
+	if r.Once || r.Tainted {
 		reads := &kube.Reads{From: e.Cached, Namespace: spod.Namespace}
+		if r.Tainted {
+			reads.From = e.Live // the last refusal was not kept waiting, so the cache may lack its record
+		}
 		set := kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, client.MatchingLabels{v1alpha1.LabelSet: spod.Spec.Set})
 		wish.Lapsed = reads.Err != nil || request.Served(set.Items)
 	}

@@ -52,6 +52,8 @@ type Refusal struct {
 	Record *Eviction
 	// Once: nothing says yet that the caller will ask again. The record then holds only while the caller waits for the answer.
 	Once bool
+	// Tainted: the same doubt, on a node that only has somebody's taint. The record holds unless the caller is Served.
+	Tainted bool
 }
 
 // ToRefusal answers an eviction. Nil lets it pass: the pod is not ours, or it runs nothing that could be missed.
@@ -90,6 +92,7 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	first := last == nil || last.PodUID != string(p.UID) || last.Lapsed && (last.User != r.User || r.Now.Sub(last.LastSeen) >= evictionLasts)
 	// A closed node speaks for itself. Elsewhere a client may take a refusal for final and try the next pod, as the descheduler does.
 	answer.Once = first && !emptied
+	answer.Tainted = first && emptied && !closed(r.Node) && MarkOf(r.Node) == nil
 	if first || last.Lapsed || last.Told && last.User == r.User || last.Emptied != emptied || r.Now.Sub(last.LastSeen) >= recordEvery {
 		answer.Record = &Eviction{PodUID: string(p.UID), Node: p.Spec.NodeName, Emptied: emptied, Told: answer.Once, User: r.User, LastSeen: r.Now}
 	}
@@ -109,10 +112,12 @@ func (r *EvictionRequest) Awaited() *Eviction {
 
 // Served says whether the caller has just had the eviction of another pod of the set ordered, on an open node. It may take that one
 // for failed, and be looking for a substitute: the Eviction API reads the pod after the webhook has answered, and says 404 if it is gone.
+// Among tainted nodes the order came with a refusal, so it counts too.
 func (r *EvictionRequest) Served(set []v1alpha1.StatefulPod) bool {
 	return slices.ContainsFunc(set, func(s v1alpha1.StatefulPod) bool {
 		e, err := EvictionOf(&s)
-		return err == nil && e != nil && s.Name != r.StatefulPod.Name && e.User == r.User && !e.Lapsed && !e.Emptied && r.Now.Sub(e.LastSeen) < onePass
+		return err == nil && e != nil && s.Name != r.StatefulPod.Name && e.User == r.User && !e.Lapsed &&
+			(!e.Emptied || r.emptied()) && r.Now.Sub(e.LastSeen) < onePass
 	})
 }
 
