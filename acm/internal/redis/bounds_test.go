@@ -22,8 +22,8 @@ func answering(t *testing.T, text string) string {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			go func() {
 				defer conn.Close()
-				_, _ = io.WriteString(conn, text)
-				_, _ = io.Copy(io.Discard, conn)
+				_, _ = io.WriteString(conn, text) //nolint:errcheck // the client hangs up on what is too long
+				_, _ = io.Copy(io.Discard, conn)  //nolint:errcheck // until the client hangs up
 			}()
 		}
 	}()

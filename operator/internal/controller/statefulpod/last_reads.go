@@ -21,15 +21,18 @@ type lastReads struct {
 	spod *v1alpha1.StatefulPod
 }
 
+// Set is the owner of the StatefulPod.
 func (l lastReads) Set() (*v1alpha1.LiStatefulSet, error) {
 	return l.c.ownerOf(l.ctx, l.c.deps.Live, l.spod)
 }
 
+// Workload is read by the kind that the stand-in names as its owner.
 func (l lastReads) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
 	owner := metav1.GetControllerOf(standIn)
 	return kube.Workload(l.ctx, l.c.deps.Live, client.ObjectKeyFromObject(standIn), schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
 }
 
+// Claim is one of the StatefulPod's namespace.
 func (l lastReads) Claim(name string) (*corev1.PersistentVolumeClaim, error) {
 	claim := &corev1.PersistentVolumeClaim{}
 	if found, err := kube.Get(l.ctx, l.c.deps.Live, types.NamespacedName{Namespace: l.spod.Namespace, Name: name}, claim); !found {

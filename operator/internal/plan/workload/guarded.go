@@ -16,6 +16,7 @@ import (
 // guarded is the stand-in of a workload whose own controller creates the pods, from whatever the workload says by then.
 type guarded struct{}
 
+// Indices are those that the guard has read from the workload.
 func (guarded) Indices(set *v1alpha1.LiStatefulSet, _ int32) ([]int32, bool) {
 	return guard.Indices(set)
 }
@@ -42,14 +43,18 @@ func (k guarded) Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIn
 	return e
 }
 
+// RollsOut follows the update strategy and its partition.
 func (guarded) RollsOut(set *v1alpha1.LiStatefulSet, index int32) bool {
 	return !set.Spec.Guards.OnDelete && index >= set.Spec.Guards.Partition
 }
 
+// Creates is false even where the guard makes a Pod in the controller's place: that Pod is the workload's.
 func (guarded) Creates() bool { return false }
 
+// Step only deletes.
 func (guarded) Step(in statefulpod.Input) statefulpod.Plan { return statefulpod.MakeDeletes(in) }
 
+// ComesBackAt is what the workload says; the approved revision where it says nothing.
 func (guarded) ComesBackAt(set *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod) string {
 	return cmp.Or(set.Spec.Guards.RevisionOf(pod.Spec.Index), pod.Spec.Revision)
 }

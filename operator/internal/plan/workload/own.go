@@ -48,18 +48,24 @@ func (own) Indices(set *v1alpha1.LiStatefulSet, top int32) ([]int32, bool) {
 	return wanted, true
 }
 
+// Member is what the spec asks.
 func (own) Member(_ *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIndex { return m.BySpec }
 
+// RollsOut reaches every index. Canaries and pauses are a matter of the spec.
 func (own) RollsOut(*v1alpha1.LiStatefulSet, int32) bool { return true }
 
+// Creates is true.
 func (own) Creates() bool { return true }
 
+// Step creates, tends and deletes the Pod and its claims.
 func (own) Step(in statefulpod.Input) statefulpod.Plan { return statefulpod.Make(in) }
 
+// ComesBackAt is the approved revision.
 func (own) ComesBackAt(_ *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod) string {
 	return pod.Spec.Revision
 }
 
+// NextPod is the one that Step would create.
 func (own) NextPod(pod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, _ []corev1.Pod) (*corev1.Pod, unknown.Fields, error) {
 	if revision == nil {
 		return nil, unknown.Fields{}, fmt.Errorf("its Revision %s does not exist", pod.Spec.Revision)
