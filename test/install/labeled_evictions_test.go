@@ -127,3 +127,14 @@ func evictionsWithoutOperator(u *tenant) {
 	u.kubectl("annotate statefulset db assent.dev/eviction.unanswered-")
 	u.awaitsAnswer("db-0", unansweredText)
 }
+
+// Karpenter retries by UID, and so meets the successor. The Eviction API would count that one against the PDB for two minutes.
+func lateRetryLeavesThePDBAlone(u *tenant) {
+	u.kubectl("create pdb theirs --selector=app=db --max-unavailable=1")
+	u.guardedBy("gate")
+	const status = "get pdb theirs -o jsonpath=allowed={.status.disruptionsAllowed},disrupted={.status.disruptedPods}."
+	u.prints(status, "allowed=1")
+	late := &policyv1.Eviction{DeleteOptions: metav1.NewPreconditionDeleteOptions("of-its-predecessor")}
+	require.True(u, apierrors.IsConflict(u.c.SubResource("eviction").Create(u.Context(), u.pods()["db-1"], late)))
+	require.Equal(u, "allowed=1,disrupted=.", u.kubectl(status))
+}

@@ -66,6 +66,7 @@ var labeledStories = map[string]func(*tenant){
 	"zero replicas need a confirmation if the data goes":             zeroNeedsAConfirmation,
 	"a pod comes back above a broken update":                         podComesBackAboveABrokenUpdate,
 	"the refusal of a new pod is shown":                              refusalOfAPodIsShown,
+	"a late retry of an eviction leaves the PDB alone":               lateRetryLeavesThePDBAlone,
 	"a refused eviction is no order":                                 refusalIsNoOrder,
 	"the own budget holds unready pods as in Kubernetes":             budgetHoldsUnreadyPods,
 	"a drain below a partition is asked as the update that it is":    drainBelowAPartitionIsAnUpdate,

@@ -58,7 +58,6 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	if s.statefulPod == nil && !s.workload.Asks() {
 		return answered(eviction, nil)
 	}
-	uid := meant(eviction)
 	var refusal *plan.Refusal
 	var request plan.EvictionRequest
 	// "Wait" is safe from the cache. "Go" and "gone" need a live read: the caller may switch the node off.
@@ -66,11 +65,8 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 		if request, err = e.observe(ctx, reader, s); err != nil {
 			return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", req.Name, err)})
 		}
-		request.User, request.ByUID, refusal = req.UserInfo.Username, uid != "", nil
-		if uid == "" || request.Pod == nil || request.Pod.UID == uid { // else the API server will say that this is another Pod
-			refusal = plan.ToRefusal(request)
-		}
-		if refusal != nil && !refusal.Gone {
+		request.User, request.UID = req.UserInfo.Username, meant(eviction)
+		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone {
 			break
 		}
 	}
@@ -130,7 +126,10 @@ func hurries(o *metav1.DeleteOptions, pod *corev1.Pod) bool {
 
 func refuse(r *plan.Refusal) admission.Response {
 	code, reason := int32(http.StatusTooManyRequests), metav1.StatusReasonTooManyRequests
-	if r.Gone {
+	switch {
+	case r.Conflict:
+		code, reason = http.StatusConflict, metav1.StatusReasonConflict
+	case r.Gone:
 		code, reason = http.StatusNotFound, metav1.StatusReasonNotFound
 	}
 	answer := admission.Errored(code, errors.New(r.Text))

@@ -46,7 +46,7 @@ func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
 	require.Equal(t, first, w.recorded("db-0"), "and not again so soon")
 
 	gone := &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: ptr.To(other.UID)}}
-	require.True(t, apierrors.IsConflict(w.evict(ours, gone)), "who means another pod is told by the API server")
+	require.True(t, apierrors.IsConflict(w.evict(ours, gone)), "who means another pod is told as by the API server")
 }
 
 func TestDI06_ASuccessorOnAnotherNodeIsNotEvictedInPlaceOfTheOneThatWas(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/explain"
@@ -38,16 +39,18 @@ type EvictionRequest struct {
 	// Operations of the StatefulPod's set.
 	Operations []v1alpha1.Operation
 	User       string
-	// ByUID: the caller has named the Pod by its UID, and so means no predecessor.
-	ByUID bool
-	Now   time.Time
+	// UID names the Pod that the caller means; empty when any of that name will do.
+	UID types.UID
+	Now time.Time
 }
 
 // Refusal is the answer to an eviction that Kubernetes must not carry out.
 type Refusal struct {
 	// Gone: the pod that the caller means no longer exists (404). Otherwise the caller should retry (429).
 	Gone bool
-	Text string
+	// Conflict: the caller has named it by its UID, and gets 409 instead, as from the Eviction API.
+	Conflict bool
+	Text     string
 	// Record is to be stored on the StatefulPod; nil when it is there already.
 	Record *Eviction
 	// Once: nothing says yet that the caller will ask again. The record then holds only while the caller waits for the answer.
@@ -64,7 +67,12 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	case p == nil:
 		// Were it passed on, the API server might find a successor by then.
 		return &Refusal{Gone: true, Text: "there is no such pod"}
-	case !owned && r.Guarded == "", p.DeletionTimestamp != nil, statefulpod.Terminal(p):
+	case !owned && r.Guarded == "":
+		return nil
+	case r.UID != "" && r.UID != p.UID:
+		// The Eviction API compares the UIDs last. By then it has counted this Pod against its PDB, for two minutes.
+		return &Refusal{Gone: true, Conflict: true, Text: fmt.Sprintf("the pod %s with the UID %.80q is gone; this one is another, and stays", p.Name, r.UID)}
+	case p.DeletionTimestamp != nil, statefulpod.Terminal(p):
 		return nil
 	case !owned:
 		return &Refusal{Text: fmt.Sprintf("pod %s is guarded, and the operator has not taken it up yet; keep asking. If this lasts: kubectl describe %s -n %s",
@@ -127,7 +135,7 @@ func (r *EvictionRequest) Served(set []v1alpha1.StatefulPod) bool {
 func (r *EvictionRequest) chases(last *Eviction) bool {
 	ago := r.Now.Sub(last.LastSeen)
 	switch {
-	case r.ByUID, last.Lapsed, last.Told, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
+	case r.UID != "", last.Lapsed, last.Told, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= rememberedFor:
 		return false
 	case last.Node == r.Pod.Spec.NodeName:
 		// To an open node, or one whose cordon it tolerates, a pod may come straight back each time. Plain Kubernetes restarts it once.
