@@ -14,3 +14,4 @@ resources:
   - evictions.yaml
   - scale_to_zero.yaml
   - stand_ins.yaml
+  - unlabel.yaml

@@ -63,6 +63,7 @@ var labeledStories = map[string]func(*tenant){
 	"a denied scale-in keeps pods and data: OrderedReady":            deniedScaleInKeepsAll("OrderedReady"),
 	"a denied scale-in keeps pods and data: Parallel":                deniedScaleInKeepsAll("Parallel"),
 	"a claim that its pod owns survives an update":                   claimIsTakenBack,
+	"the label stays while data would go without it":                 labelStaysWhileDataWouldGo,
 	"zero replicas need a confirmation if the data goes":             zeroNeedsAConfirmation,
 	"a pod comes back above a broken update":                         podComesBackAboveABrokenUpdate,
 	"the refusal of a new pod is shown":                              refusalOfAPodIsShown,

@@ -97,3 +97,17 @@ func refusalOfAPodIsShown(u *tenant) {
 	u.kubectl("scale statefulset db --replicas=3")
 	u.awaits("set db 3 Stable")
 }
+
+func labelStaysWhileDataWouldGo(u *tenant) {
+	u.guardedBy("keep", u.localVolumes(), deletesWhenScaled)
+	claims := u.claims()
+	const unlabel = "label statefulset db assent.dev/policy-"
+	u.kubectl(unlabel + " --dry-run=server")
+	u.kubectl("scale statefulset db --replicas=2")
+	u.awaits("scale-in db-2 Denied x.keep")
+	require.Contains(u, u.refused(unlabel), "would delete the PVCs of the surplus pods at once; keep the label, raise spec.replicas to 3")
+	u.kubectl(`patch statefulset db -p {"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}`)
+	u.kubectl(unlabel)
+	u.awaits("2 pods, 0 sets")
+	require.Equal(u, claims, u.claims())
+}

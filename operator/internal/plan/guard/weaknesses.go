@@ -37,8 +37,7 @@ func (w *Workload) Weaknesses() (all []string) {
 	}
 	r := s.Spec.PersistentVolumeClaimRetentionPolicy
 	if r != nil && r.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType && len(s.Spec.VolumeClaimTemplates) > 0 {
-		all = append(all, "whenScaled: Delete: a scale-in deletes data once the policy approves, and at once if the label is taken away meanwhile; "+
-			"Retain keeps the data")
+		all = append(all, "whenScaled: Delete: a scale-in deletes data once the policy approves; Retain keeps the data")
 	}
 	return all
 }
