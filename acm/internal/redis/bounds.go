@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 	"sync/atomic"
+	"syscall"
 
 	goredis "github.com/redis/go-redis/v9"
 
@@ -38,6 +39,21 @@ type boundedConn struct {
 	replies   replies
 	failed    error
 }
+
+// bounded keeps a plain connection's socket in sight. The library looks at it to drop an idle connection that the server has closed.
+func bounded(conn net.Conn, allowance *atomic.Pointer[memory.Allowance]) net.Conn {
+	c := &boundedConn{Conn: conn, allowance: allowance}
+	if socket, ok := conn.(syscall.Conn); ok {
+		return struct {
+			*boundedConn
+			socketOf
+		}{c, socket}
+	}
+	return c
+}
+
+// socketOf is syscall.Conn under a name that can be embedded beside a net.Conn.
+type socketOf interface{ syscall.Conn }
 
 func (c *boundedConn) Read(into []byte) (int, error) {
 	if c.failed != nil {

@@ -45,7 +45,7 @@ func (s Secrets) client(address, prefix string) *Client {
 			if err != nil {
 				return nil, err
 			}
-			return &boundedConn{Conn: conn, allowance: &hook.allowance}, nil
+			return bounded(conn, &hook.allowance), nil
 		},
 		MaintNotificationsConfig:   &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 		CredentialsProviderContext: func(context.Context) (string, string, error) { return s.Login(prefix) },
