@@ -147,6 +147,8 @@ func inTheMiddle(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.Stateful
 		return 0 // it waits for its node, perhaps for hours
 	case pod == nil:
 		return patience
+	case DeletesClaims(in.StatefulPod):
+		return 0 // another controller has made the Pod again, and the step ends only once the status names it
 	case pod.DeletionTimestamp != nil:
 		began = pod.DeletionTimestamp.Add(-graceOf(pod))
 	case EvidenceOf(in.StatefulPod, pod) == NotActed:
