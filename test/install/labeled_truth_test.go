@@ -85,14 +85,15 @@ func evictionsAreNotHeld(u *tenant) {
 
 	u.kubectl("patch validatingadmissionpolicy assent-guarded-evictions --type=json -p",
 		`[{"op":"add","path":"/spec/matchConditions/0","value":{"name":"never","expression":"false"}}]`)
-	u.prints(label+" --dry-run=server", "Warning: "+noRule)
+	const edit = "annotate statefulset db changed=1 --dry-run=server" // the label is set already, and would be no edit
+	u.prints(edit, "Warning: "+noRule)
 	u.kubectl(webhook, `[{"op":"remove","path":"/webhooks/2/objectSelector"}]`)
 	u.kubectl("label pod db-0 changed=1") // so that the test need not wait for the operator's next try
 	u.awaits("set db 3 Waiting " + noRule)
 	require.Empty(u, u.kubectl("get events --field-selector reason=Guarded -o name"))
 
 	u.kubectl("patch validatingadmissionpolicy assent-guarded-evictions --type=json -p", `[{"op":"remove","path":"/spec/matchConditions/0"}]`)
-	wait.For(u.T, "the end of the warning", func() bool { return !strings.Contains(u.kubectl(label+" --dry-run=server"), "Warning") })
+	wait.For(u.T, "the end of the warning", func() bool { return !strings.Contains(u.kubectl(edit), "Warning") })
 	u.kubectl("label pod db-1 changed=1")
 	u.prints("get events --field-selector reason=Guarded", "policy gate decides")
 	u.kubectl("label statefulset db assent.dev/policy-")
