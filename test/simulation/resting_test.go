@@ -23,7 +23,7 @@ func resting(t *testing.T, seed uint64, policy string) *World {
 
 // TestSimulationWithBlocksAtRest has the same faults and invariants. In the end a new leader, who reads everything, writes nothing.
 func TestSimulationWithBlocksAtRest(t *testing.T) {
-	for _, seed := range seeds(t) {
+	for _, seed := range seeds(t, 515) {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			t.Parallel()
 			w := resting(t, seed, []string{"default", "default", "etcd", "default", "etcd"}[seed%5])

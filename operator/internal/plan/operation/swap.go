@@ -76,13 +76,19 @@ func swapUnlocked(v view) status {
 	case v.rules.removeFirst && s.State == v1alpha1.Running:
 		return v.leave()
 	}
-	// A former leader wrote the replacement after its lock was taken back. That grant ends first.
-	if g := n.own(v.operation); g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.Open(n.statefulPod) {
+	if v.beingAdded() {
 		st := single(v.about(n, v1alpha1.ScaleOut))
 		st.next = true
 		return st
 	}
 	return v.wait(v1alpha1.StageAdd, true)
+}
+
+// beingAdded says whether the replacement has an open grant. Without the lock of the same decision, a former leader wrote it
+// after its lock was taken back. That grant ends first.
+func (v *view) beingAdded() bool {
+	g := v.next.own(v.operation)
+	return g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.Open(v.next.statefulPod)
 }
 
 // leave asks for the old StatefulPod's departure.
@@ -139,7 +145,7 @@ func swapComing(v view) status {
 		return v.undo()
 	case !brought && v.undone():
 		return status{state: v1alpha1.Granted, stage: v1alpha1.StageRemove, todo: todoReturn, certain: true, code: question.CodeStateChanged}
-	case !brought && v.mayBring():
+	case !brought && v.mayBring() && !v.beingAdded():
 		st.todo = todoBring
 		return st
 	case !brought:
