@@ -172,8 +172,12 @@ func (w *world) oneLeaves(i *instance) v1alpha1.Reason {
 			continue
 		}
 		if held := w.holder(place); held != nil && held.kind == v1alpha1.ScaleIn {
-			return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
-				"Operation %s removes %s; a set loses one pod at a time, so this is asked once that has ended", held.operation, held.pod)}
+			message := fmt.Sprintf("Operation %s removes %s; a set loses one pod at a time, so this is asked once that has ended", held.operation, held.pod)
+			if s := i.statefulPod(); s != nil && w.down(s) {
+				// The policy may hold the other one because this pod is down, and nobody repairs a pod that is not wanted.
+				message += "; to have this pod repaired first, scale out again"
+			}
+			return v1alpha1.Reason{Code: question.CodePodBusy, Message: message}
 		}
 	}
 	return v1alpha1.Reason{}
