@@ -3,6 +3,7 @@
 package install_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -130,20 +131,10 @@ func taintHoldsDeparture(u *tenant) {
 
 func ruleSeesTheWorkloadsPod(u *tenant) {
 	u.guardedBy("default", "serviceName: peers")
-	u.apply(`apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: {name: TENANT}
-spec:
-  matchConstraints:
-    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
-    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: TENANT}}
-  validations:
-    - {expression: "object.spec.containers[0].image != 'bad'", message: a bad image}
-    - {expression: "object.spec.tolerations.all(t, t.key.startsWith('node.kubernetes.io/'))"}
-    - {expression: "object.metadata.ownerReferences[0].kind == 'StatefulSet' && object.spec.subdomain == 'peers'"}
-    - {expression: "!has(object.spec.containers[0].env) && 'controller-revision-hash' in object.metadata.labels"}
----
-{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: TENANT}, spec: {policyName: TENANT, validationActions: [Deny]}}`)
+	u.admitsPods(`{expression: "object.spec.containers[0].image != 'bad'", message: a bad image}`,
+		`{expression: "object.spec.tolerations.all(t, t.key.startsWith('node.kubernetes.io/'))"}`,
+		`{expression: "object.metadata.ownerReferences[0].kind == 'StatefulSet' && object.spec.subdomain == 'peers'"}`,
+		`{expression: "!has(object.spec.containers[0].env) && 'controller-revision-hash' in object.metadata.labels"}`)
 	u.prints("run probe --image=bad --dry-run=server", "a bad image")
 	before := u.pods()
 	u.kubectl("set image statefulset db main=bad")
@@ -160,9 +151,27 @@ func (u *tenant) limitsPods(n string) {
 	u.prints("get quota small -o jsonpath=hard={.status.hard.pods}", "hard="+n)
 }
 
+// admitsPods has the namespace's new pods pass these validations.
+func (u *tenant) admitsPods(validations ...string) {
+	u.Helper()
+	u.apply(`apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: TENANT}
+spec:
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: TENANT}}
+  validations: [` + strings.Join(validations, ", ") + `]
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: TENANT}, spec: {policyName: TENANT, validationActions: [Deny]}}`)
+}
+
 func drainedUnderQuota(u *tenant) {
 	u.guardedBy("default")
 	u.limitsPods("4")
+	// The quota controller counts again after a delete, from a cache that may lack the new Pod. A fifth pod could slip in then.
+	u.admitsPods(`{expression: "object.metadata.name != 'db-4'", message: no fifth pod}`)
+	u.prints("run db-4 --image=v1 --dry-run=server", "no fifth pod")
 	u.kubectl("scale statefulset db --replicas=8")
 	u.awaits("set db 4 ")
 	before := u.pods()

@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// live makes the reads of the last check before a delete. It lasts for that one check, and so may hold its context.
+// lastReads makes the reads of the last check before a delete. It lasts for that one check, and so may hold its context.
 type lastReads struct {
 	ctx  context.Context
 	c    *Controller
