@@ -32,6 +32,8 @@ type options struct {
 	webhookAddress    string
 	webhookHosts      []string
 	webhookName       string
+	webhookClientCA   string
+	webhookClientName string
 	pprofAddress      string
 	evaluateTimeout   time.Duration
 	kubeconfig        string
@@ -76,6 +78,9 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 	f.StringVar(&o.webhookAddress, "webhook-bind-address", "0", `address for the API server's questions, such as :9443 ("0": none)`)
 	f.StringArrayVar(&o.webhookHosts, "webhook-host", nil, "a further name or IP address under which the API server reaches them, repeatable (default: only the Service)")
 	f.StringVar(&o.webhookName, "webhook-name", certificate.Configuration, "the name that the webhooks' configurations, Service and Secret have in common")
+	f.StringVar(&o.webhookClientCA, "webhook-client-ca", "", "file with the CAs of the API server's client certificate, which calls then need beside their token (default: none)")
+	f.StringVar(&o.webhookClientName, "webhook-client-name", "", "the common name in that certificate")
+	c.MarkFlagsRequiredTogether("webhook-client-ca", "webhook-client-name")
 	f.StringVar(&o.pprofAddress, "pprof-bind-address", "", "address for Go's profiles, which show memory: keep it private (default: none)")
 	f.DurationVar(&o.evaluateTimeout, "evaluate-timeout", 2*time.Second, "how long to wait for an ACM's answer")
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig file (default: $KUBECONFIG, else the pod's service account)")

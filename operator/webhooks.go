@@ -30,15 +30,25 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 	if err != nil {
 		return err
 	}
-	server := webhook.NewServer(webhook.Options{Host: host, Port: port, TLSOpts: []func(*tls.Config){
-		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where stoppable would end shared connections.
-		func(c *tls.Config) { c.GetCertificate, c.NextProtos = keeper.Certificate, []string{"http/1.1"} },
-	}})
-	policies := acm.Policies{Cluster: o.cluster, Connections: acms}
-	admission.Register(stoppable{server}, admission.Options{
+	callers := admission.Callers{Knows: keeper.Knows, ClientCA: o.webhookClientCA, ClientName: o.webhookClientName}
+	clientAuth := tls.NoClientCert
+	if callers.ClientCA != "" {
+		if _, err := callers.Roots(); err != nil {
+			return err
+		}
+		clientAuth = tls.RequestClientCert // the gate verifies it; the check for readiness has none
+	}
+	policies, mux := acm.Policies{Cluster: o.cluster, Connections: acms}, http.NewServeMux()
+	mux.Handle("/", stoppable(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
 		Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
 		ACMs: slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
-	})
+	}, callers)))
+	server := webhook.NewServer(webhook.Options{Host: host, Port: port, WebhookMux: mux, TLSOpts: []func(*tls.Config){
+		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where stoppable would end shared connections.
+		func(c *tls.Config) {
+			c.GetCertificate, c.NextProtos, c.ClientAuth = keeper.Certificate, []string{"http/1.1"}, clientAuth
+		},
+	}})
 	answers := func(probe *http.Request) error {
 		if err := keeper.Ready(probe); err != nil {
 			return err
@@ -54,20 +64,20 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 // callLimit ends a call for which the API server no longer waits. It is above every timeoutSeconds in config/webhook.
 const callLimit = 10 * time.Second
 
-// stoppable is a server that drops no call when it stops, provided that it has left its Service's endpoints.
-type stoppable struct{ webhook.Server }
-
-// Register serves a webhook.
-func (s stoppable) Register(path string, hook http.Handler) {
-	s.Server.Register(path, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// stoppable drops no call when the server stops, provided that it has left its Service's endpoints.
+func stoppable(hook http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// A connection that is kept open stays with this replica whatever the endpoints say, and the API server does not repeat a
 		// call that meets the connection's end.
 		w.Header().Set("Connection", "close")
 		// controller-runtime waits for calls in flight, but cancels their contexts first.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), callLimit)
 		defer cancel()
-		hook.ServeHTTP(w, r.WithContext(ctx))
-	}))
+		deadline, _ := ctx.Deadline()
+		if http.NewResponseController(w).SetReadDeadline(deadline) == nil { // a body that never ends would hold its memory
+			hook.ServeHTTP(w, r.WithContext(ctx))
+		}
+	})
 }
 
 // webhookListener reads --webhook-bind-address.

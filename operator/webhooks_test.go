@@ -18,7 +18,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/webhook"
 	"assent.dev/assent/operator/internal/webhook/certificate"
 	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
@@ -51,7 +50,7 @@ func TestWebhookServer(t *testing.T) {
 		require.NoError(t, err)
 		defer connection.Close()
 		_, err = fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: operator\r\nContent-Type: application/json\r\nContent-Length: %d\r\nExpect: 100-continue\r\n\r\n",
-			webhook.PathReview, len(body))
+			"/"+string(secret.Data[certificate.KeyToken])+"/sets.assent.dev", len(body))
 		require.NoError(t, err)
 		from := bufio.NewReader(connection)
 		response, err := http.ReadResponse(from, nil)

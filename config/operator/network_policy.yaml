@@ -1,4 +1,4 @@
-# The webhooks are open to all, since no selector can name the API server.
+# The webhooks are open to all, since no selector can name the API server. They know it by a token.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

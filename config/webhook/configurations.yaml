@@ -1,5 +1,7 @@
 # Every webhook has failurePolicy Ignore: without the operator sets are edited, other pods are evicted and namespaces go as ever. What
-# must hold at any time is in the rules of the kinds and in config/guards. The operator writes each caBundle.
+# must hold at any time is in the rules of the kinds and in config/guards.
+# The operator writes each caBundle, and each path: that has the token by which it knows the API server. State neither here, or
+# each apply takes them back.
 # Overlays patch the webhooks by their position, so a new one goes last.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
@@ -15,7 +17,6 @@ webhooks:
       service:
         name: assent-operator-webhook
         namespace: assent-system
-        path: /stamp-orders
     rules:
       - apiGroups: [assent.dev]
         apiVersions: [v1alpha1]
@@ -36,7 +37,6 @@ webhooks:
       service:
         name: assent-operator-webhook
         namespace: assent-system
-        path: /hear-deletions
     rules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -61,7 +61,6 @@ webhooks:
       service:
         name: assent-operator-webhook
         namespace: assent-system
-        path: /answer-evictions
     rules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -93,7 +92,6 @@ webhooks:
       service:
         name: assent-operator-webhook
         namespace: assent-system
-        path: /review-sets
     rules:
       - apiGroups: [assent.dev]
         apiVersions: [v1alpha1]
@@ -109,7 +107,6 @@ webhooks:
       service:
         name: assent-operator-webhook
         namespace: assent-system
-        path: /review-guard-ends
     rules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -131,7 +128,6 @@ webhooks:
       service:
         name: assent-operator-webhook
         namespace: assent-system
-        path: /review-guards
     rules:
       - apiGroups: [apps]
         apiVersions: [v1]

@@ -64,20 +64,22 @@ func TestTheNamespacedOperatorNeedsRightsInItsNamespaceOnly(t *testing.T) {
 	require.False(t, asked("kube-system"), "the other namespaces are none of its business")
 }
 
-// trustByHand copies the CA from the operator's Secret into the webhook configurations.
+// trustByHand copies the CA and the token from the operator's Secret into the webhook configurations.
 func trustByHand(t *testing.T, c client.Client) {
 	t.Helper()
 	secret := &corev1.Secret{}
 	require.NoError(t, c.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "assent-operator-webhook"}, secret))
-	trust := func(i int) string {
-		return fmt.Sprintf(`{"op":"add","path":"/webhooks/%d/clientConfig/caBundle","value":%q}`, i, base64.StdEncoding.EncodeToString(secret.Data["ca.crt"]))
-	}
-	name := metav1.ObjectMeta{Name: "assent-operator-webhook"}
-	for o, patch := range map[client.Object]string{
-		&admissionv1.MutatingWebhookConfiguration{ObjectMeta: name}:   "[" + trust(0) + "," + trust(1) + "]",
-		&admissionv1.ValidatingWebhookConfiguration{ObjectMeta: name}: "[" + trust(0) + "," + trust(1) + "," + trust(2) + "]",
-	} {
-		require.NoError(t, c.Patch(t.Context(), o, client.RawPatch(types.JSONPatchType, []byte(patch))))
+	for _, kind := range []string{"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"} {
+		o := &unstructured.Unstructured{}
+		o.SetGroupVersionKind(admissionv1.SchemeGroupVersion.WithKind(kind))
+		require.NoError(t, c.Get(t.Context(), client.ObjectKey{Name: "assent-operator-webhook"}, o))
+		for _, each := range o.Object["webhooks"].([]any) {
+			hook := each.(map[string]any)
+			config := hook["clientConfig"].(map[string]any)
+			config["caBundle"] = base64.StdEncoding.EncodeToString(secret.Data["ca.crt"])
+			config["url"] = fmt.Sprintf("%s/%s/%s", config["url"], secret.Data["token"], hook["name"])
+		}
+		require.NoError(t, c.Update(t.Context(), o))
 	}
 }
 

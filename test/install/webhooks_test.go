@@ -67,6 +67,7 @@ func TestTheWebhooksAreReachedThroughAServiceInTheOperatorsNamespaceWhereverThat
 		for _, h := range hooks(t, objects) {
 			require.Equal(t, ns, h.client.Service.Namespace, h.name)
 			require.Empty(t, h.client.CABundle, "the operator writes it")
+			require.Nil(t, h.client.Service.Path, "an apply would take the token away")
 			service := service(t, objects, h.client.Service.Name)
 			require.Equal(t, ns, service.Namespace)
 			require.Subset(t, pod.Labels, service.Spec.Selector)

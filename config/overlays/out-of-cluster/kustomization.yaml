@@ -18,23 +18,23 @@ patches:
     patch: |
       - op: replace
         path: /webhooks/0/clientConfig
-        value: {url: "https://127.0.0.1:9443/stamp-orders"}
+        value: {url: "https://127.0.0.1:9443"}
       - op: replace
         path: /webhooks/1/clientConfig
-        value: {url: "https://127.0.0.1:9443/hear-deletions"}
+        value: {url: "https://127.0.0.1:9443"}
       - op: replace
         path: /webhooks/2/clientConfig
-        value: {url: "https://127.0.0.1:9443/answer-evictions"}
+        value: {url: "https://127.0.0.1:9443"}
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook
     patch: |
       - op: replace
         path: /webhooks/0/clientConfig
-        value: {url: "https://127.0.0.1:9443/review-sets"}
+        value: {url: "https://127.0.0.1:9443"}
       - op: replace
         path: /webhooks/1/clientConfig
-        value: {url: "https://127.0.0.1:9443/review-guard-ends"}
+        value: {url: "https://127.0.0.1:9443"}
       - op: replace
         path: /webhooks/2/clientConfig
-        value: {url: "https://127.0.0.1:9443/review-guards"}
+        value: {url: "https://127.0.0.1:9443"}

@@ -40,6 +40,8 @@ type subject struct {
 	workload    *guard.Workload
 }
 
+func (s subject) ours() bool { return s.statefulPod != nil || s.workload.Asks() }
+
 // Handle lets pass what is not ours, at the cost of a look into the caches.
 func (e *evictions) Handle(ctx context.Context, req admission.Request) admission.Response {
 	ctx, cancel := context.WithTimeout(ctx, evictionLimit)
@@ -55,7 +57,7 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	if err != nil {
 		return pass(ctx, err)
 	}
-	if s.statefulPod == nil && !s.workload.Asks() {
+	if !s.ours() {
 		return answered(eviction, nil)
 	}
 	var refusal *plan.Refusal

@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
-// Paths of the webhooks, as config/webhook names them.
+// Paths of the webhooks behind the Gate, as their metrics name them.
 const (
 	PathStamp    = "/stamp-orders"
 	PathReview   = "/review-sets"
@@ -48,7 +48,7 @@ type Options struct {
 	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) question.PolicyLookup
 }
 
-// Register adds the webhooks to a server.
+// Register adds the webhooks to a server that believes every caller. One that listens needs the Gate.
 func Register(s webhook.Server, o Options) {
 	for path, handler := range map[string]admission.Handler{
 		PathStamp:    admission.HandlerFunc(stamp),

@@ -100,10 +100,12 @@ func serve(cp *controlplane.ControlPlane, c client.Client) error {
 	if err != nil {
 		return err
 	}
-	server := webhook.NewServer(webhook.Options{Host: host, Port: number, TLSOpts: []func(*tls.Config){
+	mux := http.NewServeMux()
+	server := webhook.NewServer(webhook.Options{Host: host, Port: number, WebhookMux: mux, TLSOpts: []func(*tls.Config){
 		func(c *tls.Config) { c.GetCertificate = keeper.Certificate },
 	}})
-	Register(pausing{server}, Options{Cached: c, Live: c, Writer: c, Clock: clock.RealClock{}, ACMs: []string{"default"}, Nodes: true, PolicyFault: fault})
+	o := Options{Cached: c, Live: c, Writer: c, Clock: clock.RealClock{}, ACMs: []string{"default"}, Nodes: true, PolicyFault: fault}
+	mux.Handle("/", Gate(pausing{webhook.NewServer(webhook.Options{})}, o, Callers{Knows: keeper.Knows}))
 	ended := make(chan error, 1)
 	go func() { ended <- server.Start(ctx) }() // if it does not serve, the first test says so
 	return nil
@@ -116,7 +118,8 @@ type pausing struct{ webhook.Server }
 var pause atomic.Pointer[func()]
 
 func (s pausing) Register(path string, hook http.Handler) {
-	if a := hook.(*admission.Webhook); path == PathEviction {
+	if path == PathEviction {
+		a := hook.(*admission.Webhook)
 		handler := a.Handler
 		a.Handler = admission.HandlerFunc(func(ctx context.Context, req admission.Request) admission.Response {
 			answer := handler.Handle(ctx, req)

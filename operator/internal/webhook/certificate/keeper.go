@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,10 +31,13 @@ const every = time.Minute
 // may start before they exist; until they have its CA, the API server cannot call the webhooks.
 const firstRetry = time.Second
 
+// doubtPause is the least time between two checks that callers without the token cause.
+const doubtPause = time.Second
+
 // +kubebuilder:rbac:groups="",resources=secrets,resourceNames=assent-operator-webhook,verbs=get;update,namespace=assent-system
 
-// Keeper renews the certificate, serves it and makes the API server trust it, in every replica. Of two that renew at once,
-// one write wins and both use it.
+// Keeper renews the certificate, serves it, makes the API server trust it and gives the API server its token, in every replica.
+// Of two that renew at once, one write wins and both use it.
 type Keeper struct {
 	// Live reads past the caches: the account may not list Secrets.
 	Live   client.Reader
@@ -55,6 +59,12 @@ type Keeper struct {
 	// own is the operator's certificate as a client, in the form of a Secret's content.
 	own      atomic.Pointer[map[string][]byte]
 	rotation rotation
+	// tokens are those that the API server may show. doubted has a value after a call with another.
+	tokens  atomic.Pointer[[]string]
+	doubted struct {
+		sync.Once
+		calls chan struct{}
+	}
 	// told is the last thing that was logged, so that each is once.
 	told string
 }
@@ -66,6 +76,7 @@ func (k *Keeper) NeedLeaderElection() bool { return false }
 func (k *Keeper) Start(ctx context.Context) error {
 	ticker := k.Clock.NewTicker(every)
 	defer ticker.Stop()
+	var calm <-chan time.Time // while it runs, doubts wait
 	for pause := firstRetry; ; {
 		err := k.Keep(ctx)
 		if ctx.Err() == nil {
@@ -77,12 +88,30 @@ func (k *Keeper) Start(ctx context.Context) error {
 		} else if pause < every {
 			retry, pause = k.Clock.After(pause), 2*pause
 		}
-		select {
-		case <-ctx.Done():
+		if calm = k.await(ctx, ticker.C(), retry, calm); ctx.Err() != nil {
 			return nil
-		case <-ticker.C():
+		}
+	}
+}
+
+// await returns when the next check is due, with the timer for which doubts then have to wait.
+func (k *Keeper) await(ctx context.Context, tick, retry, calm <-chan time.Time) <-chan time.Time {
+	for {
+		doubts := k.doubts()
+		if calm != nil {
+			doubts = nil
+		}
+		select {
+		case <-calm:
+			calm = nil
+			continue
+		case <-doubts:
+			return k.Clock.After(doubtPause)
+		case <-ctx.Done():
+		case <-tick:
 		case <-retry:
 		}
+		return calm
 	}
 }
 
@@ -109,15 +138,16 @@ func (k *Keeper) Keep(ctx context.Context) error {
 func (k *Keeper) keep(ctx context.Context) error {
 	// The configurations are read before the Secret. Otherwise a CA that another replica adds in between would look outdated.
 	configurations, absent, untrusted := k.readConfigurations(ctx)
-	content, err := k.content(ctx, k.Name, func(have map[string][]byte) (map[string][]byte, error) {
+	content, err := k.content(ctx, k.Name, withToken(func(have map[string][]byte) (map[string][]byte, error) {
 		return Renew(have, k.Names, k.Clock.Now(), k.Random)
-	})
+	}, k.Random))
 	if err != nil {
 		return err
 	}
 	k.rotation.observe(content[KeyTrusted], k.Clock.Now())
+	k.accept(string(content[KeyToken]), configurations)
 	for _, o := range configurations {
-		untrusted = errors.Join(untrusted, k.trust(ctx, o))
+		untrusted = errors.Join(untrusted, k.trust(ctx, o, string(content[KeyToken])))
 	}
 	forACM := k.keepForACM(ctx, content)
 	if untrusted == nil && client.IgnoreNotFound(forACM) == nil {

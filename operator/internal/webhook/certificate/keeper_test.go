@@ -49,7 +49,7 @@ func empty(t *testing.T, c client.Client) {
 	s.Data = nil
 	require.NoError(t, c.Update(t.Context(), s))
 	for _, o := range configurations(t, c) {
-		for _, config := range clientConfigs(o) {
+		for _, config := range hooks(o) {
 			config.CABundle = nil
 		}
 		require.NoError(t, c.Update(t.Context(), o))
@@ -77,7 +77,7 @@ func trusted(t *testing.T, c client.Client) []string {
 	t.Helper()
 	var all []string
 	for _, o := range configurations(t, c) {
-		for _, config := range clientConfigs(o) {
+		for _, config := range hooks(o) {
 			all = append(all, string(config.CABundle))
 		}
 	}

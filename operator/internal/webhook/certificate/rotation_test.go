@@ -82,13 +82,18 @@ func (r *replicas) callACM(k *Keeper, files *corev1.Secret) {
 // rotate runs the keepers for a quarter of an hour, and tries every handshake after each step of each.
 func (r *replicas) rotate() {
 	r.Helper()
+	first := tokens(r.T, r.c)[0]
 	for range 15 {
 		r.at.Step(every)
-		lagging := trusted(r.T, r.c)
+		lagging, shown := trusted(r.T, r.c), tokens(r.T, r.c)
 		for _, acting := range r.keepers {
 			require.NoError(r, acting.Keep(r.Context()))
 			bundles, files := trusted(r.T, r.c), r.acmSecret()
+			shown = append(shown, tokens(r.T, r.c)...)
 			for _, k := range r.keepers {
+				for _, token := range shown {
+					require.True(r, k.Knows(token))
+				}
 				r.callWebhook(k, slices.Concat(lagging, bundles))
 				r.callACM(k, r.acmFiles[0])
 				r.callACM(k, files)
@@ -99,6 +104,9 @@ func (r *replicas) rotate() {
 	authority := secret(r.T, r.c).Data[KeyTrusted]
 	require.Equal(r, slices.Repeat([]string{string(authority)}, len(trusted(r.T, r.c))), trusted(r.T, r.c), "the old CA is revoked")
 	require.Equal(r, authority, r.acmSecret().Data[KeyTrusted])
+	for _, k := range r.keepers {
+		require.False(r, k.Knows(first), "the old token is revoked")
+	}
 }
 
 // noConfigurations fails every write of something other than a Secret.

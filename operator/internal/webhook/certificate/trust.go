@@ -2,6 +2,7 @@ package certificate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 
@@ -25,7 +26,7 @@ func (k *Keeper) readConfigurations(ctx context.Context) (found []client.Object,
 			found = append(found, o)
 		case apierrors.IsForbidden(err):
 			absent = append(absent, fmt.Errorf("this account has no right to %T %s, as it should be for one namespace: "+
-				"unless it is there, a cluster administrator copies %s of Secret %s/%s into it", o, k.Name, KeyTrusted, k.Namespace, k.Name))
+				"unless it is there, a cluster administrator copies %s of Secret %s/%s into it, and %s into its paths", o, k.Name, KeyTrusted, k.Namespace, k.Name, KeyToken))
 		case apierrors.IsNotFound(err):
 			absent = append(absent, fmt.Errorf("reading %T %s: %w", o, k.Name, err))
 		default:
@@ -35,38 +36,53 @@ func (k *Keeper) readConfigurations(ctx context.Context) (found []client.Object,
 	return found, absent, failed
 }
 
-// trust writes the CAs into a webhook configuration. Its webhooks share one Service, so a new one gets what the others have.
-func (k *Keeper) trust(ctx context.Context, o client.Object) error {
+// trust writes the CAs and the token into a webhook configuration. Its webhooks share one Service, so a new one gets the CAs that the
+// others have. An earlier token stays while a rotation is announced, since another replica may not know the new one yet.
+func (k *Keeper) trust(ctx context.Context, o client.Object, token string) error {
 	now := k.Clock.Now()
 	var have []byte
-	for _, c := range clientConfigs(o) {
-		have = join(now, have, c.CABundle)
+	for _, h := range hooks(o) {
+		have = join(now, have, h.CABundle)
 	}
 	want, changed := k.rotation.trusted(have, now), false
-	for _, c := range clientConfigs(o) {
-		if !bytes.Equal(c.CABundle, want) {
-			c.CABundle, changed = want, true
+	for _, h := range hooks(o) {
+		if !bytes.Equal(h.CABundle, want) {
+			h.CABundle, changed = want, true
+		}
+		shown := token
+		if k.rotation.phase == announcing {
+			shown = cmp.Or(tokenOf(h.path()), token)
+		}
+		if path := "/" + shown + "/" + h.name; h.path() != path {
+			h.setPath(path)
+			changed = true
 		}
 	}
 	if !changed {
 		return nil
 	}
 	if err := k.Writer.Update(ctx, o); err != nil {
-		return fmt.Errorf("writing the CA into %T %s: %w", o, k.Name, err)
+		return fmt.Errorf("writing the CA and the token into %T %s: %w", o, k.Name, err)
 	}
 	return nil
 }
 
-func clientConfigs(o client.Object) []*admissionv1.WebhookClientConfig {
-	var all []*admissionv1.WebhookClientConfig
+// hook is how the API server calls one webhook.
+type hook struct {
+	name string
+	*admissionv1.WebhookClientConfig
+}
+
+func hooks(o client.Object) []hook {
+	var all []hook
 	switch o := o.(type) {
 	case *admissionv1.MutatingWebhookConfiguration:
 		for i := range o.Webhooks {
-			all = append(all, &o.Webhooks[i].ClientConfig)
+			all = append(all, hook{o.Webhooks[i].Name, &o.Webhooks[i].ClientConfig})
 		}
 	case *admissionv1.ValidatingWebhookConfiguration:
 		for i := range o.Webhooks {
-			all = append(all, &o.Webhooks[i].ClientConfig)
+			all = append(all, hook{o.Webhooks[i].Name, &o.Webhooks[i].ClientConfig})
 		}
 	}
 	return all

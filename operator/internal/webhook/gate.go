@@ -1,0 +1,129 @@
+package webhook
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/webhook"
+
+	plan "assent.dev/assent/operator/internal/plan/maintenance"
+)
+
+const (
+	// bodyLimit holds an object and its old version, of 3 MiB each at most (MaxRequestBodyBytes of the API server).
+	bodyLimit = 7 << 20
+	// strangerBodyLimit holds an eviction.
+	strangerBodyLimit = 64 << 10
+	// pathStranger labels the metrics of calls that are not believed.
+	pathStranger = "/strangers"
+)
+
+// paths are the handlers' paths by the webhooks' names in config/webhook.
+var paths = map[string]string{
+	"orders.assent.dev": PathStamp, "sets.assent.dev": PathReview, "evictions.assent.dev": PathEviction,
+	"guards.assent.dev": PathGuard, "guard-ends.assent.dev": PathGuardEnd, "deletions.assent.dev": PathDeletion,
+}
+
+// Callers tells the API server from others who reach the port.
+type Callers struct {
+	// Knows says whether a token is the API server's.
+	Knows func(token string) bool
+	// ClientCA is a file with CAs. If set, a caller also needs their certificate for ClientName.
+	ClientCA, ClientName string
+}
+
+// Gate serves the webhooks to the API server only, at /<token>/<the webhook's name>. The server routes is never started.
+// It only routes and counts, under paths without the token: everybody may read the metrics.
+func Gate(routes webhook.Server, o Options, callers Callers) http.Handler {
+	Register(routes, o)
+	routes.Register(pathStranger, http.HandlerFunc((&evictions{o}).serveStranger))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		token, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+		path, limit := paths[name], int64(bodyLimit)
+		if !callers.Knows(token) || path == "" || !callers.certified(r) {
+			path, limit = pathStranger, strangerBodyLimit
+		} else if r.ContentLength > limit {
+			http.Error(w, "the body is too large", http.StatusRequestEntityTooLarge)
+			return
+		}
+		r = r.Clone(r.Context())
+		r.URL.Path, r.URL.RawPath, r.Body = path, "", http.MaxBytesReader(w, r.Body, limit)
+		routes.WebhookMux().ServeHTTP(w, r)
+	})
+}
+
+// certified logs a failure: the caller has the token, so either the flags are wrong or the token is known to others.
+func (c Callers) certified(r *http.Request) bool {
+	if c.ClientCA == "" {
+		return true
+	}
+	err := c.verify(r)
+	if err != nil {
+		log.FromContext(r.Context()).Error(err, "a call has the token, but not the API server's certificate", "from", r.RemoteAddr)
+	}
+	return err == nil
+}
+
+// verify reads the CAs for each call, so a rotated file counts at once. A cluster's CA also signs for kubelets and people, hence the name.
+func (c Callers) verify(r *http.Request) error {
+	roots, err := c.Roots()
+	if err != nil {
+		return err
+	}
+	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
+		return errors.New("no client certificate")
+	}
+	leaf, between := r.TLS.PeerCertificates[0], x509.NewCertPool()
+	for _, each := range r.TLS.PeerCertificates[1:] {
+		between.AddCert(each)
+	}
+	if leaf.Subject.CommonName != c.ClientName {
+		return fmt.Errorf("the common name is %.64q, and --webhook-client-name is %q", leaf.Subject.CommonName, c.ClientName)
+	}
+	_, err = leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
+	return err
+}
+
+// Roots reads ClientCA.
+func (c Callers) Roots() (*x509.CertPool, error) {
+	text, err := os.ReadFile(c.ClientCA)
+	if err != nil {
+		return nil, fmt.Errorf("--webhook-client-ca: %w", err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("--webhook-client-ca: %s has no certificate in PEM", c.ClientCA)
+	}
+	return roots, nil
+}
+
+// notBelieved is all that a stranger hears.
+const notBelieved = "the Assent operator does not know this call as the API server's; ask again. " +
+	"If it lasts, the operator's log says why its webhooks lack their token"
+
+// serveStranger writes nothing, and reads only the caches. The stranger may be an API server that lacks the token for a moment. To
+// that an error means that the operator is away, and some evictions would pass. So those of our pods are told to ask again.
+func (e *evictions) serveStranger(w http.ResponseWriter, r *http.Request) {
+	review := admissionv1.AdmissionReview{}
+	if json.NewDecoder(r.Body).Decode(&review) != nil || review.Request == nil || review.Request.SubResource != "eviction" {
+		http.Error(w, notBelieved, http.StatusForbidden)
+		return
+	}
+	s, err := e.find(r.Context(), types.NamespacedName{Namespace: review.Request.Namespace, Name: review.Request.Name})
+	if err != nil || !s.ours() {
+		http.Error(w, notBelieved, http.StatusForbidden)
+		return
+	}
+	answer := refuse(&plan.Refusal{Text: notBelieved}).AdmissionResponse
+	answer.UID = review.Request.UID
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: &answer}) //nolint:errcheck // the caller has gone
+}
