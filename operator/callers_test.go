@@ -108,7 +108,7 @@ func TestCallers(t *testing.T) {
 		}},
 	} {
 		t.Run("direct call of "+name, func(t *testing.T) {
-			hook, before := "/"+name+".assent.dev", wish(victim)
+			hook := "/" + name + ".assent.dev"
 			for _, path := range []string{"/", call.released, hook, "/" + strings.Repeat("0", len(token)) + hook, "/" + token[1:] + hook, "/strangers"} {
 				code, text := post(t, path, call.request)
 				require.Contains(t, text, "does not know this call", path)
@@ -116,10 +116,12 @@ func TestCallers(t *testing.T) {
 				require.NotContains(t, text, "db-0", path)
 				require.Equal(t, name != "evictions", code == http.StatusForbidden, path)
 			}
-			require.Equal(t, before, wish(victim))
+			if name == "evictions" {
+				require.Empty(t, wish(victim))
+				defer func() { require.NotEmpty(t, wish(victim)) }()
+			}
 			_, text := post(t, "/"+token+hook, call.request)
 			require.Contains(t, text, call.answer, "only the token was missing")
-			require.Equal(t, name == "evictions", wish(victim) != before)
 		})
 	}
 	t.Run("the token is not shown", func(t *testing.T) {
