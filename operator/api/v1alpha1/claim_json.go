@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -23,6 +24,9 @@ var knownOfClaims = func() map[string]int {
 	return names
 }()
 
+// hugeQuantity is one that an earlier CRD has admitted. To parse or compare it takes time and memory by its value.
+var hugeQuantity = regexp.MustCompile(`:\s*"[+-]?([0-9.]*[eE][+-]?[0-9]{3}|[0-9.]{66})`)
+
 // UnmarshalJSON keeps in UnknownSpec what Spec has no field for.
 func (t *VolumeClaimTemplate) UnmarshalJSON(raw []byte) error {
 	read := struct {
@@ -31,6 +35,9 @@ func (t *VolumeClaimTemplate) UnmarshalJSON(raw []byte) error {
 	}{}
 	if err := json.Unmarshal(raw, &read); err != nil {
 		return err
+	}
+	if hugeQuantity.Match(read.Spec["resources"]) {
+		return errors.New("spec.resources: a quantity has too many digits, or too large an exponent")
 	}
 	*t = VolumeClaimTemplate(read.plainClaim)
 	spec := reflect.ValueOf(&t.Spec).Elem()

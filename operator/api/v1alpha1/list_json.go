@@ -11,27 +11,46 @@ import (
 // UnmarshalJSON leaves out a set that cannot be decoded, and names it in Unreadable. An earlier CRD has admitted such sets, and one
 // of them must not hide the sets of all other teams.
 func (l *LiStatefulSetList) UnmarshalJSON(raw []byte) error {
-	var read struct {
-		metav1.TypeMeta `json:",inline"`
-		metav1.ListMeta `json:"metadata"`
-		Items           []json.RawMessage `json:"items"`
+	read, unreadable, err := readable[LiStatefulSet](raw)
+	*l = LiStatefulSetList{TypeMeta: read.TypeMeta, ListMeta: read.ListMeta, Items: read.Items, Unreadable: unreadable}
+	return err
+}
+
+// UnmarshalJSON leaves out the StatefulPods that have a PVC template of such a set.
+func (l *StatefulPodList) UnmarshalJSON(raw []byte) error {
+	read, _, err := readable[StatefulPod](raw)
+	*l = StatefulPodList{TypeMeta: read.TypeMeta, ListMeta: read.ListMeta, Items: read.Items}
+	return err
+}
+
+// +kubebuilder:object:generate=false
+type listOf[T any] struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata"`
+	Items           []T `json:"items"`
+}
+
+func readable[T any](raw []byte) (list listOf[T], unreadable []string, err error) {
+	if kubejson.Unmarshal(raw, &list) == nil {
+		return list, nil, nil
 	}
-	if err := kubejson.Unmarshal(raw, &read); err != nil {
-		return err
+	var each listOf[json.RawMessage]
+	if err := kubejson.Unmarshal(raw, &each); err != nil {
+		return listOf[T]{}, nil, err
 	}
-	*l = LiStatefulSetList{TypeMeta: read.TypeMeta, ListMeta: read.ListMeta, Items: make([]LiStatefulSet, 0, len(read.Items))}
-	for _, item := range read.Items {
-		var set LiStatefulSet
-		why := kubejson.Unmarshal(item, &set)
+	list = listOf[T]{TypeMeta: each.TypeMeta, ListMeta: each.ListMeta}
+	for _, item := range each.Items {
+		var object T
+		why := kubejson.Unmarshal(item, &object)
 		if why == nil {
-			l.Items = append(l.Items, set)
+			list.Items = append(list.Items, object)
 			continue
 		}
 		var named metav1.PartialObjectMetadata
 		if err := kubejson.Unmarshal(item, &named); err != nil {
-			return err
+			return listOf[T]{}, nil, err
 		}
-		l.Unreadable = append(l.Unreadable, fmt.Sprintf("%s/%s: %v", named.Namespace, named.Name, why))
+		unreadable = append(unreadable, fmt.Sprintf("%s/%s: %v", named.Namespace, named.Name, why))
 	}
-	return nil
+	return list, unreadable, nil
 }

@@ -147,7 +147,9 @@ func Indices(standIn *v1alpha1.LiStatefulSet) (indices []int32, known bool) {
 	ranges, err := indexrange.Parse(standIn.Spec.Guards.Indices)
 	var count int64
 	for _, r := range ranges {
-		count += int64(r.Last) - int64(r.First) + 1
+		if count += int64(r.Last) - int64(r.First) + 1; r.Last >= maxFirstOrdinal+maxReplicas {
+			return nil, false
+		}
 	}
 	if err != nil || count > maxReplicas {
 		return nil, false

@@ -2,7 +2,7 @@ package guard
 
 import (
 	"fmt"
-	"math"
+	"reflect"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -14,13 +14,17 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // StatefulSetKind is the one kind whose controller's intent can be read from its fields.
 var StatefulSetKind = appsv1.SchemeGroupVersion.WithKind("StatefulSet")
 
-// maxReplicas is that of a LiStatefulSet.
-const maxReplicas = 100000
+// The limits of a LiStatefulSet. Together they bound the indices, and so the PodIndexes.
+const (
+	maxReplicas     = 100000
+	maxFirstOrdinal = 100000
+)
 
 // Workload is an object whose controller makes pods and brings deleted ones back.
 type Workload struct {
@@ -32,8 +36,9 @@ type Workload struct {
 	listed []string
 	// podLabels are those of its pod template.
 	podLabels map[string]string
-	// statefulSet is nil for other kinds.
+	// statefulSet is nil for other kinds, and for one that is unreadable.
 	statefulSet *appsv1.StatefulSet
+	unreadable  error
 }
 
 // Read takes a StatefulSet, or any object with spec.selector and either spec.replicas or a list spec.pods.
@@ -59,8 +64,10 @@ func Read(o *unstructured.Unstructured) (*Workload, error) {
 		w.Selector, err = metav1.LabelSelectorAsSelector(s.Selector)
 	}
 	if err == nil && o.GroupVersionKind() == StatefulSetKind {
-		w.statefulSet = &appsv1.StatefulSet{}
-		err = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, w.statefulSet)
+		if w.unreadable = unknown.CheckQuantities(o.Object, reflect.TypeFor[appsv1.StatefulSet]()); w.unreadable == nil {
+			w.statefulSet = &appsv1.StatefulSet{}
+			err = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, w.statefulSet)
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading %s %s: %w", o.GetKind(), o.GetName(), err)
@@ -88,11 +95,14 @@ func (w *Workload) Holds(pod *corev1.Pod) bool {
 
 // Unfit says why the workload cannot be guarded, and what to change; empty when it can.
 func (w *Workload) Unfit() string {
+	if w.unreadable != nil {
+		return w.unreadable.Error()
+	}
 	if w.replicas < 0 || w.replicas > maxReplicas {
 		return fmt.Sprintf("spec.replicas: at most %d pods can be guarded", maxReplicas)
 	}
-	if s := w.statefulSet; s != nil && firstOrdinal(s) > math.MaxInt32-2*maxReplicas {
-		return fmt.Sprintf("spec.ordinals.start: write at most %d", math.MaxInt32-2*maxReplicas)
+	if s := w.statefulSet; s != nil && firstOrdinal(s) > maxFirstOrdinal {
+		return fmt.Sprintf("spec.ordinals.start: write at most %d", maxFirstOrdinal)
 	}
 	// Under Recreate the controller makes no pod while an old one exists (recreateDeleteAndWait in Kubernetes).
 	if s := w.statefulSet; s != nil && s.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType {

@@ -213,7 +213,8 @@ func (l *ledger) incarnation(index int32) int32 {
 func (l *ledger) existed(index int32) bool {
 	ranges, err := indexrange.Parse(l.in.Set.Status.EverAvailable)
 	_, left := l.left[index]
-	return remembered(l.in.Index, index) || left || err != nil || slices.Contains(indexrange.Indices(ranges), index)
+	return remembered(l.in.Index, index) || left || err != nil ||
+		slices.ContainsFunc(ranges, func(r indexrange.Range) bool { return r.First <= index && index <= r.Last })
 }
 
 // remembered says whether the ledger knows a replacement number of the index.

@@ -26,6 +26,11 @@ type Fields struct {
 // Decode reads a JSON object into a type as the API server does: names are case-sensitive. An object without unknown
 // fields is read only once.
 func Decode(raw []byte, into any) (Fields, error) {
+	if written := any(nil); huge.Match(raw) && json.Unmarshal(raw, &written) == nil {
+		if err := CheckQuantities(written, reflect.TypeOf(into)); err != nil {
+			return Fields{}, err
+		}
+	}
 	strict, err := kjson.UnmarshalStrict(raw, into, kjson.DisallowUnknownFields)
 	if err != nil || len(strict) == 0 {
 		return Fields{}, err

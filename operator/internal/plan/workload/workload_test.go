@@ -94,7 +94,7 @@ func TestMayDelete(t *testing.T) {
 }
 
 func TestIndicesOfAStandIn(t *testing.T) {
-	for text, want := range map[string]int{"0-99999": 100000, "2147483647": 1, "0-100000": 0, "0-2147483647": 0, "none": 0} {
+	for text, want := range map[string]int{"0-99999": 100000, "199999": 1, "200000": 0, "2147483647": 0, "0-100000": 0, "0-2147483647": 0, "none": 0} {
 		set := standIn()
 		set.Spec.Guards.Indices = text
 		indices, known := workload.Of(set).Indices(set, 0)
