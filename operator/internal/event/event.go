@@ -19,6 +19,7 @@ type Recorder interface {
 // Reasons of events. Each has a function of the same name, or an entry in plain.
 const (
 	ReasonTemplateInvalid          = "TemplateInvalid"
+	ReasonSpecInvalid              = "SpecInvalid"
 	ReasonApplicationConflict      = "ApplicationConflict"
 	ReasonPolicyRefused            = "PolicyRefused"
 	ReasonServiceTaken             = "ServiceTaken"
@@ -61,6 +62,7 @@ const maxNote = 1024
 // plain holds the type and the action of each event whose note the caller words.
 var plain = map[string]struct{ kind, action string }{
 	ReasonTemplateInvalid:          {corev1.EventTypeWarning, "Stage"},
+	ReasonSpecInvalid:              {corev1.EventTypeWarning, "Stage"},
 	ReasonRevisionNotFound:         {corev1.EventTypeWarning, "Stage"},
 	ReasonOverrideBegun:            {corev1.EventTypeWarning, "Override"},
 	ReasonOverrideEnded:            {corev1.EventTypeNormal, "Override"},

@@ -3,15 +3,19 @@ package listatefulset
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/event"
+	"assent.dev/assent/operator/internal/plan/admission"
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // writeStatus stores what changed in the set's and its Revisions' statuses: at once when the plan says so, otherwise at
@@ -40,6 +44,7 @@ func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSe
 			return 0, fmt.Errorf("writing the status of set %s: %w", key, err)
 		}
 		c.tell(set, p.Status)
+		c.review(ctx, set, p.Status)
 	}
 	c.limiter.Done(key)
 	return 0, nil
@@ -63,6 +68,21 @@ func (c *Controller) tell(set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulS
 		}
 	}
 	c.tellOverride(set, next)
+}
+
+// review makes the webhook's checks once for each spec: the webhook may have been away. A bad template has an event of its own.
+func (c *Controller) review(ctx context.Context, set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulSetStatus) {
+	if next.ObservedGeneration == set.Status.ObservedGeneration || !meta.IsStatusConditionTrue(next.Conditions, v1alpha1.ConditionTemplateValid) {
+		return
+	}
+	namesake := &appsv1.StatefulSet{}
+	mayShareClaims := set.Status.ObservedGeneration == 0 && len(set.Spec.VolumeClaimTemplates) > 0 && workload.Of(set).Creates()
+	if !mayShareClaims || c.deps.Live.Get(ctx, client.ObjectKeyFromObject(set), namesake) != nil {
+		namesake = nil
+	}
+	if problems := admission.Problems(set, namesake); len(problems) > 0 {
+		event.Emit(c.deps.Events, set, event.ReasonSpecInvalid, strings.Join(problems, "; and "))
+	}
 }
 
 // tellOverride tells when an override begins or changes, ends, or cannot be read.

@@ -71,6 +71,11 @@ func Review(e Edit) Verdict {
 	return r.out
 }
 
+// Problems are what Review would refuse in the spec of a stored set, which the webhook may never have seen.
+func Problems(set *v1alpha1.LiStatefulSet, namesake *appsv1.StatefulSet) []string {
+	return Review(Edit{Set: set, Old: &v1alpha1.LiStatefulSet{ObjectMeta: set.ObjectMeta}, Namesake: namesake}).Problems
+}
+
 // ChangesOverride says whether the edit adds or changes an override.
 func ChangesOverride(set, old *v1alpha1.LiStatefulSet) bool {
 	text, there := set.Annotations[v1alpha1.AnnotationBreakGlass]
@@ -102,9 +107,8 @@ func (r *review) breakGlass() {
 		r.refuse("%s", err)
 	case !o.Until.After(r.Now):
 		r.refuse("%s: until: %s is past; write a time ahead, or remove the annotation", name, o.Until.UTC().Format(time.RFC3339))
-	case o.Until.After(r.Now.Add(override.Longest)):
-		r.refuse("%s: until: %s is more than %.0f hours ahead; write a nearer time, and change the bundle for what is needed longer",
-			name, o.Until.UTC().Format(time.RFC3339), override.Longest.Hours())
+	case override.TooLong(o, r.Now) != nil:
+		r.refuse("%s", override.TooLong(o, r.Now))
 	default:
 		if err := override.Missing(o, r.Operations); err != nil {
 			r.refuse("%s", err)

@@ -1,6 +1,7 @@
 package listatefulset
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ type overrideStatus struct {
 func readOverride(set *v1alpha1.LiStatefulSet, operations []v1alpha1.Operation, now time.Time) overrideStatus {
 	o := overrideStatus{}
 	if o.given, o.unreadable = override.Read(set.Annotations); !override.InForce(o.given, now) {
+		o.unreadable = cmp.Or(o.unreadable, override.TooLong(o.given, now))
 		return o
 	}
 	o.unreadable = override.Missing(o.given, operations)

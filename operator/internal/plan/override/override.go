@@ -92,8 +92,19 @@ func Parse(text string) (*v1alpha1.Override, error) {
 	}, nil
 }
 
-// InForce says whether the override holds now.
-func InForce(o *v1alpha1.Override, now time.Time) bool { return o != nil && now.Before(o.Until.Time) }
+// InForce says whether the override holds now. None does for longer than Longest.
+func InForce(o *v1alpha1.Override, now time.Time) bool {
+	return o != nil && now.Before(o.Until.Time) && TooLong(o, now) == nil
+}
+
+// TooLong says why an override that ends too far ahead does not hold; nil for any other.
+func TooLong(o *v1alpha1.Override, now time.Time) error {
+	if o == nil || !o.Until.After(now.Add(Longest)) {
+		return nil
+	}
+	return wrong("until: %s is more than %.0f hours ahead; write a nearer time, and change the bundle for what is needed longer",
+		o.Until.UTC().Format(time.RFC3339), Longest.Hours())
+}
 
 // Covers says whether the override applies to an index, whatever the time.
 func Covers(o *v1alpha1.Override, index int32) bool {
