@@ -23,7 +23,7 @@ func TestAStoredSetThatCannotBeReadStopsNoOther(t *testing.T) {
 	cp, err := controlplane.Start(t.Context(), controlplane.Options{})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, cp.Stop()) })
-	for _, name := range []string{"crd", "overlays/out-of-cluster"} {
+	for _, name := range []string{"crd", "guards", "overlays/out-of-cluster"} {
 		dir, err := live.Config(name)
 		require.NoError(t, err)
 		require.NoError(t, install.Apply(t.Context(), cp.Config(), dir))
@@ -63,4 +63,8 @@ func TestAStoredSetThatCannotBeReadStopsNoOther(t *testing.T) {
 	require.NoError(t, c.Patch(t.Context(), object(`{apiVersion: assent.dev/v1alpha1, kind: LiStatefulSet, metadata: {namespace: default, name: bad}}`),
 		client.RawPatch(types.MergePatchType, []byte(`{"spec": {"maxUnavailable": 1}}`))))
 	planned("bad")
+
+	require.NoError(t, r.stop(t))
+	worse := object(`{apiVersion: assent.dev/v1alpha1, kind: LiStatefulSet, metadata: {namespace: default, name: worse}}`)
+	require.NoError(t, c.Delete(t.Context(), worse), "one that cannot be read can be deleted")
 }

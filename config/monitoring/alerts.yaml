@@ -76,11 +76,11 @@ spec:
             command: kubectl assent why {{ $labels.set }} -n {{ $labels.namespace }}
 
         - alert: AssentGuardEnded
-          expr: sum(increase(assent_operator_guards_ended_total[15m])) > 0
+          expr: sum(increase(assent_operator_guards_ended_total{cause!="policy"}[15m])) > 0
           labels: {severity: warning}
           annotations:
-            summary: A workload has lost its guard.
-            description: Its pods run on, and no policy is asked. If nobody meant that, a tool has dropped the label. A take-over ends the guard too, and its policy goes on.
+            summary: A workload has left its policy.
+            description: Its pods run on unguarded or in another application, or its policy was changed while it held a step. If nobody meant that, a tool has changed or dropped the label. A take-over ends the guard too, and its policy goes on.
             command: kubectl get events --all-namespaces --field-selector reason=GuardEnded
 
         - alert: AssentOverrideActive

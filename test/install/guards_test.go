@@ -142,7 +142,7 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 			"spec.deletionProtection: is true, so this set is not deleted; set it to false first"},
 		"a protected set that nobody could edit": {func(ctx context.Context) error {
 			return admin.Create(ctx, wrap.LiStatefulSet("default", "stuck").Edit(func(s *v1alpha1.LiStatefulSetSpec) {
-				s.DeletionProtection, s.Guards = true, &v1alpha1.Guards{Kind: "StatefulSet", Hold: v1alpha1.HoldByOwner}
+				s.DeletionProtection, s.Guards = true, &v1alpha1.Guards{Kind: "StatefulSet", Revision: "stuck", Hold: v1alpha1.HoldByOwner}
 			}).Obj(), client.DryRunAll)
 		}, "spec.deletionProtection: a set with spec.guards has none; remove spec.guards, which only the operator writes"},
 		"a set without its pods": {func(ctx context.Context) error {

@@ -74,6 +74,7 @@ var labeledStories = map[string]func(*tenant){
 	"an unscheduled pod is not evicted into another revision":        unscheduledPodKeepsItsRevision,
 	"a pod that tolerates the cordon restarts once":                  tolerantPodRestartsOnce,
 	"what weakens the guard is told once":                            weaknessesAreToldOnce,
+	"leaving a policy for a moment, or for another, is told":         leavingIsTold,
 	"the end of the guard is told":                                   endIsTold,
 	"pods that cannot be labeled are held, and that is told":         podsCannotBeLabeled,
 	"a pod that outlives its namespace can be deleted":               podOutlivesItsNamespace,

@@ -288,6 +288,7 @@ spec:
                     type: string
                   revision:
                     description: Revision at which a deleted pod comes back.
+                    minLength: 1
                     type: string
                   selector:
                     description: Selector finds the pods from their creation on, before
@@ -1073,6 +1074,18 @@ spec:
               currentRevision:
                 description: 'CurrentRevision: the one all pods last had in common.'
                 type: string
+              decidedBy:
+                description: DecidedBy is who was last asked about the pods. A change
+                  of it is the event GuardEnded.
+                properties:
+                  acm:
+                    type: string
+                  policy:
+                    type: string
+                required:
+                - acm
+                - policy
+                type: object
               everAvailable:
                 description: EverAvailable are the ranges of indices that have been
                   available at least once, such as "0-2,5".

@@ -40,6 +40,7 @@ type Guards struct {
 	// +optional
 	Indices string `json:"indices,omitempty"`
 	// Revision at which a deleted pod comes back.
+	// +kubebuilder:validation:MinLength=1
 	Revision string `json:"revision"`
 	// Partition is the lowest index for which revision holds.
 	// +optional

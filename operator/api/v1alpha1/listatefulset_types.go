@@ -325,6 +325,9 @@ type LiStatefulSetStatus struct {
 	// Override in force, read from the annotation assent.dev/break-glass.
 	// +optional
 	Override *Override `json:"override,omitempty"`
+	// DecidedBy is who was last asked about the pods. A change of it is the event GuardEnded.
+	// +optional
+	DecidedBy *Decider `json:"decidedBy,omitempty"`
 	// Summary for people.
 	// +optional
 	Summary Summary `json:"summary,omitempty"`
@@ -335,6 +338,15 @@ type LiStatefulSetStatus struct {
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
+
+// Decider is a policy at an ACM.
+type Decider struct {
+	Policy string `json:"policy"`
+	ACM    string `json:"acm"`
+}
+
+// Decider is the one that the spec names.
+func (s *LiStatefulSet) Decider() *Decider { return &Decider{Policy: s.Spec.Policy, ACM: s.ACMName()} }
 
 // CanaryStatus is how far one canary is.
 type CanaryStatus struct {

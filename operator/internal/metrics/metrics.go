@@ -25,7 +25,7 @@ type Metrics struct {
 	unavailable *prometheus.GaugeVec
 	overrides   *prometheus.GaugeVec
 	leading     prometheus.Gauge
-	guardsEnded prometheus.Counter
+	guardsEnded *prometheus.CounterVec
 
 	codes codes
 
@@ -49,10 +49,11 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 		leading: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: "assent", Subsystem: "operator", Name: "leading", Help: "1 while this process leads.",
 		}),
-		guardsEnded: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: "assent", Subsystem: "operator", Name: "guards_ended_total", Help: "Workloads whose pods lost their guard and run on.",
-		}),
+		guardsEnded:   counter("guards_ended_total", "Sets and workloads whose pods left their policy, for another or for none.", "cause"),
 		byApplication: map[string]map[InstanceKey]int{},
+	}
+	for _, cause := range []string{causeGuard, causeHeld, causePolicy} { // increase() misses a series' first value
+		m.guardsEnded.WithLabelValues(cause)
 	}
 	if reg == nil {
 		return m, nil
@@ -132,8 +133,20 @@ func (m *Metrics) ForgetSet(namespace, set string) {
 	m.overrides.DeleteLabelValues(namespace, set)
 }
 
-// GuardEnded counts a workload whose pods run on without their guard.
-func (m *Metrics) GuardEnded() { m.guardsEnded.Inc() }
+// Causes of guards_ended_total.
+const causeGuard, causeHeld, causePolicy = "guard", "held", "policy"
+
+// GuardEnded counts a workload whose pods have left their guard or their application.
+func (m *Metrics) GuardEnded() { m.guardsEnded.WithLabelValues(causeGuard).Inc() }
+
+// PolicyChanged counts a set with another policy or ACM, by whether the former one held a step.
+func (m *Metrics) PolicyChanged(held bool) {
+	cause := causePolicy
+	if held {
+		cause = causeHeld
+	}
+	m.guardsEnded.WithLabelValues(cause).Inc()
+}
 
 // Leading tells whether this process leads.
 func (m *Metrics) Leading(yes bool) { m.leading.Set(boolean(yes)) }

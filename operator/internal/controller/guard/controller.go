@@ -2,16 +2,21 @@ package guard
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	ctrlevent "sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -26,6 +31,7 @@ import (
 // +kubebuilder:rbac:groups=apps,resources=statefulsets,verbs=get;list;watch
 // +kubebuilder:rbac:groups=assent.dev,resources=listatefulsets,verbs=get;list;watch;create;update;delete
 // +kubebuilder:rbac:groups=assent.dev,resources=statefulpods,verbs=get;list;watch;create
+// +kubebuilder:rbac:groups=assent.dev,resources=operations,verbs=get;list;watch
 // +kubebuilder:rbac:groups="",resources=pods;persistentvolumeclaims,verbs=get;list;watch;patch
 
 const (
@@ -49,6 +55,8 @@ type Options struct {
 type Controller struct {
 	deps kube.Deps
 	Options
+	// unlabeled has the UID of each workload that has left the cache since its last reconcile. Its label may be back by then.
+	unlabeled sync.Map
 }
 
 // New makes the controller.
@@ -57,7 +65,8 @@ func New(deps kube.Deps, o Options) *Controller { return &Controller{deps: deps,
 // Reconcile brings one workload one step on. The cache only decides that there is nothing to do.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	in, err := c.observe(ctx, c.deps.Cached, req.NamespacedName)
-	if p := plan.Make(in); err != nil || in.Workload.Asks() && p.Idle() {
+	_, unlabeled := c.unlabeled.Load(req.NamespacedName)
+	if p := plan.Make(in); err != nil || in.Workload.Asks() && p.Idle() && !unlabeled {
 		return reconcile.Result{}, err
 	}
 	again, err := c.step(ctx, req)
@@ -77,6 +86,11 @@ func (c *Controller) step(ctx context.Context, req reconcile.Request) (time.Dura
 	in, err := c.observeLive(ctx, req.NamespacedName)
 	if err != nil {
 		return 0, err
+	}
+	if uid, was := c.unlabeled.LoadAndDelete(req.NamespacedName); was {
+		if why := plan.Interrupted(in, uid.(types.UID)); why != "" {
+			c.tellEnd(in, c.withHeld(ctx, in, why))
+		}
 	}
 	p := plan.Make(in)
 	err = c.apply(ctx, in, p)
@@ -115,6 +129,13 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), name)}
 }
 
+// noteUnlabeled: a watch by a label reports an object that loses the label as deleted.
+func (c *Controller) noteUnlabeled(_ context.Context, e ctrlevent.DeleteEvent, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) {
+	request := kube.Request(e.Object.GetNamespace(), e.Object.GetName())
+	c.unlabeled.Store(request.NamespacedName, e.Object.GetUID())
+	queue.AddAfter(request, coalesceFor)
+}
+
 // SetupWithManager starts the watches. A stand-in's status changes after its PodIndexes do, so those need no watch.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	gathered := kube.Coalesce(coalesceFor, c.Requests)
@@ -124,7 +145,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&corev1.Pod{}, gathered).
 		Watches(&corev1.PersistentVolumeClaim{}, gathered)
 	for _, kind := range c.Kinds {
-		b = b.Watches(kube.OfKind(kind), gathered)
+		b = b.Watches(kube.OfKind(kind), gathered).Watches(kube.OfKind(kind), handler.Funcs{DeleteFunc: c.noteUnlabeled})
 	}
 	return b.Complete(c)
 }

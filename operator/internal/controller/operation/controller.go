@@ -115,7 +115,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	app.pace.look()
 	in, p, err := c.decide(ctx, req.NamespacedName, app)
-	if errors.Is(err, errAwaitEcho) {
+	if errors.Is(err, errAwaitEcho) || errors.Is(err, errPolicyChanged) {
 		return reconcile.Result{RequeueAfter: putOffRetry}, nil
 	}
 	if err != nil {
@@ -138,7 +138,9 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return reconcile.Result{RequeueAfter: left}, nil // the next look tells of these steps, or of their end
 	}
 	if again {
-		if in, p, err = c.look(ctx, req.NamespacedName, app); err != nil {
+		if in, p, err = c.look(ctx, req.NamespacedName, app); errors.Is(err, errPolicyChanged) {
+			return reconcile.Result{RequeueAfter: putOffRetry}, nil
+		} else if err != nil {
 			return reconcile.Result{}, err
 		}
 		app.pace.rest(c.deps.Clock.Now(), in, p)
@@ -202,6 +204,9 @@ func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *a
 	in, look, err := c.observe(ctx, name, app)
 	app.looks.Unlock()
 	if err != nil {
+		return in, plan.Plan{}, err
+	}
+	if err := c.recordPolicyChanges(ctx, in); err != nil {
 		return in, plan.Plan{}, err
 	}
 	if err := c.tryOut(ctx, &in, app); err != nil {

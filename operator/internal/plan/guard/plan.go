@@ -96,8 +96,10 @@ func Make(in Input) Plan {
 	case in.Set != nil && !in.Set.StandsIn():
 		return Plan{Again: problemRetry, NotGuarded: fmt.Sprintf(
 			"LiStatefulSet %s has the same name, so nothing is approved; if that one has the pods, delete this %s with --cascade=orphan", in.Set.Name, w.GetKind())}
-	case in.Set != nil && (!metav1.IsControlledBy(in.Set, w) || in.Set.ApplicationName() != w.Options().ApplicationName()):
-		return Plan{Remove: true} // restored from a backup, or of another application: a set cannot change that
+	case in.Set != nil && !metav1.IsControlledBy(in.Set, w):
+		return Plan{Remove: true, Ended: leftWithItsOwner(in)} // restored from a backup
+	case in.Set != nil && in.Set.ApplicationName() != w.Options().ApplicationName():
+		return Plan{Remove: true, Ended: leftApplication(in)} // a set cannot change that
 	}
 	if why := cmp.Or(w.Unfit(), in.Refused, noPolicy(in)); why != "" {
 		return release(in, why)

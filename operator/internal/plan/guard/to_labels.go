@@ -1,7 +1,6 @@
 package guard
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -105,10 +104,7 @@ func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels ma
 
 // release gives everything back. With a reason the workload still has its label, so its Pods and claims need one that frees them.
 func release(in Input, why string) Plan {
-	p := Plan{Remove: in.Set.StandsIn()}
-	if p.Remove && in.Set.Annotations[v1alpha1.AnnotationGuardedBy] != "" {
-		p.Ended = ended(in, why)
-	}
+	p := Plan{Remove: in.Set.StandsIn(), Ended: ended(in, why)}
 	var own map[string]string
 	if in.Workload != nil {
 		own = in.Workload.podLabels
@@ -130,22 +126,6 @@ func release(in Input, why string) Plan {
 		p.Pods = relabel(p.Pods, &in.Pods[i].ObjectMeta, freed(in.Pods[i].Labels))
 	}
 	return p
-}
-
-// ended says why pods that were guarded run on without the guard; empty if they go with their workload.
-func ended(in Input, why string) string {
-	w := in.Workload
-	switch {
-	case why != "":
-	case w != nil && w.GetDeletionTimestamp() == nil:
-		why = "the label " + v1alpha1.LabelPolicy + " is gone"
-	case w != nil && slices.Contains(w.GetFinalizers(), metav1.FinalizerOrphanDependents),
-		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p) == nil }):
-		why = "the " + in.Set.Spec.Guards.Kind + " was deleted without its pods"
-	default:
-		return ""
-	}
-	return fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s", in.Set.Spec.Policy, in.Set.Name, why)
 }
 
 // without are the labels without the guard's. Those that the workload sets itself stay: its selector may need them.

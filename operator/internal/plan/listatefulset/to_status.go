@@ -1,6 +1,7 @@
 package listatefulset
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/hardcap"
 	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/plan/override"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
@@ -54,6 +56,8 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 	v.late, again = v.overdue()
 	if o := v.override.active(); o != nil {
 		again = earlier(again, o.Until.Time)
+	} else if o := v.override.given; override.TooLong(o, in.Now) != nil {
+		again = earlier(again, o.Until.Add(-override.Longest))
 	}
 	old := in.Set.Status
 	s := v1alpha1.LiStatefulSetStatus{
@@ -66,7 +70,8 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		UpdateRevision:     v.facts.revisions.baseline.update,
 		Selector:           v1alpha1.LabelSet + "=" + in.Set.Name,
 		EverAvailable:      everAvailable(in, f),
-		RemovedPods:        old.RemovedPods, // the operation controller writes it
+		RemovedPods:        old.RemovedPods,                         // the operation controller writes it
+		DecidedBy:          cmp.Or(old.DecidedBy, in.Set.Decider()), // and changes this
 		Canaries:           v.canaries,
 		CanariesDoneAt:     v.canariesDone(old.CanariesDoneAt),
 		Override:           v.override.active(),

@@ -1,0 +1,63 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/event"
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/explain"
+	plan "assent.dev/assent/operator/internal/plan/operation"
+	"assent.dev/assent/operator/internal/plan/workload"
+)
+
+// errPolicyChanged ends a reconcile that has read a set which is outdated.
+var errPolicyChanged = errors.New("a set's policy has changed again, or the change is recorded already")
+
+// recordPolicyChanges stores and reports each set's new policy or ACM before that is asked. So a change has no effect without its
+// event, however soon it is undone, and whether or not a webhook saw it.
+func (c *Controller) recordPolicyChanges(ctx context.Context, in plan.Input) error {
+	for i := range in.Sets {
+		was, is := in.Sets[i].Status.DecidedBy, in.Sets[i].Decider()
+		if was == nil || *was == *is {
+			continue
+		}
+		set := in.Sets[i].DeepCopy()
+		set.Status.DecidedBy = is
+		switch err := c.deps.Writer.Status().Update(ctx, set); {
+		case apierrors.IsConflict(err), apierrors.IsNotFound(err):
+			return errPolicyChanged
+		case err != nil:
+			return fmt.Errorf("recording the new policy of set %s: %w", set.Name, err)
+		}
+		field, now := "policy", "policy "+is.Policy
+		if was.ACM != is.ACM {
+			field, now = "acm", fmt.Sprintf("policy %s of ACM %s, not of %s,", is.Policy, is.ACM, was.ACM)
+		}
+		held, frees := explain.Held(set.Name, in.Operations)
+		event.Emit(c.deps.Events, set, event.ReasonGuardEnded, fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s does%s; %s",
+			was.Policy, set.Name, now, c.author(ctx, set, field), held))
+		c.deps.Metrics.PolicyChanged(frees)
+	}
+	return nil
+}
+
+// author says who wrote a field of the set, or the label or annotation of that name on its workload; empty when that is not known.
+func (c *Controller) author(ctx context.Context, set *v1alpha1.LiStatefulSet, field string) string {
+	owner := metav1.GetControllerOf(set)
+	if owner == nil || workload.Of(set).Creates() {
+		return explain.WrittenBy(set, field)
+	}
+	o := kube.OfKind(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+	if c.deps.Live.Get(ctx, client.ObjectKeyFromObject(set), o) != nil {
+		return ""
+	}
+	return explain.WrittenBy(o, v1alpha1.GroupVersion.Group+"/"+field)
+}
