@@ -32,6 +32,11 @@ func leavingIsTold(u *tenant) {
 	u.awaits(`(deployment db-\d Waiting gate.closed.*\n){3}`)
 	label(`"open"`)
 	u.prints(ended, "policy open does (written by a-tool); it held Operation db-0-dep-")
+
+	require.NotContains(u, u.kubectl(ended), "its stand-in was deleted")
+	u.prints("get events --field-selector reason=Guarded", "policy open decides")
+	u.kubectl("delete lss db --wait=false")
+	u.prints(ended, "policy open no longer decides when a pod of db may go: its stand-in was deleted")
 }
 
 // No operator runs here.

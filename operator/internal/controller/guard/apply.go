@@ -13,7 +13,6 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plan/explain"
 	plan "assent.dev/assent/operator/internal/plan/guard"
 )
 
@@ -26,6 +25,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		p.Ended = c.withHeld(ctx, in, p.Ended) // the Operations go with the stand-in
 	}
 	if p.Remove {
+		c.gone.removed.Store(in.Set.UID, true)
 		if err := c.deps.Writer.Delete(ctx, in.Set, client.Preconditions{UID: &in.Set.UID}); err != nil {
 			return fmt.Errorf("removing the stand-in: %w", err)
 		}
@@ -49,27 +49,6 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], false) }),
 		kube.Each(len(p.Remakes), c.deps.Parallel, func(i int) error { return c.remake(ctx, in.Workload, p.Remakes[i]) }),
 	)
-}
-
-// withHeld adds the Operations that the policy held, if they can be read.
-func (c *Controller) withHeld(ctx context.Context, in plan.Input, ended string) string {
-	reads := &kube.Reads{From: c.deps.Cached, Namespace: in.Set.Namespace}
-	operations := kube.List(ctx, reads, &v1alpha1.OperationList{}, client.MatchingLabels{v1alpha1.LabelSet: in.Set.Name})
-	if reads.Err != nil {
-		return ended
-	}
-	held, _ := explain.Held(in.Set.Name, operations.Items)
-	return ended + "; " + held
-}
-
-// tellEnd records the event where people look: on the workload, if there still is one.
-func (c *Controller) tellEnd(in plan.Input, why string) {
-	var regarding client.Object = in.Set
-	if in.Workload != nil {
-		regarding = in.Workload.Unstructured
-	}
-	event.Emit(c.deps.Events, regarding, event.ReasonGuardEnded, why)
-	c.deps.Metrics.GuardEnded()
 }
 
 // enlist labels the Pods, and then creates their StatefulPods.

@@ -2,20 +2,16 @@ package guard
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
-	ctrlevent "sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -55,8 +51,7 @@ type Options struct {
 type Controller struct {
 	deps kube.Deps
 	Options
-	// unlabeled has the UID of each workload that has left the cache since its last reconcile. Its label may be back by then.
-	unlabeled sync.Map
+	gone gone
 }
 
 // New makes the controller.
@@ -65,8 +60,7 @@ func New(deps kube.Deps, o Options) *Controller { return &Controller{deps: deps,
 // Reconcile brings one workload one step on. The cache only decides that there is nothing to do.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	in, err := c.observe(ctx, c.deps.Cached, req.NamespacedName)
-	_, unlabeled := c.unlabeled.Load(req.NamespacedName)
-	if p := plan.Make(in); err != nil || in.Workload.Asks() && p.Idle() && !unlabeled {
+	if p := plan.Make(in); err != nil || in.Workload.Asks() && p.Idle() && !c.gone.has(req.NamespacedName) {
 		return reconcile.Result{}, err
 	}
 	again, err := c.step(ctx, req)
@@ -87,11 +81,7 @@ func (c *Controller) step(ctx context.Context, req reconcile.Request) (time.Dura
 	if err != nil {
 		return 0, err
 	}
-	if uid, was := c.unlabeled.LoadAndDelete(req.NamespacedName); was {
-		if why := plan.Interrupted(in, uid.(types.UID)); why != "" {
-			c.tellEnd(in, c.withHeld(ctx, in, why))
-		}
-	}
+	c.tellGone(ctx, req.NamespacedName, in)
 	p := plan.Make(in)
 	err = c.apply(ctx, in, p)
 	if in.Set == nil && p.StandIn != nil && (apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)) {
@@ -129,23 +119,16 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), name)}
 }
 
-// noteUnlabeled: a watch by a label reports an object that loses the label as deleted.
-func (c *Controller) noteUnlabeled(_ context.Context, e ctrlevent.DeleteEvent, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) {
-	request := kube.Request(e.Object.GetNamespace(), e.Object.GetName())
-	c.unlabeled.Store(request.NamespacedName, e.Object.GetUID())
-	queue.AddAfter(request, coalesceFor)
-}
-
 // SetupWithManager starts the watches. A stand-in's status changes after its PodIndexes do, so those need no watch.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
-	gathered := kube.Coalesce(coalesceFor, c.Requests)
+	gathered, gone := kube.Coalesce(coalesceFor, c.Requests), handler.Funcs{DeleteFunc: c.gone.note}
 	b := builder.ControllerManagedBy(mgr).Named("guard").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
-		Watches(&v1alpha1.LiStatefulSet{}, gathered).
+		Watches(&v1alpha1.LiStatefulSet{}, gathered).Watches(&v1alpha1.LiStatefulSet{}, gone).
 		Watches(&v1alpha1.StatefulPod{}, gathered).
 		Watches(&corev1.Pod{}, gathered).
 		Watches(&corev1.PersistentVolumeClaim{}, gathered)
 	for _, kind := range c.Kinds {
-		b = b.Watches(kube.OfKind(kind), gathered).Watches(kube.OfKind(kind), handler.Funcs{DeleteFunc: c.noteUnlabeled})
+		b = b.Watches(kube.OfKind(kind), gathered).Watches(kube.OfKind(kind), gone)
 	}
 	return b.Complete(c)
 }

@@ -47,6 +47,14 @@ func TestInterrupted(t *testing.T) {
 	require.Empty(t, Interrupted(in, "db"), "the plan tells of that end")
 }
 
+func TestStandInDeleted(t *testing.T) {
+	in := running(statefulSet(t, nil))
+	settle(t, &in)
+	require.Contains(t, StandInDeleted(in), "its stand-in was deleted")
+	in.Workload = nil
+	require.Empty(t, StandInDeleted(in), "the garbage collector did that")
+}
+
 func TestEnded(t *testing.T) {
 	for want, change := range map[string]func(*appsv1.StatefulSet){
 		"it has left application db for shop, under policy etcd": func(s *appsv1.StatefulSet) { s.Labels[v1alpha1.LabelApplication] = "shop" },

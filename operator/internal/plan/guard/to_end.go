@@ -60,3 +60,12 @@ func Interrupted(in Input, unlabeled types.UID) string {
 	}
 	return left(in, "the label "+v1alpha1.LabelPolicy+" was gone for a moment, and is back"+explain.WrittenBy(in.Workload, v1alpha1.LabelPolicy))
 }
+
+// StandInDeleted words that somebody has deleted in.Set; empty if its workload goes too. Nothing else would tell of a label that
+// changes before the next stand-in holds the pods.
+func StandInDeleted(in Input) string {
+	if w := in.Workload; w == nil || w.GetDeletionTimestamp() != nil || !metav1.IsControlledBy(in.Set, w) {
+		return ""
+	}
+	return left(in, "its stand-in was deleted, with all Operations; the guard begins anew if the label is there")
+}
