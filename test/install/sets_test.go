@@ -20,6 +20,10 @@ func requireNothingForbidden(t *testing.T, programs ...*program) {
 	t.Helper()
 	for _, p := range programs {
 		for line := range strings.Lines(p.log.String()) {
+			// No right helps against this refusal of the NamespaceLifecycle plugin. An event may be sent minutes after its story has ended.
+			if strings.Contains(line, "because it is being terminated") {
+				continue
+			}
 			require.NotContains(t, strings.ToLower(line), "forbidden", p.name)
 			require.NotContains(t, strings.ToLower(line), "cannot set blockownerdeletion", p.name)
 		}
