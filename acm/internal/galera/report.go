@@ -3,12 +3,11 @@ package galera
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"regexp"
 	"strconv"
+
+	"assent.dev/assent/acm/internal/collect/web"
 )
 
 // NoHistory is the UUID of a member without data.
@@ -51,23 +50,11 @@ type Report struct {
 	LastError string    `json:"trouble,omitempty"`
 }
 
-// direct asks pods past any proxy of the environment, which would answer for one that is down.
-var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-
 // Ask gets the report of the agent at the address.
 func Ask(ctx context.Context, address string) (*Report, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/", nil)
-	if err != nil {
-		return nil, fmt.Errorf("asking the agent: %w", err)
-	}
-	resp, err := direct.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("asking the agent: %w", err)
-	}
-	defer func() { _ = resp.Body.Close() }() // it was only read
 	r := &Report{}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<16)).Decode(r); err != nil {
-		return nil, fmt.Errorf("reading the agent's report: %w", err)
+	if err := web.GetSmall(ctx, "http://"+address+"/", nil, r); err != nil {
+		return nil, fmt.Errorf("asking the agent: %w", err)
 	}
 	return r, nil
 }

@@ -28,3 +28,15 @@ func TestDI19_AHistoryWithoutANumberIsNoData(t *testing.T) {
 	}
 	require.False(t, Position{UUID: "6b1c6f2e-db2a-11f0-9a2e-0f5d1f4c1a11"}.Empty(), "0 is a number")
 }
+
+func FuzzRecovered(f *testing.F) {
+	f.Add("WSREP: Recovered position: " + NoHistory + ":-1")
+	f.Add("[WSREP] Recovered position: " + NoHistory + ":99999999999999999999")
+	f.Fuzz(func(t *testing.T, log string) {
+		if p, err := Recovered(log); err == nil {
+			again, err := Recovered("WSREP: Recovered position: " + p.String())
+			require.NoError(t, err)
+			require.Equal(t, p, again)
+		}
+	})
+}

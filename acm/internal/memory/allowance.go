@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // errSpent is what a member's facts say once its application's replies have used up the allowance.
@@ -11,13 +13,19 @@ var errSpent = fmt.Errorf("the replies of this application would take more than 
 
 // Allowance bounds what all replies of one collection cost together. Nothing is given back: a collector keeps what it has decoded
 // until its last pod has answered. A nil Allowance has no bound.
-type Allowance struct{ spent atomic.Int64 }
+type Allowance struct {
+	spent atomic.Int64
+	lent  *semaphore.Weighted
+}
+
+// mostLent is how many bytes a collection may have borrowed at a time.
+const mostLent = Most / 2
 
 type allowanceKey struct{}
 
 // Allow gives a collection a new Allowance of Most bytes.
 func Allow(ctx context.Context) context.Context {
-	return context.WithValue(ctx, allowanceKey{}, &Allowance{})
+	return context.WithValue(ctx, allowanceKey{}, &Allowance{lent: semaphore.NewWeighted(mostLent)})
 }
 
 // AllowanceOf is that of the collection; nil outside one.
@@ -33,4 +41,16 @@ func (a *Allowance) Spend(bytes int) error {
 		return errSpent
 	}
 	return nil
+}
+
+// Borrow is for bytes that a library may allocate unseen, for a moment. It waits while others have borrowed too much. The function
+// returned must be called; it is never nil.
+func (a *Allowance) Borrow(ctx context.Context, bytes int64) (giveBack func(), err error) {
+	if a == nil {
+		return func() {}, nil
+	}
+	if err := a.lent.Acquire(ctx, bytes); err != nil {
+		return func() {}, err
+	}
+	return func() { a.lent.Release(bytes) }, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -14,6 +13,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/acm/internal/memory"
 )
 
 // Servers keeps a connection to each server that answers. Several goroutines may use it.
@@ -22,12 +22,19 @@ type Servers struct {
 	namespace string
 
 	mu      sync.Mutex
-	clients map[string]*mongo.Client
+	clients map[string]*client
+}
+
+type client struct {
+	*mongo.Client
+	dialer *dialer
+	// refused ends, with the cause, once a reply of the server was withheld.
+	refused context.Context //nolint:containedctx // the client's own life
 }
 
 // NewServers uses the folder's username and password, of a user in the database admin, and its ca.crt, tls.crt and tls.key.
 func NewServers(secrets credentials.Folder, namespace string) *Servers {
-	return &Servers{secrets: secrets, namespace: namespace, clients: map[string]*mongo.Client{}}
+	return &Servers{secrets: secrets, namespace: namespace, clients: map[string]*client{}}
 }
 
 // Run sends a command to the database admin of this very server. The reply goes into the value, unless that is nil.
@@ -36,12 +43,20 @@ func (s *Servers) Run(ctx context.Context, address string, command bson.D, into 
 	if err != nil {
 		return err
 	}
+	client.dialer.allowance.Store(memory.AllowanceOf(ctx))
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(client.refused, cancel)()
 	result := client.Database("admin").RunCommand(ctx, command)
 	if err = result.Err(); err == nil && into != nil {
 		err = result.Decode(into)
 	}
 	if err == nil {
 		return nil
+	}
+	if cause := context.Cause(client.refused); cause != nil {
+		s.Keep(func(other string) bool { return other != address })
+		return fmt.Errorf("%s: %w", command[0].Key, cause)
 	}
 	if refused, ok := errors.AsType[mongo.CommandError](err); !ok || refused.Code == 0 {
 		s.Keep(func(other string) bool { return other != address })
@@ -51,12 +66,12 @@ func (s *Servers) Run(ctx context.Context, address string, command bson.D, into 
 
 // client connects unless there is a connection. It tries the port first: at a closed port the driver waits until the
 // deadline, as for a server that hangs.
-func (s *Servers) client(ctx context.Context, address string) (*mongo.Client, error) {
+func (s *Servers) client(ctx context.Context, address string) (*client, error) {
 	s.mu.Lock()
-	client := s.clients[address]
+	c := s.clients[address]
 	s.mu.Unlock()
-	if client != nil {
-		return client, nil
+	if c != nil {
+		return c, nil
 	}
 	o, err := s.options(address)
 	if err != nil {
@@ -68,10 +83,13 @@ func (s *Servers) client(ctx context.Context, address string) (*mongo.Client, er
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.clients[address] == nil {
-		if client, err = mongo.Connect(o); err != nil {
+		c = &client{dialer: &dialer{secrets: s.secrets, namespace: s.namespace}}
+		c.refused, c.dialer.refuse = context.WithCancelCause(context.Background())
+		c.dialer.allowance.Store(memory.AllowanceOf(ctx))
+		if c.Client, err = mongo.Connect(o.SetDialer(c.dialer)); err != nil {
 			return nil, fmt.Errorf("connecting: %w", err)
 		}
-		s.clients[address] = client
+		s.clients[address] = c
 	}
 	return s.clients[address], nil
 }
@@ -79,12 +97,9 @@ func (s *Servers) client(ctx context.Context, address string) (*mongo.Client, er
 func (s *Servers) options(address string) (*options.ClientOptions, error) {
 	o := options.Client().SetHosts([]string{address}).SetDirect(true).SetAppName("assent").SetServerMonitoringMode(options.ServerMonitoringModePoll)
 	user, password, err1 := s.secrets.Login("")
-	secure, err2 := s.secrets.TLS().Config()
+	_, err2 := s.secrets.TLS().Config() // the driver would hide the dialer's error behind a time-out
 	if user != "" {
 		o.SetAuth(options.Credential{AuthSource: "admin", Username: user, Password: password})
-	}
-	if host, _, err := net.SplitHostPort(address); err == nil && secure != nil {
-		o.SetTLSConfig(credentials.For(secure, host, s.namespace))
 	}
 	return o, errors.Join(err1, err2)
 }
@@ -94,7 +109,7 @@ func (s *Servers) Keep(fits func(address string) bool) {
 	// With a context that has ended, the driver does not try to say goodbye to a server that may hang.
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	var ending []*mongo.Client
+	var ending []*client
 	s.mu.Lock()
 	for address, client := range s.clients {
 		if !fits(address) {

@@ -8,6 +8,8 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
+
+	"assent.dev/assent/acm/internal/collect/bound"
 )
 
 // States of a member (MongoDB's manual, "Replica Set Member States").
@@ -77,7 +79,7 @@ func (s *Servers) Status(ctx context.Context, address string) (*Status, error) {
 	if status.State = status.Own().State; status.State == "" {
 		return nil, errors.New("replSetGetStatus does not list the server itself")
 	}
-	return status, nil
+	return status, bound.Members(len(status.Members))
 }
 
 // Config is a replica set's configuration. It keeps the fields that we do not know, since it is written back whole.
@@ -123,5 +125,5 @@ func (s *Servers) Config(ctx context.Context, address string) (*Config, error) {
 	if err := s.Run(ctx, address, bson.D{{Key: "replSetGetConfig", Value: 1}}, &reply); err != nil {
 		return nil, err
 	}
-	return &reply.Config, nil
+	return &reply.Config, bound.Members(len(reply.Config.Members))
 }

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"database/sql"
 	"errors"
-	"fmt"
 	"net"
 
 	"github.com/go-sql-driver/mysql"
@@ -17,8 +16,22 @@ import (
 // defaultUser asks where no Secret names anybody.
 const defaultUser = "assent"
 
+// DB is a connection to one server, for a few statements.
+type DB struct {
+	*sql.DB
+	connector *connector
+}
+
+// Why is the error of a statement, or the limit that the server's reply has passed.
+func (db *DB) Why(err error) error {
+	if refused := db.connector.refused.Load(); err != nil && refused != nil {
+		return *refused
+	}
+	return err
+}
+
 // Open prepares a connection to one server, with the login and the certificates of the folder. The caller closes it.
-func Open(address string, secrets credentials.Folder, namespace string) (*sql.DB, error) {
+func Open(address string, secrets credentials.Folder, namespace string) (*DB, error) {
 	config := mysql.NewConfig()
 	config.Net, config.Addr, config.Logger = "tcp", address, &mysql.NopLogger{}
 	// Statements such as START GROUP_REPLICATION cannot be prepared. The driver quotes their arguments.
@@ -32,9 +45,6 @@ func Open(address string, secrets credentials.Folder, namespace string) (*sql.DB
 	if host, _, err := net.SplitHostPort(address); err == nil && secure != nil {
 		config.TLS = credentials.For(secure, host, namespace)
 	}
-	connector, err := mysql.NewConnector(config)
-	if err != nil {
-		return nil, fmt.Errorf("connecting: %w", err)
-	}
-	return sql.OpenDB(connector), nil
+	c := &connector{config: config}
+	return &DB{sql.OpenDB(c), c}, nil
 }

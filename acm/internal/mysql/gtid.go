@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"assent.dev/assent/acm/internal/collect/bound"
 )
 
 // Position is a set of transactions: sorted ranges that do not touch, by source. A source is a UUID, perhaps with a tag.
@@ -23,12 +25,17 @@ func ParsePosition(text string) (Position, error) {
 	for part := range strings.SplitSeq(strings.ToLower(text), ",") {
 		fields := strings.Split(strings.TrimSpace(part), ":")
 		source := fields[0]
+		if err := bound.Names(source); err != nil {
+			return nil, err
+		}
 		if len(fields) == 1 && source != "" {
 			return nil, fmt.Errorf("want a GTID set such as UUID:1-5, have %q", part)
 		}
 		for _, field := range fields[1:] {
 			if field != "" && (field[0] < '0' || field[0] > '9') {
-				source = fields[0] + ":" + field
+				if source = fields[0] + ":" + field; len(source) > bound.MostName {
+					return nil, bound.Names(source)
+				}
 				continue
 			}
 			from, to, _ := strings.Cut(field, "-")
@@ -64,7 +71,9 @@ func merged(spans []span) []span {
 func (p Position) Contains(other Position) bool {
 	for source, spans := range other {
 		for _, s := range spans {
-			if !slices.ContainsFunc(p[source], func(own span) bool { return own.first <= s.first && s.last <= own.last }) {
+			own := p[source]
+			i, _ := slices.BinarySearchFunc(own, s.last, func(o span, last uint64) int { return cmp.Compare(o.last, last) })
+			if i == len(own) || own[i].first > s.first {
 				return false
 			}
 		}

@@ -58,3 +58,19 @@ func TestContainsAgreesWithPlainSets(t *testing.T) {
 		require.Equal(t, maps.Equal(plainA, plainB), a.Name() == b.Name())
 	})
 }
+
+func FuzzPosition(f *testing.F) {
+	f.Add("a:1-5:9,b:tag:1-3", "a:2-9223372036854775807")
+	f.Add("a:1-5:7-9", "a:5-7")
+	f.Fuzz(func(t *testing.T, one, other string) {
+		p, err1 := ParsePosition(one)
+		q, err2 := ParsePosition(other)
+		if err1 != nil || err2 != nil {
+			return
+		}
+		union, err := ParsePosition(one + "," + other)
+		require.NoError(t, err)
+		require.True(t, union.Contains(p) && union.Contains(q))
+		require.Equal(t, union.Name() == p.Name(), p.Contains(q))
+	})
+}

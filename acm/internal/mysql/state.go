@@ -1,11 +1,13 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
 	"slices"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/credentials"
 )
 
@@ -68,7 +70,7 @@ func (s *State) HasMajority() bool {
 
 // Position is how far the server's data is.
 func (s *State) Position() Position {
-	p, _ := ParsePosition(s.Transactions) //nolint:errcheck // Read has checked it
+	p, _ := ParsePosition(s.Transactions) //nolint:errcheck // read has checked it
 	return p
 }
 
@@ -86,11 +88,12 @@ func Ask(ctx context.Context, address string, secrets credentials.Folder, namesp
 		return nil, err
 	}
 	defer func() { _ = db.Close() }() // it was only read
-	return Read(ctx, db)
+	s, err := read(ctx, db.DB)
+	return s, db.Why(err)
 }
 
-// Read asks for the members first. So a server that was outside the group then has no transaction beyond those read.
-func Read(ctx context.Context, db *sql.DB) (*State, error) {
+// read asks for the members first. So a server that was outside the group then has no transaction beyond those read.
+func read(ctx context.Context, db *sql.DB) (*State, error) {
 	members, err := readMembers(ctx, db)
 	if err != nil {
 		return nil, fmt.Errorf("asking for the members of the group: %w", err)
@@ -123,5 +126,5 @@ func readMembers(ctx context.Context, db *sql.DB) ([]Member, error) {
 		}
 		members = append(members, m)
 	}
-	return members, rows.Err()
+	return members, cmp.Or(rows.Err(), bound.Members(len(members)))
 }

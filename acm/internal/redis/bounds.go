@@ -8,10 +8,10 @@ import (
 	"net"
 	"strconv"
 	"sync/atomic"
-	"syscall"
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/memory"
 )
 
@@ -26,44 +26,16 @@ const (
 )
 
 var (
-	errTooLong = fmt.Errorf("answers with more than %d MiB", mostReply>>20)
+	errTooLong = bound.Size(mostReply)
 	errTooDeep = fmt.Errorf("answers with arrays that are nested more than %d deep", mostDepth)
 	errLength  = errors.New("answers with a length that is no number")
 )
 
-// boundedConn follows the replies as they are read, and withholds one that is too large. The library allocates whatever length a
-// reply declares.
-type boundedConn struct {
-	net.Conn
-	allowance *atomic.Pointer[memory.Allowance]
-	replies   replies
-	failed    error
-}
-
-// bounded keeps a plain connection's socket in sight. The library looks at it to drop an idle connection that the server has closed.
+// bounded follows the replies as they are read, and withholds one that is too large. The library allocates whatever length a reply
+// declares.
 func bounded(conn net.Conn, allowance *atomic.Pointer[memory.Allowance]) net.Conn {
-	c := &boundedConn{Conn: conn, allowance: allowance}
-	if socket, ok := conn.(syscall.Conn); ok {
-		return struct {
-			*boundedConn
-			socketOf
-		}{c, socket}
-	}
-	return c
-}
-
-// socketOf is syscall.Conn under a name that can be embedded beside a net.Conn.
-type socketOf interface{ syscall.Conn }
-
-func (c *boundedConn) Read(into []byte) (int, error) {
-	if c.failed != nil {
-		return 0, c.failed
-	}
-	n, err := c.Conn.Read(into)
-	if c.failed = c.replies.scan(into[:n], c.allowance.Load()); c.failed != nil {
-		return 0, c.failed
-	}
-	return n, err
+	r := &replies{}
+	return bound.Conn(conn, func(data []byte) error { return r.scan(data, allowance.Load()) })
 }
 
 // replies is where a stream of RESP stands. Each value begins with a line, whose first byte is its type (Redis' protocol
@@ -164,4 +136,13 @@ func (c *charging) ProcessHook(next goredis.ProcessHook) goredis.ProcessHook {
 		c.allowance.Store(memory.AllowanceOf(ctx))
 		return c.discreet.ProcessHook(next)(ctx, command)
 	}
+}
+
+// textOf is a command's reply that will be split into lines and words.
+func textOf(ctx context.Context, command *goredis.StringCmd) (string, error) {
+	reply, err := command.Result()
+	if err != nil {
+		return "", err
+	}
+	return reply, bound.Text(ctx, reply)
 }

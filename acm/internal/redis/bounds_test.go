@@ -47,6 +47,14 @@ func TestBounds(t *testing.T) {
 			require.ErrorContains(t, client.Do(t.Context(), "info").Err(), c.want)
 		})
 	}
+	t.Run("size", func(t *testing.T) {
+		require.NoError(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", mostReply-2)+"\r\n"), nil))
+		require.ErrorIs(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", mostReply-1)+"\r\n"), nil), errTooLong)
+	})
+	t.Run("nesting", func(t *testing.T) {
+		require.NoError(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", mostDepth)+":1\r\n"), nil))
+		require.ErrorIs(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", mostDepth+1)), nil), errTooDeep)
+	})
 	t.Run("the replies of one collection add up", func(t *testing.T) {
 		ctx := memory.Allow(t.Context())
 		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.Most-100))
@@ -78,6 +86,21 @@ func FuzzReplies(f *testing.F) {
 		require.Equal(t, want, got)
 		if want == nil {
 			require.Equal(t, []int{whole.cost, whole.bulk, len(whole.open)}, []int{cut.cost, cut.bulk, len(cut.open)})
+		}
+	})
+}
+
+func FuzzView(f *testing.F) {
+	f.Add("cluster_state:ok\ncluster_slots_assigned:16384\ncluster_current_epoch:9\nrole:master\nmaster_replid:a\nmaster_repl_offset:1",
+		"aa fd00::1:6379@16379,db-0 myself,master - 0 0 7 connected 0-99999999999 [5->-bb]\nbb :0@0 slave aa 0 0 7 connected\n")
+	f.Fuzz(func(t *testing.T, info, nodes string) {
+		if s, err := ReadServer(info); err == nil {
+			lag, _ := s.Lag(s)
+			require.Zero(t, lag)
+		}
+		if v, err := ReadView(info, nodes); err == nil {
+			require.Contains(t, v.Nodes, v.Self)
+			require.Subset(t, v.Nodes, v.Masters())
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 )
 
 // AllSlots is how many hash slots every Redis Cluster has.
@@ -88,17 +90,17 @@ func AskMember(ctx context.Context, c *Client) (*Member, error) {
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		m.Failure = err.Error()
+		m.Failure = bound.Reason(err)
 	}
 	return m, nil
 }
 
 func askView(ctx context.Context, c *Client) (*View, error) {
-	info, err := c.ClusterInfo(ctx).Result()
+	info, err := textOf(ctx, c.ClusterInfo(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("CLUSTER INFO: %w", err)
 	}
-	nodes, err := c.ClusterNodes(ctx).Result()
+	nodes, err := textOf(ctx, c.ClusterNodes(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("CLUSTER NODES: %w", err)
 	}
@@ -117,7 +119,7 @@ func ReadView(info, nodes string) (*View, error) {
 	}
 	for line := range strings.Lines(nodes) {
 		n, err := parseNode(strings.TrimSpace(line))
-		if err != nil {
+		if err = cmp.Or(err, bound.Members(len(v.Nodes)+1)); err != nil {
 			return nil, fmt.Errorf("reading CLUSTER NODES: %w", err)
 		}
 		v.Nodes = append(v.Nodes, n)

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"assent.dev/assent/acm/internal/collect/bound"
 )
 
 // Watch is how one Sentinel sees the master that it watches.
@@ -95,7 +98,7 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 // rows reads an answer that is a list of lists of keys and values.
 func rows(ctx context.Context, c *Client, command ...any) ([]map[string]string, error) {
 	list, err := c.Do(ctx, append([]any{"SENTINEL"}, command...)...).Slice()
-	if err != nil {
+	if err = cmp.Or(err, bound.Members(len(list))); err != nil {
 		return nil, err
 	}
 	all := make([]map[string]string, 0, len(list))

@@ -36,7 +36,7 @@ type Server struct {
 // AskServer reads INFO, which a server also answers while it loads its data or has lost its master, and a master's
 // settings.
 func AskServer(ctx context.Context, c *Client) (*Server, error) {
-	text, err := c.Info(ctx).Result()
+	text, err := textOf(ctx, c.Info(ctx))
 	if err != nil {
 		return nil, err
 	}

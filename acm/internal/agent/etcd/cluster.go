@@ -10,10 +10,16 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+
+	"assent.dev/assent/acm/internal/collect/bound"
 )
 
 // statusTimeout is how long a member may take to answer before it counts as down.
 const statusTimeout = time.Second
+
+// mostMembers bounds the connections that one member list makes the agent open. etcd's FAQ advises no more than seven members.
+const mostMembers = 100
 
 func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	secure, err1 := cmp.Or(a.o.TLS, a.o.Secrets.TLS()).Config()
@@ -23,6 +29,7 @@ func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	}
 	return clientv3.New(clientv3.Config{
 		Endpoints: endpoints, TLS: secure, Username: user, Password: password, DialTimeout: callTimeout, Logger: zap.NewNop(),
+		MaxCallRecvMsgSize: bound.MostGRPC, DialOptions: []grpc.DialOption{grpc.WithMaxHeaderListSize(bound.MostGRPC)},
 	})
 }
 
@@ -33,6 +40,9 @@ func observe(ctx context.Context, c *clientv3.Client) ([]member, error) {
 	list, err := c.MemberList(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing the members: %w", err)
+	}
+	if len(list.Members) > mostMembers {
+		return nil, fmt.Errorf("the cluster lists more than %d members", mostMembers)
 	}
 	members := make([]member, len(list.Members))
 	var asked sync.WaitGroup
@@ -50,7 +60,7 @@ func (m *member) ask(ctx context.Context, c *clientv3.Client) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	status, err := c.Status(ctx, m.clientURLs[0])
-	if err != nil || status.Header.MemberId != m.id {
+	if err != nil || status.Header.GetMemberId() != m.id {
 		return
 	}
 	m.answers, m.leads, m.applied = true, status.Leader == m.id, status.RaftAppliedIndex

@@ -2,11 +2,10 @@ package etcd
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/agent"
+	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/credentials"
 )
 
@@ -121,12 +121,11 @@ func askPeers(ctx context.Context, o InitOptions, peers []string, known func(lis
 	if err != nil {
 		return nil, err
 	}
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}, Timeout: statusTimeout}
 	var some []listed
 	failure := errors.New("there is no other member")
 	for began := o.Clock.Now(); len(peers) > 0 && o.Clock.Since(began) < askFor; {
 		for _, url := range peers {
-			list, err := membersAt(ctx, client, url)
+			list, err := membersAt(ctx, secure, url)
 			switch {
 			case err != nil:
 				failure = err
@@ -146,22 +145,12 @@ func askPeers(ctx context.Context, o InitOptions, peers []string, known func(lis
 	return nil, failure
 }
 
-func membersAt(ctx context.Context, client *http.Client, url string) ([]listed, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(url, "/")+"/members", nil)
-	if err != nil {
-		return nil, fmt.Errorf("asking %s: %w", url, err)
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = resp.Body.Close() }() // it was only read
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("asking %s: %s", url, resp.Status)
-	}
+func membersAt(ctx context.Context, secure *tls.Config, url string) ([]listed, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
 	var list []listed
-	if err := json.NewDecoder(resp.Body).Decode(&list); err != nil {
-		return nil, fmt.Errorf("reading the members that %s lists: %w", url, err)
+	if err := web.GetSmall(ctx, strings.TrimSuffix(url, "/")+"/members", secure, &list); err != nil {
+		return nil, fmt.Errorf("asking %s for the members: %w", url, err)
 	}
 	return list, nil
 }

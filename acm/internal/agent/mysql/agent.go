@@ -71,7 +71,7 @@ func (m *member) change(ctx context.Context, statement string, args ...any) erro
 	}
 	defer func() { _ = db.Close() }() // the statement's result is known
 	if _, err := db.ExecContext(ctx, statement, args...); err != nil {
-		return fmt.Errorf("%s: %w", statement, err)
+		return fmt.Errorf("%s: %w", statement, db.Why(err))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/panics"
 )
@@ -77,7 +78,7 @@ func answerOf[T any](says *T, err error) Answer[T] {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return Answer[T]{Failure: "no answer within " + Timeout.String()}
 	case err != nil:
-		return Answer[T]{Failure: err.Error()}
+		return Answer[T]{Failure: bound.Reason(err)}
 	case says == nil:
 		return Answer[T]{Failure: "no answer"}
 	}

@@ -20,7 +20,14 @@ type Each[T any] struct {
 
 // Collect asks every running pod.
 func (e *Each[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	return e.Facts(s, Pods(ctx, s, e.Question), now), nil
+	f := e.Facts(s, Pods(ctx, s, e.Question), now)
+	for _, m := range f.Members {
+		if m.Lag != nil && !finite(*m.Lag) { // a server says NaN, or the difference of two numbers is too large
+			m.Lag = nil
+			m.SetUnknown("its lag is no finite number", "lag")
+		}
+	}
+	return f, nil
 }
 
 // Close frees the connections.

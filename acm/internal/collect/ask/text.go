@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"math"
 	"strconv"
 	"strings"
 )
@@ -16,11 +17,14 @@ func Fields(text, separator string) map[string]string {
 	return found
 }
 
-// Number parses a value of an answer. It returns nil, which is unknown, for anything but a number.
+// Number parses a value of an answer. It returns nil, which is unknown, for anything but a finite number.
 func Number(text string) *float64 {
 	n, err := strconv.ParseFloat(text, 64)
-	if err != nil {
+	if err != nil || !finite(n) {
 		return nil
 	}
 	return &n
 }
+
+// finite says whether JSON has a way to write the number.
+func finite(n float64) bool { return !math.IsNaN(n) && !math.IsInf(n, 0) }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/collect/web"
@@ -53,7 +55,7 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	if k.master != "" {
 		state, err := c.askMaster(ctx, c.address(s.Pods().Get(k.master)))
 		if err != nil {
-			k.noState = err.Error()
+			k.noState = bound.Reason(err)
 		} else {
 			k.state = state
 			match.ByAddress(k.podOf, s.Pods(), state.Nodes, func(id string) []string { return []string{state.Nodes[id].Name} })
@@ -102,7 +104,7 @@ func (c *Collector) askNode(ctx context.Context, address string) (*node, error) 
 	for id, is := range who.Nodes {
 		n.id, n.name, n.roles = id, is.Name, is.Roles
 	}
-	return n, nil
+	return n, bound.Names(n.id, n.name)
 }
 
 // state is what the master tells of its cluster.
@@ -158,7 +160,19 @@ func (c *Collector) askMaster(ctx context.Context, address string) (*state, erro
 	}
 	// A transient setting hides a persistent one.
 	s.excluded = fmt.Sprint(cmp.Or(settings.Transient[exclude], settings.Persistent[exclude], any("")))
-	return s, nil
+	return s, s.check()
+}
+
+// check bounds what facts repeat for each shard, and what is compared with each pod.
+func (s *state) check() error {
+	err := bound.Members(len(s.Nodes), strings.Count(s.excluded, ",")+1)
+	for _, n := range s.Nodes {
+		err = cmp.Or(err, bound.Names(n.Name))
+	}
+	for index := range s.Routing.Indices {
+		err = cmp.Or(err, bound.Names(index))
+	}
+	return err
 }
 
 // observe gives the election; nil while nobody answers.

@@ -19,6 +19,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
@@ -97,7 +98,8 @@ func (c *Collector) conn(address, ip string) (*grpc.ClientConn, error) {
 	}
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(transport),
-		grpc.WithUnaryInterceptor((&user{secrets: c.secrets}).call),
+		grpc.WithChainUnaryInterceptor((&user{secrets: c.secrets}).call, bounded),
+		grpc.WithMaxHeaderListSize(bound.MostGRPC),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 		}))
@@ -135,17 +137,19 @@ func (c *Collector) look(ctx context.Context, p *facts.Pod) (*answer, error) {
 		return nil, err
 	}
 	var list panics.Group
+	var unlisted error
 	list.Go(func() {
-		if members, err := pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: false}); err == nil {
-			a.members = members // else the status tells why
-		}
+		a.members, unlisted = pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: false})
 	})
 	a.status, err = pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 	list.Wait()
 	if err != nil {
 		return nil, cause(ctx, err, a.address)
 	}
-	return a, nil
+	if errors.Is(unlisted, errTooLong) { // without a list for any other reason the status still counts
+		return nil, unlisted
+	}
+	return a, bound.Members(len(a.members.GetMembers()))
 }
 
 // cause tells a closed port and a time-out from other failures. gRPC reports a dial error only as text, so cause dials

@@ -12,6 +12,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
@@ -107,11 +108,11 @@ func (c *Collector) status(ctx context.Context, address string) (map[string]stri
 	defer func() { _ = db.Close() }() // nothing to be done about a connection that will not be closed
 	status := map[string]string{}
 	for _, question := range questions {
-		if err := read(ctx, db, question, status); err != nil {
-			return nil, err
+		if err := read(ctx, db.DB, question, status); err != nil {
+			return nil, db.Why(err)
 		}
 	}
-	return status, nil
+	return status, bound.Members(arbitratorsIn(status))
 }
 
 // read notes what a question's rows of a name and a value say.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/facts"
 )
 
@@ -30,7 +31,7 @@ func (c *Collector) askCluster(ctx context.Context, q *ClusterQuestion) *cluster
 	defer cancel()
 	answer, err := c.get(ctx, at(q.URL, c.application.Name, c.application.Namespace), q.Status)
 	if err != nil {
-		told.unknown["cluster"] = err.Error()
+		told.unknown["cluster"] = bound.Reason(err)
 		return told
 	}
 	told.raw = read[map[string]any](ctx, told, "raw", q.Raw, answer)
@@ -63,7 +64,7 @@ func read[T any](ctx context.Context, told *cluster, name string, m Mapping, ans
 		err = into(value, &fact)
 	}
 	if err != nil {
-		told.unknown[name] = err.Error()
+		told.unknown[name] = bound.Reason(err)
 		return none
 	}
 	return fact

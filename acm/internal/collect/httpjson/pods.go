@@ -3,8 +3,10 @@ package httpjson
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/facts"
 )
 
@@ -23,13 +25,13 @@ func (c *Collector) askPods(ctx context.Context, q *PodQuestion, s *facts.Snapsh
 			continue
 		}
 		if value, err := q.Raw.run(ctx, *a.Value, pod); err != nil {
-			unknown[pod] = err.Error()
+			unknown[pod] = bound.Reason(err)
 		} else if value != nil {
 			raw[pod] = value
 		}
 		m, err := c.member(ctx, q, *a.Value, pod)
 		if err != nil {
-			a.Value, a.Failure = nil, err.Error()
+			a.Value, a.Failure = nil, bound.Reason(err)
 			answers[pod] = a
 			continue
 		}
@@ -63,7 +65,9 @@ func (c *Collector) member(ctx context.Context, q *PodQuestion, answer any, pod 
 		m.Healthy = new(true)
 	}
 	for field := range value.(map[string]any) { //nolint:forcetypeassert // memberOf has seen that it is one
-		c.fields[field] = true
+		if slices.Contains(memberFields, field) { // an answer may bring new keys every second
+			c.fields[field] = true
+		}
 	}
 	return m, nil
 }

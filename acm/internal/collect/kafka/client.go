@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/acm/internal/memory"
 )
 
 const minInSync = "min.insync.replicas"
@@ -30,6 +32,8 @@ type client struct {
 	answers map[int16]bool
 	// stuck says that a question was given up: on this connection the next one would wait behind it.
 	stuck atomic.Bool
+	// allowance is that of the latest collection: connections outlive it.
+	allowance atomic.Pointer[memory.Allowance]
 }
 
 func newClient(l listener, namespace string, secrets credentials.Folder) *client {
@@ -37,11 +41,17 @@ func newClient(l listener, namespace string, secrets credentials.Folder) *client
 	encrypted, login, err := l.shows(secrets)
 	options := []kgo.Opt{
 		kgo.SeedBrokers(l.address), kgo.DisableClientMetrics(), kgo.ClientID("assent"),
-		kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
+		kgo.BrokerMaxReadBytes(mostReply), kgo.FetchMaxBytes(mostReply), // the library wants the second to fit into the first
+		kgo.Dialer(func(ctx context.Context, network, _ string) (conn net.Conn, err error) {
 			if encrypted {
-				return secrets.DialTLS(ctx, network, l.address, namespace)
+				conn, err = secrets.DialTLS(ctx, network, l.address, namespace)
+			} else {
+				conn, err = (&net.Dialer{}).DialContext(ctx, network, l.address)
 			}
-			return (&net.Dialer{}).DialContext(ctx, network, l.address)
+			if err != nil {
+				return nil, err
+			}
+			return c.charged(conn), nil
 		}),
 	}
 	user, err1 := secrets.Text("username")
@@ -79,6 +89,7 @@ func mechanisms(secrets credentials.Folder, wanted string, encrypted bool) []sas
 
 // Request asks this very process, once.
 func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+	c.allowance.Store(memory.AllowanceOf(ctx))
 	response, err := c.send(ctx, r)
 	if err != nil {
 		c.stuck.Store(true)
@@ -117,6 +128,9 @@ func (c *client) ask(ctx context.Context, disks bool) (*report, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := bound.Members(len(response.Brokers)); err != nil {
+			return nil, err
+		}
 		s.brokers = response.Brokers
 		if disks {
 			if s.topics, err = c.onDisk(ctx); err != nil {
@@ -127,7 +141,7 @@ func (c *client) ask(ctx context.Context, disks bool) (*report, error) {
 	// A broker passes this on to the controller that leads, and waits for one while there is none.
 	q, err := c.quorum(ctx)
 	if err != nil {
-		s.noQuorum = err.Error()
+		s.noQuorum = bound.Reason(err)
 	}
 	s.quorum = q
 	return s, nil
@@ -146,6 +160,9 @@ func (c *client) onDisk(ctx context.Context) ([]string, error) {
 	var topics []string
 	for _, dir := range response.Dirs {
 		for _, topic := range dir.Topics {
+			if err := bound.Names(topic.Topic); err != nil {
+				return nil, err
+			}
 			topics = append(topics, topic.Topic)
 		}
 	}
@@ -214,6 +231,9 @@ func (c *client) table(ctx context.Context) (*table, error) {
 	for _, topic := range response.Topics {
 		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil || topic.Topic == nil {
 			return nil, fmt.Errorf("listing the partitions of a topic: %w", err)
+		}
+		if err := checkTopic(topic); err != nil {
+			return nil, fmt.Errorf("listing the partitions: %w", err)
 		}
 		t.topics = append(t.topics, topic)
 		r := kmsg.NewDescribeConfigsRequestResource()

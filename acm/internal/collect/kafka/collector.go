@@ -8,6 +8,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
@@ -118,7 +119,7 @@ func (c *Collector) table(ctx context.Context, k *cluster) (*table, string) {
 		if err == nil {
 			return t, ""
 		}
-		why = err.Error()
+		why = bound.Reason(err)
 	}
 	return nil, why
 }

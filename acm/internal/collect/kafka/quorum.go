@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"assent.dev/assent/acm/internal/collect/bound"
 )
 
 // fetchTimeout is after how many milliseconds of silence a controller is given up: Kafka's default of
@@ -39,6 +41,9 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 	p := r.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 		return nil, fmt.Errorf("asking for the quorum of controllers: %w", err)
+	}
+	if err := bound.Members(len(p.CurrentVoters), len(p.Observers), len(r.Nodes)); err != nil {
+		return nil, err
 	}
 	q := &quorum{leader: p.LeaderID, epoch: p.LeaderEpoch, nodes: map[int32]follower{}, hosts: map[int32][]string{}}
 	// The leader's own times are its clock, by which it takes those of the others.

@@ -62,3 +62,14 @@ func TestAnAmbiguousAddressMatchesNothing(t *testing.T) {
 		require.Equal(t, c.want, podOf, name)
 	}
 }
+
+func FuzzPod(f *testing.F) {
+	for _, seed := range []string{"db-0.db", "http://[::1]:2380/x", "rabbit@10.0.0.1", "[", "://@"} {
+		f.Add(seed)
+	}
+	pods := facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{"db-0": {Set: "db", IP: "10.0.0.1"}}}).Pods()
+	f.Fuzz(func(t *testing.T, address string) {
+		require.Contains(t, []string{"", "db-0"}, Pod(pods, address))
+		require.Contains(t, []string{address, "db-0"}, Replacement(pods, address))
+	})
+}

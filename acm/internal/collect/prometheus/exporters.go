@@ -1,10 +1,13 @@
 package prometheus
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/prometheus/common/model"
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/facts"
@@ -14,12 +17,13 @@ const portAnnotation = "assent.dev/prometheus-port"
 
 // askPods reads the exporter of every pod.
 func (c *Collector) askPods(ctx context.Context, s *facts.Snapshot, now time.Time) *facts.Facts {
+	wanted := linesOf(c.settings.series)
 	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*page, error) {
-		text, err := c.web.Text(ctx, c.web.URL(ask.Address(p, portAnnotation, c.settings.port), c.settings.Path), "text/plain")
+		text, err := c.web.Metrics(ctx, c.web.URL(ask.Address(p, portAnnotation, c.settings.port), c.settings.Path), wanted)
 		if err != nil {
 			return nil, err
 		}
-		told, err := pageOf(text, c.settings.series)
+		told, err := parse(bytes.NewReader(text), model.UTF8Validation)
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", c.settings.Path, err)
 		}

@@ -37,22 +37,18 @@ func seriesOf(selector string) (*series, error) {
 // page is what an exporter tells of the wanted names.
 type page map[string]*dto.MetricFamily
 
-// pageOf parses only the lines that are wanted, since some exporters give tens of thousands. Without the types the
+// linesOf picks the lines that are wanted, since some exporters give tens of thousands. Without the types the
 // parser leaves buckets, sums and counts the series that they are.
-func pageOf(text []byte, wanted map[string]*series) (page, error) {
+func linesOf(wanted map[string]*series) func(line []byte) bool {
 	names := map[string]bool{}
 	for _, s := range wanted {
 		names[s.name] = true
 	}
-	var lines bytes.Buffer
-	for line := range bytes.Lines(text) {
+	return func(line []byte) bool {
 		line = bytes.TrimLeft(line, " \t")
-		if end := bytes.IndexAny(line, "{ \t"); end < 0 || !names[string(line[:end])] {
-			line = []byte("\n") // so that errors name the right line
-		}
-		lines.Write(line)
+		end := bytes.IndexAny(line, "{ \t")
+		return end >= 0 && names[string(line[:end])]
 	}
-	return parse(&lines, model.UTF8Validation)
 }
 
 func parse(text io.Reader, names model.ValidationScheme) (page, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/panics"
@@ -29,7 +31,11 @@ func (c *Collector) askServer(ctx context.Context, s *facts.Snapshot, now time.T
 		for name, query := range queries {
 			r := &result{}
 			results[name] = r
-			asked.Go(func() { r.samples, r.err = c.query(ctx, query, now) })
+			asked.Go(func() {
+				if r.samples, r.err = c.query(ctx, query, now); r.err != nil {
+					r.err = errors.New(bound.Reason(r.err))
+				}
+			})
 		}
 	}
 	ask(c.settings.Members, members)

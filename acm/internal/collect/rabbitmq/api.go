@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/panics"
@@ -86,8 +87,12 @@ func (a api) node(ctx context.Context, address, metrics string) (*node, error) {
 			n.critical = new(true)
 		}
 	})
-	asked.Go(func() { n.entries, n.failure = a.entries(ctx, metrics) })
+	asked.Go(func() {
+		if n.entries, n.failure = a.entries(ctx, metrics); n.failure != nil {
+			n.failure = errors.New(bound.Reason(n.failure))
+		}
+	})
 	asked.Wait()
 	n.name, n.omits = overview.Node, omitsOld(overview.Version)
-	return n, cmp.Or(err1, err2)
+	return n, cmp.Or(err1, err2, bound.Members(len(n.sees)), bound.Names(n.name))
 }

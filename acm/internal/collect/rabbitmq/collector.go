@@ -9,6 +9,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
@@ -68,7 +69,7 @@ func (c *Collector) list(ctx context.Context, k *cluster, address string) {
 	listing, cancel := context.WithTimeout(ctx, ask.Timeout)
 	defer cancel()
 	if k.queues, k.failure = c.api.queues(listing, address); k.failure != nil {
-		k.queues = nil
+		k.queues, k.failure = nil, errors.New(bound.Reason(k.failure))
 		return
 	}
 	comparing, cancel := context.WithTimeout(ctx, ask.Timeout)

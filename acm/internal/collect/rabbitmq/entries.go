@@ -28,7 +28,7 @@ type entries struct {
 
 // entries asks the node at the address, over the plugin rabbitmq_prometheus: the management API does not tell.
 func (a api) entries(ctx context.Context, address string) (*entries, error) {
-	text, err := a.Text(ctx, a.URL(address, "/metrics/detailed?family=ra_metrics"), "text/plain")
+	text, err := a.Metrics(ctx, a.URL(address, "/metrics/detailed?family=ra_metrics"), nil)
 	if err != nil {
 		return nil, fmt.Errorf("not known how far its queues are; is the plugin rabbitmq_prometheus on? %w", err)
 	}

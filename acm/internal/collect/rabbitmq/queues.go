@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/panics"
 )
 
@@ -21,24 +22,34 @@ type (
 // UnmarshalJSON keeps what every list so far has.
 func (n *inAll) UnmarshalJSON(text []byte) error {
 	var more []string
-	err := json.Unmarshal(text, &more)
+	if err := json.Unmarshal(text, &more); err != nil {
+		return err
+	}
+	if err := cmp.Or(bound.Members(len(more)), bound.Names(more...)); err != nil {
+		return err
+	}
 	if *n != nil {
 		more = slices.DeleteFunc(more, func(name string) bool { return !slices.Contains(*n, name) })
 	}
 	*n = more
-	return err
+	return nil
 }
 
 // UnmarshalJSON adds what no list so far has.
 func (n *inAny) UnmarshalJSON(text []byte) error {
 	var more []string
-	err := json.Unmarshal(text, &more)
+	if err := json.Unmarshal(text, &more); err != nil {
+		return err
+	}
 	for _, name := range more {
 		if !slices.Contains(*n, name) {
 			*n = append(*n, name)
 		}
+		if err := cmp.Or(bound.Members(len(*n)), bound.Names(name)); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // queue is one as any node sees it. Leader is null while one is elected.
@@ -107,6 +118,9 @@ func (a api) queues(ctx context.Context, address string) ([]queue, error) {
 	}
 	found = slices.DeleteFunc(found, func(q queue) bool { return !q.lasts() })
 	for i, q := range found {
+		if err := bound.Names(q.Vhost, q.Name, q.Node, q.Leader); err != nil {
+			return nil, err
+		}
 		if q.Type == stream { // before 3.13 only the node tells who leads
 			found[i].Leader = cmp.Or(q.Leader, q.Node)
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/memory"
 )
 
@@ -17,32 +18,35 @@ const (
 	mostDepth = 100
 
 	// A byte is in memory three times: as it was read, in the whole answer, and decoded. An object or an array becomes a map, a
-	// struct or a slice, and each further value needs a place in it.
-	costOfByte, costOfContainer, costOfValue = 3, 192, 32
+	// struct or a slice. So may any element of an array: the decoder makes room for a struct even where it finds 0 or null. Each
+	// further key needs a place in a map.
+	costOfByte, costOfContainer, costOfKey = 3, 256, 64
 )
 
-var errTooLong = fmt.Errorf("answers with more than %d MiB", mostBody>>20)
-
-// readBody reads within the limit of one answer, and within the allowance of the collection.
-func readBody(ctx context.Context, response *http.Response) ([]byte, error) {
-	if response.ContentLength > mostBody {
-		return nil, errTooLong
+// readBody reads within the limit of one answer, and within the allowance of the collection. The body is decompressed already.
+func readBody(ctx context.Context, response *http.Response, most int, wanted func([]byte) bool) ([]byte, error) {
+	if response.ContentLength > int64(most) {
+		return nil, bound.Size(most)
 	}
-	return io.ReadAll(&body{from: response.Body, allowance: memory.AllowanceOf(ctx)})
+	read, allowance := 0, memory.AllowanceOf(ctx)
+	whole := &counted{response.Body, func(n int) error {
+		if read += n; read > most {
+			return bound.Size(most)
+		}
+		return nil
+	}}
+	return io.ReadAll(&counted{filtered(whole, response.StatusCode, wanted), func(n int) error { return allowance.Spend(n * costOfByte) }})
 }
 
-type body struct {
-	from      io.Reader
-	allowance *memory.Allowance
-	read      int
+type counted struct {
+	from  io.Reader
+	count func(bytes int) error
 }
 
-func (b *body) Read(into []byte) (int, error) {
-	n, err := b.from.Read(into)
-	if b.read += n; b.read > mostBody {
-		return 0, errTooLong
-	}
-	if err := b.allowance.Spend(n * costOfByte); err != nil {
+// Read withholds what count refuses.
+func (c *counted) Read(into []byte) (int, error) {
+	n, err := c.from.Read(into)
+	if err := c.count(n); err != nil {
 		return 0, err
 	}
 	return n, err
@@ -50,22 +54,28 @@ func (b *body) Read(into []byte) (int, error) {
 
 // affordJSON spends what the values will take once they are decoded. Three bytes, "{},", can become hundreds.
 func affordJSON(ctx context.Context, text []byte) error {
-	cost, depth, quoted := 0, 0, false
+	// open are the brackets around the present value. An element of an array is paid for at the comma or bracket before it.
+	cost, open, quoted := 0, []byte{'{'}, false
 	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
+		switch c, inArray := text[i], open[len(open)-1] == '['; {
 		case c == '"':
 			quoted = !quoted
 		case quoted && c == '\\':
 			i++
 		case quoted:
 		case c == '{' || c == '[':
-			if cost, depth = cost+costOfContainer, depth+1; depth > mostDepth {
+			if len(open) > mostDepth {
 				return fmt.Errorf("answers with JSON that is nested more than %d deep", mostDepth)
 			}
+			if open = append(open, c); c == '[' || !inArray {
+				cost += costOfContainer
+			}
 		case c == '}' || c == ']':
-			depth--
+			open = open[:max(1, len(open)-1)]
+		case c == ',' && inArray:
+			cost += costOfContainer
 		case c == ',':
-			cost += costOfValue
+			cost += costOfKey
 		}
 	}
 	return memory.AllowanceOf(ctx).Spend(cost)

@@ -3,6 +3,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,8 +22,9 @@ const dialTimeout = 3 * time.Second
 
 // Client asks servers of one application. It may be used by several goroutines at once.
 type Client struct {
-	http    http.Client
-	secrets credentials.Folder
+	http     http.Client
+	secrets  credentials.Folder
+	mostBody int
 }
 
 // New makes a client that shows what the folder holds: username and password, or a token; tls.crt and tls.key. It
@@ -33,15 +35,17 @@ func New(secrets credentials.Folder, namespace string) *Client {
 		defer cancel()
 		return secrets.DialTLS(ctx, network, address, namespace)
 	}
-	return &Client{secrets: secrets, http: http.Client{
+	return &Client{secrets: secrets, mostBody: mostBody, http: http.Client{
 		Transport: &http.Transport{
 			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DialTLSContext: dialTLS, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
 			MaxResponseHeaderBytes: mostHeader,
 		},
-		// Whoever is asked answers for itself.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: stay,
 	}}
 }
+
+// stay follows no redirect: whoever is asked answers for itself.
+func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // URL is that of a path on a pod's port, with https when the folder has keys for it.
 func (c *Client) URL(address, path string) string {
@@ -69,6 +73,10 @@ func (s *Status) Error() string {
 // Get reads one JSON document into the value. The error is a Status when the server says no.
 func (c *Client) Get(ctx context.Context, url string, into any) error {
 	text, err := c.Text(ctx, url, "application/json")
+	// Callers decode some refusals, too.
+	if no, refused := errors.AsType[*Status](err); refused && json.Valid(no.Body) {
+		return cmp.Or(affordJSON(ctx, no.Body), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -83,12 +91,20 @@ func (c *Client) Get(ctx context.Context, url string, into any) error {
 
 // Text reads an answer of a media type. The error is a Status when the server says no.
 func (c *Client) Text(ctx context.Context, url, accept string) ([]byte, error) {
+	request, err := get(ctx, url, accept)
+	if err != nil {
+		return nil, err
+	}
+	return c.do(request, nil)
+}
+
+func get(ctx context.Context, url, accept string) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
 	}
 	request.Header.Set("Accept", accept)
-	return c.do(request)
+	return request, nil
 }
 
 // Send is for agents: it changes something, with a body as JSON unless that is nil. The error is a Status when the
@@ -105,7 +121,7 @@ func (c *Client) Send(ctx context.Context, method, url string, body any) error {
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	_, err = c.do(request)
+	_, err = c.do(request, nil)
 	return err
 }
 
@@ -117,7 +133,7 @@ func Refusal(err error, codes ...int) *Status {
 	return nil
 }
 
-func (c *Client) do(request *http.Request) ([]byte, error) {
+func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, error) {
 	if err := c.identify(request); err != nil {
 		return nil, err
 	}
@@ -126,7 +142,7 @@ func (c *Client) do(request *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }() // all that counts was read, or the error is told
-	text, err := readBody(request.Context(), response)
+	text, err := readBody(request.Context(), response, c.mostBody, wanted)
 	switch {
 	case err != nil:
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/panics"
 )
@@ -56,7 +57,7 @@ func (c *Collector) look(ctx context.Context, client, admin string) (*server, er
 	if errs[1] != nil || errs[2] != nil {
 		s.askAdmin(ctx, c.web, admin, errors.Join(errs[1], errs[2]))
 	}
-	return s, nil
+	return s, bound.Members(len(s.voters))
 }
 
 // readMode takes the reply to srvr.
@@ -69,10 +70,11 @@ func (s *server) readMode(reply string) error {
 	if s.zxid = zxid; f["Mode"] != "read-only" { // that one is cut off from the others and serves what it had
 		s.mode = f["Mode"]
 	}
-	s.connections, err = strconv.ParseFloat(f["Connections"], 64)
-	if err != nil {
+	connections := ask.Number(f["Connections"])
+	if connections == nil {
 		return fmt.Errorf("reading the reply to srvr: Connections %q", f["Connections"])
 	}
+	s.connections = *connections
 	return nil
 }
 
@@ -124,7 +126,7 @@ func (s *server) askAdmin(ctx context.Context, client *web.Client, address strin
 		s.readView(view)
 	}
 	if err := errors.Join(err, viewErr); err != nil && s.mode != "" {
-		s.refused = strings.Split(errors.Join(untold, err).Error(), "\n")
+		s.refused = strings.Split(bound.Reason(errors.Join(untold, err)), "\n")
 	}
 }
 

@@ -1,12 +1,14 @@
 package zookeeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
+	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/memory"
 )
@@ -43,12 +45,13 @@ func (w words) ask(ctx context.Context, address, word string) (string, error) {
 		return "", fmt.Errorf("reading the reply to %s: %w", word, err)
 	}
 	if len(reply) > mostReply {
-		return "", fmt.Errorf("answers %s with more than %d MiB", word, mostReply>>20)
+		return "", fmt.Errorf("%s: %w", word, bound.Size(mostReply))
 	}
-	if err := memory.AllowanceOf(ctx).Spend(len(reply)); err != nil {
+	text := string(reply)
+	if err := cmp.Or(memory.AllowanceOf(ctx).Spend(2*len(reply)), bound.Text(ctx, text)); err != nil {
 		return "", err
 	}
-	return string(reply), refusal(word, string(reply))
+	return text, refusal(word, text)
 }
 
 // refusal is the error that a reply tells of instead of an answer.
