@@ -1,14 +1,20 @@
 package mongodb
 
 import (
+	"crypto/tls"
 	"encoding/binary"
 	"fmt"
+	"net"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"assent.dev/assent/acm/internal/collect/bound"
+	bt "assent.dev/assent/acm/internal/collect/bound/boundtest"
+	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/test/certs"
 )
 
 func encoded(t testing.TB, document any) []byte {
@@ -39,6 +45,19 @@ func TestBounds(t *testing.T) {
 		require.NoError(t, check(nested(mostDepth)))
 		require.ErrorContains(t, check(nested(mostDepth+1)), "nested more than 200 deep")
 		require.ErrorIs(t, check(bson.M{"a": bson.CodeWithScope{Code: "x", Scope: nested(mostDepth)}}), errMalformed)
+	})
+	t.Run("over TLS", func(t *testing.T) {
+		dir := t.TempDir()
+		certs.New(t, "db").Issue(dir, "*.db.default.svc")
+		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, certs.Certificate), filepath.Join(dir, certs.Key))
+		require.NoError(t, err)
+		address := bt.Serve(t, func(conn net.Conn) error {
+			return bt.Answers("\x00\x00\x00\x02")(tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}))
+		})
+		servers := NewServers(credentials.Folder(dir), "default")
+		defer servers.Close()
+		_, err = servers.Status(t.Context(), address)
+		require.ErrorContains(t, err, "more than 1 MiB")
 	})
 	t.Run("iterations", func(t *testing.T) {
 		first := func(n any) bson.M { return bson.M{"payload": fmt.Append(nil, "r=a,s=YQ==,i=", n)} }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"assent.dev/assent/acm/internal/collect/bound"
+	bt "assent.dev/assent/acm/internal/collect/bound/boundtest"
 	"assent.dev/assent/acm/internal/memory"
 )
 
@@ -54,6 +56,24 @@ func TestBounds(t *testing.T) {
 	t.Run("nesting", func(t *testing.T) {
 		require.NoError(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", mostDepth)+":1\r\n"), nil))
 		require.ErrorIs(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", mostDepth+1)), nil), errTooDeep)
+	})
+	t.Run("lists", func(t *testing.T) {
+		view := func(nodes, ranges int) error {
+			const node = "a :1@2 myself - 0 0 1 connected"
+			_, err := ReadView("cluster_current_epoch:1\ncluster_slots_assigned:1", strings.Repeat(node+"\n", nodes-1)+node+strings.Repeat(" 1", ranges))
+			return err
+		}
+		require.NoError(t, view(bound.MostMembers, AllSlots))
+		require.ErrorContains(t, view(bound.MostMembers+1, 1), "more than 2000 members")
+		require.ErrorContains(t, view(1, AllSlots+1), "more than 16384 ranges")
+	})
+	t.Run("a Sentinel's flags", func(t *testing.T) {
+		ctx, flags := memory.Allow(t.Context()), "*1\r\n*2\r\n+flags\r\n+"+strings.Repeat(",", 10_000)+"\r\n"
+		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.Most-100_000))
+		client := Secrets{}.Sentinel(bt.Serve(t, bt.Steps(bt.Answers("-ERR no HELLO\r\n"), bt.Answers("+id\r\n"), bt.Answers(flags))))
+		defer client.Close()
+		_, err := AskSentinel(ctx, client, "db")
+		require.ErrorContains(t, err, "in one collection")
 	})
 	t.Run("the replies of one collection add up", func(t *testing.T) {
 		ctx := memory.Allow(t.Context())

@@ -117,10 +117,14 @@ func ReadView(info, nodes string) (*View, error) {
 	if err = errors.Join(err, failed); err != nil {
 		return nil, fmt.Errorf("reading CLUSTER INFO: %w", err)
 	}
+	ranges := 0
 	for line := range strings.Lines(nodes) {
 		n, err := parseNode(strings.TrimSpace(line))
 		if err = cmp.Or(err, bound.Members(len(v.Nodes)+1)); err != nil {
 			return nil, fmt.Errorf("reading CLUSTER NODES: %w", err)
+		}
+		if ranges += len(n.Slots); ranges > AllSlots {
+			return nil, fmt.Errorf("CLUSTER NODES lists more than %d ranges of slots", AllSlots)
 		}
 		v.Nodes = append(v.Nodes, n)
 		if n.Is("myself") {

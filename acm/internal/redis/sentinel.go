@@ -69,6 +69,9 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 		return nil, fmt.Errorf("the Sentinel watches %d masters and none is called %s", len(masters), name)
 	}
 	m := masters[i]
+	if err := bound.Text(ctx, m["flags"]); err != nil {
+		return nil, err
+	}
 	w.Name, w.Flags = m["name"], strings.Split(m["flags"], ",")
 	w.Address = net.JoinHostPort(m["ip"], m["port"])
 	if w.Epoch, err = strconv.ParseInt(m["config-epoch"], 10, 64); err != nil {
