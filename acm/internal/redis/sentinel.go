@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"assent.dev/assent/acm/internal/collect/bound"
 )
 
 // Watch is how one Sentinel sees the master that it watches.
@@ -66,6 +69,9 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 		return nil, fmt.Errorf("the Sentinel watches %d masters and none is called %s", len(masters), name)
 	}
 	m := masters[i]
+	if err := bound.Text(ctx, m["flags"]); err != nil {
+		return nil, err
+	}
 	w.Name, w.Flags = m["name"], strings.Split(m["flags"], ",")
 	w.Address = net.JoinHostPort(m["ip"], m["port"])
 	if w.Epoch, err = strconv.ParseInt(m["config-epoch"], 10, 64); err != nil {
@@ -95,7 +101,7 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 // rows reads an answer that is a list of lists of keys and values.
 func rows(ctx context.Context, c *Client, command ...any) ([]map[string]string, error) {
 	list, err := c.Do(ctx, append([]any{"SENTINEL"}, command...)...).Slice()
-	if err != nil {
+	if err = cmp.Or(err, bound.Members(len(list))); err != nil {
 		return nil, err
 	}
 	all := make([]map[string]string, 0, len(list))
