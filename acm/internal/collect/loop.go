@@ -91,7 +91,9 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 	if l.collector == nil {
 		l.collector = l.kind(l.ref, l.settings)
 	}
-	found, err := l.collector.Collect(memory.Allow(ctx), l.store.Snapshot(), began)
+	ctx, end := memory.Replies.Allow(ctx, l.ref.Namespace)
+	defer end()
+	found, err := l.collector.Collect(ctx, l.store.Snapshot(), began)
 	if err == nil && ctx.Err() == nil {
 		l.publish(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
 	}

@@ -3,7 +3,7 @@ package memory
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
+	"sync"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -11,19 +11,23 @@ import (
 // errSpent is what a member's facts say once its application's replies have used up the allowance.
 var errSpent = fmt.Errorf("the replies of this application would take more than %d MiB of memory in one collection", Most>>20)
 
-// Allowance bounds what all replies of one collection cost together. Nothing is given back: a collector keeps what it has decoded
-// until its last pod has answered. A nil Allowance has no bound.
+// Allowance bounds what all replies of one collection cost together. Nothing is given back before its end: a collector keeps what
+// it has decoded until its last pod has answered. A nil Allowance has no bound.
 type Allowance struct {
-	spent atomic.Int64
-	lent  *semaphore.Weighted
+	lent *semaphore.Weighted
+
+	mu    sync.Mutex
+	spent int
+	// share is nil outside a Pool, and after the collection: a client's own goroutines may read on.
+	share *share
 }
 
-// mostLent is how many bytes a collection may have borrowed at a time.
+// mostLent is how many bytes a collection, or all of a namespace, may have borrowed at a time.
 const mostLent = Most / 2
 
 type allowanceKey struct{}
 
-// Allow gives a collection a new Allowance of Most bytes.
+// Allow gives a collection that runs alone a new Allowance of Most bytes.
 func Allow(ctx context.Context) context.Context {
 	return context.WithValue(ctx, allowanceKey{}, &Allowance{lent: semaphore.NewWeighted(mostLent)})
 }
@@ -36,10 +40,20 @@ func AllowanceOf(ctx context.Context) *Allowance {
 
 // Spend is called before the bytes are allocated. What it refuses is not counted, so smaller replies still fit.
 func (a *Allowance) Spend(bytes int) error {
-	if a != nil && a.spent.Add(int64(bytes)) > Most {
-		a.spent.Add(-int64(bytes))
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if bytes > Most-a.spent {
 		return errSpent
 	}
+	if a.share != nil {
+		if err := a.share.take(bytes, a.spent+bytes <= small); err != nil {
+			return err
+		}
+	}
+	a.spent += bytes
 	return nil
 }
 

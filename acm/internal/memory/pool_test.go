@@ -1,0 +1,48 @@
+package memory
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPool(t *testing.T) {
+	begin := func(p *Pool, namespace string) (*Allowance, func()) {
+		ctx, end := p.Allow(t.Context(), namespace)
+		return AllowanceOf(ctx), end
+	}
+	t.Run("namespace", func(t *testing.T) {
+		p := &Pool{}
+		first, end := begin(p, "a")
+		second, _ := begin(p, "a")
+		require.NoError(t, first.Spend(mostOfNamespace-1))
+		require.NoError(t, second.Spend(1))
+		require.ErrorIs(t, second.Spend(1), errNamespace)
+		other, _ := begin(p, "b")
+		require.NoError(t, other.Spend(Most), "another team has its whole allowance")
+		end()
+		require.NoError(t, second.Spend(Most-1))
+	})
+	t.Run("all", func(t *testing.T) {
+		p := &Pool{}
+		first, end := begin(p, "a")
+		second, _ := begin(p, "b")
+		third, _ := begin(p, "c")
+		require.NoError(t, first.Spend(mostOfNamespace))
+		require.NoError(t, second.Spend(mostOfAll-mostOfNamespace))
+		require.NoError(t, third.Spend(small))
+		require.ErrorIs(t, third.Spend(1), errAll)
+		end()
+		require.NoError(t, third.Spend(1))
+	})
+	t.Run("a client that reads on after its collection takes nothing", func(t *testing.T) {
+		p := &Pool{}
+		late, end := begin(p, "a")
+		require.NoError(t, late.Spend(1))
+		end()
+		require.NoError(t, late.Spend(Most-1))
+		require.ErrorIs(t, late.Spend(1), errSpent)
+		require.Zero(t, p.spent)
+		require.Empty(t, p.shares)
+	})
+}
