@@ -72,6 +72,14 @@ func TestInspectShowsWhatARunningACMSees(t *testing.T) {
 	require.Contains(t, out, "nobody has asked this ACM about the application")
 	code, out = acm("preview", "--address", address, "--namespace", "default", "--application", "app", "--policy", "app", "--type", "deployment", "--pod", "app-0")
 	require.Zero(t, code, out)
+	code, _ = inspect(one...)
+	require.Equal(t, 1, code, "a preview leaves nothing")
+	operator := connection{address: address, cluster: "default", namespace: "default", application: "app"}
+	conn, err := operator.open()
+	require.NoError(t, err)
+	defer conn.Close()
+	_, err = acmv1.NewClusterManagerServiceClient(conn).Evaluate(t.Context(), &acmv1.EvaluateRequest{Application: operator.of("app")})
+	require.NoError(t, err)
 
 	code, out = inspect()
 	require.Zero(t, code, out)
@@ -85,7 +93,7 @@ func TestInspectShowsWhatARunningACMSees(t *testing.T) {
 	require.Zero(t, code, out)
 	file := filepath.Join(t.TempDir(), "facts.json")
 	require.NoError(t, os.WriteFile(file, []byte(out), 0o600))
-	_, _, err := readFacts(file, "")
+	_, _, err = readFacts(file, "")
 	require.NoError(t, err, "acm eval reads them")
 	code, out = inspect(append(one, "--output", "json")...)
 	require.Zero(t, code, out)

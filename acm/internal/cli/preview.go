@@ -34,6 +34,7 @@ under way. Nothing is reserved and no pod is touched.
 
 Any replica may be asked: it forwards the preview to the replica that looks into the application.
 An ACM that has only begun to look at the application answers facts.missing for some seconds.
+Another --policy than the operator's starts no collector: it is answered from the pods and the collectors that run.
 
 An ACM with TLS wants a client certificate. Name its files by flags, or set ASSENT_TLS to a folder with the three files of
 the Secret assent-ask.`,

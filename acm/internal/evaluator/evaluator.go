@@ -88,6 +88,8 @@ type Evaluator struct {
 
 	// The following belong to whoever has the turn. All are caches: an evaluator without them approves nothing that this one would not.
 	last *decision.State
+	// collected is the manifest whose collectors run.
+	collected Manifest
 	// reservations are those of the last answer, for previews and for people.
 	reservations []decision.Reservation
 	observed     observed
@@ -151,7 +153,7 @@ func (ev *Evaluator) decide(ctx context.Context, s *decision.State, now time.Tim
 	if fault != nil {
 		return ev.refuse(s, fault)
 	}
-	ev.Facts.Configure(policy.Manifest())
+	ev.collect(policy.Manifest())
 	ev.based = ev.Facts.Apply(facts.Changes{At: decision.Unix(now), Expect: s.Expectations(), Settling: s.WithinMinReady()})
 	if ev.flight.observe(s, flight, now) {
 		ev.Facts.Refresh()
@@ -162,6 +164,12 @@ func (ev *Evaluator) decide(ctx context.Context, s *decision.State, now time.Tim
 	answer := decision.Answer{SessionID: s.Session.ID, RequestNumber: s.RequestNumber, Decisions: b.run(ctx)}
 	ev.reservations = flight.Reservations()
 	return answer
+}
+
+// collect makes a manifest's collectors run, and stops others.
+func (ev *Evaluator) collect(m Manifest) {
+	ev.Facts.Configure(m)
+	ev.collected = m
 }
 
 // reopen makes those denied instances wait that are looked at again now, because the bundle, an override or the instance

@@ -283,7 +283,7 @@ func TestAPreviewWithoutFactsSaysWhyAndNotThatThereIsNoSuchPod(t *testing.T) {
 	full := c.facts.Store
 	c.facts.Store = facts.NewStore(nil)
 	for _, code := range []string{decision.CodeFactsMissing, decision.CodeBundleMissing} {
-		q := Query{Application: decision.ApplicationRef{Namespace: "d", Name: "a", Policy: "a"}, Type: decision.Disruption, Pods: []string{"a-1", "a-9"}}
+		q := Query{Application: decision.ApplicationRef{Namespace: "d", Name: "a", Policy: "a"}, Type: decision.Disruption, Pods: []string{"a-1", "a-9"}, Own: true}
 		answer, fault := c.evaluator.Preview(context.Background(), q)
 		require.Equal(t, code, fault.Code)
 		require.Equal(t, map[string]decision.Verdict{"a-1": decision.Defer, "a-9": decision.Defer}, verdicts(answer.Decisions))

@@ -54,6 +54,23 @@ func (m Manifest) Differs(had Manifest) string {
 	return ""
 }
 
+// lacks names what another manifest needs and m does not collect in the same way. Pods are always collected.
+// Unlike Differs, it lets m have more, and compares settings, which no recorded question has.
+func (m Manifest) lacks(wants Manifest) (names []string) {
+	for name, wanted := range wants.Collectors {
+		if has, ok := m.Collectors[name]; name != facts.Kubernetes && (!ok || !reflect.DeepEqual(has.Settings, wanted.Settings)) {
+			names = append(names, "collector "+name)
+		}
+	}
+	for name, keys := range wants.Groups {
+		if !slices.Equal(m.Groups[name], keys) {
+			names = append(names, "group "+name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // CollectorSpec is one collector a bundle declares.
 type CollectorSpec struct {
 	// MaxAge is how old its facts may be to approve.

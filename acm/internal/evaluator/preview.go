@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
+	"strings"
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
@@ -17,6 +17,9 @@ type Query struct {
 	Type        decision.Type
 	Pods        []string
 	Node, Zone  string
+	// Own says that an operator has named this policy for the application. Only such a policy may start collectors: they
+	// send the application's credentials wherever the bundle says.
+	Own bool
 }
 
 // Preview answers as Evaluate would, each step as if the approved ones before it were in flight,
@@ -24,70 +27,73 @@ type Query struct {
 // request the sets are taken from the pods. The error is why nothing could be evaluated, whichever steps
 // are asked about: the answer then has a decision only for those pods that are named or known.
 func (ev *Evaluator) Preview(ctx context.Context, q Query) (decision.Answer, *decision.SystemError) {
+	policy, fault := ev.Policies.Policy(q.Application.Policy)
 	select {
 	case ev.turn <- struct{}{}:
-		defer func() { <-ev.turn }()
 	case <-ctx.Done():
 		return decision.Answer{}, nil
 	}
-	refuse := func(fault *decision.SystemError) (decision.Answer, *decision.SystemError) {
-		snapshot := ev.Facts.Snapshot()
-		s := ev.supposed(q, snapshot)
-		if !podsKnown(snapshot) {
-			s.Instances = append(s.Instances, unseen(q, snapshot)...)
+	// The copy evaluates, so that no request of the operator waits for a preview.
+	quiet := func() *Evaluator {
+		defer func() { <-ev.turn }()
+		if fault == nil && q.Own {
+			ev.collect(policy.Manifest())
 		}
-		return ev.quiet().refuse(s, fault), fault
+		return ev.quiet()
+	}()
+	return quiet.preview(ctx, q, policy, fault)
+}
+
+// PreviewOnce is Preview for an application for which nothing is collected. It reads the pods, starts no collector and
+// logs nothing. The caller closes the facts.
+func PreviewOnce(ctx context.Context, d Deps, q Query) (decision.Answer, *decision.SystemError) {
+	d.Log = noLog{}
+	ev := New(d)
+	policy, fault := d.Policies.Policy(q.Application.Policy)
+	if fault == nil {
+		ev.collect(Manifest{Groups: policy.Manifest().Groups})
 	}
-	policy, fault := ev.Policies.Policy(q.Application.Policy)
-	if fault != nil {
-		return refuse(fault)
-	}
-	if fault := ev.collectFor(q.Application.Policy, policy.Manifest()); fault != nil {
-		s := ev.supposed(q, ev.Facts.Snapshot())
-		s.Instances = append(s.Instances, unseen(q, ev.Facts.Snapshot())...)
-		return ev.quiet().refuse(s, fault), fault
-	}
+	return ev.preview(ctx, q, policy, fault)
+}
+
+// preview needs an evaluator of its own. The fault is that of looking up the policy.
+func (ev *Evaluator) preview(ctx context.Context, q Query, policy Policy, fault *decision.SystemError) (decision.Answer, *decision.SystemError) {
 	snapshot := ev.Facts.Snapshot()
-	if !podsKnown(snapshot) {
-		return refuse(&decision.SystemError{
-			Code: decision.CodeFactsMissing, Message: "this ACM has only begun to look at the application, and knows none of its pods yet; ask again in a few seconds",
-		})
+	if fault == nil {
+		snapshot, fault = ev.factsFor(q.Application.Policy, policy.Manifest(), snapshot)
 	}
-	s, quiet, now := ev.supposed(q, snapshot), ev.quiet(), ev.Clock.Now()
+	s, now := ev.supposed(q, snapshot), ev.Clock.Now()
+	if fault != nil {
+		s.Instances = append(s.Instances, unseen(q, snapshot)...)
+		return ev.refuse(s, fault), fault
+	}
 	flight := decision.NewFlight(s, now, ev.ExpiresAfter)
-	b := quiet.newBatch(ctx, quiet.complete(s, snapshot, flight, now), policy, snapshot, flight, now)
+	b := ev.newBatch(ctx, ev.complete(s, snapshot, flight, now), policy, snapshot, flight, now)
 	b.locked = maps.Clone(flight.Steps())
 	return decision.Answer{Decisions: b.run(ctx)}, nil
 }
 
-// collectFor starts a policy's collectors, unless an operator has named another policy. That one's collectors go on, and the
-// application's credentials go to no other server. The other policy is previewed if their facts will do for it.
-func (ev *Evaluator) collectFor(name string, wants Manifest) *decision.SystemError {
-	if ev.last == nil || ev.last.Application.Policy == name {
-		ev.Facts.Configure(wants)
-		return nil
+// factsFor gives the facts as a policy would see them if it decided, or says why those that are collected will not do.
+func (ev *Evaluator) factsFor(policy string, wants Manifest, all *facts.Snapshot) (*facts.Snapshot, *decision.SystemError) {
+	if lacking := ev.collected.lacks(wants); len(lacking) > 0 {
+		return all, &decision.SystemError{Code: decision.CodeFactsMissing, Message: fmt.Sprintf(
+			"no operator has named policy %s for this application, and a preview does not start its %s; try it with: acm collect", policy, strings.Join(lacking, ", "))}
 	}
-	deciding := ev.last.Application.Policy
-	if live, fault := ev.Policies.Policy(deciding); fault == nil && live.Manifest().covers(wants) {
-		return nil
-	}
-	return &decision.SystemError{Code: decision.CodeFactsMissing, Message: fmt.Sprintf(
-		"policy %s needs other facts than policy %s, which decides, and a preview changes no collector; try it with: acm collect", name, deciding)}
-}
-
-// covers says whether all that another manifest collects is collected alike.
-func (m Manifest) covers(other Manifest) bool {
-	for name, wanted := range other.Collectors {
-		if has, ok := m.Collectors[name]; !ok || !reflect.DeepEqual(has.Settings, wanted.Settings) {
-			return false
+	if !podsKnown(all) {
+		return all, &decision.SystemError{
+			Code: decision.CodeFactsMissing, Message: "this ACM has only begun to look at the application, and knows none of its pods yet; ask again in a few seconds",
 		}
 	}
-	for name, keys := range other.Groups {
-		if !slices.Equal(m.Groups[name], keys) {
-			return false
+	var unwanted []string
+	for name := range ev.collected.Collectors {
+		if _, wanted := wants.Collectors[name]; !wanted && name != facts.Kubernetes {
+			unwanted = append(unwanted, name)
 		}
 	}
-	return true
+	if len(unwanted) > 0 {
+		return all.Without(unwanted...), nil
+	}
+	return all, nil
 }
 
 // podsKnown says whether a pod that the snapshot does not have is none of the application's. Before the first facts, and
@@ -109,15 +115,20 @@ func unseen(q Query, snapshot *facts.Snapshot) []decision.Instance {
 	return instances
 }
 
-// quiet is an evaluator for one preview: a log that says so, and nobody to notify.
+// quiet is a copy for one preview, with a log that says so. It shares only what requests replace and never change.
+// The caller has the turn.
 func (ev *Evaluator) quiet() *Evaluator {
 	deps := ev.Deps
 	deps.Log = previewLog{ev.Log}
-	deps.Notify = func(string) {}
 	q := New(deps)
-	q.flight, q.view = ev.flight, ev.view
+	q.last, q.reservations, q.collected, q.flight.changedAt = ev.last, ev.reservations, ev.collected, ev.flight.changedAt
 	return q
 }
+
+type noLog struct{}
+
+// Decided drops the entry.
+func (noLog) Decided(Entry) {}
 
 type previewLog struct{ Log }
 

@@ -1,6 +1,7 @@
 package evaluator
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
 
 type byName map[string]Policy
@@ -33,7 +35,35 @@ func TestAPreviewOfAnotherPolicyChangesNoCollector(t *testing.T) {
 		require.Equal(t, want, answer.Decisions[0].Verdict, policy)
 		require.Equal(t, c.policy.manifest, *c.facts.configured.Load(), policy)
 		if want == decision.Defer {
-			require.Contains(t, fault.Message, "needs other facts than policy a")
+			require.Contains(t, fault.Message, "a preview does not start its collector")
 		}
 	}
+}
+
+func TestPreview(t *testing.T) {
+	query := func(policy string) Query {
+		return Query{Application: decision.ApplicationRef{Namespace: "d", Name: "a", Policy: policy}, Type: decision.Disruption, Pods: []string{"a-1"}}
+	}
+	t.Run("a request does not wait for it", func(t *testing.T) {
+		c := newFixture(t)
+		c.settle()
+		c.evaluator.Policies = byName{"a": c.policy, "slow": &fakePolicy{answer: func(*decision.Question, *facts.Snapshot) decision.Outcome {
+			ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+			defer cancel()
+			c.evaluator.Evaluate(ctx, c.request())
+			require.NoError(t, ctx.Err())
+			return decision.Outcome{Approve: true}
+		}}}
+		answer, _ := c.evaluator.Preview(t.Context(), query("slow"))
+		require.Equal(t, decision.Approve, one(t, answer.Decisions).Verdict)
+	})
+	t.Run("another policy sees only the collectors that it declares", func(t *testing.T) {
+		c := newFixture(t)
+		c.settle()
+		c.evaluator.Policies = &fakePolicy{answer: func(_ *decision.Question, s *facts.Snapshot) decision.Outcome {
+			return decision.Outcome{Approve: !s.Collectors()["x"].Delivered()}
+		}}
+		answer, _ := c.evaluator.Preview(t.Context(), query("fewer"))
+		require.Equal(t, decision.Approve, one(t, answer.Decisions).Verdict)
+	})
 }

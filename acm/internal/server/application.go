@@ -25,20 +25,20 @@ type key struct{ cluster, namespace, name string }
 
 func keyOf(a decision.ApplicationRef) key { return key{a.Cluster, a.Namespace, a.Name} }
 
-// application is one application that this process has been asked about.
+// application is one application for which this process collects facts. An operator has named it and its policy.
 type application struct {
 	evaluator *evaluator.Evaluator
 	facts     evaluator.Facts
 	hub       *hub
 	stop      func()
-	// asked is the time of the last request or preview.
+	// asked is the time of the last request, or of the last preview of its own policy.
 	asked atomic.Pointer[time.Time]
 	// state is the last request that was answered, for people.
 	state atomic.Pointer[decision.State]
 
 	mu  sync.Mutex
 	ref decision.ApplicationRef
-	// lastRequest is when an operator last asked; zero after previews only.
+	// lastRequest is when an operator last asked; zero if it only watches, and a preview has woken the application.
 	lastRequest time.Time
 }
 
@@ -46,6 +46,29 @@ type application struct {
 func (s *Server) open(ref decision.ApplicationRef) *application {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.openLocked(ref)
+}
+
+// forPreview gives the application, or nil, and says whether ref has the policy that its operator named last. That policy
+// wakes an application that the operator only watches, and keeps it awake.
+func (s *Server) forPreview(ref decision.ApplicationRef) (a *application, own bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k := keyOf(ref)
+	if a = s.applications[k]; a != nil {
+		named, _ := a.reference()
+		own = named == ref
+	} else if h := s.hubs[k]; h != nil {
+		policy, watched := h.operator()
+		own = watched && policy == ref.Policy
+	}
+	if own {
+		a = s.openLocked(ref)
+	}
+	return a, own
+}
+
+func (s *Server) openLocked(ref decision.ApplicationRef) *application {
 	k, now := keyOf(ref), s.o.Clock.Now()
 	if a := s.applications[k]; a != nil {
 		a.asked.Store(&now)
@@ -60,14 +83,18 @@ func (s *Server) open(ref decision.ApplicationRef) *application {
 		}
 	})
 	a.facts = source
-	a.evaluator = evaluator.New(evaluator.Deps{
-		Policies: s.o.Policies, Facts: source, Clock: s.o.Clock, Log: s.log, NewID: s.o.NewID, Notify: a.hub.send,
-		ExpiresAfter: s.o.ExpiresAfter, BatchBudget: s.o.BatchBudget,
-	})
+	a.evaluator = evaluator.New(s.deps(source, a.hub.send))
 	ready.Store(a.evaluator)
 	a.stop = closeSource
 	s.applications[k] = a
 	return a
+}
+
+func (s *Server) deps(source evaluator.Facts, notify func(cause string)) evaluator.Deps {
+	return evaluator.Deps{
+		Policies: s.o.Policies, Facts: source, Clock: s.o.Clock, Log: s.log, NewID: s.o.NewID, Notify: notify,
+		ExpiresAfter: s.o.ExpiresAfter, BatchBudget: s.o.BatchBudget,
+	}
 }
 
 // keepRetiring retires idle applications until the server stops.
@@ -90,6 +117,7 @@ func (s *Server) retireIdle() {
 	for k, a := range s.applications {
 		if s.o.Clock.Since(*a.asked.Load()) >= idleAfter {
 			delete(s.applications, k)
+			s.dropUnusedHub(k)
 			ref, _ := a.reference()
 			s.recent.Forget(ref)
 			idle = append(idle, a)
@@ -106,6 +134,13 @@ func (a *application) requested(ref decision.ApplicationRef, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ref, a.lastRequest = ref, now
+}
+
+// named notes the policy that an operator watches. The operator watches anew when a set changes its policy.
+func (a *application) named(ref decision.ApplicationRef) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ref = ref
 }
 
 func (a *application) reference() (decision.ApplicationRef, time.Time) {

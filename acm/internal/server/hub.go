@@ -1,17 +1,28 @@
 package server
 
-import "sync"
+import (
+	"slices"
+	"sync"
+
+	"assent.dev/assent/acm/internal/decision"
+)
 
 // hub passes the notifications of one application to its watchers. A slow watcher gets only the newest notification:
 // one new request covers any number of changes.
 type hub struct {
 	mu sync.Mutex
-	// policy is the bundle that the last watcher named.
-	policy   string
-	watchers map[chan string]bool
+	// watchers are in the order in which they came.
+	watchers []*watcher
 	// missed is the last notification that nobody watched for. After a restart, an operator's first request may come before
 	// its stream does.
 	missed string
+}
+
+type watcher struct {
+	policy string
+	// operator: the watcher may have steps approved, so its policy is the application's.
+	operator      bool
+	notifications chan string
 }
 
 func (h *hub) send(cause string) {
@@ -20,55 +31,71 @@ func (h *hub) send(cause string) {
 	if len(h.watchers) == 0 {
 		h.missed = cause
 	}
-	for w := range h.watchers {
+	for _, w := range h.watchers {
 		select {
-		case <-w:
+		case <-w.notifications:
 		default:
 		}
-		w <- cause
+		w.notifications <- cause
 	}
 }
 
-// watches says whether the application is known to have that policy.
+// watches says whether any watcher has named that policy.
 func (h *hub) watches(policy string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.policy == policy
+	return slices.ContainsFunc(h.watchers, func(w *watcher) bool { return w.policy == policy })
 }
 
-// watched says whether anybody watches now, and which policy the last watcher named.
-func (h *hub) watched() (policy string, now bool) {
+// operator says whether an operator watches now, and which policy the newest has named.
+func (h *hub) operator() (policy string, watches bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.policy, len(h.watchers) > 0
-}
-
-func (h *hub) join(policy string) chan string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.policy = policy
-	if h.watchers == nil {
-		h.watchers = map[chan string]bool{}
+	for _, w := range slices.Backward(h.watchers) {
+		if w.operator {
+			return w.policy, true
+		}
 	}
-	w := make(chan string, 1)
-	h.watchers[w] = true
+	return "", false
+}
+
+// join adds a watcher until leave is called.
+func (s *Server) join(ref decision.ApplicationRef, operator bool) (notifications <-chan string, leave func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k, w := keyOf(ref), &watcher{policy: ref.Policy, operator: operator, notifications: make(chan string, 1)}
+	if a := s.applications[k]; a != nil && operator {
+		a.named(ref)
+	}
+	h := s.hubOf(k)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.watchers = append(h.watchers, w)
 	if h.missed != "" {
-		w <- h.missed
+		w.notifications <- h.missed
 		h.missed = ""
 	}
-	return w
+	return w.notifications, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		h.mu.Lock()
+		h.watchers = slices.DeleteFunc(h.watchers, func(other *watcher) bool { return other == w })
+		h.mu.Unlock()
+		s.dropUnusedHub(k)
+	}
 }
 
-func (h *hub) leave(w chan string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.watchers, w)
-}
-
-// hubOf gives the application's hub, which outlives the application; the caller holds s.mu.
+// hubOf gives the application's hub, which lives while the application or a watcher does. The caller holds s.mu.
 func (s *Server) hubOf(k key) *hub {
 	if s.hubs[k] == nil {
 		s.hubs[k] = &hub{}
 	}
 	return s.hubs[k]
+}
+
+// dropUnusedHub needs s.mu, without which no watcher comes or goes.
+func (s *Server) dropUnusedHub(k key) {
+	if s.applications[k] == nil && len(s.hubs[k].watchers) == 0 {
+		delete(s.hubs, k)
+	}
 }

@@ -33,8 +33,7 @@ func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplications
 	return out, nil
 }
 
-func (s *Server) statusOf(a *application) *acmv1.ApplicationStatus {
-	ref, asked := a.reference()
+func (s *Server) statusOf(ref decision.ApplicationRef, asked time.Time) *acmv1.ApplicationStatus {
 	revision, problem := s.o.BundleStatus(ref.Policy)
 	return &acmv1.ApplicationStatus{
 		Application: protoOf(ref), Deciding: true, BundleRevision: revision, BundleError: problem, LastEvaluate: stampOf(asked),
@@ -62,7 +61,7 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
-	out := &acmv1.GetApplicationResponse{Status: s.statusOf(a)}
+	out := &acmv1.GetApplicationResponse{Status: s.statusOf(a.reference())}
 	if out.Facts, err = viaJSON(seen.Facts); err != nil {
 		return nil, status.Errorf(codes.Internal, "writing the facts: %v", err)
 	}

@@ -88,7 +88,9 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		gauge(leaseDesc, 1)
 		gauge(leaseFailingDesc, 0)
 		gauge(epochDesc, 0)
-		gauge(askedDesc, now.Sub(*a.asked.Load()).Seconds())
+		if _, asked := a.reference(); !asked.IsZero() {
+			gauge(askedDesc, now.Sub(asked).Seconds())
+		}
 		for name, c := range a.facts.Snapshot().Collectors() {
 			well, _ := c.Status()
 			gauge(okDesc, one(well), name)

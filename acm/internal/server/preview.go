@@ -9,7 +9,9 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
+	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/peers"
+	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -26,6 +28,12 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 		return nil, status.Error(codes.InvalidArgument, "pods, node or zone is needed")
 	}
 	ref := applicationOf(r.GetApplication())
+	if transport.IsPolicyLookup(ctx) {
+		if _, fault := s.o.Policies.Policy(ref.Policy); fault != nil {
+			return nil, unanswered(fault)
+		}
+		return &acmv1.PreviewResponse{}, nil
+	}
 	all := s.locate(ctx)
 	at := all[keyOf(ref)]
 	if at.peer != nil {
@@ -39,16 +47,31 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 	if ref.Policy == "" {
 		return nil, status.Errorf(codes.FailedPrecondition, "no operator has asked about %s/%s yet, so nobody knows its policy; name one in application.policy (acm preview --policy)", ref.Namespace, ref.Name)
 	}
-	answer, fault := s.open(ref).evaluator.Preview(ctx, evaluator.Query{
+	answer, fault := s.preview(ctx, evaluator.Query{
 		Application: ref, Type: decision.Type(r.GetType().Code()), Pods: r.GetPods(), Node: r.GetNode(), Zone: r.GetZone(),
 	})
 	if ctx.Err() != nil {
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}
 	if fault != nil && len(answer.Decisions) == 0 {
-		return nil, status.Errorf(codes.Unavailable, "%s: %s", fault.Code, fault.Message)
+		return nil, unanswered(fault)
 	}
 	return &acmv1.PreviewResponse{Decisions: decisionsOf(answer.Decisions)}, nil
+}
+
+func unanswered(fault *decision.SystemError) error {
+	return status.Error(codes.Unavailable, fault.Error())
+}
+
+// preview makes no application of the caller's word. Only the policy that an operator has named may wake one.
+func (s *Server) preview(ctx context.Context, q evaluator.Query) (decision.Answer, *decision.SystemError) {
+	a, own := s.forPreview(q.Application)
+	if q.Own = own; a != nil {
+		return a.evaluator.Preview(ctx, q)
+	}
+	source, stop := s.o.Facts(q.Application, func(*facts.Snapshot) {})
+	defer stop()
+	return evaluator.PreviewOnce(ctx, s.deps(source, func(string) {}), q)
 }
 
 // elsewhere finds the cluster of an application that is known only under another cluster's name.

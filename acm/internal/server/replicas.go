@@ -19,13 +19,14 @@ type location struct {
 
 // locate finds the applications of all replicas, as far as the caller may ask about them. Of several replicas that know
 // an application, the one with the operator's newest request wins: only that replica knows the steps in flight.
+// An application that an operator only watches counts too: that replica knows its policy.
 //
 // The operator's hash cannot tell the replica. An operator turns to another replica after a timeout, may reach the
 // replicas at other addresses, or may not hash at all.
 func (s *Server) locate(ctx context.Context) map[key]location {
 	found := map[key]location{}
-	for k, a := range s.all() {
-		found[k] = location{status: s.statusOf(a)}
+	for _, seen := range s.Seen() {
+		found[keyOf(seen.Application)] = location{status: s.statusOf(seen.Application, seen.LastRequest)}
 	}
 	lists := peers.Ask(ctx, s.o.Peers, func(ctx context.Context, peer *grpc.ClientConn) (*acmv1.ListApplicationsResponse, error) {
 		return acmv1.NewInspectServiceClient(peer).ListApplications(ctx, &acmv1.ListApplicationsRequest{})

@@ -29,7 +29,7 @@ func (s *Server) Seen() []Seen {
 		all = append(all, Seen{Application: ref, LastRequest: asked, State: a.state.Load(), Facts: a.facts.Snapshot()})
 	}
 	for k, h := range s.hubs {
-		if policy, watched := h.watched(); watched && s.applications[k] == nil {
+		if policy, watched := h.operator(); watched && s.applications[k] == nil {
 			all = append(all, Seen{Application: decision.ApplicationRef{Cluster: k.cluster, Namespace: k.namespace, Name: k.name, Policy: policy}})
 		}
 	}

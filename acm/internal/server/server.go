@@ -188,15 +188,13 @@ func (s *Server) Watch(r *acmv1.WatchRequest, stream acmv1.ClusterManagerService
 	if err := s.admit(stream.Context(), r.GetApplication(), false); err != nil {
 		return err
 	}
-	k := keyOf(applicationOf(r.GetApplication()))
-	s.mu.Lock()
-	h := s.hubOf(k)
-	s.mu.Unlock()
-	policy := r.GetApplication().GetPolicy()
-	notifications := h.join(policy)
-	defer h.leave(notifications)
+	ref := applicationOf(r.GetApplication())
+	// A peer passes on the streams of readers too.
+	operator := !peers.Forwarded(stream.Context()) && s.allow(namesOf(stream.Context()), ref.Cluster, ref.Namespace, true) == nil
+	notifications, leave := s.join(ref, operator)
+	defer leave()
 	tell := func(cause string) error {
-		_, problem := s.o.BundleStatus(policy)
+		_, problem := s.o.BundleStatus(ref.Policy)
 		return stream.Send(&acmv1.WatchResponse{Cause: cause, BundleError: proto.String(acmv1.CutBundleError(problem))})
 	}
 	// The first message tells the caller that it is subscribed.

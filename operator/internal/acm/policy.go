@@ -60,10 +60,10 @@ func (p Policies) preview(ctx context.Context, acm string, application types.Nam
 		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: application.Namespace, Name: application.Name, Policy: policy},
 		Type:        acmv1.OperationType_OPERATION_TYPE_DISRUPTION, Pods: []string{pod},
 	}
-	ctx = transport.ForApplication(ctx, p.Cluster, application.Namespace, application.Name)
+	ctx = transport.ForApplication(transport.AsPolicyLookup(ctx), p.Cluster, application.Namespace, application.Name)
 	for range replicas + 1 {
 		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, request)
-		// For a pod that it does not know, our ACM has no decision to put the reason in.
+		// Our ACM makes no decision that it could put the reason in.
 		if code, message, _ := strings.Cut(status.Convert(err).Message(), ": "); strings.HasPrefix(code, "bundle.") {
 			return &acmv1.Reason{Code: code, Message: message}, true
 		}

@@ -12,6 +12,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -24,7 +25,10 @@ type previewing struct {
 	asked []*acmv1.PreviewRequest
 }
 
-func (p *previewing) Preview(_ context.Context, r *acmv1.PreviewRequest) (*acmv1.PreviewResponse, error) {
+func (p *previewing) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.PreviewResponse, error) {
+	if !transport.IsPolicyLookup(ctx) {
+		return nil, status.Error(codes.Internal, "a whole preview would start the application's collectors")
+	}
 	if p.err != nil {
 		return nil, p.err
 	}
