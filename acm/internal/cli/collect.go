@@ -49,7 +49,7 @@ addresses must be reachable from here; if they are not, forward their ports and 
 		Example: "  acm collect --bundle bundles/etcd --pod etcd-0=127.0.0.1:2379\n" +
 			"  acm collect --bundle ledger --namespace shop --application ledger -o json > facts.json",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), asText{cmd.OutOrStdout()}) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle, for example bundles/etcd")

@@ -74,7 +74,7 @@ The exit code is 0 whatever the verdict, and 1 when there is none.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.warnings = cmd.ErrOrStderr()
-			return runEval(cmd.Context(), asText{cmd.OutOrStdout()}, o)
+			return runEval(cmd.Context(), cmd.OutOrStdout(), o)
 		},
 	}
 	f := cmd.Flags()

@@ -36,7 +36,7 @@ The decision is made offline from --facts and --operation, as eval makes it, or 
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.warnings = cmd.ErrOrStderr()
-			return runExplain(cmd.Context(), cmd.InOrStdin(), asText{cmd.OutOrStdout()}, o)
+			return runExplain(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout(), o)
 		},
 	}
 	f := cmd.Flags()

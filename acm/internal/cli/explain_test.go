@@ -150,3 +150,17 @@ func TestAReasonCannotCommandTheTerminal(t *testing.T) {
 		require.NotContains(t, out, "\x1b", command)
 	}
 }
+
+func TestAsText(t *testing.T) {
+	dir := bundletest.Write(t, t.TempDir(), "app", bundletest.Files{
+		".manifest":        bundletest.Manifest("app"),
+		"policy.rego":      "package apps.app\n\ndeny := set()\n\ndefer := set()\n\napprove if data.acm.clear\n",
+		"policy_test.rego": "package apps.app_test\n\ntest_prints if {\n" + `print("a\u001b[2Kb\u202ec")` + "\nfalse\n}\n",
+	})
+	for _, command := range []string{"check", "test"} {
+		t.Run(command, func(t *testing.T) {
+			_, out := acm(command, dir)
+			require.Contains(t, out, `a\u001b[2Kb\u202ec`)
+		})
+	}
+}

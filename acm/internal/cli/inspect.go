@@ -41,7 +41,7 @@ the Secret assent-ask.`,
 			"  acm inspect --address localhost:50051 --namespace shop --application ledger\n" +
 			"  acm inspect --address localhost:50051 --namespace shop --application ledger --facts > facts.json",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), asText{cmd.OutOrStdout()}) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	o.flags(cmd)
 	f := cmd.Flags()

@@ -43,7 +43,7 @@ the Secret assent-ask.`,
 			"  acm preview --address localhost:50051 --namespace shop --application ledger --type disruption --node worker-7",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return runPreview(cmd.Context(), asText{cmd.OutOrStdout()}, o)
+			return runPreview(cmd.Context(), cmd.OutOrStdout(), o)
 		},
 	}
 	o.flags(cmd)

@@ -45,7 +45,7 @@ was cut, and when one was recorded under another policy contract; all others are
 		Example: "  acm replay --bundle ledger decisions.jsonl\n  kubectl logs deploy/assent-acm | acm replay --bundle ledger --fail-on-difference -",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, logs []string) error {
-			return runReplay(cmd.Context(), cmd.InOrStdin(), asText{cmd.OutOrStdout()}, o, logs)
+			return runReplay(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout(), o, logs)
 		},
 	}
 	f := cmd.Flags()

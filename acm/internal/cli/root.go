@@ -35,8 +35,8 @@ func Main(args []string, env Env) int {
 	root := command(env)
 	root.SetArgs(args)
 	root.SetIn(env.Stdin)
-	root.SetOut(env.Stdout)
-	root.SetErr(env.Stderr)
+	root.SetOut(asText{env.Stdout})
+	root.SetErr(asText{env.Stderr})
 	begun := false
 	eachCommand(root, func(cmd *cobra.Command) { noteBeginning(cmd, &begun) })
 	cmd, err := root.ExecuteC()

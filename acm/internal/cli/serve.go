@@ -328,7 +328,7 @@ func (p *process) registry() *prometheus.Registry {
 	return r
 }
 
-// ready: every bundle has been tried, and the caches show what the cluster shows.
+// ready: every bundle has been tried or is slow to load, and the caches show what the cluster shows.
 func (p *process) ready() bool {
 	select {
 	case <-p.bundles.Loaded():

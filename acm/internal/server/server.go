@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
-	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/decision"
@@ -140,7 +139,7 @@ func (s *Server) BundleChanged(policy string) {
 // Evaluate answers every instance that waits. Every failure is a defer with a code, except these:
 //
 //   - Unavailable: the server is still loading, or is stopping.
-//   - InvalidArgument: the request names no application.
+//   - InvalidArgument: the request names no application, or has a name that Kubernetes would not take.
 //   - PermissionDenied: the client may not ask about the application.
 func (s *Server) Evaluate(ctx context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 	if err := s.admit(ctx, r.GetApplication(), true); err != nil {
@@ -168,14 +167,8 @@ func (s *Server) admit(ctx context.Context, a *acmv1.Application, evaluate bool)
 	if s.stopping.Err() != nil {
 		return errStopping
 	}
-	if a.GetName() == "" || a.GetNamespace() == "" {
-		return status.Error(codes.InvalidArgument, "application.namespace and application.name are needed")
-	}
-	// The names become parts of paths, URLs and queries, and the namespace alone says who may ask.
-	for field, name := range map[string]string{"namespace": a.GetNamespace(), "name": a.GetName()} {
-		if len(content.IsDNS1123Subdomain(name)) > 0 {
-			return status.Errorf(codes.InvalidArgument, "application.%s: %.80q is no name of Kubernetes; write lower-case letters, digits, '-' and '.'", field, name)
-		}
+	if err := checkNames(a); err != nil {
+		return err
 	}
 	return s.allow(namesOf(ctx), a.GetCluster(), a.GetNamespace(), evaluate)
 }
