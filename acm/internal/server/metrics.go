@@ -15,6 +15,7 @@ type metrics struct {
 	disabled    *prometheus.CounterVec
 	evaluations *prometheus.HistogramVec
 	requests    *prometheus.HistogramVec
+	labels      *labels
 }
 
 var (
@@ -28,7 +29,7 @@ var (
 
 func newMetrics(s *Server) *metrics {
 	return &metrics{
-		server: s,
+		server: s, labels: newLabels(),
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "assent_acm_decisions_total", Help: "Decisions by policy, operation type and verdict."}, []string{"policy", "type", "verdict"}),
 		reasons: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -49,14 +50,14 @@ func (m *metrics) Decided(e evaluator.Entry) {
 	if e.Preview {
 		return
 	}
-	policy := e.Application.Policy
+	policy := m.labels.policy(e)
 	m.decisions.WithLabelValues(policy, string(e.Decision.Type), string(e.Decision.Verdict)).Inc()
 	for _, r := range e.Decision.Reasons {
-		m.reasons.WithLabelValues(policy, r.Code).Inc()
+		m.reasons.WithLabelValues(policy, m.labels.code(policy, r.Code)).Inc()
 	}
 	for _, r := range e.Decision.Warnings {
 		if r.Disabled {
-			m.disabled.WithLabelValues(policy, r.Code).Inc()
+			m.disabled.WithLabelValues(policy, m.labels.code(policy, r.Code)).Inc()
 		}
 	}
 	if e.Question != nil {
