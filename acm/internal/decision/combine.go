@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // Reason is one argument of a policy or of the system, checked.
@@ -43,7 +45,6 @@ type Judgement struct {
 const DefaultRetry = 5 * time.Second
 
 const (
-	maxRetry    = 24 * time.Hour
 	quoteLimit  = 200
 	bundleHint  = "nothing objected and nothing approved; the usual line is `approve if acm.clear`"
 	overrideFmt = "%s (would have %s; disabled until %s by %s: %s)"
@@ -120,7 +121,7 @@ func (j Judgement) finish() Judgement {
 			continue
 		}
 		key := r.Need.Action + "\x00" + r.Need.Subject
-		if !seen[key] {
+		if !seen[key] && len(j.Needs) < acmv1.MaxNeeds {
 			seen[key] = true
 			j.Needs = append(j.Needs, *r.Need)
 		}
@@ -128,7 +129,7 @@ func (j Judgement) finish() Judgement {
 	if j.RetryAfter == 0 && j.Verdict == Defer {
 		j.RetryAfter = DefaultRetry
 	}
-	return j
+	return j.bounded()
 }
 
 // sortReasons keeps policy order among equals: by code, then message.
@@ -228,6 +229,9 @@ func parseReason(value any) (Reason, string) {
 	if r.Code, ok = object["code"].(string); !ok || !codePattern.MatchString(r.Code) {
 		return Reason{}, "its code is not a text such as check.what_is_wrong"
 	}
+	if len(r.Code) > acmv1.MaxCode {
+		return Reason{}, fmt.Sprintf("its code is longer than %d bytes", acmv1.MaxCode)
+	}
 	if r.Message, ok = object["message"].(string); !ok || r.Message == "" {
 		return Reason{}, "it has no message"
 	}
@@ -246,7 +250,7 @@ func (r *Reason) optional(key string, value any) string {
 		return ""
 	case "retry_after":
 		seconds, isNumber := number(value)
-		if !isNumber || seconds <= 0 || seconds > maxRetry.Seconds() {
+		if !isNumber || seconds <= 0 || seconds > acmv1.MaxRetryAfter.Seconds() {
 			return "its retry_after is not a number of seconds above 0 and at most 86400"
 		}
 		r.RetryAfter = time.Duration(math.Ceil(seconds * float64(time.Second)))
@@ -283,6 +287,9 @@ func parseNeed(value any) (*Need, string) {
 		if n.Parameters, ok = p.(map[string]any); !ok {
 			return nil, "its need's parameters are not an object"
 		}
+	}
+	if err := acmv1.CheckNeed(n.Action, n.Subject, n.Parameters); err != nil {
+		return nil, "its " + err.Error()
 	}
 	return n, ""
 }

@@ -6,6 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
+
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // Whatever a policy gives as a reason, it never disappears, never approves, and can be sent.
@@ -45,7 +47,7 @@ func FuzzReason(f *testing.F) {
 				require.NotEmpty(t, r.Message)
 				require.True(t, utf8.ValidString(r.Message))
 			}
-			require.LessOrEqual(t, j.RetryAfter, maxRetry)
+			require.LessOrEqual(t, j.RetryAfter, acmv1.MaxRetryAfter)
 		}
 	})
 }

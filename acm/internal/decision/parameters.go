@@ -3,11 +3,10 @@ package decision
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-)
 
-var parameterPattern = regexp.MustCompile(`^[a-z0-9.-]+$`)
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
 
 // Parameters checks what a policy gave for an approval: an object of texts whose keys can be
 // annotation names. Anything else is policy.malformed, and the approval does not stand.
@@ -28,10 +27,10 @@ func Parameters(value any) (map[string]string, *SystemError) {
 		if !ok {
 			return nil, parameterError(fmt.Sprintf("parameters[%q]", key), object[key], "it is not a text")
 		}
-		if !parameterPattern.MatchString(key) {
-			return nil, parameterError(fmt.Sprintf("parameters[%q]", key), text, "its key does not match "+parameterPattern.String())
-		}
 		out[key] = text
+	}
+	if err := acmv1.CheckParameters(out); err != nil {
+		return nil, &SystemError{Code: CodePolicyMalformed, Message: err.Error()}
 	}
 	return out, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/topdown"
 
 	"assent.dev/assent/acm/internal/bundle"
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // Rule is where an answer comes from.
@@ -174,7 +175,7 @@ func (t *trace) gave(e *topdown.Event, rule *ast.Rule) {
 	if !ok {
 		return
 	}
-	code, message := textAt(reason, "code"), textAt(reason, "message")
+	code, message := textAt(reason, "code"), acmv1.CutText(textAt(reason, "message"), acmv1.MaxReasonMessage) // as in the decision
 	if code != "" && t.origin(code, message) == nil {
 		t.given = append(t.given, given{code: code, message: message, rule: rule})
 	}

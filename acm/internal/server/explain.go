@@ -51,10 +51,10 @@ func (s *Server) explainKept(ctx context.Context, r *acmv1.ExplainRequest) *acmv
 	out := &acmv1.ExplainResponse{Time: stampOf(kept.Time), Decision: decisionOf(&kept.Decision)}
 	for _, reason := range explain.Kept(ctx, s.o.Policies, kept).Reasons {
 		shown := &acmv1.ExplainedReason{
-			Code: reason.Code, Message: reason.Message, Place: reason.Place, Title: reason.Title, Description: reason.Description,
+			Code: reason.Code, Message: reason.Message, Place: sendable(reason.Place), Title: sendable(reason.Title), Description: sendable(reason.Description),
 		}
 		for _, read := range reason.Read {
-			fact := &acmv1.FactRead{Path: read.Path, Value: read.Value, Collector: read.Collector}
+			fact := &acmv1.FactRead{Path: sendable(read.Path), Value: sendable(read.Value), Collector: read.Collector}
 			if read.Collector != "" {
 				fact.Age = durationpb.New(read.Age)
 			}

@@ -36,7 +36,7 @@ func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplications
 func (s *Server) statusOf(ref decision.ApplicationRef, asked time.Time) *acmv1.ApplicationStatus {
 	revision, problem := s.o.BundleStatus(ref.Policy)
 	return &acmv1.ApplicationStatus{
-		Application: protoOf(ref), Deciding: true, BundleRevision: revision, BundleError: problem, LastEvaluate: stampOf(asked),
+		Application: protoOf(ref), Deciding: true, BundleRevision: revision, BundleError: sendable(problem), LastEvaluate: stampOf(asked),
 	}
 }
 
@@ -46,6 +46,9 @@ func protoOf(a decision.ApplicationRef) *acmv1.Application {
 
 // GetApplication shows one application; NotFound when nobody has asked about it.
 func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequest) (*acmv1.GetApplicationResponse, error) {
+	if err := checkNames(r.GetApplication()); err != nil {
+		return nil, err
+	}
 	k := keyOf(applicationOf(r.GetApplication()))
 	if err := s.allow(namesOf(ctx), k.cluster, k.namespace, false); err != nil {
 		return nil, err
@@ -66,8 +69,8 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 		return nil, status.Errorf(codes.Internal, "writing the facts: %v", err)
 	}
 	for name, c := range seen.Facts.Collectors() {
-		shown := &acmv1.CollectorStatus{Name: name}
-		shown.Ok, shown.Error = c.Status()
+		well, why := c.Status()
+		shown := &acmv1.CollectorStatus{Name: name, Ok: well, Error: sendable(why)}
 		if c.AsOf > 0 {
 			shown.AsOf = stampOf(time.UnixMicro(int64(c.AsOf * 1e6)))
 		}
@@ -81,7 +84,11 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 		})
 	}
 	for _, c := range seen.Changes {
-		out.Changes = append(out.Changes, &acmv1.FactChange{Time: stampOf(time.UnixMicro(int64(c.At * 1e6))), Subject: c.Subject, Differences: c.Differences()})
+		change := &acmv1.FactChange{Time: stampOf(time.UnixMicro(int64(c.At * 1e6))), Subject: sendable(c.Subject)}
+		for _, difference := range c.Differences() {
+			change.Differences = append(change.Differences, sendable(difference))
+		}
+		out.Changes = append(out.Changes, change)
 	}
 	if s.o.Candidate != nil {
 		ref, _ := a.reference()
@@ -98,6 +105,9 @@ func (s *Server) WatchDecisions(r *acmv1.WatchDecisionsRequest, stream acmv1.Ins
 	}
 	names := namesOf(stream.Context())
 	if one := r.GetApplication(); one.GetName() != "" {
+		if err := checkNames(one); err != nil {
+			return err
+		}
 		if err := s.allow(names, one.GetCluster(), one.GetNamespace(), false); err != nil {
 			return err
 		}

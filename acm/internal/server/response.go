@@ -3,13 +3,16 @@ package server
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -26,8 +29,29 @@ func decisionsOf(all []decision.Decision) []*acmv1.Decision {
 	for i := range all {
 		out = append(out, decisionOf(&all[i]))
 	}
+	if len(out) > alwaysFit {
+		shorten(out, transport.MaxMessage/3)
+	}
 	return out
 }
+
+// alwaysFit is how many decisions fit into one message, however large each is.
+const alwaysFit = 256
+
+// shorten leaves each decision after the first so many bytes only the beginning of its first reason.
+func shorten(all []*acmv1.Decision, left int) {
+	const briefMessage = 64
+	for _, d := range all {
+		if left -= proto.Size(d); left >= 0 || len(d.Reasons) == 0 {
+			continue
+		}
+		first := d.Reasons[0]
+		d.Reasons, d.Warnings, d.Needs = []*acmv1.Reason{{Code: first.Code, Message: acmv1.CutText(first.Message, briefMessage)}}, nil, nil
+	}
+}
+
+// sendable is for texts that may quote a pod or a file: protobuf sends no message with a text that is not UTF-8.
+func sendable(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 func decisionOf(d *decision.Decision) *acmv1.Decision {
 	out := &acmv1.Decision{
@@ -69,7 +93,7 @@ func structOf(values map[string]any) *structpb.Struct {
 	}
 	s, err := viaJSON(values)
 	if err != nil {
-		return &structpb.Struct{Fields: map[string]*structpb.Value{"text": structpb.NewStringValue(fmt.Sprint(values))}}
+		return &structpb.Struct{Fields: map[string]*structpb.Value{"text": structpb.NewStringValue(sendable(fmt.Sprint(values)))}}
 	}
 	return s
 }

@@ -181,8 +181,9 @@ func (c *Client) names() string {
 	return strings.Join(names, ", ")
 }
 
+// failed cuts the message, which may quote an ACM and becomes the reason of every pod that waits.
 func failed(q question.Question, code, message string) question.Answer {
-	return question.Answer{Session: q.Session, Number: q.Number, Failure: code, Message: message}
+	return question.Answer{Session: q.Session, Number: q.Number, Failure: code, Message: acmv1.CutText(message, acmv1.MaxReasonMessage)}
 }
 
 func (c *Client) late(q question.Question) question.Answer {

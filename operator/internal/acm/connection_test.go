@@ -21,6 +21,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/wait"
@@ -69,7 +70,7 @@ func TestGR07_AQuestionThatIsTooLargeIsRefusedWithWhatToDo(t *testing.T) {
 	}
 	// An ACM of another team with gRPC's own limit of 4 MiB.
 	c := newClient(t, serve(t, &scripted{evaluate: approving}, grpc.MaxRecvMsgSize(4<<20)), clock.RealClock{})
-	for _, size := range []int{5 << 20, 65 << 20} {
+	for _, size := range []int{5 << 20, transport.MaxMessage} {
 		c.Ask(large(size))
 		a := take(t, c)
 		require.Equal(t, question.CodeRefused, a.Failure)

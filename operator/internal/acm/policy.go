@@ -30,7 +30,7 @@ type Policies struct {
 // when it has it, and when nobody can tell. The pod is any that the application has.
 func (p Policies) Fault(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string {
 	if r, _ := p.preview(ctx, acm, application, policy, pod); strings.HasPrefix(r.GetCode(), "bundle.") {
-		return r.GetCode() + ": " + r.GetMessage()
+		return acmv1.CutText(r.GetCode()+": "+r.GetMessage(), acmv1.MaxReasonMessage)
 	}
 	return ""
 }
@@ -45,7 +45,7 @@ func (p Policies) Find(ctx context.Context, set *v1alpha1.LiStatefulSet) questio
 	application := types.NamespacedName{Namespace: set.Namespace, Name: set.ApplicationName()}
 	r, answered := p.preview(ctx, set.ACMName(), application, set.Spec.Policy, v1alpha1.PodName(set.Name, 0, 0))
 	if r.GetCode() == "bundle.missing" {
-		return question.PolicyLookup{Missing: r.GetMessage()}
+		return question.PolicyLookup{Missing: acmv1.CutText(r.GetMessage(), acmv1.MaxReasonMessage)}
 	}
 	return question.PolicyLookup{Found: answered}
 }

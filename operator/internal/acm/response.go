@@ -3,7 +3,7 @@ package acm
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
+	"maps"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -15,16 +15,14 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
+// An Operation's status holds 256 decisions, and must fit into etcd's 1.5 MiB. So one decision's reasons and needs each
+// have a size in JSON.
 const (
-	// maxReasons and maxNeeds are what an Operation's status holds for one instance.
-	maxReasons = 8
-	maxNeeds   = 8
-	// maxDenialToken is the protocol's limit, in bytes.
-	maxDenialToken = 128
+	maxReasonBytes = 2048
+	maxNeedBytes   = 1536
+	reasonFrame    = len(`{"code":"","message":""},`)
+	needFrame      = len(`{"action":"","subject":"","parameters":},`)
 )
-
-// parameterName is what may become the name of a Pod's annotation.
-var parameterName = regexp.MustCompile(`^[a-z0-9.-]+$`)
 
 // Decode is the end of a question to which a response came: an answer, or acm.malformed.
 func Decode(r *acmv1.EvaluateResponse, q question.Question) question.Answer {
@@ -56,22 +54,53 @@ func answerOf(r *acmv1.EvaluateResponse, q question.Question) (question.Answer, 
 func decisionOf(d *acmv1.Decision) (question.Decision, error) {
 	out := question.Decision{
 		ID: d.GetDecisionId(), Operation: d.GetOperation(), Pod: d.GetPod(), Stage: v1alpha1.Stage(d.GetStage().Code()),
-		Verdict: question.Verdict(d.GetVerdict().Code()), RetryAfter: positive(d.GetRetryAfter()),
+		Verdict: question.Verdict(d.GetVerdict().Code()), RetryAfter: min(positive(d.GetRetryAfter()), acmv1.MaxRetryAfter),
+		Reasons: reasonsOf(d.GetReasons()),
 	}
 	if out.Stage == "" {
 		return out, fmt.Errorf("stage %v is not known", d.GetStage())
 	}
-	for _, r := range d.GetReasons() {
-		if len(out.Reasons) < maxReasons {
-			out.Reasons = append(out.Reasons, v1alpha1.Reason{Code: r.GetCode(), Message: r.GetMessage()})
-		}
+	if size := acmv1.TextSize(out.ID); size > acmv1.MaxDecisionID {
+		return out, fmt.Errorf("decision_id has %d bytes, at most %d are stored", size, acmv1.MaxDecisionID)
 	}
-	for _, n := range d.GetNeeds() {
-		if len(out.Needs) < maxNeeds {
-			out.Needs = append(out.Needs, needOf(n))
-		}
+	var err error
+	if out.Needs, err = needsOf(d.GetNeeds()); err != nil {
+		return out, err
 	}
 	return out, evaluate(&out, d)
+}
+
+// reasonsOf keeps the codes of the first reasons. Their messages share the room that is left, the first one first.
+func reasonsOf(all []*acmv1.Reason) (out []v1alpha1.Reason) {
+	left := maxReasonBytes
+	for _, r := range all[:min(len(all), acmv1.MaxReasons)] {
+		code := acmv1.CutText(r.GetCode(), acmv1.MaxCode)
+		out, left = append(out, v1alpha1.Reason{Code: code}), left-reasonFrame-acmv1.TextSize(code)
+	}
+	for i := range out {
+		out[i].Message = acmv1.CutText(all[i].GetMessage(), min(left, acmv1.MaxReasonMessage))
+		left -= acmv1.TextSize(out[i].Message)
+	}
+	return out
+}
+
+// needsOf keeps the first needs, each whole. The others come once those are met.
+func needsOf(all []*acmv1.Need) (out []v1alpha1.Need, err error) {
+	left := maxNeedBytes
+	for _, n := range all[:min(len(all), acmv1.MaxNeeds)] {
+		if err := acmv1.CheckNeed(n.GetAction(), n.GetSubject(), n.GetParameters().AsMap()); err != nil {
+			return nil, err
+		}
+		need, raw := v1alpha1.Need{Action: n.GetAction(), Subject: n.GetSubject()}, jsonOf(n.GetParameters())
+		if raw != nil {
+			need.Parameters = &runtime.RawExtension{Raw: raw}
+		}
+		if left -= needFrame + acmv1.TextSize(need.Action) + acmv1.TextSize(need.Subject) + len(raw); left < 0 {
+			break
+		}
+		out = append(out, need)
+	}
+	return out, nil
 }
 
 // evaluate checks what each verdict must come with.
@@ -82,34 +111,21 @@ func evaluate(out *question.Decision, d *acmv1.Decision) error {
 		if out.ID == "" || out.ExpiresAfter == 0 {
 			return fmt.Errorf("an approval needs a decision id and a time to expire after")
 		}
-		for k, v := range d.GetParameters() {
-			if !parameterName.MatchString(k) {
-				return fmt.Errorf("parameter %q: want lower case letters, digits, '.' and '-'", k)
-			}
-			if out.Parameters == nil {
-				out.Parameters = map[string]string{}
-			}
-			out.Parameters[k] = v
+		if len(d.GetParameters()) > 0 {
+			out.Parameters = maps.Clone(d.GetParameters())
 		}
+		return acmv1.CheckParameters(out.Parameters)
 	case question.Defer, question.Deny:
 		if len(out.Reasons) == 0 {
 			return fmt.Errorf("a %s needs a reason", out.Verdict)
 		}
-		if out.DenialToken = d.GetDenialToken(); len(out.DenialToken) > maxDenialToken {
-			return fmt.Errorf("denial_token has %d bytes, at most %d are stored", len(out.DenialToken), maxDenialToken)
+		if out.DenialToken = d.GetDenialToken(); len(out.DenialToken) > acmv1.MaxDenialToken {
+			return fmt.Errorf("denial_token has %d bytes, at most %d are stored", len(out.DenialToken), acmv1.MaxDenialToken)
 		}
 	default:
 		return fmt.Errorf("verdict %v is not known", d.GetVerdict())
 	}
 	return nil
-}
-
-func needOf(n *acmv1.Need) v1alpha1.Need {
-	need := v1alpha1.Need{Action: n.GetAction(), Subject: n.GetSubject()}
-	if raw := jsonOf(n.GetParameters()); raw != nil {
-		need.Parameters = &runtime.RawExtension{Raw: raw}
-	}
-	return need
 }
 
 // jsonOf is nil for what is absent, empty or cannot be written as JSON.

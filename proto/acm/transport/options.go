@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/keepalive"
 )
 
-// MaxMessage is the largest request or response, in bytes: an application of 100,000 pods fits several times. What is
-// larger ends in ResourceExhausted, at either end.
-const MaxMessage = 64 << 20
+// MaxMessage is the largest request or response, in bytes: a set of 100,000 pods fits, with the longest names and all
+// waiting. What is larger ends in ResourceExhausted, at either end.
+const MaxMessage = 96 << 20
 
 const (
 	// A silent connection is pinged after pingAfter, and closed after dead: a node that loses power sends no reset.

@@ -1,8 +1,14 @@
 package acmv1
 
 import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // MaxBundleError is how long bundle_error may be, in bytes.
@@ -10,10 +16,10 @@ const MaxBundleError = 1024
 
 // CutBundleError makes a text fit into bundle_error.
 func CutBundleError(text string) string {
-	if len(text) <= MaxBundleError {
+	if text = strings.ToValidUTF8(text, "\uFFFD"); len(text) <= MaxBundleError {
 		return text
 	}
-	return strings.ToValidUTF8(text[:MaxBundleError-3], "") + "..."
+	return strings.ToValidUTF8(text[:MaxBundleError-len(ellipsis)], "") + ellipsis
 }
 
 // A History has at most HistoryLimit entries, of the last HistoryLength.
@@ -21,3 +27,100 @@ const (
 	HistoryLimit  = 1000
 	HistoryLength = 24 * time.Hour
 )
+
+// What the operator stores of one decision. It keeps 256 decisions in one object, as JSON, and etcd takes 1.5 MiB by default.
+// The operator shortens what is only shown. An answer with a longer id, token, need or parameter is malformed.
+const (
+	// MaxDecisionID, MaxCode and MaxReasonMessage are as TextSize counts.
+	MaxDecisionID    = 128
+	MaxCode          = 128
+	MaxReasonMessage = 1024
+	// MaxDenialToken is in bytes.
+	MaxDenialToken = 128
+	MaxReasons     = 8
+	MaxNeeds       = 8
+	// MaxNeed is as CheckNeed counts.
+	MaxNeed       = 1024
+	MaxRetryAfter = 24 * time.Hour
+	// MaxParameterName is Kubernetes' limit for the name of an annotation.
+	MaxParameterName = 63
+	// MaxParameters is for all names and values, in bytes. Kubernetes allows a Pod 256 KiB of annotations.
+	MaxParameters = 32 << 10
+)
+
+const ellipsis = "..."
+
+// TextSize is how many bytes a text takes in JSON, at most and without the quotes.
+func TextSize(text string) (size int) {
+	for _, r := range text {
+		size += runeSize(r)
+	}
+	return size
+}
+
+// runeSize follows encoding/json, which also escapes what is special in HTML and JavaScript.
+func runeSize(r rune) int {
+	switch {
+	case r == '"', r == '\\', r == '\n', r == '\r', r == '\t':
+		return len(`\n`)
+	case r < ' ', r == '<', r == '>', r == '&', r == '\u2028', r == '\u2029':
+		return len(`\u0000`)
+	}
+	return utf8.RuneLen(r)
+}
+
+// CutText makes a text valid UTF-8, without which protobuf sends no message, and at most that large by TextSize.
+func CutText(text string, size int) string {
+	if text = strings.ToValidUTF8(text, "\uFFFD"); TextSize(text) <= size {
+		return text
+	}
+	if size -= len(ellipsis); size < 0 {
+		return ""
+	}
+	for at, r := range text {
+		if size -= runeSize(r); size < 0 {
+			return text[:at] + ellipsis
+		}
+	}
+	return text
+}
+
+// CheckNeed refuses a need that cannot be stored. To shorten it would change what an agent does.
+func CheckNeed(action, subject string, parameters map[string]any) error {
+	if !utf8.ValidString(action) || !utf8.ValidString(subject) {
+		return fmt.Errorf("need %.40q is not UTF-8", action)
+	}
+	size := TextSize(action) + TextSize(subject)
+	if len(parameters) > 0 {
+		raw, err := json.Marshal(parameters)
+		if err != nil {
+			return fmt.Errorf("need %.40q: %w", action, err)
+		}
+		size += len(raw)
+	}
+	if size > MaxNeed {
+		return fmt.Errorf("need %.40q has %d bytes, at most %d are stored", action, size, MaxNeed)
+	}
+	return nil
+}
+
+// parameterName is the lower-case part of what Kubernetes takes as the name of an annotation.
+var parameterName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`)
+
+// CheckParameters refuses the parameters of an approval if no Pod could have them as annotations.
+func CheckParameters(parameters map[string]string) error {
+	size := 0
+	for _, name := range slices.Sorted(maps.Keys(parameters)) {
+		if len(name) > MaxParameterName || !parameterName.MatchString(name) {
+			return fmt.Errorf("parameter %.80q: want at most %d lower case letters, digits, '.' and '-', with a letter or digit at both ends", name, MaxParameterName)
+		}
+		if !utf8.ValidString(parameters[name]) {
+			return fmt.Errorf("parameter %q is not UTF-8", name)
+		}
+		size += len(name) + len(parameters[name])
+	}
+	if size > MaxParameters {
+		return fmt.Errorf("the parameters have %d bytes, at most %d are stored", size, MaxParameters)
+	}
+	return nil
+}
