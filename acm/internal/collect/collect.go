@@ -64,6 +64,7 @@ type Application struct {
 	// listed is closed once Kubernetes has delivered all pods.
 	listed     chan struct{}
 	markListed func()
+	deliveries inbox
 
 	mu       sync.Mutex
 	manifest *evaluator.Manifest
@@ -110,6 +111,7 @@ func (a *Application) Configure(m evaluator.Manifest) {
 			a.closePod()
 		}
 		a.closePod = a.o.Kubernetes.Open(a.ref.Namespace, a.ref.Name, m.Groups, a.listener())
+		a.deliveries.flush() // the caller decides on the pods at once
 	}
 	a.manifest = &m
 	for name, l := range a.loops {
@@ -129,7 +131,7 @@ func (a *Application) Configure(m evaluator.Manifest) {
 // listener applies what Kubernetes delivers. The first delivery is complete: a pod or node that it lacks is gone.
 func (a *Application) listener() func(facts.Changes) {
 	first := true
-	return func(c facts.Changes) {
+	apply := func(c facts.Changes) {
 		if first {
 			first, c.Pods, c.Nodes = false, withGone(c.Pods, a.store.Snapshot().Pods()), withGone(c.Nodes, a.store.Snapshot().Nodes())
 		}
@@ -138,6 +140,7 @@ func (a *Application) listener() func(facts.Changes) {
 			a.markListed()
 		}
 	}
+	return func(c facts.Changes) { a.deliveries.add(func() { apply(c) }) }
 }
 
 // withGone returns the rows, and a nil row for each name that only the table still has.
@@ -187,5 +190,6 @@ func (a *Application) Close() {
 		a.closePod = nil
 	}
 	a.mu.Unlock()
+	a.deliveries.workers.Wait()
 	a.running.Wait()
 }
