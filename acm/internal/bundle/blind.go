@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -39,14 +40,15 @@ func (l *Library) askBlind(policy string) (map[string]*ast.Module, error) {
 
 // blindApprovals warns when a policy approves though nothing is known. Usually the author forgot that a rule over a
 // missing fact is silent. The compiler must hold the module of askBlind.
-func blindApprovals(ctx context.Context, b *Bundle, compiler *ast.Compiler) (Problems, error) {
+func (g Gate) blindApprovals(ctx context.Context, b *Bundle, compiler *ast.Compiler) (Problems, error) {
 	approved := DataRef("acm", "blind", "approved")
 	if len(compiler.GetRules(approved)) == 0 {
 		return nil, nil
 	}
-	limited, done := context.WithTimeout(ctx, defaultTestTimeout)
-	defer done()
-	found, err := rego.New(rego.Query(approved.String()), rego.Compiler(compiler), rego.Store(inmem.NewFromObject(b.allData))).Eval(limited)
+	limited, taken := g.metered(ctx, nil)
+	defer taken.stop(nil)
+	found, err := rego.New(rego.Query(approved.String()), rego.Compiler(compiler), rego.Store(inmem.NewFromObject(b.allData)), rego.QueryTracer(taken)).Eval(limited)
+	err = cmp.Or(context.Cause(limited), err)
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()

@@ -1,6 +1,10 @@
 package bundle
 
-import "github.com/fsnotify/fsnotify"
+import (
+	"time"
+
+	"github.com/fsnotify/fsnotify"
+)
 
 // WatchOnly has the manager hear only these events, as on a file system that names them otherwise.
 func (m *Manager) WatchOnly(events <-chan fsnotify.Event) {
@@ -33,4 +37,9 @@ func (m *Manager) WatchNothing(err error, atOnce bool) {
 		}
 		return unavailableWatcher(err), nil
 	}
+}
+
+// Wait sets how long one turn may last, and how long the first loads are waited for.
+func (m *Manager) Wait(longestTurn, patience time.Duration) {
+	m.turns.longest, m.turns.patience = longestTurn, patience
 }

@@ -32,6 +32,9 @@ type Bundle struct {
 	allData map[string]any
 }
 
+// loadTimeout is for what takes long in few steps, such as built-ins over huge values. No machine is busy enough to reach it.
+const loadTimeout = 10 * time.Minute
+
 // Gate is everything a bundle must pass before it decides.
 type Gate struct {
 	Library *Library
@@ -39,13 +42,16 @@ type Gate struct {
 	Key *Key
 	// Build makes the policy that decides, checks its thresholds and tries one decision. Its error refuses the bundle.
 	Build func(context.Context, *Bundle) (evaluator.Policy, error)
-	// TestTimeout bounds one test, and twice as long all of a bundle; 0 means thirty seconds.
-	TestTimeout time.Duration
+	// TestSteps bounds all tests of a bundle; 0 means MaxTestSteps.
+	TestSteps int
 	// Untested skips the bundle's tests, for offline commands.
 	Untested bool
 	// Passed maps revisions whose tests need not run again to the number of those tests. A revision covers the bundle's files,
 	// its tests and the library, so any edit runs them.
 	Passed map[string]int
+
+	// turn is shared with other loads; nil when there are none.
+	turn *turn
 }
 
 // Loaded is a bundle that passed the gate.
@@ -60,16 +66,27 @@ type Loaded struct {
 // Load takes one reading of a bundle through the whole gate. The error is a Problems; the Report is filled as far
 // as the tests got. It honors ctx between and within the tests.
 func (g Gate) Load(ctx context.Context, c *Content) (*Loaded, Report, error) {
-	if err := g.Key.Verify(c); err != nil {
-		return nil, Report{}, err
-	}
-	ctx, free := memory.Limit(ctx, memory.Most)
-	defer free()
-	loaded, report, err := g.load(ctx, c)
-	if exceeded := memory.Exceeded(ctx); exceeded != nil {
-		return nil, report, problemsIn(c.Name, "loading the bundle was stopped: %v", exceeded)
-	}
+	loaded, report, _, err := g.limited(ctx, c)
 	return loaded, report, err
+}
+
+// limited is Load, and also says whether the heap grew too much.
+func (g Gate) limited(ctx context.Context, c *Content) (_ *Loaded, _ Report, tooLarge bool, _ error) {
+	if err := g.Key.Verify(c); err != nil {
+		return nil, Report{}, false, err
+	}
+	inTime, done := context.WithTimeout(ctx, loadTimeout)
+	defer done()
+	small, free := memory.Limit(inTime, memory.Most)
+	defer free()
+	loaded, report, err := g.load(small, c)
+	if exceeded := memory.Exceeded(small); exceeded != nil {
+		return nil, report, true, problemsIn(c.Name, "loading the bundle was stopped: %v", exceeded)
+	}
+	if inTime.Err() != nil && ctx.Err() == nil {
+		return nil, report, false, problemsIn(c.Name, "loading the bundle was stopped after %s", loadTimeout)
+	}
+	return loaded, report, false, err
 }
 
 func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {

@@ -28,7 +28,6 @@ func gate(t testing.TB) bundle.Gate {
 			}
 			return p, nil
 		},
-		TestTimeout: time.Minute,
 	}
 }
 

@@ -2,10 +2,7 @@ package bundle
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +14,6 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/panics"
 )
 
 // Status is the current state of one bundle.
@@ -40,7 +36,7 @@ type Status struct {
 	Tests        Report
 }
 
-// Manager keeps the bundles of a directory active. It loads one changed bundle at a time. While a newer version is
+// Manager keeps the bundles of a directory active. Each bundle loads by itself. While a newer version is
 // bad, the last good version stays. Safe for concurrent use; lookups never wait for a load.
 type Manager struct {
 	dir     string
@@ -58,17 +54,19 @@ type Manager struct {
 	// polled is why the directory is polled; nil before the first scan.
 	polled atomic.Pointer[string]
 
-	// loading is the folder that is being loaded; empty between.
-	loading atomic.Pointer[string]
+	turns turns
+	// again holds a token while a bundle is loaded that was refused before.
+	again chan struct{}
+	loads sync.WaitGroup
 
-	scanning sync.Mutex
-	attempts map[string]attempt
-	active   atomic.Pointer[map[string]entry]
-	loaded   chan struct{}
-	once     sync.Once
+	mu      sync.Mutex
+	folders map[string]*folder
+	active  atomic.Pointer[map[string]entry]
+	loaded  chan struct{}
+	once    sync.Once
 }
 
-// attempt is the result of loading one folder or tarball.
+// attempt is the result of loading one folder or tarball. While a load runs it has neither loaded nor problems.
 type attempt struct {
 	digest   string
 	folder   string
@@ -76,8 +74,8 @@ type attempt struct {
 	loaded   *Loaded
 	tests    Report
 	problems Problems
-	// took is how long loading it took.
-	took time.Duration
+	// notBefore is when refused content may be tried again.
+	notBefore time.Time
 }
 
 type entry struct {
@@ -111,20 +109,19 @@ func NewManager(o Options) *Manager {
 		o.Changed = func(string) {}
 	}
 	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, watch: newWatcher,
-		attempts: map[string]attempt{}, loaded: make(chan struct{})}
+		folders: map[string]*folder{}, turns: turns{longest: longestTurn, patience: patience}, again: make(chan struct{}, 1), loaded: make(chan struct{})}
 	m.active.Store(&map[string]entry{})
 	return m
 }
 
-// Loaded is closed once every bundle of the directory has been tried, good or bad.
+// Loaded is closed once every bundle of the directory has been tried, good or bad, or has proved slow to load.
 func (m *Manager) Loaded() <-chan struct{} { return m.loaded }
 
-// Loading names the folder or tarball that is being loaded at this moment; empty when none is.
+// Loading names the folders and tarballs that are being loaded at this moment; empty when none is.
 func (m *Manager) Loading() string {
-	if name := m.loading.Load(); name != nil {
-		return *name
-	}
-	return ""
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return strings.Join(slices.DeleteFunc(sortedKeys(m.folders), func(name string) bool { return m.folders[name].load == nil }), ", ")
 }
 
 // Policy gives the bundle in force. Without one the error says why: bundle.invalid with the problems of the
@@ -138,6 +135,9 @@ func (m *Manager) Policy(name string) (evaluator.Policy, *decision.SystemError) 
 			return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: old}
 		}
 		return e.loaded.Policy, nil
+	case known && len(e.status.Problems) == 0:
+		return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: fmt.Sprintf(
+			"bundle %s is still being loaded, and decides once its tests have passed; other bundles do not wait for it", name)}
 	case known:
 		return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: e.status.Problems.Error()}
 	}
@@ -207,106 +207,6 @@ func (m *Manager) StatusOf(policy string) (revision, problem string) {
 	return e.status.Revision, e.status.Problems.Error()
 }
 
-// Scan reads the directory and activates what changed. Content that failed before is tried again only when retry is
-// set. An error means that the directory or the key could not be read or ctx ended; everything stays in force then.
-func (m *Manager) Scan(ctx context.Context, retry bool) error {
-	m.scanning.Lock()
-	defer m.scanning.Unlock()
-	err := m.scan(ctx, retry)
-	if ctx.Err() == nil {
-		m.note(err)
-	}
-	return err
-}
-
-func (m *Manager) scan(ctx context.Context, retry bool) error {
-	key, err := m.key.Read()
-	if err != nil {
-		return err
-	}
-	m.gate.Key = key
-	folders, err := Folders(m.dir)
-	if err != nil {
-		return err
-	}
-	// Slow bundles come last, so that the other bundles do not wait for their tests.
-	slices.SortStableFunc(folders, func(a, b Folder) int { return cmp.Compare(m.attempts[a.Name].took, m.attempts[b.Name].took) })
-	tried, known := map[string]attempt{}, map[string]attempt{}
-	for _, f := range folders {
-		was, before := m.attempts[f.Name]
-		if !before {
-			was = identify(f) // so that neither of two new folders for one policy becomes active
-		}
-		known[f.Name] = was
-	}
-	for _, f := range folders {
-		a, err := m.try(ctx, f, retry)
-		if err != nil {
-			return err
-		}
-		tried[f.Name], known[f.Name] = a, a
-		if m.everLoaded() {
-			m.activate(map[string]attempt{a.policy: overlaps(known)[a.policy]}, false)
-		}
-	}
-	m.attempts = tried
-	m.activate(overlaps(tried), true)
-	m.once.Do(func() { close(m.loaded) })
-	return nil
-}
-
-func (m *Manager) everLoaded() bool {
-	select {
-	case <-m.loaded:
-		return true
-	default:
-		return false
-	}
-}
-
-// try loads one folder. A bundle that causes a panic is refused. Panics in a bundle's tests cannot be caught here:
-// OPA runs tests in its own goroutines.
-func (m *Manager) try(ctx context.Context, f Folder, retry bool) (a attempt, err error) {
-	was, known := m.attempts[f.Name]
-	a = attempt{folder: f.Name, policy: f.likelyPolicy()}
-	if known {
-		a.policy = was.policy
-	}
-	defer panics.Catch(func(p *panics.Panic) {
-		a.problems, err = problemsIn(f.Name, "loading it makes this ACM fail, whose log says where: %v", p), nil
-		if was.problems.Error() != a.problems.Error() {
-			m.log.Error(p, "loading a bundle panicked", "folder", f.Name, "stack", p.Stack)
-		}
-	})
-	content, err := Read(f)
-	var bad Problems
-	if err == nil {
-		a.digest = m.gate.Key.digestOf(content)
-	}
-	switch {
-	case errors.As(err, &bad):
-		a.problems = bad
-		return a, nil
-	case err != nil:
-		return a, err
-	case known && was.digest == a.digest && (was.problems == nil || !retry):
-		return was, nil
-	}
-	if manifest, err := ParseManifest(manifestName, content.Files[manifestName]); err == nil {
-		a.policy = manifest.Policy
-	}
-	m.loading.Store(&f.Name)
-	defer m.loading.Store(nil)
-	began := m.clock.Now()
-	a.loaded, a.tests, err = m.gate.Load(ctx, content)
-	a.took = m.clock.Since(began)
-	if ctx.Err() != nil {
-		return a, ctx.Err()
-	}
-	a.problems = ProblemsOf(err)
-	return a, nil
-}
-
 // Duplicates names the policies that several bundles of one directory give. A Manager refuses all these bundles.
 func Duplicates(folders []Folder) (messages []string) {
 	tried := map[string]attempt{}
@@ -326,9 +226,7 @@ func Duplicates(folders []Folder) (messages []string) {
 func identify(f Folder) attempt {
 	a := attempt{folder: f.Name, policy: f.likelyPolicy()}
 	if content, err := Read(f); err == nil {
-		if manifest, err := ParseManifest(manifestName, content.Files[manifestName]); err == nil {
-			a.policy = manifest.Policy
-		}
+		a.policy = cmp.Or(content.policy(), a.policy)
 	}
 	return a
 }
@@ -351,13 +249,18 @@ func overlaps(tried map[string]attempt) map[string]attempt {
 	return byPolicy
 }
 
-// activate puts the good attempts in force. With all set, it also removes the policies that were not tried.
-func (m *Manager) activate(tried map[string]attempt, all bool) {
-	now, before := m.clock.Now(), *m.active.Load()
-	after := make(map[string]entry, len(tried))
-	if !all {
-		after = maps.Clone(before)
+// activate puts the good attempts in force, and removes the policies that no folder gives. The caller holds m.mu.
+func (m *Manager) activate() {
+	attempts := map[string]attempt{}
+	for name, f := range m.folders {
+		a := f.attempt
+		if f.load != nil {
+			a.loaded, a.problems = nil, nil // the status stays as it is
+		}
+		attempts[name] = a
 	}
+	tried, now, before := overlaps(attempts), m.clock.Now(), *m.active.Load()
+	after := make(map[string]entry, len(tried))
 	var changed []string
 	for _, policy := range sortedKeys(tried) {
 		was := before[policy]
@@ -378,11 +281,20 @@ func (m *Manager) activate(tried map[string]attempt, all bool) {
 	for _, policy := range changed {
 		m.changed(policy)
 	}
+	for _, f := range m.folders {
+		if f.load != nil && !f.load.slow {
+			return
+		}
+	}
+	m.once.Do(func() { close(m.loaded) })
 }
 
 // after gives the entry after an attempt. A good bundle comes into force. A bad bundle only changes the status.
 func (e entry) after(a attempt, now time.Time) entry {
 	e.status.Policy, e.status.Folder, e.status.Tests = a.policy, a.folder, a.tests
+	if a.loaded == nil && a.problems == nil {
+		return e
+	}
 	if a.loaded == nil {
 		if e.status.FailingSince.IsZero() {
 			e.status.FailingSince = now

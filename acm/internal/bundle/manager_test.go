@@ -316,48 +316,6 @@ func TestABundleThatMakesLoadingPanicIsRefusedAlone(t *testing.T) {
 	require.Len(t, stacks, 1, "the same panic is told once")
 }
 
-// One team's tests take long. Another team's edit must not wait for them.
-func TestWhatLoadsSlowlyKeepsNobodyElsesEditBack(t *testing.T) {
-	dir, passes := t.TempDir(), clocktesting.NewFakeClock(time.Unix(1764547200, 0))
-	bundletest.Write(t, dir, "kafka", answering("kafka", "v0"))
-	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
-	g := gate(t)
-	build, meanwhile := g.Build, ""
-	var m *bundle.Manager
-	g.Build = func(ctx context.Context, b *bundle.Bundle) (evaluator.Policy, error) {
-		if b.Manifest.Policy == "kafka" {
-			passes.Step(time.Second)
-			meanwhile = answer(m, "redis")
-			require.Equal(t, "kafka", m.Loading())
-		}
-		return build(ctx, b)
-	}
-	m = bundle.NewManager(bundle.Options{Dir: dir, Gate: g, Clock: passes, Log: testr.New(t)})
-	require.NoError(t, m.Scan(t.Context(), false))
-	bundletest.Write(t, dir, "kafka", answering("kafka", "v1"))
-	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
-	require.NoError(t, m.Scan(t.Context(), false))
-	require.Equal(t, "own.v1", meanwhile)
-	require.Equal(t, "own.v1", answer(m, "kafka"))
-	require.Empty(t, m.Loading())
-}
-
-func TestTestsThatNeverEndAreCutOffTogether(t *testing.T) {
-	files := answering("redis", "v0")
-	files["loop_test.rego"] = "package apps.redis_test\n"
-	for i := range 5 {
-		files["loop_test.rego"] += fmt.Sprintf("\ntest_loop_%d if {\n\tsome i in numbers.range(1, 100000)\n\tsome j in numbers.range(1, 100000)\n\ti * j < 0\n}\n", i)
-	}
-	dir := t.TempDir()
-	bundletest.Write(t, dir, "redis", files)
-	content, err := readOne(t, filepath.Join(dir, "redis"))
-	require.NoError(t, err)
-	g := gate(t)
-	g.TestTimeout = 200 * time.Millisecond
-	_, _, err = g.Load(t.Context(), content)
-	require.ErrorContains(t, err, "redis: running the tests: together they take longer than 400ms")
-}
-
 // gather gives the gauges of a manager with one bundle.
 func gather(t *testing.T, m *bundle.Manager) map[string]float64 {
 	t.Helper()

@@ -1,8 +1,10 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -13,13 +15,8 @@ import (
 	"github.com/open-policy-agent/opa/v1/tester"
 )
 
-const (
-	defaultTestTimeout = 30 * time.Second
-	// allTests times the timeout of one test bounds all tests of a bundle. Other bundles wait meanwhile.
-	allTests = 2
-	// parallelTests is 1: the gate runs beside decisions and must leave them a processor.
-	parallelTests = 1
-)
+// parallelTests is 1: the gate runs beside decisions and must leave them a processor.
+const parallelTests = 1
 
 // TestResult is one test of a bundle.
 type TestResult struct {
@@ -42,6 +39,8 @@ type Report struct {
 	Skipped int
 	// Coverage is the percentage of the bundle's own lines, without tests, that its tests reached: 0 to 100.
 	Coverage float64
+	// Steps is how many the tests took, of MaxTestSteps.
+	Steps int
 	// Reached tells whether any test evaluated a rule of the policy.
 	Reached bool
 }
@@ -75,55 +74,53 @@ func (g Gate) test(ctx context.Context, b *Bundle) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	approves, err := blindApprovals(ctx, b, compiler)
+	approves, err := g.blindApprovals(ctx, b, compiler)
 	if b.Warnings = append(b.Warnings, approves...); err != nil || len(b.tests) == 0 {
 		return Report{}, err
 	}
-	results, coverage, err := g.run(ctx, b, compiler)
+	coverage := cover.New()
+	ctx, steps := g.metered(ctx, coverage)
+	defer steps.stop(nil)
+	results, err := runTests(ctx, b, compiler, steps)
 	if err != nil {
 		return Report{}, Problems{{File: b.Folder, Message: "running the tests: " + err.Error()}}
 	}
 	report := summarize(results)
+	report.Steps = steps.taken
 	report.cover(coverage.Report(b.modules), b)
 	return report, report.problems()
 }
 
-func (g Gate) run(ctx context.Context, b *Bundle, compiler *ast.Compiler) ([]*tester.Result, *cover.Cover, error) {
-	timeout := g.TestTimeout
-	if timeout == 0 {
-		timeout = defaultTestTimeout
-	}
+func runTests(ctx context.Context, b *Bundle, compiler *ast.Compiler, steps *meter) ([]*tester.Result, error) {
 	store := inmem.NewFromObjectWithOpts(b.allData, inmem.OptRoundTripOnWrite(false))
 	txn, err := store.NewTransaction(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer store.Abort(ctx, txn)
-	all, done := context.WithTimeout(ctx, allTests*timeout)
-	defer done()
-	coverage := cover.New()
 	found, err := tester.NewRunner().
 		SetCompiler(compiler).
 		SetStore(store).
 		SetParallel(parallelTests).
-		SetTimeout(timeout).
+		SetTimeout(loadTimeout).
 		SetPrefixMatchers(rootRefs(b.Manifest.Roots)...).
 		RaiseBuiltinErrors(true).
 		CapturePrintOutput(true).
-		SetCoverageQueryTracer(coverage).
+		SetCoverageQueryTracer(steps).
 		SetCoverageRuns(nil). // By default each test runs twice more, to say why a line was not reached.
-		RunTests(all, txn)
+		RunTests(ctx, txn)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var results []*tester.Result
 	for r := range found {
 		results = append(results, r)
 	}
-	if ctx.Err() == nil && all.Err() != nil {
-		return nil, nil, fmt.Errorf("together they take longer than %s; does one not come to an end?", allTests*timeout)
+	if ctx.Err() != nil && len(results) > 0 {
+		longest := slices.MaxFunc(results, func(a, b *tester.Result) int { return cmp.Compare(a.Duration, b.Duration) })
+		return nil, fmt.Errorf("%s took longest, and all together %w", longest.Name, context.Cause(ctx))
 	}
-	return results, coverage, ctx.Err()
+	return results, context.Cause(ctx)
 }
 
 func rootRefs(roots [][]string) []ast.Ref {

@@ -68,6 +68,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
+			m.loads.Wait()
 			return w.close()
 		case <-w.events:
 			arm(debounce)
@@ -81,7 +82,7 @@ func (m *Manager) Run(ctx context.Context) error {
 			armed = false
 			// Watch first, so that a change during the scan causes an event. A new directory has no watch yet.
 			followed, mustPoll := m.follow(w)
-			err := m.Scan(ctx, retry)
+			err := m.begin(ctx, retry)
 			switch {
 			case ctx.Err() != nil:
 			case err != nil, !slices.Equal(followed, m.directories()):

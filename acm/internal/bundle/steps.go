@@ -1,0 +1,52 @@
+package bundle
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/open-policy-agent/opa/v1/topdown"
+)
+
+// MaxTestSteps is how many steps all tests of a bundle may take. A step is one event of OPA's trace, so a busy machine
+// takes no more steps than an idle one.
+const MaxTestSteps = 20_000_000
+
+// meter is a tracer that ends evaluations after so many steps, and lets other loads run between two steps.
+// OPA calls it from one goroutine at a time.
+type meter struct {
+	taken, most int
+	pause       func()
+	stop        context.CancelCauseFunc
+	// next also gets the events; it may be nil.
+	next topdown.QueryTracer
+}
+
+// metered gives a context that the meter ends, with the cause. The meter's stop must be called.
+func (g Gate) metered(ctx context.Context, next topdown.QueryTracer) (context.Context, *meter) {
+	ctx, stop := context.WithCancelCause(ctx)
+	m := &meter{most: g.TestSteps, stop: stop, next: next, pause: func() {}}
+	if m.most == 0 {
+		m.most = MaxTestSteps
+	}
+	if g.turn != nil {
+		m.pause = func() { g.turn.pause(ctx) }
+	}
+	return ctx, m
+}
+
+// Enabled is always true.
+func (*meter) Enabled() bool { return true }
+
+// Config asks for no values of variables, which are costly.
+func (*meter) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
+
+// TraceEvent counts a step.
+func (m *meter) TraceEvent(e topdown.Event) {
+	if m.taken++; m.taken == m.most+1 {
+		m.stop(fmt.Errorf("more than %d steps of evaluation; does a rule not come to an end?", m.most))
+	}
+	if m.next != nil {
+		m.next.TraceEvent(e)
+	}
+	m.pause()
+}

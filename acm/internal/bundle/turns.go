@@ -1,0 +1,110 @@
+package bundle
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"k8s.io/utils/clock"
+)
+
+const (
+	// slice is how long a load's tests run before another load may have the turn.
+	slice = 20 * time.Millisecond
+	// longestTurn takes the turn from a load that cannot pause, such as in the compiler or in one built-in.
+	longestTurn = 5 * time.Second
+	// patience is how much of the turn a bundle's tests may have had before the ACM gets ready without that bundle.
+	patience = 2 * time.Second
+)
+
+// system is the real clock. Loads take real time, even when the rest of the ACM has a fake clock.
+var system = clock.RealClock{}
+
+// turns let one load run at a time, so that all loads together take one CPU from the decisions. The load that has run
+// least comes first: a new edit does not wait for tests that never end, however many bundles have such tests.
+type turns struct {
+	longest, patience time.Duration
+
+	mu      sync.Mutex
+	holder  *turn
+	waiting []*turn
+}
+
+// turn is one load's share. One goroutine at a time uses it.
+type turn struct {
+	of *turns
+	// slow is called when the load has used up the patience of those who wait for all bundles, and perhaps again later.
+	slow  func()
+	given chan struct{}
+	// since is when the turn was last given, and used how long the load had it before.
+	since time.Time
+	used  time.Duration
+	limit clock.Timer
+}
+
+func (all *turns) join(slow func()) *turn {
+	return &turn{of: all, slow: slow, given: make(chan struct{}, 1)}
+}
+
+// take waits for the turn, or for the end of ctx. Either way leave must follow.
+func (t *turn) take(ctx context.Context) {
+	t.of.mu.Lock()
+	t.of.waiting = append(t.of.waiting, t)
+	t.of.passOn(t)
+	t.of.mu.Unlock()
+	select {
+	case <-t.given:
+	case <-ctx.Done():
+	}
+	t.since = system.Now()
+	t.limit = system.AfterFunc(t.of.longest, func() {
+		t.of.remove(t, false)
+		t.slow()
+	})
+}
+
+// pause lets others go first once the slice is over.
+func (t *turn) pause(ctx context.Context) {
+	if system.Since(t.since) < slice || ctx.Err() != nil {
+		return
+	}
+	if t.count(); t.used >= t.of.patience {
+		t.slow()
+	}
+	t.take(ctx)
+}
+
+func (t *turn) leave() {
+	t.of.remove(t, true)
+	t.count()
+}
+
+func (t *turn) count() {
+	t.limit.Stop()
+	t.used += system.Since(t.since)
+}
+
+// remove takes the turn from a load, and with gone its place in the queue.
+func (all *turns) remove(t *turn, gone bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if gone {
+		all.waiting = slices.DeleteFunc(all.waiting, func(other *turn) bool { return other == t })
+	}
+	all.passOn(t)
+}
+
+// passOn gives the turn to the next load, unless another load than from has it. The caller holds the lock.
+func (all *turns) passOn(from *turn) {
+	if all.holder != nil && all.holder != from {
+		return
+	}
+	if all.holder = nil; len(all.waiting) == 0 {
+		return
+	}
+	next := slices.MinFunc(all.waiting, func(a, b *turn) int { return cmp.Compare(a.used, b.used) })
+	all.holder, all.waiting = next, slices.DeleteFunc(all.waiting, func(t *turn) bool { return t == next })
+	next.given <- struct{}{}
+}
