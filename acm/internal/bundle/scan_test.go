@@ -6,6 +6,8 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"assent.dev/assent/acm/internal/bundle/bundletest"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
+	"assent.dev/assent/acm/internal/memory"
 	"assent.dev/assent/test/wait"
 )
 
@@ -140,6 +143,24 @@ func TestScan(t *testing.T) {
 			require.NoError(t, m.Scan(t.Context(), true))
 			require.Equal(t, step.loads, loads.Load())
 		}
+	})
+	t.Run("a bundle that was stopped for another's memory is tried again at once", func(t *testing.T) {
+		dir := t.TempDir()
+		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
+		var once sync.Once
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, _ string) {
+			once.Do(func() {
+				var others [][]byte // never written, so the system gives it no pages
+				wait.For(t, "the load to be stopped", func() bool {
+					others = append(others, make([]byte, memory.Most/4))
+					runtime.GC()
+					return ctx.Err() != nil
+				})
+				runtime.KeepAlive(others)
+			})
+		})})
+		require.NoError(t, m.Scan(t.Context(), false))
+		require.Equal(t, "own.v0", answer(m, "redis"))
 	})
 	t.Run("a folder that cannot be read is refused alone", func(t *testing.T) {
 		dir := t.TempDir()

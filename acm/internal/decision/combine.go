@@ -93,6 +93,7 @@ func Failed(err *SystemError) Judgement {
 // Blocked is the judgement when something beyond the policy stands in the way as well: an approval
 // becomes a defer, and whatever the policy said is shown beside the system's reason.
 func (j Judgement) Blocked(err *SystemError) Judgement {
+	j.Reasons, j.Warnings = slices.Clone(j.Reasons), slices.Clone(j.Warnings) // a log may be reading the original
 	j.Reasons = append(j.Reasons, Reason{Code: err.Code, Message: err.Message, Details: err.Details})
 	if j.Verdict == Deny {
 		// Unsorted: the first reason is the one that is shown, and a denial outlasts what else stood in its way.
