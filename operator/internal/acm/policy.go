@@ -30,7 +30,7 @@ type Policies struct {
 // when it has it, and when nobody can tell. The pod is any that the application has.
 func (p Policies) Fault(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string {
 	if r, _ := p.preview(ctx, acm, application, policy, pod); strings.HasPrefix(r.GetCode(), "bundle.") {
-		return r.GetCode() + ": " + r.GetMessage()
+		return acmv1.CutText(r.GetCode()+": "+r.GetMessage(), acmv1.MaxReasonMessage)
 	}
 	return ""
 }
@@ -45,7 +45,7 @@ func (p Policies) Find(ctx context.Context, set *v1alpha1.LiStatefulSet) questio
 	application := types.NamespacedName{Namespace: set.Namespace, Name: set.ApplicationName()}
 	r, answered := p.preview(ctx, set.ACMName(), application, set.Spec.Policy, v1alpha1.PodName(set.Name, 0, 0))
 	if r.GetCode() == "bundle.missing" {
-		return question.PolicyLookup{Missing: r.GetMessage()}
+		return question.PolicyLookup{Missing: acmv1.CutText(r.GetMessage(), acmv1.MaxReasonMessage)}
 	}
 	return question.PolicyLookup{Found: answered}
 }
@@ -60,10 +60,10 @@ func (p Policies) preview(ctx context.Context, acm string, application types.Nam
 		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: application.Namespace, Name: application.Name, Policy: policy},
 		Type:        acmv1.OperationType_OPERATION_TYPE_DISRUPTION, Pods: []string{pod},
 	}
-	ctx = transport.ForApplication(ctx, p.Cluster, application.Namespace, application.Name)
+	ctx = transport.ForApplication(transport.AsPolicyLookup(ctx), p.Cluster, application.Namespace, application.Name)
 	for range replicas + 1 {
 		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, request)
-		// For a pod that it does not know, our ACM has no decision to put the reason in.
+		// Our ACM makes no decision that it could put the reason in.
 		if code, message, _ := strings.Cut(status.Convert(err).Message(), ": "); strings.HasPrefix(code, "bundle.") {
 			return &acmv1.Reason{Code: code, Message: message}, true
 		}
