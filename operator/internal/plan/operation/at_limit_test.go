@@ -1,0 +1,19 @@
+package operation
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestAtLimit(t *testing.T) {
+	t.Run("avoided nodes", func(t *testing.T) {
+		var nodes []string
+		for i := range maxAvoided {
+			nodes = avoiding(nodes, fmt.Sprint("n", i))
+		}
+		require.Len(t, nodes, maxAvoided)
+		require.Equal(t, append(nodes[1:], "more"), avoiding(nodes, "more"))
+	})
+}
