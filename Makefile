@@ -28,6 +28,7 @@ SEED      ?=
 FIRST_SEED ?= 1
 FUZZTIME  ?= 30s
 SOAK      ?= 5m
+TEAMS_SOAK ?= 10m
 CHAOS     ?= 30m
 CUTS      ?= 20
 KEEP      ?=
@@ -57,7 +58,7 @@ SLOWEST      := ./test/install ./test/e2e ./operator/chain ./test/simulation ./o
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL := test verify test-integration test-systems e2e race soak fuzz mutate simulate test-twins test-neighbors chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
+ALL := test verify test-integration test-systems e2e race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
@@ -207,6 +208,16 @@ fuzz: ## Feed odd requests, bundles, manifests, facts and reasons to the ACM (FU
 soak: ## 50 applications, reloads every second and failing collectors under the race detector: memory and goroutines stay flat (SOAK=5m)
 	$(call say,soaking the ACM for $(SOAK))
 	@ASSENT_SOAK='$(SOAK)' go test -race -tags integration -count=1 -v -timeout 120m -run Flat ./acm/internal/whole
+
+.PHONY: soak-teams
+soak-teams: controlplane ## One team sends bad input of every kind while another rolls and drains: no restart, bounded memory, no slowdown (TEAMS_SOAK=10m)
+	$(call say,two teams for $(TEAMS_SOAK))
+	@go test -tags soak -count=1 -v -timeout 0 -run '^TestTeams$$' ./test/install $(TESTFLAGS) -soak='$(TEAMS_SOAK)'
+
+.PHONY: test-limits
+test-limits: controlplane ## Each limit of docs/limits.md at its value and just past it, under a cap on memory and time: a line for each
+	$(call say,the limits)
+	@go test -tags limits -count=1 -v -timeout 60m $(TESTFLAGS) ./test/limits
 
 .PHONY: test-rego
 test-rego: ## The Rego tests of the library and of every bundle, with coverage
