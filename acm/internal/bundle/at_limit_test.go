@@ -1,14 +1,18 @@
 package bundle_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/topdown"
 	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/bundle/bundletest"
 )
 
 func TestAtLimit(t *testing.T) {
@@ -36,6 +40,15 @@ func TestAtLimit(t *testing.T) {
 		}
 		require.NoError(t, read(most))
 		require.ErrorContains(t, read(most+1), "unpacks to more than 16 MiB")
+	})
+	t.Run("deadline of a load", func(t *testing.T) {
+		content, err := readOne(t, bundletest.Write(t, t.TempDir(), "redis", bundletest.Bundle("redis")))
+		require.NoError(t, err)
+		var deadline time.Time
+		g, begun := before(t, func(ctx context.Context, _ string) { deadline, _ = ctx.Deadline() }), time.Now()
+		_, _, err = g.Load(t.Context(), content)
+		require.NoError(t, err)
+		require.WithinRange(t, deadline, begun.Add(10*time.Minute), time.Now().Add(10*time.Minute))
 	})
 	t.Run("result of a built-in", func(t *testing.T) {
 		format := func(bytes int) error {
