@@ -54,7 +54,8 @@ func TestPreview(t *testing.T) {
 			require.NoError(t, ctx.Err())
 			return decision.Outcome{Approve: true}
 		}}}
-		answer, _ := c.evaluator.Preview(t.Context(), query("slow"))
+		answer, fault := c.evaluator.Preview(t.Context(), query("slow"))
+		require.Nil(t, fault)
 		require.Equal(t, decision.Approve, one(t, answer.Decisions).Verdict)
 	})
 	t.Run("another policy sees only the collectors that it declares", func(t *testing.T) {
@@ -63,7 +64,8 @@ func TestPreview(t *testing.T) {
 		c.evaluator.Policies = &fakePolicy{answer: func(_ *decision.Question, s *facts.Snapshot) decision.Outcome {
 			return decision.Outcome{Approve: !s.Collectors()["x"].Delivered()}
 		}}
-		answer, _ := c.evaluator.Preview(t.Context(), query("fewer"))
+		answer, fault := c.evaluator.Preview(t.Context(), query("fewer"))
+		require.Nil(t, fault)
 		require.Equal(t, decision.Approve, one(t, answer.Decisions).Verdict)
 	})
 }

@@ -19,7 +19,7 @@ func (l *LiStatefulSetList) UnmarshalJSON(raw []byte) error {
 // UnmarshalJSON leaves out the StatefulPods that have a PVC template of such a set.
 func (l *StatefulPodList) UnmarshalJSON(raw []byte) error {
 	read, _, err := readable[StatefulPod](raw)
-	*l = StatefulPodList{TypeMeta: read.TypeMeta, ListMeta: read.ListMeta, Items: read.Items}
+	*l = StatefulPodList(read)
 	return err
 }
 

@@ -99,7 +99,7 @@ func GRPC(headers map[string]string, body func(method string, to io.Writer) erro
 		w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
 	})
 	return func(conn net.Conn) error {
-		(&http2.Server{}).ServeConn(conn, &http2.ServeConnOpts{Handler: handler})
+		(&http2.Server{}).ServeConn(conn, &http2.ServeConnOpts{Handler: handler}) //nolint:staticcheck // net/http serves only listeners, and a Talk has one connection
 		return io.EOF
 	}
 }
