@@ -64,8 +64,9 @@ spec:
             - name: ACM_SERVICE
               value: assent-acm
             # Evaluations have no memory limit of their own: the collector works harder before the limit kills.
+            # The binary itself, and what is allocated during a collection, come on top.
             - name: GOMEMLIMIT
-              value: "900MiB"
+              value: "750MiB"
             # Decisions leave much garbage and little else: collecting it less often makes them a third cheaper.
             - name: GOGC
               value: "400"

@@ -32,7 +32,7 @@ import (
 
 const (
 	// workers wait for the API server and the ACM side by side.
-	workers = 4
+	workers = 16
 	// conflictRetry is when to look again after somebody else wrote first.
 	conflictRetry = 50 * time.Millisecond
 	// coalesceFor gathers the many changes of one rollout.

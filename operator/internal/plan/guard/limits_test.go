@@ -70,3 +70,11 @@ func TestEnded(t *testing.T) {
 		require.Equal(t, want == "", p.Ended == "")
 	}
 }
+
+func TestEndedBeforeTheGuardWasComplete(t *testing.T) {
+	in := running(statefulSet(t, nil))
+	in.Set = Make(in).StandIn
+	require.Empty(t, in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
+	in.Workload = statefulSet(t, func(s *appsv1.StatefulSet) { delete(s.Labels, v1alpha1.LabelPolicy) })
+	require.Contains(t, Make(in).Ended, "policy etcd no longer decides")
+}

@@ -12,9 +12,10 @@ import (
 	"assent.dev/assent/operator/internal/plan/explain"
 )
 
-// left words why the stand-in's policy no longer decides; empty if it never held the pods.
+// left words why the stand-in's policy no longer decides; empty if it never held the pods. The API server holds their deletes, and
+// the policy may deny them, before the guard is complete and says so.
 func left(in Input, why string) string {
-	if !in.Set.StandsIn() || in.Set.Annotations[v1alpha1.AnnotationGuardedBy] == "" {
+	if !in.Set.StandsIn() || in.Set.Annotations[v1alpha1.AnnotationGuardedBy] == "" && in.Set.Spec.Guards.Hold == "" {
 		return ""
 	}
 	return fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s", in.Set.Spec.Policy, in.Set.Name, why)
