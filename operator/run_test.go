@@ -135,6 +135,7 @@ func freeAddress(t *testing.T) string {
 
 func TestTwoReplicasOneActsAndTheOtherTakesOverInAHigherTerm(t *testing.T) {
 	cp, c := cluster(t)
+	require.NoError(t, c.DeleteAllOf(t.Context(), &coordinationv1.Lease{}, client.InNamespace(namespace)), "other tests have had terms")
 	ns := live.Namespace(t, c)
 	first := start(t, cp)
 	wait.For(t, "the first replica to lead", first.leads(true))

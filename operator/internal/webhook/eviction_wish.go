@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -23,6 +24,8 @@ const fieldOwner = client.FieldOwner("assent-webhook")
 const (
 	// approvalLimit is how long a caller who may not ask again waits for an approval.
 	approvalLimit = 1200 * time.Millisecond
+	// lapseLimit is for taking the wish back on a busy API server.
+	lapseLimit = 8 * time.Second
 	// lookEvery is how often the cache is looked at meanwhile.
 	lookEvery = 5 * time.Millisecond
 )
@@ -39,15 +42,16 @@ func (e *evictions) wish(ctx context.Context, request plan.EvictionRequest, r *p
 		set := kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, client.MatchingLabels{v1alpha1.LabelSet: spod.Spec.Set})
 		wish.Lapsed = reads.Err != nil || request.Served(set.Items)
 	}
-	if err := e.record(ctx, spod, wish); err != nil || !r.Once || wish.Lapsed {
-		return false, err
+	unsure := e.record(ctx, spod, wish)
+	if !r.Once || wish.Lapsed {
+		return false, unsure
 	}
 	key := client.ObjectKeyFromObject(spod)
-	if e.goes(ctx, key, wish) {
+	if unsure == nil && e.goes(ctx, key, wish) {
 		return true, nil
 	}
-	// The API server may have given up on this call by now. The wish must lapse all the same.
-	late, cancel := context.WithTimeout(context.WithoutCancel(ctx), evictionLimit)
+	// The API server may have given up on this call by now, and a write without an answer may have landed. The wish must lapse all the same.
+	late, cancel := context.WithTimeout(context.WithoutCancel(ctx), lapseLimit)
 	defer cancel()
 	err = e.amend(late, key, wish, func(spod *v1alpha1.StatefulPod, stored *plan.Eviction) {
 		// A quick Pod may be back already, under a later grant.
@@ -55,7 +59,7 @@ func (e *evictions) wish(ctx context.Context, request plan.EvictionRequest, r *p
 		taken = granted(spod, wish) || !stays(late, reads, key.Name, wish) && reads.Err == nil
 		stored.Lapsed = !taken
 	})
-	return taken, err
+	return taken, errors.Join(unsure, err)
 }
 
 func granted(spod *v1alpha1.StatefulPod, wish plan.Eviction) bool {

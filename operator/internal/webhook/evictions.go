@@ -62,13 +62,14 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	}
 	var refusal *plan.Refusal
 	var request plan.EvictionRequest
-	// "Wait" is safe from the cache. "Go" and "gone" need a live read: the caller may switch the node off.
+	// "Wait" is safe from the cache. "Go" and "gone" need a live read: the caller may switch the node off. So does "the node is open":
+	// a drain's first eviction follows its cordon at once.
 	for _, reader := range []client.Reader{e.Cached, e.Live} {
 		if request, err = e.observe(ctx, reader, s); err != nil {
 			return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", req.Name, err)})
 		}
 		request.User, request.UID = req.UserInfo.Username, meant(eviction)
-		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone {
+		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone && !refusal.Once {
 			break
 		}
 	}
