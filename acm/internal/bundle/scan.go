@@ -155,6 +155,7 @@ func (m *Manager) record(f *folder, a attempt, p *panics.Panic) {
 
 // start loads in the background. The caller holds m.mu.
 func (m *Manager) start(ctx context.Context, gate Gate, f *folder, a attempt, c *Content) {
+	wasSlow := f.load != nil && f.load.slow
 	f.callOff()
 	ctx, cancel := context.WithCancel(ctx)
 	l, earlier, ended, refused := &load{digest: a.digest, cancel: cancel}, f.ended, make(chan struct{}), f.digest == a.digest
@@ -173,10 +174,10 @@ func (m *Manager) start(ctx context.Context, gate Gate, f *folder, a attempt, c 
 		if earlier != nil {
 			<-earlier // the compiler cannot be stopped, and one folder gets no second CPU
 		}
-		o := m.pass(ctx, gate, c, refused, slow)
+		o := m.pass(ctx, gate, c, refused, m.turns.join(slow, wasSlow))
 		if o.tooLarge && !refused {
 			slow()
-			o = m.pass(ctx, gate, c, true, slow)
+			o = m.pass(ctx, gate, c, true, m.turns.join(slow, wasSlow))
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -206,7 +207,7 @@ type outcome struct {
 //
 // Only the whole heap can be measured, so a load may be stopped for what another load took. Bundles that are tried again
 // therefore go one after the other.
-func (m *Manager) pass(ctx context.Context, gate Gate, c *Content, again bool, slow func()) (o outcome) {
+func (m *Manager) pass(ctx context.Context, gate Gate, c *Content, again bool, t *turn) (o outcome) {
 	if again {
 		select {
 		case m.again <- struct{}{}:
@@ -215,7 +216,7 @@ func (m *Manager) pass(ctx context.Context, gate Gate, c *Content, again bool, s
 			return o
 		}
 	}
-	gate.turn = m.turns.join(slow)
+	gate.turn = t
 	gate.turn.take(ctx)
 	defer func() {
 		gate.turn.leave()

@@ -17,6 +17,8 @@ const (
 	longestTurn = 5 * time.Second
 	// patience is how much of the turn a bundle's tests may have had before the ACM gets ready without that bundle.
 	patience = 2 * time.Second
+	// breather is how long such a slow load rests after each slice. Tests that never end then take a fifth of a CPU.
+	breather = 4 * slice
 )
 
 // system is the real clock. Loads take real time, even when the rest of the ACM has a fake clock.
@@ -44,8 +46,13 @@ type turn struct {
 	limit clock.Timer
 }
 
-func (all *turns) join(slow func()) *turn {
-	return &turn{of: all, slow: slow, given: make(chan struct{}, 1)}
+// join gives a load its share. One that replaces a slow load begins as slow, or each edit would buy another full CPU.
+func (all *turns) join(slow func(), wasSlow bool) *turn {
+	t := &turn{of: all, slow: slow, given: make(chan struct{}, 1)}
+	if wasSlow {
+		t.used = all.patience
+	}
+	return t
 }
 
 // take waits for the turn, or for the end of ctx. Either way leave must follow.
@@ -72,6 +79,8 @@ func (t *turn) pause(ctx context.Context) {
 	}
 	if t.count(); t.used >= t.of.patience {
 		t.slow()
+		t.of.remove(t, false)
+		system.Sleep(breather)
 	}
 	t.take(ctx)
 }

@@ -11,6 +11,13 @@ import (
 	"assent.dev/assent/acm/internal/panics"
 )
 
+const (
+	// costly is how many bytes the replies of a collection may take before a pause follows. Large replies cost CPU that all teams share.
+	costly = 16 << 20
+	// bytesPerPause is how many of them cost a second of that pause. So the longest leaves facts younger than the shipped bundles ask.
+	bytesPerPause = 64 << 20
+)
+
 // loop runs one collector of one application.
 type loop struct {
 	*Application
@@ -24,6 +31,8 @@ type loop struct {
 	collector Collector
 	// logged is the text of the last panic in the log.
 	logged string
+	// wanted is the memory that the replies of the last collection asked for.
+	wanted int
 }
 
 func (l *loop) stop() {
@@ -51,9 +60,24 @@ func (l *loop) run(ctx context.Context) {
 		} else {
 			wait = l.o.Interval
 		}
-		if !l.rest(ctx, wait-l.o.Clock.Since(began), listed) {
+		if !l.pause(ctx) || !l.rest(ctx, wait-l.o.Clock.Since(began), listed) {
 			return
 		}
+	}
+}
+
+// pause follows a costly collection, and no refresh ends it. It returns false when the loop has ended.
+func (l *loop) pause(ctx context.Context) bool {
+	if l.wanted <= costly {
+		return true
+	}
+	timer := l.o.Clock.NewTimer(time.Duration(l.wanted) * time.Second / bytesPerPause)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return false
+	case <-timer.C():
+		return true
 	}
 }
 
@@ -94,6 +118,7 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 	ctx, end := memory.Replies.Allow(ctx, l.ref.Namespace)
 	defer end()
 	found, err := l.collector.Collect(ctx, l.store.Snapshot(), began)
+	l.wanted = memory.AllowanceOf(ctx).Wanted()
 	if err == nil && ctx.Err() == nil {
 		l.publish(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
 	}

@@ -18,6 +18,8 @@ type Allowance struct {
 
 	mu    sync.Mutex
 	spent int
+	// refused: something did not fit.
+	refused bool
 	// share is nil outside a Pool, and after the collection: a client's own goroutines may read on.
 	share *share
 }
@@ -46,15 +48,27 @@ func (a *Allowance) Spend(bytes int) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if bytes > Most-a.spent {
+		a.refused = true
 		return errSpent
 	}
 	if a.share != nil {
 		if err := a.share.take(bytes, a.spent+bytes <= small); err != nil {
+			a.refused = true
 			return err
 		}
 	}
 	a.spent += bytes
 	return nil
+}
+
+// Wanted is how many bytes the collection has spent; Most if something did not fit.
+func (a *Allowance) Wanted() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.refused {
+		return Most
+	}
+	return a.spent
 }
 
 // Borrow is for bytes that a library may allocate unseen, for a moment. It waits while others have borrowed too much. The function

@@ -2,7 +2,9 @@ package etcd
 
 import (
 	"context"
+	"net"
 	"strings"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -29,4 +31,32 @@ func bounded(ctx context.Context, method string, request, reply any, conn *grpc.
 		return err
 	}
 	return memory.AllowanceOf(ctx).Spend(proto.Size(reply.(proto.Message)) * costOfByte)
+}
+
+// mostIntake is how many bytes a connection may bring from one call to the next. HTTP/2 has a client ignore frames of an unknown
+// type (RFC 9113, 4.1), so gRPC would read them for ever.
+const mostIntake = 1 << 20
+
+// intake counts those bytes.
+type intake struct{ atomic.Int64 }
+
+// call is a grpc.UnaryClientInterceptor.
+func (in *intake) call(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	in.Store(0)
+	return invoke(ctx, method, request, reply, conn, options...)
+}
+
+// metered hides the socket: gRPC would read from that.
+type metered struct {
+	net.Conn
+	in *intake
+}
+
+// Read fails past mostIntake, which ends the connection.
+func (m metered) Read(into []byte) (int, error) {
+	n, err := m.Conn.Read(into)
+	if m.in.Add(int64(n)) > mostIntake {
+		return 0, bound.Size(mostIntake)
+	}
+	return n, err
 }

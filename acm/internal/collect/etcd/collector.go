@@ -96,12 +96,17 @@ func (c *Collector) conn(address, ip string) (*grpc.ClientConn, error) {
 	if secure != nil {
 		transport = grpccredentials.NewTLS(credentials.For(secure, ip, c.namespace))
 	}
+	in := &intake{}
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(transport),
-		grpc.WithChainUnaryInterceptor((&user{secrets: c.secrets}).call, bounded),
+		grpc.WithChainUnaryInterceptor((&user{secrets: c.secrets}).call, bounded, in.call),
 		grpc.WithMaxHeaderListSize(bound.MostGRPC),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "tcp", address)
+			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+			if err != nil {
+				return nil, err
+			}
+			return metered{conn, in}, nil
 		}))
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", address, err)
