@@ -29,6 +29,15 @@ func readBody(ctx context.Context, response *http.Response, most int, wanted fun
 		return nil, bound.Size(most)
 	}
 	read, allowance := 0, memory.AllowanceOf(ctx)
+	// Reading what cannot fit would cost CPU, and take the allowance from the other members meanwhile.
+	if declared := int(response.ContentLength); declared > 0 && wanted == nil {
+		if err := allowance.Spend(declared * costOfByte); err != nil {
+			return nil, err
+		}
+		body := make([]byte, declared)
+		_, err := io.ReadFull(response.Body, body)
+		return body, err
+	}
 	whole := &counted{response.Body, func(n int) error {
 		if read += n; read > most {
 			return bound.Size(most)
