@@ -70,7 +70,7 @@ func TestGR07_AQuestionThatIsTooLargeIsRefusedWithWhatToDo(t *testing.T) {
 	}
 	// An ACM of another team with gRPC's own limit of 4 MiB.
 	c := newClient(t, serve(t, &scripted{evaluate: approving}, grpc.MaxRecvMsgSize(4<<20)), clock.RealClock{})
-	for _, size := range []int{5 << 20, transport.MaxMessage} {
+	for _, size := range []int{5 << 20, transport.MaxRequest} {
 		c.Ask(large(size))
 		a := take(t, c)
 		require.Equal(t, question.CodeRefused, a.Failure)

@@ -114,6 +114,6 @@ func TestEncode(t *testing.T) {
 		q.State.Instances = slices.Repeat([]*acmv1.Instance{instance}, replicas)
 		q.State.Pods = slices.Repeat([]*acmv1.PodVersion{{Name: pod, Uid: xs(uid), ResourceVersion: xs(12), Ready: true}}, replicas)
 		q.State.Caps = slices.Repeat([]*acmv1.Cap{{Taken: slices.Repeat([]string{unit}, replicas)}}, 2)
-		require.Less(t, proto.Size(q.State), transport.MaxMessage)
+		require.Less(t, proto.Size(q.State), transport.MaxRequest)
 	})
 }

@@ -9,9 +9,13 @@ import (
 	"google.golang.org/grpc/keepalive"
 )
 
-// MaxMessage is the largest request or response, in bytes: a set of 100,000 pods fits, with the longest names and all
-// waiting. What is larger ends in ResourceExhausted, at either end.
-const MaxMessage = 96 << 20
+// Sizes are in bytes. What is larger ends in ResourceExhausted, at either end.
+const (
+	// MaxMessage is the largest response, and the largest request that an ACM of any release takes.
+	MaxMessage = 64 << 20
+	// MaxRequest is the largest request: a set of 100,000 pods fits, with the longest names and all waiting.
+	MaxRequest = 96 << 20
+)
 
 const (
 	// A silent connection is pinged after pingAfter, and closed after dead: a node that loses power sends no reset.
@@ -38,7 +42,7 @@ func ServerOptions() []grpc.ServerOption { return serverOptions(age) }
 
 func serverOptions(age time.Duration) []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.MaxRecvMsgSize(MaxMessage),
+		grpc.MaxRecvMsgSize(MaxRequest),
 		grpc.MaxSendMsgSize(MaxMessage),
 		grpc.StaticStreamWindowSize(window),
 		grpc.StaticConnWindowSize(window),
@@ -52,7 +56,7 @@ func serverOptions(age time.Duration) []grpc.ServerOption {
 func DialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig":[{"` + byApplication + `":{}}]}`),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxRequest)),
 		grpc.WithStaticStreamWindowSize(window),
 		grpc.WithStaticConnWindowSize(window),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: dead, PermitWithoutStream: true}),
