@@ -5,10 +5,11 @@ import (
 	"os"
 
 	"github.com/google/uuid"
+	"k8s.io/klog/v2"
 
 	"assent.dev/assent/acm/internal/cli"
 )
 
 func main() {
-	os.Exit(cli.Main(os.Args[1:], cli.Env{Stdout: os.Stdout, Stderr: os.Stderr, NewID: uuid.NewString}))
+	os.Exit(cli.Main(os.Args[1:], cli.Env{Stdout: os.Stdout, Stderr: os.Stderr, NewID: uuid.NewString, SetClientLog: klog.SetLogger}))
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -169,7 +170,9 @@ func takeThroughLife(t *testing.T, c client.Client) {
 func TestTheACMServesTheMountedBundlesUnderItsOwnAccount(t *testing.T) {
 	cp, _ := cluster(t)
 	acm, _ := startPrograms(t, cp, "default")
-	require.Equal(t, "ok\n", get(t.Context(), acm.health+"/readyz"), "what is wrong with bundles follows the ok")
+	told := wait.Value(t, "every bundle to be tried", func() string { return get(t.Context(), acm.health+"/readyz") },
+		func(text string) bool { return !strings.Contains(text, "bundles: loading") })
+	require.Equal(t, "ok\n", told, "what is wrong with bundles follows the ok")
 	metrics := get(t.Context(), acm.metrics+"/metrics")
 	for _, bundle := range []string{"default", "etcd"} {
 		require.Regexp(t, `assent_acm_bundle_info\{policy="`+bundle+`",revision="[^"]+"\} 1`, metrics)

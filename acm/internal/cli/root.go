@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 
 	"assent.dev/assent/acm/internal/bundle"
@@ -26,6 +27,8 @@ type Env struct {
 	Stdin io.Reader
 	// NewID gives a name that is unique for ever, for a decision.
 	NewID func() string
+	// SetClientLog may be nil. client-go's logger belongs to the whole process, and may be set only while nothing runs.
+	SetClientLog func(logr.Logger)
 }
 
 // Main runs the command with its arguments and gives the exit code: 0, or 1 after an error, which it prints.

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"syscall"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
@@ -26,11 +27,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
-	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
-
-	// Policies name time zones; the image has no zone files of its own.
-	_ "time/tzdata"
 
 	"assent.dev/assent/acm/internal/access"
 	"assent.dev/assent/acm/internal/bundle"
@@ -88,8 +85,9 @@ func serveCommand(env Env) *cobra.Command {
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			log := logr.FromSlogHandler(slog.NewJSONHandler(env.Stderr, nil))
-			// client-go's logger belongs to the whole process and may be set only while nothing runs.
-			klog.SetLogger(log.WithName("client-go"))
+			if env.SetClientLog != nil {
+				env.SetClientLog(log.WithName("client-go"))
+			}
 			return serve(ctx, o, env, log)
 		},
 	}

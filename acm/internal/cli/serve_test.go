@@ -148,8 +148,13 @@ func TestServeDecidesFromARealClusterAndKeepsNoLease(t *testing.T) {
 	bundletest.Write(t, dir, "redis", bundletest.Bundle("redis"))
 
 	one := startServe(t, cp.Kubeconfig(), "one", dir)
-	code, text := get(t, one.web+"/readyz")
-	require.Equal(t, "200 ok\n", fmt.Sprintf("%d %s", code, text))
+	var code int
+	var text string
+	wait.For(t, "/readyz to name no bundle that still loads", func() bool {
+		code, text = get(t, one.web+"/readyz")
+		require.Equal(t, http.StatusOK, code, text)
+		return text == "ok\n"
+	})
 	var d *acmv1.Decision
 	number := uint64(0)
 	decided := func(s *served, verdict acmv1.Verdict, reason string) {
