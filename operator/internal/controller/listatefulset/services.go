@@ -85,7 +85,15 @@ func budgetConfiguration(b *policyv1.PodDisruptionBudget) *applypolicy.PodDisrup
 	return applypolicy.PodDisruptionBudget(b.Name, b.Namespace).WithLabels(b.Labels).
 		WithOwnerReferences(ownerConfiguration(b.OwnerReferences[0])).
 		WithSpec(applypolicy.PodDisruptionBudgetSpec().WithMinAvailable(*b.Spec.MinAvailable).
-			WithSelector(applymeta.LabelSelector().WithMatchLabels(b.Spec.Selector.MatchLabels)))
+			WithSelector(selectorConfiguration(b.Spec.Selector)))
+}
+
+func selectorConfiguration(s *metav1.LabelSelector) *applymeta.LabelSelectorApplyConfiguration {
+	selector := applymeta.LabelSelector().WithMatchLabels(s.MatchLabels)
+	for _, e := range s.MatchExpressions {
+		selector.WithMatchExpressions(applymeta.LabelSelectorRequirement().WithKey(e.Key).WithOperator(e.Operator).WithValues(e.Values...))
+	}
+	return selector
 }
 
 func ownerConfiguration(o metav1.OwnerReference) *applymeta.OwnerReferenceApplyConfiguration {

@@ -193,3 +193,27 @@ func (w *world) run(p *v1alpha1.StatefulPod) *corev1.Pod {
 	require.NoError(w, w.Status().Update(w.Context(), pod))
 	return pod
 }
+
+// An empty selector of a PDB selects every pod of its namespace.
+func TestBudget(t *testing.T) {
+	t.Run("selects a guarded set's pods by its expressions, and rests", func(t *testing.T) {
+		w := newWorld(t)
+		selector := &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
+			{Key: "app", Operator: metav1.LabelSelectorOpIn, Values: []string{"db"}}, {Key: "member", Operator: metav1.LabelSelectorOpExists},
+		}}
+		w.create(wrap.LiStatefulSet(w.ns, "db").Edit(func(s *v1alpha1.LiStatefulSetSpec) {
+			s.Guards = &v1alpha1.Guards{Kind: "StatefulSet", Generation: 1, Revision: "db-1", Hold: v1alpha1.HoldByOwner, Indices: "0-2", Selector: selector}
+		}).Obj())
+		w.create(&corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: "db-0", Labels: map[string]string{v1alpha1.LabelSet: "db"}},
+			Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "v1"}}},
+		})
+		w.settle("db")
+		b := &policyv1.PodDisruptionBudget{}
+		require.NoError(t, w.Get(t.Context(), keyOf(w.ns, "db-eviction-guard"), b))
+		require.Equal(t, selector, b.Spec.Selector)
+		w.restart(nil)
+		w.settle("db")
+		require.Empty(t, w.faults.Writes)
+	})
+}

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -117,7 +118,7 @@ func budget(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 
 func budgetIsAsWanted(have, want *policyv1.PodDisruptionBudget) bool {
 	return carries(have.Labels, want.Labels) && reflect.DeepEqual(have.Spec.MinAvailable, want.Spec.MinAvailable) &&
-		have.Spec.MaxUnavailable == nil && reflect.DeepEqual(have.Spec.Selector, want.Spec.Selector)
+		have.Spec.MaxUnavailable == nil && equality.Semantic.DeepEqual(have.Spec.Selector, want.Spec.Selector)
 }
 
 func selects(b *policyv1.PodDisruptionBudget, pods []corev1.Pod) bool {
