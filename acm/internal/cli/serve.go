@@ -247,6 +247,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	system := clock.RealClock{}
 	p.pods = k8s.New(client, system, log.WithName("kubernetes"))
 	collecting := collect.Options{
+		Pauses:     &collect.Pauses{},
 		Kubernetes: p.pods, Kinds: kinds(o.secrets), Clock: system, Log: log.WithName("collect"),
 	}
 	var options []grpc.ServerOption

@@ -37,7 +37,7 @@ type Kubernetes interface {
 	Open(namespace, application string, groups map[string][]string, sink func(facts.Changes)) (closing func())
 }
 
-// Options of an Application. All are needed but Kinds; zero durations mean the defaults.
+// Options of an Application. All are needed but Kinds and Pauses; zero durations mean the defaults.
 type Options struct {
 	Kubernetes Kubernetes
 	Kinds      map[string]Kind
@@ -46,6 +46,8 @@ type Options struct {
 	// Interval is between the beginnings of two collections; MostBackOff bounds it while a collector fails.
 	Interval    time.Duration
 	MostBackOff time.Duration
+	// Pauses are shared by the applications of a process; nil for an application that is alone.
+	Pauses *Pauses
 }
 
 // Defaults of Options.
@@ -83,6 +85,9 @@ func Open(o Options, ref decision.ApplicationRef, published func(*facts.Snapshot
 	}
 	if o.MostBackOff == 0 {
 		o.MostBackOff = DefaultMostBackOff
+	}
+	if o.Pauses == nil {
+		o.Pauses = &Pauses{}
 	}
 	a := &Application{o: o, ref: ref, store: facts.NewStore(published), loops: map[string]*loop{}, listed: make(chan struct{})}
 	a.markListed = sync.OnceFunc(func() { close(a.listed) })

@@ -11,13 +11,6 @@ import (
 	"assent.dev/assent/acm/internal/panics"
 )
 
-const (
-	// costly is how many bytes the replies of a collection may take before a pause follows. Large replies cost CPU that all teams share.
-	costly = 16 << 20
-	// bytesPerPause is how many of them cost a second of that pause. So the longest leaves facts younger than the shipped bundles ask.
-	bytesPerPause = 64 << 20
-)
-
 // loop runs one collector of one application.
 type loop struct {
 	*Application
@@ -68,10 +61,11 @@ func (l *loop) run(ctx context.Context) {
 
 // pause follows a costly collection, and no refresh ends it. It returns false when the loop has ended.
 func (l *loop) pause(ctx context.Context) bool {
-	if l.wanted <= costly {
+	pause := l.o.Pauses.after(l.ref.Namespace, l.wanted, l.o.Clock.Now())
+	if pause == 0 {
 		return true
 	}
-	timer := l.o.Clock.NewTimer(time.Duration(l.wanted) * time.Second / bytesPerPause)
+	timer := l.o.Clock.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():

@@ -25,7 +25,7 @@ func (s spending) Collect(ctx context.Context, _ *facts.Snapshot, _ time.Time) (
 func (spending) Close() {}
 
 func TestPause(t *testing.T) {
-	for bytes, want := range map[spending]time.Duration{costly: 0, costly + 1: time.Second / 4, memory.Most + 1: 4 * time.Second} {
+	for bytes, want := range map[spending]time.Duration{costly: 0, costly + 1: time.Second / 8, memory.Most + 1: 2 * time.Second} {
 		clock := clocktesting.NewFakeClock(t0)
 		app := Open(Options{Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: "pause"}, nil)
 		l := &loop{Application: app, name: "x", collector: bytes}
@@ -41,4 +41,16 @@ func TestPause(t *testing.T) {
 		require.True(t, wait.Receive(t, "the end of the pause", ended))
 		app.Close()
 	}
+}
+
+func TestPauses(t *testing.T) {
+	t.Run("those of a namespace add up", func(t *testing.T) {
+		var p Pauses
+		require.Equal(t, time.Second, p.after("a", bytesPerPause, t0))
+		require.Equal(t, 2*time.Second, p.after("a", bytesPerPause, t0))
+		require.Zero(t, p.after("a", costly, t0), "a small application of that namespace")
+		require.Equal(t, time.Second, p.after("b", bytesPerPause, t0), "another namespace")
+		require.Equal(t, time.Second, p.after("a", bytesPerPause, t0.Add(time.Minute)))
+		require.Len(t, p.ends, 1, "a pause that is over is forgotten")
+	})
 }
