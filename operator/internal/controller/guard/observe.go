@@ -53,12 +53,8 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 			in.Policy = c.FindPolicy(ctx, wanted)
 		}
 	}
-	if in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w); err != nil {
-		return in, err
-	}
-	// The admission policy knows other holds than by the owner from the stand-in, so that has to exist first.
-	if in.Hold == v1alpha1.HoldByOwner || in.Hold != "" && in.Set != nil {
-		if in.EvictionProblem, err = kube.EvictionProblem(ctx, c.deps.Writer, key.Namespace, key.Name, in.Hold); err != nil {
+	if plan.NeedsProbes(in) {
+		if err := c.probe(ctx, &in); err != nil {
 			return in, err
 		}
 	}
@@ -68,6 +64,19 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 		err = apierrors.NewConflict(schema.GroupResource{Resource: w.GetKind()}, key.Name, errors.New("it changed while its pods were read"))
 	}
 	return in, err
+}
+
+// probe asks the API server what it would hold.
+func (c *Controller) probe(ctx context.Context, in *plan.Input) (err error) {
+	w := in.Workload
+	if in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w); err != nil {
+		return err
+	}
+	// The admission policy knows other holds than by the owner from the stand-in, so that has to exist first.
+	if in.Hold == v1alpha1.HoldByOwner || in.Hold != "" && in.Set != nil {
+		in.EvictionProblem, err = kube.EvictionProblem(ctx, c.deps.Writer, w.GetNamespace(), w.GetName(), in.Hold)
+	}
+	return err
 }
 
 func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {

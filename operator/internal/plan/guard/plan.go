@@ -110,6 +110,14 @@ func Make(in Input) Plan {
 	return keep(in, toMembers(in))
 }
 
+// NeedsProbes says whether the plan depends on what the admission policies hold. The input has the stand-in's last word on that.
+// A complete guard that only waits for Pods or labels them needs no newer one, and a probe costs the API server time for each
+// labeled StatefulSet of the namespace.
+func NeedsProbes(in Input) bool {
+	p := Make(in)
+	return p.StandIn != nil || p.remakes() || in.Hold == v1alpha1.HoldByPod
+}
+
 // keep plans for a workload that is guarded. The stand-in comes first: everything else is made from it.
 func keep(in Input, members []member) Plan {
 	var p Plan

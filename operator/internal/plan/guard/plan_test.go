@@ -158,3 +158,24 @@ func TestTheStandInKeepsUnknownFieldsOfTheTemplate(t *testing.T) {
 	settle(t, &in)
 	require.Contains(t, string(in.Set.Spec.Template.Raw), `"valueFrom":{"future":"x"}`)
 }
+
+func TestNeedsProbes(t *testing.T) {
+	edited := statefulSet(t, func(s *appsv1.StatefulSet) { s.Generation, s.Status.ObservedGeneration = 2, 2 })
+	for name, c := range map[string]struct {
+		change func(*Input)
+		want   bool
+	}{
+		"a new pod is labeled": {func(in *Input) { in.Pods[0] = running(in.Workload).Pods[0] }, false},
+		"the guard begins":     {func(in *Input) { in.Set, in.Hold = nil, "" }, true},
+		"the set is edited":    {func(in *Input) { in.Workload = edited }, true},
+		"a part was missing":   {func(in *Input) { in.Set.Spec.Guards.Problem = NoEvictionRule }, true},
+		"the hold is by pod":   {func(in *Input) { in.Hold = v1alpha1.HoldByPod; settle(t, in) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := running(statefulSet(t, nil))
+			settle(t, &in)
+			c.change(&in)
+			require.Equal(t, c.want, NeedsProbes(in))
+		})
+	}
+}
