@@ -65,7 +65,7 @@ func (c *counted) Read(into []byte) (int, error) {
 func affordJSON(ctx context.Context, text []byte) error {
 	// open are the brackets around the present value. An element of an array is paid for at the comma or bracket before it.
 	cost, open, quoted := 0, []byte{'{'}, false
-	for i := 0; i < len(text); i++ {
+	for i := 0; i < len(text) && cost <= memory.Most; i++ {
 		switch c, inArray := text[i], open[len(open)-1] == '['; {
 		case c == '"':
 			quoted = !quoted
