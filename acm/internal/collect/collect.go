@@ -15,6 +15,7 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/memory"
 )
 
 // Collector asks one application's processes how they are. One goroutine at a time uses it.
@@ -169,7 +170,10 @@ func (a *Application) start(name string, settings map[string]any) {
 		return
 	}
 	ctx, cancel := context.WithCancel(a.ctx)
-	l := &loop{Application: a, name: name, settings: settings, kind: kind, refresh: make(chan struct{}, 1), cancel: cancel, done: make(chan struct{})}
+	l := &loop{
+		Application: a, name: name, settings: settings, kind: kind, kept: memory.Replies.Kept(a.ref.Namespace),
+		refresh: make(chan struct{}, 1), cancel: cancel, done: make(chan struct{}),
+	}
 	a.loops[name] = l
 	a.running.Go(func() { l.run(ctx) })
 }

@@ -26,6 +26,8 @@ type loop struct {
 	logged string
 	// wanted is the memory that the replies of the last collection asked for.
 	wanted int
+	// kept is what its published facts count against the namespace.
+	kept *memory.Kept
 }
 
 func (l *loop) stop() {
@@ -35,6 +37,7 @@ func (l *loop) stop() {
 
 func (l *loop) run(ctx context.Context) {
 	defer close(l.done)
+	defer l.kept.Drop()
 	defer l.close()
 	wait, listed := l.o.Interval, l.listed
 	for {
@@ -113,10 +116,15 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 	defer end()
 	found, err := l.collector.Collect(ctx, l.store.Snapshot(), began)
 	l.wanted = memory.AllowanceOf(ctx).Wanted()
-	if err == nil && ctx.Err() == nil {
-		l.publish(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
+	if err != nil || ctx.Err() != nil {
+		return err
 	}
-	return err
+	if err := l.kept.Replace(memory.AllowanceOf(ctx).Spent()); err != nil {
+		l.close() // it may remember what it found
+		return err
+	}
+	l.publish(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
+	return nil
 }
 
 func (l *loop) publish(r facts.Report) {

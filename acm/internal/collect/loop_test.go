@@ -28,7 +28,7 @@ func TestPause(t *testing.T) {
 	for bytes, want := range map[spending]time.Duration{costly: 0, costly + 1: time.Second / 8, memory.Most + 1: 2 * time.Second} {
 		clock := clocktesting.NewFakeClock(t0)
 		app := Open(Options{Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: "pause"}, nil)
-		l := &loop{Application: app, name: "x", collector: bytes}
+		l := &loop{Application: app, name: "x", collector: bytes, kept: new(memory.Pool).Kept("pause")}
 		l.collect(t.Context(), t0)
 		ended := make(chan bool, 1)
 		go func() { ended <- l.pause(t.Context()) }()
@@ -53,4 +53,31 @@ func TestPauses(t *testing.T) {
 		require.Equal(t, time.Second, p.after("a", bytesPerPause, t0.Add(time.Minute)))
 		require.Len(t, p.ends, 1, "a pause that is over is forgotten")
 	})
+}
+
+func TestKeptFacts(t *testing.T) {
+	// collected runs an application's first collection. The clock stands still, so no second one follows.
+	collected := func(namespace string, bytes spending) (*Application, facts.Collector) {
+		published := make(chan *facts.Snapshot, 1)
+		kinds := map[string]Kind{"x": func(decision.ApplicationRef, map[string]any) Collector { return bytes }}
+		clock := clocktesting.NewFakeClock(t0)
+		app := Open(Options{Kinds: kinds, Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: namespace}, func(s *facts.Snapshot) { published <- s })
+		t.Cleanup(app.Close)
+		app.start("x", nil)
+		wait.For(t, "the end of the collection", clock.HasWaiters)
+		return app, (<-published).Collectors()["x"].Collector
+	}
+	first, status := collected("kept", memory.Most/2)
+	require.True(t, status.OK)
+	_, status = collected("kept", memory.Most/2+1)
+	require.Contains(t, status.Error, "the facts of this namespace's applications would take more than 256 MiB")
+	_, status = collected("kept", memory.Most/2)
+	require.True(t, status.OK, "at the limit")
+	_, status = collected("kept", 1<<20)
+	require.True(t, status.OK, "a small application")
+	_, status = collected("kept-by-another", memory.Most)
+	require.True(t, status.OK, "another namespace")
+	first.Close()
+	_, status = collected("kept", memory.Most/2)
+	require.True(t, status.OK, "in the place of an application that is gone")
 }

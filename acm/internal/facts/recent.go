@@ -15,6 +15,10 @@ const MostRecent = 200
 // mostAtOnce is how many rows of one kind a step may change before only their number is remembered.
 const mostAtOnce = 20
 
+// mostCopies is how many copies a shard may list before its change is only counted. A remembered row outlasts its facts, and with
+// them the bound on their memory.
+const mostCopies = 32
+
 // Change is one thing that is not as it was, for people to look at. Rows are written down only when somebody does.
 type Change struct {
 	// At is when it was seen, in Unix seconds.
@@ -124,22 +128,28 @@ func sameForPolicies(was, is *Pod) bool {
 
 func same[V any](was, is *V) bool { return reflect.DeepEqual(was, is) }
 
+func isLarge(row any) bool {
+	s, _ := row.(*Shard)
+	return s != nil && max(len(s.Replicas), len(s.InSync)) > mostCopies
+}
+
 // rowsChanged compares two tables, of which the second was made from the first. alike says that two rows mean the same.
 func rowsChanged[V any](at float64, kind string, was, is *Table[V], alike func(was, is *V) bool) []Change {
 	if was == is {
 		return nil
 	}
 	var out []Change
-	many := 0
+	many, large := 0, false
 	for name, row := range changes(was, is) {
 		if alike(row[0], row[1]) {
 			continue
 		}
+		large = large || isLarge(row[0]) || isLarge(row[1])
 		if many++; many <= mostAtOnce {
 			out = append(out, Change{At: at, Subject: kind + " " + name, was: row[0], is: row[1]})
 		}
 	}
-	if many > mostAtOnce {
+	if many > mostAtOnce || large {
 		return []Change{{At: at, Subject: kind + "s", many: many}}
 	}
 	slices.SortFunc(out, func(a, b Change) int { return strings.Compare(a.Subject, b.Subject) })

@@ -59,3 +59,12 @@ func TestAStoreRemembersOnlySoMuch(t *testing.T) {
 	require.Len(t, s.Recent(), MostRecent)
 	require.Equal(t, float64(2*MostRecent-1), s.Recent()[MostRecent-1].At, "the newest is last")
 }
+
+func TestALargeShardIsOnlyCounted(t *testing.T) {
+	for copies, subject := range map[int]string{mostCopies: "shard a", mostCopies + 1: "shards"} {
+		s := NewStore(nil)
+		shards := map[string]*Shard{"a": {Replicas: make([]string, copies)}}
+		s.Apply(Changes{Reports: []Report{{Collector: "x", OK: true, Facts: &Facts{Shards: shards}}}})
+		require.Equal(t, subject, s.Recent()[0].Subject)
+	}
+}

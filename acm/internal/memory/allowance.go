@@ -61,6 +61,13 @@ func (a *Allowance) Spend(bytes int) error {
 	return nil
 }
 
+// Spent is how many bytes the collection has spent.
+func (a *Allowance) Spent() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.spent
+}
+
 // Wanted is how many bytes the collection has spent; Most if something did not fit.
 func (a *Allowance) Wanted() int {
 	a.mu.Lock()

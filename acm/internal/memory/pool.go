@@ -30,6 +30,8 @@ type Pool struct {
 	mu     sync.Mutex
 	spent  int
 	shares map[string]*share
+	// kept is the sum of each namespace's Kept.
+	kept map[string]int
 }
 
 // share is what the running collections of one namespace have. The pool's lock guards it.

@@ -35,6 +35,18 @@ func TestPool(t *testing.T) {
 		end()
 		require.NoError(t, third.Spend(1))
 	})
+	t.Run("new facts count in place of the old", func(t *testing.T) {
+		p := &Pool{}
+		first, second := p.Kept("a"), p.Kept("a")
+		require.NoError(t, first.Replace(mostKept))
+		require.NoError(t, first.Replace(mostKept/2))
+		require.NoError(t, second.Replace(mostKept/2))
+		require.ErrorIs(t, first.Replace(mostKept/2+1), errKept)
+		require.ErrorIs(t, second.Replace(mostKept/2+1), errKept, "the old facts of a refused collection stay")
+		first.Drop()
+		second.Drop()
+		require.Empty(t, p.kept)
+	})
 	t.Run("a client that reads on after its collection takes nothing", func(t *testing.T) {
 		p := &Pool{}
 		late, end := begin(p, "a")
