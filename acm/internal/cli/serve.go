@@ -14,7 +14,7 @@ import (
 	"slices"
 	"syscall"
 	"time"
-	_ "time/tzdata"
+	_ "time/tzdata" // policies name time zones, and the image has no zone files
 
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
