@@ -109,7 +109,7 @@ func NewManager(o Options) *Manager {
 		o.Changed = func(string) {}
 	}
 	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, watch: newWatcher,
-		folders: map[string]*folder{}, turns: turns{longest: longestTurn, patience: patience}, again: make(chan struct{}, 1), loaded: make(chan struct{})}
+		folders: map[string]*folder{}, turns: turns{longest: longestTurn, patience: patience, sleep: system.Sleep}, again: make(chan struct{}, 1), loaded: make(chan struct{})}
 	m.active.Store(&map[string]entry{})
 	return m
 }

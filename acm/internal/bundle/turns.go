@@ -17,7 +17,8 @@ const (
 	longestTurn = 5 * time.Second
 	// patience is how much of the turn a bundle's tests may have had before the ACM gets ready without that bundle.
 	patience = 2 * time.Second
-	// breather is how long such a slow load rests after each slice. Tests that never end then take a fifth of a CPU.
+	// breather is how long a load rests after each slice if it replaces a slow one. Endless tests that are edited again and again
+	// then take a fifth of a CPU. Other loads never rest: on a busy node the tests of a good bundle are slow too.
 	breather = 4 * slice
 )
 
@@ -28,6 +29,7 @@ var system = clock.RealClock{}
 // least comes first: a new edit does not wait for tests that never end, however many bundles have such tests.
 type turns struct {
 	longest, patience time.Duration
+	sleep             func(time.Duration)
 
 	mu      sync.Mutex
 	holder  *turn
@@ -40,6 +42,7 @@ type turn struct {
 	// slow is called when the load has used up the patience of those who wait for all bundles, and perhaps again later.
 	slow  func()
 	given chan struct{}
+	rests bool
 	// since is when the turn was last given, and used how long the load had it before.
 	since time.Time
 	used  time.Duration
@@ -50,7 +53,7 @@ type turn struct {
 func (all *turns) join(slow func(), wasSlow bool) *turn {
 	t := &turn{of: all, slow: slow, given: make(chan struct{}, 1)}
 	if wasSlow {
-		t.used = all.patience
+		t.used, t.rests = all.patience, true
 	}
 	return t
 }
@@ -79,8 +82,10 @@ func (t *turn) pause(ctx context.Context) {
 	}
 	if t.count(); t.used >= t.of.patience {
 		t.slow()
+	}
+	if t.rests {
 		t.of.remove(t, false)
-		system.Sleep(breather)
+		t.of.sleep(breather)
 	}
 	t.take(ctx)
 }
