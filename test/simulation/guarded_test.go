@@ -17,7 +17,7 @@ import (
 const wishesLast = 10 * time.Minute
 
 // failedGuardedSeeds have found a fault of the guard once.
-var failedGuardedSeeds = []uint64{62, 63, 67, 115, 128, 131, 136, 159, 186, 243, 280, 283, 941}
+var failedGuardedSeeds = []uint64{62, 63, 67, 115, 123, 128, 131, 136, 159, 186, 243, 280, 283, 941}
 
 // TestGuardedSimulation is a labeled StatefulSet under random faults. Then a scale-in is held while pods fail, and they must come
 // back. In the end the set is as desired.

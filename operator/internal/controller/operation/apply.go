@@ -98,6 +98,11 @@ func (c *Controller) takeBack(ctx context.Context, r *plan.Return) (bool, error)
 		}
 	}
 	switch {
+	case r.EvaluatedUID != "":
+		// If a delete was sent, it may be what took that Pod. No status says so, hence the register keeps the decision's id as spent.
+		if !c.deps.Approvals.Revoke(r.Decision) {
+			c.deps.Approvals.Settle(r.Decision, session.Done)
+		}
 	case r.Certain:
 		c.deps.Approvals.Forget(r.Decision)
 	case !c.deps.Approvals.Revoke(r.Decision):
