@@ -44,7 +44,9 @@ type watched struct {
 
 func TestEachAlertFiresForItsCauseAndEachPanelShowsSomething(t *testing.T) {
 	w := newWatched(t)
+	t.Log("both programs and Prometheus run")
 	node := w.startSets()
+	t.Log("the sets are stable")
 	w.prometheus.awaitSeries(t, `count(assent_operator_set_state{state="Stable"}) == 8 and on () assent_acm_collector_ok{collector="http"}`)
 	w.alerts()
 
@@ -99,6 +101,7 @@ func newWatched(t *testing.T) *watched {
 	t.Cleanup(func() { require.NoError(t, cp.Stop()) })
 	w := &watched{tenant: newTenant(t, cp, installed(t, cp, "crd")), acmAddress: freeAddress(t), fired: map[string]bool{}}
 	w.followTheManual()
+	t.Log("installed as the manual says")
 
 	application := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) {
 		if w.blind.Load() {

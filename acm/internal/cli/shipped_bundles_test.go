@@ -12,9 +12,17 @@ import (
 )
 
 func TestTheShippedBundlesPassTheirOwnGate(t *testing.T) {
-	code, out := acm("check", bundles)
-	require.Zero(t, code, out)
-	require.NotContains(t, out, "warning", "the shipped bundles show how it is done")
+	manifests, err := filepath.Glob(filepath.Join(bundles, "*", ".manifest"))
+	require.NoError(t, err)
+	require.NotEmpty(t, manifests)
+	for _, manifest := range manifests {
+		folder := filepath.Dir(manifest)
+		t.Run(filepath.Base(folder), func(t *testing.T) {
+			code, out := acm("check", folder)
+			require.Zero(t, code, out)
+			require.NotContains(t, out, "warning", "the shipped bundles show how it is done")
+		})
+	}
 }
 
 // The demo has a team forbid deployments of etcd: a rule more, and its own tests in place of those of the thresholds. Whatever else
