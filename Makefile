@@ -176,10 +176,11 @@ test-tagged: integration-tools controlplane ## The other tests with the build ta
 	$(call say,integration tests)
 	@$(GOTEST) -tier integration $(SLOWEST) ./... -- -skip '^TestRealNodes$$' $(SIDE_BY_SIDE) -timeout 40m $(TESTFLAGS)
 
+# The two packages that `make race` adds take nearly as long under the detector as all others together.
 .PHONY: test-race
-test-race: integration-tools controlplane ## The quick tests of the operator and the ACM under the race detector
+test-race: integration-tools controlplane ## The quick tests of the operator and the ACM under the race detector, but for the two slowest packages
 	$(call say,the operator and the ACM under the race detector)
-	@$(GOTEST) ./operator/chain ./operator/... ./acm/... ./proto/... -- -race -p 2 -timeout 30m $(TESTFLAGS)
+	@$(GOTEST) $$(go list ./operator/... ./acm/... ./proto/... | grep -vE '/(operator/chain|acm/internal/cli)$$') -- -race -p 2 -timeout 30m $(TESTFLAGS)
 
 .PHONY: test-unit
 test-unit: ## Unit and property tests, and the simulator: no API server
@@ -195,8 +196,9 @@ test-seeds: ## The property tests and the simulator on new seeds; a failure prin
 	@$(MAKE) simulate FIRST_SEED=$$(date +%s)
 
 .PHONY: race
-race: servers controlplane ## All of the ACM under the race detector, with the real databases
-	$(call say,the whole ACM under the race detector)
+race: servers controlplane ## The operator's chain, and all of the ACM with the real databases, under the race detector
+	$(call say,the chain and the whole ACM under the race detector)
+	@go test -race -count=1 -timeout 30m ./operator/chain
 	@go test -race -tags integration,systems -p 1 -timeout 30m ./acm/...
 
 .PHONY: fuzz
