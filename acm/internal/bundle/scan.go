@@ -206,12 +206,13 @@ type outcome struct {
 // bundle's tests cannot be caught here: OPA runs tests in its own goroutines.
 //
 // Only the whole heap can be measured, so a load may be stopped for what another load took. Bundles that are tried again
-// therefore go one after the other.
+// therefore go one after the other. None waits longer than one turn for that: the other's tests may never end.
 func (m *Manager) pass(ctx context.Context, gate Gate, c *Content, again bool, t *turn) (o outcome) {
 	if again {
 		select {
 		case m.again <- struct{}{}:
 			defer func() { <-m.again }()
+		case <-system.After(m.turns.longest):
 		case <-ctx.Done():
 			return o
 		}

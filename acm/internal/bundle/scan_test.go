@@ -129,6 +129,17 @@ func TestWhatLoadsSlowlyKeepsNobodyElsesEditBack(t *testing.T) {
 	wait.For(t, "the end of all loads", func() bool { return m.Loading() == "" })
 }
 
+// fillHeap takes memory, as other work of the process might, until the load is stopped.
+func fillHeap(load context.Context, t *testing.T) {
+	var others [][]byte // never written, so the system gives it no pages
+	wait.For(t, "the load to be stopped", func() bool {
+		others = append(others, make([]byte, memory.Most/4))
+		runtime.GC()
+		return load.Err() != nil
+	})
+	runtime.KeepAlive(others)
+}
+
 func TestScan(t *testing.T) {
 	t.Run("refused content rests before it is tried again", func(t *testing.T) {
 		dir, c := t.TempDir(), clocktesting.NewFakeClock(time.Unix(1764547200, 0))
@@ -149,18 +160,29 @@ func TestScan(t *testing.T) {
 		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
 		var once sync.Once
 		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, _ string) {
-			once.Do(func() {
-				var others [][]byte // never written, so the system gives it no pages
-				wait.For(t, "the load to be stopped", func() bool {
-					others = append(others, make([]byte, memory.Most/4))
-					runtime.GC()
-					return ctx.Err() != nil
-				})
-				runtime.KeepAlive(others)
-			})
+			once.Do(func() { fillHeap(ctx, t) })
 		})})
 		require.NoError(t, m.Scan(t.Context(), false))
 		require.Equal(t, "own.v0", answer(m, "redis"))
+	})
+	t.Run("and does not wait for the end of another's second try", func(t *testing.T) {
+		dir, stuck := t.TempDir(), make(chan struct{})
+		bundletest.Write(t, dir, "kafka", answering("kafka", "v0"))
+		tries := map[string]*atomic.Int32{"kafka": {}, "redis": {}}
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, policy string) {
+			if tries[policy].Add(1) == 1 {
+				fillHeap(ctx, t)
+			} else if policy == "kafka" {
+				close(stuck)
+				<-t.Context().Done()
+			}
+		})})
+		m.Wait(10*time.Millisecond, time.Hour)
+		run(t, m)
+		wait.Receive(t, "the second try", stuck)
+		// Whole, so that it is loaded once.
+		require.NoError(t, os.Rename(bundletest.Write(t, t.TempDir(), "redis", answering("redis", "v0")), filepath.Join(dir, "redis")))
+		comesToAnswer(t, m, "redis", "own.v0")
 	})
 	t.Run("a folder that cannot be read is refused alone", func(t *testing.T) {
 		dir := t.TempDir()

@@ -47,23 +47,35 @@ func Exceeded(ctx context.Context) error {
 func Watch(done <-chan struct{}, most uint64) error {
 	ticker := system.NewTicker(Interval)
 	defer ticker.Stop()
-	begun, seen := live(), allocated()
+	grown := measure(most)
 	for {
 		select {
 		case <-done:
 			return nil
 		case <-ticker.C():
 		}
-		// With a high GOGC it may be long before a collection tells garbage from what is in use.
-		if allocated() > seen+most {
-			runtime.GC()
-			seen = allocated()
-		}
-		if now := live(); now > begun+most {
-			return fmt.Errorf("%w: the heap grew by %d MiB meanwhile, %d allowed", ErrTooMuch, (now-begun)>>20, most>>20)
+		if by := grown(); by > most {
+			return fmt.Errorf("%w: the heap grew by %d MiB meanwhile, %d allowed", ErrTooMuch, by>>20, most>>20)
 		}
 	}
 }
+
+// measure returns a function that tells how much the heap has grown since. It collects garbage at least every step bytes.
+func measure(step uint64) func() uint64 {
+	begun, seen, before := live(), allocated(), ever()
+	return func() uint64 {
+		// With a high GOGC it may be long before a collection tells garbage from what is in use.
+		if allocated() > seen+step {
+			runtime.GC()
+			seen = allocated()
+		}
+		// A collection also finds what others took between the last one and the beginning.
+		return min(max(live(), begun)-begun, ever()-before)
+	}
+}
+
+// ever is the sum of all allocations of the process.
+func ever() uint64 { return read("/gc/heap/allocs:bytes") }
 
 // live is what the last garbage collection found in use.
 func live() uint64 { return read("/gc/heap/live:bytes") }

@@ -58,3 +58,15 @@ func TestTheCallersOwnEndIsNotBlamedOnMemory(t *testing.T) {
 	done()
 	require.ErrorIs(t, ctx.Err(), context.Canceled)
 }
+
+func TestWhatOthersTookBeforeIsNoGrowth(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	runtime.GC()
+	others := make([]byte, 64<<20)
+	grown := measure(Most)
+	own := make([]byte, 8<<20)
+	runtime.GC()
+	require.InDelta(t, len(own), grown(), 4<<20)
+	runtime.KeepAlive(others)
+	runtime.KeepAlive(own)
+}
