@@ -68,13 +68,13 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 		if request, err = e.observe(ctx, reader, s); err != nil {
 			return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", req.Name, err)})
 		}
-		request.User, request.UID = req.UserInfo.Username, meant(eviction)
+		request.User, request.UID, request.DryRun = req.UserInfo.Username, meant(eviction), dry(req, eviction)
 		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone && !refusal.Once {
 			break
 		}
 	}
 	switch {
-	case !dry(req, eviction) && e.remember(ctx, request, refusal):
+	case !request.DryRun && e.remember(ctx, request, refusal):
 		going := request.Pod.DeepCopy()
 		going.DeletionTimestamp = &metav1.Time{Time: request.Now}
 		return answered(eviction, going) // the operator deletes it, and the API server only reports success

@@ -30,13 +30,14 @@ func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
 
 	dry := &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}
 	require.True(t, apierrors.IsTooManyRequests(w.evict(ours, dry)))
+	require.ErrorContains(t, w.evict(ours, dry), "A dry run asks no policy, so it never passes; for the verdicts: kubectl assent preview drain "+n1)
 	require.Empty(t, w.recorded("db-0"), "a dry run writes nothing")
 	marked := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"assent.dev/answered": "true"}}, DeleteOptions: dry}
 	require.True(t, apierrors.IsTooManyRequests(w.SubResource("eviction").Create(t.Context(), ours, marked)), "a client's own mark is no answer")
 
 	err := w.evict(ours, nil)
 	require.True(t, apierrors.IsTooManyRequests(err))
-	require.EqualError(t, err, `admission webhook "evictions.assent.dev" denied the request: StatefulPod db-0 leaves its node when its policy approves; `+
+	require.EqualError(t, err, `admission webhook "evictions.assent.dev" denied the request: pod db-0 leaves its node when its policy approves; `+
 		"keep asking. The operator is told and makes an operation of it: kubectl get op -n "+w.ns)
 	require.Contains(t, w.recorded("db-0"), `"lapsed":true`, "the caller may never ask again")
 	require.True(t, apierrors.IsTooManyRequests(w.evict(ours, nil)))
@@ -95,7 +96,7 @@ func TestTheStockKubectlDrainsANode(t *testing.T) {
 	wait.For(t, "the request", func() bool { return w.recorded("db-0") != "" })
 	wait.For(t, "kubectl to say that it will retry", func() bool { return strings.Contains(out.String(), "will retry") })
 	require.Contains(t, out.String(), fmt.Sprintf(`error when evicting pods/"db-0" -n %q (will retry after 5s): admission webhook "evictions.assent.dev" denied the request: `+
-		"StatefulPod db-0 leaves its node when its policy approves; keep asking.", w.ns))
+		"pod db-0 leaves its node when its policy approves; keep asking.", w.ns))
 	select {
 	case <-running.Exited:
 		require.Fail(t, "it does not wait", out.String())

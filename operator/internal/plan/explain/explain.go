@@ -80,7 +80,7 @@ func ForNode(op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
 
 // ForEviction is the text that refuses an eviction. op and s are nil while no Operation concerns the pod.
 func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
-	head := fmt.Sprintf("StatefulPod %s leaves its node when its policy approves; keep asking. ", pod.Name)
+	head := fmt.Sprintf("pod %s leaves its node when its policy approves; keep asking. ", pod.Name)
 	command := "kubectl get op -n " + pod.Namespace
 	if op == nil {
 		return head + "The operator is told and makes an operation of it: " + command

@@ -68,7 +68,7 @@ func TestAnEvictionIsRecordedHalfAMinuteApartAndForEachPod(t *testing.T) {
 }
 
 func TestTheRefusalSaysWhoWaitsForWhatSinceWhenAndWhereToLook(t *testing.T) {
-	const head = "StatefulPod db-0 leaves its node when its policy approves; keep asking. "
+	const head = "pod db-0 leaves its node when its policy approves; keep asking. "
 	at := metav1.NewTime(noon.Add(-time.Minute))
 	operation := func(kind v1alpha1.OperationType, pod string, i v1alpha1.InstanceStatus) v1alpha1.Operation {
 		i.Pod, i.Since = pod, &at

@@ -41,7 +41,9 @@ type EvictionRequest struct {
 	User       string
 	// UID names the Pod that the caller means; empty when any of that name will do.
 	UID types.UID
-	Now time.Time
+	// DryRun: nothing will be recorded, so asking again changes nothing.
+	DryRun bool
+	Now    time.Time
 }
 
 // Refusal is the answer to an eviction that Kubernetes must not carry out.
@@ -95,6 +97,10 @@ func ToRefusal(r EvictionRequest) *Refusal {
 		return nil // it runs nowhere, and the Eviction API asks no budget for it either (canIgnorePDB)
 	}
 	op, instance := r.operation()
+	if r.DryRun && op == nil {
+		return &Refusal{Text: fmt.Sprintf("pod %s leaves its node when its policy approves. A dry run asks no policy, so it never passes; "+
+			"for the verdicts: kubectl assent preview drain %s", p.Name, p.Spec.NodeName)}
+	}
 	answer := &Refusal{Text: explain.ForEviction(r.StatefulPod, op, instance)}
 	emptied := r.emptied()
 	first := last == nil || last.PodUID != string(p.UID) || last.Lapsed && (last.User != r.User || r.Now.Sub(last.LastSeen) >= evictionLasts)
