@@ -17,9 +17,11 @@ const (
 	longestTurn = 5 * time.Second
 	// patience is how much of the turn a bundle's tests may have had before the ACM gets ready without that bundle.
 	patience = 2 * time.Second
-	// breather is how long a load rests after each slice if it replaces a slow one. Endless tests that are edited again and again
-	// then take a fifth of a CPU. Other loads never rest: on a busy node the tests of a good bundle are slow too.
-	breather = 4 * slice
+	// A load that replaces a slow one rests restFactor times as long as it has run, its compilation included. Endless tests that are
+	// edited again and again then take a fifth of a CPU. Other loads never rest: on a busy node the tests of a good bundle are slow too.
+	restFactor = 4
+	// longestRest bounds how long the next edit of that folder waits for it.
+	longestRest = 2 * time.Second
 )
 
 // system is the real clock. Loads take real time, even when the rest of the ACM has a fake clock.
@@ -77,7 +79,8 @@ func (t *turn) take(ctx context.Context) {
 
 // pause lets others go first once the slice is over.
 func (t *turn) pause(ctx context.Context) {
-	if system.Since(t.since) < slice || ctx.Err() != nil {
+	ran := system.Since(t.since)
+	if ran < slice || ctx.Err() != nil {
 		return
 	}
 	if t.count(); t.used >= t.of.patience {
@@ -85,7 +88,7 @@ func (t *turn) pause(ctx context.Context) {
 	}
 	if t.rests {
 		t.of.remove(t, false)
-		t.of.sleep(breather)
+		t.of.sleep(min(restFactor*ran, longestRest))
 	}
 	t.take(ctx)
 }

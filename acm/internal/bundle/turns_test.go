@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnlyALoadThatReplacesASlowOneRests(t *testing.T) {
-	for replaces, want := range map[bool]time.Duration{false: 0, true: breather} {
+	for replaces, want := range map[bool]time.Duration{false: 0, true: longestRest} {
 		rested, slow := time.Duration(0), false
 		all := &turns{longest: time.Hour, patience: patience, sleep: func(d time.Duration) { rested += d }}
 		load := all.join(func() { slow = true }, replaces)
