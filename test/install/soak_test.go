@@ -18,8 +18,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wait"
 )
@@ -41,6 +46,7 @@ const (
 )
 
 // soakStages come before kwok's usual stage for a new pod: of the stages that match, kwok takes one with a weight.
+// kwok begins a fixed delay anew at each change of the pod, such as the guard's labels. A kubelet does not, so the end is noted first.
 var soakStages = fmt.Sprintf(`---
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
@@ -52,8 +58,23 @@ spec:
     matchLabels: {starts: slowly}
     matchExpressions:
       - {key: .metadata.deletionTimestamp, operator: DoesNotExist}
+      - {key: .status.message, operator: DoesNotExist}
+  next:
+    statusTemplate: 'message: {{ now | dateModify "%s" | date "%s" | Quote }}'
+---
+apiVersion: kwok.x-k8s.io/v1alpha1
+kind: Stage
+metadata: {name: pod-has-started}
+spec:
+  resourceRef: {apiGroup: v1, kind: Pod}
+  weight: 1
+  selector:
+    matchLabels: {starts: slowly}
+    matchExpressions:
+      - {key: .metadata.deletionTimestamp, operator: DoesNotExist}
+      - {key: .status.message, operator: Exists}
       - {key: .status.startTime, operator: DoesNotExist}
-  delay: {durationMilliseconds: %d}
+  delay: {durationFrom: {expressionFrom: .status.message}}
   next:
     statusTemplate: "startTime: {{ Now | Quote }}"
 ---
@@ -73,7 +94,7 @@ spec:
       conditions: [{type: Ready, status: "True", lastTransitionTime: {{ Now | Quote }}}]
       phase: Running
       podIP: 127.0.0.1
-`, podStart.Milliseconds())
+`, podStart, time.RFC3339Nano)
 
 // One team does all that it can to the operator and the ACM, while another rolls and drains: make soak-teams.
 func TestTeams(t *testing.T) {
@@ -293,9 +314,12 @@ func (s *secondTeam) round(ctx context.Context) round {
 	image, took := fmt.Sprint("v", s.version), round{}
 	patch := fmt.Sprintf(`[{"op":"replace","path":"/spec/template/spec/containers/0/image","value":%q}]`, image)
 	begun := map[string]time.Time{}
-	for step, set := range map[string]string{rollsLabeled: "statefulset/labeled", rollsNative: "lss/native"} {
-		begun[step] = time.Now()
-		s.kubectl("patch --type=json "+set, "-p", patch)
+	for step, set := range map[string]client.Object{
+		rollsLabeled: &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: s.ns, Name: "labeled"}},
+		rollsNative:  &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: s.ns, Name: "native"}},
+	} {
+		begun[step] = time.Now() // with the webhooks, but without the start of a kubectl
+		require.NoError(s, s.c.Patch(ctx, set, client.RawPatch(types.JSONPatchType, []byte(patch))))
 	}
 	require.NoError(s, wait.Until(ctx, "both rollouts", func(context.Context) error {
 		pods := s.pods()
