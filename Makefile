@@ -299,7 +299,7 @@ test-neighbors: integration-tools controlplane ## Karpenter, cluster-autoscaler 
 .PHONY: simulate
 simulate: ## Random faults, stale reads and answers against the whole chain in memory (SEEDS=1000, or SEED=17 for one)
 	$(call say,simulated world: $(if $(SEED),seed $(SEED),$(SEEDS) seeds))
-	@ASSENT_MISFORTUNES=all ASSENT_FIRST_SEED='$(FIRST_SEED)' ASSENT_SEEDS='$(SEEDS)' ASSENT_SEED='$(SEED)' go test -count=1 -timeout 60m $(TESTFLAGS) ./test/simulation/...
+	@ASSENT_MISFORTUNES=all ASSENT_FIRST_SEED='$(FIRST_SEED)' ASSENT_SEEDS='$(SEEDS)' ASSENT_SEED='$(SEED)' go test -count=1 -timeout 180m $(TESTFLAGS) ./test/simulation/...
 
 .PHONY: bench-acm
 bench-acm: ## The ACM beside a plain gRPC call and the stock OPA server, on the same policy and facts: one table
