@@ -43,6 +43,7 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "preview update -f -", stdin: "kind: Secret\n---\n", want: "has no StatefulSet and no LiStatefulSet"},
 		{args: "preview update -f -", stdin: "kind: Secret\n---\n[a", want: "document 2"},
 		{args: "preview update -f -", stdin: strings.Repeat("#", change.LargestFile+1), want: "larger than 16 MiB"},
+		{args: "preview update -f first.yaml -f -", want: "-f first.yaml: "},
 		{args: "preview update -f - -n a", stdin: "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db, namespace: b}", want: "leave -n out"},
 		{args: "guard db", want: "give either --policy"},
 		{args: "guard db --policy redis-cluster", want: "such as redis_cluster"},

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"assent.dev/assent/operator/internal/plugin/change"
 	"assent.dev/assent/operator/internal/plugin/look"
@@ -82,22 +80,24 @@ func (p *plugin) previewScale() *cobra.Command {
 }
 
 func (p *plugin) previewUpdate() *cobra.Command {
-	var file string
+	var from filenames
 	cmd := &cobra.Command{
 		Use: "update -f FILE", Short: "Ask what kubectl apply of a file would do", Args: cobra.NoArgs,
 		Example: "  kubectl assent preview update -f db.yaml",
 	}
-	cmd.Flags().StringVarP(&file, "filename", "f", "", "YAML or JSON with StatefulSets or LiStatefulSets; - is standard input")
+	cmd.Flags().StringSliceVarP(&from.names, "filename", "f", nil, "files, folders or URLs with StatefulSets or LiStatefulSets; - is standard input")
+	cmd.Flags().BoolVarP(&from.recursive, "recursive", "R", false, "read the folders within a folder too")
 	complete(cmd, "filename", files)
 	p.previews(cmd, func(ctx context.Context, r *report.Reporter, s change.Supposer, _ []string) (*report.Preview, error) {
-		manifests, err := p.manifests(file)
+		manifests, err := from.manifests(ctx, p.in)
 		if err != nil {
-			return nil, fmt.Errorf("-f %s: %w", file, err)
+			return nil, err
 		}
+		manifests = lastOfEach(manifests, r.Namespace)
 		var edits []report.Edit
 		for _, m := range manifests {
 			if given := p.overrides.Context.Namespace; given != "" && m.GetNamespace() != "" && given != m.GetNamespace() {
-				return nil, fmt.Errorf("-f %s: %s is in namespace %s, and -n says %s; leave -n out", file, m.GetName(), m.GetNamespace(), given)
+				return nil, fmt.Errorf("-f: %s is in namespace %s, and -n says %s; leave -n out", m.GetName(), m.GetNamespace(), given)
 			}
 			set, err := r.Set(ctx, cmp.Or(m.GetNamespace(), r.Namespace), m.GetName())
 			if errors.Is(err, look.ErrNoSet) && len(manifests) > 1 {
@@ -115,19 +115,4 @@ func (p *plugin) previewUpdate() *cobra.Command {
 		return r.PreviewEdits(ctx, edits)
 	})
 	return cmd
-}
-
-func (p *plugin) manifests(file string) ([]*unstructured.Unstructured, error) {
-	switch file {
-	case "":
-		return nil, errors.New("name a file, or - for standard input")
-	case "-":
-		return change.Manifests(p.in)
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return change.Manifests(f)
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
@@ -14,39 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
-	"k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 )
-
-// LargestFile is the limit of a file of manifests, in bytes.
-const LargestFile = 16 << 20
-
-// Manifests returns the StatefulSets and LiStatefulSets of a file. It skips other kinds, as a rendered chart has them.
-func Manifests(file io.Reader) ([]*unstructured.Unstructured, error) {
-	limited := &io.LimitedReader{R: file, N: LargestFile + 1}
-	var sets []*unstructured.Unstructured
-	for d, n := yaml.NewYAMLOrJSONDecoder(limited, 4096), 1; ; n++ {
-		o := &unstructured.Unstructured{}
-		switch err := d.Decode(&o.Object); {
-		case limited.N == 0:
-			return nil, fmt.Errorf("larger than %d MiB; give the set's own manifest", LargestFile>>20)
-		case errors.Is(err, io.EOF) && len(sets) == 0:
-			return nil, errors.New("has no StatefulSet and no LiStatefulSet")
-		case errors.Is(err, io.EOF):
-			return sets, nil
-		case err != nil:
-			return nil, fmt.Errorf("document %d: %w", n, err)
-		}
-		if kind := o.GroupVersionKind(); kind == guard.StatefulSetKind || kind == v1alpha1.GroupVersion.WithKind("LiStatefulSet") {
-			sets = append(sets, o)
-		}
-	}
-}
 
 // Supposer finds what an edit would make of a set, and changes nothing.
 type Supposer struct {
