@@ -75,6 +75,9 @@ func checkSource(dir string) (string, error) {
 	if _, err := ParseManifest(file, raw); err != nil {
 		return "", err
 	}
+	if len(WithoutBOM(raw)) < len(raw) {
+		return "", problemsIn(file, "begins with a byte order mark, which OPA's bundle format does not allow; save it as UTF-8 without one")
+	}
 	c, err := Read(Folder{Name: filepath.ToSlash(filepath.Clean(dir)), Path: base})
 	if err != nil {
 		return "", err

@@ -1,9 +1,12 @@
 package bundle
 
 import (
+	"encoding/json"
 	"fmt"
+	"math"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -32,14 +35,26 @@ func mergeData(name string, files map[string][]byte, roots [][]string) (map[stri
 			return nil, problemsIn(file, "want an object at the top")
 		}
 		if outside := outsideOf(roots, nil, obj); outside != "" {
-			return nil, Problems{{File: file, Line: LineOf(files[rel], strings.Split(outside, "/")[len(at):]), Message: fmt.Sprintf(
-				"data at %s is not under the manifest's root %s; write: %s", outside, strings.Join(roots[0], "/"), frame(roots[0][min(len(at), len(roots[0])):]))}}
+			return nil, misplaced(file, files[rel], at, outside, roots[0])
 		}
 		if clash := mergeInto(merged, obj, nil); clash != "" {
 			return nil, problemsIn(file, "data at %s is also given by another file", clash)
 		}
 	}
 	return merged, nil
+}
+
+// misplaced says how to bring data under the root. What is outside is a key of the file, or one of the folders that it lies in.
+func misplaced(file string, raw []byte, folder []string, outside string, root []string) Problems {
+	keys, want := strings.Split(outside, "/"), strings.Join(root, "/")
+	if len(keys) > len(folder) {
+		return Problems{{File: file, Line: LineOf(raw, keys[len(folder):]), Message: fmt.Sprintf(
+			"data at %s is not under the manifest's root %s; write: %s", outside, want, frame(root[min(len(folder), len(root)):]))}}
+	}
+	if strings.HasSuffix(outside, testFolderSuffix) {
+		want += testFolderSuffix
+	}
+	return problemsIn(file, "the folder %s is not under the manifest's roots; name it %s, or remove it", outside, want)
 }
 
 // frame is the JSON around a bundle's thresholds.
@@ -115,3 +130,34 @@ func objectIn(doc any, path ...string) map[string]any {
 
 // Config is data.apps.<policy>.config, or nil.
 func (b *Bundle) Config() any { return objectIn(b.Data, b.Manifest.Roots[0]...)["config"] }
+
+// eachChecks visits "checks" in the config and in each override, with its path in data.json.
+func (b *Bundle) eachChecks(visit func(at string, checks map[string]any)) {
+	config := objectIn(b.Config())
+	visit("checks", objectIn(config, "checks"))
+	overrides, _ := config["overrides"].([]any)
+	for i, o := range overrides {
+		visit(fmt.Sprintf("overrides[%d].checks", i), objectIn(o, "checks"))
+	}
+}
+
+// wholeThresholds makes 1.0 a 1 for the library's checks, which print counts with %d. The bundle's own stay as its rules expect them.
+func (b *Bundle) wholeThresholds() {
+	b.eachChecks(func(_ string, checks map[string]any) {
+		for name, options := range checks {
+			if name != "own" {
+				wholeNumbers(objectIn(options))
+			}
+		}
+	})
+}
+
+func wholeNumbers(object map[string]any) {
+	for key, value := range object {
+		number, _ := value.(json.Number)
+		if f, err := number.Float64(); err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53 {
+			object[key] = json.Number(strconv.FormatInt(int64(f), 10))
+		}
+		wholeNumbers(objectIn(value))
+	}
+}

@@ -126,6 +126,7 @@ func (l *Library) compile(c *Content) (*Bundle, error) {
 		return nil, err
 	}
 	b.Data = below(b.allData, m.Roots[0])
+	b.wholeThresholds()
 	if err := b.parse(c); err != nil {
 		return nil, err
 	}

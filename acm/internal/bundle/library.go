@@ -106,6 +106,9 @@ const oldRego = "written in Rego v0"
 
 // parse reads one file of Rego v1 with its annotations; the error is a Problems.
 func parse(file string, raw []byte) (*ast.Module, error) {
+	if err := RefuseUTF16(file, raw); err != nil {
+		return nil, err
+	}
 	m, err := ast.ParseModuleWithOpts(file, string(raw), ast.ParserOptions{ProcessAnnotation: true, RegoVersion: ast.RegoV1})
 	if err == nil {
 		if m == nil {

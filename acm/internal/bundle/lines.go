@@ -12,6 +12,14 @@ import (
 // WithoutBOM drops the byte order mark that some editors write.
 func WithoutBOM(raw []byte) []byte { return bytes.TrimPrefix(raw, []byte("\ufeff")) }
 
+// RefuseUTF16 names the cause for a file as Windows PowerShell writes it. OPA reads no such JSON or Rego. The error is a Problems.
+func RefuseUTF16(file string, raw []byte) error {
+	if bytes.HasPrefix(raw, []byte{0xff, 0xfe}) || bytes.HasPrefix(raw, []byte{0xfe, 0xff}) {
+		return problemsIn(file, "saved as UTF-16; save it as UTF-8")
+	}
+	return nil
+}
+
 // LineOf gives the line of the deepest part of a path that a JSON or YAML text has, or 0.
 func LineOf(raw []byte, path []string) (found int) {
 	eachKey(WithoutBOM(raw), func(at []string, line int) {

@@ -36,6 +36,8 @@ func lint(b *Bundle, library *Library) (problems, warnings Problems) {
 	l.names()
 	l.unreadThresholds()
 	l.requiredFacts()
+	l.absences()
+	l.departures()
 	for _, r := range l.rules {
 		l.values(r)
 		l.units(r)

@@ -136,16 +136,6 @@ func (l *Library) tableShape() *facts.Shape {
 	return s
 }
 
-// eachChecks visits "checks" in the config and in each override, with its path in data.json.
-func (l *linter) eachChecks(visit func(at string, checks map[string]any)) {
-	config := objectIn(l.Config())
-	visit("checks", objectIn(config, "checks"))
-	overrides, _ := config["overrides"].([]any)
-	for i, o := range overrides {
-		visit(fmt.Sprintf("overrides[%d].checks", i), objectIn(o, "checks"))
-	}
-}
-
 func (l *linter) ownThresholds() (names []string) {
 	l.eachChecks(func(_ string, checks map[string]any) { names = append(names, sortedKeys(objectIn(checks, "own"))...) })
 	return names

@@ -16,6 +16,9 @@ import (
 	"assent.dev/assent/acm/internal/evaluator"
 )
 
+// Linger is the Options.Linger of the bundles that decide. A copy that first empties the folder takes far less.
+const Linger = 30 * time.Second
+
 // Status is the current state of one bundle.
 type Status struct {
 	// Policy is the bundle's name. While its manifest has never been readable it is the folder's or tarball's name.
@@ -46,6 +49,7 @@ type Manager struct {
 	log     logr.Logger
 	changed func(policy string)
 	maxAge  time.Duration
+	linger  time.Duration
 	watch   func() (*watcher, error)
 
 	// lastError is the error of the last scan, or nil.
@@ -82,6 +86,8 @@ type entry struct {
 	status Status
 	// loaded is in force; nil when nothing is.
 	loaded *Loaded
+	// gone is since when no folder gives the policy; zero while one does.
+	gone time.Time
 }
 
 // scanError says that the directory or the key cannot be read.
@@ -92,7 +98,7 @@ type scanError struct {
 
 // Options of a Manager. Changed, if set, is called after a bundle's revision or status changed. Key is read at every
 // scan and replaces the gate's key. MaxAge is how long the last good bundle may decide while the newest content is
-// bad; 0 means for ever.
+// bad; 0 means for ever. A bundle whose folder is gone stays until the first scan after Linger.
 type Options struct {
 	Dir     string
 	Key     KeyFile
@@ -101,6 +107,7 @@ type Options struct {
 	Log     logr.Logger
 	Changed func(policy string)
 	MaxAge  time.Duration
+	Linger  time.Duration
 }
 
 // NewManager makes a manager that knows no bundle until it scans.
@@ -108,7 +115,7 @@ func NewManager(o Options) *Manager {
 	if o.Changed == nil {
 		o.Changed = func(string) {}
 	}
-	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, watch: newWatcher,
+	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, linger: o.Linger, watch: newWatcher,
 		folders: map[string]*folder{}, turns: turns{longest: longestTurn, patience: patience, sleep: system.Sleep}, again: make(chan struct{}, 1), loaded: make(chan struct{})}
 	m.active.Store(&map[string]entry{})
 	return m
@@ -260,11 +267,12 @@ func (m *Manager) activate() {
 		attempts[name] = a
 	}
 	tried, now, before := overlaps(attempts), m.clock.Now(), *m.active.Load()
-	after := make(map[string]entry, len(tried))
+	after, gone := make(map[string]entry, len(tried)), m.lingering(before, tried, now)
 	var changed []string
 	for _, policy := range sortedKeys(tried) {
 		was := before[policy]
 		is := was.after(tried[policy], now)
+		is.gone = gone[policy]
 		after[policy] = is
 		if was.status.Revision != is.status.Revision || was.status.Problems.Error() != is.status.Problems.Error() {
 			changed = append(changed, policy)
@@ -287,6 +295,20 @@ func (m *Manager) activate() {
 		}
 	}
 	m.once.Do(func() { close(m.loaded) })
+}
+
+// lingering adds a failed attempt for each policy that has just lost its folder, so that its last good bundle stays. It returns since when.
+func (m *Manager) lingering(before map[string]entry, tried map[string]attempt, now time.Time) map[string]time.Time {
+	gone := map[string]time.Time{}
+	for policy, e := range before {
+		since := cmp.Or(e.gone, now)
+		if _, given := tried[policy]; !given && e.loaded != nil && now.Sub(since) < m.linger {
+			gone[policy] = since
+			tried[policy] = attempt{folder: e.status.Folder, policy: policy, tests: e.status.Tests, problems: problemsIn(e.status.Folder,
+				"policy %s is no longer there; its last good bundle decides for about %s more, in case it is being copied", policy, m.linger)}
+		}
+	}
+	return gone
 }
 
 // after gives the entry after an attempt. A good bundle comes into force. A bad bundle only changes the status.

@@ -252,6 +252,10 @@ func (c *Content) add(rel string, read func() ([]byte, error)) error {
 		rel = manifestName
 	}
 	if !matters(rel) && rel != signaturesName {
+		// OPA would skip it too, and its rules or thresholds would be off unnoticed.
+		if lower := strings.ToLower(rel); matters(lower) {
+			return problemsIn(path.Join(c.Name, rel), "would not be read; name it %s, or remove it", path.Base(lower))
+		}
 		return nil
 	}
 	if _, twice := c.Files[rel]; twice {

@@ -184,6 +184,25 @@ func TestScan(t *testing.T) {
 		require.NoError(t, os.Rename(bundletest.Write(t, t.TempDir(), "redis", answering("redis", "v0")), filepath.Join(dir, "redis")))
 		comesToAnswer(t, m, "redis", "own.v0")
 	})
+	t.Run("a bundle outlasts a copy that empties its folder, and not its removal", func(t *testing.T) {
+		dir, c := t.TempDir(), clocktesting.NewFakeClock(time.Unix(1764547200, 0))
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: c, Log: testr.New(t), Gate: gate(t), Linger: bundle.Linger})
+		after := func(d time.Duration) string {
+			c.Step(d)
+			require.NoError(t, m.Scan(t.Context(), false))
+			return answer(m, "redis")
+		}
+		for _, version := range []string{"v0", "v1"} {
+			at := bundletest.Write(t, dir, "redis", answering("redis", version))
+			require.Equal(t, "own."+version, after(0))
+			require.Empty(t, m.Statuses()[0].Problems)
+			require.NoError(t, os.RemoveAll(at))
+			require.Equal(t, "own."+version, after(time.Hour))
+			require.Equal(t, "own."+version, after(bundle.Linger-time.Second))
+			require.ErrorContains(t, m.Statuses()[0].Problems, "policy redis is no longer there")
+		}
+		require.Equal(t, decision.CodeBundleMissing, after(time.Second))
+	})
 	t.Run("a folder that cannot be read is refused alone", func(t *testing.T) {
 		dir := t.TempDir()
 		at := bundletest.Write(t, dir, "kafka", answering("kafka", "v0"))

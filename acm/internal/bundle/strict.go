@@ -16,6 +16,9 @@ func readData(file string, raw []byte) (any, error) {
 	raw = WithoutBOM(raw)
 	notJSON := json.Unmarshal(raw, new(any))
 	if notJSON != nil && path.Ext(file) == ".json" {
+		if err := RefuseUTF16(file, raw); err != nil {
+			return nil, err
+		}
 		return nil, Problems{SyntaxProblem(file, raw, notJSON)}
 	}
 	ps := repeatedKeys(file, raw)

@@ -161,6 +161,9 @@ func readFacts(file, at string) (*facts.Snapshot, time.Time, error) {
 	if err != nil {
 		return nil, time.Time{}, fmt.Errorf("reading facts: %w", err)
 	}
+	if err := bundle.RefuseUTF16(file, raw); err != nil {
+		return nil, time.Time{}, err
+	}
 	raw = bundle.WithoutBOM(raw)
 	seen, err := facts.FromJSON(raw)
 	if err := checkFile("facts", file, raw, raw, err); err != nil {

@@ -263,7 +263,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	}
 	p.bundles = bundle.NewManager(bundle.Options{
 		Dir: o.bundles, Key: o.key, Gate: gate, Clock: system, Log: log.WithName("bundles"), Changed: func(policy string) { p.server.BundleChanged(policy) },
-		MaxAge: o.bundleMaxAge,
+		MaxAge: o.bundleMaxAge, Linger: bundle.Linger,
 	})
 	p.traces = traces.Start(log.WithName("tracing"))
 	decided := decisionlog.Tee{p.decisions, p.traces}

@@ -81,15 +81,13 @@ var faults = []fault{
 	{part: "bundle", name: "a threshold is misspelled", files: thresholds("max_unavailable", "maxUnavailable")},
 	{part: "bundle", name: "one of its tests fails", files: bundletest.Files{"policy_test.rego": "package apps.db_test\n\ntest_it if count(data.apps.db.deny) == 7\n"}},
 	{part: "bundle", name: "two folders give it", disk: true, early: func(w *world) {
-		require.NoError(w.t, os.Rename(filepath.Join(w.dir, "db"), filepath.Join(w.dir, ".away")))
-		require.NoError(w.t, w.bundles.Scan(w.t.Context(), false))
+		w.removeBundle()
 		bundletest.Write(w.t, w.dir, "db", sound)
 		bundletest.Write(w.t, w.dir, "db-copy", sound)
 		require.NoError(w.t, w.bundles.Scan(w.t.Context(), false))
 	}},
 	{part: "bundle", name: "its tarball is only half there", disk: true, early: func(w *world) {
-		require.NoError(w.t, os.RemoveAll(filepath.Join(w.dir, "db")))
-		require.NoError(w.t, w.bundles.Scan(w.t.Context(), false))
+		w.removeBundle()
 		at := bundletest.Tarball(w.t, w.dir, "db.tar.gz", sound, bundle.SigningKey{})
 		whole, err := os.ReadFile(at)
 		require.NoError(w.t, err)
@@ -97,9 +95,9 @@ var faults = []fault{
 		require.NoError(w.t, w.bundles.Scan(w.t.Context(), false))
 	}},
 	{part: "bundle", name: "loading it makes the ACM panic", disk: true, build: func(context.Context, *bundle.Bundle) (evaluator.Policy, error) { panic("oops") }},
-	{part: "bundle", name: "it was removed", disk: true, spoil: func(w *world) {
-		require.NoError(w.t, os.RemoveAll(filepath.Join(w.dir, "db")))
-		require.NoError(w.t, w.bundles.Scan(w.t.Context(), false))
+	{part: "bundle", name: "it was removed a minute ago", disk: true, spoil: func(w *world) {
+		w.removeBundle()
+		w.collect()
 	}},
 	{part: "bundle", name: "newer ones are refused for longer than `--bundle-max-age`", disk: true, spoil: func(w *world) {
 		w.edit("policy.rego", "package apps.db\n\nx := ]\n")
@@ -194,4 +192,12 @@ var faults = []fault{
 		require.NoError(w.t, <-ended)
 		return answer, err
 	}},
+}
+
+// removeBundle returns when the ACM has no last good bundle either.
+func (w *world) removeBundle() {
+	require.NoError(w.t, os.RemoveAll(filepath.Join(w.dir, "db")))
+	require.NoError(w.t, w.bundles.Scan(w.t.Context(), false))
+	w.clock.Step(time.Minute)
+	require.NoError(w.t, w.bundles.Scan(w.t.Context(), false))
 }

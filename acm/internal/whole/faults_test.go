@@ -128,7 +128,7 @@ func (f fault) bundles(t *testing.T, c *clocktesting.FakeClock) (string, *bundle
 	if f.build != nil {
 		g.Build = f.build
 	}
-	m := bundle.NewManager(bundle.Options{Dir: dir, Gate: g, Clock: c, Log: logr.Discard(), MaxAge: time.Hour})
+	m := bundle.NewManager(bundle.Options{Dir: dir, Gate: g, Clock: c, Log: logr.Discard(), MaxAge: time.Hour, Linger: bundle.Linger})
 	require.NoError(t, m.Scan(t.Context(), false))
 	return dir, m
 }
