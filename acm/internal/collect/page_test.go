@@ -117,13 +117,14 @@ func (e *example) serve(t *testing.T) *url.URL {
 // redirect has settings ask the test's server.
 func redirect(t *testing.T, settings map[string]any, host string) {
 	t.Helper()
-	cluster, _ := settings["cluster"].(map[string]any)
-	for _, at := range []map[string]any{settings, cluster} {
-		if address, some := at["url"].(string); some {
-			scheme, rest, _ := strings.Cut(address, "://")
-			_, path, _ := strings.Cut(rest, "/")
-			at["url"] = scheme + "://" + host + "/" + path
-		}
+	if address, some := settings["url"].(string); some {
+		scheme, rest, _ := strings.Cut(address, "://")
+		_, path, _ := strings.Cut(rest, "/")
+		settings["url"] = scheme + "://" + host + "/" + path
+	}
+	for _, value := range settings {
+		below, _ := value.(map[string]any)
+		redirect(t, below, host)
 	}
 }
 

@@ -2,6 +2,7 @@ package collect
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,6 +50,13 @@ func unknownSetting(value any, t reflect.Type, at string) error {
 		return unknownSetting(value, t.Elem(), at)
 	}
 	object, isObject := value.(map[string]any)
+	if t.Kind() == reflect.Map {
+		var first error
+		for _, key := range slices.Sorted(maps.Keys(object)) {
+			first = cmp.Or(first, unknownSetting(object[key], t.Elem(), at+key+"."))
+		}
+		return first
+	}
 	if !isObject || t.Kind() != reflect.Struct || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		return nil
 	}

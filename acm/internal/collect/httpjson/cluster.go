@@ -29,7 +29,7 @@ func (c *Collector) askCluster(ctx context.Context, q *ClusterQuestion) *cluster
 	told := &cluster{unknown: map[string]any{}}
 	ctx, cancel := context.WithTimeout(ctx, ask.Timeout)
 	defer cancel()
-	answer, err := c.get(ctx, at(q.URL, c.application.Name, c.application.Namespace), q.Status)
+	answer, err := get(ctx, c.web.With(q.Headers), at(q.URL, c.application.Name, c.application.Namespace), q.Status)
 	if err != nil {
 		told.unknown["cluster"] = bound.Reason(err)
 		return told

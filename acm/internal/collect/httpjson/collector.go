@@ -25,7 +25,8 @@ type Collector struct {
 	port        int
 	settings    *Settings
 	invalid     error
-	web         *web.Client
+	// web shows the application's credentials, and anonymous none.
+	web, anonymous *web.Client
 	// fields are those of members that some pod has told.
 	fields   map[string]bool
 	election election.Tracker
@@ -36,15 +37,19 @@ type Collector struct {
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
 		c := &Collector{application: a, port: collect.Port(settings, defaultPort), web: web.New(credentials.Of(dir, a), a.Namespace), fields: map[string]bool{}}
+		c.anonymous = web.New(credentials.Of("", a), a.Namespace)
 		c.settings, c.invalid = Parse(settings)
 		return c
 	}
 }
 
 // Close frees the connections.
-func (c *Collector) Close() { c.web.Close() }
+func (c *Collector) Close() {
+	c.web.Close()
+	c.anonymous.Close()
+}
 
-// Collect asks all pods and the cluster's address at the same time. It fails when the settings are wrong; who does not
+// Collect asks all pods and all addresses at the same time. It fails when the settings are wrong; who does not
 // answer is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	if c.invalid != nil {
@@ -57,6 +62,14 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	if q := c.settings.Cluster; q != nil {
 		asked.Go(func() { told = c.askCluster(ctx, q) })
 	}
+	more := &further{raw: map[string]any{}, unknown: map[string]any{}}
+	for name, q := range c.settings.More {
+		if q.Path != "" {
+			asked.Go(func() { c.askEachPod(ctx, name, q, s, more) })
+		} else {
+			asked.Go(func() { c.askURL(ctx, name, q, s, more) })
+		}
+	}
 	if q := c.settings.Pod; q != nil {
 		f.Members = c.askPods(ctx, q, s, raw, unknown)
 	}
@@ -66,6 +79,11 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	}
 	maps.Copy(raw, told.raw)
 	maps.Copy(unknown, told.unknown)
+	for name := range c.settings.More {
+		delete(raw, name) // a key of the cluster's answer must not pass for the answer to this question
+	}
+	maps.Copy(raw, more.raw)
+	maps.Copy(unknown, more.unknown)
 	if len(unknown) > 0 {
 		raw["unknown"] = unknown
 	}

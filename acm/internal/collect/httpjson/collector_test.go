@@ -155,10 +155,10 @@ func TestAMappingThatNeverEndsIsCutOff(t *testing.T) {
 func TestSettingsThatCannotWorkAreRefusedWithAdvice(t *testing.T) {
 	for text, want := range map[string]string{
 		`{}`:                    `want "pod": {"path": "/status"`,
-		`{"pods": {}}`:          "pods: no such setting; known: cluster, pod",
-		`{"pod": {"pth": "/"}}`: "pod.pth: no such setting; known: member, path, raw, status",
+		`{"pods": {}}`:          "pods: no such setting; known: cluster, more, pod",
+		`{"pod": {"pth": "/"}}`: "pod.pth: no such setting; known: headers, member, path, raw, status",
 		`{"pod": {"path": "/", "raw": ".", "status": {"4xx": "."}}}`:            `pod.status.4xx: want an HTTP status such as "404"`,
-		`{"cluster": {"url": "http://db", "raw": ".", "status": {"200": "."}}}`: `cluster.status.200: want`,
+		`{"cluster": {"url": "http://db", "raw": ".", "status": {"199": "."}}}`: `cluster.status.199: want`,
 		`{"cluster": {"url": "http://db", "raw": ".", "status": {"404": "{"}}}`: `the jq program "{"`,
 		`{"pod": {"path": "status"}}`:                                           `pod.path: "status", want a path such as "/status"`,
 		`{"pod": {"path": "/"}}`:                                                `pod: want "member" or "raw", or both`,

@@ -138,6 +138,11 @@ func Raw(settings map[string]any) *facts.Shape {
 		return nil
 	}
 	raw := &facts.Shape{Keys: map[string]*facts.Shape{"unknown": nil}}
+	for name, q := range s.More {
+		if raw.Keys[name] = shapeOf(q.Raw.query); q.byPod() {
+			raw.Keys[name] = &facts.Shape{Rows: cmp.Or(raw.Keys[name], &facts.Shape{Open: true})}
+		}
+	}
 	if s.Cluster != nil && s.Cluster.Raw.query != nil {
 		raw = raw.Join(shapeOf(s.Cluster.Raw.query))
 	}

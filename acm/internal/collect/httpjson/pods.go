@@ -13,15 +13,15 @@ import (
 // askPods returns the members, or nil without a mapping for them. It puts raw values into raw, and the reasons for
 // missing ones into unknown.
 func (c *Collector) askPods(ctx context.Context, q *PodQuestion, s *facts.Snapshot, raw, unknown map[string]any) map[string]*facts.Member {
-	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*any, error) {
-		answer, err := c.get(ctx, c.web.URL(ask.Address(p, portAnnotation, c.port), q.Path), q.Status)
-		return &answer, err
-	})
+	answers := c.getOfPods(ctx, s, q.Path, q.Headers, q.Status)
 	ctx, cancel := context.WithTimeout(ctx, ask.Timeout)
 	defer cancel()
 	members := map[string]*facts.Member{}
 	for pod, a := range answers {
 		if a.Value == nil {
+			if q.Member.code == nil { // else the member says why
+				unknown[pod] = a.Refused + a.Failure
+			}
 			continue
 		}
 		if value, err := q.Raw.run(ctx, *a.Value, pod); err != nil {
@@ -46,6 +46,13 @@ func (c *Collector) askPods(ctx context.Context, q *PodQuestion, s *facts.Snapsh
 		}
 	}
 	return members
+}
+
+func (c *Collector) getOfPods(ctx context.Context, s *facts.Snapshot, path string, headers Headers, means Meanings) map[string]ask.Answer[any] {
+	return ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*any, error) {
+		answer, err := get(ctx, c.web.With(headers), c.web.URL(ask.Address(p, portAnnotation, c.port), path), means)
+		return &answer, err
+	})
 }
 
 // member maps one answer and remembers which fields it has.

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -14,16 +16,18 @@ import (
 	"assent.dev/assent/acm/internal/collect"
 )
 
-// Settings are what the manifest says under collectors.http.settings. One of both questions is needed.
+// Settings are what the manifest says under collectors.http.settings. One question is needed.
 type Settings struct {
 	Pod     *PodQuestion     `json:"pod"`
 	Cluster *ClusterQuestion `json:"cluster"`
+	More    More             `json:"more"`
 }
 
 // PodQuestion is put to every pod, at its own address. In its mappings $pod is the pod's name.
 type PodQuestion struct {
-	Path string `json:"path"`
-	// Status says what answers mean that have another HTTP status than 200.
+	Path    string  `json:"path"`
+	Headers Headers `json:"headers"`
+	// Status says what answers mean, by their HTTP status.
 	Status Meanings `json:"status"`
 	// Member gives an object with fields of facts.members.<pod>.
 	Member Mapping `json:"member"`
@@ -33,8 +37,9 @@ type PodQuestion struct {
 
 // ClusterQuestion is put to one address, where {namespace} and {application} are replaced.
 type ClusterQuestion struct {
-	URL string `json:"url"`
-	// Status says what answers mean that have another HTTP status than 200.
+	URL     string  `json:"url"`
+	Headers Headers `json:"headers"`
+	// Status says what answers mean, by their HTTP status.
 	Status Meanings `json:"status"`
 	// Members gives an object like facts.members, Shards one like facts.shards.
 	Members Mapping `json:"members"`
@@ -84,7 +89,7 @@ func Parse(settings map[string]any) (*Settings, error) {
 	if err := collect.Read(settings, s); err != nil {
 		return nil, err
 	}
-	return s, s.check()
+	return s, cmp.Or(s.check(), s.More.check())
 }
 
 // Check says what is wrong with settings.
@@ -94,17 +99,23 @@ func Check(settings map[string]any) error {
 }
 
 // Doubts says which placeholders in settings that can work stay as they are.
-func Doubts(settings map[string]any) []string {
+func Doubts(settings map[string]any) (doubts []string) {
 	s, err := Parse(settings)
-	if err != nil || s.Cluster == nil {
+	if err != nil {
 		return nil
 	}
-	return collect.Placeholders("cluster.url", s.Cluster.URL)
+	if s.Cluster != nil {
+		doubts = collect.Placeholders("cluster.url", s.Cluster.URL)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.More)) {
+		doubts = append(doubts, collect.Placeholders("more."+name+".url", s.More[name].URL)...)
+	}
+	return doubts
 }
 
 func (s *Settings) check() error {
 	switch {
-	case s.Pod == nil && s.Cluster == nil:
+	case s.Pod == nil && s.Cluster == nil && len(s.More) == 0:
 		return errors.New(`want "pod": {"path": "/status", "member": "{healthy: .ok}"}, or "cluster": {"url": ...}, or both`)
 	case s.Pod != nil && !strings.HasPrefix(s.Pod.Path, "/"):
 		return fmt.Errorf(`pod.path: %q, want a path such as "/status"`, s.Pod.Path)
@@ -112,15 +123,14 @@ func (s *Settings) check() error {
 		return errors.New(`pod: want "member" or "raw", or both`)
 	}
 	if s.Pod != nil {
-		if err := cmp.Or(s.Pod.Status.check("pod"), s.Pod.Member.check("pod.member", false, memberFields)); err != nil {
+		if err := cmp.Or(s.Pod.Status.check("pod"), s.Pod.Headers.check("pod"), s.Pod.Member.check("pod.member", false, memberFields)); err != nil {
 			return err
 		}
 	}
 	if s.Cluster == nil {
 		return nil
 	}
-	u, err := url.Parse(at(s.Cluster.URL, "application", "namespace"))
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if !isURL(s.Cluster.URL) {
 		return fmt.Errorf(`cluster.url: %q, want one such as "http://{application}.{namespace}.svc:8080/shards"`, s.Cluster.URL)
 	}
 	c := s.Cluster
@@ -129,10 +139,16 @@ func (s *Settings) check() error {
 	}
 	return cmp.Or(
 		c.Status.check("cluster"),
+		c.Headers.check("cluster"),
 		c.Members.check("cluster.members", true, memberFields),
 		c.Shards.check("cluster.shards", true, shardFields),
 		c.Election.check("cluster.election", false, electionFields),
 	)
+}
+
+func isURL(template string) bool {
+	u, err := url.Parse(at(template, "application", "namespace"))
+	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
 // at fills an application into a URL.

@@ -25,6 +25,7 @@ type Client struct {
 	http     http.Client
 	secrets  credentials.Folder
 	mostBody int
+	headers  map[string]string
 }
 
 // New makes a client that shows what the folder holds: username and password, or a token; tls.crt and tls.key. It
@@ -42,6 +43,13 @@ func New(secrets credentials.Folder, namespace string) *Client {
 		},
 		CheckRedirect: stay,
 	}}
+}
+
+// With is the same client, on the same connections, that sends these headers too.
+func (c *Client) With(headers map[string]string) *Client {
+	with := *c
+	with.headers = headers
+	return &with
 }
 
 // stay follows no redirect: whoever is asked answers for itself.
@@ -70,6 +78,15 @@ func (s *Status) Error() string {
 	return strings.TrimSuffix(fmt.Sprintf("answers %d %s: %s", s.Code, http.StatusText(s.Code), s.Excerpt), ": ")
 }
 
+// NotJSON is the error for an answer with status 200 that cannot be decoded.
+type NotJSON struct {
+	error
+	// Body may hold what was sent, as that of a Status.
+	Body []byte
+}
+
+func (n *NotJSON) Unwrap() error { return n.error }
+
 // Get reads one JSON document into the value. The error is a Status when the server says no.
 func (c *Client) Get(ctx context.Context, url string, into any) error {
 	text, err := c.Text(ctx, url, "application/json")
@@ -84,7 +101,7 @@ func (c *Client) Get(ctx context.Context, url string, into any) error {
 		return err
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return fmt.Errorf("want JSON, it answers %q: %w", c.beginning(text), err)
+		return &NotJSON{fmt.Errorf("want JSON, it answers %q: %w", c.beginning(text), err), text}
 	}
 	return nil
 }
@@ -134,6 +151,10 @@ func Refusal(err error, codes ...int) *Status {
 }
 
 func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, error) {
+	for name, value := range c.headers {
+		request.Header.Set(name, value)
+	}
+	request.Host = cmp.Or(request.Header.Get("Host"), request.Host) // net/http skips that header
 	if err := c.identify(request); err != nil {
 		return nil, err
 	}

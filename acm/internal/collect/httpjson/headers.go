@@ -1,0 +1,25 @@
+package httpjson
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// Headers are sent with a request.
+type Headers map[string]string
+
+func (h Headers) check(at string) error {
+	for _, name := range slices.Sorted(maps.Keys(h)) {
+		switch {
+		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(h[name]):
+			return fmt.Errorf(`%s.headers: %q is no header; want one line such as "X-Tenant": "shop"`, at, name)
+		case strings.EqualFold(name, "Authorization"):
+			return fmt.Errorf("%s.headers.%s: everybody may read a bundle; give the ACM a token or a password with --secrets", at, name)
+		}
+	}
+	return nil
+}
