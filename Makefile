@@ -18,7 +18,7 @@ GOTEST   := go run ./test/cmd/gotest
 SCRATCH  := $(CURDIR)/.tmp
 
 # Compilers, tests and Kubernetes all make much garbage. Collecting it less often, as config/ does, saves time. Benchmarks keep Go's default.
-demo tour test e2e soak-teams simulate: export GOGC ?= 400
+demo tour test e2e soak-teams: export GOGC ?= 400
 test-%: export GOGC ?= 400
 
 # What a caller may set: make test-unit TESTFLAGS='-race -run TestOP01', make simulate SEED=17.

@@ -46,7 +46,7 @@ const (
 )
 
 // soakStages come before kwok's usual stage for a new pod: of the stages that match, kwok takes one with a weight.
-// kwok begins a fixed delay anew at each change of the pod, such as the guard's labels. A kubelet does not, so the end is noted first.
+// kwok restarts a fixed delay at each change of the pod, such as the guard's labels. A kubelet does not, so the end is noted first.
 var soakStages = fmt.Sprintf(`---
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage

@@ -52,9 +52,9 @@ func (l *linter) favoring() map[*ast.Rule]bool {
 	return sides[true]
 }
 
-// isRawValue leaves out a computed last key: that asks whether a table has a row.
+// isRawValue leaves out a computed last key: that asks whether a table has a row. But http gives a value for each pod that way.
 func isRawValue(fact ast.Ref) bool {
-	return fact.HasPrefix(DataRef("facts", "raw")) && fact[len(fact)-1].IsGround()
+	return fact.HasPrefix(DataRef("facts", "raw", "http")) || fact.HasPrefix(DataRef("facts", "raw")) && fact[len(fact)-1].IsGround()
 }
 
 // knownIn says whether the rule itself, or the check `requires`, makes sure that the fact is there.

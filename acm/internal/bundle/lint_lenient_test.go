@@ -22,7 +22,11 @@ func TestAnUnknownFactThatSpeaksForTheStep(t *testing.T) {
 	with := func(lines ...string) bundletest.Files {
 		return checked(lines...).With(bundletest.Files{".manifest": strings.Replace(bundletest.Manifest("redis"), "kubernetes", "redis", 1)})
 	}
+	byPod := bundletest.Files{".manifest": strings.Replace(bundletest.Manifest("redis"), `"kubernetes": {`,
+		`"http": {"settings": {"more": {"busy": {"path": "/busy", "raw": "."}}}, `, 1)}
 	lintCases(t, map[string]lintCase{
+		"of one pod":          {files: checked("idle if not data.facts.raw.http.busy[input.operation.pod]", waits+"not idle").With(byPod), warned: "http.busy.* is unknown"},
+		"a row of a table":    {files: with("left if not data.facts.raw.redis.nodes[input.operation.pod]", waits+"not left")},
 		"in a helper":         {files: with("idle if not "+busy, waits+"not idle"), warned: "policy.rego:8: `not " + busy + "` " + warned},
 		"compared":            {files: with("idle if not "+busy+" == true", waits+"not idle"), warned: warned},
 		"through a variable":  {files: with("idle if { r := data.facts.raw.redis; not r.busy }", waits+"not idle"), warned: warned},

@@ -20,3 +20,15 @@ func TestOnlyALoadThatReplacesASlowOneRests(t *testing.T) {
 		require.Equal(t, want, rested)
 	}
 }
+
+func TestALoadRestsForItsCompilation(t *testing.T) {
+	const compilation = 10 * slice
+	var rested time.Duration
+	all := &turns{longest: time.Hour, patience: patience, sleep: func(d time.Duration) { rested += d }}
+	load := all.join(func() {}, true)
+	load.take(t.Context())
+	load.since = load.since.Add(-compilation)
+	load.pause(t.Context())
+	load.leave()
+	require.GreaterOrEqual(t, rested, 4*compilation)
+}
