@@ -227,7 +227,20 @@ func (r *Run) moved(ctx context.Context, before map[string]member, nodes ...stri
 }
 
 // NodeLost cuts the power of a node with a member for good. Silence alone does nothing; that its Node is deleted does.
-func (r *Run) NodeLost(ctx context.Context) error { return r.lose(ctx, "n-a1") }
+// It takes the first such node by name. With more nodes than pods, the scheduler draws which node stays empty.
+func (r *Run) NodeLost(ctx context.Context) error {
+	members, err := r.members(ctx)
+	if err != nil {
+		return err
+	}
+	var first string
+	for _, m := range members {
+		if first == "" || m.node < first {
+			first = m.node
+		}
+	}
+	return r.lose(ctx, first)
+}
 
 // LeaderLost is NodeLost for the leader's node. It begins once all copies are in sync: Ready does not say that,
 // and no policy is asked before a node is lost. It ends once writes go on.
