@@ -138,10 +138,11 @@ linters:
           allow: [assent.dev/assent/operator/internal/controller/maintenance]
           deny: *other-controllers
 
-        # Any team may run an ACM of its own, so ours may lean on nothing of the operator.
+        # Any team may run an ACM of its own, so ours may lean on nothing of the operator but the public types of the CRDs.
         acm:
           list-mode: lax
           files: ["${base-path}/acm/**"]
+          allow: [assent.dev/assent/operator/api]
           deny:
             - {pkg: assent.dev/assent/operator, desc: "the ACM knows the protocol, not the operator"}
         acm-evaluator:

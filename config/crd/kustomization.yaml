@@ -1,4 +1,4 @@
-# The five kinds, in a layer of their own: deleting config/default leaves them, and with them every
+# The CRDs, in a layer of their own: deleting config/default leaves them, and with them every
 # LiStatefulSet, pod and volume, where they are.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -8,5 +8,6 @@ resources:
   - bases/assent.dev_listatefulsets.yaml
   - bases/assent.dev_operations.yaml
   - bases/assent.dev_podindices.yaml
+  - bases/assent.dev_policies.yaml
   - bases/assent.dev_revisions.yaml
   - bases/assent.dev_statefulpods.yaml

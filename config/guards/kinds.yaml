@@ -22,7 +22,7 @@ spec:
     - name: one-of-ours
       expression: >-
         oldObject.metadata.name in ['listatefulsets.assent.dev', 'operations.assent.dev', 'podindices.assent.dev',
-        'revisions.assent.dev', 'statefulpods.assent.dev']
+        'policies.assent.dev', 'revisions.assent.dev', 'statefulpods.assent.dev']
   validations:
     - expression: >-
         has(oldObject.metadata.annotations) && 'assent.dev/confirm-deletion' in oldObject.metadata.annotations &&

@@ -1,4 +1,4 @@
-# What people may do, added to the roles that every cluster has. A LiStatefulSet is the only kind that a user edits:
+# What people may do, added to the roles that every cluster has. Users edit LiStatefulSets and Policies:
 # the others belong to the operator, and a right to write them would be a way around the policy.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -9,7 +9,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [assent.dev]
-    resources: [listatefulsets]
+    resources: [listatefulsets, policies]
     verbs: [create, delete, patch, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -22,5 +22,5 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [assent.dev]
-    resources: [listatefulsets, operations, podindices, revisions, statefulpods]
+    resources: [listatefulsets, operations, podindices, policies, revisions, statefulpods]
     verbs: [get, list, watch]

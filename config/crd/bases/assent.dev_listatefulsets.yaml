@@ -412,11 +412,11 @@ spec:
                 type: string
               policy:
                 description: |-
-                  Policy names the bundle that decides (the last segment of its root, apps/<policy>). "default" looks at pods only.
-                  Required.
+                  Policy names what decides: a Policy of the namespace, else a bundle (the last segment of its root, apps/<policy>).
+                  "default" looks at pods only. Required.
                 maxLength: 63
                 minLength: 1
-                pattern: ^[a-z][a-z0-9_]*$
+                pattern: ^[a-z]([a-z0-9_]*|[a-z0-9-]*[a-z0-9])$
                 type: string
               progressDeadlineSeconds:
                 description: ProgressDeadlineSeconds is how long a pod may take to

@@ -3,7 +3,7 @@
 //	LiStatefulSet -> Revision -> PodIndex -> Operation -> (ACM) -> StatefulPod -> Pod and PVCs
 //
 // Spec flows right and status flows back left. Each spec and each status has exactly one writer;
-// the type's comment names it.
+// the type's comment names it. Beside the chain stands Policy, by which the ACM decides.
 //
 // +kubebuilder:object:generate=true
 // +groupName=assent.dev
@@ -18,9 +18,9 @@ import (
 var (
 	// GroupVersion is assent.dev/v1alpha1.
 	GroupVersion = schema.GroupVersion{Group: "assent.dev", Version: "v1alpha1"}
-	// SchemeBuilder registers the five kinds.
+	// SchemeBuilder registers the CRDs.
 	SchemeBuilder = runtime.NewSchemeBuilder(addKinds)
-	// AddToScheme adds the five kinds to a scheme.
+	// AddToScheme adds the CRDs to a scheme.
 	AddToScheme = SchemeBuilder.AddToScheme
 )
 
@@ -31,6 +31,7 @@ func addKinds(s *runtime.Scheme) error {
 		&PodIndex{}, &PodIndexList{},
 		&Operation{}, &OperationList{},
 		&StatefulPod{}, &StatefulPodList{},
+		&Policy{}, &PolicyList{},
 	)
 	metav1.AddToGroupVersion(s, GroupVersion)
 	return nil

@@ -70,13 +70,13 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Application string `json:"application,omitempty"`
 
-	// Policy names the bundle that decides (the last segment of its root, apps/<policy>). "default" looks at pods only.
-	// Required.
+	// Policy names what decides: a Policy of the namespace, else a bundle (the last segment of its root, apps/<policy>).
+	// "default" looks at pods only. Required.
 	//
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z][a-z0-9_]*$`
+	// +kubebuilder:validation:Pattern=`^[a-z]([a-z0-9_]*|[a-z0-9-]*[a-z0-9])$`
 	Policy string `json:"policy"`
 
 	// ACM names an entry of the operator's configuration. Default: "default".

@@ -46,7 +46,7 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "preview update -f first.yaml -f -", want: "-f first.yaml: "},
 		{args: "preview update -f - -n a", stdin: "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db, namespace: b}", want: "leave -n out"},
 		{args: "guard db", want: "give either --policy"},
-		{args: "guard db --policy redis-cluster", want: "such as redis_cluster"},
+		{args: "guard db --policy Redis.Cluster", want: "such as redis_cluster"},
 		{args: "take-over", want: "as in: kubectl assent take-over db"},
 	} {
 		var out, said strings.Builder

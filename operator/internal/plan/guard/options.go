@@ -31,7 +31,7 @@ type option struct {
 
 var (
 	positive   = regexp.MustCompile(`^[1-9][0-9]{0,8}$`)
-	policyName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
+	policyName = regexp.MustCompile(`^[a-z]([a-z0-9_]*|[a-z0-9-]*[a-z0-9])$`)
 )
 
 var options = map[string]option{
@@ -135,5 +135,5 @@ func BadPolicyName(name string) string {
 	if policyName.MatchString(name) {
 		return ""
 	}
-	return fmt.Sprintf("%q is no policy's name: those have lower case letters, digits and '_', such as redis_cluster", name)
+	return fmt.Sprintf("%q is no policy's name: those have lower case letters, digits and '_' or '-', such as redis_cluster", name)
 }

@@ -1,0 +1,464 @@
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    controller-gen.kubebuilder.io/version: v0.23.0
+  name: policies.assent.dev
+spec:
+  group: assent.dev
+  names:
+    categories:
+    - assent
+    kind: Policy
+    listKind: PolicyList
+    plural: policies
+    shortNames:
+    - apol
+    singular: policy
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.mode
+      name: Mode
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.revision
+      name: Revision
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="MembersVisible")].reason
+      name: Members
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: |-
+          Policy is a team's own rules, thresholds and credentials. The label assent.dev/policy and a LiStatefulSet's spec.policy name a
+          Policy of their namespace first, then a bundle of the cluster.
+
+          Written by: the team. The ACM reads the spec, and the policy controller writes the status.
+        properties:
+          apiVersion:
+            description: |-
+              APIVersion defines the versioned schema of this representation of an object.
+              Servers should convert recognized schemas to the latest internal value, and
+              may reject unrecognized values.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+            type: string
+          kind:
+            description: |-
+              Kind is a string value representing the REST resource this object represents.
+              Servers may infer this from the endpoint the client submits requests to.
+              Cannot be updated.
+              In CamelCase.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: PolicySpec is what the team wants.
+            properties:
+              acm:
+                description: ACM is the name by which the operator knows the ACM that
+                  checks this Policy, as in a LiStatefulSet.
+                maxLength: 63
+                type: string
+              bundle:
+                description: Bundle is a whole bundle of the team's own, in place
+                  of extends.
+                properties:
+                  configMapRef:
+                    description: ConfigMapRef names a ConfigMap with a key for each
+                      file, or with one key that ends in .tar.gz.
+                    properties:
+                      name:
+                        description: Name of the object.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  digest:
+                    description: Digest is what the file at url must have.
+                    pattern: ^sha256:[0-9a-f]{64}$
+                    type: string
+                  files:
+                    additionalProperties:
+                      type: string
+                    description: Files are the texts of a bundle's folder by path,
+                      as `acm policy` writes them.
+                    maxProperties: 256
+                    type: object
+                  intervalSeconds:
+                    description: IntervalSeconds is the time between two downloads.
+                      Default 60.
+                    format: int32
+                    maximum: 86400
+                    minimum: 2
+                    type: integer
+                  oci:
+                    description: OCI is HOST/NAME:TAG or HOST/NAME@sha256:DIGEST.
+                      Put http:// before a registry without TLS.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                  secretRef:
+                    description: SecretRef names a Secret for the registry or the
+                      server, with username and password or a token, and perhaps ca.crt.
+                    properties:
+                      name:
+                        description: Name of the object.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  url:
+                    description: URL is that of a .tar.gz on a bundle server.
+                    maxLength: 1024
+                    pattern: ^https?://
+                    type: string
+                  verify:
+                    description: Verify refuses a bundle without this signature.
+                    properties:
+                      algorithm:
+                        description: Algorithm of the signature. Default RS256.
+                        enum:
+                        - RS256
+                        - RS384
+                        - RS512
+                        - PS256
+                        - PS384
+                        - PS512
+                        - ES256
+                        - ES384
+                        - ES512
+                        type: string
+                      publicKey:
+                        description: PublicKey is PEM. Any of several keys is accepted,
+                          so keys can be rotated.
+                        maxLength: 16384
+                        minLength: 1
+                        type: string
+                      scope:
+                        description: Scope must equal the signature's claim of that
+                          name.
+                        maxLength: 253
+                        type: string
+                    required:
+                    - publicKey
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: write one of files, configMapRef, oci and url
+                  rule: '[has(self.files), has(self.configMapRef), has(self.oci),
+                    has(self.url)].exists_one(given, given)'
+                - message: secretRef, digest and intervalSeconds are for oci and url;
+                    remove them
+                  rule: has(self.oci) || has(self.url) || !has(self.secretRef) &&
+                    !has(self.digest) && !has(self.intervalSeconds)
+                - message: 'digest is for url; write the digest of an image as oci:
+                    HOST/NAME@sha256:...'
+                  rule: '!has(self.oci) || !has(self.digest)'
+              checks:
+                description: Checks are merged over the bundle's thresholds. False
+                  turns a check off.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              collectors:
+                description: Collectors are merged over metadata.assent.collectors
+                  of the bundle's manifest.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              connection:
+                description: Connection is how the ACM reaches the members.
+                properties:
+                  ports:
+                    additionalProperties:
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      x-kubernetes-int-or-string: true
+                    description: Ports are numbers or names of container ports. The
+                      key etcd stands for the pod annotation assent.dev/etcd-port,
+                      and so on.
+                    maxProperties: 16
+                    type: object
+                  secretRef:
+                    description: SecretRef names the Secret with the password or token.
+                    properties:
+                      keys:
+                        additionalProperties:
+                          type: string
+                        description: 'Keys says under which key the Secret has an
+                          item, where that is not the item''s own name: {password:
+                          root-password}.'
+                        maxProperties: 16
+                        type: object
+                      name:
+                        description: Name of the object.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  tls:
+                    description: TLS is for members that encrypt.
+                    properties:
+                      caSecretRef:
+                        description: CASecretRef names the Secret with ca.crt.
+                        properties:
+                          keys:
+                            additionalProperties:
+                              type: string
+                            description: 'Keys says under which key the Secret has
+                              an item, where that is not the item''s own name: {password:
+                              root-password}.'
+                            maxProperties: 16
+                            type: object
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      clientSecretRef:
+                        description: 'ClientSecretRef names the Secret with the client
+                          certificate: tls.crt and tls.key.'
+                        properties:
+                          keys:
+                            additionalProperties:
+                              type: string
+                            description: 'Keys says under which key the Secret has
+                              an item, where that is not the item''s own name: {password:
+                              root-password}.'
+                            maxProperties: 16
+                            type: object
+                          name:
+                            description: Name of the object.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      serverName:
+                        description: 'ServerName is the name in the members'' certificates.
+                          Default: the pod''s IP address, or any Service of the namespace.'
+                        maxLength: 253
+                        type: string
+                    type: object
+                  username:
+                    description: Username comes before the Secret's.
+                    maxLength: 253
+                    type: string
+                type: object
+              extends:
+                description: Extends names a bundle of the cluster, such as etcd or
+                  redis_cluster.
+                maxLength: 63
+                minLength: 1
+                type: string
+              mode:
+                default: Enforce
+                description: Mode Observe holds nothing, and records what it would
+                  have held. The platform's floor holds in both modes.
+                enum:
+                - Enforce
+                - Observe
+                type: string
+              rego:
+                description: Rego is further rules of the bundle's package. It needs
+                  no package line.
+                maxLength: 65536
+                type: string
+              targets:
+                description: Targets selects StatefulSets of the namespace by their
+                  labels. They are guarded without the label assent.dev/policy.
+                properties:
+                  matchExpressions:
+                    description: matchExpressions is a list of label selector requirements.
+                      The requirements are ANDed.
+                    items:
+                      description: |-
+                        A label selector requirement is a selector that contains values, a key, and an operator that
+                        relates the key and values.
+                      properties:
+                        key:
+                          description: key is the label key that the selector applies
+                            to.
+                          type: string
+                        operator:
+                          description: |-
+                            operator represents a key's relationship to a set of values.
+                            Valid operators are In, NotIn, Exists and DoesNotExist.
+                          type: string
+                        values:
+                          description: |-
+                            values is an array of string values. If the operator is In or NotIn,
+                            the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                            the values array must be empty. This array is replaced during a strategic
+                            merge patch.
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  matchLabels:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                      map is equivalent to an element of matchExpressions, whose key field is "key", the
+                      operator is "In", and the values array contains only "value". The requirements are ANDed.
+                    type: object
+                type: object
+                x-kubernetes-map-type: atomic
+            type: object
+            x-kubernetes-validations:
+            - message: write either extends, which names a bundle of the cluster such
+                as default, or bundle
+              rule: has(self.extends) != has(self.bundle)
+          status:
+            description: PolicyStatus is what the ACM says of a Policy.
+            properties:
+              conditions:
+                description: Conditions are Ready and MembersVisible.
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: |-
+                        lastTransitionTime is the last time the condition transitioned from one status to another.
+                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                      type: string
+                    message:
+                      description: |-
+                        message is a human readable message indicating details about the transition.
+                        This may be an empty string.
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      description: |-
+                        observedGeneration represents the .metadata.generation that the condition was set based upon.
+                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
+                        with respect to the current state of the instance.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      description: |-
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
+                        Producers of specific condition types may define expected values and meanings for this field,
+                        and whether the values are considered a guaranteed API.
+                        The value should be a CamelCase string.
+                        This field may not be empty.
+                      maxLength: 1024
+                      minLength: 1
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      maxLength: 316
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              floor:
+                description: Floor names the platform's bundle whose denials and deferrals
+                  apply too.
+                type: string
+              observedGeneration:
+                description: ObservedGeneration is the generation that the status
+                  is about.
+                format: int64
+                type: integer
+              revision:
+                description: Revision decides now. It is the last good one while Ready
+                  is false.
+                type: string
+              sets:
+                description: 'Sets are those that the Policy decides for: the first
+                  32 by name.'
+                items:
+                  description: PolicySet is one set that a Policy decides for.
+                  properties:
+                    members:
+                      description: Members are at most 16 of its pods, those that
+                        the ACM cannot see first.
+                      items:
+                        description: PolicyMember says whether the ACM can see one
+                          member.
+                        properties:
+                          message:
+                            description: Message says why not.
+                            type: string
+                          pod:
+                            description: Pod is the member's pod.
+                            type: string
+                          visible:
+                            description: Visible says that the collectors got its
+                              answer.
+                            type: boolean
+                        required:
+                        - pod
+                        - visible
+                        type: object
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    name:
+                      description: Name of the StatefulSet or LiStatefulSet.
+                      type: string
+                  required:
+                  - name
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
+            type: object
+        required:
+        - spec
+        type: object
+        x-kubernetes-validations:
+        - message: 'metadata.name: a label has to name this Policy; write at most
+            63 lower-case letters, digits and ''-'', a letter first'
+          rule: self.metadata.name.matches('^[a-z][a-z0-9-]{0,62}$')
+    served: true
+    storage: true
+    subresources:
+      status: {}

@@ -1,0 +1,273 @@
+package v1alpha1
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// Policy is a team's own rules, thresholds and credentials. The label assent.dev/policy and a LiStatefulSet's spec.policy name a
+// Policy of their namespace first, then a bundle of the cluster.
+//
+// Written by: the team. The ACM reads the spec, and the policy controller writes the status.
+//
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:resource:shortName=apol,categories=assent
+// +kubebuilder:printcolumn:name="Mode",type=string,JSONPath=`.spec.mode`
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
+// +kubebuilder:printcolumn:name="Revision",type=string,JSONPath=`.status.revision`
+// +kubebuilder:printcolumn:name="Members",type=string,JSONPath=`.status.conditions[?(@.type=="MembersVisible")].reason`
+// +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z][a-z0-9-]{0,62}$')",message="metadata.name: a label has to name this Policy; write at most 63 lower-case letters, digits and '-', a letter first"
+type Policy struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Spec   PolicySpec   `json:"spec"`
+	Status PolicyStatus `json:"status,omitempty,omitzero"`
+}
+
+// PolicyList is a list of Policies.
+//
+// +kubebuilder:object:root=true
+type PolicyList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+	Items           []Policy `json:"items"`
+}
+
+// PolicyMode says whether a Policy holds steps.
+//
+// +kubebuilder:validation:Enum=Enforce;Observe
+type PolicyMode string
+
+// Modes of a Policy.
+const (
+	PolicyEnforce PolicyMode = "Enforce"
+	PolicyObserve PolicyMode = "Observe"
+)
+
+// PolicySpec is what the team wants.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.extends) != has(self.bundle)",message="write either extends, which names a bundle of the cluster such as default, or bundle"
+type PolicySpec struct {
+	PolicyRules `json:",inline"`
+	// Mode Observe holds nothing, and records what it would have held. The platform's floor holds in both modes.
+	// +kubebuilder:default=Enforce
+	// +optional
+	Mode PolicyMode `json:"mode,omitempty"`
+	// Connection is how the ACM reaches the members.
+	// +optional
+	Connection *PolicyConnection `json:"connection,omitempty"`
+	// Targets selects StatefulSets of the namespace by their labels. They are guarded without the label assent.dev/policy.
+	// +optional
+	Targets *metav1.LabelSelector `json:"targets,omitempty"`
+	// ACM is the name by which the operator knows the ACM that checks this Policy, as in a LiStatefulSet.
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	ACM string `json:"acm,omitempty"`
+}
+
+// PolicyRules are the fields that make a revision. While they have a mistake, the last good ones decide.
+type PolicyRules struct {
+	// Extends names a bundle of the cluster, such as etcd or redis_cluster.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	Extends string `json:"extends,omitempty"`
+	// Bundle is a whole bundle of the team's own, in place of extends.
+	// +optional
+	Bundle *BundleSource `json:"bundle,omitempty"`
+	// Checks are merged over the bundle's thresholds. False turns a check off.
+	// +kubebuilder:pruning:PreserveUnknownFields
+	// +kubebuilder:validation:Type=object
+	// +optional
+	Checks *runtime.RawExtension `json:"checks,omitempty"`
+	// Collectors are merged over metadata.assent.collectors of the bundle's manifest.
+	// +kubebuilder:pruning:PreserveUnknownFields
+	// +kubebuilder:validation:Type=object
+	// +optional
+	Collectors *runtime.RawExtension `json:"collectors,omitempty"`
+	// Rego is further rules of the bundle's package. It needs no package line.
+	// +kubebuilder:validation:MaxLength=65536
+	// +optional
+	Rego string `json:"rego,omitempty"`
+}
+
+// BundleSource is where a whole bundle is.
+//
+// +kubebuilder:validation:XValidation:rule="[has(self.files), has(self.configMapRef), has(self.oci), has(self.url)].exists_one(given, given)",message="write one of files, configMapRef, oci and url"
+// +kubebuilder:validation:XValidation:rule="has(self.oci) || has(self.url) || !has(self.secretRef) && !has(self.digest) && !has(self.intervalSeconds)",message="secretRef, digest and intervalSeconds are for oci and url; remove them"
+// +kubebuilder:validation:XValidation:rule="!has(self.oci) || !has(self.digest)",message="digest is for url; write the digest of an image as oci: HOST/NAME@sha256:..."
+type BundleSource struct {
+	// Files are the texts of a bundle's folder by path, as `acm policy` writes them.
+	// +kubebuilder:validation:MaxProperties=256
+	// +optional
+	Files map[string]string `json:"files,omitempty"`
+	// ConfigMapRef names a ConfigMap with a key for each file, or with one key that ends in .tar.gz.
+	// +optional
+	ConfigMapRef *NameReference `json:"configMapRef,omitempty"`
+	// OCI is HOST/NAME:TAG or HOST/NAME@sha256:DIGEST. Put http:// before a registry without TLS.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	OCI string `json:"oci,omitempty"`
+	// URL is that of a .tar.gz on a bundle server.
+	// +kubebuilder:validation:MaxLength=1024
+	// +kubebuilder:validation:Pattern=`^https?://`
+	// +optional
+	URL string `json:"url,omitempty"`
+	// Digest is what the file at url must have.
+	// +kubebuilder:validation:Pattern=`^sha256:[0-9a-f]{64}$`
+	// +optional
+	Digest string `json:"digest,omitempty"`
+	// SecretRef names a Secret for the registry or the server, with username and password or a token, and perhaps ca.crt.
+	// +optional
+	SecretRef *NameReference `json:"secretRef,omitempty"`
+	// IntervalSeconds is the time between two downloads. Default 60.
+	// +kubebuilder:validation:Minimum=2
+	// +kubebuilder:validation:Maximum=86400
+	// +optional
+	IntervalSeconds int32 `json:"intervalSeconds,omitempty"`
+	// Verify refuses a bundle without this signature.
+	// +optional
+	Verify *BundleKey `json:"verify,omitempty"`
+}
+
+// NameReference names an object of the Policy's namespace.
+type NameReference struct {
+	// Name of the object.
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`
+	Name string `json:"name"`
+}
+
+// BundleKey verifies the signature of `opa sign` or `acm bundle build`.
+type BundleKey struct {
+	// PublicKey is PEM. Any of several keys is accepted, so keys can be rotated.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=16384
+	PublicKey string `json:"publicKey"`
+	// Algorithm of the signature. Default RS256.
+	// +kubebuilder:validation:Enum=RS256;RS384;RS512;PS256;PS384;PS512;ES256;ES384;ES512
+	// +optional
+	Algorithm string `json:"algorithm,omitempty"`
+	// Scope must equal the signature's claim of that name.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	Scope string `json:"scope,omitempty"`
+}
+
+// PolicyConnection is what the members want to see, and where they listen.
+type PolicyConnection struct {
+	// SecretRef names the Secret with the password or token.
+	// +optional
+	SecretRef *SecretKeys `json:"secretRef,omitempty"`
+	// Username comes before the Secret's.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	Username string `json:"username,omitempty"`
+	// TLS is for members that encrypt.
+	// +optional
+	TLS *ConnectionTLS `json:"tls,omitempty"`
+	// Ports are numbers or names of container ports. The key etcd stands for the pod annotation assent.dev/etcd-port, and so on.
+	// +kubebuilder:validation:MaxProperties=16
+	// +optional
+	Ports map[string]intstr.IntOrString `json:"ports,omitempty"`
+}
+
+// SecretKeys names a Secret of the Policy's namespace. Whoever writes the Policy must be allowed to read it.
+type SecretKeys struct {
+	NameReference `json:",inline"`
+	// Keys says under which key the Secret has an item, where that is not the item's own name: {password: root-password}.
+	// +kubebuilder:validation:MaxProperties=16
+	// +optional
+	Keys map[string]string `json:"keys,omitempty"`
+}
+
+// ConnectionTLS turns TLS on. Without a CA here or in the connection's Secret, the public CAs are trusted.
+type ConnectionTLS struct {
+	// CASecretRef names the Secret with ca.crt.
+	// +optional
+	CASecretRef *SecretKeys `json:"caSecretRef,omitempty"`
+	// ClientSecretRef names the Secret with the client certificate: tls.crt and tls.key.
+	// +optional
+	ClientSecretRef *SecretKeys `json:"clientSecretRef,omitempty"`
+	// ServerName is the name in the members' certificates. Default: the pod's IP address, or any Service of the namespace.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	ServerName string `json:"serverName,omitempty"`
+}
+
+// Conditions of a Policy.
+const (
+	// PolicyReady: the rules as they are written now decide.
+	PolicyReady = "Ready"
+	// PolicyMembersVisible: the ACM can see each member of each set.
+	PolicyMembersVisible = "MembersVisible"
+)
+
+// PolicyStatus is what the ACM says of a Policy.
+type PolicyStatus struct {
+	// ObservedGeneration is the generation that the status is about.
+	// +optional
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// Revision decides now. It is the last good one while Ready is false.
+	// +optional
+	Revision string `json:"revision,omitempty"`
+	// Floor names the platform's bundle whose denials and deferrals apply too.
+	// +optional
+	Floor string `json:"floor,omitempty"`
+	// Sets are those that the Policy decides for: the first 32 by name.
+	// +listType=atomic
+	// +optional
+	Sets []PolicySet `json:"sets,omitempty"`
+	// Conditions are Ready and MembersVisible.
+	// +listType=map
+	// +listMapKey=type
+	// +optional
+	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// PolicySet is one set that a Policy decides for.
+type PolicySet struct {
+	// Name of the StatefulSet or LiStatefulSet.
+	Name string `json:"name"`
+	// Members are at most 16 of its pods, those that the ACM cannot see first.
+	// +listType=atomic
+	// +optional
+	Members []PolicyMember `json:"members,omitempty"`
+}
+
+// PolicyMember says whether the ACM can see one member.
+type PolicyMember struct {
+	// Pod is the member's pod.
+	Pod string `json:"pod"`
+	// Visible says that the collectors got its answer.
+	Visible bool `json:"visible"`
+	// Message says why not.
+	// +optional
+	Message string `json:"message,omitempty"`
+}
+
+// Secrets maps each field that names a Secret to that name.
+func (s *PolicySpec) Secrets() map[string]string {
+	named := map[string]string{}
+	add := func(field string, ref *SecretKeys) {
+		if ref != nil {
+			named[field] = ref.Name
+		}
+	}
+	if s.Bundle != nil && s.Bundle.SecretRef != nil {
+		named["spec.bundle.secretRef"] = s.Bundle.SecretRef.Name
+	}
+	if c := s.Connection; c != nil {
+		add("spec.connection.secretRef", c.SecretRef)
+		if c.TLS != nil {
+			add("spec.connection.tls.caSecretRef", c.TLS.CASecretRef)
+			add("spec.connection.tls.clientSecretRef", c.TLS.ClientSecretRef)
+		}
+	}
+	return named
+}
