@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
 )
 
 // reach is which kinds the operator works with under its account.
@@ -21,6 +22,8 @@ type reach struct {
 	scheme *runtime.Scheme
 	// nodes may be read and annotated, which a role for one namespace cannot grant.
 	nodes bool
+	// policies says that the CRD Policy is there and may be read.
+	policies bool
 	// guarded are the kinds of workloads that may ask for the guard.
 	guarded []schema.GroupVersionKind
 }
@@ -36,6 +39,12 @@ func findReach(ctx context.Context, log logr.Logger, config *rest.Config, o *opt
 	}
 	if r.nodes, err = may(ctx, c, "", schema.GroupResource{Resource: "nodes"}, "get", "list", "watch", "patch"); err != nil {
 		return r, err
+	}
+	if r.policies, err = kube.HasPolicies(ctx, c, o.namespace); err != nil {
+		return r, err
+	}
+	if !r.policies {
+		log.Info("Policies are not looked at, since their CRD is absent or this account may not read them; apply config/crd and config/rbac, and restart")
 	}
 	r.guarded, err = guardedKinds(ctx, log, c, o)
 	return r, err

@@ -35,6 +35,9 @@ type Bundle struct {
 // loadTimeout is for what takes long in few steps, such as built-ins over huge values. No machine is busy enough to reach it.
 const loadTimeout = 10 * time.Minute
 
+// NoTests is the warning about a bundle without any.
+const NoTests = "no tests"
+
 // Gate is everything a bundle must pass before it decides.
 type Gate struct {
 	Library *Library
@@ -106,7 +109,7 @@ func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {
 		return nil, report, err
 	}
 	if report.Passed == 0 {
-		b.Warnings = append(b.Warnings, Problem{File: b.Folder, Message: "no tests"})
+		b.Warnings = append(b.Warnings, Problem{File: b.Folder, Message: NoTests})
 	}
 	return &Loaded{Bundle: b, Policy: policy, Tests: report, Content: c}, report, nil
 }
@@ -127,10 +130,11 @@ func (l *Library) compile(c *Content) (*Bundle, error) {
 	}
 	b.Data = below(b.allData, m.Roots[0])
 	b.wholeThresholds()
-	if err := b.parse(c); err != nil {
+	if c.sameRules != nil {
+		b.modules, b.Compiler = c.sameRules.modules, c.sameRules.Compiler
+	} else if err := b.parse(c); err != nil {
 		return nil, err
-	}
-	if b.Compiler, err = l.compiled(b.Data, false, l.modules, b.modules); err != nil {
+	} else if b.Compiler, err = l.compiled(b.Data, false, l.modules, b.modules); err != nil {
 		return nil, err
 	}
 	problems, warnings := lint(b, l)
@@ -159,7 +163,7 @@ func (b *Bundle) parse(c *Content) error {
 			continue
 		}
 		file := path.Join(c.Name, rel)
-		m, err := parse(file, c.Files[rel])
+		m, err := b.parseFile(file, c.Files[rel])
 		if err != nil {
 			found := ProblemsOf(err)
 			if strings.HasPrefix(found[0].Message, oldRego) {

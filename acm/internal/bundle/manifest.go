@@ -20,9 +20,9 @@ const ContractVersion = "v1"
 
 const rootParent = "apps"
 
-// kubernetesMaxAge is the default age limit of facts about pods. Every policy reads these facts, whatever its
+// KubernetesMaxAge is the default age limit of facts about pods. Every policy reads these facts, whatever its
 // manifest declares, and must not approve on stale ones.
-const kubernetesMaxAge = 10 * time.Second
+const KubernetesMaxAge = 10 * time.Second
 
 var (
 	policyName   = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
@@ -241,7 +241,7 @@ func (a assentMetadata) checkCollectors(into map[string]Collector) (texts []stri
 		}
 	}
 	if _, said := a.Collectors[facts.Kubernetes]; !said {
-		into[facts.Kubernetes] = Collector{MaxAge: kubernetesMaxAge}
+		into[facts.Kubernetes] = Collector{MaxAge: KubernetesMaxAge}
 	}
 	return append(texts, a.checkHealth()...)
 }

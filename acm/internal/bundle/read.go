@@ -51,6 +51,8 @@ type Content struct {
 	// Signatures is the content of .signatures.json, which Digest does not cover; nil when there is none.
 	Signatures []byte
 	size       int64
+	// sameRules is a bundle with the same Rego, whose compiler is shared; nil for none.
+	sameRules *Bundle
 }
 
 // Folders lists the bundles of a directory in order of name. A directory that is itself a bundle gives itself, and so

@@ -53,12 +53,16 @@ func (f KeyFile) Read() (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &Key{algorithm: algorithm, digest: digest(map[string][]byte{"key": raw, "algorithm": []byte(algorithm), "scope": []byte(f.Scope)})}
+	return newKey(raw, algorithm, f.Scope), nil
+}
+
+func newKey(raw []byte, algorithm, scope string) *Key {
+	k := &Key{algorithm: algorithm, digest: digest(map[string][]byte{"key": raw, "algorithm": []byte(algorithm), "scope": []byte(scope)})}
 	for _, one := range splitPEM(raw) {
-		all := map[string]*opa.KeyConfig{keyID: {Key: string(one), Algorithm: algorithm, Scope: f.Scope}}
-		k.configs = append(k.configs, opa.NewVerificationConfig(all, keyID, f.Scope, nil))
+		all := map[string]*opa.KeyConfig{keyID: {Key: string(one), Algorithm: algorithm, Scope: scope}}
+		k.configs = append(k.configs, opa.NewVerificationConfig(all, keyID, scope, nil))
 	}
-	return k, nil
+	return k
 }
 
 // splitPEM gives each key of a PEM file, or all of another file.

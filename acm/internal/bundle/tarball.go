@@ -19,7 +19,11 @@ func (c *Content) readTarball(file string) error {
 		return err
 	}
 	defer f.Close()
-	unzipped, err := gzip.NewReader(f)
+	return c.unpack(f)
+}
+
+func (c *Content) unpack(tarball io.Reader) error {
+	unzipped, err := gzip.NewReader(tarball)
 	if err != nil {
 		return c.corrupt(err)
 	}

@@ -57,7 +57,7 @@ func etcdAgentCommand(env Env) *cobra.Command {
 	cmd.Flags().StringSliceVar(&o.Endpoints, "endpoints", nil, "client URLs of members, that of the member in this pod first")
 	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long a need must be gone to count as canceled")
 	addPodFlags(cmd, &o.PodInfo, &o.TLS)
-	cmd.Flags().StringVar((*string)(&o.Secrets), "secrets", "", "folder with username and password of a user with the role root; also ca.crt, tls.crt and tls.key in place of the flags for them")
+	cmd.Flags().StringVar(&o.Secrets.Dir, "secrets", "", "folder with username and password of a user with the role root; also ca.crt, tls.crt and tls.key in place of the flags for them")
 	cmd.AddCommand(etcdInitCommand(env))
 	return cmd
 }

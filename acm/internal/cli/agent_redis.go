@@ -90,6 +90,6 @@ func addRedisFlags(cmd *cobra.Command, sentinels *[]string, secrets *client.Secr
 }
 
 func addSecretsFlag(cmd *cobra.Command, secrets *client.Secrets) {
-	cmd.Flags().StringVar((*string)(&secrets.Folder), "secrets", "",
+	cmd.Flags().StringVar(&secrets.Dir, "secrets", "",
 		"folder with username, password, sentinel-username, sentinel-password, ca.crt, tls.crt and tls.key, as far as servers want them")
 }

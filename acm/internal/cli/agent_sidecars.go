@@ -38,7 +38,7 @@ func sidecarCommand(env Env, use, short string, o *agent.Sidecar, run func(conte
 	f := cmd.Flags()
 	f.StringVar(&o.Pod, "pod", "", "this pod's name")
 	f.StringVar(&o.Server, "server", "", "HOST:PORT of the server in this pod")
-	f.StringVar((*string)(&o.Secrets), "secrets", "", "folder with username, password, ca.crt, tls.crt and tls.key, as far as the servers want them")
+	f.StringVar(&o.Secrets.Dir, "secrets", "", "folder with username, password, ca.crt, tls.crt and tls.key, as far as the servers want them")
 	f.StringVar(&o.Namespace, "namespace", os.Getenv("POD_NAMESPACE"), "this pod's; a server may show a certificate for any Service there")
 	addPodInfoFlag(cmd, &o.PodInfo)
 	needFlags(cmd, "pod", "server")

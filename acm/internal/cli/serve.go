@@ -42,6 +42,7 @@ import (
 	"assent.dev/assent/acm/internal/peers"
 	"assent.dev/assent/acm/internal/server"
 	"assent.dev/assent/acm/internal/shadow"
+	"assent.dev/assent/acm/internal/team"
 	"assent.dev/assent/acm/internal/traces"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
@@ -57,7 +58,8 @@ const (
 
 type serveOptions struct {
 	bundles, listen, metrics, health string
-	shadow                           string
+	shadow, floor                    string
+	reach                            []string
 	pprof, console                   string
 	kubeconfig                       string
 	decisionLog                      string
@@ -93,6 +95,8 @@ func serveCommand(env Env) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.bundles, "bundles", "", "directory with a folder or .tar.gz for each bundle; changes are live")
+	f.StringVar(&o.floor, "floor", "", "name of a bundle whose denials and deferrals apply to every application; empty: none")
+	f.StringSliceVar(&o.reach, "reach", nil, "HOST:PORT or *.DOMAIN:PORT that the Policies of all teams may reach beyond their namespaces, such as Prometheus or a registry")
 	f.StringVar(&o.shadow, "shadow", "", "directory with candidate bundles: they are asked what was decided, and their differences are counted and logged; empty: none")
 	f.DurationVar(&o.bundleMaxAge, "bundle-max-age", 0, "how long the last good bundle may decide while a newer one is refused or cannot be read; 0: for ever")
 	keyFlags(f, &o.key)
@@ -140,6 +144,9 @@ func (o *serveOptions) check() error {
 	}
 	if len(o.mask) > 0 && o.decisionLog == "" && o.console == "" {
 		return errors.New("--decision-log-mask hides facts from a log that is not written; add --decision-log FILE")
+	}
+	if err := team.Reach(o.reach).Check(); err != nil {
+		return fmt.Errorf("--reach: %w", err)
 	}
 	if err := checkSecrets(o.secrets); err != nil {
 		return err
@@ -216,6 +223,7 @@ func restConfig(kubeconfig string) (*rest.Config, error) {
 type process struct {
 	log     logr.Logger
 	bundles *bundle.Manager
+	teams   *team.Registry
 	// candidates and shadow are nil without a directory of candidates.
 	candidates *bundle.Manager
 	shadow     *shadow.Shadow
@@ -261,10 +269,9 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	if p.clients != nil {
 		allowed = p.clients
 	}
-	p.bundles = bundle.NewManager(bundle.Options{
-		Dir: o.bundles, Key: o.key, Gate: gate, Clock: system, Log: log.WithName("bundles"), Changed: func(policy string) { p.server.BundleChanged(policy) },
-		MaxAge: o.bundleMaxAge, Linger: bundle.Linger,
-	})
+	if err := p.addPolicies(o, config, gate, collecting); err != nil {
+		return nil, err
+	}
 	p.traces = traces.Start(log.WithName("tracing"))
 	decided := decisionlog.Tee{p.decisions, p.traces}
 	var candidate func(decision.ApplicationRef) *acmv1.Candidate
@@ -274,7 +281,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 		decided, candidate = append(decided, p.shadow), p.shadow.Candidate
 	}
 	p.server = server.New(server.Options{
-		Policies: p.bundles, BundleStatus: p.bundles.StatusOf, Facts: func(a decision.ApplicationRef, published func(*facts.Snapshot)) (evaluator.Facts, func()) {
+		Policies: p.teams, Teams: p.teams, BundleStatus: p.teams.StatusOf, Facts: func(a decision.ApplicationRef, published func(*facts.Snapshot)) (evaluator.Facts, func()) {
 			source := collect.Open(collecting, a, published)
 			return source, source.Close
 		},
@@ -282,7 +289,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 		Peers: p.peers, Access: allowed, Mask: decisionlog.MaskOf(o.mask), ExpiresAfter: o.expiresAfter,
 	})
 	p.grpc, p.health = server.GRPC(p.server, options...)
-	views := console.New(console.Options{Server: p.server, Bundles: p.bundles, Gate: gate, Candidate: candidate, Peers: p.peers, Clock: system})
+	views := console.New(console.Options{Server: p.server, Bundles: p.teams, Gate: gate, Candidate: candidate, Peers: p.peers, Clock: system})
 	if o.console != "" {
 		views.Register(p.grpc)
 	}
@@ -327,21 +334,6 @@ func (p *process) registry() *prometheus.Registry {
 	return r
 }
 
-// ready: every bundle has been tried or is slow to load, and the caches show what the cluster shows.
-func (p *process) ready() bool {
-	select {
-	case <-p.bundles.Loaded():
-	default:
-		return false
-	}
-	select {
-	case <-p.pods.Synced():
-		return true
-	default:
-		return false
-	}
-}
-
 // problems lists what is wrong with bundles and with the watch of pods, one line each.
 func (p *process) problems() []string {
 	var lines []string
@@ -359,6 +351,9 @@ func (p *process) problems() []string {
 	}
 	if p.clients != nil && p.clients.Problem() != "" {
 		lines = append(lines, "clients: the last good ones stay in force: "+p.clients.Problem())
+	}
+	if problem := p.teams.FloorProblem(); problem != "" {
+		lines = append(lines, problem)
 	}
 	if loading := p.bundles.Loading(); loading != "" {
 		lines = append(lines, "bundles: loading "+loading+" and running its tests")
@@ -393,6 +388,7 @@ func (p *process) run(ctx context.Context) error {
 		part("the watch of candidates", func() error { return p.candidates.Run(inner) })
 		part("the shadow", func() error { return p.shadow.Run(inner) })
 	}
+	part("the watch of Policies", func() error { return p.teams.Run(inner) })
 	part("the watch of pods", func() error { return p.pods.Run(inner) })
 	part("the look-up of peers", func() error { return p.peers.Run(inner, p.listener.Addr()) })
 	part("gRPC", func() error { return p.grpc.Serve(p.listener) })
@@ -421,7 +417,7 @@ func (p *process) run(ctx context.Context) error {
 
 // announce says SERVING once everything is loaded.
 func (p *process) announce(ctx context.Context) error {
-	for _, loaded := range []<-chan struct{}{p.bundles.Loaded(), p.pods.Synced()} {
+	for _, loaded := range p.prerequisites() {
 		select {
 		case <-loaded:
 		case <-ctx.Done():

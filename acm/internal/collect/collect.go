@@ -12,6 +12,7 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/utils/clock"
 
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
@@ -109,24 +110,24 @@ func (a *Application) Apply(c facts.Changes) *facts.Snapshot { return a.store.Ap
 func (a *Application) Configure(m evaluator.Manifest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.ctx.Err() != nil || a.manifest != nil && reflect.DeepEqual(*a.manifest, m) {
+	if a.ctx.Err() != nil || a.manifest != nil && a.manifest.Team == m.Team && reflect.DeepEqual(*a.manifest, m) {
 		return
 	}
-	if a.manifest == nil || !reflect.DeepEqual(a.manifest.Groups, m.Groups) {
-		if a.closePod != nil {
-			a.closePod()
-		}
-		a.closePod = a.o.Kubernetes.Open(a.ref.Namespace, a.ref.Name, m.Groups, a.listener())
-		a.deliveries.flush() // the caller decides on the pods at once
-	}
-	a.manifest = &m
 	for name, l := range a.loops {
-		if spec, declared := m.Collectors[name]; !declared || !reflect.DeepEqual(spec.Settings, l.settings) {
+		if spec, declared := m.Collectors[name]; !declared || l.team != m.Team || !reflect.DeepEqual(spec.Settings, l.settings) {
 			l.stop()
 			delete(a.loops, name)
 			a.store.Apply(facts.Changes{At: decision.Unix(a.o.Clock.Now()), Forget: []string{name}})
 		}
 	}
+	if a.manifest == nil || a.manifest.Team != m.Team || !reflect.DeepEqual(a.manifest.Groups, m.Groups) {
+		if a.closePod != nil {
+			a.closePod()
+		}
+		a.closePod = a.o.Kubernetes.Open(a.ref.Namespace, a.ref.Name, m.Groups, a.listener(m.Team))
+		a.deliveries.flush() // the caller decides on the pods at once
+	}
+	a.manifest = &m
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if a.loops[name] == nil && name != facts.Kubernetes {
 			a.start(name, m.Collectors[name].Settings)
@@ -135,9 +136,10 @@ func (a *Application) Configure(m evaluator.Manifest) {
 }
 
 // listener applies what Kubernetes delivers. The first delivery is complete: a pod or node that it lacks is gone.
-func (a *Application) listener() func(facts.Changes) {
+func (a *Application) listener(team credentials.Team) func(facts.Changes) {
 	first := true
 	apply := func(c facts.Changes) {
+		admit(team, c.Pods)
 		if first {
 			first, c.Pods, c.Nodes = false, withGone(c.Pods, a.store.Snapshot().Pods()), withGone(c.Nodes, a.store.Snapshot().Nodes())
 		}
@@ -171,7 +173,7 @@ func (a *Application) start(name string, settings map[string]any) {
 	}
 	ctx, cancel := context.WithCancel(a.ctx)
 	l := &loop{
-		Application: a, name: name, settings: settings, kind: kind, kept: memory.Replies.Kept(a.ref.Namespace),
+		Application: a, name: name, settings: settings, kind: kind, team: a.manifest.Team, kept: memory.Replies.Kept(a.ref.Namespace),
 		refresh: make(chan struct{}, 1), cancel: cancel, done: make(chan struct{}),
 	}
 	a.loops[name] = l

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/memory"
@@ -20,6 +21,9 @@ type loop struct {
 	refresh  chan struct{}
 	cancel   context.CancelFunc
 	done     chan struct{}
+	// team is nil without a Policy. Shown are the credentials that the collector was made with.
+	team  credentials.Team
+	shown credentials.Folder
 	// collector is nil before the first attempt. It is dropped after a panic, which may leave its state inconsistent.
 	collector Collector
 	// logged is the text of the last panic in the log.
@@ -109,8 +113,15 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 		l.close()
 		err = fmt.Errorf("a fault of this ACM, whose log says where: %w", p)
 	})
+	settings, shown, err := withCredentials(ctx, l.team, l.ref.Name, l.settings)
+	if err != nil || !shown.Same(l.shown) {
+		l.close() // its connections have the old ones
+	}
+	if err != nil {
+		return err
+	}
 	if l.collector == nil {
-		l.collector = l.kind(l.ref, l.settings)
+		l.collector, l.shown = l.kind(l.ref, settings), shown
 	}
 	ctx, end := memory.Replies.Allow(ctx, l.ref.Namespace)
 	defer end()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"k8s.io/utils/clock"
 
@@ -18,6 +19,7 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 	store := facts.NewStore(nil)
 	pods.At = decision.Unix(clk.Now())
 	pods.Reports = []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: pods.At}}
+	admit(m.Team, pods.Pods)
 	store.Apply(pods)
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if name == facts.Kubernetes {
@@ -27,9 +29,12 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 			store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{lacking(kinds, name)}})
 			continue
 		}
-		collector, began := kinds[name](a, m.Collectors[name].Settings), clk.Now()
-		found, err := collector.Collect(memory.Allow(ctx), store.Snapshot(), began)
-		collector.Close()
+		var found *facts.Facts
+		settings, _, err := withCredentials(ctx, m.Team, a.Name, m.Collectors[name].Settings)
+		began := clk.Now()
+		if err == nil {
+			found, err = once(ctx, kinds[name](a, settings), store.Snapshot(), began)
+		}
 		report := facts.Report{Collector: name, AsOf: decision.Unix(began), OK: true, Facts: found}
 		if err != nil {
 			report = facts.Report{Collector: name, Error: err.Error()}
@@ -37,4 +42,12 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 		store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{report}})
 	}
 	return store.Snapshot()
+}
+
+func once(ctx context.Context, c Collector, pods *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+	defer c.Close()
+	if memory.AllowanceOf(ctx) == nil {
+		ctx = memory.Allow(ctx)
+	}
+	return c.Collect(ctx, pods, now)
 }

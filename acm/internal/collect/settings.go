@@ -10,6 +10,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"assent.dev/assent/acm/internal/credentials"
 )
 
 // Port returns the port in a manifest's settings, or the default.
@@ -30,6 +32,9 @@ func Read(settings map[string]any, into any) error {
 	}
 	own := maps.Clone(settings)
 	delete(own, "port")
+	if _, given := own[givenSetting].(*credentials.Given); given {
+		delete(own, givenSetting)
+	}
 	if err := unknownSetting(own, reflect.TypeOf(into), ""); err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (c *Console) summaryOf(seen server.Seen, steps []step) summary {
 			s.Problems = append(s.Problems, "The operator has stopped asking, so these steps may be out of date.")
 		}
 	}
-	if _, problem := c.o.Bundles.StatusOf(a.Policy); problem != "" {
+	if _, problem := c.o.Bundles.StatusOf(c.o.Server.Resolve(a.Namespace, a.Policy)); problem != "" {
 		s.Problems = append(s.Problems, "The newest bundle is refused: "+problem)
 	}
 	if seen.Facts == nil {

@@ -25,7 +25,7 @@ var embedded embed.FS
 // Options of a Console. Candidate and Peers are optional.
 type Options struct {
 	Server  *server.Server
-	Bundles *bundle.Manager
+	Bundles Bundles
 	// Gate loads the policies that people try.
 	Gate      bundle.Gate
 	Candidate func(decision.ApplicationRef) *acmv1.Candidate
@@ -91,4 +91,10 @@ func reply(w http.ResponseWriter, body any, err error) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = w.Write(text) //nolint:errcheck // the browser has left
+}
+
+// Bundles are the bundles and the Policies, by the keys of Server.Resolve.
+type Bundles interface {
+	StatusOf(key string) (revision, problem string)
+	LastGood(key string) (*bundle.Loaded, bundle.Status)
 }

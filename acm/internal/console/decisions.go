@@ -83,6 +83,6 @@ func (c *Console) decision(ctx context.Context, seen server.Seen, q query) any {
 	}
 	return map[string]any{
 		"id": d.ID, "time": d.Time, "revision": d.BundleRevision, "needs": needs,
-		"explanation": explain.Kept(ctx, c.o.Bundles, d),
+		"explanation": explain.Kept(ctx, c.o.Server.PoliciesIn(d.Application.Namespace), d),
 	}
 }

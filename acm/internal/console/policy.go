@@ -60,7 +60,7 @@ type disagreement struct {
 
 // policy is the application's bundle with its tests, and its candidate.
 func (c *Console) policy(_ context.Context, seen server.Seen, _ query) any {
-	loaded, status := c.o.Bundles.LastGood(seen.Application.Policy)
+	loaded, status := c.o.Bundles.LastGood(c.o.Server.Resolve(seen.Application.Namespace, seen.Application.Policy))
 	out := policyView{
 		Name: seen.Application.Policy, Revision: status.Revision, Since: status.Since, Problems: textsOf(status.Problems), Warnings: textsOf(status.Warnings),
 	}

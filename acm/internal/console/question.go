@@ -31,12 +31,13 @@ func (c *Console) question(_ context.Context, seen server.Seen, q query) any {
 	if d == nil || d.Question == nil {
 		return nil
 	}
-	loaded, _ := c.o.Bundles.LastGood(d.Application.Policy)
+	key := c.o.Server.Resolve(d.Application.Namespace, d.Application.Policy)
+	loaded, _ := c.o.Bundles.LastGood(key)
 	if loaded == nil {
 		return nil
 	}
 	out := questionView{
-		Decision: entryOf(d), Policy: d.Application.Policy, Folder: loaded.Content.Name, Input: inputText(d.Question, ""),
+		Decision: entryOf(d), Policy: key, Folder: loaded.Content.Name, Input: inputText(d.Question, ""),
 		Files: slices.DeleteFunc(filesOf(loaded.Content), func(f file) bool { return f.TooLarge || !bundle.Editable(f.Name) }),
 	}
 	for _, f := range d.Facts {

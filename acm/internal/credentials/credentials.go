@@ -3,6 +3,7 @@
 package credentials
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -14,7 +15,18 @@ import (
 )
 
 // Files of a TLS client; all empty for plain connections, Cert and Key empty when the servers ask for none.
-type Files struct{ CA, Cert, Key string }
+type Files struct {
+	CA, Cert, Key string
+	// given has the content of some, which then stand here by their keys.
+	given *Given
+}
+
+func (f Files) read(file string) ([]byte, error) {
+	if text, given := f.given.text(file); given {
+		return []byte(text), nil
+	}
+	return os.ReadFile(file)
+}
 
 // Config reads the files; it is nil for plain connections.
 func (f Files) Config() (*tls.Config, error) {
@@ -22,8 +34,11 @@ func (f Files) Config() (*tls.Config, error) {
 		return nil, nil
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	if f.given != nil {
+		c.ServerName = f.given.ServerName
+	}
 	if f.CA != "" {
-		text, err := os.ReadFile(f.CA)
+		text, err := f.read(f.CA)
 		if err != nil {
 			return nil, fmt.Errorf("reading the certificate authority: %w", err)
 		}
@@ -33,8 +48,10 @@ func (f Files) Config() (*tls.Config, error) {
 		}
 	}
 	if f.Cert != "" || f.Key != "" {
-		pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
-		if err != nil {
+		cert, err1 := f.read(f.Cert)
+		key, err2 := f.read(f.Key)
+		pair, err := tls.X509KeyPair(cert, key)
+		if err := cmp.Or(err1, err2, err); err != nil {
 			return nil, fmt.Errorf("reading the client certificate: %w", err)
 		}
 		c.Certificates = []tls.Certificate{pair}
@@ -42,15 +59,19 @@ func (f Files) Config() (*tls.Config, error) {
 	return c, nil
 }
 
-// Folder is a mounted Secret. Each of its keys may be absent, and so may the folder; an empty name is an empty folder.
-type Folder string
+// Folder is a mounted Secret, or the Secrets of a Policy. Each of its keys may be absent, and so may the folder. The zero value is empty.
+type Folder struct {
+	Dir string
+	// Given is nil without a Policy.
+	Given *Given
+}
 
 // Text is the content of a key without white space around it; empty when there is none.
 func (f Folder) Text(key string) (string, error) {
-	if f == "" {
-		return "", nil
+	if text, given := f.Given.text(key); given || f.Dir == "" {
+		return strings.TrimSpace(text), nil
 	}
-	text, err := os.ReadFile(filepath.Join(string(f), key))
+	text, err := os.ReadFile(filepath.Join(f.Dir, key))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("reading credentials: %w", err)
 	}
@@ -67,11 +88,24 @@ func (f Folder) Login(prefix string) (user, password string, err error) {
 // TLS are the keys ca.crt, tls.crt and tls.key, as far as they are there. None means plain connections.
 func (f Folder) TLS() Files {
 	there := func(key string) string {
-		file := filepath.Join(string(f), key)
-		if _, err := os.Stat(file); f == "" || err != nil {
+		text, given := f.Given.text(key)
+		if text != "" {
+			return key
+		}
+		file := filepath.Join(f.Dir, key)
+		if given || f.Dir == "" {
+			return ""
+		}
+		if _, err := os.Stat(file); err != nil {
 			return ""
 		}
 		return file
 	}
-	return Files{CA: there("ca.crt"), Cert: there("tls.crt"), Key: there("tls.key")}
+	files := Files{CA: there("ca.crt"), Cert: there("tls.crt"), Key: there("tls.key")}
+	if f.Given != nil && (f.Given.TLS || files != Files{}) {
+		if files.given = f.Given; files.Key == "" {
+			files.Cert = "" // it is the server's, published without its key
+		}
+	}
+	return files
 }

@@ -18,23 +18,23 @@ import (
 // empty folder.
 func Of(dir string, a decision.ApplicationRef) Folder {
 	if dir == "" {
-		return ""
+		return Folder{}
 	}
-	return Folder(filepath.Join(dir, a.Namespace, a.Name))
+	return Folder{Dir: filepath.Join(dir, a.Namespace, a.Name)}
 }
 
 // Dial connects to a server, with TLS when the folder has keys for it. Pods are reached by IP address, which
 // certificates rarely name. So a certificate for any Service of the namespace is accepted, such as *.kafka.default.svc.
 func (f Folder) Dial(ctx context.Context, network, address, namespace string) (net.Conn, error) {
 	if f.TLS() == (Files{}) {
-		return (&net.Dialer{}).DialContext(ctx, network, address)
+		return f.DialPlain(ctx, network, address)
 	}
 	return f.DialTLS(ctx, network, address, namespace)
 }
 
 // DialTLS is as Dial, always encrypted.
 func (f Folder) DialTLS(ctx context.Context, network, address, namespace string) (net.Conn, error) {
-	secure, err := f.TLS().Config()
+	secure, err := f.To(address).TLS().Config()
 	if err != nil {
 		return nil, err
 	}
@@ -43,12 +43,18 @@ func (f Folder) DialTLS(ctx context.Context, network, address, namespace string)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", address, err)
 	}
+	if address, err = f.route(ctx, address); err != nil {
+		return nil, err
+	}
 	return (&tls.Dialer{Config: For(secure, host, namespace)}).DialContext(ctx, network, address)
 }
 
 // For returns Dial's TLS configuration for one host, for protocols that start TLS themselves.
 func For(secure *tls.Config, host, namespace string) *tls.Config {
 	secure = secure.Clone()
+	if secure.ServerName != "" {
+		return secure
+	}
 	secure.ServerName = host
 	if net.ParseIP(host) != nil {
 		secure.InsecureSkipVerify = true // VerifyConnection does all that it would do, but for the name.

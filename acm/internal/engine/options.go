@@ -147,10 +147,10 @@ func (ov override) matches(key decision.OptionsKey) bool {
 }
 
 func (o *options) merge(which string) *decision.Options {
-	checks := mergeDeep(nil, o.checks)
+	checks := bundle.Merge(nil, o.checks)
 	for i, ov := range o.overrides {
 		if which[i] == '1' {
-			checks = mergeDeep(checks, ov.checks)
+			checks = bundle.Merge(checks, ov.checks)
 		}
 	}
 	for name, v := range checks {
@@ -162,27 +162,6 @@ func (o *options) merge(which string) *decision.Options {
 		}
 	}
 	return &decision.Options{Checks: checks, Compiled: ast.NewTerm(ast.MustInterfaceToValue(checks))}
-}
-
-// mergeDeep gives a new object: objects merge key by key, anything else of over replaces.
-func mergeDeep(base, over map[string]any) map[string]any {
-	merged := make(map[string]any, len(base)+len(over))
-	maps.Copy(merged, base)
-	for k, v := range over {
-		a, okA := merged[k].(map[string]any)
-		b, okB := v.(map[string]any)
-		switch {
-		case okA && okB:
-			merged[k] = mergeDeep(a, b)
-		case okB:
-			merged[k] = mergeDeep(nil, b)
-		case okA && v == true:
-			// "on" leaves the thresholds of a check that is on already as they are.
-		default:
-			merged[k] = v
-		}
-	}
-	return merged
 }
 
 // each gives every combination a validator must see: the checks alone, and with each override alone.

@@ -119,8 +119,11 @@ func (b *batch) instance(ctx context.Context, i *decision.Instance) *decision.De
 		return b.systemDefer(i, fault)
 	}
 	fault, unknown := b.fresh.gate(i, b.snapshot)
+	policy := b.policy
 	if fault != nil {
-		return b.systemDefer(i, fault)
+		if policy = b.despite(fault); policy == nil {
+			return b.systemDefer(i, fault)
+		}
 	}
 	blocked, first := b.cap.Blocks(i)
 	if blocked != "" && !first {
@@ -138,7 +141,7 @@ func (b *batch) instance(ctx context.Context, i *decision.Instance) *decision.De
 			Code: decision.CodePolicyTimeout, Message: "the time for one request was spent before this pod's turn; the next one goes on here",
 		})
 	}
-	return b.ask(ctx, i, unknown, blocked)
+	return b.ask(ctx, policy, i, unknown, blocked)
 }
 
 // stands says whether the policy's defer is given again: nothing has changed, or the requests before this one ran out of time after it.
@@ -151,7 +154,7 @@ func (b *batch) stands(m *cachedResult, unknown string) bool {
 }
 
 // ask lets the policy answer, and makes of it what stands.
-func (b *batch) ask(ctx context.Context, i *decision.Instance, unknown []string, blocked string) *decision.Decision {
+func (b *batch) ask(ctx context.Context, policy Policy, i *decision.Instance, unknown []string, blocked string) *decision.Decision {
 	began := b.Clock.Now()
 	at := b.seenWithout(unknown)
 	b.questions.View = at.view
@@ -162,7 +165,7 @@ func (b *batch) ask(ctx context.Context, i *decision.Instance, unknown []string,
 		beyond = capFull(blocked)
 	}
 	d := b.decision(i)
-	d.Judgement, d.Parameters = Answer(ctx, b.policy, q, at.snapshot, beyond)
+	d.Judgement, d.Parameters = Answer(ctx, policy, q, at.snapshot, beyond)
 	b.record(i, &d, strings.Join(unknown, ","))
 	b.log(i, Entry{Decision: d, Question: q, Reads: reads, Manifest: b.policy.Manifest(), Facts: at.snapshot, Took: b.Clock.Now().Sub(began)})
 	return &d
@@ -171,7 +174,7 @@ func (b *batch) ask(ctx context.Context, i *decision.Instance, unknown []string,
 // Answer lets a policy answer a question and makes of it what stands. blocked is what stands in the way beyond the policy;
 // nil when nothing does. Parameters are those of an approval.
 func Answer(ctx context.Context, p Policy, q *decision.Question, s *facts.Snapshot, blocked *decision.SystemError) (decision.Judgement, map[string]string) {
-	j := decision.Combine(p.Evaluate(ctx, q, s), q.Disabled)
+	j := judge(ctx, p, q, s)
 	if blocked != nil {
 		j = j.Blocked(blocked)
 	}
@@ -200,7 +203,11 @@ func Again(ctx context.Context, p Policy, asked *decision.Question, s *facts.Sna
 			blocked = &decision.SystemError{Code: r.Code, Message: r.Message, Details: r.Details}
 		}
 	}
-	return Answer(ctx, p, &q, s, blocked)
+	j, parameters := Answer(ctx, p, &q, s, blocked)
+	if floor := decision.FloorOf(said); floor.Verdict != decision.Approve {
+		return j.Above(floor), nil
+	}
+	return j, parameters
 }
 
 // record counts an approval for the rest of the request, gives a deny its token and caches a defer.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -40,6 +41,8 @@ type Manifest struct {
 	Collectors map[string]CollectorSpec
 	// Groups are pod label groupings by name: the label keys whose values, joined by "/", name the group.
 	Groups map[string][]string
+	// Team has the credentials and the limits of a Policy; nil for a bundle of the cluster.
+	Team credentials.Team
 }
 
 // Differs says why a question that was made for one manifest would be another for m; empty when it would be the same.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"assent.dev/assent/acm/internal/decisionlog"
@@ -50,17 +51,22 @@ type Read struct {
 // their rules.
 func Kept(ctx context.Context, policies evaluator.Policies, d *recent.Decision) Explanation {
 	r := d.Record()
-	replay, why := traceKept(ctx, policies, r)
-	e := explainer{replay: replay, ages: d.Ages, left: mostReads, revision: cmp.Or(d.BundleRevision, d.Application.Policy), why: why}
+	inForce, _ := policies.Policy(r.Application.Policy) //nolint:errcheck // no policy is another revision, which the answer tells of
+	bound, is := inForce.(evaluator.Bound)
+	if !is {
+		bound.Policy = inForce
+	}
+	replay, why := traceKept(ctx, bound.Policy, r)
+	floor, _ := traceKept(ctx, bound.Floor, r)
+	e := explainer{replay: replay, floor: floor, ages: d.Ages, left: mostReads, revision: cmp.Or(d.BundleRevision, d.Application.Policy), why: why}
 	return e.explain(&r.Decision)
 }
 
 // traceKept asks again if it can. The text says why a rule may not be found.
-func traceKept(ctx context.Context, policies evaluator.Policies, r *decisionlog.Record) (*Replay, string) {
+func traceKept(ctx context.Context, inForce evaluator.Policy, r *decisionlog.Record) (*Replay, string) {
 	if r.Question == nil {
 		return nil, "the question is not kept"
 	}
-	inForce, _ := policies.Policy(r.Application.Policy) //nolint:errcheck // no policy is another revision, which the answer tells of
 	policy, ok := inForce.(*engine.Policy)
 	if !ok {
 		return nil, "the bundle is no longer in force"
@@ -69,7 +75,7 @@ func traceKept(ctx context.Context, policies evaluator.Policies, r *decisionlog.
 	switch {
 	case err != nil:
 		return nil, err.Error()
-	case policy.Revision() != r.Revision():
+	case !strings.HasPrefix(r.Revision(), policy.Revision()):
 		return replay, fmt.Sprintf("the bundle has changed since, and %s does not give this reason", policy.Revision())
 	case replay.Known() != nil:
 		return replay, missingText(replay.Missing(), r)
@@ -84,10 +90,10 @@ func (r *Replay) Explanation() Explanation {
 }
 
 type explainer struct {
-	// replay is nil when the question cannot be asked again.
-	replay *Replay
-	ages   []recent.Age
-	left   int
+	// replay is nil when the question cannot be asked again, and floor also when there is none.
+	replay, floor *Replay
+	ages          []recent.Age
+	left          int
 	// revision and why stand for a rule that is not found.
 	revision, why string
 }
@@ -112,8 +118,10 @@ func (e *explainer) reason(r decisionlog.Reason) Reason {
 	out := Reason{Code: r.Code, Message: r.Message}
 	var rule engine.Rule
 	found := false
-	if e.replay != nil {
-		rule, found = e.replay.Origin(r.Code, r.Message)
+	for _, replay := range []*Replay{e.floor, e.replay} {
+		if replay != nil && !found {
+			rule, found = replay.Origin(r.Code, r.Message)
+		}
 	}
 	if !found && acmv1.ReasonCodeOf(r.Code) == acmv1.ReasonCode_REASON_CODE_UNSPECIFIED {
 		out.Place, out.Description = e.revision, "The rule cannot be shown: "+e.why+"."

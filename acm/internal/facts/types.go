@@ -34,6 +34,12 @@ type Pod struct {
 	Labels map[string]string `json:"-"`
 	// Annotations whose key starts with "assent.dev/"; collectors read settings from them.
 	Annotations map[string]string `json:"-"`
+	// Ports are the containers' ports by name.
+	Ports map[string]int `json:"-"`
+	// Owned says that the set is the pod's controller. Labels alone are easily copied.
+	Owned bool `json:"-"`
+	// Unasked says why collectors must not ask the pod; empty when they may.
+	Unasked string `json:"-"`
 }
 
 // Missing says whether the identity has no Pod.

@@ -54,7 +54,7 @@ func TestBounds(t *testing.T) {
 		address := bt.Serve(t, func(conn net.Conn) error {
 			return bt.Answers("\x00\x00\x00\x02")(tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}))
 		})
-		servers := NewServers(credentials.Folder(dir), "default")
+		servers := NewServers(credentials.Folder{Dir: dir}, "default")
 		defer servers.Close()
 		_, err = servers.Status(t.Context(), address)
 		require.ErrorContains(t, err, "more than 1 MiB")

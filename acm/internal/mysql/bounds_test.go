@@ -47,7 +47,7 @@ func TestBounds(t *testing.T) {
 		t.Run("over TLS: "+name, func(t *testing.T) {
 			address := bt.Serve(t, bt.MySQL(&tls.Config{Certificates: []tls.Certificate{pair}}, c.talk))
 			ctx := memory.Allow(t.Context())
-			_, err := Ask(ctx, address, credentials.Folder(dir), "default")
+			_, err := Ask(ctx, address, credentials.Folder{Dir: dir}, "default")
 			require.ErrorContains(t, err, c.want)
 			_, err = memory.AllowanceOf(ctx).Borrow(ctx, memory.Most/2)
 			require.NoError(t, err, "all was given back")

@@ -83,16 +83,16 @@ func (s *Server) openLocked(ref decision.ApplicationRef) *application {
 		}
 	})
 	a.facts = source
-	a.evaluator = evaluator.New(s.deps(source, a.hub.send))
+	a.evaluator = evaluator.New(s.deps(ref.Namespace, source, a.hub.send))
 	ready.Store(a.evaluator)
 	a.stop = closeSource
 	s.applications[k] = a
 	return a
 }
 
-func (s *Server) deps(source evaluator.Facts, notify func(cause string)) evaluator.Deps {
+func (s *Server) deps(namespace string, source evaluator.Facts, notify func(cause string)) evaluator.Deps {
 	return evaluator.Deps{
-		Policies: s.o.Policies, Facts: source, Clock: s.o.Clock, Log: s.log, NewID: s.o.NewID, Notify: notify,
+		Policies: s.PoliciesIn(namespace), Facts: source, Clock: s.o.Clock, Log: s.log, NewID: s.o.NewID, Notify: notify,
 		ExpiresAfter: s.o.ExpiresAfter, BatchBudget: s.o.BatchBudget,
 	}
 }

@@ -49,7 +49,7 @@ func (s *Server) explainKept(ctx context.Context, r *acmv1.ExplainRequest) *acmv
 		return nil
 	}
 	out := &acmv1.ExplainResponse{Time: stampOf(kept.Time), Decision: decisionOf(&kept.Decision)}
-	for _, reason := range explain.Kept(ctx, s.o.Policies, kept).Reasons {
+	for _, reason := range explain.Kept(ctx, s.PoliciesIn(kept.Application.Namespace), kept).Reasons {
 		shown := &acmv1.ExplainedReason{
 			Code: reason.Code, Message: reason.Message, Place: sendable(reason.Place), Title: sendable(reason.Title), Description: sendable(reason.Description),
 		}

@@ -21,6 +21,9 @@ func GRPC(s *Server, extra ...grpc.ServerOption) (*grpc.Server, *Health) {
 	g := grpc.NewServer(append(options, extra...)...)
 	acmv1.RegisterClusterManagerServiceServer(g, s)
 	acmv1.RegisterInspectServiceServer(g, s)
+	if s.o.Teams != nil {
+		acmv1.RegisterPolicyServiceServer(g, policyService{server: s})
+	}
 	h := &Health{server: health.NewServer()}
 	h.SetServing(false)
 	healthpb.RegisterHealthServer(g, h.server)

@@ -40,11 +40,11 @@ func (h *hub) send(cause string) {
 	}
 }
 
-// watches says whether any watcher has named that policy.
-func (h *hub) watches(policy string) bool {
+// watches says whether any watcher has named such a policy.
+func (h *hub) watches(such func(policy string) bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.ContainsFunc(h.watchers, func(w *watcher) bool { return w.policy == policy })
+	return slices.ContainsFunc(h.watchers, func(w *watcher) bool { return such(w.policy) })
 }
 
 // operator says whether an operator watches now, and which policy the newest has named.

@@ -34,7 +34,7 @@ func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplications
 }
 
 func (s *Server) statusOf(ref decision.ApplicationRef, asked time.Time) *acmv1.ApplicationStatus {
-	revision, problem := s.o.BundleStatus(ref.Policy)
+	revision, problem := s.bundleStatus(ref)
 	return &acmv1.ApplicationStatus{
 		Application: protoOf(ref), Deciding: true, BundleRevision: revision, BundleError: sendable(problem), LastEvaluate: stampOf(asked),
 	}

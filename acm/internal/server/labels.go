@@ -33,7 +33,11 @@ func (v values) admit(value string) string {
 
 func newLabels() *labels { return &labels{policies: values{}, codes: map[string]values{}} }
 
-func (l *labels) policy(e evaluator.Entry) string {
+// policy is one value for all Policies of a namespace, whose team may use any number of names. The key is Server.Resolve's.
+func (l *labels) policy(e evaluator.Entry, key string) string {
+	if key != e.Application.Policy || e.Manifest.Team != nil {
+		return e.Application.Namespace + "/*"
+	}
 	if e.Decision.BundleRevision != "" {
 		return e.Application.Policy
 	}

@@ -50,7 +50,7 @@ func (m *metrics) Decided(e evaluator.Entry) {
 	if e.Preview {
 		return
 	}
-	policy := m.labels.policy(e)
+	policy := m.labels.policy(e, m.server.Resolve(e.Application.Namespace, e.Application.Policy))
 	m.decisions.WithLabelValues(policy, string(e.Decision.Type), string(e.Decision.Verdict)).Inc()
 	for _, r := range e.Decision.Reasons {
 		m.reasons.WithLabelValues(policy, m.labels.code(policy, r.Code)).Inc()

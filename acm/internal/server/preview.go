@@ -29,7 +29,7 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 	}
 	ref := applicationOf(r.GetApplication())
 	if transport.IsPolicyLookup(ctx) {
-		if _, fault := s.o.Policies.Policy(ref.Policy); fault != nil {
+		if _, fault := s.PoliciesIn(ref.Namespace).Policy(ref.Policy); fault != nil {
 			return nil, unanswered(fault)
 		}
 		return &acmv1.PreviewResponse{}, nil
@@ -71,7 +71,7 @@ func (s *Server) preview(ctx context.Context, q evaluator.Query) (decision.Answe
 	}
 	source, stop := s.o.Facts(q.Application, func(*facts.Snapshot) {})
 	defer stop()
-	return evaluator.PreviewOnce(ctx, s.deps(source, func(string) {}), q)
+	return evaluator.PreviewOnce(ctx, s.deps(q.Application.Namespace, source, func(string) {}), q)
 }
 
 // elsewhere finds the cluster of an application that is known only under another cluster's name.

@@ -28,9 +28,10 @@ const answerMargin = 100 * time.Millisecond
 // before OpenFacts returned or after stop did.
 type OpenFacts func(a decision.ApplicationRef, published func(*facts.Snapshot)) (source evaluator.Facts, stop func())
 
-// Options of a Server. Log, Mask, Candidate, Peers and Access are optional. Zero durations mean the defaults.
+// Options of a Server. Log, Mask, Candidate, Peers, Teams and Access are optional. Zero durations mean the defaults.
 type Options struct {
 	Policies evaluator.Policies
+	Teams    Teams
 	// BundleStatus tells the revision in force of a bundle and what is wrong with its newest content.
 	BundleStatus func(policy string) (revision, problem string)
 	Facts        OpenFacts
@@ -120,17 +121,21 @@ func (s *Server) Stop() {
 
 // BundleChanged notifies the applications of a bundle, also those that are only watched.
 // It is the bundle manager's callback.
-func (s *Server) BundleChanged(policy string) {
+func (s *Server) BundleChanged(name string) {
+	s.notify(func(_, policy string) bool { return policy == name })
+}
+
+func (s *Server) notify(concerned func(namespace, policy string) bool) {
 	applications := s.all()
 	for _, a := range applications {
-		if ref, _ := a.reference(); ref.Policy == policy {
+		if ref, _ := a.reference(); concerned(ref.Namespace, ref.Policy) {
 			a.evaluator.BundleChanged()
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for k, h := range s.hubs {
-		if applications[k] == nil && h.watches(policy) {
+		if applications[k] == nil && h.watches(func(policy string) bool { return concerned(k.namespace, policy) }) {
 			h.send(evaluator.CauseBundle)
 		}
 	}
@@ -156,7 +161,7 @@ func (s *Server) Evaluate(ctx context.Context, r *acmv1.EvaluateRequest) (*acmv1
 	answer := a.evaluator.Evaluate(ctx, state)
 	a.state.Store(state)
 	// Read last: the bundle may have changed meanwhile, and the answer must not contradict the stream.
-	_, problem := s.o.BundleStatus(state.Application.Policy)
+	_, problem := s.bundleStatus(state.Application)
 	return responseOf(answer, problem), nil
 }
 
@@ -187,7 +192,7 @@ func (s *Server) Watch(r *acmv1.WatchRequest, stream acmv1.ClusterManagerService
 	notifications, leave := s.join(ref, operator)
 	defer leave()
 	tell := func(cause string) error {
-		_, problem := s.o.BundleStatus(ref.Policy)
+		_, problem := s.bundleStatus(ref)
 		return stream.Send(&acmv1.WatchResponse{Cause: cause, BundleError: proto.String(acmv1.CutBundleError(problem))})
 	}
 	// The first message tells the caller that it is subscribed.

@@ -74,7 +74,7 @@ func New(candidates Candidates, c clock.WithTicker, log logr.Logger) *Shadow {
 
 // Decided takes note of a decision that a policy made; it never blocks.
 func (s *Shadow) Decided(e evaluator.Entry) {
-	if e.Question == nil || e.Preview {
+	if e.Question == nil || e.Preview || e.Manifest.Team != nil { // a candidate is for the bundle, and not for a Policy of its name
 		return
 	}
 	candidate, missing := s.candidates.Policy(e.Application.Policy)

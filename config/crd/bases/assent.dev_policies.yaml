@@ -331,6 +331,11 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
+              tests:
+                description: Tests are Rego tests that the rules must pass. They know
+                  the package as policy, and the library's helpers as testing.
+                maxLength: 65536
+                type: string
             type: object
             x-kubernetes-validations:
             - message: write either extends, which names a bundle of the cluster such
@@ -403,6 +408,11 @@ spec:
               floor:
                 description: Floor names the platform's bundle whose denials and deferrals
                   apply too.
+                type: string
+              lastGood:
+                description: LastGood names the ControllerRevision with the rules
+                  that decide. An ACM reads it if it starts while the newest cannot
+                  be had.
                 type: string
               observedGeneration:
                 description: ObservedGeneration is the generation that the status

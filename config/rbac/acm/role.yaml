@@ -13,3 +13,10 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - assent.dev
+  resources:
+  - policies
+  verbs:
+  - list
+  - watch

@@ -120,6 +120,14 @@ rules:
   - update
   - watch
 - apiGroups:
+  - assent.dev
+  resources:
+  - policies
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
   - events.k8s.io
   resources:
   - events

@@ -93,6 +93,10 @@ type PolicyRules struct {
 	// +kubebuilder:validation:MaxLength=65536
 	// +optional
 	Rego string `json:"rego,omitempty"`
+	// Tests are Rego tests that the rules must pass. They know the package as policy, and the library's helpers as testing.
+	// +kubebuilder:validation:MaxLength=65536
+	// +optional
+	Tests string `json:"tests,omitempty"`
 }
 
 // BundleSource is where a whole bundle is.
@@ -208,6 +212,9 @@ const (
 	PolicyMembersVisible = "MembersVisible"
 )
 
+// MaxPolicySets is how many sets the status of a Policy tells of.
+const MaxPolicySets = 32
+
 // PolicyStatus is what the ACM says of a Policy.
 type PolicyStatus struct {
 	// ObservedGeneration is the generation that the status is about.
@@ -216,6 +223,9 @@ type PolicyStatus struct {
 	// Revision decides now. It is the last good one while Ready is false.
 	// +optional
 	Revision string `json:"revision,omitempty"`
+	// LastGood names the ControllerRevision with the rules that decide. An ACM reads it if it starts while the newest cannot be had.
+	// +optional
+	LastGood string `json:"lastGood,omitempty"`
 	// Floor names the platform's bundle whose denials and deferrals apply too.
 	// +optional
 	Floor string `json:"floor,omitempty"`

@@ -15,6 +15,7 @@ import (
 
 	"assent.dev/assent/acm/internal/agent"
 	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/credentials"
 )
 
 // cluster imitates Elasticsearch by its API reference, since only that has the shutdown API. A real OpenSearch is in
@@ -66,7 +67,7 @@ func start(t *testing.T, c *cluster) func(leaves bool) {
 	server, clock := httptest.NewServer(c.handler(t)), clocktesting.NewFakeClock(time.Unix(1_000_000, 0))
 	t.Cleanup(server.Close)
 	o := Options{Sidecar: agent.Sidecar{Loop: agent.Loop{Clock: clock}, Pod: "es-3", Server: strings.TrimPrefix(server.URL, "http://")}, UndoAfter: time.Minute}
-	n := &node{Options: o, web: web.New("", ""), wanted: clock.Now()}
+	n := &node{Options: o, web: web.New(credentials.Folder{}, ""), wanted: clock.Now()}
 	return func(leaves bool) {
 		for range 3 {
 			clock.Step(time.Minute)

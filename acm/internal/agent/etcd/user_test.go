@@ -25,7 +25,7 @@ func TestWithAuthenticationOnTheAgentLogsIn(t *testing.T) {
 	require.NoError(t, err)
 
 	secrets := t.TempDir()
-	agent := &preparer{o: Options{Secrets: credentials.Folder(secrets)}}
+	agent := &preparer{o: Options{Secrets: credentials.Folder{Dir: secrets}}}
 	anonymous, err := agent.connect([]string{at(0, 2379)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, anonymous.Close()) }()

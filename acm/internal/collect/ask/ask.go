@@ -24,6 +24,9 @@ const Timeout = time.Second
 // NotRun is the value of Refused for a pod that has no process.
 const NotRun = "Kubernetes does not run the pod"
 
+// NotListening is the value of Refused for a closed port.
+const NotListening = "nothing listens at the pod's address"
+
 // Answer is the result of asking one pod.
 type Answer[T any] struct {
 	// Value is nil when there was no answer.
@@ -61,7 +64,10 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 		asked.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, Timeout)
 			defer cancel()
-			a := answerOf(question(ctx, p))
+			a := Answer[T]{Failure: p.Unasked}
+			if p.Unasked == "" {
+				a = answerOf(question(ctx, p))
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			answers[name] = a
@@ -74,7 +80,7 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 func answerOf[T any](says *T, err error) Answer[T] {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return Answer[T]{Refused: "nothing listens at the pod's address"}
+		return Answer[T]{Refused: NotListening}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return Answer[T]{Failure: "no answer within " + Timeout.String()}
 	case err != nil:

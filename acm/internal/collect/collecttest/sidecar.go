@@ -58,9 +58,9 @@ func Login(t *testing.T, user, password string) (string, credentials.Folder) {
 	t.Helper()
 	dir := t.TempDir()
 	folder := credentials.Of(dir, Application)
-	require.NoError(t, os.MkdirAll(string(folder), 0o755))
+	require.NoError(t, os.MkdirAll(folder.Dir, 0o755))
 	for key, value := range map[string]string{"username": user, "password": password} {
-		require.NoError(t, os.WriteFile(filepath.Join(string(folder), key), []byte(value), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(folder.Dir, key), []byte(value), 0o600))
 	}
 	return dir, folder
 }

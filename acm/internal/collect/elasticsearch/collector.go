@@ -14,7 +14,6 @@ import (
 	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/collect/web"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/panics"
@@ -40,7 +39,7 @@ type Collector struct {
 // password, and ca.crt for https. An empty dir means that they want nothing.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		return &Collector{port: collect.Port(settings, defaultPort), web: web.New(credentials.Of(dir, a), a.Namespace), known: map[string]*node{}}
+		return &Collector{port: collect.Port(settings, defaultPort), web: web.New(collect.Credentials(dir, a, settings), a.Namespace), known: map[string]*node{}}
 	}
 }
 

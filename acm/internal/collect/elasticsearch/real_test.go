@@ -14,6 +14,7 @@ import (
 
 	ct "assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/test/servers"
 )
@@ -37,7 +38,7 @@ func realCluster(t *testing.T) *ct.Cluster {
 }
 
 func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
-	c, admin := realCluster(t), web.New("", "")
+	c, admin := realCluster(t), web.New(credentials.Folder{}, "")
 	defer admin.Close()
 	c.Collector = Kind("")(ct.Application, nil)
 	defer c.Collector.Close()

@@ -52,7 +52,7 @@ type Collector struct {
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
 		return &Collector{
-			namespace: a.Namespace, secrets: credentials.Of(dir, a), port: collect.Port(settings, defaultPort),
+			namespace: a.Namespace, secrets: collect.Credentials(dir, a, settings), port: collect.Port(settings, defaultPort),
 			conns: map[string]*grpc.ClientConn{}, known: map[string]uint64{},
 		}
 	}

@@ -66,7 +66,7 @@ func (u *user) renew(ctx context.Context, refused string, conn *grpc.ClientConn)
 		return "", err
 	}
 	if name == "" {
-		return "", errors.New("etcd tells this only to its users: put username and password into the application's folder of --secrets")
+		return "", errors.New("etcd tells this only to its users: name them in a Policy's spec.connection, or put username and password into the application's folder of --secrets")
 	}
 	answer, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: name, Password: password})
 	if err != nil {

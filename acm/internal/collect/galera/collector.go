@@ -38,7 +38,7 @@ type Collector struct {
 // password.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		return &Collector{port: collect.Port(settings, galera.SQLPort), secrets: credentials.Of(dir, a), namespace: a.Namespace}
+		return &Collector{port: collect.Port(settings, galera.SQLPort), secrets: collect.Credentials(dir, a, settings), namespace: a.Namespace}
 	}
 }
 

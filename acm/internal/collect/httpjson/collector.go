@@ -8,7 +8,6 @@ import (
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/collect/web"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/panics"
@@ -36,8 +35,8 @@ type Collector struct {
 // password, or token, and ca.crt for https. An empty dir means that they want nothing.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		c := &Collector{application: a, port: collect.Port(settings, defaultPort), web: web.New(credentials.Of(dir, a), a.Namespace), fields: map[string]bool{}}
-		c.anonymous = web.New(credentials.Of("", a), a.Namespace)
+		c := &Collector{application: a, port: collect.Port(settings, defaultPort), web: web.New(collect.Credentials(dir, a, settings), a.Namespace), fields: map[string]bool{}}
+		c.anonymous = web.New(collect.Credentials(dir, a, settings).Anonymous(), a.Namespace)
 		c.settings, c.invalid = Parse(settings)
 		return c
 	}
@@ -87,7 +86,7 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	if len(unknown) > 0 {
 		raw["unknown"] = unknown
 	}
-	f.Shards, f.Raw = told.shards, raw
+	f.Shards, f.Raw = told.shards, c.web.Redact(raw)
 	f.Election = c.observe(f.Members, told, decision.Unix(now))
 	return f, nil
 }

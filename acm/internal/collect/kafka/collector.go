@@ -10,7 +10,6 @@ import (
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/election"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -47,7 +46,7 @@ type Collector struct {
 // nothing.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		open := func(l listener) *client { return newClient(l, a.Namespace, credentials.Of(dir, a)) }
+		open := func(l listener) *client { return newClient(l, a.Namespace, collect.Credentials(dir, a, settings)) }
 		return &Collector{
 			port: collect.Port(settings, defaultPort), open: open, clients: map[listener]*client{}, places: map[int32]string{}, readers: map[string]reader{},
 			complete: map[listener]time.Time{},

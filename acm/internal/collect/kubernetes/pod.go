@@ -33,6 +33,12 @@ func trim(object any) (any, error) {
 			ObjectMeta: trimMeta(&o.ObjectMeta), Spec: corev1.PodSpec{NodeName: o.Spec.NodeName, Tolerations: tolerationsOf(o)},
 			Status: corev1.PodStatus{Phase: o.Status.Phase, PodIP: o.Status.PodIP},
 		}
+		if owner := metav1.GetControllerOfNoCopy(o); owner != nil {
+			p.OwnerReferences = []metav1.OwnerReference{*owner}
+		}
+		if ports := namedPorts(o); ports != nil {
+			p.Spec.Containers = []corev1.Container{{Ports: ports}}
+		}
 		if ready := condition(o, corev1.PodReady); ready != nil {
 			p.Status.Conditions = []corev1.PodCondition{*ready}
 		}
@@ -72,7 +78,7 @@ func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod
 		Ready:       ready != nil && ready.Status == corev1.ConditionTrue,
 		Terminating: p.DeletionTimestamp != nil,
 		UID:         string(p.UID), ResourceVersion: p.ResourceVersion, IP: p.Status.PodIP,
-		Annotations: ours(p.Annotations),
+		Annotations: ours(p.Annotations), Ports: portsByName(p), Owned: owned(p),
 	}
 	f.Available = f.Serves()
 	for i := range p.Status.ContainerStatuses {

@@ -56,6 +56,7 @@ func New(client kubernetes.Interface, clk clock.WithTicker, log logr.Logger) *So
 	s := &Source{clock: clk, log: log, watch: newWatchState(clk), synced: make(chan struct{}), views: map[string][]*view{}}
 	s.pods = cache.NewSharedIndexInformer(s.watch.of("pods", client.CoreV1().RESTClient(), labelSet), &corev1.Pod{}, 0, cache.Indexers{
 		byApplication: func(o any) ([]string, error) { return keyOf(o.(*corev1.Pod)), nil },
+		byIP:          func(o any) ([]string, error) { return []string{o.(*corev1.Pod).Status.PodIP}, nil },
 		byNode:        func(o any) ([]string, error) { return []string{o.(*corev1.Pod).Spec.NodeName}, nil },
 	})
 	s.nodes = cache.NewSharedIndexInformer(s.watch.of("nodes", client.CoreV1().RESTClient(), ""), &corev1.Node{}, 0, cache.Indexers{})

@@ -9,7 +9,6 @@ import (
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/election"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/mongodb"
@@ -24,7 +23,7 @@ const (
 // tls.key for TLS. An empty dir means that the servers want nothing.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		port, servers := collect.Port(settings, defaultPort), mongodb.NewServers(credentials.Of(dir, a), a.Namespace)
+		port, servers := collect.Port(settings, defaultPort), mongodb.NewServers(collect.Credentials(dir, a, settings), a.Namespace)
 		// hosts remembers which member each pod was.
 		hosts := map[string]string{}
 		var tracker election.Tracker

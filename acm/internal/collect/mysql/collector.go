@@ -7,7 +7,6 @@ import (
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/election"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/mysql"
@@ -22,7 +21,7 @@ const (
 // tls.key for TLS. Without them the user is assent, and has no password.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		port, secrets := collect.Port(settings, defaultPort), credentials.Of(dir, a)
+		port, secrets := collect.Port(settings, defaultPort), collect.Credentials(dir, a, settings)
 		var tracker election.Tracker
 		return &ask.Each[mysql.State]{
 			Question: func(ctx context.Context, p *facts.Pod) (*mysql.State, error) {

@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/acm/internal/collect/ask"
 	ct "assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/facts"
 )
 
@@ -99,7 +100,7 @@ func TestTheStatusCodeTellsWhoHoldsTheLock(t *testing.T) {
 			w.WriteHeader(c.code)
 			fmt.Fprint(w, c.body)
 		}))
-		m, err := look(t.Context(), web.New("", ""), strings.TrimPrefix(server.URL, "http://"))
+		m, err := look(t.Context(), web.New(credentials.Folder{}, ""), strings.TrimPrefix(server.URL, "http://"))
 		server.Close()
 		if c.err != "" {
 			require.ErrorContains(t, err, c.err)

@@ -13,7 +13,6 @@ import (
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/collect/web"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -27,7 +26,7 @@ const (
 // wants no password for reading.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		port, client := collect.Port(settings, defaultPort), web.New(credentials.Of(dir, a), a.Namespace)
+		port, client := collect.Port(settings, defaultPort), web.New(collect.Credentials(dir, a, settings), a.Namespace)
 		var tracker election.Tracker
 		return &ask.Each[member]{
 			Question: func(ctx context.Context, p *facts.Pod) (*member, error) {

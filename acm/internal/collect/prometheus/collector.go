@@ -6,7 +6,6 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/web"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -26,7 +25,7 @@ type Collector struct {
 // want nothing.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		c := &Collector{web: web.New(credentials.Of(dir, a), a.Namespace)}
+		c := &Collector{web: web.New(collect.Credentials(dir, a, settings), a.Namespace)}
 		c.settings, c.invalid = Parse(settings, a)
 		return c
 	}

@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/facts"
 )
 
@@ -248,7 +249,7 @@ func TestDI23_WhetherANodeIsCriticalIsWhatItSaysAndNotWhetherItSucceeds(t *testi
 			}))
 			defer server.Close()
 			address := server.Listener.Addr().String()
-			n, err := api{Client: web.New("", "default")}.node(t.Context(), address, address)
+			n, err := api{Client: web.New(credentials.Folder{}, "default")}.node(t.Context(), address, address)
 			require.NoError(t, err)
 			require.True(t, n.well())
 			require.Equal(t, c.want, n.critical)
@@ -263,7 +264,7 @@ func TestWhoIsNotLetInIsToldWhatIsMissing(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	_, err := api{Client: web.New("", "default")}.node(t.Context(), server.Listener.Addr().String(), server.Listener.Addr().String())
+	_, err := api{Client: web.New(credentials.Folder{}, "default")}.node(t.Context(), server.Listener.Addr().String(), server.Listener.Addr().String())
 	require.ErrorContains(t, err, "refuses user guest; it needs the tag monitoring: answers 401")
 }
 

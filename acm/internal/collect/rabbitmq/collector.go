@@ -11,7 +11,6 @@ import (
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/web"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -37,7 +36,7 @@ type Collector struct {
 // RabbitMQ's own guest.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		secrets := credentials.Of(dir, a)
+		secrets := collect.Credentials(dir, a, settings)
 		return &Collector{port: collect.Port(settings, defaultPort), api: api{web.New(secrets, a.Namespace), secrets}, known: map[string]string{}}
 	}
 }

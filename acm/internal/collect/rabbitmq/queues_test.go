@@ -14,6 +14,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/facts"
 )
 
@@ -23,7 +24,7 @@ func queuesOf(t *testing.T, queues, hosts, exchanges string) ([]queue, error) {
 	replies := map[string]string{"/api/queues": queues, "/api/vhosts": hosts, "/api/exchanges": exchanges}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, replies[r.URL.Path]) }))
 	defer server.Close()
-	return api{Client: web.New("", "default")}.queues(t.Context(), server.Listener.Addr().String())
+	return api{Client: web.New(credentials.Folder{}, "default")}.queues(t.Context(), server.Listener.Addr().String())
 }
 
 // What RabbitMQ 3.10.8 answers a user with the tag monitoring, and no rights on the virtual host "tenant": 200, and a list without its queues.
@@ -127,7 +128,7 @@ func TestHowFarAQueueIsTheFurthestCopyTells(t *testing.T) {
 	}))
 	defer server.Close()
 	last := func() (float64, error) {
-		return api{Client: web.New("", "default")}.committed(t.Context(), server.Listener.Addr().String(), queue{Vhost: "/", Name: "a/b"})
+		return api{Client: web.New(credentials.Folder{}, "default")}.committed(t.Context(), server.Listener.Addr().String(), queue{Vhost: "/", Name: "a/b"})
 	}
 	entry, err := last()
 	require.NoError(t, err)

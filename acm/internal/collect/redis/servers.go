@@ -5,7 +5,6 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/redis"
@@ -23,7 +22,7 @@ type access struct {
 }
 
 func accessTo(dir string, a decision.ApplicationRef, settings map[string]any) access {
-	return access{collect.Port(settings, defaultPort), redis.Secrets{Folder: credentials.Of(dir, a), Namespace: a.Namespace}}
+	return access{collect.Port(settings, defaultPort), redis.Secrets{Folder: collect.Credentials(dir, a, settings), Namespace: a.Namespace}}
 }
 
 // Close has nothing to free.

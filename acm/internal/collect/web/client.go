@@ -10,9 +10,12 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/net/idna"
 
 	"assent.dev/assent/acm/internal/credentials"
 )
@@ -31,6 +34,11 @@ type Client struct {
 // New makes a client that shows what the folder holds: username and password, or a token; tls.crt and tls.key. It
 // trusts ca.crt, else the CAs of the system.
 func New(secrets credentials.Folder, namespace string) *Client {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
+		return secrets.DialPlain(ctx, network, address)
+	}
 	dialTLS := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
@@ -38,7 +46,7 @@ func New(secrets credentials.Folder, namespace string) *Client {
 	}
 	return &Client{secrets: secrets, mostBody: mostBody, http: http.Client{
 		Transport: &http.Transport{
-			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DialTLSContext: dialTLS, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
+			DialContext: dial, DialTLSContext: dialTLS, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
 			MaxResponseHeaderBytes: mostHeader,
 		},
 		CheckRedirect: stay,
@@ -155,7 +163,7 @@ func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, er
 		request.Header.Set(name, value)
 	}
 	request.Host = cmp.Or(request.Header.Get("Host"), request.Host) // net/http skips that header
-	if err := c.identify(request); err != nil {
+	if err := Identify(request, c.secrets.To(Address(request.URL))); err != nil {
 		return nil, err
 	}
 	response, err := c.http.Do(request)
@@ -173,26 +181,22 @@ func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, er
 	return text, nil
 }
 
-// beginning returns the start of an answer without the credentials, which some servers echo.
-func (c *Client) beginning(text []byte) string {
-	said := string(text[:min(len(text), 10_000)])
-	sent := http.Request{Header: http.Header{}}
-	if c.identify(&sent) != nil {
-		return ""
+// Address is the HOST:PORT that net/http dials for a URL.
+func Address(u *url.URL) string {
+	host, port := u.Hostname(), "80"
+	if u.Scheme == "https" {
+		port = "443"
 	}
-	_, header, _ := strings.Cut(sent.Header.Get("Authorization"), " ")
-	_, password, _ := sent.BasicAuth()
-	for _, secret := range []string{header, password} {
-		if secret != "" {
-			said = strings.ReplaceAll(said, secret, "***")
-		}
+	if ascii, err := idna.Lookup.ToASCII(host); err == nil {
+		host = ascii
 	}
-	return strings.ToValidUTF8(strings.TrimSpace(said[:min(len(said), 200)]), "")
+	return net.JoinHostPort(host, cmp.Or(u.Port(), port))
 }
 
-func (c *Client) identify(r *http.Request) error {
-	user, password, err1 := c.secrets.Login("")
-	token, err2 := c.secrets.Text("token")
+// Identify adds the folder's login or token to a request.
+func Identify(r *http.Request, secrets credentials.Folder) error {
+	user, password, err1 := secrets.Login("")
+	token, err2 := secrets.Text("token")
 	switch {
 	case user != "":
 		r.SetBasicAuth(user, password)

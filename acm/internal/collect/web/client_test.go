@@ -28,7 +28,7 @@ func folder(t *testing.T, keys map[string]string) credentials.Folder {
 	for key, text := range keys {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, key), []byte(text), 0o600))
 	}
-	return credentials.Folder(dir)
+	return credentials.Folder{Dir: dir}
 }
 
 func TestWhatAServerAnswersOrWhyItIsNoAnswer(t *testing.T) {
@@ -111,7 +111,7 @@ func TestAPodsCertificateIsForAServiceOfItsNamespace(t *testing.T) {
 	authority := certs.New(t, "ours")
 	trusting := t.TempDir()
 	authority.Issue(trusting, "assent")
-	c := New(credentials.Folder(trusting), "default")
+	c := New(credentials.Folder{Dir: trusting}, "default")
 	defer c.Close()
 	for name, works := range map[string]bool{
 		"*.es.default.svc": true, "es-0.es.default.svc.cluster.local": true, "127.0.0.1": true, "es.other.svc": false, "example.com": false,

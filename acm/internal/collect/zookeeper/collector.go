@@ -8,7 +8,6 @@ import (
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/collect/web"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -47,7 +46,7 @@ type Collector struct {
 // members are asked over TLS; an empty dir means plain connections.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		secrets := credentials.Of(dir, a)
+		secrets := collect.Credentials(dir, a, settings)
 		return &Collector{
 			port: collect.Port(settings, defaultPort), words: words{secrets, a.Namespace}, web: web.New(secrets, a.Namespace), known: map[string]string{},
 		}

@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+
+	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/team"
+)
+
+// addPolicies makes what decides: the bundles of the cluster, and the Policies of the teams.
+func (p *process) addPolicies(o serveOptions, config *rest.Config, gate bundle.Gate, collecting collect.Options) error {
+	config = rest.CopyConfig(config)
+	config.QPS = -1 // each namespace has a limit; one for all would let a team delay the others
+	client, err1 := kubernetes.NewForConfig(config)
+	objects, err2 := dynamic.NewForConfig(config)
+	if err := errors.Join(err1, err2); err != nil {
+		return fmt.Errorf("making the Kubernetes client: %w", err)
+	}
+	p.bundles = bundle.NewManager(bundle.Options{
+		Dir: o.bundles, Key: o.key, Gate: gate, Clock: collecting.Clock, Log: p.log.WithName("bundles"), MaxAge: o.bundleMaxAge, Linger: bundle.Linger,
+		Changed: func(name string) {
+			p.teams.BundleChanged(name)
+			if p.server.BundleChanged(name); name == o.floor {
+				p.server.FloorChanged()
+			}
+		},
+	})
+	p.teams = team.New(team.Options{
+		Bundles: p.bundles, Floor: o.floor, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
+		Clock: collecting.Clock, Log: p.log.WithName("policies"), Changed: func(namespace, name string) { p.server.PolicyChanged(namespace, name) },
+	})
+	return nil
+}
+
+// prerequisites are closed once every bundle has been tried or is slow to load, and the caches show what the cluster shows.
+func (p *process) prerequisites() [3]<-chan struct{} {
+	return [...]<-chan struct{}{p.bundles.Loaded(), p.pods.Synced(), p.teams.Synced()}
+}
+
+func (p *process) ready() bool {
+	for _, done := range p.prerequisites() {
+		select {
+		case <-done:
+		default:
+			return false
+		}
+	}
+	return true
+}

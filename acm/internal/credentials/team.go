@@ -1,0 +1,81 @@
+package credentials
+
+import (
+	"context"
+	"maps"
+	"net"
+
+	"assent.dev/assent/acm/internal/facts"
+)
+
+// Team is what a Policy says about reaching its members. It goes with the Policy's manifest, so that no collector with a team's
+// settings can run without the team's limits. Each edit of the connection makes another Team.
+type Team interface {
+	// Folder has the application's credentials as they are now.
+	Folder(ctx context.Context, application string) (Folder, error)
+	// Admit gives a pod the Policy's ports, or says in Unasked why it is not asked.
+	Admit(*facts.Pod)
+}
+
+// Route gives the address to dial, or refuses.
+type Route func(ctx context.Context, address string) (string, error)
+
+// Given are credentials that are in no file, with the limits on where they go.
+type Given struct {
+	// Items come before the files of the folder.
+	Items map[string]string
+	// Alone: no file is read.
+	Alone bool
+	// TLS is on even without a CA or a certificate.
+	TLS        bool
+	ServerName string
+	Route      Route
+	// Foreign says whether an address is one that gets no credentials.
+	Foreign func(address string) bool
+}
+
+// Same says whether two readings of one Team have the same credentials.
+func (f Folder) Same(other Folder) bool {
+	return f.Given == other.Given || f.Given != nil && other.Given != nil && maps.Equal(f.Given.Items, other.Given.Items)
+}
+
+// Anonymous has no credentials, and the same limits.
+func (f Folder) Anonymous() Folder {
+	if f.Given == nil {
+		return Folder{}
+	}
+	return Folder{Given: &Given{Route: f.Given.Route, Foreign: f.Given.Foreign}}
+}
+
+// To is what may be shown at an address.
+func (f Folder) To(address string) Folder {
+	if f.Given != nil && f.Given.Foreign != nil && f.Given.Foreign(address) {
+		return f.Anonymous()
+	}
+	return f
+}
+
+// DialPlain connects without TLS, if the address may be reached.
+func (f Folder) DialPlain(ctx context.Context, network, address string) (net.Conn, error) {
+	address, err := f.route(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return (&net.Dialer{}).DialContext(ctx, network, address)
+}
+
+func (f Folder) route(ctx context.Context, address string) (string, error) {
+	if f.Given == nil {
+		return address, nil
+	}
+	return f.Given.Route(ctx, address)
+}
+
+// text is an item, if it is given.
+func (g *Given) text(key string) (string, bool) {
+	if g == nil {
+		return "", false
+	}
+	text, given := g.Items[key]
+	return text, given || g.Alone
+}

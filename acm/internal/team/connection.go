@@ -1,0 +1,139 @@
+package team
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"strconv"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// mostItemBytes bounds what is kept of one Secret.
+const mostItemBytes = 64 << 10
+
+// allItems are what collectors read of a Secret.
+var allItems = []string{"username", "password", "token", "mechanism", "sentinel-username", "sentinel-password", "ca.crt", "tls.crt", "tls.key"}
+
+// connection is the credentials.Team of one spec, which may be nil.
+type connection struct {
+	namespace *namespace
+	spec      *v1alpha1.PolicyConnection
+}
+
+// secretField is one field that names a Secret, with the items that it may give.
+type secretField struct {
+	name  string
+	ref   *v1alpha1.SecretKeys
+	items []string
+}
+
+// secretFields are in the order in which a later one wins.
+func secretFields(c *v1alpha1.PolicyConnection) (named []secretField) {
+	tls := cmp.Or(c.TLS, &v1alpha1.ConnectionTLS{})
+	for _, f := range []secretField{
+		{"spec.connection.secretRef", c.SecretRef, allItems},
+		{"spec.connection.tls.caSecretRef", tls.CASecretRef, []string{"ca.crt"}},
+		{"spec.connection.tls.clientSecretRef", tls.ClientSecretRef, []string{"tls.crt", "tls.key"}},
+	} {
+		if f.ref != nil {
+			named = append(named, f)
+		}
+	}
+	return named
+}
+
+// Folder reads the Secrets. With an error it still has the limits.
+func (c *connection) Folder(ctx context.Context, application string) (credentials.Folder, error) {
+	n, spec := c.namespace, cmp.Or(c.spec, &v1alpha1.PolicyConnection{})
+	folder := credentials.Of(n.registry.o.Secrets, decision.ApplicationRef{Namespace: n.name, Name: application})
+	own := func(address string) bool {
+		ip, _, err := net.SplitHostPort(address)
+		return err == nil && ip != "" && n.registry.o.Pods.Owns(n.name, application, ip)
+	}
+	folder.Given = &credentials.Given{
+		Items: map[string]string{}, Alone: spec.SecretRef != nil, TLS: spec.TLS != nil, ServerName: cmp.Or(spec.TLS, &v1alpha1.ConnectionTLS{}).ServerName,
+		Foreign: func(address string) bool { return n.listed(address) && !own(address) },
+		Route: func(ctx context.Context, address string) (string, error) {
+			if own(address) {
+				return address, nil
+			}
+			return n.route(ctx, address)
+		},
+	}
+	for _, f := range secretFields(spec) {
+		items, err := n.items(ctx, f.name, f.ref, f.items)
+		if err != nil {
+			return folder, err
+		}
+		maps.Copy(folder.Given.Items, items)
+	}
+	if spec.Username != "" {
+		folder.Given.Items["username"] = spec.Username
+	}
+	return folder, nil
+}
+
+// items reads one Secret by name. No error has a value of it.
+func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.SecretKeys, wanted []string) (map[string]string, error) {
+	return read(ctx, n, fmt.Sprintf("%s %q", field, *ref), func(ctx context.Context) (map[string]string, error) {
+		// Version 0 lets the API server answer from its cache.
+		secret, err := n.registry.o.Client.CoreV1().Secrets(n.name).Get(ctx, ref.Name, metav1.GetOptions{ResourceVersion: "0"})
+		if apierrors.IsForbidden(err) {
+			return nil, fmt.Errorf("%s: the operator has not let the ACM read it yet: %w", field, err)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", field, err)
+		}
+		items, size, has := map[string]string{}, 0, strings.Join(sorted(secret.Data), ", ")
+		for _, item := range wanted {
+			key := cmp.Or(ref.Keys[item], item)
+			if value, there := secret.Data[key]; there {
+				items[item], size = string(value), size+len(value)
+			} else if ref.Keys[item] != "" || len(wanted) < len(allItems) {
+				return nil, mistake(field, "Secret %s has no key %.80q; it has: %.300s", ref.Name, key, has)
+			}
+		}
+		switch {
+		case len(items) == 0:
+			return nil, mistake(field, "Secret %s has no key password or token; write keys: {password: KEY} with one of: %.300s", ref.Name, has)
+		case size > mostItemBytes:
+			return nil, mistake(field, "what is read of Secret %s is larger than %d KiB; name one with only the CA of the members", ref.Name, mostItemBytes>>10)
+		}
+		return items, nil
+	})
+}
+
+// Admit writes the ports where collectors read them.
+func (c *connection) Admit(p *facts.Pod) {
+	if !p.Owned {
+		p.Unasked = fmt.Sprintf("workload %s does not own the pod, so it is not asked and gets no credentials", p.Set)
+	}
+	if c.spec == nil || len(c.spec.Ports) == 0 {
+		return
+	}
+	if p.Annotations == nil {
+		p.Annotations = map[string]string{}
+	}
+	for _, key := range sorted(c.spec.Ports) {
+		port := c.spec.Ports[key]
+		number := port.IntValue()
+		if port.Type == intstr.String && number == 0 {
+			number = p.Ports[port.StrVal]
+		}
+		if number == 0 {
+			p.Unasked = fmt.Sprintf("spec.connection.ports.%s: the pod has no port %q; it has: %.300s", key, port.String(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "none"))
+		}
+		p.Annotations["assent.dev/"+key+"-port"] = strconv.Itoa(number)
+	}
+}

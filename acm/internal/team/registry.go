@@ -1,0 +1,234 @@
+package team
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/evaluator"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// Pods are those of the applications.
+type Pods interface {
+	Owns(namespace, application, ip string) bool
+	Pods(namespace, application string) map[string]*facts.Pod
+}
+
+// Options of a Registry. All are needed but Floor, Reach and Secrets.
+type Options struct {
+	// Bundles are those of the cluster, and Floor names one of them.
+	Bundles *bundle.Manager
+	Floor   string
+	Reach   Reach
+	// Secrets is the directory of --secrets.
+	Secrets string
+	Client  kubernetes.Interface
+	Dynamic dynamic.Interface
+	Pods    Pods
+	Kinds   map[string]collect.Kind
+	Clock   clock.Clock
+	Log     logr.Logger
+	// Changed is called after a Policy has come, changed or gone.
+	Changed func(namespace, name string)
+}
+
+// Registry knows what decides under each name: Policies, and the bundles of the cluster. Safe for concurrent use.
+type Registry struct {
+	o       Options
+	synced  chan struct{}
+	workers sync.WaitGroup
+	// downloads bounds the memory and the disk that all downloads take.
+	downloads chan struct{}
+
+	mu         sync.RWMutex
+	namespaces map[string]*namespace
+}
+
+// state is what decides for one Policy. It is replaced, never changed.
+type state struct {
+	// object is the one that was last tried, or the first while it is being tried.
+	object     *v1alpha1.Policy
+	tried      bool
+	connection *connection
+	// good is nil while no rules have passed.
+	good     *rules
+	since    time.Time
+	problems bundle.Problems
+}
+
+// New makes a registry that knows no Policy until it runs.
+func New(o Options) *Registry {
+	return &Registry{o: o, synced: make(chan struct{}), downloads: make(chan struct{}, mostDownloads), namespaces: map[string]*namespace{}}
+}
+
+func (r *Registry) stateOf(namespace, name string) *state {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if n := r.namespaces[namespace]; n != nil && n.policies[name] != nil {
+		return n.policies[name].state.Load()
+	}
+	return nil
+}
+
+func (r *Registry) byKey(key string) *state {
+	namespace, name, _ := strings.Cut(key, "/")
+	return r.stateOf(namespace, name)
+}
+
+// Resolve gives the key of what a name means in a namespace.
+func (r *Registry) Resolve(namespace, name string) string {
+	if r.stateOf(namespace, name) != nil {
+		return namespace + "/" + name
+	}
+	return name
+}
+
+// Policy gives what decides under a key, above the floor.
+func (r *Registry) Policy(key string) (evaluator.Policy, *decision.SystemError) {
+	bound, fault := r.own(key)
+	if fault == nil && r.o.Floor != "" {
+		bound.Floor, fault = r.floor()
+	}
+	switch {
+	case fault != nil:
+		return nil, fault
+	case bound.Floor == nil && bound.Team == nil:
+		return bound.Policy, nil
+	}
+	return bound, nil
+}
+
+// onlyPods is what is collected for a Policy that has no rules yet.
+var onlyPods = evaluator.Manifest{Collectors: map[string]evaluator.CollectorSpec{facts.Kubernetes: {MaxAge: bundle.KubernetesMaxAge}}}
+
+func (r *Registry) own(key string) (evaluator.Bound, *decision.SystemError) {
+	s := r.byKey(key)
+	if s == nil {
+		policy, fault := r.o.Bundles.Policy(key)
+		return evaluator.Bound{Policy: policy}, fault
+	}
+	bound := evaluator.Bound{Team: s.connection, Observe: s.object.Spec.Mode == v1alpha1.PolicyObserve}
+	fault := &decision.SystemError{Code: decision.CodeBundleInvalid}
+	switch {
+	case s.good != nil:
+		if fault = r.expired(s.good); fault == nil {
+			bound.Policy = s.good.loaded.Policy
+			return bound, nil
+		}
+	case !s.tried:
+		fault.Message = fmt.Sprintf("Policy %s is being loaded", s.object.Name)
+		return bound, fault
+	default:
+		fault.Message = fmt.Sprintf("Policy %s: %v", s.object.Name, s.problems)
+	}
+	if !bound.Observe {
+		return bound, fault
+	}
+	bound.Policy = evaluator.Failing{Fault: fault, Wants: onlyPods}
+	return bound, nil
+}
+
+// expired makes --bundle-max-age hold for what extends a bundle too.
+func (r *Registry) expired(good *rules) *decision.SystemError {
+	if last, _ := r.o.Bundles.LastGood(good.spec.Extends); last == nil {
+		return nil
+	}
+	_, fault := r.o.Bundles.Policy(good.spec.Extends)
+	return fault
+}
+
+// floor fails closed. Its fault is never bundle.missing, which would tell the operator not to guard.
+func (r *Registry) floor() (evaluator.Policy, *decision.SystemError) {
+	floor, fault := r.o.Bundles.Policy(r.o.Floor)
+	why := "it declares collectors or groups, which are each team's own; a floor reads the operation, the time, pods and nodes"
+	if fault != nil {
+		why = fault.Message
+	} else if m := floor.Manifest(); len(m.Collectors) == 1 && len(m.Groups) == 0 {
+		return floor, nil
+	}
+	return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: fmt.Sprintf("the platform's floor (--floor=%s) cannot decide: %s", r.o.Floor, why)}
+}
+
+// FloorProblem says why the floor holds every step; empty when it works, or when there is none.
+func (r *Registry) FloorProblem() string {
+	if r.o.Floor == "" {
+		return ""
+	}
+	if _, fault := r.floor(); fault != nil {
+		return fault.Message
+	}
+	return ""
+}
+
+// LastGood is as that of bundle.Manager, for any key.
+func (r *Registry) LastGood(key string) (*bundle.Loaded, bundle.Status) {
+	s := r.byKey(key)
+	if s == nil {
+		return r.o.Bundles.LastGood(key)
+	}
+	status := bundle.Status{Policy: key, Problems: s.problems, Since: s.since}
+	if s.good == nil {
+		return nil, status
+	}
+	status.Revision, status.Warnings, status.Tests = s.good.loaded.Policy.Revision(), s.good.warnings, s.good.loaded.Tests
+	return s.good.loaded, status
+}
+
+// StatusOf is as that of bundle.Manager, for any key.
+func (r *Registry) StatusOf(key string) (revision, problem string) {
+	_, status := r.LastGood(key)
+	return status.Revision, status.Problems.Error()
+}
+
+// Object is a Policy as it was last tried, or nil. The caller must not change it.
+func (r *Registry) Object(namespace, name string) *v1alpha1.Policy {
+	if s := r.stateOf(namespace, name); s != nil {
+		return s.object
+	}
+	return nil
+}
+
+// Of gives the credentials and the limits of an application under a Policy, and its pods with the Policy's ports. An application
+// whose Policy is gone keeps the limits.
+func (r *Registry) Of(ctx context.Context, a decision.ApplicationRef) (credentials.Folder, map[string]*facts.Pod, error) {
+	c := &connection{namespace: r.namespace(a.Namespace)}
+	if s := r.stateOf(a.Namespace, a.Policy); s != nil {
+		c = s.connection
+	}
+	pods := r.o.Pods.Pods(a.Namespace, a.Name)
+	for _, p := range pods {
+		c.Admit(p)
+	}
+	folder, err := c.Folder(ctx, a.Name)
+	return folder, pods, err
+}
+
+// BundleChanged loads again what extends a bundle of the cluster.
+func (r *Registry) BundleChanged(name string) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for _, n := range r.namespaces {
+		for _, w := range n.policies {
+			if w.newest.Load().Spec.Extends == name {
+				w.wake()
+			}
+		}
+	}
+}
+
+func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,0 +1,176 @@
+package team
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/credentials"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+const (
+	sourceField     = "spec.bundle"
+	downloadTimeout = 15 * time.Second
+	// watchFor ends a watch that may have gone silent.
+	watchFor = 5 * time.Minute
+)
+
+func never(ctx context.Context) { <-ctx.Done() }
+
+func isRemote(s *v1alpha1.BundleSource) bool { return s != nil && s.OCI+s.URL != "" }
+
+func interval(s *v1alpha1.BundleSource) time.Duration {
+	switch {
+	case s != nil && s.ConfigMapRef != nil:
+		return 2 * soon
+	case s != nil && s.IntervalSeconds > 0:
+		return time.Duration(s.IntervalSeconds) * time.Second
+	}
+	return time.Minute
+}
+
+// fetch gives a team's whole bundle, verified; nil without a source. The function waits until the source may have changed.
+func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource) (c *bundle.Content, changes func(context.Context), err error) {
+	if s == nil {
+		return nil, never, nil
+	}
+	key, err := keyOf(s)
+	switch changes = never; {
+	case err != nil:
+	case s.ConfigMapRef != nil:
+		c, changes, err = n.configMap(ctx, s.ConfigMapRef.Name)
+	case isRemote(s):
+		remote := bundle.Remote{Name: sourceField, OCI: s.OCI, URL: s.URL, Digest: s.Digest, Key: key}
+		if c, err = n.download(ctx, remote, s.SecretRef); !remote.Pinned() {
+			changes = func(ctx context.Context) { n.registry.sleep(ctx, interval(s)) }
+		}
+	default:
+		c, err = Inline(s)
+	}
+	if err == nil {
+		err = key.Verify(c)
+	}
+	return c, changes, inFields(err)
+}
+
+// Inline is the bundle in a Policy's own files.
+func Inline(s *v1alpha1.BundleSource) (*bundle.Content, error) {
+	return bundle.ContentOf(sourceField, bytesOf(s.Files, nil))
+}
+
+func bytesOf(texts map[string]string, files map[string][]byte) map[string][]byte {
+	if files == nil {
+		files = map[string][]byte{}
+	}
+	for name, text := range texts {
+		files[name] = []byte(text)
+	}
+	return files
+}
+
+func keyOf(s *v1alpha1.BundleSource) (*bundle.Key, error) {
+	if s.Verify == nil {
+		return nil, nil
+	}
+	key, err := bundle.PublicKey([]byte(s.Verify.PublicKey), s.Verify.Algorithm, s.Verify.Scope)
+	if err != nil {
+		return nil, mistake(sourceField+".verify.publicKey", "%v", err)
+	}
+	return key, nil
+}
+
+// fields turns the advice for the ACM's own key into that for a Policy's.
+var fields = strings.NewReplacer("--verification-", sourceField+".verify.", "this ACM takes", "this Policy takes", "; for a secret use HS256", "")
+
+func inFields(err error) error {
+	if !isMistake(err) {
+		return err
+	}
+	found := bundle.ProblemsOf(err)
+	for i := range found {
+		found[i].Message = fields.Replace(found[i].Message)
+	}
+	return found
+}
+
+func (n *namespace) configMap(ctx context.Context, name string) (*bundle.Content, func(context.Context), error) {
+	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
+	defer cancel()
+	if err := n.reads.Wait(ctx); err != nil {
+		return nil, never, errTooManyReads
+	}
+	all := n.registry.o.Client.CoreV1().ConfigMaps(n.name)
+	found, err := all.Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return nil, never, fmt.Errorf("%s.configMapRef: %w", sourceField, err)
+	}
+	version := found.ResourceVersion
+	changes := func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, watchFor)
+		defer cancel()
+		n.registry.sleep(ctx, soon)
+		// Without a resourceVersion a watch begins with the present object. That of an old object may be too old to begin at.
+		if watch, err := all.Watch(ctx, metav1.SingleObject(metav1.ObjectMeta{Name: name})); err == nil {
+			defer watch.Stop()
+			for event := range watch.ResultChan() {
+				if o, ok := event.Object.(metav1.Object); !ok || o.GetResourceVersion() != version {
+					return
+				}
+			}
+		}
+	}
+	files := bytesOf(found.Data, found.BinaryData)
+	for key, raw := range files {
+		if len(files) == 1 && strings.HasSuffix(key, ".tar.gz") {
+			c, err := bundle.Unpack(sourceField, raw)
+			return c, changes, err
+		}
+	}
+	c, err := bundle.ContentOf(sourceField, files)
+	return c, changes, err
+}
+
+// download reaches what collectors reach. The source's credentials go to its own host only.
+func (n *namespace) download(ctx context.Context, remote bundle.Remote, secret *v1alpha1.NameReference) (*bundle.Content, error) {
+	origin, _, err := remote.Origin()
+	if err != nil {
+		return nil, err
+	}
+	if err := n.reachable(web.Address(origin)); err != nil {
+		return nil, mistake(sourceField, "%v", err)
+	}
+	folder := credentials.Folder{Given: &credentials.Given{Route: n.route, Foreign: func(address string) bool { return !strings.EqualFold(address, web.Address(origin)) }}}
+	if secret != nil {
+		if folder.Given.Items, err = n.items(ctx, sourceField+".secretRef", &v1alpha1.SecretKeys{NameReference: *secret}, allItems); err != nil {
+			return nil, err
+		}
+	}
+	transport := &http.Transport{
+		DialContext: folder.DialPlain, MaxResponseHeaderBytes: 64 << 10, DisableCompression: true,
+		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, downloadTimeout) // http.Transport goes on after the request has ended
+			defer cancel()
+			return folder.DialTLS(ctx, network, address, n.name)
+		},
+	}
+	defer transport.CloseIdleConnections()
+	remote.Transport, remote.Prepare = transport, func(r *http.Request) error { return web.Identify(r, folder.To(web.Address(r.URL))) }
+	return holding(ctx, n.downloading, func() (*bundle.Content, error) {
+		if err := n.reads.WaitN(ctx, readsPerSecond/2); err != nil {
+			return nil, errTooManyReads
+		}
+		return holding(ctx, n.registry.downloads, func() (*bundle.Content, error) {
+			ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
+			defer cancel()
+			return remote.Download(ctx)
+		})
+	})
+}
