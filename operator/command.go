@@ -17,6 +17,7 @@ import (
 
 // options are the flags.
 type options struct {
+	acmAccount        string
 	acms              []string
 	acmTLS            acm.Files
 	acmSecret         string
@@ -63,6 +64,7 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 	f.StringArrayVar(&o.acms, "acm", nil, `an ACM as name=address, repeatable; a set names one in spec.acm ("default" if it does not)`)
 	f.StringVar(&o.acmSecret, "acm-secret", "", "keep a certificate in this Secret for the ACM behind the Service of the same name, and speak TLS with it (default: none)")
 	f.StringArrayVar(&o.acmHosts, "acm-host", nil, "a further name or IP address of that ACM, repeatable (default: only the Service)")
+	f.StringVar(&o.acmAccount, "acm-account", "assent-acm", "the ACM's ServiceAccount in the operator's namespace, which is allowed to read what Policies name")
 	f.StringVar(&o.askSecret, "ask-secret", "", "keep a certificate in this Secret with which people may read from that ACM (default: none)")
 	f.StringVar(&o.acmTLS.Certificate, "acm-tls-cert", "", "file with the certificate (PEM) to show to all ACMs, in place of --acm-secret; rotated files count from the next connection on")
 	f.StringVar(&o.acmTLS.Key, "acm-tls-key", "", "file with its key")

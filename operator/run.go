@@ -71,7 +71,7 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	if err != nil {
 		return err
 	}
-	if err := addWebhooks(mgr, o, r, keeper, connections); err != nil {
+	if err := errors.Join(addWebhooks(mgr, o, r, keeper, connections), addPolicies(mgr, o, r, connections)); err != nil {
 		return errors.Join(err, closeAll())
 	}
 	m, err := metrics.New(ctrlmetrics.Registry)
@@ -131,6 +131,9 @@ func newManager(config *rest.Config, o *options, lease *leader.Lease, r reach) (
 	kinds := kube.Watched()
 	if r.nodes {
 		kinds = append(kinds, &corev1.Node{})
+	}
+	if r.policies {
+		kinds = append(kinds, &v1alpha1.Policy{})
 	}
 	for _, kind := range r.guarded {
 		kinds = append(kinds, kube.OfKind(kind))

@@ -70,6 +70,10 @@ spec:
             # Decisions leave much garbage and little else: collecting it less often makes them a third cheaper.
             - name: GOGC
               value: "400"
+            # OPA's downloader keeps an OCI image in files while it reads it. Every container has a writable /dev/shm, and an
+            # emptyDir would make kubectl drain refuse this pod.
+            - name: TMPDIR
+              value: /dev/shm
           ports:
             - name: grpc
               containerPort: 50051

@@ -48,6 +48,7 @@ spec:
             - --webhook-name=$(WEBHOOK_NAME)
             - --acm-secret=$(ACM_SERVICE)
             - --ask-secret=$(ASK_SECRET)
+            - --acm-account=$(ACM_SERVICE)
           env:
             - name: POD_NAMESPACE
               valueFrom:

@@ -139,3 +139,18 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 5
+  # Refuses a Policy with a mistake. The ACM compiles it and runs its tests.
+  - name: policies.assent.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: assent-operator-webhook
+        namespace: assent-system
+    rules:
+      - apiGroups: [assent.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [policies]
+    failurePolicy: Ignore
+    sideEffects: None
+    timeoutSeconds: 5

@@ -4,5 +4,6 @@ kind: Kustomization
 resources:
   - configurations.yaml
   - break_glass.yaml
+  - policies.yaml
   - service.yaml
   - secret.yaml

@@ -178,7 +178,7 @@ func (t *inspecting) download(ctx context.Context, key *opa.VerificationConfig) 
 	if t.OCI != "" {
 		store, err := os.MkdirTemp("", "assent-oci-")
 		if err != nil {
-			return nil, fmt.Errorf("the ACM needs a writable /tmp: %w", err)
+			return nil, fmt.Errorf("the ACM needs a writable $TMPDIR: %w", err)
 		}
 		defer os.RemoveAll(store)
 		oci := download.NewOCI(config, client, resource, store).WithCallback(keep).WithBundleVerificationConfig(key).WithBundleParserOpts(parser)

@@ -32,7 +32,7 @@ type Extension struct {
 func (l *Loaded) Extended(e Extension) (*Content, error) {
 	c := &Content{Files: map[string][]byte{}}
 	for rel, raw := range l.Content.Files {
-		if Editable(rel) && strings.HasSuffix(rel, regoSuffix) {
+		if !strings.HasSuffix(rel, testSuffix) && strings.HasSuffix(rel, regoSuffix) {
 			c.Files[path.Join(l.Content.Name, rel)] = raw
 		}
 	}

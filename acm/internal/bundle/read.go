@@ -198,8 +198,11 @@ func Read(f Folder) (*Content, error) {
 }
 
 // Editable says whether a file of a bundle is a rule or data that decides: no manifest, and nothing of the tests.
-func Editable(rel string) bool {
-	return rel != manifestName && !strings.HasSuffix(rel, testSuffix) && !strings.Contains(rel, testFolderSuffix+"/")
+func Editable(rel string) bool { return rel != manifestName && !OfTests(rel) }
+
+// OfTests says whether a file of a bundle is a test, or data of tests.
+func OfTests(rel string) bool {
+	return strings.HasSuffix(rel, testSuffix) || strings.Contains(rel, testFolderSuffix+"/")
 }
 
 // Edited is a copy with other texts for some files, and without the signatures, which would not fit.

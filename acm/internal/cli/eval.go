@@ -136,23 +136,15 @@ func loadPolicy(ctx context.Context, dir string, budget time.Duration) (*engine.
 		return nil, "", err
 	}
 	gate.Untested = true // acm check runs them; here they would take longer than the answer
-	folder, err := onlyFolder(dir)
+	loaded, name, err := loadAny(ctx, gate, dir)
 	if err != nil {
 		return nil, "", err
-	}
-	content, err := bundle.Read(folder)
-	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w", decision.CodeBundleInvalid, err)
-	}
-	loaded, _, err := gate.Load(ctx, content)
-	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w", decision.CodeBundleInvalid, err)
 	}
 	policy, ok := loaded.Policy.(*engine.Policy)
 	if !ok {
 		return nil, "", fmt.Errorf("the gate made a %T", loaded.Policy)
 	}
-	return policy, loaded.Bundle.Manifest.Policy, nil
+	return policy, name, nil
 }
 
 // readFacts reads the facts document and picks the time to evaluate at.

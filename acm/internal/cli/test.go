@@ -20,7 +20,8 @@ func testCommand() *cobra.Command {
 		Long: `Take each bundle through the whole load gate: manifest, roots, strict compilation with restricted
 capabilities and schemas, declared outputs, thresholds, one probe decision, and its own tests with failing
 built-ins raised. DIR is a bundle, a tarball, or a folder of both. The exit code is 1 when a bundle is refused, when it
-has no tests, and when its tests reach none of its rules. A tarball may have none: they are not built.`,
+has no tests, and when its tests reach none of its rules. A tarball may have none: they are not built.
+DIR may also be a YAML file with Policies, which need no tests.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			return runTests(cmd.Context(), cmd.OutOrStdout(), dirs, key, quiet)
@@ -32,11 +33,11 @@ has no tests, and when its tests reach none of its rules. A tarball may have non
 }
 
 func runTests(ctx context.Context, out io.Writer, dirs []string, key bundle.KeyFile, quiet bool) error {
-	return eachBundle(out, dirs, key, func(gate bundle.Gate, f bundle.Folder) bool { return testOne(ctx, out, gate, f, quiet) })
+	return eachBundle(ctx, out, dirs, key, func(gate bundle.Gate, f bundle.Folder) bool { return testOne(ctx, out, gate, f, quiet) })
 }
 
 // eachBundle visits the bundles in dirs. The error is errFailed if there are none, or if visit returns false.
-func eachBundle(out io.Writer, dirs []string, key bundle.KeyFile, visit func(bundle.Gate, bundle.Folder) bool) error {
+func eachBundle(ctx context.Context, out io.Writer, dirs []string, key bundle.KeyFile, visit func(bundle.Gate, bundle.Folder) bool) error {
 	gate, err := newGate(0)
 	if err != nil {
 		return err
@@ -46,6 +47,14 @@ func eachBundle(out io.Writer, dirs []string, key bundle.KeyFile, visit func(bun
 	}
 	failed := false
 	for _, dir := range dirs {
+		if isPolicyFile(dir) {
+			good, err := testPolicies(ctx, out, gate, dir)
+			if err != nil {
+				return err
+			}
+			failed = failed || !good
+			continue
+		}
 		folders, err := bundle.Folders(dir)
 		if err != nil {
 			return err

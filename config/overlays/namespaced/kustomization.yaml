@@ -50,3 +50,6 @@ patches:
       - op: add
         path: /webhooks/2/namespaceSelector
         value: *here
+      - op: add
+        path: /webhooks/3/namespaceSelector
+        value: *here

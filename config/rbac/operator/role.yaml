@@ -62,6 +62,8 @@ rules:
   resources:
   - controllerrevisions
   verbs:
+  - create
+  - delete
   - get
 - apiGroups:
   - apps
@@ -91,6 +93,7 @@ rules:
   - operations/status
   - podindices/finalizers
   - podindices/status
+  - policies/status
   - revisions/status
   - statefulpods/finalizers
   - statefulpods/status
@@ -145,6 +148,39 @@ rules:
   - list
   - patch
   - watch
+- apiGroups:
+  - rbac.authorization.k8s.io
+  resourceNames:
+  - view
+  resources:
+  - clusterroles
+  verbs:
+  - bind
+- apiGroups:
+  - rbac.authorization.k8s.io
+  resourceNames:
+  - assent-policy-secrets
+  - assent-policy-view
+  resources:
+  - rolebindings
+  verbs:
+  - create
+  - delete
+  - get
+  - patch
+- apiGroups:
+  - rbac.authorization.k8s.io
+  resourceNames:
+  - assent-policy-secrets
+  resources:
+  - roles
+  verbs:
+  - bind
+  - create
+  - delete
+  - escalate
+  - get
+  - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

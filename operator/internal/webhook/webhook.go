@@ -38,6 +38,8 @@ type Options struct {
 	Clock  clock.PassiveClock
 	// ACMs by name, as the operator's flags give them.
 	ACMs []string
+	// CheckPolicy asks the ACM for the mistakes of a Policy; nil if the cache has no Policies.
+	CheckPolicy func(context.Context, *v1alpha1.Policy) (problems, warnings []string)
 	// Nodes may be read.
 	Nodes bool
 	// Guarded are the kinds of workloads that may ask for the guard. The cache has those that do.
@@ -51,6 +53,7 @@ type Options struct {
 // Register adds the webhooks to a server that believes every caller. One that listens needs the Gate.
 func Register(s webhook.Server, o Options) {
 	for path, handler := range map[string]admission.Handler{
+		PathPolicy:   admission.HandlerFunc(o.reviewPolicy),
 		PathStamp:    admission.HandlerFunc(stamp),
 		PathReview:   &sets{o},
 		PathEviction: &evictions{o},

@@ -1,0 +1,160 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kubeyaml "k8s.io/apimachinery/pkg/util/yaml"
+	"sigs.k8s.io/yaml"
+
+	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/team"
+	"assent.dev/assent/bundles"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// isPolicyFile says whether a path names manifests, and no bundle.
+func isPolicyFile(at string) bool {
+	info, err := os.Stat(at)
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(at))) && (err != nil || !info.IsDir())
+}
+
+// readPolicies takes a file as kubectl does: several documents, lists, other kinds among them, perhaps in UTF-16.
+func readPolicies(file string) (all []*v1alpha1.Policy, err error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	documents := kubeyaml.NewYAMLReader(bufio.NewReader(transform.NewReader(f, unicode.BOMOverride(transform.Nop))))
+	for n := 1; ; n++ {
+		raw, err := documents.Read()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err == nil {
+			all, err = appendPolicies(all, raw)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s, document %d: %w", file, n, err)
+		}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s has no Policy of %s; want one, a bundle's folder, or a file whose name ends in .tar.gz", file, v1alpha1.GroupVersion)
+	}
+	return all, nil
+}
+
+func appendPolicies(all []*v1alpha1.Policy, raw []byte) (_ []*v1alpha1.Policy, err error) {
+	var head struct {
+		metav1.TypeMeta
+		Items []json.RawMessage `json:"items"`
+	}
+	if err = yaml.Unmarshal(raw, &head); err == nil && head.GroupVersionKind() == v1alpha1.GroupVersion.WithKind("Policy") {
+		p := &v1alpha1.Policy{}
+		return append(all, p), yaml.UnmarshalStrict(raw, p)
+	}
+	for i := 0; i < len(head.Items) && err == nil; i++ {
+		all, err = appendPolicies(all, head.Items[i])
+	}
+	return all, err
+}
+
+func onlyPolicy(file string) (*v1alpha1.Policy, error) {
+	all, err := readPolicies(file)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) > 1 {
+		return nil, fmt.Errorf("%s: found %d Policies, want one", file, len(all))
+	}
+	return all[0], nil
+}
+
+// loadObject takes a Policy of a file through the gate. The report counts the tests of its bundle and its own.
+func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
+	var content *bundle.Content
+	base := gate
+	switch problems := team.CheckFields(&p.Spec); {
+	case problems != nil:
+		err = problems
+	case (p.Spec.Extends == "") == (p.Spec.Bundle == nil):
+		err = errors.New("spec: write either extends or bundle")
+	case p.Spec.Extends != "":
+		base.Untested = true // its tests are not the team's
+		content, err = extendedBundle(filepath.Dir(file), p.Spec.Extends)
+	case p.Spec.Bundle.Files == nil:
+		err = errors.New("spec.bundle: its files are elsewhere; give the bundle's folder or tarball, or run kubectl apply --dry-run=server")
+	default:
+		content, err = team.Inline(p.Spec.Bundle)
+	}
+	if err == nil {
+		loaded, report, err = base.Load(ctx, content)
+	}
+	extension, size := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	if err != nil || size == 0 {
+		return loaded, report, err
+	}
+	if content, err = loaded.Extended(extension); err != nil {
+		return nil, report, err
+	}
+	loaded, more, err := gate.Load(ctx, content)
+	report.Passed += more.Passed
+	if err != nil {
+		return nil, report, bundle.InSpec(bundle.ProblemsOf(err))
+	}
+	loaded.Bundle.Warnings = team.OwnWarnings(loaded)
+	return loaded, report, nil
+}
+
+// extendedBundle stands in for the cluster's: the folder of that name beside the file, else the shipped bundle.
+func extendedBundle(beside, name string) (*bundle.Content, error) {
+	folder := strings.ReplaceAll(name, "_", "-")
+	for _, at := range []string{name, folder} {
+		if _, err := os.Stat(filepath.Join(beside, at, ".manifest")); err == nil {
+			return bundle.Read(bundle.Folder{Name: at, Path: filepath.Join(beside, at)})
+		}
+	}
+	entries, err := fs.ReadDir(bundles.Files(), folder)
+	if err != nil || strings.Contains(name, "-") {
+		return nil, fmt.Errorf("spec.extends: no shipped bundle is called %q; names are such as etcd and redis_cluster. Put the folder of another beside the file", name)
+	}
+	files := map[string][]byte{}
+	for _, e := range entries {
+		if files[e.Name()], err = fs.ReadFile(bundles.Files(), path.Join(folder, e.Name())); err != nil {
+			return nil, err
+		}
+	}
+	return bundle.ContentOf(folder, files)
+}
+
+// testPolicies prints the failing tests and one line for each Policy of a file, and gives whether all would be put in force.
+func testPolicies(ctx context.Context, out io.Writer, gate bundle.Gate, file string) (bool, error) {
+	all, err := readPolicies(file)
+	good := true
+	for _, p := range all {
+		loaded, report, err := loadObject(ctx, gate, file, p)
+		if err != nil {
+			good = refused(out, "Policy "+p.Name, err)
+			continue
+		}
+		for _, w := range loaded.Bundle.Warnings {
+			fmt.Fprintf(out, "warning: %s\n", w)
+		}
+		fmt.Fprintf(out, "Policy %s: ok, %d tests passed\n", p.Name, report.Passed)
+	}
+	return good, err
+}

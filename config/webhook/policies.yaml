@@ -1,0 +1,86 @@
+# The ACM reads what a Policy names, and sends it where the Policy says. So whoever writes a spec must be allowed to read all that
+# it names, also what an earlier author named. The API server checks this itself, even while the operator is away.
+# Each check is an expression of its own: the limit on an expression's cost allows only two.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-policy-authors
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [policies]
+  matchConditions:
+    - name: writes-the-spec
+      expression: oldObject == null || object.spec != oldObject.spec
+  variables:
+    - {name: login, expression: "string(object.spec.?connection.?secretRef.?name.orValue(''))"}
+    - {name: ca, expression: "string(object.spec.?connection.?tls.?caSecretRef.?name.orValue(''))"}
+    - {name: client, expression: "string(object.spec.?connection.?tls.?clientSecretRef.?name.orValue(''))"}
+    - {name: source, expression: "string(object.spec.?bundle.?secretRef.?name.orValue(''))"}
+    - {name: files, expression: "string(object.spec.?bundle.?configMapRef.?name.orValue(''))"}
+  validations:
+    - expression: variables.login == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.login).check('get').allowed()
+      reason: Forbidden
+      message: "spec.connection.secretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.ca == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.ca).check('get').allowed()
+      reason: Forbidden
+      message: "spec.connection.tls.caSecretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.client == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.client).check('get').allowed()
+      reason: Forbidden
+      message: "spec.connection.tls.clientSecretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.source == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.source).check('get').allowed()
+      reason: Forbidden
+      message: "spec.bundle.secretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.files == '' || authorizer.group('').resource('configmaps').namespace(request.namespace).name(variables.files).check('get').allowed()
+      reason: Forbidden
+      message: "spec.bundle.configMapRef: you may not get this ConfigMap; let somebody who may apply the Policy"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-policy-authors
+spec:
+  policyName: assent-policy-authors
+  validationActions: [Deny]
+---
+# The operator may grant what it does not have. This keeps that to reading Secrets by name, and to the ACM's account beside its own.
+# An overlay may give both accounts another namespace, a prefix and a suffix.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-grants
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [rbac.authorization.k8s.io]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [roles, rolebindings]
+        resourceNames: [assent-policy-secrets, assent-policy-view]
+  matchConditions:
+    - name: by-the-operator
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$')
+  validations:
+    - expression: >-
+        !has(dyn(object).rules) || dyn(object).rules == null || dyn(object).rules.all(r,
+        r.apiGroups == [''] && r.resources == ['secrets'] && r.verbs == ['get'] && has(r.resourceNames) && size(r.resourceNames) > 0)
+      reason: Forbidden
+      message: the operator grants only get, on Secrets by name
+    - expression: >-
+        !has(dyn(object).subjects) || dyn(object).roleRef.name in ['assent-policy-secrets', 'view'] && dyn(object).subjects.all(s,
+        s.kind == 'ServiceAccount' && s.name.contains('assent-acm') && s['namespace'] == request.userInfo.username.split(':')[2])
+      reason: Forbidden
+      message: the operator grants only to an account of its own namespace with assent-acm in its name
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-grants
+spec:
+  policyName: assent-grants
+  validationActions: [Deny]

@@ -1,0 +1,106 @@
+// Package policy writes the status of Policies, keeps their last good rules, and lets the ACM read what they name.
+package policy
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/policy"
+)
+
+// +kubebuilder:rbac:groups=assent.dev,resources=policies/status,verbs=update
+// +kubebuilder:rbac:groups=apps,resources=controllerrevisions,verbs=create;delete
+
+const (
+	workers = 16
+	// retry is when to reconcile again after another Policy of the namespace, or another writer, came first.
+	retry = 250 * time.Millisecond
+)
+
+// Status reconciles the status of Policies. It polls the ACM, and writes only what has changed.
+type Status struct {
+	Client client.Client
+	Clock  clock.PassiveClock
+	Report func(ctx context.Context, p *v1alpha1.Policy, sets map[string]string) plan.Report
+	// busy are the namespaces that have a worker: members that hang must not take the workers of other teams.
+	busy sync.Map
+}
+
+// SetupWithManager starts the watches.
+func (c *Status) SetupWithManager(mgr ctrl.Manager) error {
+	return builder.ControllerManagedBy(mgr).Named("policy").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
+		WithEventFilter(predicate.GenerationChangedPredicate{}).For(&v1alpha1.Policy{}).
+		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(retry, func(o client.Object) []reconcile.Request {
+			return []reconcile.Request{kube.Request(o.GetNamespace(), o.(*v1alpha1.LiStatefulSet).Spec.Policy)}
+		})).Complete(c)
+}
+
+// Reconcile asks the ACM about one Policy.
+func (c *Status) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+	if _, taken := c.busy.LoadOrStore(req.Namespace, true); taken {
+		return reconcile.Result{RequeueAfter: retry}, nil
+	}
+	defer c.busy.Delete(req.Namespace)
+	p, all := &v1alpha1.Policy{}, &v1alpha1.LiStatefulSetList{}
+	if err := c.Client.Get(ctx, req.NamespacedName, p); err != nil || p.DeletionTimestamp != nil {
+		return reconcile.Result{}, client.IgnoreNotFound(err)
+	}
+	if err := c.Client.List(ctx, all, client.InNamespace(p.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return reconcile.Result{}, fmt.Errorf("listing the sets: %w", err)
+	}
+	sets, was := plan.Sets(p, all.Items), p.Status
+	report := c.Report(ctx, p, sets)
+	if p.Status = plan.Status(p, sets, report, c.Clock.Now()); report.Current && report.LastGood != nil {
+		c.store(ctx, p, report)
+	}
+	again := reconcile.Result{RequeueAfter: plan.Again(p.Status, c.Clock.Now())}
+	if equality.Semantic.DeepEqual(was, p.Status) {
+		return again, nil
+	}
+	stored := p.Status.LastGood
+	switch err := c.Client.Status().Update(ctx, p); {
+	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
+		return reconcile.Result{RequeueAfter: retry}, nil
+	case err != nil:
+		return reconcile.Result{}, fmt.Errorf("writing the status: %w", err)
+	case was.LastGood != "" && was.LastGood != stored:
+		old := &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: was.LastGood}}
+		if err := c.Client.Delete(ctx, old); client.IgnoreNotFound(err) != nil {
+			return reconcile.Result{}, fmt.Errorf("deleting the rules that were last good before: %w", err)
+		}
+	}
+	return again, nil
+}
+
+// store keeps the rules where `edit` cannot write, and notes that in the status. A failure must not hold the status back.
+func (c *Status) store(ctx context.Context, p *v1alpha1.Policy, r plan.Report) {
+	revision := &appsv1.ControllerRevision{
+		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: plan.StoredName(p, r.LastGoodDigest), OwnerReferences: []metav1.OwnerReference{{
+			APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy", Name: p.Name, UID: p.UID, Controller: new(true),
+		}}},
+		Data: runtime.RawExtension{Raw: r.LastGood}, Revision: p.Generation,
+	}
+	if err := c.Client.Create(ctx, revision); client.IgnoreAlreadyExists(err) == nil {
+		p.Status.LastGood = revision.Name
+	} else if !kube.IsNamespaceTerminating(err) {
+		log.FromContext(ctx).Error(err, "the last good rules are not stored, and end with the ACM's next restart")
+	}
+}

@@ -1,0 +1,49 @@
+package policy
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// The operator and the ACM keep all Policies in memory, and the ACM works for each.
+const (
+	maxPolicies    = 200
+	maxPolicyBytes = 4 << 20
+)
+
+// Secrets are those that the ACM may read in the namespace of these Policies, sorted.
+func Secrets(all []v1alpha1.Policy) (names []string) {
+	for i := range all {
+		names = slices.AppendSeq(names, maps.Values(all[i].Spec.Secrets()))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// TooMany says why a Policy does not fit beside those of its namespace; empty when it does, or when it does not grow.
+func TooMany(p *v1alpha1.Policy, stored []v1alpha1.Policy) string {
+	own := sizeOf(p)
+	count, size := 1, own
+	for i := range stored {
+		switch other := sizeOf(&stored[i]); {
+		case stored[i].Name != p.Name:
+			count, size = count+1, size+other
+		case own <= other:
+			return ""
+		}
+	}
+	if count <= maxPolicies && size <= maxPolicyBytes {
+		return ""
+	}
+	return fmt.Sprintf("the namespace would have %d Policies of %d KiB together, and %d of %d KiB are allowed; let several sets share one Policy",
+		count, size>>10, maxPolicies, maxPolicyBytes>>10)
+}
+
+func sizeOf(p *v1alpha1.Policy) int {
+	raw, _ := json.Marshal([]any{p.Labels, p.Annotations, p.Spec}) //nolint:errcheck // it was decoded from JSON
+	return len(raw)
+}

@@ -1,0 +1,134 @@
+// Package policy plans what the operator writes for Policies: their status, and what the ACM may read for them.
+package policy
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// maxMembers of one set stand in a status.
+const maxMembers = 16
+
+// Report is what an ACM says of a Policy.
+type Report struct {
+	// Silent says why the ACM has not answered. All else is empty then.
+	Silent string
+	// Current says that it has tried this generation.
+	Current                  bool
+	Revision, Problem, Floor string
+	// Members are by set.
+	Members map[string][]v1alpha1.PolicyMember
+	// LastGood is nil if the rules with that digest are stored.
+	LastGood       []byte
+	LastGoodDigest string
+}
+
+// Sets maps the first sets that name the Policy to their applications.
+func Sets(p *v1alpha1.Policy, all []v1alpha1.LiStatefulSet) map[string]string {
+	sets := map[string]string{}
+	for i := range all {
+		if all[i].Spec.Policy == p.Name {
+			sets[all[i].Name] = all[i].ApplicationName()
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(sets))[min(len(sets), v1alpha1.MaxPolicySets):] {
+		delete(sets, name)
+	}
+	return sets
+}
+
+// StoredName is that of the ControllerRevision with some rules. A Policy that is created again has others.
+func StoredName(p *v1alpha1.Policy, digest string) string {
+	return fmt.Sprintf("%s-%.8s-%s", p.Name, p.UID, digest)
+}
+
+// StoredDigest is the digest in StoredName.
+func StoredDigest(p *v1alpha1.Policy) string {
+	return strings.TrimPrefix(p.Status.LastGood, StoredName(p, ""))
+}
+
+// Status is the Policy's after a report. Without news the last known revision, floor and members stay.
+func Status(p *v1alpha1.Policy, sets map[string]string, r Report, now time.Time) v1alpha1.PolicyStatus {
+	s := *p.Status.DeepCopy()
+	set := func(kind string, status metav1.ConditionStatus, reason, message string) {
+		meta.SetStatusCondition(&s.Conditions, metav1.Condition{
+			Type: kind, Status: status, Reason: reason, Message: message, ObservedGeneration: p.Generation, LastTransitionTime: metav1.NewTime(now),
+		})
+	}
+	if !r.Current {
+		reason := "Loading"
+		if r.Silent != "" {
+			reason = "NoAnswer"
+		}
+		for _, kind := range []string{v1alpha1.PolicyReady, v1alpha1.PolicyMembersVisible} {
+			set(kind, metav1.ConditionUnknown, reason, cmp.Or(r.Silent, "the ACM is loading the rules"))
+		}
+		return s
+	}
+	s.ObservedGeneration, s.Revision, s.Floor = p.Generation, r.Revision, r.Floor
+	switch {
+	case r.Problem == "":
+		set(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides")
+	case r.Revision != "":
+		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "LastGoodDecides", r.Problem)
+	default:
+		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "NothingDecides", r.Problem)
+	}
+	var all, unseen int
+	var first string
+	s.Sets = nil
+	for _, name := range slices.Sorted(maps.Keys(sets)) {
+		members := slices.SortedFunc(slices.Values(r.Members[name]), unseenFirst)
+		for _, m := range members {
+			if all++; !m.Visible {
+				unseen, first = unseen+1, cmp.Or(first, m.Pod+": "+m.Message)
+			}
+		}
+		s.Sets = append(s.Sets, v1alpha1.PolicySet{Name: name, Members: members[:min(len(members), maxMembers)]})
+	}
+	switch {
+	case len(sets) == 0:
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets", v1alpha1.LabelPolicy, p.Name))
+	case all == 0:
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "no member is asked, since the sets have no pods or nothing decides")
+	case unseen > 0:
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s", unseen, all, first))
+	default:
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionTrue, "Visible", fmt.Sprintf("the ACM sees %d of %d members", all, all))
+	}
+	return s
+}
+
+func unseenFirst(a, b v1alpha1.PolicyMember) int {
+	switch {
+	case a.Visible == b.Visible:
+		return strings.Compare(a.Pod, b.Pod)
+	case a.Visible:
+		return 1
+	}
+	return -1
+}
+
+// Again is when to ask the ACM next: soon after a condition has changed or while one is not true, and seldom at rest.
+func Again(s v1alpha1.PolicyStatus, now time.Time) time.Duration {
+	const least, troubled, atRest = 200 * time.Millisecond, 5 * time.Second, 30 * time.Second
+	again := atRest
+	for _, c := range s.Conditions {
+		if again = min(again, now.Sub(c.LastTransitionTime.Time)/2); c.Status != metav1.ConditionTrue && len(s.Sets) > 0 {
+			again = min(again, troubled)
+		}
+	}
+	if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.PolicyMembersVisible) {
+		return max(again, time.Second) // each report logs in to every member
+	}
+	return max(again, least)
+}

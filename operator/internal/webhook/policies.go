@@ -1,0 +1,52 @@
+package webhook
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/policy"
+)
+
+// PathPolicy is that of the webhook for Policies.
+const PathPolicy = "/review-policies"
+
+// reviewPolicy refuses a Policy with a mistake. One that passes unchecked shows the mistake in its status, and decides nothing new.
+func (o Options) reviewPolicy(ctx context.Context, req admission.Request) admission.Response {
+	if o.CheckPolicy == nil {
+		return admission.Allowed("").WithWarnings("the operator started before the CRD Policy was installed; the platform team has to restart it")
+	}
+	p, old, stored := &v1alpha1.Policy{}, &v1alpha1.Policy{}, &v1alpha1.PolicyList{}
+	if err := json.Unmarshal(req.Object.Raw, p); err != nil {
+		return admission.Denied(err.Error())
+	}
+	if err := o.Cached.List(ctx, stored, client.InNamespace(req.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return pass(ctx, err)
+	}
+	if why := policy.TooMany(p, stored.Items); why != "" {
+		return admission.Denied(why)
+	}
+	// A finalizer must come off a Policy whose rules have gone bad.
+	if json.Unmarshal(req.OldObject.Raw, old) == nil && equality.Semantic.DeepEqual(old.Spec, p.Spec) {
+		return admission.Allowed("")
+	}
+	if _, err := metav1.LabelSelectorAsSelector(p.Spec.Targets); err != nil {
+		return admission.Denied("spec.targets: " + err.Error())
+	}
+	if p.Spec.ACM != "" && !slices.Contains(o.ACMs, p.Spec.ACM) {
+		return admission.Denied(fmt.Sprintf("spec.acm: the operator has no ACM %q; known: %s", p.Spec.ACM, strings.Join(o.ACMs, ", ")))
+	}
+	problems, warnings := o.CheckPolicy(ctx, p)
+	if len(problems) > 0 {
+		return admission.Denied(strings.Join(problems, "\n"))
+	}
+	return admission.Allowed("").WithWarnings(warnings...)
+}

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"errors"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+
+	"assent.dev/assent/operator/internal/acm"
+	"assent.dev/assent/operator/internal/controller/policy"
+)
+
+// addPolicies adds the controllers of Policies, which run in the leader. They disrupt nothing, so they are no links of the chain.
+func addPolicies(mgr ctrl.Manager, o *options, r reach, acms acm.Connections) error {
+	if !r.policies {
+		return nil
+	}
+	status := &policy.Status{Client: mgr.GetClient(), Clock: clock.RealClock{}, Report: acm.Policies{Cluster: o.cluster, Connections: acms}.Report}
+	grants := &policy.Grants{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Account: types.NamespacedName{Namespace: o.leaderNamespace, Name: o.acmAccount}}
+	return errors.Join(status.SetupWithManager(mgr), grants.SetupWithManager(mgr))
+}
