@@ -97,7 +97,8 @@ spec:
               cpu: 200m
               memory: 256Mi
             limits:
-              memory: 1Gi
+              # Half of it is for the sandboxes, in which the Rego and jq of teams run.
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -38,6 +38,8 @@ type Remote struct {
 	OCI, URL, Digest string
 	// Key may be nil.
 	Key *Key
+	// Vet sees the verified content before OPA parses it in this process. Its error ends the download.
+	Vet func(*Content) error
 	// Transport makes every request, also after a redirect. Prepare adds the credentials.
 	Transport http.RoundTripper
 	Prepare   func(*http.Request) error
@@ -96,7 +98,7 @@ type inspecting struct {
 	read atomic.Int64
 	// content is that of the only tarball among the replies, which OPA has checked too if it reports a bundle.
 	content atomic.Pointer[Content]
-	refused atomic.Pointer[Problems]
+	refused atomic.Pointer[error]
 }
 
 // NewClient is for rest.HTTPAuthPlugin, the only way to give OPA a transport.
@@ -118,7 +120,7 @@ func (t *inspecting) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if err := t.inspect(request, response, body); err != nil {
-		t.refused.Store(new(ProblemsOf(err)))
+		t.refused.Store(&err)
 		return nil, err
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
@@ -152,7 +154,10 @@ func (t *inspecting) inspect(request *http.Request, response *http.Response, bod
 	if t.Key == nil && c.Signatures != nil {
 		return problemsIn(t.Name, "the bundle is signed; write its public key into spec.bundle.verify.publicKey")
 	}
-	return t.Key.Verify(c)
+	if err := t.Key.Verify(c); err != nil {
+		return err
+	}
+	return t.Vet(c)
 }
 
 func (t *inspecting) download(ctx context.Context, key *opa.VerificationConfig) (*Content, error) {

@@ -41,7 +41,7 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 			c.Files[name] = []byte(text)
 		}
 	}
-	if e.Rego == "" && e.Tests == "" {
+	if e.Rego == "" && e.Tests == "" && len(e.Collectors) == 0 && l.Bundle.Compiler != nil {
 		c.sameRules = l.Bundle
 	}
 	var manifest map[string]any
@@ -60,6 +60,9 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 	c.Digest = digest(c.Files)
 	return c, nil
 }
+
+// OnlyThresholds says whether nothing but thresholds differs from a compiled bundle. Then it has no program of a team.
+func (c *Content) OnlyThresholds() bool { return c.sameRules != nil }
 
 // overlaid writes a document with a JSON object merged in at a path.
 func overlaid(doc map[string]any, raw []byte, at ...string) ([]byte, error) {

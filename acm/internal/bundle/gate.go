@@ -114,8 +114,8 @@ func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {
 	return &Loaded{Bundle: b, Policy: policy, Tests: report, Content: c}, report, nil
 }
 
-// compile checks the manifest, reads and compiles all modules without tests, and runs the static checks.
-func (l *Library) compile(c *Content) (*Bundle, error) {
+// Uncompiled is the bundle with its manifest and its data, and without a revision or any Rego.
+func (c *Content) Uncompiled() (*Bundle, error) {
 	raw, ok := c.Files[manifestName]
 	if !ok {
 		return nil, problemsIn(c.Name, "no %s; a bundle without one would own every document", manifestName)
@@ -124,12 +124,23 @@ func (l *Library) compile(c *Content) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Bundle{Manifest: m, Revision: l.revision(m, c), Folder: c.Name, tests: map[string]*ast.Module{}, modules: map[string]*ast.Module{}}
+	b := &Bundle{Manifest: m, Folder: c.Name, tests: map[string]*ast.Module{}, modules: map[string]*ast.Module{}}
 	if b.allData, err = mergeData(c.Name, c.Files, m.Roots); err != nil {
 		return nil, err
 	}
 	b.Data = below(b.allData, m.Roots[0])
 	b.wholeThresholds()
+	return b, nil
+}
+
+// compile checks the manifest, reads and compiles all modules without tests, and runs the static checks.
+func (l *Library) compile(c *Content) (*Bundle, error) {
+	b, err := c.Uncompiled()
+	if err != nil {
+		return nil, err
+	}
+	m, raw := b.Manifest, c.Files[manifestName]
+	b.Revision = l.revision(m, c)
 	if c.sameRules != nil {
 		b.modules, b.Compiler = c.sameRules.modules, c.sameRules.Compiler
 	} else if err := b.parse(c); err != nil {

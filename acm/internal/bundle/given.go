@@ -3,12 +3,10 @@ package bundle
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"io/fs"
 	"maps"
 	"path"
 	"slices"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -81,28 +79,5 @@ func PublicKey(raw []byte, algorithm, scope string) (*Key, error) {
 	return newKey(raw, algorithm, scope), nil
 }
 
-// WantsSignatures says whether the platform takes only bundles that it has signed.
-func (m *Manager) WantsSignatures() bool { return m.key.Path != "" }
-
-// Load takes a team's content through the gate, in turns with all other loads. It also says for how long it had the turn.
-func (m *Manager) Load(ctx context.Context, c *Content) (_ *Loaded, took time.Duration, err error) {
-	gate := m.gate
-	if gate.Key, err = m.key.Read(); err != nil {
-		return nil, 0, err
-	}
-	o := m.pass(ctx, gate, c, false, m.turns.join(func() {}, false))
-	if took = o.took; o.tooLarge {
-		o = m.pass(ctx, gate, c, true, m.turns.join(func() {}, true))
-		took += o.took
-	}
-	if o.panicked != nil {
-		m.log.Error(o.panicked, "loading a Policy panicked", "stack", o.panicked.Stack)
-	}
-	switch {
-	case ctx.Err() != nil:
-		return nil, took, ctx.Err()
-	case o.problems != nil:
-		return nil, took, o.problems
-	}
-	return o.loaded, took, nil
-}
+// Key is the one that the platform signs all rules with; nil if it signs none.
+func (m *Manager) Key() (*Key, error) { return m.key.Read() }

@@ -12,8 +12,8 @@ import (
 // maxResultBytes is how many bytes one call of a built-in may make.
 const maxResultBytes = 16 << 20
 
-// These two built-ins can allocate any amount in one step that cannot be canceled. A very wide shift even panics. All
-// other built-ins stop when the evaluation is canceled.
+// With these two built-ins a small mistake allocates any amount in one step that cannot be canceled. A very wide shift even
+// panics. Whoever means harm has other ways, so the rules of teams run in a sandbox.
 func init() {
 	bound(ast.BitsShiftLeft.Name, shifted)
 	bound(ast.Sprintf.Name, formatted)

@@ -8,7 +8,6 @@ import (
 	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/engine"
-	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/policies"
 )
 
@@ -18,14 +17,7 @@ func newGate(budget time.Duration) (bundle.Gate, error) {
 	if err != nil {
 		return bundle.Gate{}, err
 	}
-	build := func(ctx context.Context, b *bundle.Bundle) (evaluator.Policy, error) {
-		p, err := engine.New(ctx, b, budget)
-		if err != nil {
-			return nil, err
-		}
-		return p, nil
-	}
-	return bundle.Gate{Library: library, Build: build}, nil
+	return engine.Gate(library, budget), nil
 }
 
 // onlyFolder finds the one bundle at a path.

@@ -22,7 +22,7 @@ import (
 
 	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/team"
-	"assent.dev/assent/bundles"
+	builtin "assent.dev/assent/bundles"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -128,13 +128,13 @@ func extendedBundle(beside, name string) (*bundle.Content, error) {
 			return bundle.Read(bundle.Folder{Name: at, Path: filepath.Join(beside, at)})
 		}
 	}
-	entries, err := fs.ReadDir(bundles.Files(), folder)
+	entries, err := fs.ReadDir(builtin.Files(), folder)
 	if err != nil || strings.Contains(name, "-") {
 		return nil, fmt.Errorf("spec.extends: no shipped bundle is called %q; names are such as etcd and redis_cluster. Put the folder of another beside the file", name)
 	}
 	files := map[string][]byte{}
 	for _, e := range entries {
-		if files[e.Name()], err = fs.ReadFile(bundles.Files(), path.Join(folder, e.Name())); err != nil {
+		if files[e.Name()], err = fs.ReadFile(builtin.Files(), path.Join(folder, e.Name())); err != nil {
 			return nil, err
 		}
 	}

@@ -32,7 +32,7 @@ func (p *process) addPolicies(o serveOptions, config *rest.Config, gate bundle.G
 		},
 	})
 	p.teams = team.New(team.Options{
-		Bundles: p.bundles, Floor: o.floor, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
+		Bundles: p.bundles, Floor: o.floor, Gate: gate, Budget: o.budget, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
 		Clock: collecting.Clock, Log: p.log.WithName("policies"), Changed: func(namespace, name string) { p.server.PolicyChanged(namespace, name) },
 	})
 	return nil

@@ -159,6 +159,9 @@ func (c *Console) edited(ctx context.Context, t trial) (*engine.Policy, error) {
 	if loaded == nil {
 		return nil, refuse(http.StatusNotFound, "No bundle %q is in force.", t.Policy)
 	}
+	if loaded.Bundle.Compiler == nil {
+		return nil, refuse(http.StatusConflict, "The Rego of Policy %s runs only in a sandbox. Try it with: acm eval --bundle policy.yaml", t.Policy)
+	}
 	if len(t.Files) > 0 {
 		content, err := loaded.Content.Edited(t.Files)
 		if err != nil {

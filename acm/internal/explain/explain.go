@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
+	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/decisionlog"
 	"assent.dev/assent/acm/internal/engine"
 	"assent.dev/assent/acm/internal/evaluator"
@@ -56,9 +58,31 @@ func Kept(ctx context.Context, policies evaluator.Policies, d *recent.Decision) 
 	if !is {
 		bound.Policy = inForce
 	}
-	replay, why := traceKept(ctx, bound.Policy, r)
-	floor, _ := traceKept(ctx, bound.Floor, r)
-	e := explainer{replay: replay, floor: floor, ages: d.Ages, left: mostReads, revision: cmp.Or(d.BundleRevision, d.Application.Policy), why: why}
+	out := Recorded(ctx, bound.Policy, r, d.Ages)
+	floor := sync.OnceValue(func() Explanation { return Recorded(ctx, bound.Floor, r, d.Ages) })
+	for i := range d.Reasons {
+		if bound.Floor != nil && decision.FloorOf(d.Reasons[i:i+1]).Verdict != decision.Approve {
+			out.Reasons[i] = floor().Reasons[i]
+		}
+	}
+	return out
+}
+
+// elsewhere is a policy whose rules are in another process.
+type elsewhere interface {
+	Explain(context.Context, *decisionlog.Record, []recent.Age) (Explanation, error)
+}
+
+// Recorded explains a record by one policy, which may be nil.
+func Recorded(ctx context.Context, policy evaluator.Policy, r *decisionlog.Record, ages []recent.Age) Explanation {
+	e := explainer{ages: ages, left: mostReads, revision: cmp.Or(r.Revision(), r.Application.Policy)}
+	if other, is := policy.(elsewhere); !is {
+		e.replay, e.why = traceKept(ctx, policy, r)
+	} else if out, err := other.Explain(ctx, r, ages); err == nil {
+		return out
+	} else {
+		e.why = err.Error()
+	}
 	return e.explain(&r.Decision)
 }
 
@@ -75,7 +99,7 @@ func traceKept(ctx context.Context, inForce evaluator.Policy, r *decisionlog.Rec
 	switch {
 	case err != nil:
 		return nil, err.Error()
-	case !strings.HasPrefix(r.Revision(), policy.Revision()):
+	case !strings.Contains(r.Revision(), policy.Revision()):
 		return replay, fmt.Sprintf("the bundle has changed since, and %s does not give this reason", policy.Revision())
 	case replay.Known() != nil:
 		return replay, missingText(replay.Missing(), r)
@@ -90,10 +114,10 @@ func (r *Replay) Explanation() Explanation {
 }
 
 type explainer struct {
-	// replay is nil when the question cannot be asked again, and floor also when there is none.
-	replay, floor *Replay
-	ages          []recent.Age
-	left          int
+	// replay is nil when the question cannot be asked again.
+	replay *Replay
+	ages   []recent.Age
+	left   int
 	// revision and why stand for a rule that is not found.
 	revision, why string
 }
@@ -118,10 +142,8 @@ func (e *explainer) reason(r decisionlog.Reason) Reason {
 	out := Reason{Code: r.Code, Message: r.Message}
 	var rule engine.Rule
 	found := false
-	for _, replay := range []*Replay{e.floor, e.replay} {
-		if replay != nil && !found {
-			rule, found = replay.Origin(r.Code, r.Message)
-		}
+	if e.replay != nil {
+		rule, found = e.replay.Origin(r.Code, r.Message)
 	}
 	if !found && acmv1.ReasonCodeOf(r.Code) == acmv1.ReasonCode_REASON_CODE_UNSPECIFIED {
 		out.Place, out.Description = e.revision, "The rule cannot be shown: "+e.why+"."

@@ -222,7 +222,9 @@ func TestNotificationsOfAnotherReplicaReachTheWatcher(t *testing.T) {
 	f := newFleet(t, clientsOfAFleet())
 	notifications, _ := watch(t, f.a.world)
 	opened(t, f.b.world)
-	wait.For(t, "the watch on the other replica", func() bool { return f.b.server.all()[key{"", "default", "etcd"}].hub.watches("test") })
+	wait.For(t, "the watch on the other replica", func() bool {
+		return f.b.server.all()[key{"", "default", "etcd"}].hub.watches(func(policy string) bool { return policy == "test" })
+	})
 	f.b.server.BundleChanged("test")
 	require.Equal(t, evaluator.CauseBundle, next(t, notifications).GetCause())
 }

@@ -35,7 +35,7 @@ func (r *Registry) Check(ctx context.Context, p *v1alpha1.Policy) (problems, war
 		var content *bundle.Content
 		if last != nil && isRemote(p.Spec.Bundle) && reflect.DeepEqual(last.spec.Bundle, p.Spec.Bundle) {
 			content = last.own.Content
-		} else if content, _, err = n.fetch(ctx, p.Spec.Bundle); err != nil {
+		} else if content, _, err = n.fetch(ctx, p.Spec.Bundle, last); err != nil {
 			return nil, err
 		}
 		return n.rulesOf(ctx, p.Name, p.Spec.PolicyRules, content, last)

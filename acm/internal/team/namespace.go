@@ -1,6 +1,7 @@
 package team
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,11 +12,12 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/isolated"
 )
 
 const (
 	// A namespace's loads may take loadBurst at once, and loadShare of a CPU in the long run.
-	loadBurst = 20 * time.Second
+	loadBurst = 30 * time.Second
 	loadShare = 0.05
 	// readsPerSecond and readBurst bound what the ACM asks the API server for one namespace's Secrets and Services.
 	readsPerSecond, readBurst = 10, 200
@@ -33,8 +35,10 @@ type namespace struct {
 	// policies and used belong to the registry's lock.
 	policies map[string]*worker
 	used     time.Time
-	// Each holds a token while one load, one check at apply, or one download runs.
-	loading, checking, downloading chan struct{}
+	// Each holds a token while one Policy is put in force, one is checked at apply, one download runs, or the gate does.
+	loading, checking, downloading, compiling chan struct{}
+	// latest has passed the gate, and belongs to compiling. What is checked at apply is loaded next.
+	latest *bundle.Loaded
 	// cpu counts milliseconds of loads.
 	cpu, reads *rate.Limiter
 
@@ -58,7 +62,7 @@ func (r *Registry) namespaceLocked(name string) *namespace {
 	if r.namespaces[name] == nil {
 		r.namespaces[name] = &namespace{
 			registry: r, name: name, policies: map[string]*worker{}, readings: map[string]reading{},
-			loading: make(chan struct{}, 1), checking: make(chan struct{}, 1), downloading: make(chan struct{}, 1),
+			loading: make(chan struct{}, 1), checking: make(chan struct{}, 1), downloading: make(chan struct{}, 1), compiling: make(chan struct{}, 1),
 			cpu: rate.NewLimiter(loadShare*1000, int(loadBurst.Milliseconds())), reads: rate.NewLimiter(readsPerSecond, readBurst),
 		}
 	}
@@ -103,15 +107,32 @@ func holding[T any](ctx context.Context, token chan struct{}, work func() (T, er
 	}
 }
 
-// load waits until the namespace's earlier loads are paid for.
-func (n *namespace) load(ctx context.Context, c *bundle.Content) (*bundle.Loaded, error) {
-	o := n.registry.o
-	if debt := -n.cpu.TokensAt(o.Clock.Now()); debt > 0 && !n.registry.sleep(ctx, time.Duration(debt/loadShare)*time.Millisecond) {
-		return nil, ctx.Err()
+// load takes a content through the gate, once the namespace's earlier loads are paid for. Last may be nil.
+func (n *namespace) load(ctx context.Context, c *bundle.Content, last *bundle.Loaded) (*bundle.Loaded, error) {
+	if last != nil && last.Content.Digest == c.Digest {
+		return last, nil
 	}
-	loaded, took, err := o.Bundles.Load(ctx, c)
-	n.cpu.ReserveN(o.Clock.Now(), int(min(took, loadBurst).Milliseconds()))
-	return loaded, err
+	return holding(ctx, n.compiling, func() (loaded *bundle.Loaded, err error) {
+		if n.latest != nil && n.latest.Content.Digest == c.Digest {
+			return n.latest, nil
+		}
+		o := n.registry.o
+		if debt := -n.cpu.TokensAt(o.Clock.Now()); debt > 0 && !n.registry.sleep(ctx, time.Duration(debt/loadShare)*time.Millisecond) {
+			return nil, ctx.Err()
+		}
+		began, took := o.Clock.Now(), time.Duration(0)
+		if c.OnlyThresholds() {
+			loaded, _, err = o.Gate.Load(ctx, c)
+			took = o.Clock.Since(began)
+		} else {
+			loaded, took, err = isolated.Load(ctx, n.name, c, o.Budget)
+		}
+		n.cpu.ReserveN(o.Clock.Now(), int(min(took, loadBurst).Milliseconds()))
+		if err == nil {
+			n.latest = loaded
+		}
+		return loaded, cmp.Or(ctx.Err(), err)
+	})
 }
 
 var errTooManyReads = errors.New("the Policies of this namespace name more Secrets and Services than the ACM reads in a second; name fewer")

@@ -34,7 +34,10 @@ type Options struct {
 	// Bundles are those of the cluster, and Floor names one of them.
 	Bundles *bundle.Manager
 	Floor   string
-	Reach   Reach
+	// Gate loads thresholds, and Budget bounds one evaluation of a team's rules.
+	Gate   bundle.Gate
+	Budget time.Duration
+	Reach  Reach
 	// Secrets is the directory of --secrets.
 	Secrets string
 	Client  kubernetes.Interface

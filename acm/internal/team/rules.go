@@ -17,6 +17,8 @@ const (
 	// library, and counts libraryWeight for that.
 	mostWeight    = 1 << 20
 	libraryWeight = 60 << 10
+	// mostSettings bounds what the ACM itself works through.
+	mostSettings = 32 << 10
 )
 
 // rules have passed the gate.
@@ -55,8 +57,11 @@ func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, si
 func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.PolicyRules, content *bundle.Content, last *rules) (_ *rules, err error) {
 	extension, size := ExtensionOf(name, spec)
 	r := &rules{spec: spec, weight: size + weightOf(spec, content)}
-	if size > 0 && n.registry.o.Bundles.WantsSignatures() {
-		return nil, mistake("spec", "this ACM takes only rules that the platform has signed; remove checks, collectors, rego and tests")
+	if len(extension.Checks)+len(extension.Collectors) > mostSettings {
+		return nil, mistake("spec", "checks and collectors are larger than %d KiB together", mostSettings>>10)
+	}
+	if err := n.registry.signed(content, size); err != nil {
+		return nil, err
 	}
 	if others := n.weightBeside(name); others+r.weight > mostWeight {
 		return nil, mistake("spec", "it counts %d KiB, the other Policies of the namespace %d, and %d are allowed; let several sets share one Policy",
@@ -67,14 +72,14 @@ func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.Poli
 	}
 	if content == nil {
 		r.loaded, err = n.registry.extended(spec.Extends)
-	} else if r.own, err = n.loadUnless(ctx, content, last.own); err == nil {
+	} else if r.own, err = n.load(ctx, content, last.own); err == nil {
 		r.loaded, r.warnings = r.own, slices.DeleteFunc(slices.Clone(r.own.Bundle.Warnings), func(p bundle.Problem) bool { return p.Message == bundle.NoTests })
 	}
 	if err != nil || size == 0 {
 		return r, err
 	}
 	if content, err = r.loaded.Extended(extension); err == nil {
-		r.loaded, err = n.loadUnless(ctx, content, last.loaded)
+		r.loaded, err = n.load(ctx, content, last.loaded)
 	}
 	if isMistake(err) {
 		return nil, bundle.InSpec(bundle.ProblemsOf(err))
@@ -93,11 +98,18 @@ func OwnWarnings(extended *bundle.Loaded) []bundle.Problem {
 	})
 }
 
-func (n *namespace) loadUnless(ctx context.Context, c *bundle.Content, last *bundle.Loaded) (*bundle.Loaded, error) {
-	if last != nil && last.Content.Digest == c.Digest {
-		return last, nil
+// signed holds a Policy to the platform's --verification-key, if there is one.
+func (r *Registry) signed(content *bundle.Content, added int) error {
+	key, err := r.o.Bundles.Key()
+	switch {
+	case key == nil:
+		return err
+	case added > 0:
+		return mistake("spec", "this ACM takes only rules that the platform has signed; remove checks, collectors, rego and tests")
+	case content != nil:
+		return key.Verify(content)
 	}
-	return n.load(ctx, c)
+	return nil
 }
 
 // extended finds a bundle of the cluster. One that is there and does not load is no mistake of the team.
@@ -117,16 +129,15 @@ func (r *Registry) extended(name string) (*bundle.Loaded, error) {
 }
 
 func weightOf(spec v1alpha1.PolicyRules, content *bundle.Content) (weight int) {
+	if content == nil && spec.Rego == "" && spec.Tests == "" && spec.Collectors == nil {
+		return 0
+	}
 	if content != nil {
-		weight = libraryWeight
 		for _, raw := range content.Files {
 			weight += len(raw)
 		}
 	}
-	if spec.Rego != "" || spec.Tests != "" {
-		weight += max(weight, libraryWeight)
-	}
-	return weight
+	return weight + libraryWeight
 }
 
 func (n *namespace) weightBeside(name string) (weight int) {

@@ -1,7 +1,9 @@
 package team
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -23,6 +25,9 @@ const (
 	watchFor = 5 * time.Minute
 )
 
+// errUnchanged spares the parsing of a bundle that is in force.
+var errUnchanged = errors.New("the bundle has not changed")
+
 func never(ctx context.Context) { <-ctx.Done() }
 
 func isRemote(s *v1alpha1.BundleSource) bool { return s != nil && s.OCI+s.URL != "" }
@@ -38,7 +43,7 @@ func interval(s *v1alpha1.BundleSource) time.Duration {
 }
 
 // fetch gives a team's whole bundle, verified; nil without a source. The function waits until the source may have changed.
-func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource) (c *bundle.Content, changes func(context.Context), err error) {
+func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource, last *rules) (c *bundle.Content, changes func(context.Context), err error) {
 	if s == nil {
 		return nil, never, nil
 	}
@@ -49,7 +54,17 @@ func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource) (c *bun
 		c, changes, err = n.configMap(ctx, s.ConfigMapRef.Name)
 	case isRemote(s):
 		remote := bundle.Remote{Name: sourceField, OCI: s.OCI, URL: s.URL, Digest: s.Digest, Key: key}
-		if c, err = n.download(ctx, remote, s.SecretRef); !remote.Pinned() {
+		remote.Vet = func(c *bundle.Content) error {
+			if last != nil && last.own != nil && last.own.Content.Digest == c.Digest && bytes.Equal(last.own.Content.Signatures, c.Signatures) {
+				return errUnchanged
+			}
+			_, err := n.load(ctx, c, nil)
+			return err
+		}
+		if c, err = n.download(ctx, remote, s.SecretRef); errors.Is(err, errUnchanged) {
+			c, err = last.own.Content, nil
+		}
+		if !remote.Pinned() {
 			changes = func(ctx context.Context) { n.registry.sleep(ctx, interval(s)) }
 		}
 	default:
@@ -108,23 +123,24 @@ func (n *namespace) configMap(ctx context.Context, name string) (*bundle.Content
 		return nil, never, errTooManyReads
 	}
 	all := n.registry.o.Client.CoreV1().ConfigMaps(n.name)
-	found, err := all.Get(ctx, name, metav1.GetOptions{})
+	// A list has a resourceVersion at which a watch can begin. That of an old object may be too old.
+	only := metav1.SingleObject(metav1.ObjectMeta{Name: name})
+	list, err := all.List(ctx, only)
 	if err != nil {
 		return nil, never, fmt.Errorf("%s.configMapRef: %w", sourceField, err)
 	}
-	version := found.ResourceVersion
+	if len(list.Items) == 0 {
+		return nil, never, fmt.Errorf("%s.configMapRef: ConfigMap %s is not found", sourceField, name)
+	}
+	found := &list.Items[0]
+	only.ResourceVersion = list.ResourceVersion
 	changes := func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, watchFor)
 		defer cancel()
 		n.registry.sleep(ctx, soon)
-		// Without a resourceVersion a watch begins with the present object. That of an old object may be too old to begin at.
-		if watch, err := all.Watch(ctx, metav1.SingleObject(metav1.ObjectMeta{Name: name})); err == nil {
+		if watch, err := all.Watch(ctx, only); err == nil {
 			defer watch.Stop()
-			for event := range watch.ResultChan() {
-				if o, ok := event.Object.(metav1.Object); !ok || o.GetResourceVersion() != version {
-					return
-				}
-			}
+			<-watch.ResultChan()
 		}
 	}
 	files := bytesOf(found.Data, found.BinaryData)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/isolated"
 	"assent.dev/assent/acm/internal/panics"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -79,7 +80,7 @@ func (w *worker) try(ctx context.Context, p *v1alpha1.Policy) (changes func(cont
 			_ = w.take(ctx, p, s.good.own.Content) //nolint:errcheck // it is published, and the next one tells again
 		}
 	}
-	content, changes, err := n.fetch(ctx, p.Spec.Bundle)
+	content, changes, err := n.fetch(ctx, p.Spec.Bundle, w.state.Load().good)
 	if err == nil {
 		err = w.take(ctx, p, content)
 	}
@@ -93,11 +94,17 @@ func (w *worker) try(ctx context.Context, p *v1alpha1.Policy) (changes func(cont
 // take puts the rules in force if they are good.
 func (w *worker) take(ctx context.Context, p *v1alpha1.Policy, content *bundle.Content) error {
 	_, err := holding(ctx, w.namespace.loading, func() (*rules, error) {
-		good, err := w.namespace.rulesOf(ctx, p.Name, p.Spec.PolicyRules, content, w.state.Load().good)
-		if err == nil {
-			w.publish(p, good, nil)
+		was := w.state.Load()
+		good, err := w.namespace.rulesOf(ctx, p.Name, p.Spec.PolicyRules, content, was.good)
+		if err != nil {
+			return nil, err
 		}
-		return good, err
+		// Somebody waits for an edit. At the ACM's start, most rules will not be asked for a long time.
+		if own, is := good.loaded.Policy.(*isolated.Policy); is && good.revision() != was.good.revision() && (was.tried || p.Status.LastGood == "") {
+			_ = own.Compile(ctx) //nolint:errcheck // the first evaluation tells
+		}
+		w.publish(p, good, nil)
+		return good, nil
 	})
 	return err
 }

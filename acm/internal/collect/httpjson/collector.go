@@ -24,6 +24,8 @@ type Collector struct {
 	port        int
 	settings    *Settings
 	invalid     error
+	// ofTeam: a Policy is in force, whose mappings run in a sandbox.
+	ofTeam bool
 	// web shows the application's credentials, and anonymous none.
 	web, anonymous *web.Client
 	// fields are those of members that some pod has told.
@@ -35,8 +37,9 @@ type Collector struct {
 // password, or token, and ca.crt for https. An empty dir means that they want nothing.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		c := &Collector{application: a, port: collect.Port(settings, defaultPort), web: web.New(collect.Credentials(dir, a, settings), a.Namespace), fields: map[string]bool{}}
-		c.anonymous = web.New(collect.Credentials(dir, a, settings).Anonymous(), a.Namespace)
+		secrets := collect.Credentials(dir, a, settings)
+		c := &Collector{application: a, port: collect.Port(settings, defaultPort), web: web.New(secrets, a.Namespace), fields: map[string]bool{}}
+		c.anonymous, c.ofTeam = web.New(secrets.Anonymous(), a.Namespace), secrets.Given != nil
 		c.settings, c.invalid = Parse(settings)
 		return c
 	}
@@ -53,6 +56,9 @@ func (c *Collector) Close() {
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	if c.invalid != nil {
 		return nil, c.invalid
+	}
+	if c.ofTeam {
+		ctx = context.WithValue(ctx, teamKey{}, c.application.Namespace)
 	}
 	f := &facts.Facts{Replace: true}
 	raw, unknown := map[string]any{}, map[string]any{}
@@ -86,7 +92,7 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	if len(unknown) > 0 {
 		raw["unknown"] = unknown
 	}
-	f.Shards, f.Raw = told.shards, c.web.Redact(raw)
+	f.Shards, f.Raw = told.shards, raw
 	f.Election = c.observe(f.Members, told, decision.Unix(now))
 	return f, nil
 }

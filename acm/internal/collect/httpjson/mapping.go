@@ -21,12 +21,19 @@ func (m Mapping) run(ctx context.Context, answer any, pod string) (any, error) {
 	if m.code == nil {
 		return nil, nil
 	}
+	if namespace, team := ctx.Value(teamKey{}).(string); team {
+		return m.inSandbox(ctx, namespace, answer, pod, false)
+	}
 	return first(ctx, m.code, answer, pod)
 }
 
 // byField splits a program that ends in an object into one for each key, so that what fails for one says nothing of the
 // others.
-func byField(query *gojq.Query) (map[string]*gojq.Code, error) {
+func byField(source string) (map[string]*gojq.Code, error) {
+	query, err := parseProgram(source)
+	if err != nil {
+		return nil, err
+	}
 	fields := map[string]*gojq.Code{}
 	last := query
 	for last.Op == gojq.OpPipe {
@@ -36,7 +43,6 @@ func byField(query *gojq.Query) (map[string]*gojq.Code, error) {
 		return nil, nil
 	}
 	whole := last.Term
-	defer func() { last.Term = whole }()
 	for _, pair := range whole.Object.KeyVals {
 		if pair.Key == "" {
 			return nil, nil // Computed, or quoted: the whole has to do.
@@ -54,12 +60,19 @@ func byField(query *gojq.Query) (map[string]*gojq.Code, error) {
 // runFields is run for an object of which some keys can be told and others not: those have the error in place of a
 // value.
 func (m Mapping) runFields(ctx context.Context, answer any, pod string) (any, error) {
+	if namespace, team := ctx.Value(teamKey{}).(string); team && m.code != nil {
+		return m.inSandbox(ctx, namespace, answer, pod, true)
+	}
 	value, err := m.run(ctx, answer, pod)
 	if err == nil {
 		return value, nil
 	}
+	fields, unsplit := m.fields()
+	if unsplit != nil {
+		return nil, err
+	}
 	found, told := map[string]any{}, false
-	for name, code := range m.fields {
+	for name, code := range fields {
 		one, failed := first(ctx, code, answer, pod)
 		object, _ := one.(map[string]any)
 		told = told || len(object) > 0

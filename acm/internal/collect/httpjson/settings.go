@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/itchyny/gojq"
 
@@ -55,7 +56,9 @@ type Mapping struct {
 	query *gojq.Query
 	code  *gojq.Code
 	// fields are programs for one key each, where the whole ends in an object that is written out; see byField.
-	fields map[string]*gojq.Code
+	// They are compiled when they are first needed, which for a team's mapping is in a sandbox.
+	fields func() (map[string]*gojq.Code, error)
+	source json.RawMessage
 }
 
 // UnmarshalJSON compiles the program; the error tells where it is wrong.
@@ -64,19 +67,21 @@ func (m *Mapping) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &source); err != nil {
 		return errors.New("want a jq program as a string")
 	}
-	query, err := gojq.Parse(source)
-	if err == nil {
-		m.query = query
-		compareKnown(reflect.ValueOf(query))
-		m.code, err = compile(query)
-	}
-	if err == nil {
-		m.fields, err = byField(query)
+	m.source, m.fields = slices.Clone(text), sync.OnceValues(func() (map[string]*gojq.Code, error) { return byField(source) })
+	var err error
+	if m.query, err = parseProgram(source); err == nil {
+		m.code, err = compile(m.query)
 	}
 	if err != nil {
 		return fmt.Errorf("the jq program %q: %w", source, err)
 	}
 	return nil
+}
+
+func parseProgram(source string) (*gojq.Query, error) {
+	query, err := gojq.Parse(source)
+	compareKnown(reflect.ValueOf(query))
+	return query, err
 }
 
 func compile(query *gojq.Query) (*gojq.Code, error) {

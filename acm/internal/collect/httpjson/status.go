@@ -40,6 +40,7 @@ func get(ctx context.Context, client *web.Client, url string, means Meanings) (a
 	} else if err != nil {
 		return nil, err
 	}
+	answer = client.Redact(answer)
 	if meaning, some := means[strconv.Itoa(code)]; some {
 		return meaning.run(ctx, answer, "")
 	}

@@ -8,8 +8,11 @@ import (
 // shortestRedacted leaves short passwords in facts alone: they are parts of ordinary words, which rules compare.
 const shortestRedacted = 8
 
-// Redact replaces the credentials in decoded JSON, for servers that echo their configuration or the request.
+// Redact replaces a Policy's credentials in decoded JSON, for servers that echo their configuration or the request.
 func (c *Client) Redact(value any) any {
+	if c.secrets.Given == nil {
+		return value
+	}
 	hide, err := c.hider(shortestRedacted)
 	if err != nil || hide == nil { // nothing was sent
 		return value

@@ -1,0 +1,192 @@
+// Package sandbox runs the programs that teams write, Rego and jq, in child processes of the ACM. One line of either can allocate a
+// terabyte or overflow the stack, and Go cannot recover from that. It limits memory and CPU; neither language can do any I/O.
+//
+// A process does one job at a time, so it is known whose job ended it. That namespace then has to use the process of the suspects.
+package sandbox
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+	"k8s.io/utils/clock"
+)
+
+const (
+	// A namespace that uses more than cpuShare of a CPU, after cpuBurst at once, is a suspect too.
+	cpuShare = 0.25
+	cpuBurst = 10 * time.Second
+	// suspectFor is for how long. After its job has ended a process, its jobs are refused for refusedFor.
+	suspectFor, refusedFor = time.Hour, 3 * time.Second
+	// mostAlone is how many jobs have a process of their own at once.
+	mostAlone = 2
+	// idleFor is how long a process waits for its next job.
+	idleFor = 10 * time.Minute
+)
+
+// system is the real clock. Processes take real time, even when the rest of the ACM has a fake clock.
+var system = clock.RealClock{}
+
+// Job is one call of a Handler.
+type Job struct {
+	// Handler is its name. Each has a process of its own, so that quick jobs do not wait for a compiler.
+	Handler string
+	Request any
+	// Answer answers what the handler asks meanwhile. It may be called after a Run whose context has ended.
+	Answer func(question json.RawMessage) (any, error)
+}
+
+// lane is a process with its queue. Go serves those who wait for a channel in turn.
+type lane struct {
+	token chan struct{}
+	low   bool
+	// process and idle belong to whoever has the token.
+	process *process
+	idle    clock.Timer
+}
+
+// team is one namespace's record.
+type team struct {
+	// queued lets one job for each handler wait in a lane.
+	queued           map[string]chan struct{}
+	cpu              *rate.Limiter
+	used             time.Time
+	suspect, refused time.Time
+	why              error
+}
+
+var pool = struct {
+	sync.Mutex
+	lanes    map[string]*lane
+	suspects *lane
+	teams    map[string]*team
+	alone    chan struct{}
+}{lanes: map[string]*lane{}, suspects: &lane{token: make(chan struct{}, 1), low: true}, teams: map[string]*team{}, alone: make(chan struct{}, mostAlone)}
+
+func take(ctx context.Context, token chan struct{}) error {
+	select {
+	case token <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Alone does a long job in a process of its own, which ends with ctx. It also says how much CPU time that took.
+func Alone(ctx context.Context, job Job) (reply json.RawMessage, cpu time.Duration, err error) {
+	if err := take(ctx, pool.alone); err != nil {
+		return nil, 0, err
+	}
+	defer func() { <-pool.alone }()
+	p, err := start(false)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer context.AfterFunc(ctx, p.kill)()
+	reply, _, err = p.do(job)
+	if cpu = p.stop(); ctx.Err() != nil {
+		return nil, cpu, ctx.Err()
+	}
+	return reply, cpu, err
+}
+
+// Run does a short job of a namespace. If ctx ends first the job goes on, since its process is that of others too.
+func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error) {
+	t, queued := teamOf(namespace, job.Handler)
+	if err := take(ctx, queued); err != nil {
+		return nil, err
+	}
+	l, err := t.lane(job.Handler)
+	if err == nil {
+		err = take(ctx, l.token)
+	}
+	if err != nil {
+		<-queued
+		return nil, err
+	}
+	var reply json.RawMessage
+	done := make(chan error, 1)
+	go func() {
+		defer func() { <-l.token; <-queued }()
+		got, cpu, err := l.do(job)
+		t.charge(cpu, err)
+		reply = got
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return reply, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func teamOf(namespace, handler string) (*team, chan struct{}) {
+	pool.Lock()
+	defer pool.Unlock()
+	t := pool.teams[namespace]
+	if t == nil {
+		maps.DeleteFunc(pool.teams, func(_ string, other *team) bool { return system.Since(other.used) > suspectFor })
+		t = &team{queued: map[string]chan struct{}{}, cpu: rate.NewLimiter(cpuShare*1e6, int(cpuBurst.Microseconds()))}
+		pool.teams[namespace] = t
+	}
+	if t.used = system.Now(); t.queued[handler] == nil {
+		t.queued[handler] = make(chan struct{}, 1)
+	}
+	return t, t.queued[handler]
+}
+
+func (t *team) lane(handler string) (*lane, error) {
+	pool.Lock()
+	defer pool.Unlock()
+	switch now := system.Now(); {
+	case now.Before(t.refused):
+		return nil, t.why
+	case now.Before(t.suspect):
+		return pool.suspects, nil
+	case pool.lanes[handler] == nil:
+		pool.lanes[handler] = &lane{token: make(chan struct{}, 1)}
+	}
+	return pool.lanes[handler], nil
+}
+
+func (t *team) charge(cpu time.Duration, err error) {
+	pool.Lock()
+	defer pool.Unlock()
+	now, stopped := system.Now(), errors.Is(err, ErrStopped)
+	if stopped {
+		t.refused, t.why = now.Add(refusedFor), err
+	}
+	if stopped || !t.cpu.AllowN(now, int(cpu.Microseconds())) {
+		t.suspect = now.Add(suspectFor)
+	}
+}
+
+func (l *lane) do(job Job) (reply json.RawMessage, cpu time.Duration, err error) {
+	if l.process == nil {
+		if l.process, err = start(l.low); err != nil {
+			return nil, 0, err
+		}
+	}
+	if reply, cpu, err = l.process.do(job); errors.Is(err, ErrStopped) {
+		l.process = nil
+	}
+	if l.idle == nil {
+		l.idle = system.AfterFunc(idleFor, l.retire)
+	}
+	l.idle.Reset(idleFor)
+	return reply, cpu, err
+}
+
+func (l *lane) retire() {
+	l.token <- struct{}{}
+	defer func() { <-l.token }()
+	if l.process != nil {
+		l.process.stop()
+		l.process = nil
+	}
+}
