@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
 	"assent.dev/assent/operator/internal/acm"
+	"assent.dev/assent/operator/internal/acm/inspect"
 	admission "assent.dev/assent/operator/internal/webhook"
 	"assent.dev/assent/operator/internal/webhook/certificate"
 )
@@ -45,7 +46,8 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 	}
 	mux.Handle("/", stoppable(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
 		CheckPolicy: checkPolicy, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
-		ACMs: slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
+		Inspect: inspect.Relay{Cluster: o.cluster, Connections: acms}.Answer,
+		ACMs:    slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
 	}, callers)))
 	server := webhook.NewServer(webhook.Options{Host: host, Port: port, WebhookMux: mux, TLSOpts: []func(*tls.Config){
 		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where stoppable would end shared connections.

@@ -5,6 +5,7 @@ kind: Kustomization
 labels:
   - pairs: {app.kubernetes.io/version: dev, assent.dev/stays: "true"}
 resources:
+  - bases/assent.dev_inspections.yaml
   - bases/assent.dev_listatefulsets.yaml
   - bases/assent.dev_operations.yaml
   - bases/assent.dev_podindices.yaml

@@ -7,6 +7,7 @@ labels:
 resources:
   - kinds.yaml
   - made_by_the_operator.yaml
+  - inspections.yaml
   - deletion.yaml
   - scale_in.yaml
   - pods.yaml

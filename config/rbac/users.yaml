@@ -24,3 +24,7 @@ rules:
   - apiGroups: [assent.dev]
     resources: [listatefulsets, operations, podindices, policies, revisions, statefulpods]
     verbs: [get, list, watch]
+  # kubectl assent asks the ACM by a dry run. ../guards/inspections.yaml refuses to store one. Some tools list every resource.
+  - apiGroups: [assent.dev]
+    resources: [inspections]
+    verbs: [create, get, list, watch]

@@ -77,6 +77,21 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2
+  # Answers kubectl assent for whoever may view a namespace.
+  - name: inspections.assent.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: assent-operator-webhook
+        namespace: assent-system
+    rules:
+      - apiGroups: [assent.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [inspections]
+    failurePolicy: Ignore
+    sideEffects: None
+    timeoutSeconds: 5
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

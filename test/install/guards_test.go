@@ -145,6 +145,11 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 				s.DeletionProtection, s.Guards = true, &v1alpha1.Guards{Kind: "StatefulSet", Revision: "stuck", Hold: v1alpha1.HoldByOwner}
 			}).Obj(), client.DryRunAll)
 		}, "spec.deletionProtection: a set with spec.guards has none; remove spec.guards, which only the operator writes"},
+		"an Inspection that would be stored": {func(ctx context.Context) error { // no dry run, so each try has a new name
+			return admin.Create(ctx, &v1alpha1.Inspection{
+				ObjectMeta: metav1.ObjectMeta{Namespace: "default", GenerateName: "ask-"}, Spec: v1alpha1.InspectionSpec{Set: "guarded", Call: v1alpha1.InspectMembers},
+			})
+		}, "an Inspection is never stored; use kubectl assent, or add --dry-run=server"},
 		"a set without its pods": {func(ctx context.Context) error {
 			o := wrap.LiStatefulSet("default", "limited").Obj()
 			return admin.Delete(ctx, o, client.DryRunAll, client.PropagationPolicy(metav1.DeletePropagationOrphan))

@@ -78,7 +78,7 @@ func noACMAnswers(u *onCall) {
 	u.newImage()
 	u.awaits("deployment db-1 Waiting acm.unavailable")
 	answer := u.says("kubectl assent why db-1", waits, "Reason +acm.unavailable", "Ends when +an ACM answers")
-	u.says("kubectl assent status db", waits, "db-1 +Waiting", `Lacking roles: set db has the ACM "gone"; give its address with --acm`)
+	u.says("kubectl assent status db", waits, "db-1 +Waiting", `Lacking roles: the operator asked the ACM: .*set db has the ACM "gone"; give its address with --acm`)
 	u.does(u.command(answer, "get pods"), done, "assent-acm-")
 	u.does("WHY=urgent; "+u.command(answer, "--force"), done, "admin forces db-0-dep-2 for db-1")
 	u.awaits("pod db-0 v1 ready\npod db-1 v2 ready\npod db-2 v1 ready")

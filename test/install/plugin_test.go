@@ -213,15 +213,27 @@ func onlyReads(u *onCall) {
 	u.awaits("deployment db-1 Waiting ledger.backup")
 	u.kubectl("create rolebinding reader --clusterrole=view --user=" + u.ns)
 	as, node := " --as "+u.ns, u.pods()["db-1"].Spec.NodeName
-	const mayNot = "you may not reach the ACM in namespace assent-system; ask for the Role assent-ask"
-	u.says("kubectl assent status"+as, waits, "db-1 +Waiting +defer +ledger.backup", "Lacking roles: "+mayNot, "Lacking zones")
-	answer := u.says("kubectl assent why db-1"+as, waits, "ledger.backup: backup nightly runs", "Lacking rules and facts: "+mayNot, "undo db -n "+u.ns+" --as="+u.ns)
-	require.Equal(u, 1, strings.Count(answer, "Lacking"))
+	require.NotContains(u, u.says("kubectl assent status"+as, waits, `db-1 +Waiting +follower +\w+-[ab] +defer +ledger.backup`), "Lacking")
+	require.NotContains(u, u.says("kubectl assent why db-1"+as, waits, "Not during a backup", `raw.http.backup = "nightly" +\(http, `, "undo db -n "+u.ns+" --as="+u.ns), "Lacking")
+	u.says("kubectl assent preview drain "+node+as, waits, "db-1 +follower +disruption +defer +ledger.backup")
+	u.says("kubectl assent preview scale db --replicas 2"+as, waits, "db-2 +follower +scale-in +defer +ledger.backup")
+	write(u.T, u.dir, "ask.yaml", "apiVersion: assent.dev/v1alpha1\nkind: Inspection\nmetadata: {name: db}\nspec: {set: db, call: Members}")
+	u.does("kubectl create -f ask.yaml"+as, failed, "never stored")
+	u.does("kubectl create -f ask.yaml --dry-run=server -n default"+as, failed, `cannot create resource "inspections"`)
+	u.says("kubectl create -f ask.yaml --dry-run=server -n default -o json", done, "the operator knows no set")
 	u.says("kubectl assent why "+node+as, waits, "pod/db-1", "you may not read nodes", "Lacking other namespaces")
 	u.says("ASSENT_TLS="+u.certificate+" kubectl assent why db-1 --acm "+u.acm+as, waits, "Not during a backup")
 	u.does("kubectl assent pause db"+as, failed, `cannot patch resource "listatefulsets"`)
 	u.does("kubectl assent status -n default"+as, failed, "ask for the ClusterRole view")
 
+	// A role without Inspections needs the port-forward.
+	u.kubectl("create role lists --verb=get,list --resource=lss,operations,podindices,revisions,statefulpods,statefulsets,pods,pdb")
+	u.kubectl("create rolebinding lists --role=lists --user=" + u.ns)
+	u.kubectl("delete rolebinding reader")
+	const mayNot = ".*cannot create.*you may not reach the ACM in namespace assent-system; ask for the Role assent-ask"
+	u.says("kubectl assent status"+as, waits, "db-1 +Waiting +defer +ledger.backup", "Lacking roles: "+mayNot, "Lacking zones")
+	answer := u.says("kubectl assent why db-1"+as, waits, "ledger.backup: backup nightly runs", "Lacking rules and facts: "+mayNot)
+	require.Equal(u, 1, strings.Count(answer, "Lacking"))
 	u.kubectl("create rolebinding -n " + namespace + " " + u.ns + " --role=assent-ask --user=" + u.ns)
 	require.NotContains(u, u.says("kubectl assent status"+as, waits, `db-0 +Waiting +leader +\w+-[ab]`), "Lacking")
 	u.says("kubectl assent why db-1"+as, waits, "Not during a backup")

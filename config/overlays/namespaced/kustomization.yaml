@@ -37,6 +37,9 @@ patches:
       - op: add
         path: /webhooks/2/namespaceSelector
         value: *here
+      - op: add
+        path: /webhooks/3/namespaceSelector
+        value: *here
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook

@@ -25,6 +25,9 @@ patches:
       - op: replace
         path: /webhooks/2/clientConfig
         value: {url: "https://127.0.0.1:9443"}
+      - op: replace
+        path: /webhooks/3/clientConfig
+        value: {url: "https://127.0.0.1:9443"}
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook

@@ -402,7 +402,7 @@ func withCRDs(t *testing.T) (client.Client, []string) {
 	require.NoError(t, err)
 	crds, err := install.Build(crdDir)
 	require.NoError(t, err)
-	require.Len(t, crds, 5)
+	require.Len(t, crds, 7)
 	messages := map[string]bool{}
 	for _, crd := range crds {
 		collectMessages(crd.Object, messages)

@@ -32,6 +32,7 @@ func addKinds(s *runtime.Scheme) error {
 		&Operation{}, &OperationList{},
 		&StatefulPod{}, &StatefulPodList{},
 		&Policy{}, &PolicyList{},
+		&Inspection{}, &InspectionList{},
 	)
 	metav1.AddToGroupVersion(s, GroupVersion)
 	return nil

@@ -48,7 +48,7 @@ func (p *plugin) clusterFlags(root *cobra.Command) {
 // acmFlags are for the commands that ask the ACM.
 func (c *cluster) acmFlags(cmd *cobra.Command) {
 	f, o := cmd.Flags(), &c.acm
-	f.StringVar(&o.Address, "acm", "", "HOST:PORT of the ACM (default: $ASSENT_ACM, else a port-forward to one of its pods)")
+	f.StringVar(&o.Address, "acm", "", "HOST:PORT of the ACM (default: $ASSENT_ACM, else a port-forward to one of its pods, else through the operator)")
 	f.StringVar(&o.Namespace, "acm-namespace", systemNamespace, "namespace of the ACM's pods")
 	f.StringVar(&o.Cluster, "acm-cluster", "", "the operator's --cluster (default: the one that the ACM knows)")
 	f.DurationVar(&o.Timeout, "acm-timeout", 10*time.Second, "how long to wait for one answer of the ACM")
@@ -103,7 +103,7 @@ func (c *cluster) openACM(conn connection) (*inspect.Client, error) {
 		o.Address = os.Getenv("ASSENT_ACM")
 	}
 	o.TLS = o.TLS.OrFromEnvironment()
-	return inspect.Open(o, conn.config)
+	return inspect.Open(o, conn.config, conn.Client)
 }
 
 // shell repeats the user's flags, so that a copied command cannot reach another cluster.

@@ -17,6 +17,7 @@ import (
 // Paths of the webhooks behind the Gate, as their metrics name them.
 const (
 	PathStamp    = "/stamp-orders"
+	PathInspect  = "/answer-inspections"
 	PathReview   = "/review-sets"
 	PathEviction = "/answer-evictions"
 	PathGuard    = "/review-guards"
@@ -40,6 +41,8 @@ type Options struct {
 	ACMs []string
 	// CheckPolicy asks the ACM for the mistakes of a Policy; nil if the cache has no Policies.
 	CheckPolicy func(context.Context, *v1alpha1.Policy) (problems, warnings []string)
+	// Inspect asks the set's ACM for what a person wants to know.
+	Inspect func(context.Context, *v1alpha1.LiStatefulSet, v1alpha1.InspectionSpec) v1alpha1.InspectionStatus
 	// Nodes may be read.
 	Nodes bool
 	// Guarded are the kinds of workloads that may ask for the guard. The cache has those that do.
@@ -55,6 +58,7 @@ func Register(s webhook.Server, o Options) {
 	for path, handler := range map[string]admission.Handler{
 		PathPolicy:   admission.HandlerFunc(o.reviewPolicy),
 		PathStamp:    admission.HandlerFunc(stamp),
+		PathInspect:  &inspections{Options: o},
 		PathReview:   &sets{o},
 		PathEviction: &evictions{o},
 		PathGuard:    admission.HandlerFunc(o.reviewGuard),

@@ -2,8 +2,11 @@ package inspect
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
+	"google.golang.org/grpc"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -11,71 +14,105 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
+// answer has the result of one call. Its JSON passes between an operator and a plugin of different versions.
+type answer struct {
+	Members     map[string]Member `json:"members,omitempty"`
+	Verdicts    []Verdict         `json:"verdicts,omitempty"`
+	Explanation Explanation       `json:"explanation,omitzero"`
+}
+
+// request makes one of the three calls.
+func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Application, spec v1alpha1.InspectionSpec) (answer, error) {
+	switch spec.Call {
+	case v1alpha1.InspectMembers:
+		response, err := acmv1.NewInspectServiceClient(conn).GetApplication(ctx, &acmv1.GetApplicationRequest{Application: a})
+		return answer{Members: membersOf(response)}, err
+	case v1alpha1.InspectPreview:
+		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, &acmv1.PreviewRequest{Application: a, Type: acmv1.OperationTypeOf(string(spec.Type)), Pods: spec.Pods})
+		return answer{Verdicts: verdictsOf(response)}, err
+	case v1alpha1.InspectExplain:
+		if len(spec.Pods) != 1 {
+			return answer{}, errors.New("spec.pods: name one pod")
+		}
+		response, err := acmv1.NewInspectServiceClient(conn).Explain(ctx, &acmv1.ExplainRequest{Application: a, Pod: spec.Pods[0], Operation: spec.Operation})
+		return answer{Explanation: explanationOf(response)}, err
+	}
+	return answer{}, fmt.Errorf("spec.call: %.40q is unknown; write Members, Preview or Explain", spec.Call)
+}
+
+func applicationOf(cluster string, set *v1alpha1.LiStatefulSet) *acmv1.Application {
+	return &acmv1.Application{Cluster: cluster, Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy}
+}
+
 // Member is what the ACM's facts say of a pod. What is unknown is empty.
-type Member struct{ Role, Zone string }
+type Member struct {
+	Role string `json:"role,omitempty"`
+	Zone string `json:"zone,omitempty"`
+}
 
 // Members are the pods of the set's application, by name.
 func (c *Client) Members(ctx context.Context, set *v1alpha1.LiStatefulSet) (map[string]Member, error) {
+	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectMembers})
+	return got.Members, err
+}
+
+func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 	members := map[string]Member{}
-	err := c.ask(ctx, set, func(ctx context.Context, a *acmv1.Application) error {
-		response, err := acmv1.NewInspectServiceClient(c.conn).GetApplication(ctx, &acmv1.GetApplicationRequest{Application: a})
-		facts := response.GetFacts().GetFields() // as policies/FACTS.md has them
-		roles := facts["members"].GetStructValue().GetFields()
-		leader := facts["election"].GetStructValue().GetFields()["leader"].GetStringValue()
-		for name, pod := range facts["pods"].GetStructValue().GetFields() {
-			m := Member{
-				Role: roles[name].GetStructValue().GetFields()["role"].GetStringValue(),
-				Zone: pod.GetStructValue().GetFields()["zone"].GetStringValue(),
-			}
-			healthy, known := roles[name].GetStructValue().GetFields()["healthy"]
-			switch {
-			case known && !healthy.GetBoolValue(): // Kubernetes may still call the pod available
-				m.Role = "unhealthy"
-			case name == leader:
-				m.Role = "leader"
-			}
-			members[name] = m
+	facts := response.GetFacts().GetFields() // as policies/FACTS.md has them
+	roles := facts["members"].GetStructValue().GetFields()
+	leader := facts["election"].GetStructValue().GetFields()["leader"].GetStringValue()
+	for name, pod := range facts["pods"].GetStructValue().GetFields() {
+		m := Member{
+			Role: roles[name].GetStructValue().GetFields()["role"].GetStringValue(),
+			Zone: pod.GetStructValue().GetFields()["zone"].GetStringValue(),
 		}
-		return err
-	})
-	return members, err
+		healthy, known := roles[name].GetStructValue().GetFields()["healthy"]
+		switch {
+		case known && !healthy.GetBoolValue(): // Kubernetes may still call the pod available
+			m.Role = "unhealthy"
+		case name == leader:
+			m.Role = "leader"
+		}
+		members[name] = m
+	}
+	return members
 }
 
 // Verdict is what the ACM would say about one pod.
 type Verdict struct {
-	Pod     string
-	Verdict question.Verdict
-	Reasons []v1alpha1.Reason
+	Pod     string            `json:"pod"`
+	Verdict question.Verdict  `json:"verdict"`
+	Reasons []v1alpha1.Reason `json:"reasons,omitempty"`
 	// Needs are the actions that the policy wants of the application first.
-	Needs []string
+	Needs []string `json:"needs,omitempty"`
 }
 
 // Preview answers in the ACM's order, each pod as if those approved before it were in flight. Pods that do not exist are left out.
 func (c *Client) Preview(ctx context.Context, set *v1alpha1.LiStatefulSet, kind v1alpha1.OperationType, pods []string) ([]Verdict, error) {
+	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: kind, Pods: pods})
+	return got.Verdicts, err
+}
+
+func verdictsOf(response *acmv1.PreviewResponse) []Verdict {
 	var verdicts []Verdict
-	err := c.ask(ctx, set, func(ctx context.Context, a *acmv1.Application) error {
-		request := &acmv1.PreviewRequest{Application: a, Type: acmv1.OperationTypeOf(string(kind)), Pods: pods}
-		response, err := acmv1.NewClusterManagerServiceClient(c.conn).Preview(ctx, request)
-		for _, d := range response.GetDecisions() {
-			v := Verdict{Pod: d.GetPod(), Verdict: question.Verdict(d.GetVerdict().Code())}
-			for _, r := range d.GetReasons() {
-				v.Reasons = append(v.Reasons, v1alpha1.Reason{Code: r.GetCode(), Message: r.GetMessage()})
-			}
-			for _, n := range d.GetNeeds() {
-				v.Needs = append(v.Needs, n.GetAction())
-			}
-			verdicts = append(verdicts, v)
+	for _, d := range response.GetDecisions() {
+		v := Verdict{Pod: d.GetPod(), Verdict: question.Verdict(d.GetVerdict().Code())}
+		for _, r := range d.GetReasons() {
+			v.Reasons = append(v.Reasons, v1alpha1.Reason{Code: r.GetCode(), Message: r.GetMessage()})
 		}
-		return err
-	})
-	return verdicts, err
+		for _, n := range d.GetNeeds() {
+			v.Needs = append(v.Needs, n.GetAction())
+		}
+		verdicts = append(verdicts, v)
+	}
+	return verdicts
 }
 
 // Explanation is the ACM's newest decision about a pod.
 type Explanation struct {
-	Time    time.Time
-	ID      string
-	Reasons []Reason
+	Time    time.Time `json:"time"`
+	ID      string    `json:"id"`
+	Reasons []Reason  `json:"reasons,omitempty"`
 }
 
 // Reason is one argument against a step, with the rule that gave it.
@@ -101,22 +138,23 @@ type Fact struct {
 
 // Explain returns the newest decision about the pod in the Operation.
 func (c *Client) Explain(ctx context.Context, set *v1alpha1.LiStatefulSet, operation, pod string) (Explanation, error) {
+	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectExplain, Operation: operation, Pods: []string{pod}})
+	return got.Explanation, err
+}
+
+func explanationOf(response *acmv1.ExplainResponse) Explanation {
 	var e Explanation
-	err := c.ask(ctx, set, func(ctx context.Context, a *acmv1.Application) error {
-		response, err := acmv1.NewInspectServiceClient(c.conn).Explain(ctx, &acmv1.ExplainRequest{Application: a, Pod: pod, Operation: operation})
-		e.Time, e.ID = response.GetTime().AsTime(), response.GetDecision().GetDecisionId()
-		for _, r := range response.GetReasons() {
-			reason := Reason{Code: r.GetCode(), Message: r.GetMessage(), Place: r.GetPlace(), Title: r.GetTitle(), Description: r.GetDescription()}
-			for _, f := range r.GetRead() {
-				fact := Fact{Path: f.GetPath(), Value: f.GetValue(), Collector: f.GetCollector()}
-				if f.GetAge() != nil {
-					fact.Age = &metav1.Duration{Duration: f.GetAge().AsDuration()}
-				}
-				reason.Facts = append(reason.Facts, fact)
+	e.Time, e.ID = response.GetTime().AsTime(), response.GetDecision().GetDecisionId()
+	for _, r := range response.GetReasons() {
+		reason := Reason{Code: r.GetCode(), Message: r.GetMessage(), Place: r.GetPlace(), Title: r.GetTitle(), Description: r.GetDescription()}
+		for _, f := range r.GetRead() {
+			fact := Fact{Path: f.GetPath(), Value: f.GetValue(), Collector: f.GetCollector()}
+			if f.GetAge() != nil {
+				fact.Age = &metav1.Duration{Duration: f.GetAge().AsDuration()}
 			}
-			e.Reasons = append(e.Reasons, reason)
+			reason.Facts = append(reason.Facts, fact)
 		}
-		return err
-	})
-	return e, err
+		e.Reasons = append(e.Reasons, reason)
+	}
+	return e
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/resolve"
@@ -29,9 +30,15 @@ import (
 // ErrUnknown says that the ACM answered, and keeps nothing about the application or the pod.
 var ErrUnknown = errors.New("the ACM keeps nothing about it")
 
+// ErrTooLarge is about one answer. The next one may fit.
+var ErrTooLarge = errors.New("the ACM's answer is too large to pass through the operator")
+
+// noForwardError says that no port-forward leads this user to the set's ACM.
+type noForwardError struct{ error }
+
 // Options say how the ACM is reached.
 type Options struct {
-	// Address is HOST:PORT. Without one, a port-forward leads to a pod of the ACM in Namespace.
+	// Address is HOST:PORT. Without one, a port-forward leads to a pod of the ACM in Namespace, or the operator passes the calls on.
 	Address, Namespace string
 	TLS                transport.Files
 	// ServerName is the name in the ACM's certificate.
@@ -46,6 +53,8 @@ type Options struct {
 type Client struct {
 	o    Options
 	conn *grpc.ClientConn
+	// api creates Inspections.
+	api client.Writer
 	// forward is nil when an address is given.
 	forward *forward
 	// known are the ACM's applications; nil until they are listed.
@@ -53,7 +62,7 @@ type Client struct {
 }
 
 // Open checks the options. Nothing is sent before the first call.
-func Open(o Options, cluster *rest.Config) (*Client, error) {
+func Open(o Options, cluster *rest.Config, api client.Writer) (*Client, error) {
 	shown := insecure.NewCredentials()
 	if o.TLS != (transport.Files{}) {
 		var err error
@@ -61,7 +70,7 @@ func Open(o Options, cluster *rest.Config) (*Client, error) {
 			return nil, fmt.Errorf("--tls-cert, --tls-key, --tls-ca: %w", err)
 		}
 	}
-	c, target := &Client{o: o}, o.Address
+	c, target := &Client{o: o, api: api}, o.Address
 	// The operator's pace of reconnecting would send two port-forwards a second to the API server.
 	options := append(transport.DialOptions(), grpc.WithTransportCredentials(shown), resolve.WithoutBackoff(clock.RealClock{}), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 2, MaxDelay: 10 * time.Second}, MinConnectTimeout: o.Timeout,
@@ -87,20 +96,32 @@ func Open(o Options, cluster *rest.Config) (*Client, error) {
 func (c *Client) Close() error { return c.conn.Close() }
 
 // ask makes one call about the set's application.
-func (c *Client) ask(ctx context.Context, set *v1alpha1.LiStatefulSet, call func(context.Context, *acmv1.Application) error) error {
+func (c *Client) ask(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1alpha1.InspectionSpec) (answer, error) {
+	got, err := c.directly(ctx, set, spec)
+	closed, is := errors.AsType[noForwardError](err)
+	if !is {
+		return got, err
+	}
+	if got, err = c.throughOperator(ctx, set, spec); err != nil {
+		return got, fmt.Errorf("%w. Without the operator: %w", err, closed)
+	}
+	return got, nil
+}
+
+func (c *Client) directly(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1alpha1.InspectionSpec) (got answer, err error) {
 	if name := set.ACMName(); c.forward != nil && name != "default" {
-		return fmt.Errorf("set %s has the ACM %q; give its address with --acm HOST:PORT", set.Name, name)
+		return got, noForwardError{fmt.Errorf("set %s has the ACM %q; give its address with --acm HOST:PORT", set.Name, name)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout)
 	defer cancel()
-	a := &acmv1.Application{Cluster: c.o.Cluster, Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy}
+	a := applicationOf(c.o.Cluster, set)
 	if a.Cluster == "" {
-		var err error
 		if a.Cluster, err = c.clusterOf(ctx, a); err != nil {
-			return err
+			return got, err
 		}
 	}
-	return c.failed(call(ctx, a))
+	got, err = request(ctx, c.conn, a, spec)
+	return got, c.failed(err)
 }
 
 // clusterOf finds the operator's --cluster, which no object of the cluster tells.

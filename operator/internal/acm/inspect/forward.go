@@ -52,7 +52,7 @@ func (f *forward) problem() error {
 func (f *forward) dial(ctx context.Context, _ string) (net.Conn, error) {
 	conn, err := f.toAnyPod(ctx)
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("you may not reach the ACM in namespace %s; ask for the Role assent-ask there, or give --acm HOST:PORT", f.namespace)
+		err = noForwardError{fmt.Errorf("you may not reach the ACM in namespace %s; ask for the Role assent-ask there, or give --acm HOST:PORT", f.namespace)}
 	}
 	f.last.Store(&err)
 	return conn, err

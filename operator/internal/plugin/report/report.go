@@ -59,7 +59,7 @@ func (r *Reporter) ask(set *look.Set, what string, call func() error) (answered,
 	if r.silent == nil {
 		r.silent = map[string]bool{}
 	}
-	r.silent[set.ACMName()] = true
+	r.silent[set.ACMName()] = !errors.Is(err, inspect.ErrTooLarge)
 	r.Lack("%s: %v", what, err)
 	return false, false
 }

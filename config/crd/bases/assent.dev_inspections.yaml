@@ -1,0 +1,99 @@
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    controller-gen.kubebuilder.io/version: v0.23.0
+  name: inspections.assent.dev
+spec:
+  group: assent.dev
+  names:
+    kind: Inspection
+    listKind: InspectionList
+    plural: inspections
+    singular: inspection
+  scope: Namespaced
+  versions:
+  - name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: |-
+          Inspection is one read-only request to the ACM about a set of the same namespace. It is never stored.
+
+          Written by: kubectl assent, in a dry run. The operator's webhook writes the status.
+        properties:
+          apiVersion:
+            description: |-
+              APIVersion defines the versioned schema of this representation of an object.
+              Servers should convert recognized schemas to the latest internal value, and
+              may reject unrecognized values.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+            type: string
+          kind:
+            description: |-
+              Kind is a string value representing the REST resource this object represents.
+              Servers may infer this from the endpoint the client submits requests to.
+              Cannot be updated.
+              In CamelCase.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: InspectionSpec is the request.
+            properties:
+              call:
+                description: Call is Members for roles and zones, Preview for verdicts,
+                  or Explain for the rules and facts of a decision.
+                enum:
+                - Members
+                - Preview
+                - Explain
+                type: string
+              operation:
+                description: Operation is the one whose decision Explain is about.
+                type: string
+              pods:
+                description: Pods are at most 100 for Preview, and one for Explain.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: atomic
+              set:
+                description: Set names a LiStatefulSet or a guarded StatefulSet. Its
+                  application, policy and ACM count.
+                type: string
+              type:
+                description: Type is the step that Preview supposes.
+                enum:
+                - scale-out
+                - scale-in
+                - deployment
+                - disruption
+                - swap
+                type: string
+            required:
+            - call
+            - set
+            type: object
+          status:
+            description: 'Status is no subresource: the API server would drop that
+              from a new object.'
+            properties:
+              answer:
+                description: Answer is JSON for kubectl assent.
+                type: string
+              message:
+                description: Message says why there is no answer.
+                type: string
+              result:
+                description: Result is Answered, Unknown, Busy, TooLarge or Failed.
+                type: string
+            required:
+            - result
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true

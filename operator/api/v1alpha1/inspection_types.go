@@ -1,0 +1,82 @@
+package v1alpha1
+
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+// Inspection is one read-only request to the ACM about a set of the same namespace. It is never stored.
+//
+// Written by: kubectl assent, in a dry run. The operator's webhook writes the status.
+//
+// +kubebuilder:object:root=true
+type Inspection struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Spec InspectionSpec `json:"spec"`
+	// Status is no subresource: the API server would drop that from a new object.
+	Status InspectionStatus `json:"status,omitempty,omitzero"`
+}
+
+// InspectionList is always empty.
+//
+// +kubebuilder:object:root=true
+type InspectionList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+	Items           []Inspection `json:"items"`
+}
+
+// InspectionCall is what an Inspection asks for.
+//
+// +kubebuilder:validation:Enum=Members;Preview;Explain
+type InspectionCall string
+
+// Calls of an Inspection.
+const (
+	InspectMembers InspectionCall = "Members"
+	InspectPreview InspectionCall = "Preview"
+	InspectExplain InspectionCall = "Explain"
+)
+
+// InspectionSpec is the request.
+type InspectionSpec struct {
+	// Set names a LiStatefulSet or a guarded StatefulSet. Its application, policy and ACM count.
+	Set string `json:"set"`
+	// Call is Members for roles and zones, Preview for verdicts, or Explain for the rules and facts of a decision.
+	Call InspectionCall `json:"call"`
+	// Pods are at most 100 for Preview, and one for Explain.
+	// +listType=atomic
+	// +optional
+	Pods []string `json:"pods,omitempty"`
+	// Type is the step that Preview supposes.
+	// +optional
+	Type OperationType `json:"type,omitempty"`
+	// Operation is the one whose decision Explain is about.
+	// +optional
+	Operation string `json:"operation,omitempty"`
+}
+
+// InspectionResult says how an Inspection ended.
+type InspectionResult string
+
+// Results of an Inspection.
+const (
+	InspectionAnswered InspectionResult = "Answered"
+	// InspectionUnknown: the ACM keeps nothing about the application or the pod.
+	InspectionUnknown InspectionResult = "Unknown"
+	// InspectionBusy: there are too many requests; ask again.
+	InspectionBusy     InspectionResult = "Busy"
+	InspectionTooLarge InspectionResult = "TooLarge"
+	InspectionFailed   InspectionResult = "Failed"
+)
+
+// InspectionStatus is the response. It is absent while the operator is down.
+type InspectionStatus struct {
+	// Result is Answered, Unknown, Busy, TooLarge or Failed.
+	Result InspectionResult `json:"result"`
+	// Message says why there is no answer.
+	// +optional
+	Message string `json:"message,omitempty"`
+	// Answer is JSON for kubectl assent.
+	// +optional
+	Answer string `json:"answer,omitempty"`
+}

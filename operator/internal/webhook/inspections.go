@@ -1,0 +1,113 @@
+package webhook
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+	"gomodules.xyz/jsonpatch/v2"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// Limits of Inspections, in each replica.
+const (
+	maxInspectionBytes = 32 << 10
+	maxInspectedPods   = 100
+	// One namespace may watch ten sets, or preview a few applications without a pause.
+	inspectionQPS   = 10
+	inspectionBurst = 60
+	// Inspections in flight cost the operator's memory and the ACM's CPU.
+	inspectionsOfNamespace = 1
+	inspectionsOfAll       = 8
+)
+
+// inspections answers Inspections. The API server has authorized each for its namespace: see ADR 35.
+type inspections struct {
+	Options
+	quota inspectionQuota
+}
+
+// Handle puts a failure into the status too. The API server logs a refusal, and people set alerts on refusals.
+func (i *inspections) Handle(ctx context.Context, r admission.Request) admission.Response {
+	if !ptr.Deref(r.DryRun, false) {
+		return admission.Denied("an Inspection is never stored; use kubectl assent, or add --dry-run=server")
+	}
+	// The schema is checked only after the mutating webhooks.
+	if len(r.Object.Raw) > maxInspectionBytes {
+		return admission.Denied(fmt.Sprintf("an Inspection has at most %d KiB; leave out all but its name and spec", maxInspectionBytes>>10))
+	}
+	var inspection v1alpha1.Inspection
+	if err := json.Unmarshal(r.Object.Raw, &inspection); err != nil {
+		return admission.Denied(fmt.Sprintf("%v; see kubectl explain inspections.spec", err))
+	}
+	if len(inspection.Spec.Pods) > maxInspectedPods {
+		return admission.Denied(fmt.Sprintf("spec.pods: name at most %d at a time", maxInspectedPods))
+	}
+	return admission.Patched("", jsonpatch.NewOperation("add", "/status", i.answer(ctx, r.Namespace, inspection.Spec)))
+}
+
+func (i *inspections) answer(ctx context.Context, namespace string, spec v1alpha1.InspectionSpec) v1alpha1.InspectionStatus {
+	set := &v1alpha1.LiStatefulSet{}
+	switch err := i.Cached.Get(ctx, client.ObjectKey{Namespace: namespace, Name: spec.Set}, set); {
+	case apierrors.IsNotFound(err):
+		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionFailed, Message: fmt.Sprintf("spec.set: the operator knows no set %.80q in namespace %s", spec.Set, namespace)}
+	case err != nil:
+		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionFailed, Message: fmt.Sprintf("the operator cannot read the set: %v", err)}
+	}
+	if !i.quota.take(namespace, i.Clock.Now()) {
+		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionBusy, Message: "the operator has too many such requests; ask again, or end a --watch in namespace " + namespace}
+	}
+	defer i.quota.release(namespace)
+	return i.Inspect(ctx, set, spec)
+}
+
+// inspectionQuota keeps one namespace from using up what the others need.
+type inspectionQuota struct {
+	mu         sync.Mutex
+	inFlight   int
+	namespaces map[string]*namespaceQuota
+}
+
+type namespaceQuota struct {
+	rate     *rate.Limiter
+	inFlight int
+}
+
+func (q *inspectionQuota) take(namespace string, now time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.namespaces == nil {
+		q.namespaces = map[string]*namespaceQuota{}
+	}
+	n := q.namespaces[namespace]
+	if n == nil {
+		// A full bucket is as good as a new one.
+		maps.DeleteFunc(q.namespaces, func(_ string, n *namespaceQuota) bool {
+			return n.inFlight == 0 && n.rate.TokensAt(now) >= inspectionBurst
+		})
+		n = &namespaceQuota{rate: rate.NewLimiter(inspectionQPS, inspectionBurst)}
+		q.namespaces[namespace] = n
+	}
+	if n.inFlight == inspectionsOfNamespace || q.inFlight == inspectionsOfAll || !n.rate.AllowN(now, 1) {
+		return false
+	}
+	n.inFlight++
+	q.inFlight++
+	return true
+}
+
+func (q *inspectionQuota) release(namespace string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.namespaces[namespace].inFlight--
+	q.inFlight--
+}
