@@ -1,6 +1,8 @@
 package main
 
 import (
+	"embed"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -24,68 +26,71 @@ version: %q
 appVersion: %q
 `
 
-const valuesFile = `# The images are <repository>/operator:<tag> and <repository>/acm:<tag>.
-image:
-  repository: %q
-  tag: %q
-`
+// templates give the values their effect. They read the objects in the chart's folders deployments and monitoring.
+//
+//go:embed templates/*
+var templates embed.FS
 
-// schemaFile refuses a misspelled value, which Helm would ignore, and a number as the tag, since 1.10 would become 1.1.
-// A parent chart passes global, and may switch this chart with enabled.
-const schemaFile = `{"type": "object", "additionalProperties": false, "properties": {
-  "global": {"type": "object"},
-  "enabled": {"type": "boolean"},
-  "image": {"type": "object", "additionalProperties": false, "required": ["repository", "tag"], "properties": {
-    "repository": {"type": "string", "minLength": 1},
-    "tag": {"type": "string", "minLength": 1}}}}}
-`
-
-// kustomize writes these placeholders wherever a user's overlay would change something.
-const (
-	someNamespace  = "helm-namespace"
-	someRepository = "helm-repository"
-	someTag        = "helm-tag"
-)
+// someNamespace is a placeholder. kustomize writes it wherever a user's overlay would change the namespace.
+const someNamespace = "helm-namespace"
 
 // templating turns a manifest into a template.
 var templating = strings.NewReplacer(
 	"{{", `{{"{{"}}`, // Rego has double braces of its own
 	": "+someNamespace+"\n", ": {{ .Release.Namespace | quote }}\n", // a namespace may be called "no" or "123"
 	someNamespace, "{{ .Release.Namespace }}",
-	someRepository, "{{ .Values.image.repository }}",
-	someTag, "{{ .Values.image.tag }}",
 )
 
 func chart(root string, o Options) (files, error) {
-	f := files{}
-	open := overlay{Options: Options{Version: o.Version, Repository: someRepository, Tag: someTag}, namespace: someNamespace}
+	f := files{"Chart.yaml": fmt.Sprintf(chartFile, o.semver(), o.Version)}
+	var deployments []*object
 	// The kinds are templates, since Helm never upgrades those in crds/. They and the guards outlive the release, as they
 	// outlive `kubectl delete -k config/default`.
 	for layer, kept := range map[string]bool{"crd": true, "guards": true, "default": false} {
-		open.layer = layer
-		objects, err := open.build(root)
+		objects, err := overlay{Options: o, layer: layer, namespace: someNamespace}.build(root)
 		if err != nil {
 			return nil, err
 		}
 		for _, each := range objects {
-			if each.GetKind() == "Namespace" {
-				continue // Helm stores the release in the namespace, so the namespace has to exist first.
+			switch {
+			case each.GetKind() == "Namespace": // Helm stores the release in the namespace, so the namespace has to exist first.
+			case each.GetKind() == "Deployment":
+				deployments, err = append(deployments, each), f.add("deployments", each)
+			case kept:
+				err = errors.Join(unstructured.SetNestedField(each.Object, "keep", "metadata", "annotations", resourcePolicy), f.add("templates", each))
+			default:
+				err = f.add("templates", each)
 			}
-			if kept {
-				if err := unstructured.SetNestedField(each.Object, "keep", "metadata", "annotations", resourcePolicy); err != nil {
-					return nil, err
-				}
-			}
-			if err := f.add("templates", each); err != nil {
+			if err != nil {
 				return nil, err
 			}
 		}
 	}
 	for name, text := range f {
-		f[name] = templating.Replace(text)
+		if strings.HasPrefix(name, "templates/") {
+			f[name] = templating.Replace(text)
+		}
 	}
-	f["Chart.yaml"] = fmt.Sprintf(chartFile, o.semver(), o.Version)
-	f["values.yaml"] = fmt.Sprintf(valuesFile, o.Repository, o.Tag)
-	f["values.schema.json"] = schemaFile
-	return f, nil
+	var errValues, errSchema error
+	f["values.yaml"], errValues = values(o, deployments)
+	f["values.schema.json"], errSchema = valuesSchema()
+	return f, errors.Join(errValues, errSchema, f.addMonitoring(root, o), f.addTemplates())
+}
+
+func (f files) addMonitoring(root string, o Options) error {
+	objects, err := overlay{Options: o, component: "monitoring"}.build(root)
+	for _, each := range objects {
+		err = errors.Join(err, f.add("monitoring", each))
+	}
+	return err
+}
+
+func (f files) addTemplates() error {
+	entries, err := templates.ReadDir("templates")
+	for _, e := range entries {
+		name := "templates/" + e.Name()
+		text, errRead := templates.ReadFile(name)
+		f[name], err = string(text), errors.Join(err, errRead)
+	}
+	return err
 }

@@ -68,6 +68,10 @@ func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 	require.Equal(t, "registry.example.com/assent/acm:1.2.4 registry.example.com/assent/operator:1.2.4", c.must(images))
 	require.Equal(t, certificatesBefore, c.must(certificates))
 
+	c.must("cd '" + t.TempDir() + "'\n" + page(t, "Helm's values", 1)[0])
+	require.Contains(t, c.must("kubectl get deployment assent-acm -n assent-system -o yaml"), "--floor=freeze")
+	require.Contains(t, c.must("kubectl get configmap assent-own-bundle-freeze -n assent-system -o yaml"), "package apps.freeze")
+
 	c.must(uninstall)
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
 	c.awaitRefused("kubectl delete crd revisions.assent.dev --dry-run=server", "this kind goes with every object")

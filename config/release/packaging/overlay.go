@@ -22,6 +22,7 @@ type object = unstructured.Unstructured
 // reach the same fields as in a user's overlay.
 type overlay struct {
 	Options
+	// layer is empty for a component alone.
 	layer string
 	// component is a further folder of config/, and namespace replaces assent-system. Both may be empty.
 	component, namespace string
@@ -38,10 +39,12 @@ func (o overlay) build(root string) ([]*object, error) {
 		return nil, fmt.Errorf("finding config/, which is in the root of the repository: %w", err)
 	}
 	k := types.Kustomization{
-		Resources: []string{filepath.Join(config, o.layer)},
 		Namespace: o.namespace,
 		// Never in selectors: that of a Deployment is immutable, so the next version could not be applied.
 		Labels: []types.Label{{Pairs: map[string]string{versionLabel: o.Version}, IncludeTemplates: true}},
+	}
+	if o.layer != "" {
+		k.Resources = []string{filepath.Join(config, o.layer)}
 	}
 	if o.component != "" {
 		k.Components = []string{filepath.Join(config, o.component)}

@@ -1,0 +1,39 @@
+{{- /* These templates edit parsed objects, and never put a value into YAML as text. A value may be absent: --reuse-values keeps the defaults of an older chart. */ -}}
+
+{{- /* assent.deployment gives the Deployment of a binary with the values that both have. Arguments: the root context, and operator or acm. */ -}}
+{{- define "assent.deployment" -}}
+{{- $root := index . 0 -}}
+{{- $name := index . 1 -}}
+{{- $values := index $root.Values $name | default dict -}}
+{{- $deployment := printf "deployments/assent-%s.deployment.yaml" $name | $root.Files.Get | fromYaml -}}
+{{- $pod := $deployment.spec.template.spec -}}
+{{- $container := first $pod.containers -}}
+{{- $_ := set $deployment.metadata "namespace" $root.Release.Namespace -}}
+{{- $_ = set $container "image" (printf "%s/%s:%s" $root.Values.image.repository $name $root.Values.image.tag) -}}
+{{- range $field, $value := omit $values "resources" -}}
+  {{- $_ = unset $pod $field -}}
+  {{- if $value }}{{ $_ = set $pod $field $value }}{{ end -}}
+{{- end -}}
+{{- with $values.resources -}}
+  {{- /* GOMEMLIMIT keeps its share of the memory limit. */ -}}
+  {{- with (.limits).memory -}}
+    {{- $factor := divf (include "assent.bytes" .) (include "assent.bytes" $container.resources.limits.memory) -}}
+    {{- range $container.env -}}
+      {{- if eq .name "GOMEMLIMIT" }}{{ $_ = set . "value" (trimSuffix "MiB" .value | mulf $factor | int | printf "%dMiB") }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $_ = set $container "resources" . -}}
+{{- end -}}
+{{- toYaml $deployment -}}
+{{- end -}}
+
+{{- /* assent.bytes reads the quantities that values.schema.json admits as a memory limit. */ -}}
+{{- define "assent.bytes" -}}
+{{- $unit := regexFind "[MG]i?$" . -}}
+{{- get (dict "M" 1000000 "G" 1000000000 "Mi" 1048576 "Gi" 1073741824) $unit | mulf (trimSuffix $unit .) -}}
+{{- end -}}
+
+{{- /* assent.key is the key of a bundle's file in its ConfigMap. A key cannot have a "/". */ -}}
+{{- define "assent.key" -}}
+{{- if contains "/" . }}{{ sha256sum . | trunc 12 }}-{{ end }}{{ base . -}}
+{{- end -}}

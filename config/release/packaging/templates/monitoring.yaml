@@ -1,0 +1,10 @@
+{{- if (.Values.monitoring).enabled }}
+{{- range $path, $_ := .Files.Glob "monitoring/*" }}
+{{- $object := $.Files.Get $path | fromYaml }}
+{{- $_ := set $object.metadata "namespace" $.Release.Namespace }}
+{{- /* Our labels win: the ServiceMonitors select by them. */}}
+{{- $_ = merge $object.metadata.labels ($.Values.monitoring.labels | default dict) }}
+---
+{{ toYaml $object }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,1 @@
+{{ include "assent.deployment" (list . "operator") }}

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/yaml"
+)
+
+const valuesFile = `# The images are <repository>/operator:<tag> and <repository>/acm:<tag>.
+image:
+  repository: %q
+  tag: %q
+
+# Further bundles, each under the name of its root apps/<name>: {files: {PATH: TEXT}}, or {configMap: NAME} for one of your own.
+bundles: {}
+
+# The bundle whose denials and deferrals apply to every application.
+floor: ""
+
+# What the Policies of all teams may reach beyond their namespaces: HOST:PORT or *.DOMAIN:PORT.
+reach: []
+
+# ServiceMonitors, alerts and a dashboard. They need the CRDs of the Prometheus Operator, and the labels that it selects.
+monitoring:
+  enabled: false
+  labels: {}
+
+# The console has no login. It listens on 127.0.0.1:8082 in the ACM's pods, for kubectl port-forward.
+console:
+  enabled: false
+
+# Resources and scheduling, as in a Pod. GOMEMLIMIT follows the memory limit.
+%s`
+
+// podValues are those of each Deployment. All but Resources are fields of its pod.
+type podValues struct {
+	Resources                 corev1.ResourceRequirements       `json:"resources"`
+	NodeSelector              map[string]string                 `json:"nodeSelector"`
+	Tolerations               []corev1.Toleration               `json:"tolerations"`
+	Affinity                  corev1.Affinity                   `json:"affinity"`
+	PriorityClassName         string                            `json:"priorityClassName"`
+	TopologySpreadConstraints []corev1.TopologySpreadConstraint `json:"topologySpreadConstraints"`
+}
+
+// values is values.yaml, with the defaults that the Deployments have.
+func values(o Options, deployments []*object) (string, error) {
+	pods := map[string]podValues{}
+	for _, each := range deployments {
+		var d appsv1.Deployment
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(each.Object, &d); err != nil {
+			return "", fmt.Errorf("reading Deployment %s: %w", each.GetName(), err)
+		}
+		pod := d.Spec.Template.Spec
+		pods[pod.Containers[0].Name] = podValues{
+			Resources: pod.Containers[0].Resources, PriorityClassName: pod.PriorityClassName, TopologySpreadConstraints: pod.TopologySpreadConstraints,
+			NodeSelector: map[string]string{}, Tolerations: []corev1.Toleration{},
+		}
+	}
+	text, err := yaml.Marshal(pods)
+	return fmt.Sprintf(valuesFile, o.Repository, o.Tag, text), err
+}
+
+// valuesSchema refuses a misspelled value, which Helm would ignore, and a number as the tag, since 1.10 would become 1.1.
+// A parent chart passes global, and may switch this chart with enabled.
+func valuesSchema() (string, error) {
+	flag, pod := fields{"type": "boolean"}, schemaOf(reflect.TypeFor[podValues]())
+	image := closed(fields{"repository": matching("."), "tag": matching(".")})
+	image["required"] = []string{"repository", "tag"}
+	const pathElement = `\.?[\w-][\w.-]*`
+	source := closed(fields{
+		"configMap": matching(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`),
+		"files": fields{
+			"type": "object", "required": []string{".manifest"},
+			"propertyNames": matching("^" + pathElement + "(/" + pathElement + ")*$"), "additionalProperties": fields{"type": "string"},
+		},
+	})
+	source["oneOf"] = []fields{{"required": []string{"files"}}, {"required": []string{"configMap"}}}
+	text, err := json.MarshalIndent(closed(fields{
+		"global": fields{"type": "object"}, "enabled": flag, "image": image, "operator": pod, "acm": pod,
+		// The name becomes part of a volume's, which has at most 63 characters.
+		"bundles": fields{"type": "object", "propertyNames": matching(`^[a-z]([a-z0-9_]{0,50}[a-z0-9])?$`), "additionalProperties": source},
+		"floor":   fields{"type": "string"},
+		// No comma, which would begin another entry, and no $(VARIABLE), which the kubelet would expand.
+		"reach":      fields{"type": "array", "items": matching(`^((\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:.]+\]):[0-9]{1,5}$`)},
+		"monitoring": closed(fields{"enabled": flag, "labels": schemaOf(reflect.TypeFor[map[string]string]())}),
+		"console":    closed(fields{"enabled": flag}),
+	}), "", " ")
+	return string(text) + "\n", err
+}
+
+func closed(properties fields) fields {
+	return fields{"type": "object", "additionalProperties": false, "properties": properties}
+}
+
+func matching(pattern string) fields { return fields{"type": "string", "pattern": pattern} }
+
+// schemaOf knows the types that podValues is made of.
+func schemaOf(t reflect.Type) fields {
+	if t == reflect.TypeFor[corev1.ResourceRequirements]() {
+		quantity := fields{"type": []string{"string", "number"}}
+		list := closed(fields{"cpu": quantity, "ephemeral-storage": quantity, "memory": matching(`^[0-9]+(\.[0-9]+)?[MG]i?$`)})
+		return closed(fields{"requests": list, "limits": list})
+	}
+	switch t.Kind() {
+	case reflect.Pointer:
+		return schemaOf(t.Elem())
+	case reflect.Slice:
+		return fields{"type": "array", "items": schemaOf(t.Elem())}
+	case reflect.Map:
+		return fields{"type": "object", "additionalProperties": schemaOf(t.Elem())}
+	case reflect.Struct:
+		properties := fields{}
+		for i := range t.NumField() {
+			name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
+			properties[name] = schemaOf(t.Field(i).Type)
+		}
+		return closed(properties)
+	case reflect.String:
+		return fields{"type": "string"}
+	case reflect.Bool:
+		return fields{"type": "boolean"}
+	}
+	return fields{"type": "integer"}
+}
