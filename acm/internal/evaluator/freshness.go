@@ -199,7 +199,8 @@ func (f freshness) status(snapshot *facts.Snapshot) string {
 	text := ""
 	for _, name := range f.collectors {
 		if fault := f.fault(name, snapshot, true); fault != nil {
-			text += name + "=" + fault.Code + ";"
+			// A first failure keeps the code. It ends the wait for first facts, and gives people the cause.
+			text += fmt.Sprintf("%s=%s,%t;", name, fault.Code, snapshot.Collectors()[name] == nil)
 		}
 	}
 	return text

@@ -95,6 +95,7 @@ func (r *Reporter) podCause(ctx context.Context, set *look.Set, p *Pod) Cause {
 			c.Reasons = append(c.Reasons, inspect.Reason{Code: further.Code, Message: further.Message})
 		}
 		r.explain(ctx, set, p, &c)
+		r.collectorError(ctx, set, p, &c.Reasons[0])
 		if p.unavailable != "" {
 			c.Reasons = append(c.Reasons, inspect.Reason{Message: "the pod itself is down: " + p.unavailable})
 		}
@@ -109,6 +110,21 @@ func (r *Reporter) podCause(ctx context.Context, set *look.Set, p *Pod) Cause {
 	s.reasons = c.Reasons
 	c.WaysOut = append(c.WaysOut, s.ways(p.advice.ways)...)
 	return c
+}
+
+// collectorError takes the newest message of facts.missing. An Operation keeps the first message of a code, which is mostly from
+// before the collector's first try.
+func (r *Reporter) collectorError(ctx context.Context, set *look.Set, p *Pod, reason *inspect.Reason) {
+	if reason.Code != "facts.missing" {
+		return
+	}
+	r.ask(set, "the collector's newest error", func() error {
+		e, err := r.ACM.Explain(ctx, set.LiStatefulSet, p.Operation, p.Name)
+		if len(e.Reasons) > 0 && e.Reasons[0].Code == reason.Code {
+			reason.Message = e.Reasons[0].Message
+		}
+		return err
+	})
 }
 
 // explain adds the rules and facts behind a policy's reasons. The Operation says which reasons hold: the ACM may have decided again
