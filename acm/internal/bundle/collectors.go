@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"assent.dev/assent/acm/internal/collect/httpjson"
+	"assent.dev/assent/acm/internal/collect/objects"
 	"assent.dev/assent/acm/internal/collect/prometheus"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -28,6 +29,7 @@ var collectors = map[string]*configurable{
 	"kubernetes":    nil,
 	"mongodb":       nil,
 	"mysql":         nil,
+	"objects":       {objects.Check, objects.Doubts, objects.Raw, nil},
 	"patroni":       nil,
 	"prometheus":    {prometheus.Check, prometheus.Doubts, prometheus.Raw, prometheus.Member},
 	"rabbitmq":      nil,
@@ -38,6 +40,11 @@ var collectors = map[string]*configurable{
 
 // Collectors lists the names that a manifest may declare.
 func Collectors() []string { return sortedKeys(collectors) }
+
+// asksMembers is false for the collectors that ask only the API server.
+func asksMembers(collector string) bool {
+	return collector != facts.Kubernetes && collector != objects.Name
+}
 
 // doubts lists settings that a server may refuse. Each text begins with the path in the manifest.
 func (m Manifest) doubts() (all []string) {
@@ -63,7 +70,7 @@ func (m Manifest) rawShape(collector string) *facts.Shape {
 // may fill in any field.
 func (m Manifest) memberShape() (all *facts.Shape) {
 	for _, name := range sortedKeys(m.Collectors) {
-		if name == facts.Kubernetes {
+		if !asksMembers(name) {
 			continue
 		}
 		if collectors[name] == nil {

@@ -266,7 +266,7 @@ func (a assentMetadata) checkHealth() []string {
 		return nil
 	}
 	for name := range a.Collectors {
-		if name != "prometheus" && name != "kubernetes" {
+		if name != "prometheus" && asksMembers(name) {
 			return nil
 		}
 	}

@@ -84,7 +84,7 @@ func (o *collectOptions) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	found := collect.Once(ctx, kinds(o.secrets), clock.RealClock{}, decision.ApplicationRef{Namespace: o.namespace, Name: o.application}, policy.Manifest(), pods)
+	found := collect.Once(ctx, allKinds(o.secrets, o.kubeconfig), clock.RealClock{}, decision.ApplicationRef{Namespace: o.namespace, Name: o.application}, policy.Manifest(), pods)
 	if o.output == "json" {
 		err = printJSON(out, found)
 	} else {

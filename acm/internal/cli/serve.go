@@ -151,7 +151,7 @@ func (o *serveOptions) check() error {
 	if err := checkSecrets(o.secrets); err != nil {
 		return err
 	}
-	if err := decisionlog.CheckMask(o.mask, slices.Collect(maps.Keys(kinds(o.secrets)))); err != nil {
+	if err := decisionlog.CheckMask(o.mask, slices.Collect(maps.Keys(allKinds(o.secrets, o.kubeconfig)))); err != nil {
 		return fmt.Errorf("--decision-log-mask: %w", err)
 	}
 	return nil
@@ -256,7 +256,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	p.pods = k8s.New(client, system, log.WithName("kubernetes"))
 	collecting := collect.Options{
 		Pauses:     &collect.Pauses{},
-		Kubernetes: p.pods, Kinds: kinds(o.secrets), Clock: system, Log: log.WithName("collect"),
+		Kubernetes: p.pods, Kinds: allKinds(o.secrets, o.kubeconfig), Clock: system, Log: log.WithName("collect"),
 	}
 	var options []grpc.ServerOption
 	if options, p.clients, err = guard(o.tls, o.clients, log.WithName("grpc")); err != nil {

@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"k8s.io/client-go/rest"
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/httpjson"
+	"assent.dev/assent/acm/internal/collect/objects"
 	"assent.dev/assent/acm/internal/collect/prometheus"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
@@ -81,6 +83,7 @@ func TestEveryExampleOfThePageGivesTheFactsThatItShows(t *testing.T) {
 			require.Len(t, collectors, 1)
 			for name, c := range collectors {
 				at := e.serve(t)
+				kinds[objects.Name] = objects.Kind(func() (*rest.Config, error) { return &rest.Config{Host: at.String()}, nil })
 				pod := &facts.Pod{Set: "db", Phase: "Running", IP: at.Hostname(), Since: 1, Annotations: map[string]string{"assent.dev/" + name + "-port": at.Port()}}
 				if c.Port != 0 {
 					c.Settings["port"] = c.Port
@@ -150,6 +153,7 @@ func TestThePageHasEverySetting(t *testing.T) {
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	all := append(settingsOf(reflect.TypeFor[httpjson.Settings](), ""), settingsOf(reflect.TypeFor[prometheus.Settings](), "")...)
+	all = append(all, settingsOf(reflect.TypeFor[objects.List](), "<list>.")...)
 	require.Greater(t, len(all), 10)
 	for _, setting := range all {
 		row := false

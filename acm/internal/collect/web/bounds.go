@@ -61,6 +61,14 @@ func (c *counted) Read(into []byte) (int, error) {
 	return n, err
 }
 
+// AffordReply spends what a text and its values take, for a collector that reads without a Client.
+func AffordReply(ctx context.Context, text []byte) error {
+	if err := memory.AllowanceOf(ctx).Spend(len(text) * costOfByte); err != nil {
+		return err
+	}
+	return affordJSON(ctx, text)
+}
+
 // affordJSON spends what the values will take once they are decoded. Three bytes, "{},", can become hundreds.
 func affordJSON(ctx context.Context, text []byte) error {
 	// open are the brackets around the present value. An element of an array is paid for at the comma or bracket before it.

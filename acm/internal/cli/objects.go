@@ -1,0 +1,15 @@
+package cli
+
+import (
+	"k8s.io/client-go/rest"
+
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/collect/objects"
+)
+
+// allKinds are the collectors that ask an application, and the one that asks the API server.
+func allKinds(secrets, kubeconfig string) map[string]collect.Kind {
+	all := kinds(secrets)
+	all[objects.Name] = objects.Kind(func() (*rest.Config, error) { return restConfig(kubeconfig) })
+	return all
+}

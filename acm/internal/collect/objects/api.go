@@ -1,0 +1,90 @@
+package objects
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+)
+
+// The rate of one namespace's lists. One for all would let a team delay the others.
+const (
+	namespaceQPS   = 10
+	namespaceBurst = 50
+)
+
+// maxStatusBytes of a refusal are read.
+const maxStatusBytes = 4 << 10
+
+// api is the way to the API server that all applications share. It is plain HTTP, since client-go reads a body of any size.
+type api struct {
+	client *http.Client
+	server *url.URL
+
+	mu    sync.Mutex
+	rates map[string]*rate.Limiter
+}
+
+func newAPI(find func() (*rest.Config, error)) (*api, error) {
+	config, err := find()
+	if err != nil {
+		return nil, err
+	}
+	server, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		return nil, err
+	}
+	transport, err := rest.TransportFor(config)
+	// The transport would send the ACM's token along a redirect.
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &api{client: &http.Client{Transport: transport, CheckRedirect: stay}, server: server, rates: map[string]*rate.Limiter{}}, err
+}
+
+func (a *api) rateOf(namespace string, now time.Time) *rate.Limiter {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.rates[namespace] == nil {
+		// A full bucket is as good as a new one.
+		maps.DeleteFunc(a.rates, func(_ string, r *rate.Limiter) bool { return r.TokensAt(now) >= namespaceBurst })
+		a.rates[namespace] = rate.NewLimiter(namespaceQPS, namespaceBurst)
+	}
+	return a.rates[namespace]
+}
+
+// get returns the body of a response with status 200.
+func (a *api) get(ctx context.Context, q query, parameters url.Values) (io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, q.address(a.server, parameters), nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", "application/json")
+	response, err := a.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode == http.StatusOK {
+		return response.Body, nil
+	}
+	defer response.Body.Close()
+	switch response.StatusCode {
+	case http.StatusForbidden: // authorization comes first, so a misspelled resource gets this too
+		return nil, fmt.Errorf("the ACM may not list %[1]s in namespace %[2]s; check the spelling, or ask an admin to grant list and watch on %[1]s there "+
+			"to the ACM's ServiceAccount. A Policy in the namespace grants it only what the role view may read", q.qualified(), q.namespace)
+	case http.StatusNotFound:
+		return nil, fmt.Errorf("%s has no resource %s in namespaces; see kubectl api-resources --namespaced", q.APIVersion, q.Resource)
+	}
+	var status metav1.Status
+	if json.NewDecoder(io.LimitReader(response.Body, maxStatusBytes)).Decode(&status) != nil {
+		status.Message = http.StatusText(response.StatusCode)
+	}
+	return nil, fmt.Errorf("the API server answers %d: %.300s", response.StatusCode, status.Message)
+}
