@@ -8,6 +8,7 @@ resources:
   - kinds.yaml
   - made_by_the_operator.yaml
   - inspections.yaml
+  - approvals.yaml
   - deletion.yaml
   - scale_in.yaml
   - pods.yaml

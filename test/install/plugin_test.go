@@ -33,6 +33,8 @@ func TestKubectlAssent(t *testing.T) {
 		"status is a tree, and a watch ends":   watchesARollout,
 		"previews of a LiStatefulSet":          previewsOwnSet,
 		"previews of a guarded StatefulSet":    previewsGuardedSet,
+		"recipe for a backup Job":              waitsForBackupJob,
+		"recipe for an approval":               waitsForApproval,
 		"an ACM with TLS":                      asksWithTLS,
 		"a read-only account":                  onlyReads,
 		"names are completed, and checked too": completesNames,

@@ -69,6 +69,8 @@ type office struct {
 	kubelet string
 	// reports has what each namespace's application says beside its members, as JSON.
 	reports sync.Map
+	// decisionLog is all that the ACM has printed.
+	decisionLog func() string
 }
 
 func newOffice(t *testing.T) *office {
@@ -118,7 +120,7 @@ func (o *office) serveLedger(t *testing.T) {
 		"kubernetes": {"max_age_seconds": 60}, "http": {"max_age_seconds": 10, "settings": {"cluster": {"url": "`+application.URL+`/{namespace}",
 		"members": ".roles | map_values({healthy: true, role: .})", "election": "{leader: \"db-0\"}", "raw": ".report"}}}}}}}`)
 	require.NoError(t, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
-	startACM(t, o.cp, o.acm, bundles)
+	o.decisionLog = startACM(t, o.cp, o.acm, bundles).log.String
 }
 
 // onCall is a tenant with a shell and the plugin. Nodes 0 and 1 are in zone <namespace>-a, the others in <namespace>-b.
