@@ -122,6 +122,11 @@ linters:
           files: ["${base-path}/operator/internal/controller/operation/**"]
           allow: [assent.dev/assent/operator/internal/controller/operation]
           deny: *other-controllers
+        controller-action:
+          list-mode: lax
+          files: ["${base-path}/operator/internal/controller/action/**"]
+          allow: [assent.dev/assent/operator/internal/controller/action]
+          deny: *other-controllers
         controller-statefulpod:
           list-mode: lax
           files: ["${base-path}/operator/internal/controller/statefulpod/**"]

@@ -198,6 +198,9 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 		Tracer: tracer,
 	}
 	c.Guard.Kinds, c.Guard.FindPolicy = r.guarded, acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.Find
+	if r.policies {
+		c.RunAction = acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.RunAction
+	}
 	if lease != nil {
 		c.Leads = lease.Held
 		if c.Term, c.Inherited, err = lease.Begin(ctx); err != nil {

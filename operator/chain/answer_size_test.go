@@ -53,12 +53,17 @@ func TestLargestAnswer(t *testing.T) {
 		d, name, now := largestDenial(t), strings.Repeat("x", 58), &metav1.Time{Time: time.Now()}
 		op := &v1alpha1.Operation{ObjectMeta: meta, Spec: v1alpha1.OperationSpec{Set: "db", Application: "db", PodIndex: "db-0", Type: v1alpha1.Deployment, Cause: "rollout"}}
 		status := v1alpha1.OperationStatus{Progress: "0/256", Reason: d.Reasons[0].Code, Message: d.Reasons[0].Message}
+		since := map[string]metav1.Time{}
+		for i := range acmv1.MaxNeeds {
+			since[fmt.Sprintf("%063d", i)] = *now
+		}
 		for i := range int32(256) {
 			pod := fmt.Sprintf("%s-%d", name, i)
 			op.Spec.Instances = append(op.Spec.Instances, v1alpha1.OperationInstance{Index: i, Pod: pod, RevisionFrom: pod})
 			status.Instances = append(status.Instances, v1alpha1.InstanceStatus{
 				Index: i, Pod: pod, Stage: d.Stage, State: v1alpha1.Denied, Since: now, WaitingSince: now, Verdict: string(d.Verdict), DecisionID: d.ID,
 				Key: name + pod + pod, DenialToken: d.DenialToken, RetryAt: &metav1.Time{Time: now.Add(d.RetryAfter)}, Reasons: d.Reasons, Needs: d.Needs,
+				NeedsSince: since, MaxPreparing: acmv1.MaxPreparing,
 			})
 		}
 		require.NoError(t, c.Create(t.Context(), op))

@@ -17,6 +17,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm"
+	"assent.dev/assent/operator/internal/controller/action"
 	"assent.dev/assent/operator/internal/controller/guard"
 	"assent.dev/assent/operator/internal/controller/listatefulset"
 	"assent.dev/assent/operator/internal/controller/maintenance"
@@ -52,7 +53,7 @@ type (
 	Standing = PolicyStatus
 )
 
-// Options of a chain. All fields but Inherited, Leads, Guard, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
+// Options of a chain. All fields but Inherited, Leads, RunAction, Guard, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
 type Options struct {
 	// Cached reads may lag; Live reads come from the API server.
 	Cached, Live client.Reader
@@ -66,6 +67,8 @@ type Options struct {
 	// Leads says whether it is certain that no other process leads by now; nil for always.
 	Leads func() bool
 	Asker Asker
+	// RunAction makes the calls of Policies; nil where Policies cannot be read.
+	RunAction action.Runner
 	// Timeout of one question; what comes later is dropped.
 	Timeout time.Duration
 	// Nodes may be read and annotated; otherwise maintenance is heard of through evictions only. Namespace is the only one
@@ -119,7 +122,7 @@ func New(o Options) ([]Link, error) {
 		Cached: o.Cached, Live: o.Live, Writer: metrics.CountWrites(o.Writer, m), Clock: o.Clock,
 		Session: session.New(o.Session, o.Term, o.Clock), Approvals: session.NewApprovals(o.Clock), Events: recorder, Metrics: m,
 		StatefulPods: kube.NewWritten[*v1alpha1.StatefulPod](o.Clock), Marks: &kube.Marks{}, Nodes: o.Nodes, Parallel: o.Parallel,
-		Traces: traces.New(o.Tracer, o.Cached, o.Clock),
+		Traces: traces.New(o.Tracer, o.Cached, o.Clock), Actions: o.RunAction != nil,
 	}
 	if !o.RestAtAnySize {
 		deps.WholeUpTo = v1alpha1.BlockSize
@@ -135,6 +138,9 @@ func New(o Options) ([]Link, error) {
 		{"operation", operations},
 		{"statefulpod", statefulpod.New(deps, operations.StillAllows)},
 		{"maintenance", maintenance.New(deps, maintenance.Options{Nodes: o.Nodes, Namespace: o.Namespace})},
+	}
+	if deps.Actions {
+		links = append(links, Link{"action", action.New(deps, o.RunAction)})
 	}
 	if len(o.Guard.Kinds) > 0 {
 		links = append(links, Link{"guard", guard.New(deps, o.Guard)})

@@ -47,6 +47,7 @@ example_input := {
 	"operation": {
 		"canary": false,
 		"out_of_service": false,
+		"rollback": false,
 		"cause": "maintenance",
 		"deadline": 1764554400,
 		"deletes_data": false,

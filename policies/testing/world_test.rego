@@ -88,6 +88,7 @@ operation_of(spec) := object.union_n([
 		"stage": stage,
 		"waiting_since": clock(spec) - 60,
 		"canary": false,
+		"rollback": false,
 		"out_of_service": false,
 		"progress": {"total": 1, "done": 0, "running": 0, "waiting": 1, "denied": 0},
 	},

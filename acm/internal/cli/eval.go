@@ -63,6 +63,8 @@ written by hand may leave out "collectors": all that the bundle wants count as h
   pod: etcd-1
   stage: remove                 # default: the first of the type
   cause: maintenance            # also: node, revision_from, revision_to, canary, deletes_data, deadline, waiting_since
+  images_to: {etcd: "etcd:3.6"} # of a deployment; also: images_from, rollback
+  needs: {leader.transfer: {since: "2025-12-01T00:00:00Z"}}
   application: {name: etcd, namespace: default, max_unavailable: 1, bootstrapping: false}
   sets: {etcd: {replicas: 3, max_unavailable: 1}}
   in_flight: [{type: deployment, pod: etcd-2}]

@@ -79,6 +79,15 @@ type step struct {
 		Name    string    `json:"name"`
 		Created time.Time `json:"created"`
 	} `json:"old_claims"`
+	// ImagesFrom and ImagesTo are by container.
+	ImagesFrom map[string]string `json:"images_from"`
+	ImagesTo   map[string]string `json:"images_to"`
+	Rollback   bool              `json:"rollback"`
+	// Needs are what the step was asked to prepare, by action.
+	Needs map[string]struct {
+		Since    time.Time `json:"since"`
+		CalledAt time.Time `json:"called_at"`
+	} `json:"needs"`
 }
 
 var firstStage = map[string]string{
@@ -147,6 +156,7 @@ func (o *operationFile) add(s *decision.State, in step, state string, seen *fact
 		State: decision.InstanceState(state), Cause: in.Cause, RevisionFrom: in.RevisionFrom, RevisionTo: in.RevisionTo, Node: in.Node,
 		Canary: in.Canary, DeletesData: in.DeletesData, WaitingSince: since, StateSince: since, Deadline: in.Deadline,
 		OutOfService: in.OutOfService, Counterpart: in.Counterpart, OldClaims: in.oldClaims(),
+		ImagesFrom: in.ImagesFrom, ImagesTo: in.ImagesTo, Rollback: in.Rollback, Needs: in.needs(since),
 	})
 	o.count(s, name, in.Type, decision.InstanceState(state).InFlight())
 }
@@ -180,6 +190,15 @@ func (s *step) oldClaims() []decision.OldClaim {
 		old = append(old, decision.OldClaim{Name: c.Name, Created: c.Created})
 	}
 	return old
+}
+
+// needs stand since the step waits, unless the file says otherwise.
+func (s *step) needs(waitingSince time.Time) map[string]decision.NeedStatus {
+	needs := map[string]decision.NeedStatus{}
+	for action, n := range s.Needs {
+		needs[action] = decision.NewNeedStatus(cmp.Or(n.Since, waitingSince), n.CalledAt)
+	}
+	return needs
 }
 
 // count keeps the operation's progress.

@@ -23,6 +23,10 @@ definitions:
       operation: *text
       revision_from: *text
       revision_to: *text
+      images_from: &images {type: object, additionalProperties: *text}
+      images_to: *images
+      rollback: *flag
+      needs: {type: object, additionalProperties: {<<: *object, properties: {since: *time, called_at: *time}}}
       node: *text
       counterpart: *text
       canary: *flag

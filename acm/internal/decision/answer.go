@@ -32,6 +32,8 @@ type Decision struct {
 	ExpiresAfter time.Duration
 	// DenialToken, for a deny, comes back with the instance while it is parked.
 	DenialToken string
+	// MaxPreparing, for a defer with needs, is how many pods the policy lets prepare at once; 0 when it leaves that to the caps.
+	MaxPreparing int
 }
 
 // DenialToken changes when a denied instance deserves a new answer: with its key, the bundle's revision, or the overrides in force.

@@ -53,6 +53,7 @@ const (
 	CodeACMTimeout       = "acm.timeout"
 	CodeACMMalformed     = "acm.malformed"
 	CodeCapFull          = "cap.full"
+	CodeCapPreparing     = "cap.preparing"
 	CodePodBusy          = "pod.busy"
 	CodeSessionNew       = "session.new"
 	CodeOverrideForced   = "override.forced"

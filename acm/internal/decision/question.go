@@ -78,6 +78,12 @@ type Operation struct {
 	WaitingSince float64  `json:"waiting_since"`
 	Deadline     *float64 `json:"deadline,omitempty"`
 	Canary       bool     `json:"canary"`
+	// ImagesFrom and ImagesTo are by container.
+	ImagesFrom map[string]string `json:"images_from,omitempty"`
+	ImagesTo   map[string]string `json:"images_to,omitempty"`
+	Rollback   bool              `json:"rollback"`
+	// Needs are what the step was asked to prepare, by action.
+	Needs map[string]NeedStatus `json:"needs,omitempty"`
 	// OutOfService: an earlier stage took the pod out of service.
 	OutOfService bool `json:"out_of_service"`
 	// Counterpart is the pod on the other side of a swap.

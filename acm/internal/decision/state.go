@@ -29,6 +29,8 @@ type State struct {
 	// Backlog and OmittedPods tell of the pods that a request leaves out. The number changes when one of them is replaced.
 	Backlog     []Backlog
 	OmittedPods uint64
+	// Preparing also has pods that are not asked about.
+	Preparing []Preparing
 }
 
 // ApplicationRef identifies an application; Policy names its bundle.
@@ -128,6 +130,12 @@ type Instance struct {
 	CapExempt bool
 	// DenialToken is that of the denial, while the instance is Denied.
 	DenialToken string
+	// ImagesFrom and ImagesTo are by container; nil when unknown. Instances share them.
+	ImagesFrom, ImagesTo map[string]string
+	// Rollback: the step goes back to an earlier revision.
+	Rollback bool
+	// Needs are what the step was asked to prepare, by action.
+	Needs map[string]NeedStatus
 }
 
 // OldClaim is a claim from an earlier life of the index.

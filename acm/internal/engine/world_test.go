@@ -291,6 +291,10 @@ func (w *world) drawOperation(t *rapid.T) {
 	if i.Type == decision.Deployment {
 		i.RevisionFrom, i.RevisionTo = "r1", "r2"
 		said["revision_from"], said["revision_to"] = "r1", "r2"
+		i.ImagesFrom, said["images_from"] = map[string]string{"db": "db:2"}, map[string]any{"db": "db:2"}
+		i.ImagesTo, said["images_to"] = map[string]string{"db": "db:1"}, map[string]any{"db": "db:1"}
+		i.Rollback, said["rollback"] = true, true
+		i.Needs, said["needs"] = map[string]decision.NeedStatus{"flush": {Since: 5}}, map[string]any{"flush": map[string]any{"since": 5}}
 	}
 	w.spec["operation"] = said
 	w.state.Instances = append(w.state.Instances, i)

@@ -41,6 +41,8 @@ type cachedResult struct {
 	system   bool
 	// round is the one in which the step was last evaluated.
 	round int
+	// wish is nil unless the policy named needs that count against the caps.
+	wish *wish
 }
 
 // seen is a snapshot without some collectors, and its meaning.
@@ -69,6 +71,8 @@ type batch struct {
 	without  map[string]seen
 	cached   map[decision.Step]*cachedResult
 	deadline time.Time
+	// ahead is how many more steps are evaluated behind a full cap, because the policy lets several pods prepare.
+	ahead int
 }
 
 // budget is the time for a request's evaluations: a quarter of what the caller waits is left for the way back.
@@ -101,11 +105,19 @@ func (ev *Evaluator) newBatch(ctx context.Context, s *decision.State, p Policy, 
 func (b *batch) run(ctx context.Context) []decision.Decision {
 	waiting := decision.Order(b.questions.State, b.questions.Flight)
 	out := slices.Grow([]decision.Decision(nil), len(waiting))
+	var candidates []candidate
 	for _, i := range waiting {
-		if d := b.instance(ctx, i); d != nil {
-			out = append(out, *d)
+		d := b.instance(ctx, i)
+		if d == nil {
+			continue
+		}
+		out = append(out, *d) // within its capacity, so pointers into it stay good
+		if m := b.cached[i.Step]; m != nil && m.wish != nil {
+			candidates = append(candidates, candidate{i, m, &out[len(out)-1]})
+			b.ahead = d.MaxPreparing - len(candidates)
 		}
 	}
+	b.admitPreparations(candidates)
 	b.Evaluator.cached, b.Evaluator.cut, b.before.approved = b.cached, b.cut, b.approved
 	return out
 }
@@ -126,7 +138,7 @@ func (b *batch) instance(ctx context.Context, i *decision.Instance) *decision.De
 		}
 	}
 	blocked, first := b.cap.Blocks(i)
-	if blocked != "" && !first {
+	if blocked != "" && !first && !b.mayPrepare(i) {
 		return b.systemDefer(i, capFull(blocked))
 	}
 	key := strings.Join(unknown, ",")
@@ -166,8 +178,17 @@ func (b *batch) ask(ctx context.Context, policy Policy, i *decision.Instance, un
 	}
 	d := b.decision(i)
 	d.Judgement, d.Parameters = Answer(ctx, policy, q, at.snapshot, beyond)
+	prepares := d.Verdict == decision.Defer && len(d.Needs) > 0 && i.PreparationCounts()
+	if prepares {
+		d.MaxPreparing = q.Options.MaxPreparing()
+	}
 	b.record(i, &d, strings.Join(unknown, ","))
-	b.log(i, Entry{Decision: d, Question: q, Reads: reads, Manifest: b.policy.Manifest(), Facts: at.snapshot, Took: b.Clock.Now().Sub(began)})
+	e := Entry{Decision: d, Question: q, Reads: reads, Manifest: b.policy.Manifest(), Facts: at.snapshot, Took: b.Clock.Now().Sub(began)}
+	if prepares {
+		b.cached[i.Step].wish = &wish{entry: e}
+	} else {
+		b.log(i, e)
+	}
 	return &d
 }
 
@@ -207,7 +228,7 @@ func Again(ctx context.Context, p Policy, asked *decision.Question, s *facts.Sna
 	if floor := decision.FloorOf(said); floor.Verdict != decision.Approve {
 		return j.Above(floor), nil
 	}
-	return j, parameters
+	return withheldAgain(j, said), parameters
 }
 
 // record counts an approval for the rest of the request, gives a deny its token and caches a defer.

@@ -23,6 +23,7 @@ func GRPC(s *Server, extra ...grpc.ServerOption) (*grpc.Server, *Health) {
 	acmv1.RegisterInspectServiceServer(g, s)
 	if s.o.Teams != nil {
 		acmv1.RegisterPolicyServiceServer(g, policyService{server: s})
+		acmv1.RegisterActionServiceServer(g, actionService{server: s})
 	}
 	h := &Health{server: health.NewServer()}
 	h.SetServing(false)

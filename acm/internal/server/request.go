@@ -40,7 +40,10 @@ func stateOf(r *acmv1.EvaluateRequest) *decision.State {
 		})
 	}
 	for _, i := range r.GetInstances() {
-		s.Instances = append(s.Instances, instanceOf(i))
+		s.Instances = append(s.Instances, instanceOf(i, r.GetImages()))
+	}
+	for _, p := range r.GetPreparing() {
+		s.Preparing = append(s.Preparing, decision.Preparing{Set: p.GetSet(), Pod: p.GetPod(), CapUnit: p.GetCapUnit()})
 	}
 	for _, h := range r.GetHolding() {
 		s.Holding = append(s.Holding, holdingOf(h))
@@ -79,7 +82,7 @@ func rangesOf(rs []*acmv1.IndexRange) []facts.Range {
 	return out
 }
 
-func instanceOf(i *acmv1.Instance) decision.Instance {
+func instanceOf(i *acmv1.Instance, images map[string]*acmv1.Images) decision.Instance {
 	var old []decision.OldClaim
 	for _, c := range i.GetOldClaims() {
 		old = append(old, decision.OldClaim{Name: c.GetName(), Created: timeOf(c.GetCreated())})
@@ -96,7 +99,20 @@ func instanceOf(i *acmv1.Instance) decision.Instance {
 		DecisionID: i.GetDecisionId(), Key: i.GetKey(),
 		OutOfService: i.GetOutOfService(), Counterpart: i.GetCounterpart(), OldClaims: old,
 		Down: i.GetDown(), CapUnit: i.GetCapUnit(), CapExempt: i.GetCapExempt(), DenialToken: i.GetDenialToken(),
+		ImagesFrom: images[i.GetRevisionFrom()].GetByContainer(), ImagesTo: images[i.GetRevisionTo()].GetByContainer(),
+		Rollback: i.GetRollback(), Needs: needsOf(i.GetNeeds()),
 	}
+}
+
+func needsOf(all map[string]*acmv1.NeedStatus) map[string]decision.NeedStatus {
+	if len(all) == 0 {
+		return nil
+	}
+	needs := make(map[string]decision.NeedStatus, len(all))
+	for action, n := range all {
+		needs[action] = decision.NewNeedStatus(timeOf(n.GetSince()), timeOf(n.GetCalledAt()))
+	}
+	return needs
 }
 
 func holdingOf(h *acmv1.Holding) decision.Holding {

@@ -23,6 +23,7 @@ type Teams interface {
 	Resolve(namespace, name string) string
 	Check(context.Context, *v1alpha1.Policy) (problems, warnings bundle.Problems)
 	Report(context.Context, *acmv1.GetPolicyRequest) (*acmv1.GetPolicyResponse, error)
+	RunAction(context.Context, decision.ApplicationRef, *v1alpha1.ActionRecord) error
 }
 
 // Resolve gives the key of a policy: that of the namespace's Policy, else the name of a bundle.

@@ -27,6 +27,9 @@ func (r *Registry) Check(ctx context.Context, p *v1alpha1.Policy) (problems, war
 		return problems, nil
 	}
 	n := r.namespace(p.Namespace)
+	if problems = checkActions(p.Spec.Actions, n.name, n.reachable); problems != nil {
+		return problems, nil
+	}
 	var last *rules
 	if s := r.stateOf(p.Namespace, p.Name); s != nil {
 		last = s.good
@@ -76,6 +79,7 @@ func (n *namespace) outOfReach(at string, settings map[string]any) (problems bun
 
 // CheckFields finds the mistakes that need neither a cluster nor a compiler, and that the CRD's schema cannot see.
 func CheckFields(spec *v1alpha1.PolicySpec) (problems bundle.Problems) {
+	problems = checkActions(spec.Actions, "default", nil)
 	if spec.Connection != nil {
 		problems = append(problems, checkConnection(spec.Connection)...)
 	}

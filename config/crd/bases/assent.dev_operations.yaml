@@ -251,6 +251,13 @@ spec:
                     key:
                       description: Key that a denial holds for.
                       type: string
+                    maxPreparing:
+                      description: MaxPreparing is how many pods the policy lets prepare
+                        at once. So many scale-ins of the set are open.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
                     needs:
                       description: 'Needs: what would make it safe.'
                       items:
@@ -270,6 +277,15 @@ spec:
                       maxItems: 8
                       type: array
                       x-kubernetes-list-type: atomic
+                    needsSince:
+                      additionalProperties:
+                        format: date-time
+                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                        type: string
+                      description: NeedsSince says when each action was first asked
+                        for. A need that is met stays here until the step ends or
+                        stops preparing.
+                      type: object
                     pod:
                       type: string
                     reasons:

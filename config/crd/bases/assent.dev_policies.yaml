@@ -68,6 +68,164 @@ spec:
                   checks this Policy, as in a LiStatefulSet.
                 maxLength: 63
                 type: string
+              actions:
+                description: Actions are the calls that Assent makes when a rule names
+                  their need. Mode Observe makes none.
+                items:
+                  description: Action meets one need of a Policy's rules.
+                  properties:
+                    call:
+                      description: Call is repeated while a waiting step has the need,
+                        so it must be idempotent.
+                      properties:
+                        accept:
+                          description: Accept lists the HTTP statuses that count as
+                            success beside 2xx.
+                          items:
+                            format: int32
+                            maximum: 599
+                            minimum: 200
+                            type: integer
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        body:
+                          description: Body is sent as JSON. A text that is only a
+                            placeholder keeps the parameter's type.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        headers:
+                          additionalProperties:
+                            type: string
+                          description: Headers are sent too. Credentials come from
+                            spec.connection.
+                          maxProperties: 16
+                          type: object
+                        method:
+                          description: Method is POST by default.
+                          enum:
+                          - GET
+                          - POST
+                          - PUT
+                          - PATCH
+                          - DELETE
+                          type: string
+                        path:
+                          description: Path on that port, perhaps with a query.
+                          maxLength: 1024
+                          type: string
+                        port:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Port is a number or the name of a container
+                            port, of the pod that is the need's subject.
+                          maximum: 2147483647
+                          minimum: -2147483648
+                          x-kubernetes-int-or-string: true
+                          x-kubernetes-validations:
+                          - message: write 1 to 65535, or the name of a container's
+                              port
+                            rule: type(self) == string || self >= 1 && self <= 65535
+                        timeoutSeconds:
+                          description: TimeoutSeconds is 10 by default.
+                          format: int32
+                          maximum: 30
+                          minimum: 1
+                          type: integer
+                        url:
+                          description: URL is that of a Service of the namespace,
+                            in place of port and path.
+                          maxLength: 1024
+                          type: string
+                      type: object
+                    need:
+                      description: Need is the action that a rule names in its need,
+                        such as leader.transfer.
+                      maxLength: 63
+                      pattern: ^[a-z][a-z0-9_.-]*$
+                      type: string
+                    repeatSeconds:
+                      description: RepeatSeconds is the pause between two calls, and
+                        between two tries of the undo. Default 10.
+                      format: int32
+                      maximum: 86400
+                      minimum: 1
+                      type: integer
+                    undo:
+                      description: Undo is made after the step, or when the step is
+                        called off, until it succeeds. The call may never have arrived.
+                      properties:
+                        accept:
+                          description: Accept lists the HTTP statuses that count as
+                            success beside 2xx.
+                          items:
+                            format: int32
+                            maximum: 599
+                            minimum: 200
+                            type: integer
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        body:
+                          description: Body is sent as JSON. A text that is only a
+                            placeholder keeps the parameter's type.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        headers:
+                          additionalProperties:
+                            type: string
+                          description: Headers are sent too. Credentials come from
+                            spec.connection.
+                          maxProperties: 16
+                          type: object
+                        method:
+                          description: Method is POST by default.
+                          enum:
+                          - GET
+                          - POST
+                          - PUT
+                          - PATCH
+                          - DELETE
+                          type: string
+                        path:
+                          description: Path on that port, perhaps with a query.
+                          maxLength: 1024
+                          type: string
+                        port:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Port is a number or the name of a container
+                            port, of the pod that is the need's subject.
+                          maximum: 2147483647
+                          minimum: -2147483648
+                          x-kubernetes-int-or-string: true
+                          x-kubernetes-validations:
+                          - message: write 1 to 65535, or the name of a container's
+                              port
+                            rule: type(self) == string || self >= 1 && self <= 65535
+                        timeoutSeconds:
+                          description: TimeoutSeconds is 10 by default.
+                          format: int32
+                          maximum: 30
+                          minimum: 1
+                          type: integer
+                        url:
+                          description: URL is that of a Service of the namespace,
+                            in place of port and path.
+                          maxLength: 1024
+                          type: string
+                      type: object
+                  required:
+                  - call
+                  - need
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - need
+                x-kubernetes-list-type: map
               bundle:
                 description: Bundle is a whole bundle of the team's own, in place
                   of extends.
@@ -344,6 +502,146 @@ spec:
           status:
             description: PolicyStatus is what the ACM says of a Policy.
             properties:
+              actions:
+                description: Actions are the calls for steps that have not ended,
+                  and those that are not undone yet. The action controller writes
+                  them.
+                items:
+                  description: ActionRecord is stored before the first call for a
+                    need, and is removed once the undo has succeeded.
+                  properties:
+                    acm:
+                      description: ACM makes the calls.
+                      type: string
+                    application:
+                      description: Application, Set, Operation, Pod and Index name
+                        the step.
+                      type: string
+                    calledAt:
+                      description: CalledAt is since when the call succeeds.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                      type: string
+                    digest:
+                      description: Digest is of the action's call and undo. The ACM
+                        makes no call of another version.
+                      type: string
+                    failure:
+                      description: Failure is why the last try failed.
+                      type: string
+                    index:
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    need:
+                      description: Need is as the rule gave it.
+                      properties:
+                        action:
+                          type: string
+                        parameters:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        subject:
+                          type: string
+                      required:
+                      - action
+                      type: object
+                    operation:
+                      type: string
+                    pod:
+                      type: string
+                    set:
+                      type: string
+                    since:
+                      description: Since is when the rule first gave it.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                      type: string
+                    undo:
+                      description: Undo is a copy, which an edit of the Policy does
+                        not change.
+                      properties:
+                        accept:
+                          description: Accept lists the HTTP statuses that count as
+                            success beside 2xx.
+                          items:
+                            format: int32
+                            maximum: 599
+                            minimum: 200
+                            type: integer
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        body:
+                          description: Body is sent as JSON. A text that is only a
+                            placeholder keeps the parameter's type.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        headers:
+                          additionalProperties:
+                            type: string
+                          description: Headers are sent too. Credentials come from
+                            spec.connection.
+                          maxProperties: 16
+                          type: object
+                        method:
+                          description: Method is POST by default.
+                          enum:
+                          - GET
+                          - POST
+                          - PUT
+                          - PATCH
+                          - DELETE
+                          type: string
+                        path:
+                          description: Path on that port, perhaps with a query.
+                          maxLength: 1024
+                          type: string
+                        port:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Port is a number or the name of a container
+                            port, of the pod that is the need's subject.
+                          maximum: 2147483647
+                          minimum: -2147483648
+                          x-kubernetes-int-or-string: true
+                          x-kubernetes-validations:
+                          - message: write 1 to 65535, or the name of a container's
+                              port
+                            rule: type(self) == string || self >= 1 && self <= 65535
+                        timeoutSeconds:
+                          description: TimeoutSeconds is 10 by default.
+                          format: int32
+                          maximum: 30
+                          minimum: 1
+                          type: integer
+                        url:
+                          description: URL is that of a Service of the namespace,
+                            in place of port and path.
+                          maxLength: 1024
+                          type: string
+                      type: object
+                    undoingSince:
+                      description: UndoingSince is when the undo became due.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                      type: string
+                  required:
+                  - acm
+                  - application
+                  - digest
+                  - index
+                  - need
+                  - operation
+                  - pod
+                  - set
+                  - since
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               conditions:
                 description: Conditions are Ready and MembersVisible.
                 items:

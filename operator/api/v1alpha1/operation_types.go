@@ -262,6 +262,12 @@ type InstanceStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
 	Needs []Need `json:"needs,omitempty"`
+	// NeedsSince says when each action was first asked for. A need that is met stays here until the step ends or stops preparing.
+	// +optional
+	NeedsSince map[string]metav1.Time `json:"needsSince,omitempty"`
+	// MaxPreparing is how many pods the policy lets prepare at once. So many scale-ins of the set are open.
+	// +optional
+	MaxPreparing int32 `json:"maxPreparing,omitempty"`
 	// SupersededBy names the Operation that took over.
 	// +optional
 	SupersededBy string `json:"supersededBy,omitempty"`

@@ -60,6 +60,12 @@ type PolicySpec struct {
 	// Connection is how the ACM reaches the members.
 	// +optional
 	Connection *PolicyConnection `json:"connection,omitempty"`
+	// Actions are the calls that Assent makes when a rule names their need. Mode Observe makes none.
+	// +kubebuilder:validation:MaxItems=16
+	// +listType=map
+	// +listMapKey=need
+	// +optional
+	Actions []Action `json:"actions,omitempty"`
 	// Targets selects StatefulSets of the namespace by their labels. They are guarded without the label assent.dev/policy.
 	// +optional
 	Targets *metav1.LabelSelector `json:"targets,omitempty"`
@@ -233,6 +239,11 @@ type PolicyStatus struct {
 	// +listType=atomic
 	// +optional
 	Sets []PolicySet `json:"sets,omitempty"`
+	// Actions are the calls for steps that have not ended, and those that are not undone yet. The action controller writes them.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Actions []ActionRecord `json:"actions,omitempty"`
 	// Conditions are Ready and MembersVisible.
 	// +listType=map
 	// +listMapKey=type

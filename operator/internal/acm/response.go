@@ -64,6 +64,7 @@ func decisionOf(d *acmv1.Decision) (question.Decision, error) {
 		return out, fmt.Errorf("decision_id has %d bytes, at most %d are stored", size, acmv1.MaxDecisionID)
 	}
 	var err error
+	out.MaxPreparing = min(max(d.GetMaxPreparing(), 0), acmv1.MaxPreparing)
 	if out.Needs, err = needsOf(d.GetNeeds()); err != nil {
 		return out, err
 	}

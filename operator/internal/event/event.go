@@ -39,6 +39,9 @@ const (
 	ReasonAdjusted                 = "Adjusted"
 	ReasonForced                   = "Forced"
 	ReasonActed                    = "Acted"
+	ReasonActionSucceeded          = "ActionSucceeded"
+	ReasonActionFailed             = "ActionFailed"
+	ReasonUndoAbandoned            = "UndoAbandoned"
 	ReasonEnded                    = "Ended"
 	ReasonPodRestored              = "PodRestored"
 	ReasonPodForced                = "PodForced"
@@ -76,6 +79,9 @@ var plain = map[string]struct{ kind, action string }{
 	ReasonGuardEnded:               {corev1.EventTypeWarning, "Guard"},
 	ReasonPodRestored:              {corev1.EventTypeNormal, "Restore"},
 	ReasonAdjusted:                 {corev1.EventTypeNormal, "Adjust"},
+	ReasonActionSucceeded:          {corev1.EventTypeNormal, "Call"},
+	ReasonActionFailed:             {corev1.EventTypeWarning, "Call"},
+	ReasonUndoAbandoned:            {corev1.EventTypeWarning, "Call"},
 	ReasonPodLost:                  {corev1.EventTypeWarning, "Observe"},
 	ReasonPodWaits:                 {corev1.EventTypeWarning, "CreatePod"},
 	ReasonProgressDeadlineExceeded: {corev1.EventTypeWarning, "Observe"},

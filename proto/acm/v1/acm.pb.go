@@ -337,6 +337,10 @@ const (
 	ReasonCode_REASON_CODE_NODE_NO_PLACE ReasonCode = 33
 	// The operator has a new leader, and the previous one may still act on an approval. See Session.exclusive_for.
 	ReasonCode_REASON_CODE_SESSION_NEW ReasonCode = 34
+	// The step has needs, and they are not asked for yet: as many pods as allowed are down or prepare.
+	ReasonCode_REASON_CODE_CAP_PREPARING ReasonCode = 50
+	// A call of the Policy's actions fails, or an undo that the step waits for.
+	ReasonCode_REASON_CODE_ACTION_FAILED ReasonCode = 51
 	// What a Node's mark says cannot be read: the text says what to write. Stands in the Node's answer.
 	ReasonCode_REASON_CODE_MAINTENANCE_INVALID ReasonCode = 40
 	// A step that clears the node, or brings its pods back, was approved and is under way. Stands in the Node's answer.
@@ -385,6 +389,8 @@ var (
 		32: "REASON_CODE_CLAIM_DELETED",
 		33: "REASON_CODE_NODE_NO_PLACE",
 		34: "REASON_CODE_SESSION_NEW",
+		50: "REASON_CODE_CAP_PREPARING",
+		51: "REASON_CODE_ACTION_FAILED",
 		40: "REASON_CODE_MAINTENANCE_INVALID",
 		41: "REASON_CODE_MAINTENANCE_UNDERWAY",
 		42: "REASON_CODE_MAINTENANCE_SCHEDULABLE",
@@ -426,6 +432,8 @@ var (
 		"REASON_CODE_CLAIM_DELETED":           32,
 		"REASON_CODE_NODE_NO_PLACE":           33,
 		"REASON_CODE_SESSION_NEW":             34,
+		"REASON_CODE_CAP_PREPARING":           50,
+		"REASON_CODE_ACTION_FAILED":           51,
 		"REASON_CODE_MAINTENANCE_INVALID":     40,
 		"REASON_CODE_MAINTENANCE_UNDERWAY":    41,
 		"REASON_CODE_MAINTENANCE_SCHEDULABLE": 42,
@@ -881,7 +889,11 @@ type Instance struct {
 	// The step may go on though a cap is full: its pod has nothing left to lose.
 	CapExempt bool `protobuf:"varint,25,opt,name=cap_exempt,json=capExempt,proto3" json:"cap_exempt,omitempty"`
 	// While Denied: Decision.denial_token of the denial.
-	DenialToken   string `protobuf:"bytes,26,opt,name=denial_token,json=denialToken,proto3" json:"denial_token,omitempty"`
+	DenialToken string `protobuf:"bytes,26,opt,name=denial_token,json=denialToken,proto3" json:"denial_token,omitempty"`
+	// A deployment goes back: revision_to is older than revision_from, or is the one that all pods last had.
+	Rollback bool `protobuf:"varint,27,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	// By action: what the policy has asked for since the step began to prepare. A need that is met stays here.
+	Needs         map[string]*NeedStatus `protobuf:"bytes,28,rep,name=needs,proto3" json:"needs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1098,6 +1110,181 @@ func (x *Instance) GetDenialToken() string {
 	return ""
 }
 
+func (x *Instance) GetRollback() bool {
+	if x != nil {
+		return x.Rollback
+	}
+	return false
+}
+
+func (x *Instance) GetNeeds() map[string]*NeedStatus {
+	if x != nil {
+		return x.Needs
+	}
+	return nil
+}
+
+// NeedStatus is how one need of a step stands.
+type NeedStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Since *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	// Since when the Policy's call for it succeeds; absent before, while it fails, and without such a call.
+	CalledAt      *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=called_at,json=calledAt,proto3" json:"called_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NeedStatus) Reset() {
+	*x = NeedStatus{}
+	mi := &file_acm_v1_acm_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NeedStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NeedStatus) ProtoMessage() {}
+
+func (x *NeedStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_acm_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NeedStatus.ProtoReflect.Descriptor instead.
+func (*NeedStatus) Descriptor() ([]byte, []int) {
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *NeedStatus) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *NeedStatus) GetCalledAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CalledAt
+	}
+	return nil
+}
+
+// Images are those of one revision's template, by container. Init containers are among them.
+type Images struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ByContainer   map[string]string      `protobuf:"bytes,1,rep,name=by_container,json=byContainer,proto3" json:"by_container,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Images) Reset() {
+	*x = Images{}
+	mi := &file_acm_v1_acm_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Images) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Images) ProtoMessage() {}
+
+func (x *Images) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_acm_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Images.ProtoReflect.Descriptor instead.
+func (*Images) Descriptor() ([]byte, []int) {
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Images) GetByContainer() map[string]string {
+	if x != nil {
+		return x.ByContainer
+	}
+	return nil
+}
+
+// Preparing is a pod that was asked to prepare for going down, or whose preparation is not undone yet.
+type Preparing struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Set   string                 `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
+	Pod   string                 `protobuf:"bytes,2,opt,name=pod,proto3" json:"pod,omitempty"`
+	// As in Instance.
+	CapUnit       string `protobuf:"bytes,3,opt,name=cap_unit,json=capUnit,proto3" json:"cap_unit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Preparing) Reset() {
+	*x = Preparing{}
+	mi := &file_acm_v1_acm_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Preparing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Preparing) ProtoMessage() {}
+
+func (x *Preparing) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_acm_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Preparing.ProtoReflect.Descriptor instead.
+func (*Preparing) Descriptor() ([]byte, []int) {
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Preparing) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
+func (x *Preparing) GetPod() string {
+	if x != nil {
+		return x.Pod
+	}
+	return ""
+}
+
+func (x *Preparing) GetCapUnit() string {
+	if x != nil {
+		return x.CapUnit
+	}
+	return ""
+}
+
 // Cap is one hard cap as the operator has counted it. A step fits when taken, with the step's cap_unit, has at most limit
 // units. The operator acts on no approval that does not fit, whatever an ACM says.
 type Cap struct {
@@ -1113,7 +1300,7 @@ type Cap struct {
 
 func (x *Cap) Reset() {
 	*x = Cap{}
-	mi := &file_acm_v1_acm_proto_msgTypes[6]
+	mi := &file_acm_v1_acm_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1312,7 @@ func (x *Cap) String() string {
 func (*Cap) ProtoMessage() {}
 
 func (x *Cap) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[6]
+	mi := &file_acm_v1_acm_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1325,7 @@ func (x *Cap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cap.ProtoReflect.Descriptor instead.
 func (*Cap) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{6}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Cap) GetSet() string {
@@ -1175,7 +1362,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_acm_v1_acm_proto_msgTypes[7]
+	mi := &file_acm_v1_acm_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1187,7 +1374,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[7]
+	mi := &file_acm_v1_acm_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1200,7 +1387,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{7}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *History) GetApproved() []int64 {
@@ -1228,7 +1415,7 @@ type OldClaim struct {
 
 func (x *OldClaim) Reset() {
 	*x = OldClaim{}
-	mi := &file_acm_v1_acm_proto_msgTypes[8]
+	mi := &file_acm_v1_acm_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1427,7 @@ func (x *OldClaim) String() string {
 func (*OldClaim) ProtoMessage() {}
 
 func (x *OldClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[8]
+	mi := &file_acm_v1_acm_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1440,7 @@ func (x *OldClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldClaim.ProtoReflect.Descriptor instead.
 func (*OldClaim) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{8}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OldClaim) GetName() string {
@@ -1294,7 +1481,7 @@ type Holding struct {
 
 func (x *Holding) Reset() {
 	*x = Holding{}
-	mi := &file_acm_v1_acm_proto_msgTypes[9]
+	mi := &file_acm_v1_acm_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1306,7 +1493,7 @@ func (x *Holding) String() string {
 func (*Holding) ProtoMessage() {}
 
 func (x *Holding) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[9]
+	mi := &file_acm_v1_acm_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1506,7 @@ func (x *Holding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holding.ProtoReflect.Descriptor instead.
 func (*Holding) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{9}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Holding) GetDecisionId() string {
@@ -1421,7 +1608,7 @@ type PodVersion struct {
 
 func (x *PodVersion) Reset() {
 	*x = PodVersion{}
-	mi := &file_acm_v1_acm_proto_msgTypes[10]
+	mi := &file_acm_v1_acm_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1433,7 +1620,7 @@ func (x *PodVersion) String() string {
 func (*PodVersion) ProtoMessage() {}
 
 func (x *PodVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[10]
+	mi := &file_acm_v1_acm_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1446,7 +1633,7 @@ func (x *PodVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodVersion.ProtoReflect.Descriptor instead.
 func (*PodVersion) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{10}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PodVersion) GetName() string {
@@ -1500,7 +1687,7 @@ type DisabledCheck struct {
 
 func (x *DisabledCheck) Reset() {
 	*x = DisabledCheck{}
-	mi := &file_acm_v1_acm_proto_msgTypes[11]
+	mi := &file_acm_v1_acm_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1512,7 +1699,7 @@ func (x *DisabledCheck) String() string {
 func (*DisabledCheck) ProtoMessage() {}
 
 func (x *DisabledCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[11]
+	mi := &file_acm_v1_acm_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1525,7 +1712,7 @@ func (x *DisabledCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisabledCheck.ProtoReflect.Descriptor instead.
 func (*DisabledCheck) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{11}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DisabledCheck) GetSet() string {
@@ -1586,7 +1773,7 @@ type Forced struct {
 
 func (x *Forced) Reset() {
 	*x = Forced{}
-	mi := &file_acm_v1_acm_proto_msgTypes[12]
+	mi := &file_acm_v1_acm_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1785,7 @@ func (x *Forced) String() string {
 func (*Forced) ProtoMessage() {}
 
 func (x *Forced) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[12]
+	mi := &file_acm_v1_acm_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1798,7 @@ func (x *Forced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forced.ProtoReflect.Descriptor instead.
 func (*Forced) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{12}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Forced) GetDecisionId() string {
@@ -1676,7 +1863,7 @@ type Omitted struct {
 
 func (x *Omitted) Reset() {
 	*x = Omitted{}
-	mi := &file_acm_v1_acm_proto_msgTypes[13]
+	mi := &file_acm_v1_acm_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1688,7 +1875,7 @@ func (x *Omitted) String() string {
 func (*Omitted) ProtoMessage() {}
 
 func (x *Omitted) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[13]
+	mi := &file_acm_v1_acm_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1701,7 +1888,7 @@ func (x *Omitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Omitted.ProtoReflect.Descriptor instead.
 func (*Omitted) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{13}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Omitted) GetDigest() uint64 {
@@ -1733,7 +1920,7 @@ type Backlog struct {
 
 func (x *Backlog) Reset() {
 	*x = Backlog{}
-	mi := &file_acm_v1_acm_proto_msgTypes[14]
+	mi := &file_acm_v1_acm_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1932,7 @@ func (x *Backlog) String() string {
 func (*Backlog) ProtoMessage() {}
 
 func (x *Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[14]
+	mi := &file_acm_v1_acm_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1945,7 @@ func (x *Backlog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backlog.ProtoReflect.Descriptor instead.
 func (*Backlog) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{14}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Backlog) GetSet() string {
@@ -1802,14 +1989,17 @@ type EvaluateRequest struct {
 	Caps    []*Cap   `protobuf:"bytes,12,rep,name=caps,proto3" json:"caps,omitempty"`
 	History *History `protobuf:"bytes,13,opt,name=history,proto3" json:"history,omitempty"`
 	// Absent unless the last answer had takes_omitted.
-	Omitted       *Omitted `protobuf:"bytes,14,opt,name=omitted,proto3" json:"omitted,omitempty"`
+	Omitted *Omitted `protobuf:"bytes,14,opt,name=omitted,proto3" json:"omitted,omitempty"`
+	// By revision, for revision_from and revision_to of deployments. A revision whose template is unknown is left out.
+	Images        map[string]*Images `protobuf:"bytes,15,rep,name=images,proto3" json:"images,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Preparing     []*Preparing       `protobuf:"bytes,16,rep,name=preparing,proto3" json:"preparing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EvaluateRequest) Reset() {
 	*x = EvaluateRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[15]
+	mi := &file_acm_v1_acm_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +2011,7 @@ func (x *EvaluateRequest) String() string {
 func (*EvaluateRequest) ProtoMessage() {}
 
 func (x *EvaluateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[15]
+	mi := &file_acm_v1_acm_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +2024,7 @@ func (x *EvaluateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluateRequest.ProtoReflect.Descriptor instead.
 func (*EvaluateRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{15}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *EvaluateRequest) GetApplication() *Application {
@@ -1935,6 +2125,20 @@ func (x *EvaluateRequest) GetOmitted() *Omitted {
 	return nil
 }
 
+func (x *EvaluateRequest) GetImages() map[string]*Images {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *EvaluateRequest) GetPreparing() []*Preparing {
+	if x != nil {
+		return x.Preparing
+	}
+	return nil
+}
+
 type EvaluateResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SessionId     string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
@@ -1957,7 +2161,7 @@ type EvaluateResponse struct {
 
 func (x *EvaluateResponse) Reset() {
 	*x = EvaluateResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[16]
+	mi := &file_acm_v1_acm_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2173,7 @@ func (x *EvaluateResponse) String() string {
 func (*EvaluateResponse) ProtoMessage() {}
 
 func (x *EvaluateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[16]
+	mi := &file_acm_v1_acm_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2186,7 @@ func (x *EvaluateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluateResponse.ProtoReflect.Descriptor instead.
 func (*EvaluateResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{16}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EvaluateResponse) GetSessionId() string {
@@ -2053,14 +2257,16 @@ type Decision struct {
 	RetryAfter *durationpb.Duration `protobuf:"bytes,14,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// For a denial: at most 128 bytes that the operator stores and sends back with the denied instance. The ACM tells by them
 	// whether the denial still stands.
-	DenialToken   string `protobuf:"bytes,15,opt,name=denial_token,json=denialToken,proto3" json:"denial_token,omitempty"`
+	DenialToken string `protobuf:"bytes,15,opt,name=denial_token,json=denialToken,proto3" json:"denial_token,omitempty"`
+	// For a defer with needs: how many pods may prepare at once. The operator asks about so many scale-ins of a set. 0 counts as 1.
+	MaxPreparing  int32 `protobuf:"varint,16,opt,name=max_preparing,json=maxPreparing,proto3" json:"max_preparing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_acm_v1_acm_proto_msgTypes[17]
+	mi := &file_acm_v1_acm_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2278,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[17]
+	mi := &file_acm_v1_acm_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2291,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{17}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Decision) GetDecisionId() string {
@@ -2193,6 +2399,13 @@ func (x *Decision) GetDenialToken() string {
 	return ""
 }
 
+func (x *Decision) GetMaxPreparing() int32 {
+	if x != nil {
+		return x.MaxPreparing
+	}
+	return 0
+}
+
 // Reason is one argument of a policy or of the system.
 type Reason struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2209,7 +2422,7 @@ type Reason struct {
 
 func (x *Reason) Reset() {
 	*x = Reason{}
-	mi := &file_acm_v1_acm_proto_msgTypes[18]
+	mi := &file_acm_v1_acm_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2221,7 +2434,7 @@ func (x *Reason) String() string {
 func (*Reason) ProtoMessage() {}
 
 func (x *Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[18]
+	mi := &file_acm_v1_acm_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2234,7 +2447,7 @@ func (x *Reason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reason.ProtoReflect.Descriptor instead.
 func (*Reason) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{18}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Reason) GetCode() string {
@@ -2285,7 +2498,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_acm_v1_acm_proto_msgTypes[19]
+	mi := &file_acm_v1_acm_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2297,7 +2510,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[19]
+	mi := &file_acm_v1_acm_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2310,7 +2523,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{19}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Need) GetAction() string {
@@ -2343,7 +2556,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[20]
+	mi := &file_acm_v1_acm_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2355,7 +2568,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[20]
+	mi := &file_acm_v1_acm_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2368,7 +2581,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{20}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WatchRequest) GetApplication() *Application {
@@ -2393,7 +2606,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[21]
+	mi := &file_acm_v1_acm_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2405,7 +2618,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[21]
+	mi := &file_acm_v1_acm_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2418,7 +2631,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{21}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WatchResponse) GetCause() string {
@@ -2456,7 +2669,7 @@ type PreviewRequest struct {
 
 func (x *PreviewRequest) Reset() {
 	*x = PreviewRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[22]
+	mi := &file_acm_v1_acm_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2681,7 @@ func (x *PreviewRequest) String() string {
 func (*PreviewRequest) ProtoMessage() {}
 
 func (x *PreviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[22]
+	mi := &file_acm_v1_acm_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2694,7 @@ func (x *PreviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewRequest.ProtoReflect.Descriptor instead.
 func (*PreviewRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{22}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PreviewRequest) GetApplication() *Application {
@@ -2530,7 +2743,7 @@ type PreviewResponse struct {
 
 func (x *PreviewResponse) Reset() {
 	*x = PreviewResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[23]
+	mi := &file_acm_v1_acm_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2542,7 +2755,7 @@ func (x *PreviewResponse) String() string {
 func (*PreviewResponse) ProtoMessage() {}
 
 func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[23]
+	mi := &file_acm_v1_acm_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2555,7 +2768,7 @@ func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewResponse.ProtoReflect.Descriptor instead.
 func (*PreviewResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{23}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PreviewResponse) GetDecisions() []*Decision {
@@ -2580,7 +2793,7 @@ type ListApplicationsRequest struct {
 
 func (x *ListApplicationsRequest) Reset() {
 	*x = ListApplicationsRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[24]
+	mi := &file_acm_v1_acm_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2592,7 +2805,7 @@ func (x *ListApplicationsRequest) String() string {
 func (*ListApplicationsRequest) ProtoMessage() {}
 
 func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[24]
+	mi := &file_acm_v1_acm_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2605,7 +2818,7 @@ func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsRequest.ProtoReflect.Descriptor instead.
 func (*ListApplicationsRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{24}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{27}
 }
 
 type ListApplicationsResponse struct {
@@ -2617,7 +2830,7 @@ type ListApplicationsResponse struct {
 
 func (x *ListApplicationsResponse) Reset() {
 	*x = ListApplicationsResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[25]
+	mi := &file_acm_v1_acm_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2629,7 +2842,7 @@ func (x *ListApplicationsResponse) String() string {
 func (*ListApplicationsResponse) ProtoMessage() {}
 
 func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[25]
+	mi := &file_acm_v1_acm_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2642,7 +2855,7 @@ func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsResponse.ProtoReflect.Descriptor instead.
 func (*ListApplicationsResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{25}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListApplicationsResponse) GetApplications() []*ApplicationStatus {
@@ -2672,7 +2885,7 @@ type ApplicationStatus struct {
 
 func (x *ApplicationStatus) Reset() {
 	*x = ApplicationStatus{}
-	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	mi := &file_acm_v1_acm_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +2897,7 @@ func (x *ApplicationStatus) String() string {
 func (*ApplicationStatus) ProtoMessage() {}
 
 func (x *ApplicationStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	mi := &file_acm_v1_acm_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +2910,7 @@ func (x *ApplicationStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStatus.ProtoReflect.Descriptor instead.
 func (*ApplicationStatus) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{26}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ApplicationStatus) GetApplication() *Application {
@@ -2758,7 +2971,7 @@ type GetApplicationRequest struct {
 
 func (x *GetApplicationRequest) Reset() {
 	*x = GetApplicationRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[27]
+	mi := &file_acm_v1_acm_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2770,7 +2983,7 @@ func (x *GetApplicationRequest) String() string {
 func (*GetApplicationRequest) ProtoMessage() {}
 
 func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[27]
+	mi := &file_acm_v1_acm_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2783,7 +2996,7 @@ func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApplicationRequest.ProtoReflect.Descriptor instead.
 func (*GetApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{27}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GetApplicationRequest) GetApplication() *Application {
@@ -2810,7 +3023,7 @@ type GetApplicationResponse struct {
 
 func (x *GetApplicationResponse) Reset() {
 	*x = GetApplicationResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[28]
+	mi := &file_acm_v1_acm_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +3035,7 @@ func (x *GetApplicationResponse) String() string {
 func (*GetApplicationResponse) ProtoMessage() {}
 
 func (x *GetApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[28]
+	mi := &file_acm_v1_acm_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +3048,7 @@ func (x *GetApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApplicationResponse.ProtoReflect.Descriptor instead.
 func (*GetApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{28}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetApplicationResponse) GetStatus() *ApplicationStatus {
@@ -2894,7 +3107,7 @@ type FactChange struct {
 
 func (x *FactChange) Reset() {
 	*x = FactChange{}
-	mi := &file_acm_v1_acm_proto_msgTypes[29]
+	mi := &file_acm_v1_acm_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +3119,7 @@ func (x *FactChange) String() string {
 func (*FactChange) ProtoMessage() {}
 
 func (x *FactChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[29]
+	mi := &file_acm_v1_acm_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +3132,7 @@ func (x *FactChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactChange.ProtoReflect.Descriptor instead.
 func (*FactChange) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{29}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FactChange) GetTime() *timestamppb.Timestamp {
@@ -2964,7 +3177,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_acm_v1_acm_proto_msgTypes[30]
+	mi := &file_acm_v1_acm_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2976,7 +3189,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[30]
+	mi := &file_acm_v1_acm_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2989,7 +3202,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{30}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Candidate) GetBundleRevision() string {
@@ -3057,7 +3270,7 @@ type Disagreement struct {
 
 func (x *Disagreement) Reset() {
 	*x = Disagreement{}
-	mi := &file_acm_v1_acm_proto_msgTypes[31]
+	mi := &file_acm_v1_acm_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3069,7 +3282,7 @@ func (x *Disagreement) String() string {
 func (*Disagreement) ProtoMessage() {}
 
 func (x *Disagreement) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[31]
+	mi := &file_acm_v1_acm_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3082,7 +3295,7 @@ func (x *Disagreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disagreement.ProtoReflect.Descriptor instead.
 func (*Disagreement) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{31}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Disagreement) GetTime() *timestamppb.Timestamp {
@@ -3140,7 +3353,7 @@ type CollectorStatus struct {
 
 func (x *CollectorStatus) Reset() {
 	*x = CollectorStatus{}
-	mi := &file_acm_v1_acm_proto_msgTypes[32]
+	mi := &file_acm_v1_acm_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3152,7 +3365,7 @@ func (x *CollectorStatus) String() string {
 func (*CollectorStatus) ProtoMessage() {}
 
 func (x *CollectorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[32]
+	mi := &file_acm_v1_acm_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3165,7 +3378,7 @@ func (x *CollectorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectorStatus.ProtoReflect.Descriptor instead.
 func (*CollectorStatus) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{32}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CollectorStatus) GetName() string {
@@ -3210,7 +3423,7 @@ type Reservation struct {
 
 func (x *Reservation) Reset() {
 	*x = Reservation{}
-	mi := &file_acm_v1_acm_proto_msgTypes[33]
+	mi := &file_acm_v1_acm_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3222,7 +3435,7 @@ func (x *Reservation) String() string {
 func (*Reservation) ProtoMessage() {}
 
 func (x *Reservation) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[33]
+	mi := &file_acm_v1_acm_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3235,7 +3448,7 @@ func (x *Reservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reservation.ProtoReflect.Descriptor instead.
 func (*Reservation) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{33}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Reservation) GetDecisionId() string {
@@ -3283,7 +3496,7 @@ type WatchDecisionsRequest struct {
 
 func (x *WatchDecisionsRequest) Reset() {
 	*x = WatchDecisionsRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[34]
+	mi := &file_acm_v1_acm_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3508,7 @@ func (x *WatchDecisionsRequest) String() string {
 func (*WatchDecisionsRequest) ProtoMessage() {}
 
 func (x *WatchDecisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[34]
+	mi := &file_acm_v1_acm_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3521,7 @@ func (x *WatchDecisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchDecisionsRequest.ProtoReflect.Descriptor instead.
 func (*WatchDecisionsRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{34}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WatchDecisionsRequest) GetApplication() *Application {
@@ -3329,7 +3542,7 @@ type WatchDecisionsResponse struct {
 
 func (x *WatchDecisionsResponse) Reset() {
 	*x = WatchDecisionsResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[35]
+	mi := &file_acm_v1_acm_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3341,7 +3554,7 @@ func (x *WatchDecisionsResponse) String() string {
 func (*WatchDecisionsResponse) ProtoMessage() {}
 
 func (x *WatchDecisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[35]
+	mi := &file_acm_v1_acm_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3354,7 +3567,7 @@ func (x *WatchDecisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchDecisionsResponse.ProtoReflect.Descriptor instead.
 func (*WatchDecisionsResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{35}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WatchDecisionsResponse) GetTime() *timestamppb.Timestamp {
@@ -3391,7 +3604,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[36]
+	mi := &file_acm_v1_acm_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3403,7 +3616,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[36]
+	mi := &file_acm_v1_acm_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3416,7 +3629,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{36}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ExplainRequest) GetApplication() *Application {
@@ -3452,7 +3665,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[37]
+	mi := &file_acm_v1_acm_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3464,7 +3677,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[37]
+	mi := &file_acm_v1_acm_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3477,7 +3690,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{37}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ExplainResponse) GetTime() *timestamppb.Timestamp {
@@ -3520,7 +3733,7 @@ type ExplainedReason struct {
 
 func (x *ExplainedReason) Reset() {
 	*x = ExplainedReason{}
-	mi := &file_acm_v1_acm_proto_msgTypes[38]
+	mi := &file_acm_v1_acm_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3532,7 +3745,7 @@ func (x *ExplainedReason) String() string {
 func (*ExplainedReason) ProtoMessage() {}
 
 func (x *ExplainedReason) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[38]
+	mi := &file_acm_v1_acm_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3545,7 +3758,7 @@ func (x *ExplainedReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainedReason.ProtoReflect.Descriptor instead.
 func (*ExplainedReason) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{38}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ExplainedReason) GetCode() string {
@@ -3607,7 +3820,7 @@ type FactRead struct {
 
 func (x *FactRead) Reset() {
 	*x = FactRead{}
-	mi := &file_acm_v1_acm_proto_msgTypes[39]
+	mi := &file_acm_v1_acm_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3619,7 +3832,7 @@ func (x *FactRead) String() string {
 func (*FactRead) ProtoMessage() {}
 
 func (x *FactRead) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[39]
+	mi := &file_acm_v1_acm_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3632,7 +3845,7 @@ func (x *FactRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactRead.ProtoReflect.Descriptor instead.
 func (*FactRead) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{39}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FactRead) GetPath() string {
@@ -3715,7 +3928,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x04done\x18\x04 \x01(\x05R\x04done\x12\x18\n" +
 	"\arunning\x18\x05 \x01(\x05R\arunning\x12\x18\n" +
 	"\awaiting\x18\x06 \x01(\x05R\awaiting\x12\x16\n" +
-	"\x06denied\x18\a \x01(\x05R\x06denied\"\xff\x06\n" +
+	"\x06denied\x18\a \x01(\x05R\x06denied\"\x9c\b\n" +
 	"\bInstance\x12\x1c\n" +
 	"\toperation\x18\x01 \x01(\tR\toperation\x12)\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x15.acm.v1.OperationTypeR\x04type\x12#\n" +
@@ -3748,7 +3961,26 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\bcap_unit\x18\x18 \x01(\tR\acapUnit\x12\x1d\n" +
 	"\n" +
 	"cap_exempt\x18\x19 \x01(\bR\tcapExempt\x12!\n" +
-	"\fdenial_token\x18\x1a \x01(\tR\vdenialToken\"C\n" +
+	"\fdenial_token\x18\x1a \x01(\tR\vdenialToken\x12\x1a\n" +
+	"\brollback\x18\x1b \x01(\bR\brollback\x121\n" +
+	"\x05needs\x18\x1c \x03(\v2\x1b.acm.v1.Instance.NeedsEntryR\x05needs\x1aL\n" +
+	"\n" +
+	"NeedsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
+	"\x05value\x18\x02 \x01(\v2\x12.acm.v1.NeedStatusR\x05value:\x028\x01\"w\n" +
+	"\n" +
+	"NeedStatus\x120\n" +
+	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x127\n" +
+	"\tcalled_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\bcalledAt\"\x8c\x01\n" +
+	"\x06Images\x12B\n" +
+	"\fby_container\x18\x01 \x03(\v2\x1f.acm.v1.Images.ByContainerEntryR\vbyContainer\x1a>\n" +
+	"\x10ByContainerEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"J\n" +
+	"\tPreparing\x12\x10\n" +
+	"\x03set\x18\x01 \x01(\tR\x03set\x12\x10\n" +
+	"\x03pod\x18\x02 \x01(\tR\x03pod\x12\x19\n" +
+	"\bcap_unit\x18\x03 \x01(\tR\acapUnit\"C\n" +
 	"\x03Cap\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x14\n" +
@@ -3804,7 +4036,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\aBacklog\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12,\n" +
 	"\aindices\x18\x02 \x03(\v2\x12.acm.v1.IndexRangeR\aindices\x12\x12\n" +
-	"\x04pods\x18\x03 \x03(\tR\x04pods\"\x8d\x05\n" +
+	"\x04pods\x18\x03 \x03(\tR\x04pods\"\xc6\x06\n" +
 	"\x0fEvaluateRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\asession\x18\x02 \x01(\v2\x0f.acm.v1.SessionR\asession\x12%\n" +
@@ -3822,7 +4054,12 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x06forced\x18\v \x03(\v2\x0e.acm.v1.ForcedR\x06forced\x12\x1f\n" +
 	"\x04caps\x18\f \x03(\v2\v.acm.v1.CapR\x04caps\x12)\n" +
 	"\ahistory\x18\r \x01(\v2\x0f.acm.v1.HistoryR\ahistory\x12)\n" +
-	"\aomitted\x18\x0e \x01(\v2\x0f.acm.v1.OmittedR\aomitted\"\xe6\x01\n" +
+	"\aomitted\x18\x0e \x01(\v2\x0f.acm.v1.OmittedR\aomitted\x12;\n" +
+	"\x06images\x18\x0f \x03(\v2#.acm.v1.EvaluateRequest.ImagesEntryR\x06images\x12/\n" +
+	"\tpreparing\x18\x10 \x03(\v2\x11.acm.v1.PreparingR\tpreparing\x1aI\n" +
+	"\vImagesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
+	"\x05value\x18\x02 \x01(\v2\x0e.acm.v1.ImagesR\x05value:\x028\x01\"\xe6\x01\n" +
 	"\x10EvaluateResponse\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12%\n" +
@@ -3830,7 +4067,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05epoch\x18\x03 \x01(\x03R\x05epoch\x12.\n" +
 	"\tdecisions\x18\x04 \x03(\v2\x10.acm.v1.DecisionR\tdecisions\x12!\n" +
 	"\fbundle_error\x18\x05 \x01(\tR\vbundleError\x12#\n" +
-	"\rtakes_omitted\x18\x06 \x01(\bR\ftakesOmitted\"\xcb\x05\n" +
+	"\rtakes_omitted\x18\x06 \x01(\bR\ftakesOmitted\"\xf0\x05\n" +
 	"\bDecision\x12\x1f\n" +
 	"\vdecision_id\x18\x01 \x01(\tR\n" +
 	"decisionId\x12\x1c\n" +
@@ -3851,7 +4088,8 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\rexpires_after\x18\r \x01(\v2\x19.google.protobuf.DurationR\fexpiresAfter\x12:\n" +
 	"\vretry_after\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12!\n" +
-	"\fdenial_token\x18\x0f \x01(\tR\vdenialToken\x1a=\n" +
+	"\fdenial_token\x18\x0f \x01(\tR\vdenialToken\x12#\n" +
+	"\rmax_preparing\x18\x10 \x01(\x05R\fmaxPreparing\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc1\x01\n" +
@@ -3999,7 +4237,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x0fVERDICT_APPROVE\x10\x01\x1a\v\xf2\x81\x19\aapprove\x12\x1c\n" +
 	"\rVERDICT_DEFER\x10\x02\x1a\t\xf2\x81\x19\x05defer\x12\x1a\n" +
-	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xd7\x0f\n" +
+	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xbb\x10\n" +
 	"\n" +
 	"ReasonCode\x12\x1b\n" +
 	"\x17REASON_CODE_UNSPECIFIED\x10\x00\x126\n" +
@@ -4038,7 +4276,9 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x17REASON_CODE_ACM_REFUSED\x10\x1f\x1a\x0f\xf2\x81\x19\vacm.refused\x120\n" +
 	"\x19REASON_CODE_CLAIM_DELETED\x10 \x1a\x11\xf2\x81\x19\rclaim.deleted\x120\n" +
 	"\x19REASON_CODE_NODE_NO_PLACE\x10!\x1a\x11\xf2\x81\x19\rnode.no_place\x12,\n" +
-	"\x17REASON_CODE_SESSION_NEW\x10\"\x1a\x0f\xf2\x81\x19\vsession.new\x12<\n" +
+	"\x17REASON_CODE_SESSION_NEW\x10\"\x1a\x0f\xf2\x81\x19\vsession.new\x120\n" +
+	"\x19REASON_CODE_CAP_PREPARING\x102\x1a\x11\xf2\x81\x19\rcap.preparing\x120\n" +
+	"\x19REASON_CODE_ACTION_FAILED\x103\x1a\x11\xf2\x81\x19\raction.failed\x12<\n" +
 	"\x1fREASON_CODE_MAINTENANCE_INVALID\x10(\x1a\x17\xf2\x81\x19\x13maintenance.invalid\x12>\n" +
 	" REASON_CODE_MAINTENANCE_UNDERWAY\x10)\x1a\x18\xf2\x81\x19\x14maintenance.underway\x12D\n" +
 	"#REASON_CODE_MAINTENANCE_SCHEDULABLE\x10*\x1a\x1b\xf2\x81\x19\x17maintenance.schedulable\x12@\n" +
@@ -4067,7 +4307,7 @@ func file_acm_v1_acm_proto_rawDescGZIP() []byte {
 }
 
 var file_acm_v1_acm_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_acm_v1_acm_proto_goTypes = []any{
 	(OperationType)(0),                    // 0: acm.v1.OperationType
 	(Stage)(0),                            // 1: acm.v1.Stage
@@ -4080,145 +4320,159 @@ var file_acm_v1_acm_proto_goTypes = []any{
 	(*PodSet)(nil),                        // 8: acm.v1.PodSet
 	(*OperationSummary)(nil),              // 9: acm.v1.OperationSummary
 	(*Instance)(nil),                      // 10: acm.v1.Instance
-	(*Cap)(nil),                           // 11: acm.v1.Cap
-	(*History)(nil),                       // 12: acm.v1.History
-	(*OldClaim)(nil),                      // 13: acm.v1.OldClaim
-	(*Holding)(nil),                       // 14: acm.v1.Holding
-	(*PodVersion)(nil),                    // 15: acm.v1.PodVersion
-	(*DisabledCheck)(nil),                 // 16: acm.v1.DisabledCheck
-	(*Forced)(nil),                        // 17: acm.v1.Forced
-	(*Omitted)(nil),                       // 18: acm.v1.Omitted
-	(*Backlog)(nil),                       // 19: acm.v1.Backlog
-	(*EvaluateRequest)(nil),               // 20: acm.v1.EvaluateRequest
-	(*EvaluateResponse)(nil),              // 21: acm.v1.EvaluateResponse
-	(*Decision)(nil),                      // 22: acm.v1.Decision
-	(*Reason)(nil),                        // 23: acm.v1.Reason
-	(*Need)(nil),                          // 24: acm.v1.Need
-	(*WatchRequest)(nil),                  // 25: acm.v1.WatchRequest
-	(*WatchResponse)(nil),                 // 26: acm.v1.WatchResponse
-	(*PreviewRequest)(nil),                // 27: acm.v1.PreviewRequest
-	(*PreviewResponse)(nil),               // 28: acm.v1.PreviewResponse
-	(*ListApplicationsRequest)(nil),       // 29: acm.v1.ListApplicationsRequest
-	(*ListApplicationsResponse)(nil),      // 30: acm.v1.ListApplicationsResponse
-	(*ApplicationStatus)(nil),             // 31: acm.v1.ApplicationStatus
-	(*GetApplicationRequest)(nil),         // 32: acm.v1.GetApplicationRequest
-	(*GetApplicationResponse)(nil),        // 33: acm.v1.GetApplicationResponse
-	(*FactChange)(nil),                    // 34: acm.v1.FactChange
-	(*Candidate)(nil),                     // 35: acm.v1.Candidate
-	(*Disagreement)(nil),                  // 36: acm.v1.Disagreement
-	(*CollectorStatus)(nil),               // 37: acm.v1.CollectorStatus
-	(*Reservation)(nil),                   // 38: acm.v1.Reservation
-	(*WatchDecisionsRequest)(nil),         // 39: acm.v1.WatchDecisionsRequest
-	(*WatchDecisionsResponse)(nil),        // 40: acm.v1.WatchDecisionsResponse
-	(*ExplainRequest)(nil),                // 41: acm.v1.ExplainRequest
-	(*ExplainResponse)(nil),               // 42: acm.v1.ExplainResponse
-	(*ExplainedReason)(nil),               // 43: acm.v1.ExplainedReason
-	(*FactRead)(nil),                      // 44: acm.v1.FactRead
-	nil,                                   // 45: acm.v1.Decision.ParametersEntry
-	(*durationpb.Duration)(nil),           // 46: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 47: google.protobuf.Timestamp
-	(*structpb.Struct)(nil),               // 48: google.protobuf.Struct
-	(*descriptorpb.EnumValueOptions)(nil), // 49: google.protobuf.EnumValueOptions
+	(*NeedStatus)(nil),                    // 11: acm.v1.NeedStatus
+	(*Images)(nil),                        // 12: acm.v1.Images
+	(*Preparing)(nil),                     // 13: acm.v1.Preparing
+	(*Cap)(nil),                           // 14: acm.v1.Cap
+	(*History)(nil),                       // 15: acm.v1.History
+	(*OldClaim)(nil),                      // 16: acm.v1.OldClaim
+	(*Holding)(nil),                       // 17: acm.v1.Holding
+	(*PodVersion)(nil),                    // 18: acm.v1.PodVersion
+	(*DisabledCheck)(nil),                 // 19: acm.v1.DisabledCheck
+	(*Forced)(nil),                        // 20: acm.v1.Forced
+	(*Omitted)(nil),                       // 21: acm.v1.Omitted
+	(*Backlog)(nil),                       // 22: acm.v1.Backlog
+	(*EvaluateRequest)(nil),               // 23: acm.v1.EvaluateRequest
+	(*EvaluateResponse)(nil),              // 24: acm.v1.EvaluateResponse
+	(*Decision)(nil),                      // 25: acm.v1.Decision
+	(*Reason)(nil),                        // 26: acm.v1.Reason
+	(*Need)(nil),                          // 27: acm.v1.Need
+	(*WatchRequest)(nil),                  // 28: acm.v1.WatchRequest
+	(*WatchResponse)(nil),                 // 29: acm.v1.WatchResponse
+	(*PreviewRequest)(nil),                // 30: acm.v1.PreviewRequest
+	(*PreviewResponse)(nil),               // 31: acm.v1.PreviewResponse
+	(*ListApplicationsRequest)(nil),       // 32: acm.v1.ListApplicationsRequest
+	(*ListApplicationsResponse)(nil),      // 33: acm.v1.ListApplicationsResponse
+	(*ApplicationStatus)(nil),             // 34: acm.v1.ApplicationStatus
+	(*GetApplicationRequest)(nil),         // 35: acm.v1.GetApplicationRequest
+	(*GetApplicationResponse)(nil),        // 36: acm.v1.GetApplicationResponse
+	(*FactChange)(nil),                    // 37: acm.v1.FactChange
+	(*Candidate)(nil),                     // 38: acm.v1.Candidate
+	(*Disagreement)(nil),                  // 39: acm.v1.Disagreement
+	(*CollectorStatus)(nil),               // 40: acm.v1.CollectorStatus
+	(*Reservation)(nil),                   // 41: acm.v1.Reservation
+	(*WatchDecisionsRequest)(nil),         // 42: acm.v1.WatchDecisionsRequest
+	(*WatchDecisionsResponse)(nil),        // 43: acm.v1.WatchDecisionsResponse
+	(*ExplainRequest)(nil),                // 44: acm.v1.ExplainRequest
+	(*ExplainResponse)(nil),               // 45: acm.v1.ExplainResponse
+	(*ExplainedReason)(nil),               // 46: acm.v1.ExplainedReason
+	(*FactRead)(nil),                      // 47: acm.v1.FactRead
+	nil,                                   // 48: acm.v1.Instance.NeedsEntry
+	nil,                                   // 49: acm.v1.Images.ByContainerEntry
+	nil,                                   // 50: acm.v1.EvaluateRequest.ImagesEntry
+	nil,                                   // 51: acm.v1.Decision.ParametersEntry
+	(*durationpb.Duration)(nil),           // 52: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 53: google.protobuf.Timestamp
+	(*structpb.Struct)(nil),               // 54: google.protobuf.Struct
+	(*descriptorpb.EnumValueOptions)(nil), // 55: google.protobuf.EnumValueOptions
 }
 var file_acm_v1_acm_proto_depIdxs = []int32{
-	46, // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
-	46, // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
+	52, // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
+	52, // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
 	7,  // 2: acm.v1.PodSet.wanted:type_name -> acm.v1.IndexRange
 	7,  // 3: acm.v1.PodSet.ever_available:type_name -> acm.v1.IndexRange
-	47, // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
+	53, // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
 	0,  // 5: acm.v1.OperationSummary.type:type_name -> acm.v1.OperationType
 	0,  // 6: acm.v1.Instance.type:type_name -> acm.v1.OperationType
 	1,  // 7: acm.v1.Instance.stage:type_name -> acm.v1.Stage
 	2,  // 8: acm.v1.Instance.state:type_name -> acm.v1.InstanceState
-	47, // 9: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
-	47, // 10: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
-	47, // 11: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
-	13, // 12: acm.v1.Instance.old_claims:type_name -> acm.v1.OldClaim
-	47, // 13: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
-	0,  // 14: acm.v1.Holding.type:type_name -> acm.v1.OperationType
-	1,  // 15: acm.v1.Holding.stage:type_name -> acm.v1.Stage
-	47, // 16: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
-	47, // 17: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
-	7,  // 18: acm.v1.DisabledCheck.indices:type_name -> acm.v1.IndexRange
-	1,  // 19: acm.v1.Forced.stage:type_name -> acm.v1.Stage
-	47, // 20: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
-	19, // 21: acm.v1.Omitted.backlog:type_name -> acm.v1.Backlog
-	7,  // 22: acm.v1.Backlog.indices:type_name -> acm.v1.IndexRange
-	5,  // 23: acm.v1.EvaluateRequest.application:type_name -> acm.v1.Application
-	6,  // 24: acm.v1.EvaluateRequest.session:type_name -> acm.v1.Session
-	8,  // 25: acm.v1.EvaluateRequest.sets:type_name -> acm.v1.PodSet
-	9,  // 26: acm.v1.EvaluateRequest.operations:type_name -> acm.v1.OperationSummary
-	10, // 27: acm.v1.EvaluateRequest.instances:type_name -> acm.v1.Instance
-	14, // 28: acm.v1.EvaluateRequest.holding:type_name -> acm.v1.Holding
-	15, // 29: acm.v1.EvaluateRequest.pods:type_name -> acm.v1.PodVersion
-	16, // 30: acm.v1.EvaluateRequest.disabled:type_name -> acm.v1.DisabledCheck
-	17, // 31: acm.v1.EvaluateRequest.forced:type_name -> acm.v1.Forced
-	11, // 32: acm.v1.EvaluateRequest.caps:type_name -> acm.v1.Cap
-	12, // 33: acm.v1.EvaluateRequest.history:type_name -> acm.v1.History
-	18, // 34: acm.v1.EvaluateRequest.omitted:type_name -> acm.v1.Omitted
-	22, // 35: acm.v1.EvaluateResponse.decisions:type_name -> acm.v1.Decision
-	1,  // 36: acm.v1.Decision.stage:type_name -> acm.v1.Stage
-	3,  // 37: acm.v1.Decision.verdict:type_name -> acm.v1.Verdict
-	23, // 38: acm.v1.Decision.reasons:type_name -> acm.v1.Reason
-	23, // 39: acm.v1.Decision.warnings:type_name -> acm.v1.Reason
-	24, // 40: acm.v1.Decision.needs:type_name -> acm.v1.Need
-	45, // 41: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
-	46, // 42: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
-	46, // 43: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
-	46, // 44: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
-	48, // 45: acm.v1.Reason.details:type_name -> google.protobuf.Struct
-	46, // 46: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
-	48, // 47: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
-	5,  // 48: acm.v1.WatchRequest.application:type_name -> acm.v1.Application
-	5,  // 49: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
-	0,  // 50: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
-	22, // 51: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
-	31, // 52: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
-	5,  // 53: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
-	47, // 54: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
-	5,  // 55: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
-	31, // 56: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
-	37, // 57: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
-	48, // 58: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
-	38, // 59: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
-	34, // 60: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
-	35, // 61: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
-	47, // 62: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
-	36, // 63: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
-	47, // 64: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
-	47, // 65: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
-	1,  // 66: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
-	47, // 67: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 68: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
-	47, // 69: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
-	5,  // 70: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
-	22, // 71: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
-	5,  // 72: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
-	47, // 73: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
-	22, // 74: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
-	43, // 75: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
-	44, // 76: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
-	46, // 77: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
-	49, // 78: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
-	20, // 79: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
-	25, // 80: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
-	27, // 81: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
-	29, // 82: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
-	32, // 83: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
-	39, // 84: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
-	41, // 85: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
-	21, // 86: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
-	26, // 87: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
-	28, // 88: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
-	30, // 89: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
-	33, // 90: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
-	40, // 91: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
-	42, // 92: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
-	86, // [86:93] is the sub-list for method output_type
-	79, // [79:86] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	78, // [78:79] is the sub-list for extension extendee
-	0,  // [0:78] is the sub-list for field type_name
+	53, // 9: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
+	53, // 10: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
+	53, // 11: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
+	16, // 12: acm.v1.Instance.old_claims:type_name -> acm.v1.OldClaim
+	48, // 13: acm.v1.Instance.needs:type_name -> acm.v1.Instance.NeedsEntry
+	53, // 14: acm.v1.NeedStatus.since:type_name -> google.protobuf.Timestamp
+	53, // 15: acm.v1.NeedStatus.called_at:type_name -> google.protobuf.Timestamp
+	49, // 16: acm.v1.Images.by_container:type_name -> acm.v1.Images.ByContainerEntry
+	53, // 17: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
+	0,  // 18: acm.v1.Holding.type:type_name -> acm.v1.OperationType
+	1,  // 19: acm.v1.Holding.stage:type_name -> acm.v1.Stage
+	53, // 20: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
+	53, // 21: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
+	7,  // 22: acm.v1.DisabledCheck.indices:type_name -> acm.v1.IndexRange
+	1,  // 23: acm.v1.Forced.stage:type_name -> acm.v1.Stage
+	53, // 24: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
+	22, // 25: acm.v1.Omitted.backlog:type_name -> acm.v1.Backlog
+	7,  // 26: acm.v1.Backlog.indices:type_name -> acm.v1.IndexRange
+	5,  // 27: acm.v1.EvaluateRequest.application:type_name -> acm.v1.Application
+	6,  // 28: acm.v1.EvaluateRequest.session:type_name -> acm.v1.Session
+	8,  // 29: acm.v1.EvaluateRequest.sets:type_name -> acm.v1.PodSet
+	9,  // 30: acm.v1.EvaluateRequest.operations:type_name -> acm.v1.OperationSummary
+	10, // 31: acm.v1.EvaluateRequest.instances:type_name -> acm.v1.Instance
+	17, // 32: acm.v1.EvaluateRequest.holding:type_name -> acm.v1.Holding
+	18, // 33: acm.v1.EvaluateRequest.pods:type_name -> acm.v1.PodVersion
+	19, // 34: acm.v1.EvaluateRequest.disabled:type_name -> acm.v1.DisabledCheck
+	20, // 35: acm.v1.EvaluateRequest.forced:type_name -> acm.v1.Forced
+	14, // 36: acm.v1.EvaluateRequest.caps:type_name -> acm.v1.Cap
+	15, // 37: acm.v1.EvaluateRequest.history:type_name -> acm.v1.History
+	21, // 38: acm.v1.EvaluateRequest.omitted:type_name -> acm.v1.Omitted
+	50, // 39: acm.v1.EvaluateRequest.images:type_name -> acm.v1.EvaluateRequest.ImagesEntry
+	13, // 40: acm.v1.EvaluateRequest.preparing:type_name -> acm.v1.Preparing
+	25, // 41: acm.v1.EvaluateResponse.decisions:type_name -> acm.v1.Decision
+	1,  // 42: acm.v1.Decision.stage:type_name -> acm.v1.Stage
+	3,  // 43: acm.v1.Decision.verdict:type_name -> acm.v1.Verdict
+	26, // 44: acm.v1.Decision.reasons:type_name -> acm.v1.Reason
+	26, // 45: acm.v1.Decision.warnings:type_name -> acm.v1.Reason
+	27, // 46: acm.v1.Decision.needs:type_name -> acm.v1.Need
+	51, // 47: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
+	52, // 48: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
+	52, // 49: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
+	52, // 50: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
+	54, // 51: acm.v1.Reason.details:type_name -> google.protobuf.Struct
+	52, // 52: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
+	54, // 53: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
+	5,  // 54: acm.v1.WatchRequest.application:type_name -> acm.v1.Application
+	5,  // 55: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
+	0,  // 56: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
+	25, // 57: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
+	34, // 58: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
+	5,  // 59: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
+	53, // 60: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
+	5,  // 61: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
+	34, // 62: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
+	40, // 63: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
+	54, // 64: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
+	41, // 65: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
+	37, // 66: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
+	38, // 67: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
+	53, // 68: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
+	39, // 69: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
+	53, // 70: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
+	53, // 71: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
+	1,  // 72: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
+	53, // 73: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 74: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
+	53, // 75: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
+	5,  // 76: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
+	25, // 77: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
+	5,  // 78: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
+	53, // 79: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
+	25, // 80: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
+	46, // 81: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
+	47, // 82: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
+	52, // 83: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
+	11, // 84: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
+	12, // 85: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
+	55, // 86: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
+	23, // 87: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
+	28, // 88: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
+	30, // 89: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
+	32, // 90: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
+	35, // 91: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
+	42, // 92: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
+	44, // 93: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
+	24, // 94: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
+	29, // 95: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
+	31, // 96: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
+	33, // 97: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
+	36, // 98: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
+	43, // 99: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
+	45, // 100: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
+	94, // [94:101] is the sub-list for method output_type
+	87, // [87:94] is the sub-list for method input_type
+	87, // [87:87] is the sub-list for extension type_name
+	86, // [86:87] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_acm_proto_init() }
@@ -4226,14 +4480,14 @@ func file_acm_v1_acm_proto_init() {
 	if File_acm_v1_acm_proto != nil {
 		return
 	}
-	file_acm_v1_acm_proto_msgTypes[21].OneofWrappers = []any{}
+	file_acm_v1_acm_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acm_v1_acm_proto_rawDesc), len(file_acm_v1_acm_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   41,
+			NumMessages:   47,
 			NumExtensions: 1,
 			NumServices:   2,
 		},

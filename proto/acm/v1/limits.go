@@ -39,6 +39,8 @@ const (
 	MaxDenialToken = 128
 	MaxReasons     = 8
 	MaxNeeds       = 8
+	// MaxPreparing bounds Decision.max_preparing.
+	MaxPreparing = 32
 	// MaxNeed is as CheckNeed counts.
 	MaxNeed       = 1024
 	MaxRetryAfter = 24 * time.Hour

@@ -95,6 +95,8 @@ type application struct {
 	swept bool
 	// dryRuns by Revision, for the targets of open deployments.
 	dryRuns map[string]dryRun
+	// templates by revision, for open deployments. Never changed, but replaced.
+	templates map[string]plan.Template
 }
 
 // New makes the controller. Answers that take longer than timeout are dropped.
@@ -212,6 +214,9 @@ func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *a
 	if err := c.tryOut(ctx, &in, app); err != nil {
 		return in, plan.Plan{}, err
 	}
+	if err := errors.Join(c.readTemplates(ctx, &in, app), c.readPolicy(ctx, &in)); err != nil {
+		return in, plan.Plan{}, err
+	}
 	if !app.swept {
 		if err := c.deletePlaceholders(ctx, name); err != nil {
 			return in, plan.Plan{}, err
@@ -302,7 +307,11 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		},
 	}
 	counted := builder.WithPredicates(c.counting())
-	return builder.ControllerManagedBy(mgr).Named("operation").
+	b := builder.ControllerManagedBy(mgr)
+	if c.deps.Actions {
+		b = b.Watches(&v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(applicationsWithActions))
+	}
+	return b.Named("operation").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.PodIndex{}, kube.Coalesce(0, c.Requests), counted).

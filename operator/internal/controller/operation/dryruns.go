@@ -73,7 +73,7 @@ func (t dryRun) next(text string, now time.Time) dryRun {
 // refusal says why the API server would not take the StatefulPod's Pod; empty when it would, and when only the Pod that
 // is there stands against it.
 func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, pods []corev1.Pod) (string, error) {
-	revision, err := c.revisionOf(ctx, spod)
+	revision, err := c.revisionOf(ctx, types.NamespacedName{Namespace: spod.Namespace, Name: spod.Spec.Revision})
 	if apierrors.IsNotFound(err) {
 		revision = nil
 	} else if err != nil {
@@ -100,8 +100,8 @@ func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, po
 }
 
 // revisionOf reads from the cache first, since a Revision never changes.
-func (c *Controller) revisionOf(ctx context.Context, spod *v1alpha1.StatefulPod) (*v1alpha1.Revision, error) {
-	revision, key := &v1alpha1.Revision{}, types.NamespacedName{Namespace: spod.Namespace, Name: spod.Spec.Revision}
+func (c *Controller) revisionOf(ctx context.Context, key types.NamespacedName) (*v1alpha1.Revision, error) {
+	revision := &v1alpha1.Revision{}
 	err := c.deps.Cached.Get(ctx, key, revision)
 	if apierrors.IsNotFound(err) {
 		err = c.deps.Live.Get(ctx, key, revision)

@@ -104,6 +104,7 @@ func refuse(old LastDecision, d question.Decision, about About, now time.Time) L
 	}
 	last := LastDecision{
 		Stage: d.Stage, Verdict: d.Verdict, Reasons: clip(d.Reasons), Needs: clip(d.Needs), WaitingSince: old.WaitingSince,
+		NeedsSince: old.NeedsSince, MaxPreparing: d.MaxPreparing,
 	}
 	if d.Verdict == question.Deny {
 		last.DecisionID, last.Key, last.DenialToken = d.ID, about.Key, d.DenialToken

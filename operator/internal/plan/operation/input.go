@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -32,6 +33,9 @@ type LastDecision struct {
 	DenialToken string
 	// WaitingSince is when it was first asked about.
 	WaitingSince time.Time
+	// NeedsSince and MaxPreparing are as in the status. They outlast the decision that brought them. Nobody changes the map.
+	NeedsSince   map[string]metav1.Time
+	MaxPreparing int32
 }
 
 // Code is the first reason's code; empty when there is none.
@@ -58,6 +62,10 @@ type Input struct {
 	// Revisions of sets that update in place, and Claims while there are scale-outs to ask about; others do not matter.
 	Revisions []v1alpha1.Revision
 	Claims    []corev1.PersistentVolumeClaim
+	// Templates are what is known of the RevisionsInUse, by name.
+	Templates map[string]Template
+	// Policy is the object that the sets name; nil for a bundle of the cluster.
+	Policy *v1alpha1.Policy
 	// Budgets of the namespace, while LooksAtBudgets.
 	Budgets []policyv1.PodDisruptionBudget
 	// Refused says, by Revision, why the API server would not take a Pod of it, and until when that holds.

@@ -196,7 +196,10 @@ func (w *world) lastDecisionOf(i *instance, stage v1alpha1.Stage, next bool) Las
 	if b.Stage != stage {
 		return LastDecision{Stage: stage}
 	}
-	last := LastDecision{Stage: stage, Verdict: question.Verdict(b.Verdict), DecisionID: b.DecisionID, Reasons: b.Reasons, Needs: b.Needs, Key: b.Key, DenialToken: b.DenialToken}
+	last := LastDecision{
+		Stage: stage, Verdict: question.Verdict(b.Verdict), DecisionID: b.DecisionID, Reasons: withoutFailedAction(b.Reasons), Needs: b.Needs,
+		Key: b.Key, DenialToken: b.DenialToken, MaxPreparing: b.MaxPreparing,
+	}
 	if b.RetryAt != nil {
 		last.RetryAt = b.RetryAt.Time
 	}

@@ -154,7 +154,10 @@ func (w *world) wake(p *Plan) {
 
 // systemDeferral defers an instance for a reason of the operator's own.
 func systemDeferral(old LastDecision, r v1alpha1.Reason) LastDecision {
-	return LastDecision{Stage: old.Stage, Verdict: question.Defer, Reasons: []v1alpha1.Reason{r}, WaitingSince: old.WaitingSince}
+	return LastDecision{
+		Stage: old.Stage, Verdict: question.Defer, Reasons: []v1alpha1.Reason{r}, WaitingSince: old.WaitingSince,
+		NeedsSince: old.NeedsSince, MaxPreparing: old.MaxPreparing,
+	}
 }
 
 // reasonOf is a reason code of the operator's own with what would end the wait.

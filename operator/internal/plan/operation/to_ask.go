@@ -140,6 +140,12 @@ func fingerprintOf(q question.Question) uint64 {
 	}
 	for _, x := range q.State.GetInstances() {
 		fmt.Fprintf(h, "%s %s %d %d %s %s %t\n", x.Operation, x.Pod, x.Stage, x.State, x.DecisionId, x.Key, x.CapExempt)
+		if called := calledNeeds(x); called > 0 {
+			fmt.Fprintln(h, called)
+		}
+	}
+	for _, x := range q.State.GetPreparing() {
+		fmt.Fprintln(h, x.Pod)
 	}
 	line := make([]byte, 0, 128)
 	for _, p := range q.State.GetPods() {

@@ -127,7 +127,7 @@ func (w *world) ask(p *Plan) {
 	for _, name := range slices.Sorted(maps.Keys(live)) {
 		q.Operations = append(q.Operations, w.summary(name))
 	}
-	q.Pods = w.questionPods()
+	q.Pods, q.Images, q.Preparing = w.questionPods(), w.images(), w.preparing()
 	w.omit(q)
 	w.overrides(q)
 	p.Open = p.Question.Policy != "" && (len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
@@ -165,7 +165,7 @@ func (w *world) questionInstance(i *instance) *acmv1.Instance {
 		State: acmv1.InstanceStateOf(string(i.status.state)), Cause: i.op.Spec.Cause, RevisionFrom: i.spec.RevisionFrom,
 		RevisionTo: i.op.Spec.Target.Revision, Node: i.op.Spec.Target.Node, Canary: i.spec.Canary != "",
 		WaitingSince: wireTime(i.lastDecision.WaitingSince), StateSince: wireTime(i.since(w.in.Now)), Key: i.key, DeletesData: w.rulesOf(i).deletesClaims,
-		Down: down && i.statefulPod() != nil, DenialToken: i.lastDecision.DenialToken,
+		Down: down && i.statefulPod() != nil, DenialToken: i.lastDecision.DenialToken, Rollback: w.rollback(i), Needs: w.questionNeeds(i),
 	}
 	if i.asks && costs(i.status.stage) {
 		q.CapUnit, q.CapExempt = wireUnit(w.caps.unit(w.counts(i))), w.exempt(i, down)

@@ -25,6 +25,7 @@ const stateComplete = "Complete"
 func (w *world) show(p *Plan) {
 	for _, i := range w.instances {
 		w.noteApproval(i)
+		i.lastDecision.NeedsSince = w.needsSince(i)
 		if !i.status.state.Ended() {
 			p.LastDecisions[i.ref] = i.lastDecision
 			p.Count[Kind{i.op.Spec.Type, i.status.state}]++
@@ -41,7 +42,7 @@ func (w *world) show(p *Plan) {
 			continue
 		}
 		next := w.statusOf(op, w.byOperation[op.Name])
-		if !differs(&op.Status, &next) && !w.outOfDate(&op.Status, &next) {
+		if !differs(&op.Status, &next) && !w.preparationDiffers(&op.Status, &next) && !w.outOfDate(&op.Status, &next) {
 			continue
 		}
 		write := StatusWrite{Operation: new(*op), Before: op.Status, Urgent: w.urgent(op, &next)}
@@ -117,7 +118,7 @@ func (w *world) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha1.Oper
 	case refusal != "":
 		next.Reason, next.Message = question.CodePodRefused, shown.spec.Pod+": "+refusal
 	case !shown.status.state.InFlight():
-		next.Reason = shown.lastDecision.Code()
+		next.Reason = LastDecision{Reasons: w.reasonsOf(shown)}.Code()
 	}
 	w.sinceOf(op, &next)
 	setComplete(&next, metav1.ConditionFalse, next.State, next.Message, w.in.Now)
@@ -166,7 +167,8 @@ func (w *world) instanceStatus(i *instance) v1alpha1.InstanceStatus {
 	s := v1alpha1.InstanceStatus{
 		Index: i.spec.Index, Pod: i.spec.Pod, Stage: i.status.stage, State: i.status.state,
 		Since: seconds(i.since(w.in.Now)), Verdict: string(i.lastDecision.Verdict), DecisionID: i.lastDecision.DecisionID,
-		Reasons: clip(i.lastDecision.Reasons), Needs: clip(i.lastDecision.Needs), SupersededBy: i.status.by,
+		Reasons: clip(w.reasonsOf(i)), Needs: clip(i.lastDecision.Needs), SupersededBy: i.status.by,
+		NeedsSince: i.lastDecision.NeedsSince, MaxPreparing: i.lastDecision.MaxPreparing,
 	}
 	if i.status.state == v1alpha1.Superseded && s.SupersededBy == "" {
 		s.SupersededBy = w.successor(i)
@@ -215,7 +217,7 @@ func mostTelling(list []*instance) *instance {
 		if refused(i) != "" {
 			return -1
 		}
-		if c := i.lastDecision.Code(); i.status.state == v1alpha1.Waiting && (c == question.CodeCapFull || c == question.CodeNotAsked) {
+		if c := i.lastDecision.Code(); i.status.state == v1alpha1.Waiting && (c == question.CodeCapFull || c == question.CodeNotAsked || i.lastDecision.withheld()) {
 			r++
 		}
 		return r

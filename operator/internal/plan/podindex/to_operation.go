@@ -105,11 +105,11 @@ func deploymentCause(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
 }
 
 // scaleIn picks the set's next index to remove, if it is in this block; sooner ranks the candidates. A set has one open
-// scale-in, with one exception: a pod that is down may join a pod that is up, which may be waiting for it to go. later
-// says that this block has a candidate whose turn has not come.
+// scale-in, unless its policy lets several pods prepare. A pod that is down may always join pods that are up, which may be
+// waiting for it to go. later says that this block has a candidate whose turn has not come.
 func (l *ledger) scaleIn() (index int32, ok, later bool) {
 	var next, here *v1alpha1.StatefulPod
-	open, downOpen := false, false
+	open, downOpen := int32(0), false
 	for i := range l.in.Blocks {
 		b := &l.in.Blocks[i]
 		reservations, mine := b.Status.Claims, b.Spec.Block == l.in.Index.Spec.Block
@@ -120,7 +120,7 @@ func (l *ledger) scaleIn() (index int32, ok, later bool) {
 			pod := l.statefulPods[e.Index]
 			switch {
 			case holds(reservations, v1alpha1.ScaleIn, e.Index):
-				open, downOpen = true, downOpen || pod == nil || !pod.Status.Available
+				open, downOpen = open+1, downOpen || pod == nil || !pod.Status.Available
 			case pod == nil, e.Presence != v1alpha1.Absent, holds(reservations, v1alpha1.SwapPods, e.Index):
 			default:
 				next = l.sooner(next, pod)
@@ -133,10 +133,21 @@ func (l *ledger) scaleIn() (index int32, ok, later bool) {
 	if here == nil {
 		return 0, false, false
 	}
-	if here != next || downOpen || open && here.Status.Available {
+	if here != next || downOpen || open >= l.maxScaleIns() && here.Status.Available {
 		return 0, false, true
 	}
 	return here.Spec.Index, true, false
+}
+
+// maxScaleIns is how many scale-ins may be open, as the policy said of one that prepares in this block.
+func (l *ledger) maxScaleIns() int32 {
+	most := int32(1)
+	for _, op := range l.ops {
+		if op.Spec.Type == v1alpha1.ScaleIn && len(op.Status.Instances) > 0 && len(op.Status.Instances[0].NeedsSince) > 0 {
+			most = max(most, op.Status.Instances[0].MaxPreparing)
+		}
+	}
+	return most
 }
 
 // sooner picks the pod to remove first: the one that is down, else the one that spec.scaleIn names, else the higher

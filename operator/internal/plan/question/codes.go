@@ -22,6 +22,8 @@ const (
 	CodeSwaps        = "cap.swaps"
 	CodeForced       = "override.forced"
 	CodeClaimDeleted = "claim.deleted"
+	CodePreparing    = "cap.preparing"
+	CodeActionFailed = "action.failed"
 )
 
 // Reason codes of a Node's answer. They are the protocol's too.

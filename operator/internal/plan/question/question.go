@@ -93,6 +93,8 @@ type Decision struct {
 	RetryAfter time.Duration
 	// DenialToken goes back with the instance while it is denied.
 	DenialToken string
+	// MaxPreparing is how many pods may prepare at once; 0 when not said.
+	MaxPreparing int32
 }
 
 // PolicyLookup says whether an ACM has a policy. Both fields are empty when no ACM answered.

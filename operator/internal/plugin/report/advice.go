@@ -43,6 +43,8 @@ var byCode = map[string]advice{
 	question.CodeCapFull:      {endsWhen: "one more pod may be down", ways: []way{budgets}, others: true},
 	question.CodePodBusy:      {endsWhen: "what the message names has ended", ways: []way{whySet}, others: true},
 	question.CodeSwaps:        {endsWhen: "one of the open swaps ends", others: true},
+	question.CodePreparing:    {endsWhen: "the pod that prepares is done", ways: []way{whySet}, others: true},
+	question.CodeActionFailed: {endsWhen: "the call succeeds; it is repeated", ways: []way{callOff, force}},
 	question.CodePaused:       {endsWhen: "the set is resumed", person: true, ways: []way{resume}},
 	question.CodeConflict:     {endsWhen: "all sets of the application name the same policy and ACM", person: true, ways: []way{agree}},
 	question.CodePodRefused:   {endsWhen: "the API server accepts the Pod", person: true, ways: []way{quota, callOff}},

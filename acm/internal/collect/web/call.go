@@ -1,0 +1,28 @@
+package web
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+)
+
+// mostOfCall is how many bytes the answer to a Call may have.
+const mostOfCall = 1 << 20
+
+// Call sends a request for its effect. It succeeds with a status of 2xx, or with an accepted one.
+func (c *Client) Call(request *http.Request, accepted []int32) error {
+	small := *c
+	small.mostBody = mostOfCall
+	_, err := small.do(request, nil)
+	if s, answered := errors.AsType[*Status](err); answered {
+		if s.Code/100 == 2 || slices.Contains(accepted, int32(s.Code)) {
+			return nil
+		}
+		return s
+	}
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return errors.New(c.beginning([]byte(failed.Err.Error()))) // net/http quotes an answer that is no HTTP
+	}
+	return err
+}

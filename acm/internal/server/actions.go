@@ -1,0 +1,37 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// maxRecordBytes is far above a record with the largest need and undo.
+const maxRecordBytes = 64 << 10
+
+// actionService is for operators only: it changes applications.
+type actionService struct {
+	acmv1.UnimplementedActionServiceServer
+	server *Server
+}
+
+// RunAction makes one call or undo.
+func (a actionService) RunAction(ctx context.Context, r *acmv1.RunActionRequest) (*acmv1.RunActionResponse, error) {
+	if err := a.server.admit(ctx, r.GetApplication(), true); err != nil {
+		return nil, err
+	}
+	record := &v1alpha1.ActionRecord{}
+	if len(r.GetRecord()) > maxRecordBytes || json.Unmarshal(r.GetRecord(), record) != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "record: want an entry of a Policy's status.actions, as JSON of at most %d bytes", maxRecordBytes)
+	}
+	response := &acmv1.RunActionResponse{}
+	if err := a.server.o.Teams.RunAction(ctx, applicationOf(r.GetApplication()), record); err != nil {
+		response.Failure = acmv1.CutText(err.Error(), acmv1.MaxReasonMessage)
+	}
+	return response, nil
+}

@@ -1,0 +1,124 @@
+package v1alpha1
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// MaxCallSeconds is the longest timeout of a Call.
+const MaxCallSeconds = 30
+
+// Action meets one need of a Policy's rules.
+type Action struct {
+	// Need is the action that a rule names in its need, such as leader.transfer.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z][a-z0-9_.-]*$`
+	Need string `json:"need"`
+	// Call is repeated while a waiting step has the need, so it must be idempotent.
+	Call Call `json:"call"`
+	// Undo is made after the step, or when the step is called off, until it succeeds. The call may never have arrived.
+	// +optional
+	Undo *Call `json:"undo,omitempty"`
+	// RepeatSeconds is the pause between two calls, and between two tries of the undo. Default 10.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=86400
+	// +optional
+	RepeatSeconds int32 `json:"repeatSeconds,omitempty"`
+}
+
+// Call is one HTTP request. Its url, path, header values and body may have the placeholders {subject}, {application}, {namespace}
+// and {parameters.NAME}.
+type Call struct {
+	// Method is POST by default.
+	// +kubebuilder:validation:Enum=GET;POST;PUT;PATCH;DELETE
+	// +optional
+	Method string `json:"method,omitempty"`
+	// URL is that of a Service of the namespace, in place of port and path.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	URL string `json:"url,omitempty"`
+	// Port is a number or the name of a container port, of the pod that is the need's subject.
+	// +kubebuilder:validation:XValidation:rule="type(self) == string || self >= 1 && self <= 65535",message="write 1 to 65535, or the name of a container's port"
+	// +optional
+	Port *intstr.IntOrString `json:"port,omitempty"`
+	// Path on that port, perhaps with a query.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Path string `json:"path,omitempty"`
+	// Headers are sent too. Credentials come from spec.connection.
+	// +kubebuilder:validation:MaxProperties=16
+	// +optional
+	Headers map[string]string `json:"headers,omitempty"`
+	// Body is sent as JSON. A text that is only a placeholder keeps the parameter's type.
+	// +kubebuilder:pruning:PreserveUnknownFields
+	// +kubebuilder:validation:Type=object
+	// +optional
+	Body *runtime.RawExtension `json:"body,omitempty"`
+	// Accept lists the HTTP statuses that count as success beside 2xx.
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:Minimum=200
+	// +kubebuilder:validation:items:Maximum=599
+	// +listType=atomic
+	// +optional
+	Accept []int32 `json:"accept,omitempty"`
+	// TimeoutSeconds is 10 by default.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=30
+	// +optional
+	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`
+}
+
+// ActionRecord is stored before the first call for a need, and is removed once the undo has succeeded.
+type ActionRecord struct {
+	// Application, Set, Operation, Pod and Index name the step.
+	Application string `json:"application"`
+	Set         string `json:"set"`
+	Operation   string `json:"operation"`
+	Pod         string `json:"pod"`
+	Index       int32  `json:"index"`
+	// ACM makes the calls.
+	ACM string `json:"acm"`
+	// Need is as the rule gave it.
+	Need Need `json:"need"`
+	// Since is when the rule first gave it.
+	Since metav1.Time `json:"since"`
+	// Digest is of the action's call and undo. The ACM makes no call of another version.
+	Digest string `json:"digest"`
+	// Undo is a copy, which an edit of the Policy does not change.
+	// +optional
+	Undo *Call `json:"undo,omitempty"`
+	// CalledAt is since when the call succeeds.
+	// +optional
+	CalledAt *metav1.Time `json:"calledAt,omitempty"`
+	// UndoingSince is when the undo became due.
+	// +optional
+	UndoingSince *metav1.Time `json:"undoingSince,omitempty"`
+	// Failure is why the last try failed.
+	// +optional
+	Failure string `json:"failure,omitempty"`
+}
+
+// ActionFor is the action for a need; nil when there is none.
+func (s *PolicySpec) ActionFor(need string) *Action {
+	for i := range s.Actions {
+		if s.Actions[i].Need == need {
+			return &s.Actions[i]
+		}
+	}
+	return nil
+}
+
+// Digest changes with the call and the undo. The API server sends the keys of a body sorted.
+func (a *Action) Digest() string {
+	text, err := json.Marshal([]*Call{&a.Call, a.Undo})
+	if err != nil {
+		return "" // a body that is no JSON cannot have come from the API server
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:8])
+}

@@ -1,0 +1,43 @@
+package acm
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/proto/acm/transport"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+const (
+	// actionLimit leaves the ACM time for a recorded undo, and then for the Policy's present one.
+	actionLimit = (2*v1alpha1.MaxCallSeconds + 5) * time.Second
+	// maxFailure is what a record keeps of a failure.
+	maxFailure = 400
+)
+
+// RunAction has the record's ACM make its call or undo, and says why that failed; empty when it succeeded.
+func (p Policies) RunAction(ctx context.Context, policy types.NamespacedName, r *v1alpha1.ActionRecord) string {
+	conn := p.Connections[r.ACM]
+	if conn == nil {
+		return fmt.Sprintf("the operator has no --acm named %q", r.ACM)
+	}
+	record, err := json.Marshal(r)
+	if err != nil {
+		return err.Error()
+	}
+	ctx, cancel := context.WithTimeout(transport.ForApplication(ctx, p.Cluster, policy.Namespace, r.Application), actionLimit)
+	defer cancel()
+	response, err := acmv1.NewActionServiceClient(conn).RunAction(ctx, &acmv1.RunActionRequest{
+		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: policy.Namespace, Name: r.Application, Policy: policy.Name}, Record: record,
+	})
+	if err != nil {
+		return acmv1.CutText(fmt.Sprintf("ACM %q: %s", r.ACM, plain(status.Convert(err))), maxFailure)
+	}
+	return acmv1.CutText(response.GetFailure(), maxFailure)
+}

@@ -1,0 +1,233 @@
+// Package action has the ACM make the calls of a Policy's actions. It stores a record before each first call, and removes the record
+// after the undo. It never sees a credential.
+package action
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	ctrlevent "sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/event"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/action"
+)
+
+// +kubebuilder:rbac:groups=assent.dev,resources=policies,verbs=get;list;watch
+// +kubebuilder:rbac:groups=assent.dev,resources=policies/status,verbs=update
+
+const (
+	// workers serve different namespaces, so one team's slow servers occupy only one.
+	workers = 64
+	// parallel is how many Policies of a namespace are served at once, and how many calls of each.
+	parallel = 4
+	// soon gathers changes, and is the pause after a try or a conflict.
+	soon = 100 * time.Millisecond
+	// errorRetry is the pause after an error of the API server.
+	errorRetry = 5 * time.Second
+)
+
+// Runner has an ACM make the record's call or undo, and says why that failed; empty when it succeeded.
+type Runner func(ctx context.Context, policy types.NamespacedName, r *v1alpha1.ActionRecord) (failure string)
+
+// tries holds when each record of a Policy was last tried. Losing it only brings the next try forward.
+type tries = map[plan.Key]time.Time
+
+// Controller reconciles the Policies of a namespace.
+type Controller struct {
+	deps kube.Deps
+	run  Runner
+	// tried maps a namespace to a map[types.UID]tries, which belongs to that namespace's reconcile.
+	tried sync.Map
+}
+
+// New makes the controller.
+func New(deps kube.Deps, run Runner) *Controller { return &Controller{deps: deps, run: run} }
+
+// Reconcile makes the calls that are due in the request's namespace.
+func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+	reads := &kube.Reads{From: c.deps.Cached, Namespace: req.Namespace}
+	policies := slices.DeleteFunc(kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items, func(p v1alpha1.Policy) bool {
+		return len(p.Spec.Actions)+len(p.Status.Actions) == 0
+	})
+	stored, _ := c.tried.LoadAndDelete(req.Namespace)
+	if len(policies) == 0 {
+		return reconcile.Result{}, reads.Err
+	}
+	sets, operations := kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items, kube.List(ctx, reads, &v1alpha1.OperationList{}).Items
+	if reads.Err != nil {
+		return reconcile.Result{}, reads.Err
+	}
+	before, _ := stored.(map[types.UID]tries)
+	tried := remaining(before, policies)
+	c.tried.Store(req.Namespace, tried)
+	waits := make([]time.Duration, len(policies))
+	err := kube.Each(len(policies), parallel, func(i int) (err error) {
+		p := &policies[i]
+		waits[i], err = c.serve(ctx, plan.Input{Policy: p, Sets: sets, Operations: operations, Tried: tried[p.UID], Now: c.deps.Clock.Now()})
+		if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+			waits[i], err = soon, nil
+		}
+		return err
+	})
+	var wait time.Duration
+	if err != nil { // not returned: a growing back-off would delay the undos of the other Policies
+		ctrl.LoggerFrom(ctx).Error(err, "running actions")
+		wait = errorRetry
+	}
+	for _, w := range waits {
+		wait = kube.Sooner(wait, w)
+	}
+	return reconcile.Result{RequeueAfter: wait}, nil
+}
+
+// remaining keeps the tries of the records that still exist.
+func remaining(before map[types.UID]tries, policies []v1alpha1.Policy) map[types.UID]tries {
+	kept := map[types.UID]tries{}
+	for i := range policies {
+		p := &policies[i]
+		kept[p.UID] = tries{}
+		for _, r := range p.Status.Actions {
+			if at, known := before[p.UID][plan.KeyOf(&r)]; known {
+				kept[p.UID][plan.KeyOf(&r)] = at
+			}
+		}
+	}
+	return kept
+}
+
+// serve brings one Policy a step on, and returns when to come back. The cache only decides that nothing is to do.
+func (c *Controller) serve(ctx context.Context, in plan.Input) (time.Duration, error) {
+	if p := plan.Make(in); len(p.Due) == 0 && equality.Semantic.DeepEqual(p.Records, in.Policy.Status.Actions) {
+		return p.Wait, nil
+	}
+	p, err := c.confirm(ctx, &in)
+	if err == nil {
+		err = c.store(ctx, in.Policy, p.Records)
+	}
+	if err != nil {
+		return 0, err
+	}
+	for i := range p.Abandoned {
+		event.Emit(c.deps.Events, in.Policy, event.ReasonUndoAbandoned, plan.Describe(&p.Abandoned[i])+"; it is given up, so undo it by hand")
+	}
+	if len(p.Due) == 0 || !c.deps.Session.Leads() {
+		return soon, nil
+	}
+	if err := c.try(ctx, in.Policy, p.Due); err != nil {
+		return 0, err
+	}
+	for i := range p.Due {
+		in.Tried[plan.KeyOf(&p.Due[i])] = c.deps.Clock.Now()
+	}
+	return soon, retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		policy := &v1alpha1.Policy{}
+		if err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(in.Policy), policy); err != nil {
+			return err
+		}
+		return c.store(ctx, policy, plan.Finish(policy.Status.Actions, p.Due, c.deps.Clock.Now()))
+	})
+}
+
+// confirm plans on the stored Policy, and on the stored Operations of its records before any is undone.
+func (c *Controller) confirm(ctx context.Context, in *plan.Input) (plan.Plan, error) {
+	key := client.ObjectKeyFromObject(in.Policy)
+	in.Policy = &v1alpha1.Policy{}
+	if err := c.deps.Live.Get(ctx, key, in.Policy); err != nil {
+		return plan.Plan{}, fmt.Errorf("reading Policy %s: %w", key.Name, err)
+	}
+	if p := plan.Make(*in); !p.Releases {
+		return p, nil
+	}
+	var keys []types.NamespacedName
+	for _, r := range in.Policy.Status.Actions {
+		if k := (types.NamespacedName{Namespace: key.Namespace, Name: r.Operation}); !slices.Contains(keys, k) {
+			keys = append(keys, k)
+		}
+	}
+	var err error
+	in.Operations, err = kube.ByName[v1alpha1.Operation](ctx, c.deps.Live, parallel, keys)
+	return plan.Make(*in), err
+}
+
+// try makes the undos and then the calls, since both may change one setting. It puts each outcome into its record.
+func (c *Controller) try(ctx context.Context, policy *v1alpha1.Policy, due []v1alpha1.ActionRecord) error {
+	for _, undos := range []bool{true, false} {
+		err := kube.Each(len(due), parallel, func(i int) error {
+			r := &due[i]
+			if undos != (r.UndoingSince != nil) {
+				return nil
+			}
+			before := r.Failure
+			switch r.Failure = c.run(ctx, client.ObjectKeyFromObject(policy), r); {
+			case r.Failure == "" && r.CalledAt == nil:
+				event.Emit(c.deps.Events, policy, event.ReasonActionSucceeded, plan.Describe(r))
+			case r.Failure != "" && r.Failure != before:
+				event.Emit(c.deps.Events, policy, event.ReasonActionFailed, plan.Describe(r))
+			}
+			return ctx.Err()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Controller) store(ctx context.Context, policy *v1alpha1.Policy, records []v1alpha1.ActionRecord) error {
+	if equality.Semantic.DeepEqual(policy.Status.Actions, records) {
+		return nil
+	}
+	next := *policy
+	next.Status.Actions = records
+	// The answer is decoded into what is sent, and records share parts with the cache.
+	if err := c.deps.Writer.Status().Update(ctx, next.DeepCopy()); err != nil {
+		return fmt.Errorf("recording the actions of Policy %s: %w", policy.Name, err)
+	}
+	return nil
+}
+
+// deleted tells of the undos that go with a Policy, as its credentials do.
+func (c *Controller) deleted(e ctrlevent.DeleteEvent) bool {
+	var lost []string
+	for _, r := range e.Object.(*v1alpha1.Policy).Status.Actions {
+		if r.Undo != nil {
+			lost = append(lost, r.Need.Action+" for "+r.Pod)
+		}
+	}
+	if len(lost) > 0 {
+		event.Emit(c.deps.Events, e.Object, event.ReasonUndoAbandoned, "the Policy was deleted, so undo by hand: "+strings.Join(lost, ", "))
+	}
+	return true
+}
+
+// Requests is the namespace of the object.
+func (*Controller) Requests(o client.Object) []reconcile.Request {
+	return []reconcile.Request{kube.Request(o.GetNamespace(), "")}
+}
+
+// SetupWithManager starts the watches.
+func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
+	changed := kube.Coalesce(soon, c.Requests)
+	return builder.ControllerManagedBy(mgr).Named("action").
+		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
+		Watches(&v1alpha1.Policy{}, changed, builder.WithPredicates(predicate.Funcs{DeleteFunc: c.deleted})).
+		Watches(&v1alpha1.Operation{}, changed).
+		Watches(&v1alpha1.LiStatefulSet{}, changed, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		Complete(c)
+}

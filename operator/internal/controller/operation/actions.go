@@ -1,0 +1,33 @@
+package operation
+
+import (
+	"context"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/operation"
+)
+
+// readPolicy adds the Policy that the sets name, for the calls that its status records.
+func (c *Controller) readPolicy(ctx context.Context, in *plan.Input) error {
+	if !c.deps.Actions || len(in.Sets) == 0 {
+		return nil
+	}
+	policy := &v1alpha1.Policy{}
+	err := c.deps.Cached.Get(ctx, client.ObjectKey{Namespace: in.Application.Namespace, Name: in.Sets[0].Spec.Policy}, policy, kube.Shared)
+	if err == nil {
+		in.Policy = policy
+	}
+	return client.IgnoreNotFound(err)
+}
+
+// applicationsWithActions is called for a Policy before and after each change, so a removed record counts too.
+func applicationsWithActions(_ context.Context, o client.Object) (requests []reconcile.Request) {
+	for _, r := range o.(*v1alpha1.Policy).Status.Actions {
+		requests = append(requests, kube.Request(o.GetNamespace(), r.Application))
+	}
+	return requests
+}

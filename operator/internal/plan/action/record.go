@@ -1,0 +1,48 @@
+package action
+
+import (
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// Key identifies a record within its Policy. It has no Operation, so a pod's steps take turns: the next waits for the undo of the last.
+type Key struct{ Pod, Action, Subject string }
+
+// KeyOf is the record's key.
+func KeyOf(r *v1alpha1.ActionRecord) Key { return Key{r.Pod, r.Need.Action, r.Need.Subject} }
+
+// Stands says whether the record is for one of its step's present needs, and not for an earlier time that the step had that need.
+func Stands(r *v1alpha1.ActionRecord, needsSince map[string]metav1.Time) bool {
+	since, has := needsSince[r.Need.Action]
+	return has && r.UndoingSince == nil && since.Equal(&r.Since)
+}
+
+// CalledAt is since when the action's calls succeed, for all its subjects; zero while one does not.
+func CalledAt(records []*v1alpha1.ActionRecord, action string) (at time.Time) {
+	for _, r := range records {
+		switch {
+		case r.Need.Action != action:
+		case r.CalledAt == nil:
+			return time.Time{}
+		case r.CalledAt.After(at):
+			at = r.CalledAt.Time
+		}
+	}
+	return at
+}
+
+// Describe words how the record's last try ended.
+func Describe(r *v1alpha1.ActionRecord) string {
+	what, end := "call", "succeeded"
+	if r.UndoingSince != nil {
+		what = "undo"
+	}
+	if r.Failure != "" {
+		end = "fails: " + r.Failure
+	}
+	return fmt.Sprintf("the %s of %s for %s %s", what, r.Need.Action, r.Pod, end)
+}

@@ -1,0 +1,148 @@
+package operation
+
+import (
+	"maps"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/action"
+	"assent.dev/assent/operator/internal/plan/question"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// maxActionName bounds a key of needsSince, so that a full Operation fits into etcd. Longer names are cut.
+const maxActionName = 63
+
+// withheld says whether the ACM keeps the step's needs back, because other pods prepare.
+func (w LastDecision) withheld() bool {
+	return slices.ContainsFunc(w.Reasons, func(r v1alpha1.Reason) bool { return r.Code == question.CodePreparing })
+}
+
+// needsSince adds the last decision's needs to those that the step had before.
+func (w *world) needsSince(i *instance) map[string]metav1.Time {
+	var since map[string]metav1.Time
+	if last, remembered := w.in.LastDecisions[i.ref]; remembered {
+		since = last.NeedsSince
+	} else if (i.before.Stage == v1alpha1.StageAdd) == (i.status.stage == v1alpha1.StageAdd) { // a swap adds one pod, and removes another
+		since = i.before.NeedsSince
+	}
+	if len(since)+len(i.lastDecision.Needs) == 0 || !i.prepares() {
+		return nil
+	}
+	next := make(map[string]metav1.Time, len(since))
+	maps.Copy(next, since)
+	for _, n := range i.lastDecision.Needs {
+		name := acmv1.CutText(n.Action, maxActionName)
+		if _, known := next[name]; !known && len(next) < acmv1.MaxNeeds {
+			next[name] = *seconds(w.in.Now)
+		}
+	}
+	return next
+}
+
+// prepares says whether what was prepared for the step has to stay. A step that waits for something else gives it up: it may be
+// waiting for a pod that has to prepare too.
+func (i *instance) prepares() bool {
+	last, s := i.lastDecision, i.statefulPod()
+	switch {
+	case i.status.state.Ended(), i.status.state == v1alpha1.Denied:
+		return false
+	case len(last.Needs) > 0, i.status.state.InFlight(), s != nil && s.Spec.OutOfService:
+		return true
+	}
+	return unheard(last) && last.Code() != acmv1.ReasonCode_REASON_CODE_POLICY_NO_APPROVAL.Code()
+}
+
+// preparationDiffers compares two statuses with the same instances. The CRD of an earlier release drops needsSince, so its
+// absence alone is worth a write only where a Policy shows that the CRDs are new.
+func (w *world) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {
+	for n := range stored.Instances {
+		a, b := &stored.Instances[n], &next.Instances[n]
+		same := a.MaxPreparing == b.MaxPreparing && maps.EqualFunc(a.NeedsSince, b.NeedsSince, func(x, y metav1.Time) bool { return x.Equal(&y) })
+		if !same && (len(a.NeedsSince) > 0 || w.in.Policy != nil) {
+			return true
+		}
+	}
+	return false
+}
+
+// records are the Policy's, of all its applications.
+func (w *world) records() []v1alpha1.ActionRecord {
+	if w.in.Policy == nil {
+		return nil
+	}
+	return w.in.Policy.Status.Actions
+}
+
+// recordsOf are the calls for the instance's present needs.
+func (w *world) recordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
+	all := w.records()
+	for n := range all {
+		if r := &all[n]; r.Operation == i.op.Name && r.Pod == i.spec.Pod && action.Stands(r, i.lastDecision.NeedsSince) {
+			own = append(own, r)
+		}
+	}
+	return own
+}
+
+func (w *world) questionNeeds(i *instance) map[string]*acmv1.NeedStatus {
+	if len(i.lastDecision.NeedsSince) == 0 {
+		return nil
+	}
+	needs := map[string]*acmv1.NeedStatus{}
+	for name, since := range i.lastDecision.NeedsSince {
+		needs[name] = &acmv1.NeedStatus{Since: wireTime(since.Time), CalledAt: wireTime(action.CalledAt(w.recordsOf(i), name))}
+	}
+	return needs
+}
+
+func calledNeeds(i *acmv1.Instance) (called int) {
+	for _, n := range i.Needs {
+		if n.CalledAt != nil {
+			called++
+		}
+	}
+	return called
+}
+
+// preparing lists the pods that prepare for going down, and those whose undo is still owed.
+func (w *world) preparing() (list []*acmv1.Preparing) {
+	for _, i := range w.instances {
+		if len(i.lastDecision.NeedsSince) > 0 && i.set != nil && costs(i.status.stage) && !w.down(i.statefulPod()) {
+			list = append(list, &acmv1.Preparing{Set: i.set.Name, Pod: i.ref.Pod, CapUnit: wireUnit(w.caps.unit(w.counts(i)))})
+		}
+	}
+	for _, r := range w.records() {
+		if r.Application != w.in.Application.Name || r.Undo == nil {
+			continue
+		}
+		if i := w.byRef[Ref{r.Operation, r.Pod}]; i == nil || !action.Stands(&r, i.lastDecision.NeedsSince) {
+			list = append(list, &acmv1.Preparing{Set: r.Set, Pod: r.Pod, CapUnit: wireUnit(indexKey{r.Set, r.Index})})
+		}
+	}
+	return list
+}
+
+// reasonsOf puts a failure first that keeps the step waiting: of its own call, or of an undo that comes before.
+func (w *world) reasonsOf(i *instance) []v1alpha1.Reason {
+	last := i.lastDecision
+	if i.status.state != v1alpha1.Waiting || len(last.NeedsSince) == 0 && !last.withheld() {
+		return last.Reasons
+	}
+	for _, r := range w.records() {
+		if r.Failure != "" && r.Application == w.in.Application.Name && (r.Pod == i.spec.Pod || r.UndoingSince != nil && last.withheld()) {
+			return append([]v1alpha1.Reason{{Code: question.CodeActionFailed, Message: action.Describe(&r)}}, last.Reasons...)
+		}
+	}
+	return last.Reasons
+}
+
+// withoutFailedAction gives the reasons of the decision that a status shows.
+func withoutFailedAction(shown []v1alpha1.Reason) []v1alpha1.Reason {
+	if len(shown) > 1 && shown[0].Code == question.CodeActionFailed {
+		return shown[1:]
+	}
+	return shown
+}

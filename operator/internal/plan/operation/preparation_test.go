@@ -1,0 +1,78 @@
+package operation
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+)
+
+func TestPreparation(t *testing.T) {
+	ref := Ref{"db-0-dep-1", "db-1"}
+	answer := func(w *store, d LastDecision) {
+		w.LastDecisions[ref] = refuse(w.LastDecisions[ref], question.Decision{Verdict: d.Verdict, Reasons: d.Reasons, Needs: d.Needs}, About{}, w.Now)
+	}
+	// db-1 was asked to evict at noon, a minute ago.
+	begin := func() *store {
+		w := app().set("db", 2, "r2").running("db", "r1", 0, 1)
+		w.addOperation("db", v1alpha1.Deployment, 1, "r2", 1)
+		answer(w, needing("evict", "db-1"))
+		w.step()
+		w.Now = noon.Add(time.Minute)
+		return w
+	}
+	type times = map[string]time.Time
+	for name, c := range map[string]struct {
+		then func(*store)
+		want times
+	}{
+		"asked again":      {func(w *store) { answer(w, needing("evict", "db-1")) }, times{"evict": noon}},
+		"a further need":   {func(w *store) { answer(w, needing("flush", "db-1")) }, times{"evict": noon, "flush": noon.Add(time.Minute)}},
+		"operator restart": {func(w *store) { w.LastDecisions = nil }, times{"evict": noon}},
+		"stale facts":      {func(w *store) { answer(w, said(question.Defer, "facts.stale")) }, times{"evict": noon}},
+		"in flight":        {func(w *store) { w.approve("d", ref.Operation, ref.Pod).step() }, times{"evict": noon}},
+		"another reason":   {func(w *store) { answer(w, said(question.Defer, "leader.last")) }, times{}},
+		"no approval":      {func(w *store) { answer(w, said(question.Defer, "policy.no_approval")) }, times{}},
+		"paused":           {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedAll }, times{}},
+		"called off":       {func(w *store) { w.stage("db", "r1") }, times{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := begin()
+			c.then(w)
+			q, stored, sent := w.step().Question.State, times{}, times{}
+			for action, since := range w.Operations[0].Status.Instances[0].NeedsSince {
+				stored[action], sent[action] = since.Time, q.Instances[0].Needs[action].Since.AsTime()
+			}
+			require.Equal(t, c.want, stored)
+			require.Equal(t, c.want, sent)
+			require.Len(t, q.Preparing, min(len(c.want), 1))
+		})
+	}
+	t.Run("a CRD that drops the times costs no writes", func(t *testing.T) {
+		w := begin()
+		w.Operations[0].Status.Instances[0].NeedsSince = nil
+		require.Empty(t, w.step().Statuses)
+	})
+	t.Run("records", func(t *testing.T) {
+		w := begin()
+		w.Policy = &v1alpha1.Policy{Status: v1alpha1.PolicyStatus{Actions: []v1alpha1.ActionRecord{{
+			Application: "app", Set: "db", Operation: ref.Operation, Pod: ref.Pod, Index: 1, Need: v1alpha1.Need{Action: "evict"},
+			Since: metav1.NewTime(noon), Undo: &v1alpha1.Call{}, Failure: "503",
+		}}}}
+		require.Equal(t, []string{"db-1 Waiting action.failed"}, states(w.step(), w, ref.Operation))
+		r := &w.Policy.Status.Actions[0]
+		r.Failure, r.CalledAt, w.LastDecisions = "", seconds(w.Now), nil
+		p := w.step()
+		require.Equal(t, []string{"db-1 Waiting etcd.not_yet"}, states(p, w, ref.Operation))
+		require.Equal(t, w.Now, p.Question.State.Instances[0].Needs["evict"].CalledAt.AsTime())
+
+		answer(w, said(question.Defer, "leader.last"))
+		require.Len(t, w.step().Question.State.Preparing, 1, "the undo is owed")
+		answer(w, needing("evict", "db-1"))
+		require.Nil(t, w.step().Question.State.Instances[0].Needs["evict"].CalledAt, "that call is being undone")
+	})
+}

@@ -1,0 +1,87 @@
+package operation
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// maxImageBytes bounds the names and images of one template, which every decision about it repeats. Beyond it they are unknown.
+const maxImageBytes = 16 << 10
+
+// Template is what a policy is told of a revision. The zero value is unknown.
+type Template struct {
+	Images  map[string]string
+	Created time.Time
+}
+
+// ReadTemplate takes a Revision's pod template, or a ControllerRevision's patch, which has it under spec.template.
+func ReadTemplate(raw []byte, created time.Time) Template {
+	type template struct {
+		Spec struct {
+			Containers, InitContainers []struct{ Name, Image string }
+			Template                   *template
+		}
+	}
+	t := &template{}
+	if json.Unmarshal(raw, t) != nil {
+		return Template{Created: created}
+	}
+	if t.Spec.Template != nil {
+		t = t.Spec.Template
+	}
+	images, size := map[string]string{}, 0
+	for _, c := range slices.Concat(t.Spec.InitContainers, t.Spec.Containers) {
+		images[c.Name], size = c.Image, size+len(c.Name)+len(c.Image)
+	}
+	if size > maxImageBytes {
+		images = nil
+	}
+	return Template{Images: images, Created: created}
+}
+
+// RevisionsInUse are those that open deployments come from or go to, each with its set.
+func RevisionsInUse(in Input) map[string]*v1alpha1.LiStatefulSet {
+	used := map[string]*v1alpha1.LiStatefulSet{}
+	for o := range in.Operations {
+		op := &in.Operations[o]
+		at := slices.IndexFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Name == op.Spec.Set })
+		if at < 0 || op.Spec.Type != v1alpha1.Deployment || op.Ended() {
+			continue
+		}
+		used[op.Spec.Target.Revision] = &in.Sets[at]
+		for i := range op.Spec.Instances {
+			used[op.Spec.Instances[i].RevisionFrom] = &in.Sets[at]
+		}
+	}
+	delete(used, "")
+	return used
+}
+
+func (w *world) images() map[string]*acmv1.Images {
+	var all map[string]*acmv1.Images
+	for revision, t := range w.in.Templates {
+		if len(t.Images) == 0 {
+			continue
+		}
+		if all == nil {
+			all = map[string]*acmv1.Images{}
+		}
+		all[revision] = &acmv1.Images{ByContainer: t.Images}
+	}
+	return all
+}
+
+// rollback says whether the step calls off a rollout, or goes to an older revision. An equal template reuses its Revision.
+// Kubernetes reuses a ControllerRevision too, and only renumbers it (getStatefulSetRevisions).
+func (w *world) rollback(i *instance) bool {
+	from, to := i.spec.RevisionFrom, i.op.Spec.Target.Revision
+	if i.op.Spec.Type != v1alpha1.Deployment || from == to || i.set == nil {
+		return false
+	}
+	created := w.in.Templates[to].Created
+	return to == i.set.Status.CurrentRevision || !created.IsZero() && created.Before(w.in.Templates[from].Created)
+}

@@ -1,0 +1,49 @@
+package operation
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+func TestReadTemplate(t *testing.T) {
+	const template = `{"spec": {"initContainers": [{"name": "init", "image": "i:1"}], "containers": [{"name": "db", "image": "db:2"}]}}`
+	for name, raw := range map[string]string{"Revision": template, "ControllerRevision": `{"spec": {"template": ` + template + `}}`} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, Template{map[string]string{"init": "i:1", "db": "db:2"}, noon}, ReadTemplate([]byte(raw), noon))
+		})
+	}
+	t.Run("size", func(t *testing.T) {
+		of := func(size int) map[string]string {
+			return ReadTemplate([]byte(`{"spec": {"containers": [{"image": "`+strings.Repeat("x", size)+`"}]}}`), noon).Images
+		}
+		require.Len(t, of(maxImageBytes), 1)
+		require.Empty(t, of(maxImageBytes+1))
+	})
+}
+
+func TestRollback(t *testing.T) {
+	for name, c := range map[string]struct {
+		from, to, current string
+		want              bool
+	}{
+		"forward":                 {"r1", "r2", "r1", false},
+		"restart":                 {"r1", "r1", "r1", false},
+		"after a whole rollout":   {"r2", "r1", "r2", true},
+		"a rollout is called off": {"r1", "r2", "r2", true},
+		"unknown target":          {"r2", "r0", "r2", false},
+		"unknown origin":          {"r0", "r2", "r0", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := app().set("db", 1, c.to).running("db", c.from, 0)
+			w.operation(w.addOperation("db", v1alpha1.Deployment, 1, c.to, 0)).Spec.Instances[0].RevisionFrom = c.from
+			w.Sets[0].Status.CurrentRevision = c.current
+			w.Templates = map[string]Template{"r1": {Created: noon}, "r2": {Created: noon.Add(time.Second)}}
+			require.Equal(t, c.want, Make(w.Input).Question.State.Instances[0].Rollback)
+		})
+	}
+}
