@@ -105,10 +105,10 @@ func severalPrepare(u *tenant) {
 	pd.with(func() { pd.slow = true })
 	u.guardedByRecipe("tikv", strings.Replace(pd.recipe(u, "tikv"), "max_pods: 1", "max_pods: 2", 1))
 	u.kubectl("scale statefulset db --replicas=1")
-	pd.awaits(u, `\+102 \+101`)
+	pd.awaits(u, `\+10[12] \+10[12]`)
 	pd.with(func() { pd.slow = false })
 	u.awaits("1 pods, 1 sets")
-	pd.awaits(u, `\+102 \+101 (-102 -101|-101 -102)`)
+	pd.awaits(u, `\+10[12] \+10[12] -10[12] -10[12]`)
 }
 
 // A LiStatefulSet has Revisions where a StatefulSet has ControllerRevisions.

@@ -178,7 +178,7 @@ func (b *batch) ask(ctx context.Context, policy Policy, i *decision.Instance, un
 	}
 	d := b.decision(i)
 	d.Judgement, d.Parameters = Answer(ctx, policy, q, at.snapshot, beyond)
-	prepares := d.Verdict == decision.Defer && len(d.Needs) > 0 && i.PreparationCounts()
+	prepares := takesPlace(i, d.Judgement, q.Options)
 	if prepares {
 		d.MaxPreparing = q.Options.MaxPreparing()
 	}

@@ -207,6 +207,10 @@ func TestPO11_SystemAndSilenceHaveCodesOfTheirOwnAndNoneApproves(t *testing.T) {
 	busy := waits(1)
 	busy.Operation = "other"
 	take(c.ask(waits(1), busy))
+	c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome {
+		return decision.Outcome{Defer: []any{map[string]any{"code": "x.leads", "message": "m", "need": map[string]any{"action": "shed", "subject": ""}}}}
+	}
+	take(c.ask(waits(1), waits(2)))
 
 	operators := []acmv1.ReasonCode{ // the operator's own, and those of ACMs that keep a ledger
 		acmv1.ReasonCode_REASON_CODE_ACM_STARTING, acmv1.ReasonCode_REASON_CODE_ACM_NOT_DECIDING, acmv1.ReasonCode_REASON_CODE_SESSION_SUPERSEDED,
@@ -215,7 +219,7 @@ func TestPO11_SystemAndSilenceHaveCodesOfTheirOwnAndNoneApproves(t *testing.T) {
 		acmv1.ReasonCode_REASON_CODE_STATE_CHANGED, acmv1.ReasonCode_REASON_CODE_POD_REFUSED,
 		acmv1.ReasonCode_REASON_CODE_CAP_NODE_GROUP, acmv1.ReasonCode_REASON_CODE_NODE_DENIED, acmv1.ReasonCode_REASON_CODE_CAP_SWAPS,
 		acmv1.ReasonCode_REASON_CODE_NODE_UNPROVEN, acmv1.ReasonCode_REASON_CODE_OVERRIDE_FORCED, acmv1.ReasonCode_REASON_CODE_ACM_REFUSED,
-		acmv1.ReasonCode_REASON_CODE_CLAIM_DELETED, acmv1.ReasonCode_REASON_CODE_NODE_NO_PLACE,
+		acmv1.ReasonCode_REASON_CODE_CLAIM_DELETED, acmv1.ReasonCode_REASON_CODE_NODE_NO_PLACE, acmv1.ReasonCode_REASON_CODE_ACTION_FAILED,
 		acmv1.ReasonCode_REASON_CODE_MAINTENANCE_INVALID, acmv1.ReasonCode_REASON_CODE_MAINTENANCE_UNDERWAY,
 		acmv1.ReasonCode_REASON_CODE_MAINTENANCE_SCHEDULABLE, acmv1.ReasonCode_REASON_CODE_MAINTENANCE_RETURNING,
 	}

@@ -22,6 +22,12 @@ type candidate struct {
 	answer   *decision.Decision
 }
 
+// takesPlace says whether a step wants a place among the pods that prepare. Where several may, one whose needs are met keeps
+// its place while it waits for its turn.
+func takesPlace(i *decision.Instance, j decision.Judgement, o *decision.Options) bool {
+	return j.Verdict == decision.Defer && i.PreparationCounts() && (len(j.Needs) > 0 || len(i.Needs) > 0 && o.MaxPreparing() > 1)
+}
+
 // mayPrepare says whether a step behind a full cap is evaluated for its needs.
 func (b *batch) mayPrepare(i *decision.Instance) bool {
 	if len(i.Needs) > 0 {
@@ -85,7 +91,7 @@ func (b *batch) settle(c candidate, withheld string) {
 // withheldAgain withholds the needs of a replayed defer if the recorded one's were.
 func withheldAgain(j decision.Judgement, said []decision.Reason) decision.Judgement {
 	for _, r := range said {
-		if r.Code == decision.CodeCapPreparing && j.Verdict == decision.Defer && len(j.Needs) > 0 {
+		if r.Code == decision.CodeCapPreparing && j.Verdict == decision.Defer {
 			return j.Withheld(r.Message)
 		}
 	}

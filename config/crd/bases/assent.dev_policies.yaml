@@ -123,10 +123,6 @@ spec:
                           maximum: 2147483647
                           minimum: -2147483648
                           x-kubernetes-int-or-string: true
-                          x-kubernetes-validations:
-                          - message: write 1 to 65535, or the name of a container's
-                              port
-                            rule: type(self) == string || self >= 1 && self <= 65535
                         timeoutSeconds:
                           description: TimeoutSeconds is 10 by default.
                           format: int32
@@ -201,10 +197,6 @@ spec:
                           maximum: 2147483647
                           minimum: -2147483648
                           x-kubernetes-int-or-string: true
-                          x-kubernetes-validations:
-                          - message: write 1 to 65535, or the name of a container's
-                              port
-                            rule: type(self) == string || self >= 1 && self <= 65535
                         timeoutSeconds:
                           description: TimeoutSeconds is 10 by default.
                           format: int32
@@ -607,10 +599,6 @@ spec:
                           maximum: 2147483647
                           minimum: -2147483648
                           x-kubernetes-int-or-string: true
-                          x-kubernetes-validations:
-                          - message: write 1 to 65535, or the name of a container's
-                              port
-                            rule: type(self) == string || self >= 1 && self <= 65535
                         timeoutSeconds:
                           description: TimeoutSeconds is 10 by default.
                           format: int32

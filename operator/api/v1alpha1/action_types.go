@@ -43,7 +43,6 @@ type Call struct {
 	// +optional
 	URL string `json:"url,omitempty"`
 	// Port is a number or the name of a container port, of the pod that is the need's subject.
-	// +kubebuilder:validation:XValidation:rule="type(self) == string || self >= 1 && self <= 65535",message="write 1 to 65535, or the name of a container's port"
 	// +optional
 	Port *intstr.IntOrString `json:"port,omitempty"`
 	// Path on that port, perhaps with a query.

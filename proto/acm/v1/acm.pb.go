@@ -2258,7 +2258,8 @@ type Decision struct {
 	// For a denial: at most 128 bytes that the operator stores and sends back with the denied instance. The ACM tells by them
 	// whether the denial still stands.
 	DenialToken string `protobuf:"bytes,15,opt,name=denial_token,json=denialToken,proto3" json:"denial_token,omitempty"`
-	// For a defer with needs: how many pods may prepare at once. The operator asks about so many scale-ins of a set. 0 counts as 1.
+	// For a deferred step that prepares: how many pods may do so at once; 0 counts as 1. The operator asks about so many scale-ins of a
+	// set. Above 1, a defer without needs cancels none, unless it has the reason cap.preparing.
 	MaxPreparing  int32 `protobuf:"varint,16,opt,name=max_preparing,json=maxPreparing,proto3" json:"max_preparing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -106,6 +106,9 @@ func refuse(old LastDecision, d question.Decision, about About, now time.Time) L
 		Stage: d.Stage, Verdict: d.Verdict, Reasons: clip(d.Reasons), Needs: clip(d.Needs), WaitingSince: old.WaitingSince,
 		NeedsSince: old.NeedsSince, MaxPreparing: d.MaxPreparing,
 	}
+	if last.MaxPreparing == 0 && unheard(last) {
+		last.MaxPreparing = old.MaxPreparing
+	}
 	if d.Verdict == question.Deny {
 		last.DecisionID, last.Key, last.DenialToken = d.ID, about.Key, d.DenialToken
 		last.RetryAt = now.Add(cmp.Or(max(0, d.RetryAfter), denialHolds))

@@ -14,7 +14,7 @@ import (
 func TestPreparation(t *testing.T) {
 	ref := Ref{"db-0-dep-1", "db-1"}
 	answer := func(w *store, d LastDecision) {
-		w.LastDecisions[ref] = refuse(w.LastDecisions[ref], question.Decision{Verdict: d.Verdict, Reasons: d.Reasons, Needs: d.Needs}, About{}, w.Now)
+		w.LastDecisions[ref] = refuse(w.LastDecisions[ref], question.Decision{Verdict: d.Verdict, Reasons: d.Reasons, Needs: d.Needs, MaxPreparing: d.MaxPreparing}, About{}, w.Now)
 	}
 	// db-1 was asked to evict at noon, a minute ago.
 	begin := func() *store {
@@ -25,20 +25,27 @@ func TestPreparation(t *testing.T) {
 		w.Now = noon.Add(time.Minute)
 		return w
 	}
+	ofSeveral := func(code string) func(*store) {
+		return func(w *store) {
+			answer(w, LastDecision{Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: code}}, MaxPreparing: 2})
+		}
+	}
 	type times = map[string]time.Time
 	for name, c := range map[string]struct {
 		then func(*store)
 		want times
 	}{
-		"asked again":      {func(w *store) { answer(w, needing("evict", "db-1")) }, times{"evict": noon}},
-		"a further need":   {func(w *store) { answer(w, needing("flush", "db-1")) }, times{"evict": noon, "flush": noon.Add(time.Minute)}},
-		"operator restart": {func(w *store) { w.LastDecisions = nil }, times{"evict": noon}},
-		"stale facts":      {func(w *store) { answer(w, said(question.Defer, "facts.stale")) }, times{"evict": noon}},
-		"in flight":        {func(w *store) { w.approve("d", ref.Operation, ref.Pod).step() }, times{"evict": noon}},
-		"another reason":   {func(w *store) { answer(w, said(question.Defer, "leader.last")) }, times{}},
-		"no approval":      {func(w *store) { answer(w, said(question.Defer, "policy.no_approval")) }, times{}},
-		"paused":           {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedAll }, times{}},
-		"called off":       {func(w *store) { w.stage("db", "r1") }, times{}},
+		"asked again":              {func(w *store) { answer(w, needing("evict", "db-1")) }, times{"evict": noon}},
+		"a further need":           {func(w *store) { answer(w, needing("flush", "db-1")) }, times{"evict": noon, "flush": noon.Add(time.Minute)}},
+		"operator restart":         {func(w *store) { w.LastDecisions = nil }, times{"evict": noon}},
+		"stale facts":              {func(w *store) { answer(w, said(question.Defer, "facts.stale")) }, times{"evict": noon}},
+		"in flight":                {func(w *store) { w.approve("d", ref.Operation, ref.Pod).step() }, times{"evict": noon}},
+		"another reason":           {func(w *store) { answer(w, said(question.Defer, "leader.last")) }, times{}},
+		"no approval":              {func(w *store) { answer(w, said(question.Defer, "policy.no_approval")) }, times{}},
+		"one of several waits":     {ofSeveral("pace.soak"), times{"evict": noon}},
+		"one of several gives way": {ofSeveral(question.CodePreparing), times{}},
+		"paused":                   {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedAll }, times{}},
+		"called off":               {func(w *store) { w.stage("db", "r1") }, times{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := begin()

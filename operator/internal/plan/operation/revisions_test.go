@@ -42,6 +42,7 @@ func TestRollback(t *testing.T) {
 			w := app().set("db", 1, c.to).running("db", c.from, 0)
 			w.operation(w.addOperation("db", v1alpha1.Deployment, 1, c.to, 0)).Spec.Instances[0].RevisionFrom = c.from
 			w.Sets[0].Status.CurrentRevision = c.current
+			w.StatefulPods[0].Spec.Restart = "earlier" // so that an equal revision is a step too
 			w.Templates = map[string]Template{"r1": {Created: noon}, "r2": {Created: noon.Add(time.Second)}}
 			require.Equal(t, c.want, Make(w.Input).Question.State.Instances[0].Rollback)
 		})

@@ -177,12 +177,12 @@ func (b *annotations) lives(n Precondition) bool {
 
 // unheard says whether the policy has said nothing new since its preconditions were published: it approved, or could
 // not be asked. Other obstacles do not count. They may last long, and preparing this step must not hinder the step that
-// goes first. The exception are pods that may prepare together, and leave one at a time.
+// goes first. But pods that may prepare together stay prepared while they wait for their turn.
 func unheard(w LastDecision) bool {
 	if w.withheld() {
 		return false
 	}
-	if w.Verdict == question.Approve || w.Code() == question.CodeCapFull || w.Code() == question.CodePodBusy && w.MaxPreparing > 1 {
+	if w.Verdict == question.Approve || w.Code() == question.CodeCapFull || w.MaxPreparing > 1 && len(w.Needs) == 0 && w.Code() != question.CodePaused {
 		return true
 	}
 	family, _, _ := strings.Cut(w.Code(), ".")
