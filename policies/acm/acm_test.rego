@@ -145,7 +145,7 @@ test_po_06_clear_needs_a_complete_question if {
 test_the_checks_there_are if {
 	acm.known == {
 		"operations", "budget", "quorum", "leader", "leaders", "shards", "caught_up", "guard", "drained", "traffic", "window", "pace",
-		"zones", "placement", "requires", "own", "old_claims", "stop",
+		"zones", "placement", "requires", "own", "old_claims", "stop", "preparation",
 	}
 }
 
@@ -174,5 +174,6 @@ samples := {
 	"window": {"allow": [{"from": "00:00", "to": "24:00"}]},
 	"pace": {"soak_seconds": 1},
 	"zones": {"min_left": 1},
+	"preparation": {"max_pods": 1},
 	"requires": {"raw": ["http"]},
 }
