@@ -20,6 +20,8 @@ import (
 // reach is which kinds the operator works with under its account.
 type reach struct {
 	scheme *runtime.Scheme
+	// targets is set once there is a manager, if Policies and StatefulSets may be read.
+	targets *kube.Targets
 	// nodes may be read and annotated, which a role for one namespace cannot grant.
 	nodes bool
 	// policies says that the CRD Policy is there and may be read.

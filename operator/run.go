@@ -63,6 +63,9 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	if err != nil {
 		return err
 	}
+	if r.targets, err = addTargets(ctx, mgr, o, r); err != nil {
+		return err
+	}
 	keeper, security, err := addCertificates(mgr, o)
 	if err != nil {
 		return fmt.Errorf("adding the certificates: %w", err)
@@ -158,7 +161,7 @@ func newManager(config *rest.Config, o *options, lease *leader.Lease, r reach) (
 			return nil, fmt.Errorf("watching %T: %w", kind, err)
 		}
 	}
-	return mgr, errors.Join(mgr.AddHealthzCheck("ping", healthz.Ping), mgr.AddReadyzCheck("caches", cachesReady(mgr)))
+	return mgr, errors.Join(mgr.AddHealthzCheck("ping", healthz.Ping), mgr.AddReadyzCheck("caches", cachesReady(mgr.GetCache())))
 }
 
 // slim drops from a cached Node what nobody here looks at and what makes it large. A Node is only ever patched.
@@ -169,11 +172,11 @@ func slim(o any) (any, error) {
 	return o, nil
 }
 
-func cachesReady(mgr ctrl.Manager) healthz.Checker {
+func cachesReady(c cache.Cache) healthz.Checker {
 	return func(r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), 100*time.Millisecond)
 		defer cancel()
-		if !mgr.GetCache().WaitForCacheSync(ctx) {
+		if !c.WaitForCacheSync(ctx) {
 			return errors.New("the first lists from the API server are not complete")
 		}
 		return nil
@@ -195,7 +198,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 		Cached: view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: asking.Clock,
 		Session: id, Term: asking.Clock.Now().Unix(), Asker: acm.New(ctx, asking), Timeout: asking.Timeout,
 		Parallel: parallelCalls, Nodes: r.nodes, Namespace: o.namespace, Events: mgr.GetEventRecorder(leaseName), Metrics: asking.Metrics,
-		Tracer: tracer,
+		Tracer: tracer, Targets: r.targets,
 	}
 	c.Guard.Kinds, c.Guard.FindPolicy = r.guarded, acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.Find
 	if r.policies {
@@ -217,7 +220,9 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 		}
 	}
 	// Only the leader tells what waits, so that a sum counts each set once.
-	if err := ctrlmetrics.Registry.Register(metrics.NewCluster(mgr.GetCache(), r.nodes, r.guarded...)); err != nil {
+	cluster := metrics.NewCluster(mgr.GetCache(), r.nodes, r.guarded...)
+	cluster.Targeted = r.targets.Selected
+	if err := ctrlmetrics.Registry.Register(cluster); err != nil {
 		return fmt.Errorf("registering the metrics of sets and nodes: %w", err)
 	}
 	mgr.GetLogger().Info("leading", "session", id, "term", c.Term, "handedOver", c.Inherited > 0)

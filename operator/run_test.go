@@ -266,7 +266,7 @@ func TestTheCacheHoldsOnlyOurPodsAndOnlyTheNamespaceAskedFor(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- mgr.Start(ctx) }()
-		wait.For(t, "the caches", func() bool { return cachesReady(mgr)(request(t)) == nil })
+		wait.For(t, "the caches", func() bool { return cachesReady(mgr.GetCache())(request(t)) == nil })
 		pods := &corev1.PodList{}
 		require.NoError(t, mgr.GetCache().List(ctx, pods))
 		var names []string

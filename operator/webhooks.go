@@ -20,6 +20,7 @@ import (
 	"assent.dev/assent/operator/internal/acm/inspect"
 	admission "assent.dev/assent/operator/internal/webhook"
 	"assent.dev/assent/operator/internal/webhook/certificate"
+	"assent.dev/assent/operator/internal/wouldhold"
 )
 
 // addWebhooks serves them in every replica, leading or not. A replica is ready only when it can answer.
@@ -47,7 +48,9 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 	mux.Handle("/", stoppable(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
 		CheckPolicy: checkPolicy, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
 		Inspect: inspect.Relay{Cluster: o.cluster, Connections: acms}.Answer,
-		ACMs:    slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
+		Targets: r.targets, WouldHold: policies.WouldHold,
+		Recorder: wouldhold.Recorder{Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Events: mgr.GetEventRecorder(leaseName)},
+		ACMs:     slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
 	}, callers)))
 	server := webhook.NewServer(webhook.Options{Host: host, Port: port, WebhookMux: mux, TLSOpts: []func(*tls.Config){
 		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where stoppable would end shared connections.

@@ -26,6 +26,7 @@ spec:
     - name: guarded
       expression: >-
         params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
+        params.metadata.?annotations[?'assent.dev/observed'] != params.metadata.?labels[?'assent.dev/policy'] &&
         oldObject.metadata.?labels[?'assent.dev/unguarded'] != optional.of(params.metadata.labels['assent.dev/policy'])
   validations:
     - expression: >-
@@ -57,6 +58,6 @@ spec:
   policyName: assent-guarded-claims
   matchResources:
     objectSelector:
-      matchLabels:
-        assent.dev/guard: by-pod
+      matchExpressions:
+        - {key: assent.dev/guard, operator: In, values: [by-pod, by-target]}
   validationActions: [Deny]

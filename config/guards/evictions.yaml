@@ -41,6 +41,7 @@ spec:
     - expression: >-
         request.resource.resource == 'revisions' ||
         has(params.metadata.deletionTimestamp) || params.spec.updateStrategy.type == 'Recreate' ||
+        params.metadata.?annotations[?'assent.dev/observed'] == params.metadata.?labels[?'assent.dev/policy'] ||
         params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue('').trim() == 'PDB'
       reason: Forbidden
       messageExpression: >-

@@ -14,6 +14,8 @@ resources:
   - pods.yaml
   - claims.yaml
   - evictions.yaml
+  - targets.yaml
+  - observe.yaml
   - scale_to_zero.yaml
   - stand_ins.yaml
   - unlabel.yaml

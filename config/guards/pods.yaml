@@ -1,5 +1,6 @@
 # A controller may not delete the pods of a StatefulSet with the label assent.dev/policy. The operator deletes each one when that
 # policy approves, and the controller brings it back. People can always delete a pod. See operator/docs/guard.md.
+# observe.yaml explains the annotation assent.dev/observed.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -48,6 +49,7 @@ spec:
     - name: guarded
       expression: >-
         params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
+        params.metadata.?annotations[?'assent.dev/observed'] != params.metadata.?labels[?'assent.dev/policy'] &&
         variables.pod.metadata.?labels[?'assent.dev/unguarded'] != optional.of(params.metadata.labels['assent.dev/policy'])
     - name: byController
       expression: >-

@@ -31,6 +31,7 @@ spec:
     - expression: >-
         !('assent.dev/policy' in variables.set.metadata.?labels.orValue({})) || size(variables.set.spec.?volumeClaimTemplates.orValue([])) == 0 ||
         variables.set.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled.orValue('Retain') != 'Delete' ||
+        variables.set.metadata.?annotations[?'assent.dev/observed'] == variables.set.metadata.?labels[?'assent.dev/policy'] ||
         variables.set.metadata.?annotations[?'assent.dev/confirm-replicas'].orValue('') == variables.confirmation
       messageExpression: >-
         'spec.replicas: after 0 the pods would come back without their data; set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or confirm it first: kubectl annotate --overwrite statefulset ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation

@@ -23,6 +23,7 @@ spec:
   validations:
     - expression: >-
         oldObject.?status.?replicas.orValue(0) <= object.spec.replicas || size(object.spec.?volumeClaimTemplates.orValue([])) == 0 ||
+        oldObject.metadata.?annotations[?'assent.dev/observed'] == oldObject.metadata.?labels[?'assent.dev/policy'] ||
         object.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled.orValue('Retain') != 'Delete'
       messageExpression: >-
         'label assent.dev/policy: without it, Kubernetes would delete the PVCs of the surplus pods at once; keep the label, raise spec.replicas to ' + string(oldObject.status.replicas) + ', or first set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain'

@@ -31,6 +31,7 @@ webhooks:
     sideEffects: None
     timeoutSeconds: 5
   # Hears that another controller wants to delete a guarded pod. It changes and refuses nothing: config/guards/pods.yaml holds the pod.
+  # Under mode Observe it hears the StatefulSet controller too, and records what the policy would have said.
   - name: deletions.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -48,8 +49,8 @@ webhooks:
     matchConditions:
       - name: by-another-controller
         expression: >-
-          !has(oldObject.metadata.deletionTimestamp) &&
-          !request.userInfo.username.matches('^system:serviceaccount:(kube-system:statefulset-controller|.*assent-operator[^:]*)$')
+          !has(oldObject.metadata.deletionTimestamp) && (oldObject.metadata.labels['assent.dev/guard'] == 'none' ||
+          !request.userInfo.username.matches('^system:serviceaccount:(kube-system:statefulset-controller|.*assent-operator[^:]*)$'))
     failurePolicy: Ignore
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2

@@ -81,8 +81,8 @@ func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
 			"deletecollection core/persistentvolumeclaims default", "delete core/persistentvolumes -", "list core/persistentvolumes -",
 			"update core/pods/status default",
 			"deletecollection core/pods default", "create core/pods/eviction default", "create core/pods/exec default",
-			// It never changes what it guards. An admission policy limits its writes of LiStatefulSets to stand-ins.
-			"update apps/statefulsets default", "patch apps/statefulsets default", "delete apps/statefulsets default",
+			// Admission policies limit its patches of StatefulSets to one annotation, and its writes of LiStatefulSets to stand-ins.
+			"update apps/statefulsets default", "patch apps/statefulsets/scale default", "delete apps/statefulsets default",
 			"impersonate core/serviceaccounts kube-system", "deletecollection assent.dev/listatefulsets default",
 			"get core/secrets default", "list core/secrets -", "get core/configmaps assent-system", "update core/configmaps assent-system",
 			"update core/nodes -", "delete core/nodes -", "delete core/namespaces -", "update apps/deployments assent-system",

@@ -239,9 +239,13 @@ spec:
                 type: object
               guards:
                 description: |-
-                  Guards makes this set the stand-in of a workload with the label assent.dev/policy. That workload's controller makes the pods.
+                  Guards makes this set the stand-in of a workload that is labeled or targeted. That workload's controller makes the pods.
                   Only the operator writes a stand-in.
                 properties:
+                  confirmReplicas:
+                    description: ConfirmReplicas repeats such a workload's annotation
+                      assent.dev/confirm-replicas for the admission policy.
+                    type: string
                   currentRevision:
                     description: CurrentRevision is the one at which a deleted pod
                       below the partition comes back.
@@ -255,6 +259,8 @@ spec:
                     enum:
                     - by-owner
                     - by-pod
+                    - by-target
+                    - none
                     type: string
                   indices:
                     description: Indices that the workload wants, as ranges such as
@@ -337,6 +343,10 @@ spec:
                         type: object
                     type: object
                     x-kubernetes-map-type: atomic
+                  targetedBy:
+                    description: TargetedBy is the Policy whose spec.targets selects
+                      the workload.
+                    type: string
                   topDown:
                     description: 'TopDown: the partition follows the rollout, since
                       the workload''s controller can update only its highest old pod.'
@@ -1184,7 +1194,7 @@ spec:
                   state:
                     description: 'State in one word: Stable, ScalingOut, ScalingIn,
                       Updating, Disrupted, Swapping, Restoring, Waiting, Denied, Paused,
-                      Invalid.'
+                      Invalid, Observing.'
                     type: string
                   waitingFor:
                     description: 'WaitingFor says who waits for what: "etcd-1: quorum.majority:
@@ -1201,6 +1211,68 @@ spec:
                 maximum: 2147483647
                 minimum: -2147483648
                 type: integer
+              wouldHold:
+                description: WouldHold is what the set's Policy has let pass under
+                  mode Observe.
+                properties:
+                  deferred:
+                    description: Deferred counts the steps that would have waited.
+                    format: int64
+                    type: integer
+                  denied:
+                    description: Denied counts those that would have been denied.
+                    format: int64
+                    type: integer
+                  last:
+                    description: Last are the ten newest, newest first.
+                    items:
+                      description: ObservedStep is one step that mode Enforce would
+                        have held.
+                      properties:
+                        pod:
+                          type: string
+                        podUID:
+                          description: PodUID tells a repeated try from a new step.
+                          type: string
+                        reason:
+                          description: Reason is the first one.
+                          properties:
+                            code:
+                              type: string
+                            message:
+                              type: string
+                          required:
+                          - code
+                          type: object
+                        time:
+                          format: date-time
+                          pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                          type: string
+                        type:
+                          description: OperationType is what is to be done to pods.
+                          enum:
+                          - scale-out
+                          - scale-in
+                          - deployment
+                          - disruption
+                          - swap
+                          type: string
+                        verdict:
+                          description: Verdict is defer or deny.
+                          type: string
+                      required:
+                      - pod
+                      - reason
+                      - time
+                      - type
+                      - verdict
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - deferred
+                - denied
+                type: object
             type: object
             x-kubernetes-preserve-unknown-fields: true
         required:

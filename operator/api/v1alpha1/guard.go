@@ -17,6 +17,9 @@ const (
 	AnnotationDeletionWishAt = "assent.dev/deletion-wish-at"
 	// AnnotationGuardedBy on a stand-in names its policy once rollouts, scale-ins and evictions of all its pods are held.
 	AnnotationGuardedBy = "assent.dev/guarded-by"
+	// AnnotationObserved on a labeled StatefulSet names its Policy while that holds nothing. The operator writes it for the admission
+	// policies, which cannot read the Policy. It counts only while it equals the label.
+	AnnotationObserved = "assent.dev/observed"
 )
 
 // Hold is how the admission policy assent-guarded-pods recognizes a guarded Pod.
@@ -28,6 +31,10 @@ const (
 	HoldByOwner Hold = "by-owner"
 	// HoldByPod reads LabelGuard of the Pod, for owners that the admission policy does not see.
 	HoldByPod Hold = "by-pod"
+	// HoldByTarget reads LabelGuard of the Pod or of its stand-in, for a StatefulSet that a Policy selects. It holds everybody's deletes.
+	HoldByTarget Hold = "by-target"
+	// HoldNone is for mode Observe.
+	HoldNone Hold = "none"
 )
 
 // Guards is what a stand-in knows of its workload, which is its owner.
@@ -58,8 +65,14 @@ type Guards struct {
 	// +optional
 	OnDelete bool `json:"onDelete,omitempty"`
 	// Hold is how the API server recognizes the pods.
-	// +kubebuilder:validation:Enum=by-owner;by-pod
+	// +kubebuilder:validation:Enum=by-owner;by-pod;by-target;none
 	Hold Hold `json:"hold"`
+	// TargetedBy is the Policy whose spec.targets selects the workload.
+	// +optional
+	TargetedBy string `json:"targetedBy,omitempty"`
+	// ConfirmReplicas repeats such a workload's annotation assent.dev/confirm-replicas for the admission policy.
+	// +optional
+	ConfirmReplicas string `json:"confirmReplicas,omitempty"`
 	// PolicyFound: an ACM has had spec.policy. From then on a missing policy holds the pods, and no longer ends the guard.
 	// +optional
 	PolicyFound bool `json:"policyFound,omitempty"`

@@ -35,6 +35,7 @@ const (
 	// void for any other number and after any edit of the spec.
 	AnnotationConfirmReplicas = "assent.dev/confirm-replicas"
 	// AnnotationConfirmDeletion on one of our CustomResourceDefinitions, "true", lets it be deleted with all that is of it.
+	// On a Pod of a targeted StatefulSet, it lets that be deleted without an approval.
 	AnnotationConfirmDeletion = "assent.dev/confirm-deletion"
 	// AnnotationEvictionWish on a StatefulPod records, as JSON, an eviction that was asked for.
 	AnnotationEvictionWish = "assent.dev/eviction-wish"

@@ -270,7 +270,7 @@ type LiStatefulSetSpec struct {
 	// +optional
 	DeletionProtection bool `json:"deletionProtection,omitempty"`
 
-	// Guards makes this set the stand-in of a workload with the label assent.dev/policy. That workload's controller makes the pods.
+	// Guards makes this set the stand-in of a workload that is labeled or targeted. That workload's controller makes the pods.
 	// Only the operator writes a stand-in.
 	//
 	// +optional
@@ -328,6 +328,9 @@ type LiStatefulSetStatus struct {
 	// DecidedBy is who was last asked about the pods. A change of it is the event GuardEnded.
 	// +optional
 	DecidedBy *Decider `json:"decidedBy,omitempty"`
+	// WouldHold is what the set's Policy has let pass under mode Observe.
+	// +optional
+	WouldHold *WouldHold `json:"wouldHold,omitempty"`
 	// Summary for people.
 	// +optional
 	Summary Summary `json:"summary,omitempty"`
@@ -386,7 +389,7 @@ type Override struct {
 
 // Summary answers "how far, and what is it waiting for". It is derived for people and never read by a controller.
 type Summary struct {
-	// State in one word: Stable, ScalingOut, ScalingIn, Updating, Disrupted, Swapping, Restoring, Waiting, Denied, Paused, Invalid.
+	// State in one word: Stable, ScalingOut, ScalingIn, Updating, Disrupted, Swapping, Restoring, Waiting, Denied, Paused, Invalid, Observing.
 	// +optional
 	State string `json:"state,omitempty"`
 	// WaitingFor says who waits for what: "etcd-1: quorum.majority: 1 of 3 voters would be up, 2 needed".

@@ -108,7 +108,7 @@ func needsOf(all []*acmv1.Need) (out []v1alpha1.Need, err error) {
 func evaluate(out *question.Decision, d *acmv1.Decision) error {
 	switch out.Verdict {
 	case question.Approve:
-		out.ExpiresAfter = positive(d.GetExpiresAfter())
+		out.ExpiresAfter, out.WouldHold = positive(d.GetExpiresAfter()), wouldHold(d)
 		if out.ID == "" || out.ExpiresAfter == 0 {
 			return fmt.Errorf("an approval needs a decision id and a time to expire after")
 		}

@@ -27,6 +27,8 @@ const (
 	ReasonNotGuarded               = "NotGuarded"
 	ReasonGuardIncomplete          = "GuardIncomplete"
 	ReasonGuardEnded               = "GuardEnded"
+	ReasonObserving                = "Observing"
+	ReasonWouldHold                = "WouldHold"
 	ReasonNameTaken                = "NameTaken"
 	ReasonRevisionCreated          = "RevisionCreated"
 	ReasonRevisionRemoved          = "RevisionRemoved"
@@ -77,6 +79,8 @@ var plain = map[string]struct{ kind, action string }{
 	ReasonNotGuarded:               {corev1.EventTypeWarning, "Guard"},
 	ReasonGuardIncomplete:          {corev1.EventTypeWarning, "Guard"},
 	ReasonGuardEnded:               {corev1.EventTypeWarning, "Guard"},
+	ReasonObserving:                {corev1.EventTypeNormal, "Guard"},
+	ReasonWouldHold:                {corev1.EventTypeWarning, "Ask"},
 	ReasonPodRestored:              {corev1.EventTypeNormal, "Restore"},
 	ReasonAdjusted:                 {corev1.EventTypeNormal, "Adjust"},
 	ReasonActionSucceeded:          {corev1.EventTypeNormal, "Call"},

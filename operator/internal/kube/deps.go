@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/traces"
 )
 
-// Deps is what every controller is made of. All fields but Traces, Actions, WholeUpTo, Nodes and Parallel are needed.
+// Deps is what every controller is made of. All fields but Targets, Traces, Actions, WholeUpTo, Nodes and Parallel are needed.
 type Deps struct {
 	// Cached reads lag arbitrarily; nothing that must be right depends on them.
 	Cached client.Reader
@@ -32,6 +32,8 @@ type Deps struct {
 	StatefulPods *Written[*v1alpha1.StatefulPod]
 	// Actions: Policies are cached, and their actions are run.
 	Actions bool
+	// Targets is nil where there are no Policies.
+	Targets *Targets
 	// Marks tell how new the cached Pods are.
 	Marks *Marks
 	// WholeUpTo is the size up to which every look reads all pods of a set or an application. In larger ones, blocks rest.

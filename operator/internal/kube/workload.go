@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
@@ -18,14 +19,18 @@ func OfKind(kind schema.GroupVersionKind) *unstructured.Unstructured {
 	return o
 }
 
-// Workload reads the first workload of that name that asks for the guard, or else any; nil when there is none.
-func Workload(ctx context.Context, r client.Reader, key types.NamespacedName, kinds ...schema.GroupVersionKind) (*guard.Workload, error) {
+// firstAsking reads the first workload of that name that asks for the guard, or else any; nil when there is none.
+func firstAsking(
+	ctx context.Context, r client.Reader, key types.NamespacedName, kinds []schema.GroupVersionKind, policies guard.Policies, set *v1alpha1.LiStatefulSet,
+) (*guard.Workload, error) {
 	var w *guard.Workload
 	for _, kind := range kinds {
 		o := OfKind(kind)
 		found, err := Get(ctx, r, key, o)
 		if found {
-			w, err = guard.Read(o)
+			if w, err = guard.Read(o); err == nil {
+				w.Resolve(policies, set)
+			}
 		}
 		if err != nil || w.Asks() {
 			return w, err

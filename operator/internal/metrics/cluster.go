@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -27,7 +28,8 @@ var (
 	stalledDesc = describe("set_stalled_since_timestamp_seconds", "Unix time since which the set is Stalled.", "namespace", "set", "reason")
 	waitingDesc = describe("set_waiting_since_timestamp_seconds", "Unix time since which the set waits with no step in flight.", "namespace", "set", "reason")
 	claimsDesc  = describe("set_claims_pending_since_timestamp_seconds", "Unix time since which claims of the set are not as wanted.", "namespace", "set", "reason")
-	guardedDesc = describe("workload_guarded", "1 if the labeled workload's rollouts, scale-ins and evictions are all held, else 0.", "namespace", "set")
+	guardedDesc = describe("workload_guarded", "1 if the labeled or targeted workload's rollouts, scale-ins and evictions are all held, else 0.", "namespace", "set")
+	wouldDesc   = describe("would_hold_total", "Steps of the set that went on only because its Policy has mode Observe.", "namespace", "set", "verdict")
 	drainDesc   = describe("node_drain_waiting_since_timestamp_seconds", "Unix time since which a pod waits to leave the node.", "node", "reason")
 )
 
@@ -36,8 +38,11 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 // Cluster tells what waits in the cluster. It reads the statuses at each scrape, so no series outlives its object, and the
-// times are the same after a restart. A metric has at most one series for each set or node. Safe for concurrent use.
+// times are the same after a restart. A metric has at most two series for each set or node. Safe for concurrent use.
 type Cluster struct {
+	// Targeted lists the StatefulSets that Policies select. It may be nil.
+	Targeted func(ctx context.Context, namespace string) ([]client.Object, error)
+
 	cache   client.Reader
 	nodes   bool
 	guarded []schema.GroupVersionKind
@@ -51,7 +56,7 @@ func NewCluster(cache client.Reader, nodes bool, guarded ...schema.GroupVersionK
 
 // Describe lists the metrics.
 func (c *Cluster) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{stateDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, drainDesc} {
+	for _, d := range []*prometheus.Desc{stateDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, wouldDesc, drainDesc} {
 		ch <- d
 	}
 }
@@ -82,15 +87,22 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// collectGuards also tells of a workload that has asked and got no stand-in.
+// collectGuards also tells of a workload that has asked and got no stand-in. One that is observed has not asked.
 func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric, sets []v1alpha1.LiStatefulSet) error {
-	held := map[types.UID]bool{}
+	held, observed := map[types.UID]bool{}, map[types.NamespacedName]bool{}
 	for i := range sets {
+		observed[client.ObjectKeyFromObject(&sets[i])] = guard.Observes(&sets[i])
 		if owner, ok := guard.Held(&sets[i]); ok {
 			held[owner] = true
 		}
 	}
-	byName := map[types.NamespacedName]bool{}
+	var workloads []client.Object
+	if c.Targeted != nil {
+		var err error
+		if workloads, err = c.Targeted(ctx, ""); err != nil {
+			return err
+		}
+	}
 	for _, kind := range c.guarded {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
@@ -98,10 +110,14 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 			return err
 		}
 		for i := range list.Items {
-			if w := &list.Items[i]; w.GetDeletionTimestamp() == nil {
-				others, shared := byName[client.ObjectKeyFromObject(w)]
-				byName[client.ObjectKeyFromObject(w)] = held[w.GetUID()] && (others || !shared)
-			}
+			workloads = append(workloads, &list.Items[i])
+		}
+	}
+	byName := map[types.NamespacedName]bool{}
+	for _, w := range workloads {
+		if key := client.ObjectKeyFromObject(w); w.GetDeletionTimestamp() == nil && !observed[key] {
+			others, shared := byName[key]
+			byName[key] = held[w.GetUID()] && (others || !shared)
 		}
 	}
 	for key, guarded := range byName {
@@ -116,6 +132,11 @@ func (c *Cluster) collectSet(ch chan<- prometheus.Metric, set *v1alpha1.LiStatef
 		return
 	}
 	ch <- prometheus.MustNewConstMetric(stateDesc, prometheus.GaugeValue, 1, set.Namespace, set.Name, summary.State)
+	if set.Status.WouldHold != nil || guard.Observes(set) { // increase() misses a series' first value
+		w := ptr.Deref(set.Status.WouldHold, v1alpha1.WouldHold{})
+		ch <- prometheus.MustNewConstMetric(wouldDesc, prometheus.CounterValue, float64(w.Deferred), set.Namespace, set.Name, "defer")
+		ch <- prometheus.MustNewConstMetric(wouldDesc, prometheus.CounterValue, float64(w.Denied), set.Namespace, set.Name, "deny")
+	}
 	if reason := waitsFor(set, step); reason != "" && summary.Since != nil {
 		c.send(ch, waitingDesc, wait{reason, summary.Since.Time}, set.Namespace, set.Name)
 	}

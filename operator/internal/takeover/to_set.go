@@ -24,10 +24,15 @@ const longestName = 52
 func (t takeOver) convert(v *view, r *report) (*journal, error) {
 	old := v.statefulSet
 	r.note("StatefulSet %s becomes a LiStatefulSet. Its pods and claims get new labels and owners. No pod restarts.", v.name)
-	set, err := toSet(old, t.policy, r)
+	policy, acm := t.policy, ""
+	if policy == "" && guard.Targeted(v.standIn) {
+		policy, acm = v.standIn.Spec.Policy, v.standIn.Spec.ACM
+	}
+	set, err := toSet(old, policy, r)
 	if err != nil {
 		return nil, err
 	}
+	set.Spec.ACM = cmp.Or(set.Spec.ACM, acm)
 	if err := takeUnknown(v, set, r); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
 	}

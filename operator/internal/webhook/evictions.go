@@ -38,9 +38,12 @@ type subject struct {
 	// statefulPod of that name, and the guarded workload after which the pod may be named. Either may be nil.
 	statefulPod *v1alpha1.StatefulPod
 	workload    *guard.Workload
+	// set has that workload's name, and may be nil. targeted is the name while a Policy selects a StatefulSet that no cache has.
+	set      *v1alpha1.LiStatefulSet
+	targeted string
 }
 
-func (s subject) ours() bool { return s.statefulPod != nil || s.workload.Asks() }
+func (s subject) ours() bool { return s.statefulPod != nil || s.workload.Asks() || s.targeted != "" }
 
 // Handle lets pass what is not ours, at the cost of a look into the caches.
 func (e *evictions) Handle(ctx context.Context, req admission.Request) admission.Response {
@@ -60,13 +63,36 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	if !s.ours() {
 		return answered(eviction, nil)
 	}
+	if s.targeted != "" {
+		s.workload, err = e.Targets.Workload(ctx, e.Live, types.NamespacedName{Namespace: req.Namespace, Name: s.targeted}, s.set, guard.StatefulSetKind)
+	}
+	switch {
+	case err != nil && guard.Observes(s.set):
+		return pass(ctx, err)
+	case err != nil:
+		return unread(req.Name, err)
+	case !s.workload.Observed():
+		return e.answer(ctx, req, eviction, s)
+	case !dry(req, eviction):
+		e.observeEviction(ctx, s)
+	}
+	return answered(eviction, nil)
+}
+
+func unread(pod string, err error) admission.Response {
+	return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", pod, err)})
+}
+
+// answer is for a pod that may be held.
+func (e *evictions) answer(ctx context.Context, req admission.Request, eviction *policyv1.Eviction, s subject) admission.Response {
+	var err error
 	var refusal *plan.Refusal
 	var request plan.EvictionRequest
 	// "Wait" is safe from the cache. "Go" and "gone" need a live read: the caller may switch the node off. So does "the node is open":
 	// a drain's first eviction follows its cordon at once.
 	for _, reader := range []client.Reader{e.Cached, e.Live} {
 		if request, err = e.observe(ctx, reader, s); err != nil {
-			return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", req.Name, err)})
+			return unread(req.Name, err)
 		}
 		request.User, request.UID, request.DryRun = req.UserInfo.Username, meant(eviction), dry(req, eviction)
 		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone && !refusal.Once {
@@ -160,10 +186,20 @@ func (e *evictions) find(ctx context.Context, key types.NamespacedName) (subject
 	if !found {
 		s.statefulPod = nil
 	}
-	if end := strings.LastIndex(key.Name, "-"); err == nil && end > 0 {
-		s.workload, err = kube.Workload(ctx, e.Cached, types.NamespacedName{Namespace: key.Namespace, Name: key.Name[:end]}, e.Guarded...)
+	end := strings.LastIndex(key.Name, "-")
+	if err != nil || end <= 0 || len(e.Guarded) == 0 {
+		return s, err
 	}
-	return s, err
+	key.Name = key.Name[:end]
+	reads := &kube.Reads{From: e.Cached, Namespace: key.Namespace}
+	if set := (&v1alpha1.LiStatefulSet{}); e.Targets != nil && reads.Get(ctx, key.Name, set) {
+		s.set = set
+	}
+	var selected bool
+	if s.workload, selected, err = e.Targets.Find(ctx, e.Cached, key, s.set, e.Guarded...); selected {
+		s.targeted = key.Name
+	}
+	return s, errors.Join(reads.Err, err)
 }
 
 // observe gathers what the answer depends on, Pod and Node through the reader.
@@ -189,7 +225,7 @@ func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (pl
 		return request, nil
 	}
 	if request.Guarded != "" && pod.Spec.NodeName == "" {
-		if request.Changes, err = changes(ctx, r, s, pod); err != nil {
+		if request.Changes, err = e.changes(ctx, r, s, pod); err != nil {
 			return request, err
 		}
 	}
@@ -199,9 +235,9 @@ func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (pl
 }
 
 // changes says whether deleting a guarded Pod might do more than restart it. It is the check before the operator's own deletes.
-func changes(ctx context.Context, r client.Reader, s subject, pod *corev1.Pod) (bool, error) {
+func (e *evictions) changes(ctx context.Context, r client.Reader, s subject, pod *corev1.Pod) (bool, error) {
 	key, standIn := client.ObjectKeyFromObject(s.workload), &v1alpha1.LiStatefulSet{}
-	w, err := kube.Workload(ctx, r, key, s.workload.GroupVersionKind())
+	w, err := e.Targets.Workload(ctx, r, key, s.set, s.workload.GroupVersionKind())
 	if err != nil || !w.Asks() {
 		return false, err
 	}

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
+	"assent.dev/assent/operator/internal/plan/guard"
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
 )
 
@@ -119,7 +120,7 @@ func (e *evictions) serveStranger(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s, err := e.find(r.Context(), types.NamespacedName{Namespace: review.Request.Namespace, Name: review.Request.Name})
-	if err != nil || !s.ours() {
+	if err != nil || !s.ours() || guard.Observes(s.set) {
 		http.Error(w, notBelieved, http.StatusForbidden)
 		return
 	}

@@ -34,6 +34,11 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	if !w.Asks() {
 		return admission.Allowed("")
 	}
+	policies, err := o.Targets.Policies(ctx, req.Namespace)
+	if err != nil {
+		return pass(ctx, err)
+	}
+	w.Resolve(policies, nil)
 	set := w.Options()
 	warnings := guard.ReadOptions(w, &set.Spec)
 	if why := cmp.Or(w.Unfit(), guard.BadPolicyName(set.Spec.Policy), o.FindPolicy(ctx, set).Missing); why != "" {
@@ -96,12 +101,12 @@ func (o Options) tryLabel(ctx context.Context, w *guard.Workload) []string {
 }
 
 // reviewGuardEnd warns whoever takes the label away, or deletes the StatefulSet and leaves its pods.
-func reviewGuardEnd(ctx context.Context, req admission.Request) admission.Response {
+func (o Options) reviewGuardEnd(ctx context.Context, req admission.Request) admission.Response {
 	old, err := readWorkload(req.OldObject.Raw)
 	if err != nil {
 		return pass(ctx, err)
 	}
-	if !old.Asks() {
+	if !old.Asks() || o.needsNoLabel(ctx, req, old) {
 		return admission.Allowed("")
 	}
 	policy := old.GetLabels()[v1alpha1.LabelPolicy]
@@ -116,4 +121,14 @@ func reviewGuardEnd(ctx context.Context, req admission.Request) admission.Respon
 	}
 	return admission.Allowed("").WithWarnings(fmt.Sprintf(
 		"the guard of %s ends, and its pods stay; give their next StatefulSet the label %s=%s", old.GetName(), v1alpha1.LabelPolicy, policy))
+}
+
+// needsNoLabel says whether nothing was held, or a Policy holds the StatefulSet as the request leaves it.
+func (o Options) needsNoLabel(ctx context.Context, req admission.Request, old *guard.Workload) bool {
+	policies, err := o.Targets.Policies(ctx, req.Namespace)
+	next, errNext := readWorkload(req.Object.Raw)
+	next = cmp.Or(next, old)
+	old.Resolve(policies, nil)
+	next.Resolve(policies, nil)
+	return err == nil && errNext == nil && (old.Observed() || next.PolicyHold() == v1alpha1.HoldByTarget)
 }

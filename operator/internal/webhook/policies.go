@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/policy"
 )
 
@@ -38,8 +38,8 @@ func (o Options) reviewPolicy(ctx context.Context, req admission.Request) admiss
 	if json.Unmarshal(req.OldObject.Raw, old) == nil && equality.Semantic.DeepEqual(old.Spec, p.Spec) {
 		return admission.Allowed("")
 	}
-	if _, err := metav1.LabelSelectorAsSelector(p.Spec.Targets); err != nil {
-		return admission.Denied("spec.targets: " + err.Error())
+	if _, err := guard.Targets(p); err != nil {
+		return admission.Denied(err.Error())
 	}
 	if p.Spec.ACM != "" && !slices.Contains(o.ACMs, p.Spec.ACM) {
 		return admission.Denied(fmt.Sprintf("spec.acm: the operator has no ACM %q; known: %s", p.Spec.ACM, strings.Join(o.ACMs, ", ")))

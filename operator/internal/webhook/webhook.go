@@ -11,7 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/wouldhold"
 )
 
 // Paths of the webhooks behind the Gate, as their metrics name them.
@@ -47,6 +49,10 @@ type Options struct {
 	Nodes bool
 	// Guarded are the kinds of workloads that may ask for the guard. The cache has those that do.
 	Guarded []schema.GroupVersionKind
+	// Targets is nil where there are no Policies. Otherwise WouldHold and Recorder are needed, for mode Observe.
+	Targets   *kube.Targets
+	WouldHold func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep
+	Recorder  wouldhold.Recorder
 	// PolicyFault asks an ACM what is wrong with a policy as such; empty when nothing, or when nobody can tell.
 	PolicyFault func(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string
 	// FindPolicy asks the set's ACM whether it has the set's policy.
@@ -62,7 +68,7 @@ func Register(s webhook.Server, o Options) {
 		PathReview:   &sets{o},
 		PathEviction: &evictions{o},
 		PathGuard:    admission.HandlerFunc(o.reviewGuard),
-		PathGuardEnd: admission.HandlerFunc(reviewGuardEnd),
+		PathGuardEnd: admission.HandlerFunc(o.reviewGuardEnd),
 		PathDeletion: admission.HandlerFunc(o.hearDeletion),
 	} {
 		// A panic that is recovered is a refusal; one that breaks the connection lets the request pass.

@@ -18,6 +18,11 @@ import (
 
 // apply writes the plan. Each write leaves the pods running, and the next look plans the rest.
 func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) error {
+	if p.Annotation != nil {
+		if err := c.annotate(ctx, in.Workload, p.Annotation); err != nil {
+			return err
+		}
+	}
 	if p.NotGuarded != "" {
 		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonNotGuarded, p.NotGuarded)
 	}
@@ -79,12 +84,16 @@ func (c *Controller) store(ctx context.Context, in plan.Input, set *v1alpha1.LiS
 	if err != nil {
 		return fmt.Errorf("writing the stand-in: %w", err)
 	}
+	if in.Set == nil && plan.Observes(set) {
+		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonObserving,
+			fmt.Sprintf("policy %s holds nothing, and records what it would hold; see: kubectl assent status %s", set.Spec.Policy, set.Name))
+	}
 	if by := set.Annotations[v1alpha1.AnnotationGuardedBy]; by != "" && by != wasBy {
 		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuarded,
 			fmt.Sprintf("policy %s decides when a pod may go; see: kubectl get lss %s", set.Spec.Policy, set.Name))
 	}
 	if g := set.Spec.Guards; g.Problem != "" && g.Problem != was.Problem {
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, g.Problem)
+		event.Emit(c.deps.Events, regarding(in), event.ReasonGuardIncomplete, g.Problem)
 	}
 	if g := set.Spec.Guards; g.Refused != "" && g.Refused != was.Refused {
 		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, g.Refused)

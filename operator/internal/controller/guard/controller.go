@@ -130,5 +130,5 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	for _, kind := range c.Kinds {
 		b = b.Watches(kube.OfKind(kind), gathered).Watches(kube.OfKind(kind), gone)
 	}
-	return b.Complete(c)
+	return c.watchPolicies(b).Complete(c)
 }

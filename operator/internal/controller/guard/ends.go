@@ -72,12 +72,15 @@ func (c *Controller) withHeld(ctx context.Context, in plan.Input, ended string) 
 	return ended + "; " + held
 }
 
-// tellEnd records the event where people look: on the workload, if there still is one.
-func (c *Controller) tellEnd(in plan.Input, why string) {
-	var regarding client.Object = in.Set
+// regarding is where people look for an event: on the workload, if there still is one.
+func regarding(in plan.Input) client.Object {
 	if in.Workload != nil {
-		regarding = in.Workload.Unstructured
+		return in.Workload.Unstructured
 	}
-	event.Emit(c.deps.Events, regarding, event.ReasonGuardEnded, why)
+	return in.Set
+}
+
+func (c *Controller) tellEnd(in plan.Input, why string) {
+	event.Emit(c.deps.Events, regarding(in), event.ReasonGuardEnded, why)
 	c.deps.Metrics.GuardEnded()
 }

@@ -20,12 +20,15 @@ import (
 // observe reads what a cache has too: the workload, and what has our labels.
 func (c *Controller) observe(ctx context.Context, r client.Reader, key types.NamespacedName) (in plan.Input, err error) {
 	in.Now = c.deps.Clock.Now()
-	if in.Workload, err = kube.Workload(ctx, r, key, c.Kinds...); err != nil {
+	if in.Policies, err = c.deps.Targets.Policies(ctx, key.Namespace); err != nil {
 		return in, err
 	}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
 	if set := (&v1alpha1.LiStatefulSet{}); reads.Get(ctx, key.Name, set) {
 		in.Set = set
+	}
+	if in.Workload, err = c.deps.Targets.Workload(ctx, r, key, in.Set, c.Kinds...); err != nil {
+		return in, err
 	}
 	ofSet, guarded := client.MatchingLabels{v1alpha1.LabelSet: key.Name}, client.HasLabels{v1alpha1.LabelGuard}
 	in.Indexes = kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items
@@ -35,6 +38,7 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 	if in.Workload.Asks() && in.Set.StandsIn() {
 		in.Policy.Found, in.Hold = in.KnowsPolicy(), in.Set.Spec.Guards.Hold
 	}
+	in.Policy.Found = in.Policy.Found || in.Workload.HasPolicy()
 	return in, reads.Err
 }
 
@@ -59,8 +63,8 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 		}
 	}
 	// A Pod that was made for a later spec would look like one too many.
-	now, err := kube.Workload(ctx, c.deps.Live, key, w.GroupVersionKind())
-	if err == nil && (!now.Asks() || now.GetGeneration() != w.GetGeneration()) {
+	now, err := c.deps.Targets.Workload(ctx, c.deps.Live, key, in.Set, w.GroupVersionKind())
+	if err == nil && (!now.Asks() || now.GetUID() != w.GetUID() || now.GetGeneration() != w.GetGeneration()) {
 		err = apierrors.NewConflict(schema.GroupResource{Resource: w.GetKind()}, key.Name, errors.New("it changed while its pods were read"))
 	}
 	return in, err
@@ -69,6 +73,9 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 // probe asks the API server what it would hold.
 func (c *Controller) probe(ctx context.Context, in *plan.Input) (err error) {
 	w := in.Workload
+	if w.PolicyHold() != "" {
+		return c.probePolicyHold(ctx, in)
+	}
 	if in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w); err != nil {
 		return err
 	}

@@ -176,7 +176,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(c.naming)).
 		Watches(&corev1.PersistentVolumeClaim{}, gathered).
 		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.selected), builder.WithPredicates(notOnlyStatus)).
-		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(predicate.Or[client.Object](readyChanged, relabeled))).
+		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(predicate.Or[client.Object](readyChanged, relabeled, observedPod))).
 		Complete(c)
 }
 

@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -23,6 +24,11 @@ var readyChanged = predicate.Funcs{
 var relabeled = predicate.And[client.Object](predicate.LabelChangedPredicate{}, predicate.Funcs{
 	CreateFunc: func(event.CreateEvent) bool { return false },
 	DeleteFunc: func(event.DeleteEvent) bool { return false },
+})
+
+// observedPod lets every change of a Pod under mode Observe through: no StatefulPod tells of it.
+var observedPod = predicate.NewPredicateFuncs(func(o client.Object) bool {
+	return o.GetLabels()[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone)
 })
 
 // notOnlyStatus drops the changes of a disruption budget's status, which Kubernetes writes for every pod.

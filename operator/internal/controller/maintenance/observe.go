@@ -170,11 +170,12 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 }
 
 // ofASet says whether a Pod with our label has a StatefulPod or a set. Anybody may write the label, and nobody would ever move such a Pod.
+// Nor would anybody move one that is only observed.
 func ofASet(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, error) {
 	reads := &kube.Reads{From: r, Namespace: pod.Namespace}
 	set := pod.Labels[v1alpha1.LabelSet]
 	found := reads.Get(ctx, pod.Name, &v1alpha1.StatefulPod{}) || set != "" && reads.Get(ctx, set, &v1alpha1.LiStatefulSet{})
-	return found, reads.Err
+	return found && pod.Labels[v1alpha1.LabelGuard] != string(v1alpha1.HoldNone), reads.Err
 }
 
 func (c *Controller) statefulPodsOn(ctx context.Context, node string) ([]v1alpha1.StatefulPod, error) {

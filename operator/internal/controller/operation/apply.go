@@ -68,6 +68,7 @@ func (c *Controller) grants(ctx context.Context, in plan.Input, grants []plan.Gr
 		did[i], err = c.grant(ctx, in, &grants[i])
 		return err
 	})
+	c.recordObserved(ctx, in, grants)
 	for i := range did {
 		again, wait = again || did[i], kube.Sooner(wait, putOff(did[i]))
 	}

@@ -29,7 +29,8 @@ func (l lastReads) Set() (*v1alpha1.LiStatefulSet, error) {
 // Workload is read by the kind that the stand-in names as its owner.
 func (l lastReads) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
 	owner := metav1.GetControllerOf(standIn)
-	return kube.Workload(l.ctx, l.c.deps.Live, client.ObjectKeyFromObject(standIn), schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+	kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
+	return l.c.deps.Targets.Workload(l.ctx, l.c.deps.Live, client.ObjectKeyFromObject(standIn), standIn, kind)
 }
 
 // Claim is one of the StatefulPod's namespace.

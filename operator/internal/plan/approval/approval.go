@@ -49,6 +49,8 @@ type Approval struct {
 	// evaluated.
 	PodUID  string
 	PodDown bool
+	// WouldHold has the verdict and the reason that mode Observe has set aside; nil for none.
+	WouldHold *v1alpha1.ObservedStep
 	// At is when it was asked for.
 	At time.Time
 	// Deadline is the last moment at which the act may be sent.

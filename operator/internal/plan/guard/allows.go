@@ -13,12 +13,12 @@ import (
 func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod, present *corev1.Pod) bool {
 	g := standIn.Spec.Guards
 	wanted, known := Indices(standIn)
-	if !known || !w.Asks() || w.GetGeneration() != g.Generation {
+	if !known || !w.Asks() || w.Observed() || w.GetGeneration() != g.Generation {
 		return false
 	}
 	returns := slices.Contains(wanted, pod.Spec.Index)
 	if pod.Spec.State == v1alpha1.Stopped {
-		return !returns
+		return !returns && !w.resolved.keepsData
 	}
 	if s := w.statefulSet; s != nil && FromTheTop(s) && present != nil { // the status decides, and changes without an edit
 		return returns && nextRevision(s, pod.Spec.Index, oldPods(s, w.revisionOf(present))) == pod.Spec.Revision

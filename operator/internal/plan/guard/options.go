@@ -106,7 +106,7 @@ func readOption(name, value, workload string, into *spec) (problem string) {
 		return ""
 	case known:
 		return fmt.Sprintf("write %s, not %.40q", o.want, value)
-	case optionPrefix+name == v1alpha1.AnnotationConfirmReplicas: // config/guards reads it
+	case optionPrefix+name == v1alpha1.AnnotationConfirmReplicas, optionPrefix+name == v1alpha1.AnnotationObserved: // config/guards reads them
 		return ""
 	case slices.Contains(ownPodsOnly, field):
 		return fmt.Sprintf("%s needs pods that Assent makes itself; to get them, run: kubectl assent take-over %s", field, workload)

@@ -34,12 +34,16 @@ type Input struct {
 	// Pods and Claims of the workload, and those that still have the guard's labels for its name.
 	Pods   []corev1.Pod
 	Claims []corev1.PersistentVolumeClaim
+	// Policies of the namespace.
+	Policies Policies
 	// Policy is the ACM's answer about the policy that the workload names.
 	Policy question.PolicyLookup
 	// Hold is how the API server would hold the pods; empty when the admission policy is not installed.
 	Hold v1alpha1.Hold
 	// OldRules: the admission policies are of a release that held neither claims nor evictions.
 	OldRules bool
+	// NoPolicyRules: they know neither targets nor mode Observe.
+	NoPolicyRules bool
 	// EvictionProblem is why evictions would not wait for the policy; empty when they would.
 	EvictionProblem string
 	// Refused is why the API server does not take the stand-in, and PodsRefused why it did not just now let a pod be labeled or made.
@@ -49,6 +53,8 @@ type Input struct {
 
 // Plan is what to write, in the order of its fields.
 type Plan struct {
+	// Annotation is the new value of the workload's AnnotationObserved. The empty one removes it.
+	Annotation *string
 	// Remove the stand-in. Garbage collection removes what it owns, which is no Pod and no claim.
 	Remove bool
 	// Ended says that the pods go on unguarded, and why.
@@ -72,7 +78,7 @@ type Plan struct {
 
 // Idle says whether there is nothing to write and nothing to look for.
 func (p *Plan) Idle() bool {
-	return !p.Remove && p.StandIn == nil && len(p.Wishes) == 0 && !p.enlists() && !p.remakes() && p.Again == 0
+	return p.Annotation == nil && !p.Remove && p.StandIn == nil && len(p.Wishes) == 0 && !p.enlists() && !p.remakes() && p.Again == 0
 }
 
 func (p *Plan) enlists() bool {
@@ -89,22 +95,32 @@ func (p *Plan) again(in time.Duration) {
 
 // Make plans one step.
 func Make(in Input) Plan {
+	p := step(in)
+	annotate(in, &p)
+	return p
+}
+
+func step(in Input) Plan {
 	w := in.Workload
 	switch {
+	case awaitsSuccessor(in):
+		return untilSuccessor(in)
 	case !w.Asks():
 		return release(in, "")
 	case in.Set != nil && !in.Set.StandsIn():
 		return Plan{Again: problemRetry, NotGuarded: fmt.Sprintf(
 			"LiStatefulSet %s has the same name, so nothing is approved; if that one has the pods, delete this %s with --cascade=orphan", in.Set.Name, w.GetKind())}
+	case in.Set != nil && Observes(in.Set) != w.Observed(): // StatefulPods, Operations and the PDB go with the stand-in
+		return Plan{Remove: true, Ended: left(in, "Policy "+w.Policy()+" has mode Observe")}
 	case in.Set != nil && !metav1.IsControlledBy(in.Set, w):
-		return Plan{Remove: true, Ended: leftWithItsOwner(in)} // restored from a backup
+		return replace(in, leftWithItsOwner(in)) // recreated, or restored from a backup
 	case in.Set != nil && in.Set.ApplicationName() != w.Options().ApplicationName():
-		return Plan{Remove: true, Ended: leftApplication(in)} // a set cannot change that
+		return replace(in, leftApplication(in)) // a set cannot change that
 	}
 	if why := cmp.Or(w.Unfit(), in.Refused, noPolicy(in)); why != "" {
 		return release(in, why)
 	}
-	if !w.observed() {
+	if !w.statusIsCurrent() {
 		return Plan{} // its controller writes the status, and the watch brings it
 	}
 	return keep(in, toMembers(in))
@@ -123,9 +139,12 @@ func keep(in Input, members []member) Plan {
 	var p Plan
 	expire(in, members, &p)
 	set := toStandIn(in, members)
-	if in.Set == nil || !equality.Semantic.DeepEqual(set.Spec, in.Set.Spec) {
+	if in.Set == nil || !equality.Semantic.DeepEqual(set.Spec, in.Set.Spec) || !equality.Semantic.DeepEqual(set.ObjectMeta, in.Set.ObjectMeta) {
 		p.StandIn = set
 		return p
+	}
+	if in.Workload.Observed() {
+		return onlyLabel(in, members)
 	}
 	enlist(in, members, &p)
 	p.Rescued = rescue(in)
@@ -149,7 +168,7 @@ func keep(in Input, members []member) Plan {
 		p.Again = problemRetry
 	case len(members) < w.expectedPods(), unknown:
 		p.again(podRetry)
-	case !g.PolicyFound, g.Problem != "", w.statefulSet != nil && g.Hold != v1alpha1.HoldByOwner:
+	case !g.PolicyFound, g.Problem != "", w.statefulSet != nil && g.Hold == v1alpha1.HoldByPod:
 		p.again(problemRetry)
 	}
 	return p
@@ -158,6 +177,8 @@ func keep(in Input, members []member) Plan {
 // missingPart says what the installation lacks to hold deletes, PVCs and evictions; empty when nothing.
 func (in *Input) missingPart() string {
 	switch {
+	case in.NoPolicyRules:
+		return NoPolicyRules
 	case in.Hold == "":
 		return NoRule
 	case in.OldRules:
@@ -167,7 +188,7 @@ func (in *Input) missingPart() string {
 }
 
 // holdsPVCs says whether the API server keeps Pods from owning their PVCs.
-func (in *Input) holdsPVCs() bool { return in.Hold != "" && !in.OldRules }
+func (in *Input) holdsPVCs() bool { return in.Hold != "" && !in.OldRules && !in.NoPolicyRules }
 
 // hadPolicy says whether the workload is guarded by a policy that was found.
 func (in *Input) hadPolicy() bool { return in.Set.StandsIn() && in.Set.Spec.Guards.PolicyFound }

@@ -15,7 +15,7 @@ import (
 // left words why the stand-in's policy no longer decides; empty if it never held the pods. The API server holds their deletes, and
 // the policy may deny them, before the guard is complete and says so.
 func left(in Input, why string) string {
-	if !in.Set.StandsIn() || in.Set.Annotations[v1alpha1.AnnotationGuardedBy] == "" && in.Set.Spec.Guards.Hold == "" {
+	if !in.Set.StandsIn() || Observes(in.Set) || in.Set.Annotations[v1alpha1.AnnotationGuardedBy] == "" && in.Set.Spec.Guards.Hold == "" {
 		return ""
 	}
 	return fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s", in.Set.Spec.Policy, in.Set.Name, why)
@@ -26,15 +26,22 @@ func ended(in Input, why string) string {
 	w := in.Workload
 	switch {
 	case why != "", !in.Set.StandsIn():
+	case w != nil && w.GetDeletionTimestamp() == nil && Targeted(in.Set):
+		why = "Policy " + in.Set.Spec.Guards.TargetedBy + " is deleted, or its spec.targets no longer selects the StatefulSet"
 	case w != nil && w.GetDeletionTimestamp() == nil:
 		why = "the label " + v1alpha1.LabelPolicy + " is gone"
-	case w != nil && slices.Contains(w.GetFinalizers(), metav1.FinalizerOrphanDependents),
-		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p) == nil }):
+	case orphaned(in):
 		why = "the " + in.Set.Spec.Guards.Kind + " was deleted without its pods"
 	default:
 		return ""
 	}
 	return left(in, why)
+}
+
+// orphaned says whether a deleted workload leaves its pods behind.
+func orphaned(in Input) bool {
+	return in.Workload != nil && slices.Contains(in.Workload.GetFinalizers(), metav1.FinalizerOrphanDependents) ||
+		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p) == nil })
 }
 
 // leftApplication: the policy and the cap of another application know nothing of the former one's pods.
@@ -56,7 +63,7 @@ func leftWithItsOwner(in Input) string {
 
 // Interrupted words that the workload with this UID lacked its label, and has it again; empty if it is another, or still lacks it.
 func Interrupted(in Input, unlabeled types.UID) string {
-	if !in.Workload.Asks() || in.Workload.GetUID() != unlabeled {
+	if !in.Workload.Asks() || in.Workload.GetUID() != unlabeled || !in.Workload.labeled() || Targeted(in.Set) {
 		return ""
 	}
 	return left(in, "the label "+v1alpha1.LabelPolicy+" was gone for a moment, and is back"+explain.WrittenBy(in.Workload, v1alpha1.LabelPolicy))
@@ -65,6 +72,9 @@ func Interrupted(in Input, unlabeled types.UID) string {
 // StandInDeleted words that somebody has deleted in.Set; empty if its workload goes too. Nothing else would tell of a label that
 // changes before the next stand-in holds the pods.
 func StandInDeleted(in Input) string {
+	if in.Workload == nil && Targeted(in.Set) {
+		return ended(in, "")
+	}
 	if w := in.Workload; w == nil || w.GetDeletionTimestamp() != nil || !metav1.IsControlledBy(in.Set, w) {
 		return ""
 	}

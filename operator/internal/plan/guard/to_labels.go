@@ -102,7 +102,7 @@ func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels ma
 	}
 }
 
-// release gives everything back. With a reason the workload still has its label, so its Pods and claims need one that frees them.
+// release gives everything back. With a reason the workload may still have its label, so its Pods and claims need one that frees them.
 func release(in Input, why string) Plan {
 	p := Plan{Remove: in.Set.StandsIn(), Ended: ended(in, why)}
 	var own map[string]string
@@ -114,7 +114,7 @@ func release(in Input, why string) Plan {
 	}
 	freed := func(have map[string]string) map[string]string {
 		next := without(have, own)
-		if why != "" {
+		if why != "" && in.Workload.labeled() {
 			next[v1alpha1.LabelUnguarded] = in.Workload.GetLabels()[v1alpha1.LabelPolicy]
 		}
 		return next
@@ -146,7 +146,7 @@ func relabel(list []Relabel, o *metav1.ObjectMeta, next map[string]string) []Rel
 		return list
 	}
 	to := o.DeepCopy()
-	if to.Labels = next; next[v1alpha1.LabelGuard] == "" {
+	if to.Labels = next; next[v1alpha1.LabelGuard] == "" || next[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone) {
 		delete(to.Annotations, v1alpha1.AnnotationNeeds)
 		delete(to.Annotations, v1alpha1.AnnotationAbandoned)
 		delete(to.Annotations, v1alpha1.AnnotationEcho)

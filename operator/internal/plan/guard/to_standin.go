@@ -26,6 +26,10 @@ const NoRule = "the admission policy assent-guarded-pods is not installed, so co
 const OldRules = "config/guards is of an earlier release, so a held scale-in can lose a volume, and evictions pass while the operator is away; " +
 	"run: kubectl apply --server-side -k config/guards"
 
+// NoPolicyRules is the problem of a cluster whose admission policies know no Policy.
+const NoPolicyRules = "config/guards is missing or of an earlier release, so the API server follows neither spec.targets nor mode Observe; " +
+	"run: kubectl apply --server-side -k config/guards"
+
 // NoEvictionRule is the problem of a cluster that lacks an admission policy or a binding of config/guards/evictions.yaml.
 const NoEvictionRule = "config/guards/evictions.yaml is not in force, so evictions pass while the operator is away; " +
 	"run: kubectl apply --server-side -k config/guards"
@@ -44,11 +48,12 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	indices := wantedIndices(in, members)
 	g := &v1alpha1.Guards{
 		Kind: w.GetKind(), Generation: w.GetGeneration(), Indices: indexrange.Format(indexrange.Of(indices)), Revision: w.GetName(),
-		Hold: cmp.Or(in.Hold, v1alpha1.HoldByPod), PolicyFound: in.Policy.Found || in.hadPolicy(),
+		Hold: cmp.Or(w.PolicyHold(), in.Hold, v1alpha1.HoldByPod), PolicyFound: in.Policy.Found || in.hadPolicy(),
 	}
 	set.Spec = spec{Guards: g, Replicas: ptr.To(int32(len(indices))), RevisionHistoryLimit: ptr.To[int32](0)}
 	set.Spec.Template.Raw = []byte("{}")
-	problems := ReadOptions(w, &set.Spec)
+	w.addTarget(set)
+	problems := w.readOptions(&set.Spec)
 	if in.hadPolicy() && !in.Policy.Found {
 		set.Spec.Policy, set.Spec.ACM = in.Set.Spec.Policy, in.Set.Spec.ACM
 		problems = append(problems, fmt.Sprintf("label %s: %s; policy %s goes on deciding",
@@ -72,6 +77,24 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 		}
 	}
 	return set
+}
+
+// addTarget writes what config/guards/targets.yaml reads. The Policy is a second owner, so that the stand-in outlasts its
+// StatefulSet while the operator is away, and holds the successor's pods.
+func (w *Workload) addTarget(set *v1alpha1.LiStatefulSet) {
+	g, r := set.Spec.Guards, w.resolved
+	g.TargetedBy = r.targetedBy
+	delete(set.Labels, v1alpha1.LabelGuard)
+	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Policy" })
+	if g.Hold != v1alpha1.HoldByTarget {
+		return
+	}
+	g.ConfirmReplicas = fmt.Sprintf("%.40s", w.GetAnnotations()[v1alpha1.AnnotationConfirmReplicas])
+	metav1.SetMetaDataLabel(&set.ObjectMeta, v1alpha1.LabelGuard, string(g.Hold))
+	if r.targetedUID != "" {
+		set.OwnerReferences = append(set.OwnerReferences,
+			metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy", Name: r.targetedBy, UID: r.targetedUID})
+	}
 }
 
 // lastRevision is that of the index's Pod, or of the one that it had; empty when none was seen.

@@ -20,23 +20,23 @@ func FromTheTop(s *appsv1.StatefulSet) bool {
 
 // Weaknesses say what makes a StatefulSet's guard do less than its owner may expect, and what to change. A nil workload has none.
 func (w *Workload) Weaknesses() (all []string) {
-	if !w.Asks() || w.statefulSet == nil {
+	if !w.Asks() || w.Observed() || w.statefulSet == nil {
 		return nil
 	}
 	s := w.statefulSet
 	if FromTheTop(s) {
 		all = append(all, TopDown)
 	}
-	if s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
+	byLabel := w.resolved.targetedBy == ""
+	if byLabel && s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
 		all = append(all, "spec.updateStrategy: with OnDelete, whoever deletes a pod to update it does not ask the policy, unless its account is "+
 			"in otherControllers of the admission policy assent-guarded-pods")
 	}
-	if owner := metav1.GetControllerOf(s); owner != nil {
+	if owner := metav1.GetControllerOf(s); byLabel && owner != nil {
 		all = append(all, fmt.Sprintf("%s %s owns this StatefulSet and may drop the label %s, which ends the guard; have it set the label",
 			owner.Kind, owner.Name, v1alpha1.LabelPolicy))
 	}
-	r := s.Spec.PersistentVolumeClaimRetentionPolicy
-	if r != nil && r.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType && len(s.Spec.VolumeClaimTemplates) > 0 {
+	if deletesData(s) {
 		all = append(all, "whenScaled: Delete: a scale-in deletes data once the policy approves; Retain keeps the data")
 	}
 	return all

@@ -39,6 +39,7 @@ type Workload struct {
 	// statefulSet is nil for other kinds, and for one that is unreadable.
 	statefulSet *appsv1.StatefulSet
 	unreadable  error
+	resolved    resolution
 }
 
 // Read takes a StatefulSet, or any object with spec.selector and either spec.replicas or a list spec.pods.
@@ -75,18 +76,14 @@ func Read(o *unstructured.Unstructured) (*Workload, error) {
 	return w, nil
 }
 
-// Asks says whether the workload asks for the guard. A nil workload does not.
+// Asks says whether the workload asks for the guard, or a Policy does for it. A nil workload does not.
 func (w *Workload) Asks() bool {
-	if w == nil {
-		return false
-	}
-	_, labeled := w.GetLabels()[v1alpha1.LabelPolicy]
-	return labeled && w.GetDeletionTimestamp() == nil
+	return w != nil && (w.labeled() || w.resolved.policy != "") && w.GetDeletionTimestamp() == nil
 }
 
 // Holds says whether the Pod is one of a workload that asks for the guard, and has not been let go for want of its policy.
 func (w *Workload) Holds(pod *corev1.Pod) bool {
-	if !w.Asks() || !metav1.IsControlledBy(pod, w) {
+	if !w.Asks() || w.Observed() || !metav1.IsControlledBy(pod, w) {
 		return false
 	}
 	policy, freed := pod.Labels[v1alpha1.LabelUnguarded]
@@ -120,12 +117,12 @@ func (w *Workload) Unfit() string {
 // Options is a set with the workload's name and the options that it asks for.
 func (w *Workload) Options() *v1alpha1.LiStatefulSet {
 	set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.GetNamespace(), Name: w.GetName()}}
-	ReadOptions(w, &set.Spec)
+	w.readOptions(&set.Spec)
 	return set
 }
 
-// observed says whether the status is about the present spec.
-func (w *Workload) observed() bool {
+// statusIsCurrent says whether the status is about the present spec.
+func (w *Workload) statusIsCurrent() bool {
 	s := w.statefulSet
 	return s == nil || s.Status.ObservedGeneration == s.Generation && s.Status.UpdateRevision != ""
 }

@@ -7,6 +7,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // namedRevision names the Revision as the workload does. A workload without a template gets no Revision object.
@@ -33,4 +34,29 @@ func budgetOfWorkload(mine *policyv1.PodDisruptionBudget, others []string) budge
 		out.remove = append(out.remove, *mine)
 	}
 	return out
+}
+
+// countObserved counts by the Pods, which have no StatefulPods under mode Observe.
+func (v *view) countObserved() {
+	v.exist, v.avail, v.updated = int32(len(v.in.Pods)), 0, 0
+	for i := range v.in.Pods {
+		pod := &v.in.Pods[i]
+		if index, ok := v1alpha1.IndexOf(pod.Labels); !ok || !v.facts.layout.wants(index) || !statefulpod.Ready(pod) {
+			continue
+		}
+		if v.avail++; pod.Labels[v1alpha1.LabelRevision] == v.facts.revisions.baseline.update {
+			v.updated++
+		}
+	}
+}
+
+// indicesOfPods are those that have a Pod.
+func indicesOfPods(in Input) map[int32]bool {
+	seen := map[int32]bool{}
+	for i := range in.Pods {
+		if index, ok := v1alpha1.IndexOf(in.Pods[i].Labels); ok {
+			seen[index] = true
+		}
+	}
+	return seen
 }

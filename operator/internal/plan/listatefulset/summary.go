@@ -27,6 +27,7 @@ const (
 	stateDenied     = "Denied"
 	statePaused     = "Paused"
 	stateInvalid    = "Invalid"
+	stateObserving  = "Observing"
 )
 
 // Waits says whether a set has no step in flight, and is kept from what its spec wants.
@@ -98,6 +99,8 @@ func (v *view) headline() v1alpha1.Summary {
 func (v *view) idle() v1alpha1.Summary {
 	waiting := v.firstOpen(func(*v1alpha1.Operation) bool { return true })
 	switch {
+	case workload.FactsOf(v.in.Set).Observed:
+		return v1alpha1.Summary{State: stateObserving}
 	case v.paused():
 		return v1alpha1.Summary{State: statePaused, WaitingFor: v.in.Set.PausedBy() + ": " + string(v.in.Set.Spec.Paused) + "; remove it to go on"}
 	case waiting != nil && (waiting.Status.Reason == "" || waiting.Status.Reason == question.CodeNotAsked):

@@ -72,6 +72,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		EverAvailable:      everAvailable(in, f),
 		RemovedPods:        old.RemovedPods,                         // the operation controller writes it
 		DecidedBy:          cmp.Or(old.DecidedBy, in.Set.Decider()), // and changes this
+		WouldHold:          old.WouldHold,
 		Canaries:           v.canaries,
 		CanariesDoneAt:     v.canariesDone(old.CanariesDoneAt),
 		Override:           v.override.active(),
@@ -88,6 +89,9 @@ func look(in Input, f facts) *view {
 	}
 	v := &view{in: in, facts: f, wanted: Replicas(in.Set), exist: int32(len(f.desired.statefulPods)), ready: ready(in.Pods)}
 	v.countPods()
+	if workload.FactsOf(in.Set).Observed {
+		v.countObserved()
+	}
 	for i := range in.Operations {
 		if !in.Operations[i].Ended() {
 			v.open = append(v.open, &in.Operations[i])
@@ -267,6 +271,9 @@ func everAvailable(in Input, f facts) string {
 		if hardcap.Served(&in.StatefulPods[i]) {
 			kept[in.StatefulPods[i].Spec.Index] = true
 		}
+	}
+	if workload.FactsOf(in.Set).Observed {
+		maps.Copy(kept, indicesOfPods(in))
 	}
 	if hardcap.FoundRunning(in.Set) {
 		for _, i := range f.layout.wanted {

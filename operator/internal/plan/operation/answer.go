@@ -94,7 +94,7 @@ func approve(asked Asked, i *acmv1.Instance, d question.Decision, about About, n
 		Decision: d.ID, Application: asked.Question.Application, Policy: asked.Question.Policy, ACM: asked.Question.ACM,
 		Operation: i.Operation, Type: v1alpha1.OperationType(i.Type.Code()), Stage: d.Stage, Set: i.Set, Pod: i.Pod, Index: i.Index, Incarnation: i.Incarnation,
 		Parameters: d.Parameters, Needs: clip(d.Needs),
-		PodUID: about.PodUID, PodDown: about.Down, At: asked.SentAt, Deadline: deadline,
+		PodUID: about.PodUID, PodDown: about.Down, At: asked.SentAt, Deadline: deadline, WouldHold: d.WouldHold,
 	}, v1alpha1.Reason{}
 }
 

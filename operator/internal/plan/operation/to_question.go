@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/approval"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -130,7 +131,9 @@ func (w *world) ask(p *Plan) {
 	q.Pods, q.Images, q.Preparing = w.questionPods(), w.images(), w.preparing()
 	w.omit(q)
 	w.overrides(q)
-	p.Open = p.Question.Policy != "" && (len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
+	// An observed step gives no notice. The heartbeat keeps the ACM collecting facts, and tells it the wanted pods and the caps.
+	observed := slices.ContainsFunc(w.names, func(n string) bool { return workload.FactsOf(w.sets[n]).Observed })
+	p.Open = p.Question.Policy != "" && (observed || len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
 }
 
 func (w *world) questionSet(name string) *acmv1.PodSet {

@@ -87,6 +87,8 @@ type Decision struct {
 	Needs     []v1alpha1.Need
 	// Parameters of an approval, annotations without the assent.dev/ prefix.
 	Parameters map[string]string
+	// WouldHold has the verdict and the reason that mode Observe has set aside; nil for none.
+	WouldHold *v1alpha1.ObservedStep
 	// ExpiresAfter is how long an approval may be acted on, from the send of the question.
 	ExpiresAfter time.Duration
 	// RetryAfter: nothing can change before, unless a notification says so; zero when not said.

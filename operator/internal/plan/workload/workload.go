@@ -83,6 +83,8 @@ type Facts struct {
 	Selector *metav1.LabelSelector
 	// Refused is what the API server does not let the guard do, and Problem what the workload asks for and does not get.
 	Refused, Problem string
+	// Observed: nothing is held, and the pods have no StatefulPods.
+	Observed bool
 }
 
 // FactsOf has only a Kind for a set that is no stand-in.
@@ -91,5 +93,8 @@ func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
 		return Facts{Kind: "LiStatefulSet"}
 	}
 	g := set.Spec.Guards
-	return Facts{Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Refused: g.Refused, Problem: g.Problem}
+	return Facts{
+		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Refused: g.Refused, Problem: g.Problem,
+		Observed: guard.Observes(set),
+	}
 }

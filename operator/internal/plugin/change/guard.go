@@ -15,6 +15,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/look"
 )
 
 func (e Editor) statefulSet(ctx context.Context, key client.ObjectKey) (*unstructured.Unstructured, error) {
@@ -65,6 +66,14 @@ func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, erro
 	o, err := e.statefulSet(ctx, key)
 	if err != nil {
 		return "", err
+	}
+	policies, err := look.Policies(ctx, e.Client, key.Namespace)
+	if err != nil {
+		return "", err
+	}
+	if policies.Select(o) {
+		return "", fmt.Errorf("a Policy selects %s, so it needs no label to be guarded; change that Policy's spec.targets: %s",
+			key.Name, e.Shell.Kubectl(key.Namespace, "edit", "policies.assent.dev"))
 	}
 	return key.Name + " is not guarded: Kubernetes goes on alone", e.patch(ctx, o, object{"metadata": object{"labels": object{v1alpha1.LabelPolicy: nil}}})
 }

@@ -35,6 +35,9 @@ func (s guardedSource) statefulSet(ctx context.Context) (*appsv1.StatefulSet, er
 }
 
 func (s guardedSource) pause(ctx context.Context, mode any) error {
+	if mode != nil && guard.Observes(s.set.LiStatefulSet) {
+		return fmt.Errorf("policy %s has mode Observe, so nothing of %s can be paused; write mode: Enforce first", s.set.Spec.Policy, s.set.Name)
+	}
 	owner := metav1.GetControllerOf(s.set)
 	if owner == nil {
 		return fmt.Errorf("the stand-in %s has no owner, and the operator is about to make it anew; try again", s.set.Name)
@@ -105,9 +108,15 @@ func (s guardedSource) supposed(live, edited client.Object) (report.Edit, error)
 	o := &unstructured.Unstructured{Object: content}
 	o.SetGroupVersionKind(guard.StatefulSetKind)
 	w, err := guard.Read(o)
-	switch {
-	case err != nil:
+	if err != nil {
 		return report.Edit{}, err
+	}
+	w.Resolve(s.set.Policies, s.set.LiStatefulSet)
+	switch {
+	case w.Observed():
+		return report.Edit{}, fmt.Errorf("policy %s has mode Observe, so Kubernetes would carry out this edit of %s without asking", w.Policy(), s.set.Name)
+	case !w.Asks() && guard.Targeted(s.set.LiStatefulSet):
+		return report.Edit{}, fmt.Errorf("after this edit no Policy that you may list selects %s, so Kubernetes would go on without asking", s.set.Name)
 	case !w.Asks():
 		return report.Edit{}, fmt.Errorf("this edit takes the label %s from %s, so Kubernetes would go on without asking", v1alpha1.LabelPolicy, s.set.Name)
 	case w.Unfit() != "":

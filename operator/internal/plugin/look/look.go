@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 )
 
 // Cluster is one look at a cluster.
@@ -45,7 +46,7 @@ func (c *Cluster) List(ctx context.Context, resource string, list client.ObjectL
 	return nil
 }
 
-// Sets are those of a namespace, or of all when it is empty. Unguarded are StatefulSets that have the label and no stand-in.
+// Sets are those of a namespace, or of all when it is empty. Unguarded are StatefulSets that are labeled or targeted, and have no stand-in.
 func (c *Cluster) Sets(ctx context.Context, namespace string) (sets []*Set, unguarded []appsv1.StatefulSet, err error) {
 	list, err := c.sets(ctx, namespace)
 	if err != nil {
@@ -111,15 +112,20 @@ func (c *Cluster) sets(ctx context.Context, namespace string) ([]v1alpha1.LiStat
 func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, namespace string, of client.MatchingLabels) ([]*Set, []appsv1.StatefulSet, error) {
 	revisions, operations, pods, workloads := &v1alpha1.RevisionList{}, &v1alpha1.OperationList{}, &v1alpha1.StatefulPodList{}, &appsv1.StatefulSetList{}
 	in := client.InNamespace(namespace)
-	if err := cmp.Or(
+	all, err := Policies(ctx, c.Client, namespace)
+	policies, asking := all.ByNamespace(), []client.ListOption{in}
+	if len(all) == 0 && !slices.ContainsFunc(list, func(s v1alpha1.LiStatefulSet) bool { return guard.Targeted(&s) }) {
+		asking = append(asking, client.HasLabels{v1alpha1.LabelPolicy})
+	}
+	if err := cmp.Or(err,
 		c.List(ctx, "revisions", revisions, in, of), c.List(ctx, "operations", operations, in, of), c.List(ctx, "statefulpods", pods, in, of),
-		c.List(ctx, "statefulsets", workloads, in, client.HasLabels{v1alpha1.LabelPolicy}),
+		c.List(ctx, "statefulsets", workloads, asking...),
 	); err != nil {
 		return nil, nil, err
 	}
 	sets, byName, byApplication := make([]*Set, len(list)), map[types.NamespacedName]*Set{}, map[types.NamespacedName][]*Set{}
 	for i := range list {
-		sets[i] = &Set{LiStatefulSet: &list[i]}
+		sets[i] = &Set{LiStatefulSet: &list[i], Policies: policies[list[i].Namespace]}
 		byName[client.ObjectKeyFromObject(sets[i])] = sets[i]
 		byApplication[sets[i].ApplicationKey()] = append(byApplication[sets[i].ApplicationKey()], sets[i])
 	}
@@ -142,7 +148,7 @@ func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, names
 	for _, w := range workloads.Items {
 		if s := owner(w.Namespace, w.Name); s.StandsIn() {
 			s.Workload = &w
-		} else {
+		} else if metav1.HasLabel(w.ObjectMeta, v1alpha1.LabelPolicy) || policies[w.Namespace].Select(&w) {
 			unguarded = append(unguarded, w)
 		}
 	}

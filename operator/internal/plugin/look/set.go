@@ -5,6 +5,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -16,6 +17,8 @@ type Set struct {
 	StatefulPods []v1alpha1.StatefulPod
 	// Workload is the StatefulSet of a stand-in; nil for other sets and kinds, and when it cannot be read.
 	Workload *appsv1.StatefulSet
+	// Policies are those of its namespace.
+	Policies guard.Policies
 	// Application has all sets that share this one's policy and cap, this one included.
 	Application []*Set
 }

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
@@ -54,6 +55,9 @@ type Set struct {
 	Canaries         []v1alpha1.CanaryStatus `json:"canaries,omitempty"`
 	Operations       []Operation             `json:"operations,omitempty"`
 	Pods             []Pod                   `json:"pods,omitempty"`
+	// WouldHold is there while its Policy has mode Observe. Unheld: Kubernetes alone handles its pods, which are not listed.
+	WouldHold *v1alpha1.WouldHold `json:"wouldHold,omitempty"`
+	Unheld    bool                `json:"unheld,omitempty"`
 	// Why is the command that explains the set; empty when nothing waits.
 	Why string `json:"why,omitempty"`
 
@@ -152,6 +156,9 @@ func (r *Reporter) setOf(s *look.Set) Set {
 		Paused: s.Spec.Paused, Override: s.Status.Override, Canaries: s.Status.Canaries, Progress: progressOf(s, r.Now),
 		Revisions: revisionsOf(s), Operations: operationsOf(s), Pods: podsOf(s), source: s,
 	}
+	if set.Unheld = guard.Observes(s.LiStatefulSet); s.Observed() {
+		set.WouldHold = cmp.Or(s.Status.WouldHold, &v1alpha1.WouldHold{})
+	}
 	if s.Behind() {
 		set.Summary = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: behind}
 	}
@@ -183,6 +190,9 @@ func (r *Reporter) outcomeOf(s *look.Set, pods []Pod) Outcome {
 }
 
 func revisionsOf(s *look.Set) []Revision {
+	if guard.Observes(s.LiStatefulSet) {
+		return nil
+	}
 	pods := map[string]int{}
 	if wanted := s.Status.UpdateRevision; wanted != "" {
 		pods[wanted] = 0

@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ func Status(s *report.Status, style Style) string {
 		}
 		rows = append(rows, []span{
 			text("%s/%s", set.Namespace, set.Name), {text: set.Kind}, {text: set.Policy}, text("%d/%d", set.Available, set.Wanted),
-			state(set.State), {text: p.age(set.Since)}, {text: set.WaitingFor},
+			state(set.State), {text: p.age(set.Since)}, {text: cmp.Or(set.WaitingFor, wouldHoldLine(set.WouldHold))},
 		})
 	}
 	if len(rows) > 1 {
@@ -79,8 +80,13 @@ func (p *page) set(s *report.Set) {
 	if s.Progress != nil {
 		p.line(append([]span{stem}, bar(s.Progress)...)...)
 	}
+	p.wouldHold(s.WouldHold)
 	p.branches(s)
-	p.pods(s.Pods)
+	if s.Unheld {
+		p.line(span{"└─ ", faint}, text("Kubernetes alone updates, scales in and evicts its pods"))
+	} else {
+		p.pods(s.Pods)
+	}
 	if s.Why != "" {
 		p.line(span{"why: ", faint}, span{text: s.Why})
 	}

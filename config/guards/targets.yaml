@@ -1,0 +1,179 @@
+# The rules for StatefulSets that a Policy's spec.targets selects. See operator/docs/targets.md.
+#
+# A rule has one parameter, so it cannot compare a StatefulSet with a Policy. The operator does, and writes the result twice:
+# the stand-in holds pods and PVCs by their names from their creation on, and their own label holds them while a stand-in is replaced.
+# pods.yaml explains failurePolicy and namespaceSelector. evictions.yaml reads the stand-in too.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-targeted-pods
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: assent.dev/v1alpha1
+    kind: LiStatefulSet
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: Exists}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+      # By a dry run of this object the operator learns whether the rule holds.
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [revisions]
+        resourceNames: [assent-target-probe]
+  matchConditions:
+    - name: its-pod
+      expression: >-
+        params == null || oldObject.metadata.name.startsWith(params.metadata.name + '-') &&
+        oldObject.metadata.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
+  # operator/internal/plan/guard/deletes.go has the same exceptions.
+  variables:
+    # The scheduler's preemption and the controllers that clear a node set DisruptionTarget before they delete.
+    - name: lost
+      expression: >-
+        has(oldObject.metadata.deletionTimestamp) || oldObject.?status.?phase.orValue('') in ['Failed', 'Succeeded'] ||
+        oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'DisruptionTarget' && c.status == 'True')
+    # Without service accounts all controllers have one name. The garbage collector sends a propagationPolicy (deleteObject in
+    # Kubernetes), and the StatefulSet controller sends none (DeletePod).
+    - name: cleanup
+      expression: >-
+        'system:nodes' in request.userInfo.groups || request.userInfo.username in [
+        'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller'] ||
+        request.userInfo.username == 'system:kube-controller-manager' && has(request.options.propagationPolicy)
+    - name: confirmed
+      expression: "oldObject.metadata.?annotations[?'assent.dev/confirm-deletion'].orValue('') == 'true'"
+    # See made_by_the_operator.yaml.
+    - name: operator
+      expression: >-
+        request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$') &&
+        authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
+  validations:
+    - expression: "request.operation != 'CREATE'"
+      message: targets are held
+    - expression: "request.operation == 'CREATE' || variables.lost || variables.cleanup || variables.confirmed || variables.operator"
+      reason: Forbidden
+      messageExpression: >-
+        'Assent deletes this pod once its policy approves; see: kubectl get op. The request lasts a minute from the last try. To delete it unasked, first: kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + request.namespace + ' assent.dev/confirm-deletion=true'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-targeted-pods
+spec:
+  policyName: assent-targeted-pods
+  matchResources:
+    objectSelector:
+      matchExpressions:
+        - {key: statefulset.kubernetes.io/pod-name, operator: Exists}
+        - {key: assent.dev/guard, operator: NotIn, values: [by-target]}
+  paramRef:
+    selector:
+      matchLabels: {assent.dev/guard: by-target}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-targeted-pods-by-label
+spec:
+  policyName: assent-targeted-pods
+  matchResources:
+    objectSelector:
+      matchLabels: {assent.dev/guard: by-target}
+  validationActions: [Deny]
+---
+# As claims.yaml, which holds the PVCs that have the label.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-targeted-claims
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: assent.dev/v1alpha1
+    kind: LiStatefulSet
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: Exists}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [persistentvolumeclaims]
+  validations:
+    - expression: >-
+        !object.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Pod' &&
+        !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid) &&
+        o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
+      reason: Forbidden
+      message: "Assent deletes this claim once its policy approves; see: kubectl get op"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-targeted-claims
+spec:
+  policyName: assent-targeted-claims
+  paramRef:
+    selector:
+      matchLabels: {assent.dev/guard: by-target}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+# As scale_to_zero.yaml. A Scale has neither retention nor annotations, so the stand-in repeats them.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: assent-targeted-scale-to-zero
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: assent.dev/v1alpha1
+    kind: LiStatefulSet
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: Exists}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [statefulsets, statefulsets/scale]
+  matchConditions:
+    - name: this-set-to-zero
+      expression: "params.metadata.name == request.name && object.?spec.?replicas.orValue(0) == 0 && oldObject.?spec.?replicas.orValue(0) > 0"
+  variables:
+    - name: scale
+      expression: "request.kind.kind == 'Scale'"
+    - name: whenScaled
+      expression: >-
+        variables.scale ? params.spec.?retention.?whenScaled.orValue('') : object.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled.orValue('')
+    - name: given
+      expression: >-
+        variables.scale ? params.spec.guards.?confirmReplicas.orValue('') : object.metadata.?annotations[?'assent.dev/confirm-replicas'].orValue('')
+    - name: confirmation
+      expression: "'0@' + string(variables.scale ? params.spec.guards.generation : oldObject.metadata.generation)"
+  validations:
+    - expression: "size(params.spec.?volumeClaimTemplates.orValue([])) == 0 || variables.whenScaled != 'Delete' || variables.given == variables.confirmation"
+      messageExpression: >-
+        'spec.replicas: after 0 the pods would come back without their data; set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or confirm it first: kubectl annotate --overwrite statefulset ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-targeted-scale-to-zero
+spec:
+  policyName: assent-targeted-scale-to-zero
+  paramRef:
+    selector:
+      matchLabels: {assent.dev/guard: by-target}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]

@@ -1,0 +1,71 @@
+package acm
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/proto/acm/transport"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// observeLimit is how long a delete or an eviction waits for the ACM under mode Observe. The API server gives the webhook 2 s.
+const observeLimit = time.Second
+
+// wouldVerdicts are the warnings with which an ACM approves under mode Observe. Their message is "<code>: <message>".
+var wouldVerdicts = map[string]question.Verdict{"observe.would_defer": question.Defer, "observe.would_deny": question.Deny}
+
+// WouldHold previews a step that is about to happen. It gives the verdict and the reason; nil if mode Enforce would approve too.
+// Without an answer the step would have waited.
+func (p Policies) WouldHold(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep {
+	conn := p.Connections[set.ACMName()]
+	if conn == nil {
+		return heldFor(question.Defer, question.CodeUnavailable, fmt.Sprintf("the operator has no --acm named %q", set.ACMName()))
+	}
+	ctx, cancel := context.WithTimeout(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), observeLimit)
+	defer cancel()
+	response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, &acmv1.PreviewRequest{
+		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy},
+		Type:        acmv1.OperationTypeOf(string(step)), Pods: []string{pod},
+	})
+	return previewed(response, err)
+}
+
+func previewed(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {
+	switch {
+	case status.Code(err) == codes.DeadlineExceeded:
+		return heldFor(question.Defer, question.CodeTimeout, fmt.Sprintf("the ACM did not answer within %s", observeLimit))
+	case err != nil:
+		return heldFor(question.Defer, question.CodeUnavailable, status.Convert(err).Message())
+	case len(response.GetDecisions()) == 0:
+		return heldFor(question.Defer, question.CodeFactsBehind, "the ACM has not seen this pod yet")
+	}
+	d := response.GetDecisions()[0]
+	// The policy's own reason says more than a full cap.
+	if held := wouldHold(d); held != nil || d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(d.GetReasons()) == 0 {
+		return held
+	}
+	return heldFor(question.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
+}
+
+// wouldHold reads the warning of mode Observe; nil without one.
+func wouldHold(d *acmv1.Decision) *v1alpha1.ObservedStep {
+	for _, w := range d.GetWarnings() {
+		if verdict, ok := wouldVerdicts[w.GetCode()]; ok {
+			code, message, _ := strings.Cut(w.GetMessage(), ": ")
+			return heldFor(verdict, code, message)
+		}
+	}
+	return nil
+}
+
+func heldFor(verdict question.Verdict, code, message string) *v1alpha1.ObservedStep {
+	reason := v1alpha1.Reason{Code: acmv1.CutText(code, acmv1.MaxCode), Message: acmv1.CutText(message, acmv1.MaxReasonMessage)}
+	return &v1alpha1.ObservedStep{Verdict: string(verdict), Reason: reason}
+}

@@ -1,0 +1,96 @@
+package guard
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/event"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/guard"
+)
+
+// The admission policy assent-observe-annotation limits the patches to one annotation.
+//
+// +kubebuilder:rbac:groups=apps,resources=statefulsets,verbs=patch
+
+// watchPolicies adds the watches for targets and modes.
+func (c *Controller) watchPolicies(b *builder.Builder) *builder.Builder {
+	t := c.deps.Targets
+	if t == nil {
+		return b
+	}
+	return b.WatchesRawSource(source.Kind[client.Object](t.Cache, &v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.ofPolicy))).
+		WatchesRawSource(source.Kind[client.Object](t.Cache, kube.StatefulSetMetadata(), kube.Coalesce(coalesceFor, c.ifTargeted)))
+}
+
+// ofPolicy are the workloads that a Policy selects or decides about, or did. A selector that the webhook did not see is told here.
+func (c *Controller) ofPolicy(ctx context.Context, p client.Object) (requests []reconcile.Request) {
+	if _, err := plan.Targets(p.(*v1alpha1.Policy)); err != nil {
+		event.Emit(c.deps.Events, p, event.ReasonNotGuarded, err.Error())
+	}
+	selected, err := c.deps.Targets.Selected(ctx, p.GetNamespace())
+	for _, o := range selected {
+		requests = append(requests, kube.Request(o.GetNamespace(), o.GetName()))
+	}
+	reads := &kube.Reads{From: c.deps.Cached, Namespace: p.GetNamespace()}
+	sets := kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items
+	for i := range sets {
+		if s := &sets[i]; s.StandsIn() && (s.Spec.Policy == p.GetName() || s.Spec.Guards.TargetedBy == p.GetName()) {
+			requests = append(requests, kube.Request(s.Namespace, s.Name))
+		}
+	}
+	if err := errors.Join(err, reads.Err); err != nil {
+		log.FromContext(ctx).Error(err, "cannot find the sets of a Policy", "policy", client.ObjectKeyFromObject(p))
+	}
+	return requests
+}
+
+// ifTargeted spares all other StatefulSets a reconcile, which would read from the API server.
+func (c *Controller) ifTargeted(o client.Object) []reconcile.Request {
+	ctx, set := context.Background(), &v1alpha1.LiStatefulSet{}
+	policies, err := c.deps.Targets.Policies(ctx, o.GetNamespace())
+	_, errSet := kube.Get(ctx, c.deps.Cached, client.ObjectKeyFromObject(o), set, kube.Shared)
+	if err == nil && errSet == nil && !policies.Select(o) && !plan.Targeted(set) {
+		return nil
+	}
+	return []reconcile.Request{kube.Request(o.GetNamespace(), o.GetName())}
+}
+
+// probePolicyHold asks the API server whether it does what a Policy wants.
+func (c *Controller) probePolicyHold(ctx context.Context, in *plan.Input) error {
+	w := in.Workload
+	known, err := kube.HoldsTargets(ctx, c.deps.Writer, w.GetNamespace())
+	in.Hold, in.NoPolicyRules = w.PolicyHold(), !known
+	if known && !w.Observed() && in.Set != nil { // evictions are held by the stand-in, as for other kinds
+		in.EvictionProblem, err = kube.EvictionProblem(ctx, c.deps.Writer, w.GetNamespace(), w.GetName(), v1alpha1.HoldByPod)
+	}
+	return err
+}
+
+// annotate writes AnnotationObserved, or removes it.
+func (c *Controller) annotate(ctx context.Context, w *plan.Workload, policy *string) error {
+	if *policy == "" {
+		policy = nil
+	}
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]*string{v1alpha1.AnnotationObserved: policy}}})
+	if err == nil {
+		err = c.deps.Writer.Patch(ctx, w.DeepCopy(), client.RawPatch(types.MergePatchType, patch))
+	}
+	if !kube.IsRefused(err) {
+		return err
+	}
+	why := fmt.Sprintf("the mode cannot change, because the API server refuses the annotation %s: %v", v1alpha1.AnnotationObserved, err)
+	event.Emit(c.deps.Events, w.Unstructured, event.ReasonGuardIncomplete, why)
+	return errors.New(why) // not wrapped: it is no refusal of the stand-in or of a Pod
+}

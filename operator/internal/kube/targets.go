@@ -1,0 +1,114 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+// Targets reads workloads together with what the Policies of their namespace say of them. A nil Targets knows no Policy.
+type Targets struct {
+	// Cache has the Policies and the metadata of all StatefulSets, as SlimForTargets leaves them.
+	Cache cache.Cache
+	// Live reads a selected StatefulSet without the label, which no cache has whole.
+	Live client.Reader
+}
+
+// StatefulSetMetadata is an empty object of the kind that Targets.Cache has.
+func StatefulSetMetadata() *metav1.PartialObjectMetadata {
+	o := &metav1.PartialObjectMetadata{}
+	o.SetGroupVersionKind(guard.StatefulSetKind)
+	return o
+}
+
+// SlimForTargets drops what makes an object large: rules, and the copy of it that kubectl apply keeps in an annotation.
+func SlimForTargets(o any) (any, error) {
+	if m, ok := o.(metav1.Object); ok {
+		m.SetAnnotations(nil)
+		m.SetManagedFields(nil)
+		m.SetOwnerReferences(nil)
+	}
+	if p, ok := o.(*v1alpha1.Policy); ok {
+		p.Spec, p.Status.Sets = v1alpha1.PolicySpec{Mode: p.Spec.Mode, Targets: p.Spec.Targets, ACM: p.Spec.ACM}, nil
+	}
+	return o, nil
+}
+
+// Policies are those of a namespace, or of all.
+func (t *Targets) Policies(ctx context.Context, namespace string) (guard.Policies, error) {
+	if t == nil {
+		return nil, nil
+	}
+	reads := &Reads{From: t.Cache, Namespace: namespace}
+	list := List(ctx, reads, &v1alpha1.PolicyList{})
+	return list.Items, reads.Err
+}
+
+// Selected are the StatefulSets that a Policy selects, in a namespace or in all.
+func (t *Targets) Selected(ctx context.Context, namespace string) (selected []client.Object, err error) {
+	policies, err := t.Policies(ctx, namespace)
+	if len(policies) == 0 {
+		return nil, err
+	}
+	byNamespace := policies.ByNamespace()
+	list, reads := &metav1.PartialObjectMetadataList{}, &Reads{From: t.Cache, Namespace: namespace}
+	list.SetGroupVersionKind(guard.StatefulSetKind.GroupVersion().WithKind("StatefulSetList"))
+	for i := range List(ctx, reads, list).Items {
+		if o := &list.Items[i]; byNamespace[o.Namespace].Select(o) {
+			selected = append(selected, o)
+		}
+	}
+	return selected, reads.Err
+}
+
+// Find reads a workload through the reader, and resolves its policy. The set of that name may be nil. elsewhere says that the reader
+// has none, but there may be a targeted StatefulSet.
+func (t *Targets) Find(
+	ctx context.Context, r client.Reader, key types.NamespacedName, set *v1alpha1.LiStatefulSet, kinds ...schema.GroupVersionKind,
+) (w *guard.Workload, elsewhere bool, err error) {
+	policies, err := t.Policies(ctx, key.Namespace)
+	if err != nil {
+		return nil, false, err
+	}
+	if w, err = firstAsking(ctx, r, key, kinds, policies, set); err != nil || w != nil || t == nil {
+		return w, false, err
+	}
+	o := StatefulSetMetadata()
+	found, err := Get(ctx, t.Cache, key, o)
+	return nil, found && policies.Select(o) || guard.Targeted(set), err
+}
+
+// Workload is Find, with a live read of a targeted StatefulSet.
+func (t *Targets) Workload(
+	ctx context.Context, r client.Reader, key types.NamespacedName, set *v1alpha1.LiStatefulSet, kinds ...schema.GroupVersionKind,
+) (*guard.Workload, error) {
+	w, elsewhere, err := t.Find(ctx, r, key, set, kinds...)
+	if elsewhere {
+		w, _, err = t.Find(ctx, t.Live, key, set, guard.StatefulSetKind)
+	}
+	return w, err
+}
+
+// HoldsTargets asks the API server by a dry run whether config/guards/targets.yaml is in force.
+func HoldsTargets(ctx context.Context, c client.Writer, namespace string) (bool, error) {
+	err := c.Create(ctx, &v1alpha1.Revision{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: namespace, Name: "assent-target-probe", Labels: map[string]string{v1alpha1.LabelGuard: string(v1alpha1.HoldByTarget)},
+		},
+		Spec: v1alpha1.RevisionSpec{Template: runtime.RawExtension{Raw: []byte("{}")}},
+	}, client.DryRunAll)
+	if err != nil && !strings.Contains(err.Error(), "targets are held") {
+		return false, fmt.Errorf("asking for the admission policy assent-targeted-pods by a dry run: %w", err)
+	}
+	return err != nil, nil
+}

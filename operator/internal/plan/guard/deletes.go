@@ -1,0 +1,42 @@
+package guard
+
+import (
+	"slices"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// Delete is somebody's try to delete a Pod.
+type Delete struct {
+	Pod     *corev1.Pod
+	User    authenticationv1.UserInfo
+	Options metav1.DeleteOptions
+}
+
+// Exempt says whether config/guards/targets.yaml lets the delete pass. That file gives the reasons.
+func (d *Delete) Exempt() bool {
+	switch d.User.Username {
+	case "system:serviceaccount:kube-system:generic-garbage-collector", "system:serviceaccount:kube-system:namespace-controller":
+		return true
+	case "system:kube-controller-manager":
+		if d.Options.PropagationPolicy != nil {
+			return true
+		}
+	}
+	disrupted := statefulpod.PodCondition(d.Pod, corev1.DisruptionTarget)
+	return d.Pod.DeletionTimestamp != nil || statefulpod.Terminal(d.Pod) || disrupted != nil && disrupted.Status == corev1.ConditionTrue ||
+		slices.Contains(d.User.Groups, "system:nodes") || d.Pod.Annotations[v1alpha1.AnnotationConfirmDeletion] == "true"
+}
+
+// StepOf is the step that a delete of the Pod would be asked as.
+func (w *Workload) StepOf(pod *corev1.Pod) v1alpha1.OperationType {
+	if w.statefulSet != nil && !w.wants(w.indexOf(pod.Name, pod.Labels)) || w.listed != nil && !slices.Contains(w.listed, pod.Name) {
+		return v1alpha1.ScaleIn
+	}
+	return v1alpha1.Deployment
+}

@@ -1,0 +1,62 @@
+package guard
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// awaitsSuccessor says whether a targeted StatefulSet is deleted while pods of it run. Operators recreate a StatefulSet that way to
+// change an immutable field. The pods' owners do not matter: a successor may have adopted them since the workload was read.
+func awaitsSuccessor(in Input) bool {
+	if w := in.Workload; w != nil && w.GetDeletionTimestamp() == nil || !Targeted(in.Set) || Observes(in.Set) {
+		return false
+	}
+	p := in.Policies.named(in.Set.Spec.Guards.TargetedBy)
+	return p != nil && p.Spec.Targets != nil && !holdsNothing(p, true) &&
+		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil })
+}
+
+// untilSuccessor keeps the stand-in, and so the hold.
+func untilSuccessor(in Input) Plan {
+	if !orphaned(in) {
+		return Plan{}
+	}
+	return stalled(in, fmt.Sprintf("the StatefulSet was deleted without its pods, which are held until it is created again; "+
+		"to free them: kubectl delete lss %s -n %s", in.Set.Name, in.Set.Namespace))
+}
+
+// replace removes a stand-in that cannot follow its workload, so that the next plan creates another. In between, only their own
+// label holds the Pods and PVCs of a targeted set. So all get it first, and the next stand-in must be ready to be made.
+func replace(in Input, ended string) Plan {
+	w := in.Workload
+	if w.PolicyHold() != v1alpha1.HoldByTarget || in.Set.Spec.Guards.Hold != v1alpha1.HoldByTarget {
+		return Plan{Remove: true, Ended: ended}
+	}
+	var p Plan
+	enlist(in, toMembers(in), &p)
+	switch {
+	case !w.statusIsCurrent():
+		return Plan{}
+	case w.resolved.byStandIn:
+		return stalled(in, w.resolved.problem)
+	case in.PodsRefused != "":
+		return stalled(in, in.PodsRefused)
+	case len(p.Pods)+len(p.Claims) > 0:
+		return Plan{Pods: p.Pods, Claims: p.Claims, Again: podRetry}
+	}
+	return Plan{Remove: true, Ended: ended}
+}
+
+// stalled only shows a problem on the stand-in.
+func stalled(in Input, problem string) Plan {
+	p := Plan{Again: problemRetry}
+	if in.Set.Spec.Guards.Problem != problem {
+		p.StandIn = in.Set.DeepCopy()
+		p.StandIn.Spec.Guards.Problem = problem
+	}
+	return p
+}

@@ -1,0 +1,35 @@
+package screen
+
+import (
+	"fmt"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// wouldHoldLine sums up mode Observe; empty in the other mode.
+func wouldHoldLine(w *v1alpha1.WouldHold) string {
+	switch {
+	case w == nil:
+		return ""
+	case w.Deferred+w.Denied == 0:
+		return "mode Observe: would have held nothing so far"
+	}
+	return fmt.Sprintf("mode Observe: would have held %s (%d deferred, %d denied)", count(int(w.Deferred+w.Denied), "step"), w.Deferred, w.Denied)
+}
+
+// wouldHold lists the last steps that mode Enforce would have held.
+func (p *page) wouldHold(w *v1alpha1.WouldHold) {
+	if w == nil {
+		return
+	}
+	stem := span{"│  ", faint}
+	p.line(stem, span{wouldHoldLine(w), yellow})
+	if len(w.Last) > 0 {
+		p.prose(stem, stem.text, text("last %s: %s", w.Last[0].Pod, w.Last[0].Reason.Message))
+	}
+	var rows [][]span
+	for _, s := range w.Last {
+		rows = append(rows, []span{{text: s.Pod}, {text: string(s.Type)}, state(s.Verdict), {text: s.Reason.Code}, {text: p.age(&s.Time)}})
+	}
+	p.branch("would have held", rows)
+}
