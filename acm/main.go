@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/google/uuid"
+	_ "golang.org/x/crypto/x509roots/fallback" // the image has no CAs, and registries have public ones
 	"k8s.io/klog/v2"
 
 	"assent.dev/assent/acm/internal/cli"

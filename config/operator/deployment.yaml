@@ -48,6 +48,7 @@ spec:
             - --webhook-name=$(WEBHOOK_NAME)
             - --acm-secret=$(ACM_SERVICE)
             - --ask-secret=$(ASK_SECRET)
+            # The account has the Service's name.
             - --acm-account=$(ACM_SERVICE)
           env:
             - name: POD_NAMESPACE

@@ -26,11 +26,12 @@ func startPrograms(t *testing.T, cp *controlplane.ControlPlane, layer string) (a
 }
 
 // startACM runs it as its Deployment says. It waits for its certificate, so an operator must have run before.
-func startACM(t *testing.T, cp *controlplane.ControlPlane, address, bundles string) *program {
+func startACM(t *testing.T, cp *controlplane.ControlPlane, address, bundles string, flags ...string) *program {
 	t.Helper()
 	d := deployment(t, build(t, "default"), "assent-acm")
 	here := []string{"assent-acm." + namespace + ".svc:50051", address, ":50051", address, "=/bundles", "=" + bundles}
 	pod := d.Spec.Template.Spec
+	pod.Containers[0].Args = append(pod.Containers[0].Args, flags...)
 	for _, v := range pod.Volumes {
 		for _, m := range pod.Containers[0].VolumeMounts {
 			if m.Name == v.Name && v.Projected == nil {

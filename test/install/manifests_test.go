@@ -1,6 +1,7 @@
 package install_test
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -360,6 +361,11 @@ func TestNoRoleGrantsMoreThanNamedVerbsOnNamedResources(t *testing.T) {
 				require.NotContains(t, word, "*", role)
 			}
 			for _, verb := range r.Verbs {
+				// Only with these can the operator let the ACM read a Secret that it cannot read itself. TestPolicies tries their admission policy.
+				if slices.Contains([]string{"escalate [roles] [assent-policy-secrets]", "bind [roles] [assent-policy-secrets]", "bind [clusterroles] [view]"},
+					fmt.Sprintf("%s %v %v", verb, r.Resources, r.ResourceNames)) && role == "ClusterRole assent-operator" {
+					continue
+				}
 				require.NotContains(t, []string{"escalate", "bind", "impersonate", "deletecollection"}, verb, role)
 			}
 			if slices.Contains(r.Resources, "secrets") {

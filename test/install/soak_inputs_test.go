@@ -98,18 +98,21 @@ func (f firstTeam) in(t *testing.T) firstTeam {
 
 func (firstTeam) inputs() map[string]input {
 	all := map[string]input{
-		"numbers that do not decode":         undecodableNumbers,
-		"the highest ordinal":                highestOrdinal,
-		"forged stand-ins":                   forgedStandIns,
-		"reads under another policy":         readsUnderAnotherPolicy,
-		"odd names at the ACM":               oddNames,
-		"forged calls of the webhooks":       forgedCalls,
-		"a bundle with endless tests":        endlessTests,
-		"a set that leaves its application":  leavesItsApplication,
-		"leaving a policy that denies":       leavesItsPolicy,
-		"reasons with escapes":               reasonsWithEscapes,
-		"dry runs of new sets":               dryRunsOfNewSets,
-		"a pod with only the label of a set": strayPod,
+		"Policies that name what is another's": namesOfOthers,
+		"a Service that leads out":             serviceThatLeadsOut,
+		"rules that end a process":             rulesThatEndAProcess,
+		"numbers that do not decode":           undecodableNumbers,
+		"the highest ordinal":                  highestOrdinal,
+		"forged stand-ins":                     forgedStandIns,
+		"reads under another policy":           readsUnderAnotherPolicy,
+		"odd names at the ACM":                 oddNames,
+		"forged calls of the webhooks":         forgedCalls,
+		"a bundle with endless tests":          endlessTests,
+		"a set that leaves its application":    leavesItsApplication,
+		"leaving a policy that denies":         leavesItsPolicy,
+		"reasons with escapes":                 reasonsWithEscapes,
+		"dry runs of new sets":                 dryRunsOfNewSets,
+		"a pod with only the label of a set":   strayPod,
 	}
 	for policy, s := range systems() {
 		all["replies under "+policy] = func(f firstTeam) func(int) { return badReplies(f, policy, s) }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -178,6 +179,8 @@ type supervised struct {
 
 	mu   sync.Mutex
 	peak int64
+	// summed is when its children were last counted in.
+	summed time.Time
 }
 
 // supervise starts a binary with the environment of its Deployment. Whatever would make a kubelet restart it aborts the soak.
@@ -219,7 +222,10 @@ func (s *supervised) fits(context.Context) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.peak = kib << 10; s.peak <= s.limit {
+	if time.Since(s.summed) > time.Second {
+		s.summed, kib = time.Now(), kib+childrenKiB(s.cmd.Process.Pid)
+	}
+	if s.peak = max(s.peak, kib<<10); s.peak <= s.limit {
 		return nil
 	}
 	if err := s.cmd.Process.Kill(); err != nil {
@@ -413,4 +419,19 @@ func printSoak(t *testing.T, turns map[string]*int, alone, beside []round, cores
 	fmt.Fprintf(w, "both teams and the mocks\t%.2f\n", cores[len(binaries)])
 	require.NoError(t, w.Flush())
 	fmt.Print("\n", text.String(), "\n")
+}
+
+var ownMemory = regexp.MustCompile(`RssAnon:\s+(\d+)`)
+
+// childrenKiB is the memory of the ACM's sandboxes now. They are in its container, and may end at any time.
+func childrenKiB(pid int) (sum int64) {
+	all, _ := filepath.Glob("/proc/[0-9]*/status") //nolint:errcheck // the pattern is good
+	for _, file := range all {
+		status, err := os.ReadFile(file)
+		if match := ownMemory.FindSubmatch(status); err == nil && match != nil && strings.Contains(string(status), fmt.Sprintf("PPid:\t%d\n", pid)) {
+			kib, _ := strconv.ParseInt(string(match[1]), 10, 64) //nolint:errcheck // they are digits
+			sum += kib
+		}
+	}
+	return sum
 }

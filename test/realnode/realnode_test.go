@@ -45,6 +45,7 @@ func TestRealNodes(t *testing.T) {
 		{"tour", f.followTour},
 		{"image_changed_back_without_kubelet", f.changeImageBack},
 		{"image_and_memory_in_one_edit", f.changeImageAndMemory},
+		{"team", f.shipPolicy},
 		{"ACM_outage", f.stopACM},
 		// Last, since the API server may keep its connection to a webhook that has lost power, and then waits for each call.
 		{"etcd", f.disruptEtcd},

@@ -140,7 +140,7 @@ func ownedKinds(objects []*object) (owned []fields, internal []string, err error
 				"name": crd.Name, "version": v.Name, "kind": kind, "displayName": kind, "description": v.Schema.OpenAPIV3Schema.Description,
 			})
 		}
-		if kind != userKind {
+		if kind != userKind && kind != "Policy" {
 			internal = append(internal, crd.Name)
 		}
 	}

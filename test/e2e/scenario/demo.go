@@ -346,10 +346,14 @@ func (r *Run) pause(ctx context.Context, mode v1alpha1.PauseMode) error {
 	})
 }
 
-// PolicyEdit is part (c): the team forbids deployments by an edit on disk, and allows them again.
+// PolicyEdit is part (c): the team forbids deployments with kubectl apply, and allows them again.
 func (r *Run) PolicyEdit(ctx context.Context) error {
-	r.rec.Say("== (c) the team edits its policy and its test on disk: no deployments")
-	thaw, err := r.freeze(ctx)
+	r.rec.Say("== (c) the team edits its policy: no deployments")
+	freeze := r.freezeByPolicy
+	if r.o.Released != "" { // it knows only bundles on disk
+		freeze = r.freeze
+	}
+	thaw, err := freeze(ctx)
 	if err != nil {
 		return err
 	}
