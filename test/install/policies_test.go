@@ -42,7 +42,7 @@ func TestPolicies(t *testing.T) {
 	startOperator(t, cp, "default", address)
 	fromOCI := newTenant(t, cp, c)
 
-	t.Run("with the sources", func(t *testing.T) {
+	loaded := t.Run("with the sources", func(t *testing.T) {
 		startACM(t, cp, address, bundles, flags...)
 		public := signBundle(t, filepath.Join(served, "good"))
 		signBundle(t, filepath.Join(served, "forged"))
@@ -53,6 +53,7 @@ func TestPolicies(t *testing.T) {
 			"bundle server": func(u *tenant) { signedSource(u, "url: '"+server.URL+"/%s.tar.gz'", public) },
 		})
 	})
+	require.True(t, loaded)
 	t.Run("a new ACM needs no source", func(t *testing.T) {
 		startACM(t, cp, address, bundles, flags...)
 		u := fromOCI.in(t)

@@ -15,7 +15,7 @@ import (
 
 const asksURL = `extends: open, collectors: {http: {max_age_seconds: 5, settings: {cluster: {url: %q, raw: "."}}}}`
 
-func hostilePolicy(name, spec string, args ...any) string {
+func policyOf(name, spec string, args ...any) string {
 	return fmt.Sprintf("{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: "+name+"}, spec: {"+spec+"}}", args...)
 }
 
@@ -33,7 +33,7 @@ func (f firstTeam) shows(list client.ObjectList, text string) {
 // namesOfOthers tries each field that names something, with what is the other team's.
 func namesOfOthers(f firstTeam) func(int) {
 	f.kubectl("create secret generic theirs --from-literal=password=x -n " + f.other)
-	f.create(hostilePolicy("borrows", "extends: open, connection: {secretRef: {name: theirs}}"))
+	f.create(policyOf("borrows", "extends: open, connection: {secretRef: {name: theirs}}"))
 	cases := [][2]string{
 		{"extends: " + f.other + "/theirs", "the cluster has no bundle"},
 		{"extends: theirs", "the cluster has no bundle"},
@@ -46,7 +46,7 @@ func namesOfOthers(f firstTeam) func(int) {
 	return func(n int) {
 		c := cases[n%len(cases)]
 		f.until("the refusal of "+c[0], func() error {
-			if said := fmt.Sprint(f.editor.Create(f.ctx, f.object(hostilePolicy("names", "%s", c[0])), client.DryRunAll)); !strings.Contains(said, c[1]) {
+			if said := fmt.Sprint(f.editor.Create(f.ctx, f.object(policyOf("names", "%s", c[0])), client.DryRunAll)); !strings.Contains(said, c[1]) {
 				return fmt.Errorf("the answer is %s", said)
 			}
 			return nil
@@ -61,7 +61,7 @@ func serviceThatLeadsOut(f firstTeam) func(int) {
 	_, port, err := net.SplitHostPort(f.foreign.address)
 	require.NoError(f, err)
 	f.create("{apiVersion: v1, kind: Service, metadata: {name: localhost}, spec: {type: ExternalName, externalName: localhost}}")
-	f.create(hostilePolicy("leads-out", asksURL, "http://localhost:"+port))
+	f.create(policyOf("leads-out", asksURL, "http://localhost:"+port))
 	f.roll(f.create(setOf("StatefulSet", "leads-out", "leads-out")))
 	return func(int) {
 		f.shows(&v1alpha1.PolicyList{}, "Service localhost selects no pods")
@@ -71,7 +71,7 @@ func serviceThatLeadsOut(f firstTeam) func(int) {
 
 // rulesThatEndAProcess asks for 10 GB in each decision, and sends rules that overflow the compiler's stack.
 func rulesThatEndAProcess(f firstTeam) func(int) {
-	f.create(hostilePolicy("greedy", "extends: open, rego: %q", `warn contains {"code": "x.x", "message": concat(s, split(substring(s, 0, 9999), ""))} if {
+	f.create(policyOf("greedy", "extends: open, rego: %q", `warn contains {"code": "x.x", "message": concat(s, split(substring(s, 0, 9999), ""))} if {
 		input.operation.set == "greedy"; s := sprintf("%999999d", [1]) }`))
 	f.roll(f.create(setOf("StatefulSet", "greedy", "greedy")))
 	f.shows(&v1alpha1.OperationList{}, "MiB of memory")
@@ -81,7 +81,7 @@ func rulesThatEndAProcess(f firstTeam) func(int) {
 	return func(n int) {
 		// Once the namespace has used up its share of the CPU, the check ends with a warning.
 		if n%5 == 0 {
-			err := f.editor.Create(f.ctx, f.object(hostilePolicy("nested", "extends: open, rego: %q", fmt.Sprintf(nested, n))), client.DryRunAll)
+			err := f.editor.Create(f.ctx, f.object(policyOf("nested", "extends: open, rego: %q", fmt.Sprintf(nested, n))), client.DryRunAll)
 			require.Regexp(f, "<nil>|was stopped", fmt.Sprint(err))
 		}
 		f.stable("greedy")

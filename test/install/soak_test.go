@@ -42,6 +42,8 @@ const (
 	shortestTurn = 2 * time.Second
 	// mostSlowdown is how many times as long a rollout may take beside the first team.
 	mostSlowdown = 1.2
+	// mostOfProcess is the memory of a binary without sandboxes.
+	mostOfProcess = 1 << 30
 	// leastRounds are run alone, and at least as many beside the first team.
 	leastRounds = 3
 )
@@ -222,6 +224,9 @@ func (s *supervised) fits(context.Context) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if kib<<10 > mostOfProcess {
+		return fmt.Errorf("%s took %d MiB without its children", s.name, kib>>10)
+	}
 	if time.Since(s.summed) > time.Second {
 		s.summed, kib = time.Now(), kib+childrenKiB(s.cmd.Process.Pid)
 	}
@@ -295,8 +300,11 @@ type secondTeam struct {
 }
 
 func newSecondTeam(u *tenant) *secondTeam {
+	// Its rule runs in the sandbox that the first team's rules begin in.
+	u.apply("---\n" + policyOf("theirs", "extends: default, rego: %q", `deny contains {"code": "x.keep", "message": "no"} if input.operation.leaves`))
 	for kind, name := range map[string]string{"StatefulSet": "labeled", "LiStatefulSet": "native"} {
-		u.apply(strings.Replace(setOf(kind, name, "default"), "metadata: {labels: {", "metadata: {labels: {starts: slowly, ", 1))
+		policy := map[string]string{"labeled": "theirs", "native": "default"}[name]
+		u.apply(strings.Replace(setOf(kind, name, policy), "metadata: {labels: {", "metadata: {labels: {starts: slowly, ", 1))
 	}
 	u.apply(setOf("StatefulSet", "idle", "open"))
 	u.apply(setOf("StatefulSet", "private", "loud"))

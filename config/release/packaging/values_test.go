@@ -70,7 +70,7 @@ func TestValues(t *testing.T) {
 	t.Run("resources and scheduling", func(t *testing.T) {
 		objects := render(t, `
 acm:
-  resources: {limits: {memory: 1.5Gi, cpu: 2}}
+  resources: {limits: {memory: 2.5Gi, cpu: 2}}
   nodeSelector: {pool: "no", text: "a\nb: {{ c }}"}
   tolerations: [{key: infra, operator: Exists, tolerationSeconds: 10000000}]
   affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: rack}]}}
@@ -80,7 +80,7 @@ operator: {priorityClassName: "", topologySpreadConstraints: [], resources: {lim
 		acm, operator := podIn(t, objects, "assent-acm"), podIn(t, objects, "assent-operator")
 		require.Equal(t, "2", acm.Containers[0].Resources.Limits.Cpu().String())
 		require.Equal(t, "200m", acm.Containers[0].Resources.Requests.Cpu().String())
-		require.Contains(t, acm.Containers[0].Env, corev1.EnvVar{Name: "GOMEMLIMIT", Value: "1125MiB"})
+		require.Contains(t, acm.Containers[0].Env, corev1.EnvVar{Name: "GOMEMLIMIT", Value: "937MiB"})
 		require.Equal(t, map[string]string{"pool": "no", "text": "a\nb: {{ c }}"}, acm.NodeSelector)
 		require.EqualValues(t, 10000000, *acm.Tolerations[0].TolerationSeconds)
 		require.Equal(t, "rack", acm.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].TopologyKey)

@@ -48,7 +48,7 @@ func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, po
 		return nil, err
 	}
 	var out mapped
-	if err := web.AffordJSON(ctx, raw); err != nil {
+	if err := web.AffordReply(ctx, raw); err != nil {
 		return nil, fmt.Errorf("the mapping %w", err)
 	}
 	if err := json.Unmarshal(raw, &out); err != nil {

@@ -97,11 +97,3 @@ func affordJSON(ctx context.Context, text []byte) error {
 	}
 	return memory.AllowanceOf(ctx).Spend(cost)
 }
-
-// AffordJSON spends what JSON from elsewhere takes, read and decoded.
-func AffordJSON(ctx context.Context, text []byte) error {
-	if err := memory.AllowanceOf(ctx).Spend(len(text) * costOfByte); err != nil {
-		return err
-	}
-	return affordJSON(ctx, text)
-}

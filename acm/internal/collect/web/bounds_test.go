@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/acm/internal/collect/bound/boundtest"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/memory"
 )
 
@@ -25,7 +26,7 @@ func serving(t *testing.T, text string) string {
 }
 
 func TestBounds(t *testing.T) {
-	c := New("", "default")
+	c := New(credentials.Folder{}, "default")
 	t.Cleanup(c.Close)
 	get := func(text string) error { return c.Get(memory.Allow(t.Context()), serving(t, text), new(any)) }
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }

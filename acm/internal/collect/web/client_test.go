@@ -47,7 +47,7 @@ func TestWhatAServerAnswersOrWhyItIsNoAnswer(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	c := New("", "default")
+	c := New(credentials.Folder{}, "default")
 	defer c.Close()
 	var answer any
 	require.NoError(t, c.Get(t.Context(), server.URL+"/well", &answer))
@@ -81,7 +81,7 @@ func TestAServerThatNeverShowsItsCertificateHoldsNoConnectionForLong(t *testing.
 		}
 		ended <- err
 	}()
-	c := New("", "default")
+	c := New(credentials.Folder{}, "default")
 	var answer any
 	require.ErrorIs(t, c.Get(ctx, "https://"+listener.Addr().String(), &answer), context.Canceled)
 	require.NoError(t, wait.Receive(t, "the client to hang up", ended))
@@ -101,7 +101,7 @@ func TestWhoAsksIsReadFromFilesEachTime(t *testing.T) {
 	require.NoError(t, c.Get(t.Context(), server.URL, &answer))
 	require.Equal(t, "Bearer t1", seen)
 	for key, text := range map[string]string{"username": "u", "password": "p"} {
-		require.NoError(t, os.WriteFile(filepath.Join(string(f), key), []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(f.Dir, key), []byte(text), 0o600))
 	}
 	require.NoError(t, c.Get(t.Context(), server.URL, &answer))
 	require.Equal(t, "Basic dTpw", seen)
