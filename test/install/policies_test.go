@@ -36,7 +36,7 @@ func TestPolicies(t *testing.T) {
 	c, address, registry, served, bundles := installed(t, cp, "crd", "guards", "default"), freeAddress(t), freeAddress(t), t.TempDir(), t.TempDir()
 	server := httptest.NewServer(http.FileServer(http.Dir(served)))
 	defer server.Close()
-	writeBundle(t, filepath.Join(bundles, "keep"), "keep", keepPolicy)
+	writeRules(t, filepath.Join(bundles, "keep"), "keep", keepPolicy)
 	require.NoError(t, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
 	flags := []string{"--floor=keep", "--reach=" + registry + "," + server.Listener.Addr().String()}
 	startOperator(t, cp, "default", address)
@@ -63,7 +63,7 @@ func TestPolicies(t *testing.T) {
 	})
 }
 
-func writeBundle(t *testing.T, dir, name, rego string) {
+func writeRules(t *testing.T, dir, name, rego string) {
 	write(t, dir, "policy.rego", rego)
 	write(t, dir, ".manifest", `{"roots": ["apps/`+name+`"], "rego_version": 1, "metadata": {"assent": {"contract": "v1", "collectors": {}}}}`)
 }
@@ -71,7 +71,7 @@ func writeBundle(t *testing.T, dir, name, rego string) {
 // signBundle writes <file>.tar.gz, which holds back image v2, and gives the certificate of a key of its own.
 func signBundle(t *testing.T, file string) string {
 	dir, keys := t.TempDir(), t.TempDir()
-	writeBundle(t, dir, "orders", `package apps.orders
+	writeRules(t, dir, "orders", `package apps.orders
 deny := set()
 defer contains {"code": "orders.signed", "message": "not v2"} if input.operation.images_to.main == "v2"
 approve if count(defer) == 0
@@ -170,7 +170,7 @@ func grantsOfSecrets(u *tenant) {
 	may("get secret/a", "no")
 
 	dir := u.TempDir()
-	writeBundle(u.T, dir, "open", openPolicy)
+	writeRules(u.T, dir, "open", openPolicy)
 	u.kubectl("create configmap rules --as=editor --from-file=" + dir)
 	u.ships("bundle: {configMapRef: {name: rules}}")
 	u.prints("get apol orders -o jsonpath={.status.revision}", "open-")

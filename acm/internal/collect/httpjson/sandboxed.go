@@ -28,7 +28,7 @@ type mappingJob struct {
 	ByField bool
 }
 
-type mapped struct {
+type mappingResult struct {
 	Value json.RawMessage
 	// Failed are the errors of single fields.
 	Failed map[string]string
@@ -47,7 +47,7 @@ func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, po
 	if err != nil {
 		return nil, err
 	}
-	var out mapped
+	var out mappingResult
 	if err := web.AffordReply(ctx, raw); err != nil {
 		return nil, fmt.Errorf("the mapping %w", err)
 	}
@@ -85,7 +85,7 @@ func ServeMapping(_ *sandbox.Call, request json.RawMessage) (any, error) {
 	if err != nil {
 		return nil, errors.New(bound.Reason(err))
 	}
-	out := mapped{Failed: map[string]string{}}
+	out := mappingResult{Failed: map[string]string{}}
 	fields, _ := value.(map[string]any)
 	for name, field := range fields {
 		if err, failed := field.(error); failed {

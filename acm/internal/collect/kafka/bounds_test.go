@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	bt "assent.dev/assent/acm/internal/collect/bound/boundtest"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/memory"
 )
 
@@ -20,7 +21,7 @@ func TestClient(t *testing.T) {
 			c := newClient(listener{address: bt.Serve(t, bt.Requests(binary.BigEndian.Uint32, func(request []byte) []byte {
 				reply := versions.AppendTo(append(binary.BigEndian.AppendUint32(nil, uint32(size)), request[4:8]...))
 				return append(reply, make([]byte, 4+size-len(reply))...)
-			}))}, "", "")
+			}))}, "", credentials.Folder{})
 			defer c.Close()
 			return c.learn(t.Context())
 		}

@@ -116,7 +116,7 @@ var logDir = regexp.MustCompile(`"Dir":"[^"]*"`)
 
 func TestRealKafkaAnswersAsRecorded(t *testing.T) {
 	secrets, folder := ct.Login(t, "assent", "secret")
-	c := realCluster(t, string(folder))
+	c := realCluster(t, folder.Dir)
 	c.Collector = Kind(secrets)(ct.Application, nil)
 	defer c.Collector.Close()
 	pods := realPods()

@@ -20,6 +20,7 @@ import (
 	"assent.dev/assent/acm/internal/agent"
 	sidecar "assent.dev/assent/acm/internal/agent/mongodb"
 	ct "assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/mongodb"
 	"assent.dev/assent/test/servers"
@@ -45,7 +46,7 @@ func command(name string, value any, more ...bson.E) bson.D {
 func TestRealMongoDBAnswersAsRecorded(t *testing.T) {
 	const hang = "initialSyncHangBeforeCopyingDatabases"
 	c := realSet(t, map[int][]string{3: {"--setParameter=enableTestCommands=1", "--setParameter=failpoint." + hang + "={mode:'alwaysOn'}"}})
-	recorder, admin := replay.Recorder(t), mongodb.NewServers("", "")
+	recorder, admin := replay.Recorder(t), mongodb.NewServers(credentials.Folder{}, "")
 	defer admin.Close()
 	c.Collector = recorder
 	at := func(i int) string { return c.Address(i) + ":27017" }
@@ -135,7 +136,7 @@ func TestRealMongoDBWithPasswordsAnswersAClusterMonitor(t *testing.T) {
 	})
 
 	// While there is no user, a client on this machine may begin the replica set, and create one.
-	admin, address := mongodb.NewServers("", ""), c.Address(0)+":27017"
+	admin, address := mongodb.NewServers(credentials.Folder{}, ""), c.Address(0)+":27017"
 	defer admin.Close()
 	require.NoError(t, admin.Run(t.Context(), address, command("replSetInitiate", bson.M{"_id": "db", "members": bson.A{bson.M{"_id": 0, "host": address}}}), nil))
 	user := command("createUser", "assent", bson.E{Key: "pwd", Value: "p@ss:/word"}, bson.E{Key: "roles", Value: bson.A{"clusterMonitor"}})
