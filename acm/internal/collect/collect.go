@@ -130,7 +130,7 @@ func (a *Application) Configure(m evaluator.Manifest) {
 	a.manifest = &m
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if a.loops[name] == nil && name != facts.Kubernetes {
-			a.start(name, m.Collectors[name].Settings)
+			a.start(name, m.Team, m.Collectors[name].Settings)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func lacking(kinds map[string]Kind, name string) facts.Report {
 	return facts.Report{Collector: name, Error: fmt.Sprintf("this ACM has no collector %q; it has: %v", name, slices.Sorted(maps.Keys(kinds)))}
 }
 
-func (a *Application) start(name string, settings map[string]any) {
+func (a *Application) start(name string, team credentials.Team, settings map[string]any) {
 	kind := a.o.Kinds[name]
 	if kind == nil {
 		a.store.Apply(facts.Changes{At: decision.Unix(a.o.Clock.Now()), Reports: []facts.Report{lacking(a.o.Kinds, name)}})
@@ -173,7 +173,7 @@ func (a *Application) start(name string, settings map[string]any) {
 	}
 	ctx, cancel := context.WithCancel(a.ctx)
 	l := &loop{
-		Application: a, name: name, settings: settings, kind: kind, team: a.manifest.Team, kept: memory.Replies.Kept(a.ref.Namespace),
+		Application: a, name: name, settings: settings, kind: kind, team: team, kept: memory.Replies.Kept(a.ref.Namespace),
 		refresh: make(chan struct{}, 1), cancel: cancel, done: make(chan struct{}),
 	}
 	a.loops[name] = l

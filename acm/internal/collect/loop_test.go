@@ -63,7 +63,7 @@ func TestKeptFacts(t *testing.T) {
 		clock := clocktesting.NewFakeClock(t0)
 		app := Open(Options{Kinds: kinds, Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: namespace}, func(s *facts.Snapshot) { published <- s })
 		t.Cleanup(app.Close)
-		app.start("x", nil)
+		app.start("x", nil, nil)
 		wait.For(t, "the end of the collection", clock.HasWaiters)
 		return app, (<-published).Collectors()["x"].Collector
 	}
