@@ -74,6 +74,7 @@ spec:
   - name: data
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 `,
+	"policy": "apiVersion: assent.dev/v1alpha1\nkind: Policy\nspec: {bundle: {oci: a/b}}",
 	"revision": `
 apiVersion: assent.dev/v1alpha1
 kind: Revision
@@ -282,6 +283,14 @@ var refusals = map[string]refusal{
 	"another instance of an Operation": {
 		object: "operation", created: true, edit: set("spec.instances", []any{map[string]any{"index": int64(1), "incarnation": int64(0), "pod": "etcd-1"}}),
 		field: "spec", advice: "edit the LiStatefulSet, which withdraws it",
+	},
+	"a Policy's name with a dot": {object: "policy", edit: set("metadata.name", "a.b"), field: "metadata.name", advice: "a letter first"},
+	"extends beside bundle":      {object: "policy", edit: set("spec.extends", "etcd"), field: "spec", advice: "write either extends"},
+	"two sources":                {object: "policy", edit: set("spec.bundle.url", "http://a/b"), field: "spec.bundle", advice: "write one of"},
+	"an image's digest apart":    {object: "policy", edit: set("spec.bundle.digest", "sha256:"+strings.Repeat("0", 64)), field: "spec.bundle", advice: "digest is for url"},
+	"an interval for a ConfigMap": {
+		object: "policy", edit: set("spec.bundle", map[string]any{"configMapRef": map[string]any{"name": "a"}, "intervalSeconds": int64(5)}),
+		field: "spec.bundle", advice: "remove them",
 	},
 	"another index of a StatefulPod": {
 		object: "statefulpod", created: true, edit: set("spec.index", int64(1)),
