@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// userKind is the only kind that people write.
-	userKind = "LiStatefulSet"
+	// userKind and policyKind are the CRDs that people write.
+	userKind, policyKind = "LiStatefulSet", "Policy"
 
 	description = summary + `. Before a pod goes, the operator asks a Rego policy, which knows who leads, who votes and who has caught up.
 
@@ -140,14 +140,14 @@ func ownedKinds(objects []*object) (owned []fields, internal []string, err error
 				"name": crd.Name, "version": v.Name, "kind": kind, "displayName": kind, "description": v.Schema.OpenAPIV3Schema.Description,
 			})
 		}
-		if kind != userKind && kind != "Policy" {
+		if kind != userKind && kind != policyKind {
 			internal = append(internal, crd.Name)
 		}
 	}
 	return owned, internal, nil
 }
 
-// example is the set of config/samples/default.yaml, as the JSON list that catalogs show.
+// example is the set of config/samples/default.yaml and a Policy, as the JSON list that catalogs show.
 func example(root string) (string, error) {
 	path := filepath.Join(root, "config", "samples", "default.yaml")
 	text, err := os.ReadFile(path)
@@ -160,7 +160,8 @@ func example(root string) (string, error) {
 			return "", fmt.Errorf("reading %s: %w", path, err)
 		}
 		if sample["kind"] == userKind {
-			list, err := json.Marshal([]fields{sample})
+			policy := fields{"apiVersion": sample["apiVersion"], "kind": policyKind, "metadata": fields{"name": "orders"}, "spec": fields{"extends": "default"}}
+			list, err := json.Marshal([]fields{sample, policy})
 			return string(list), err
 		}
 	}

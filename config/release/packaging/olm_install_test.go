@@ -12,7 +12,7 @@ import (
 func TestTheOperatorFrameworksValidatorsAcceptTheBundle(t *testing.T) {
 	s, validate := newShell(t).withPackages(), page(t, "With OLM", 2)[1]
 	for warning := range strings.Lines(s.must(validate)) {
-		require.Regexp(t, `Icon not specified|Kind=(Operation|PodIndex|Revision|StatefulPod): provided API should have an example`, warning)
+		require.Regexp(t, `Icon not specified|Kind=(Inspection|Operation|PodIndex|Revision|StatefulPod): provided API should have an example`, warning)
 	}
 	s.must("rm bin/packages/olm/manifests/revisions.*")
 	_, err := s.run(validate)
