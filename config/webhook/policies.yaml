@@ -1,10 +1,12 @@
 # The ACM reads what a Policy names, and sends it where the Policy says. So whoever writes a spec must be allowed to read all that
 # it names, also what an earlier author named. The API server checks this itself, even while the operator is away.
 # Each check is an expression of its own: the limit on an expression's cost allows only two.
+# Both rules come with the operator's rights. A removal by label leaves them, as it leaves the Policies.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: assent-policy-authors
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -43,6 +45,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-policy-authors
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-policy-authors
   validationActions: [Deny]
@@ -53,6 +56,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: assent-grants
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -81,6 +85,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-grants
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-grants
   validationActions: [Deny]
