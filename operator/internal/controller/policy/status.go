@@ -68,7 +68,7 @@ func (c *Status) Reconcile(ctx context.Context, req reconcile.Request) (reconcil
 	}
 	sets, was := plan.Sets(p, all.Items), p.Status
 	report := c.Report(ctx, p, sets)
-	if p.Status = plan.Status(p, sets, report, c.Clock.Now()); report.Current && report.LastGood != nil {
+	if p.Status = plan.Status(p, sets, plan.Wanted(sets, all.Items), report, c.Clock.Now()); report.Current && report.LastGood != nil {
 		c.store(ctx, p, report)
 	}
 	again := reconcile.Result{RequeueAfter: plan.Again(p.Status, c.Clock.Now())}

@@ -18,15 +18,19 @@ func TestStatus(t *testing.T) {
 	for i := range maxMembers {
 		r.Members["db"] = append(r.Members["db"], v1alpha1.PolicyMember{Pod: fmt.Sprint("db-", i), Visible: true})
 	}
-	p.Status = Status(p, sets, r, now)
+	p.Status = Status(p, sets, 17, r, now)
 	require.Len(t, p.Status.Sets[0].Members, maxMembers)
 	require.Equal(t, "db-99", p.Status.Sets[0].Members[0].Pod)
 	require.Equal(t, "the ACM cannot see 1 of 17 members; db-99: 401", p.Status.Conditions[1].Message)
-	require.Equal(t, p.Status, Status(p, sets, r, now.Add(time.Hour)), "nothing is written at rest")
+	require.Equal(t, p.Status, Status(p, sets, 17, r, now.Add(time.Hour)), "nothing is written at rest")
 	require.Equal(t, 5*time.Second, Again(p.Status, now.Add(time.Hour)))
 
+	r.Members["db"] = r.Members["db"][1:]
+	require.Equal(t, "PodsMissing", Status(p, sets, 17, r, now).Conditions[1].Reason)
+	require.Equal(t, "Visible", Status(p, sets, 16, r, now).Conditions[1].Reason)
+
 	p.Generation++
-	silent := Status(p, sets, Report{Silent: "away"}, now)
+	silent := Status(p, sets, 17, Report{Silent: "away"}, now)
 	require.Equal(t, []any{"freeze", int64(1), metav1.ConditionUnknown}, []any{silent.Floor, silent.ObservedGeneration, silent.Conditions[0].Status})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -46,6 +47,16 @@ func Sets(p *v1alpha1.Policy, all []v1alpha1.LiStatefulSet) map[string]string {
 	return sets
 }
 
+// Wanted is how many members the sets should have together.
+func Wanted(sets map[string]string, all []v1alpha1.LiStatefulSet) (wanted int) {
+	for i := range all {
+		if sets[all[i].Name] != "" {
+			wanted += int(ptr.Deref(all[i].Spec.Replicas, 1))
+		}
+	}
+	return wanted
+}
+
 // StoredName is that of the ControllerRevision with some rules. A Policy that is created again has others.
 func StoredName(p *v1alpha1.Policy, digest string) string {
 	return fmt.Sprintf("%s-%.8s-%s", p.Name, p.UID, digest)
@@ -57,7 +68,7 @@ func StoredDigest(p *v1alpha1.Policy) string {
 }
 
 // Status is the Policy's after a report. Without news the last known revision, floor and members stay.
-func Status(p *v1alpha1.Policy, sets map[string]string, r Report, now time.Time) v1alpha1.PolicyStatus {
+func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, now time.Time) v1alpha1.PolicyStatus {
 	s := *p.Status.DeepCopy()
 	set := func(kind string, status metav1.ConditionStatus, reason, message string) {
 		meta.SetStatusCondition(&s.Conditions, metav1.Condition{
@@ -102,6 +113,8 @@ func Status(p *v1alpha1.Policy, sets map[string]string, r Report, now time.Time)
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "no member is asked, since the sets have no pods or nothing decides")
 	case unseen > 0:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s", unseen, all, first))
+	case all < wanted:
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "PodsMissing", fmt.Sprintf("the ACM sees %d of %d members; the others have no pod, or are not guarded yet", all, wanted))
 	default:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionTrue, "Visible", fmt.Sprintf("the ACM sees %d of %d members", all, all))
 	}
