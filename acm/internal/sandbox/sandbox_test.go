@@ -35,7 +35,7 @@ func init() {
 			return strings.Repeat("x", mostMessage), nil
 		case "CPU":
 			for c.Allow(10 * time.Millisecond); ; {
-				kept = kept[:0]
+				kept = make([]byte, 64) // under the race detector, a loop without a call is hardly ever preempted
 			}
 		case "ask":
 			return c.Ask("question")
