@@ -100,7 +100,7 @@ func urlOf(c *v1alpha1.Call, v values, podOrigin func() (string, error)) (_ stri
 	if err := cmp.Or(err, unfit); err != nil {
 		return "", err
 	}
-	// With such a character net/url would escape the path anew, and a value's %2F would become a slash (URL.EscapedPath).
+	// With such a character net/url would escape the path again, and a value's %2F would become a slash (URL.EscapedPath).
 	if odd := unescaped.FindString(path); odd != "" {
 		return "", fmt.Errorf("a URL has no %q; write %s", odd, url.PathEscape(odd))
 	}
