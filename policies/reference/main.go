@@ -21,7 +21,7 @@ import (
 )
 
 // collectors are the folders, below the repository's root, whose package comments tell of facts. Those that only help others have none.
-const collectors = "acm/internal/collect/*/doc*.go"
+var collectors = []string{"acm/internal/collect/*/doc*.go", "acm/internal/system/*/doc*.go"}
 
 const introduction = `<!-- Written by ` + "`make generate`" + ` from schema/ and from the collectors' documentation: edit those. -->
 # Everything a policy can read
@@ -55,16 +55,18 @@ func write(out io.Writer, root string) error {
 		t.fields(document.name, s)
 	}
 	text.WriteString("\n## What each collector knows\n")
-	files, err := filepath.Glob(filepath.Join(root, collectors))
-	if err != nil {
-		return err
-	}
-	for _, file := range files {
-		if err := collector(&text, file); err != nil {
+	for _, pattern := range collectors {
+		files, err := filepath.Glob(filepath.Join(root, pattern))
+		if err != nil {
 			return err
 		}
+		for _, file := range files {
+			if err := collector(&text, file); err != nil {
+				return err
+			}
+		}
 	}
-	_, err = io.WriteString(out, text.String())
+	_, err := io.WriteString(out, text.String())
 	return err
 }
 

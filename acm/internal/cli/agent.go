@@ -13,8 +13,8 @@ import (
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/agent"
-	"assent.dev/assent/acm/internal/agent/etcd"
 	"assent.dev/assent/acm/internal/credentials"
+	etcd "assent.dev/assent/acm/internal/system/etcd/agent"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/agent/redis"
-	client "assent.dev/assent/acm/internal/redis"
+	redis "assent.dev/assent/acm/internal/system/redis/agent"
+	"assent.dev/assent/acm/internal/system/redis/client"
 )
 
 func redisAgentCommand(env Env) *cobra.Command {

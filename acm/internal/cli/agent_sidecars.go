@@ -12,11 +12,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"assent.dev/assent/acm/internal/agent"
-	"assent.dev/assent/acm/internal/agent/elasticsearch"
-	"assent.dev/assent/acm/internal/agent/mongodb"
-	"assent.dev/assent/acm/internal/agent/mysql"
-	"assent.dev/assent/acm/internal/agent/patroni"
+	elasticsearch "assent.dev/assent/acm/internal/system/elasticsearch/agent"
+	mongodb "assent.dev/assent/acm/internal/system/mongodb/agent"
+	mysql "assent.dev/assent/acm/internal/system/mysql/agent"
+	patroni "assent.dev/assent/acm/internal/system/patroni/agent"
 )
+
+// otherAgents are those of all systems but etcd.
+func otherAgents(env Env) []*cobra.Command {
+	return []*cobra.Command{
+		elasticsearchAgentCommand(env), galeraAgentCommand(env), mongodbAgentCommand(env), mysqlAgentCommand(env), patroniAgentCommand(env),
+		redisAgentCommand(env), redisClusterAgentCommand(env),
+	}
+}
 
 // sidecarCommand has the flags that these agents share. Addresses are checked before the agent runs, which would only
 // log the mistake for ever.

@@ -26,6 +26,7 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/memory"
+	"assent.dev/assent/acm/internal/system"
 	"assent.dev/assent/test/wait"
 )
 
@@ -67,7 +68,7 @@ func TestCollectors(t *testing.T) {
 		"redis-cluster":     redisReplies(),
 		"zookeeper":         zookeeperReplies(),
 	}
-	for name := range kinds("") {
+	for name := range system.Kinds("") {
 		require.Contains(t, slices.Sorted(maps.Keys(table)), name, "each collector is fed bad replies")
 	}
 	for name, replies := range table {
@@ -124,7 +125,7 @@ func whyUnknown(t *testing.T, name, address string, reply badReply) string {
 		ctx, cancel = context.WithTimeout(ctx, 30*time.Millisecond)
 		defer cancel()
 	}
-	collector := kinds("")[name](decision.ApplicationRef{Namespace: "default", Name: "db"}, settings)
+	collector := system.Kinds("")[name](decision.ApplicationRef{Namespace: "default", Name: "db"}, settings)
 	defer collector.Close()
 	found, err := collector.Collect(ctx, facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{"db-0": pod}}), time.Unix(1764547200, 0))
 	if err != nil {

@@ -26,6 +26,7 @@ import (
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/system"
 )
 
 // marker is the secret, and basic how a browser's kind of login sends it.
@@ -124,8 +125,8 @@ func collected(t *testing.T, secrets, address string) map[string]string {
 		"http":       {"pod": map[string]any{"path": "/", "member": "."}, "cluster": map[string]any{"url": url, "raw": "."}},
 		"prometheus": {"url": url, "raw": query},
 	}
-	logged, tried := map[string]*log{}, make(chan *facts.Snapshot, len(kinds(secrets)))
-	for name, kind := range kinds(secrets) {
+	logged, tried := map[string]*log{}, make(chan *facts.Snapshot, len(system.Kinds(secrets)))
+	for name, kind := range system.Kinds(secrets) {
 		lines := &log{}
 		logged[name] = lines
 		a := collect.Open(collect.Options{

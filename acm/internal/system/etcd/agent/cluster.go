@@ -1,0 +1,78 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+
+	"assent.dev/assent/acm/internal/collect/bound"
+)
+
+// statusTimeout is how long a member may take to answer before it counts as down.
+const statusTimeout = time.Second
+
+// mostMembers bounds the connections that one member list makes the agent open. etcd's FAQ advises no more than seven members.
+const mostMembers = 100
+
+func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
+	secure, err1 := cmp.Or(a.o.TLS, a.o.Secrets.TLS()).Config()
+	user, password, err2 := a.o.Secrets.Login("")
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, err
+	}
+	return clientv3.New(clientv3.Config{
+		Endpoints: endpoints, TLS: secure, Username: user, Password: password, DialTimeout: callTimeout, Logger: zap.NewNop(),
+		MaxCallRecvMsgSize: bound.MostGRPC, DialOptions: []grpc.DialOption{grpc.WithMaxHeaderListSize(bound.MostGRPC)},
+	})
+}
+
+// observe asks the cluster for its members, as agreed by a majority, and each of them for its status.
+func observe(ctx context.Context, c *clientv3.Client) ([]member, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	list, err := c.MemberList(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the members: %w", err)
+	}
+	if len(list.Members) > mostMembers {
+		return nil, fmt.Errorf("the cluster lists more than %d members", mostMembers)
+	}
+	members := make([]member, len(list.Members))
+	var asked sync.WaitGroup
+	for i, m := range list.Members {
+		members[i] = member{id: m.ID, name: m.Name, peerURLs: m.PeerURLs, clientURLs: m.ClientURLs, learner: m.IsLearner}
+		if m := &members[i]; m.started() {
+			asked.Go(func() { m.ask(ctx, c) })
+		}
+	}
+	asked.Wait()
+	return members, nil
+}
+
+func (m *member) ask(ctx context.Context, c *clientv3.Client) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	status, err := c.Status(ctx, m.clientURLs[0])
+	if err != nil || status.Header.GetMemberId() != m.id {
+		return
+	}
+	m.answers, m.leads, m.applied = true, status.Leader == m.id, status.RaftAppliedIndex
+}
+
+// votersAt are the client URLs of all voters.
+func votersAt(members []member) []string {
+	var urls []string
+	for i := range members {
+		if !members[i].learner {
+			urls = append(urls, members[i].clientURLs...)
+		}
+	}
+	return urls
+}

@@ -1,0 +1,18 @@
+// Package agent is the agent that runs beside each member of an etcd cluster and prepares what the policy asks for.
+//
+// The operator publishes on a Pod what would make a waiting step safe, as annotation assent.dev/needs. The agent reads
+// it from a downward API file and does, through etcd's own API:
+//
+//   - member.add {name, peer_url}: announces the new member as a learner, and makes it a voter once it is caught up;
+//   - member.remove {id}: removes the subject from the cluster, unless the others would lose their majority;
+//   - leader.transfer: moves leadership away from the subject, to the first member by name that is caught up.
+//
+// It never acts without a need. Several agents may see one: every action looks first whether it is still to be done,
+// and etcd itself takes each only once. A need that is gone is canceled: a member that was announced and has never run
+// is removed again. What is removed does not come back by itself: its pod is to be replaced, and is announced anew
+// then.
+//
+// Before a member starts, Init looks whether its data belongs to it: see there.
+//
+// Source of the rules: etcd's documentation of runtime configuration and of learners, and its server 3.7.3.
+package agent

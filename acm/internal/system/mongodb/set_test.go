@@ -1,0 +1,79 @@
+package mongodb
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/collect/ask"
+	ct "assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/system/mongodb/client"
+)
+
+const network = "127.0.73"
+
+// The answers in testdata are those of real servers: see real_test.go.
+var replay = ct.Replay[member]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{Exact: []string{"health", "votes", "priority", "write_majority"}, NonZero: []string{"term", "version"}}}
+
+type answers = map[string]ask.Answer[member]
+
+func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
+	replay.ForBundle(t, "mongodb", func(m *facts.Member) bool { return ct.Is(m.Healthy) && m.Role != facts.RoleLearner })
+}
+
+// configured is the primary's entry for a pod. The agents have added the members in any order.
+func configured(a answers, pod string) *client.Configured {
+	for i, m := range a["db-0"].Value.Config.Members {
+		if m.Host == a[pod].Value.Own().Host {
+			return &a["db-0"].Value.Config.Members[i]
+		}
+	}
+	return nil
+}
+
+func TestAPrimaryWithoutAMajorityLeadsNothing(t *testing.T) {
+	f := replay.Facts(t, "primary_alone", func(a answers) { require.Equal(t, client.Primary, a["db-0"].Value.State) })
+	require.Equal(t, &facts.Election{Since: f.Election.Since}, f.Election)
+	require.True(t, ct.Is(f.Members["db-1"].Voter), "a member that is down is found by its address")
+}
+
+func TestDI21_APrimaryOfAnEarlierTermIsNotBelieved(t *testing.T) {
+	require.Empty(t, ct.Leader(replay.Facts(t, "steady", func(a answers) { a["db-1"].Value.Term++ })))
+}
+
+func TestDI17_ASecondaryMayBeFarBehind(t *testing.T) {
+	require.Greater(t, *replay.Facts(t, "behind", nil).Members["db-1"].Lag, 10.0)
+	delayed := replay.Facts(t, "behind", func(a answers) { configured(a, "db-1").Delay = 3600 })
+	require.Zero(t, *delayed.Members["db-1"].Lag)
+	require.Equal(t, []string{"db-0", "db-2"}, delayed.Shards["data"].InSync)
+}
+
+func TestDI17_AMemberInItsInitialSyncIsWellAndHasNothing(t *testing.T) {
+	m := replay.Facts(t, "initial_sync", nil).Members["db-3"]
+	require.True(t, ct.Is(m.Healthy) && ct.IsNot(m.CaughtUp) && m.Lag == nil, "%+v", m)
+}
+
+func TestARemovedServerAnswersWithAnErrorAndIsWell(t *testing.T) {
+	f := replay.Facts(t, "removed", nil)
+	require.True(t, ct.Is(f.Members["db-3"].Healthy) && ct.IsNot(f.Members["db-3"].Voter))
+	require.NotContains(t, ct.Raw(f, "hosts"), "db-3")
+}
+
+func TestAnIdleDumpAndALockAreBackups(t *testing.T) {
+	require.Equal(t, map[string]any{"db-1": "fsyncLock", "db-2": "mongodump"}, ct.Raw(replay.Facts(t, "backups", nil), "backups"))
+}
+
+func TestAMemberWithoutAPodVotesByThePrimarysWord(t *testing.T) {
+	m := replay.Facts(t, "steady", func(a answers) { delete(a, "db-2") }).Members[network+".3:27017"]
+	require.True(t, ct.Is(m.Voter) && ct.Is(m.Healthy), "%+v", m)
+}
+
+func TestAnArbiterVotesWithoutDataOrLogin(t *testing.T) {
+	f := replay.Facts(t, "steady", func(a answers) {
+		configured(a, "db-2").Arbiter = true
+		a["db-2"] = ask.Answer[member]{Failure: "Authentication failed"}
+	})
+	require.Equal(t, facts.RoleArbiter, f.Members["db-2"].Role)
+	require.Equal(t, &facts.Shard{Leader: "db-0", Replicas: []string{"db-0", "db-1"}, InSync: []string{"db-0", "db-1"}, MinInSync: 2}, f.Shards["data"])
+}

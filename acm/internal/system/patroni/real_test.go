@@ -1,0 +1,162 @@
+//go:build systems
+
+package patroni
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/agent"
+	ct "assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/acm/internal/collect/web"
+	"assent.dev/assent/acm/internal/facts"
+	sidecar "assent.dev/assent/acm/internal/system/patroni/agent"
+	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/servers"
+)
+
+// The members keep their lock in an etcd. Without pg_rewind a replica stays on its wrong timeline.
+const config = `
+scope: db
+name: %[1]s
+restapi: {listen: "%[2]s:8008", connect_address: "%[2]s:8008", authentication: {username: agent, password: secret}}
+etcd3: {host: "%[4]s.100:2379"}
+bootstrap:
+  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 8, synchronous_mode: true, synchronous_mode_strict: true, postgresql: {use_pg_rewind: false}}
+tags: {nofailover: %[5]t, nosync: %[5]t}
+postgresql:
+  listen: "%[2]s:5432"
+  connect_address: "%[2]s:5432"
+  data_dir: "%[3]s/data"
+  pgpass: "%[3]s/pgpass"
+  bin_dir: %[6]s
+  authentication: {superuser: {username: postgres, password: x}, replication: {username: replicator, password: x}}
+  parameters: {unix_socket_directories: "", shared_buffers: 16MB}
+  pg_hba: [host all all all trust, host replication all all trust]
+`
+
+// realMembers are processes. Patroni starts PostgreSQL in a session of its own, so that has to be killed apart.
+type realMembers struct {
+	*ct.Cluster
+	dir string
+}
+
+func (c realMembers) start(indices ...int) {
+	for _, i := range indices {
+		c.Start(i)
+		c.T.Cleanup(func() { c.kill(i) })
+	}
+}
+
+func (c realMembers) kill(i int) {
+	file := filepath.Join(c.dir, c.Pod(i), "data", "postmaster.pid")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return
+	}
+	pid, err := strconv.Atoi(strings.SplitN(string(text), "\n", 2)[0])
+	require.NoError(c.T, err)
+	c.Signal(i, syscall.SIGKILL)
+	require.NoError(c.T, errors.Join(syscall.Kill(pid, syscall.SIGKILL), os.Remove(file)))
+	c.Kill(i)
+}
+
+func realCluster(t *testing.T) realMembers {
+	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
+	require.NoError(t, err)
+	require.NotEmpty(t, programs, "the real server is needed; as root: apt-get install postgresql")
+	patroni, dir := ct.Need(t, "patroni", "patroni"), t.TempDir()
+	built, err := controlplane.Ensure(t.Context(), nil, "etcd")
+	require.NoError(t, err)
+	url := "http://" + network + ".100:"
+	store := &ct.Cluster{T: t, Set: "etcd", Command: func(int) *exec.Cmd {
+		return exec.Command(filepath.Join(built, "etcd"), "--data-dir="+dir+"/etcd", "--listen-client-urls="+url+"2379", "--advertise-client-urls="+url+"2379",
+			"--listen-peer-urls="+url+"2380")
+	}}
+	store.Start(0)
+	c := &ct.Cluster{T: t, Set: "db", Network: network}
+	c.Command = func(i int) *exec.Cmd {
+		home := filepath.Join(dir, c.Pod(i))
+		require.NoError(t, os.MkdirAll(home, 0o700))
+		require.NoError(t, os.WriteFile(home+".yml", fmt.Appendf(nil, config, c.Pod(i), c.Address(i), home, network, i == 2, programs[0]), 0o600))
+		command := append(servers.NotAsRoot(), patroni, home+".yml")
+		return exec.Command(command[0], command[1:]...)
+	}
+	return realMembers{c, dir}
+}
+
+func TestRealPatroniAnswersAsRecorded(t *testing.T) {
+	c := realCluster(t)
+	recorder := replay.Recorder(t)
+	c.Collector = recorder
+	_, login := ct.Login(t, "agent", "secret")
+	rest, pods := web.New(login, ""), c.Pods(0, 1, 2)
+	defer rest.Close()
+	send := func(i int, method, path string, body any) {
+		require.NoError(t, rest.Send(t.Context(), method, "http://"+c.Address(i)+":8008"+path, body))
+	}
+	run := func(i int, statement string) {
+		conn, err := pgx.Connect(t.Context(), "host="+c.Address(i)+" user=postgres")
+		require.NoError(t, err)
+		defer func() { _ = conn.Close(t.Context()) }()
+		_, err = conn.Exec(t.Context(), statement)
+		require.NoError(t, err, statement)
+	}
+	steady := func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 && len(ct.Raw(f, "candidates").([]any)) == 1 }
+	// The tags of db-2 make db-1 the synchronous standby.
+	c.start(0)
+	c.Until("a leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "db-0" })
+	c.start(1, 2)
+	c.Until("a cluster", pods, steady)
+	recorder.Keep(t, "steady")
+
+	t.Log("a replica that streams and does not replay")
+	run(2, "SELECT pg_wal_replay_pause()")
+	run(0, "CREATE TABLE t AS SELECT generate_series(1, 50000)")
+	c.Until("lag", pods, func(f *facts.Facts) bool {
+		return ct.CaughtUp(f) == 2 && *f.Members["db-2"].Lag > 1<<20 && *f.Members["db-1"].Lag < 1<<20
+	})
+	recorder.Keep(t, "replay_paused")
+	run(2, "SELECT pg_wal_replay_resume()")
+
+	send(0, http.MethodPatch, "/config", map[string]any{"pause": true})
+	c.Until("the pause", pods, func(f *facts.Facts) bool {
+		return steady(f) && ct.Raw(f, "paused") == true && *f.Members["db-2"].Lag < 1<<20
+	})
+	recorder.Keep(t, "paused")
+	send(0, http.MethodPatch, "/config", map[string]any{"pause": nil})
+	c.Until("its end", pods, func(f *facts.Facts) bool { return steady(f) && ct.Raw(f, "paused") == false })
+
+	t.Log("somebody promotes a replica, and Patroni demotes it again")
+	run(2, "SELECT pg_promote(wait => false)")
+	c.Until("the wrong timeline", pods, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 2 && len(ct.Raw(f, "detached").([]any)) == 1 })
+	recorder.Keep(t, "wrong_timeline")
+	send(2, http.MethodPost, "/reinitialize", map[string]any{"force": true})
+	c.Until("a new copy", pods, steady)
+
+	t.Log("each leader's agent switches over once, though its need stays")
+	for i, next := range []string{"db-1", "db-0"} {
+		o := c.Sidecar(i, 8008)
+		o.Secrets = login
+		ct.Tell(t, o, agent.TransferLeader)
+		stop := ct.Beside(t, func(ctx context.Context) error { sidecar.Run(ctx, o); return nil })
+		c.Until("a switchover", pods, func(f *facts.Facts) bool { return steady(f) && ct.Leader(f) == next })
+		stop()
+	}
+
+	c.kill(0)
+	c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Healthy(f) == 2 })
+	recorder.Keep(t, "leader_gone")
+}

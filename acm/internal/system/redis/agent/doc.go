@@ -1,0 +1,29 @@
+// Package agent has the agents that run beside Redis servers. Each handles only the needs of its own pod.
+//
+// # With Sentinels
+//
+// The agent knows one need, leader.transfer: the master moves away before it is stopped. SENTINEL FAILOVER alone loses
+// writes, because the old master accepts them for seconds after its replica has taken over. So the agent
+//
+//  1. pauses the clients,
+//  2. waits until every failover candidate has all writes,
+//  3. asks for the failover,
+//  4. makes the old master a replica as soon as there is a new master.
+//
+// Clients wait for about a second, and lose their connections to the old master. Before a server starts, Init decides
+// whom it follows.
+//
+// # In a Redis Cluster
+//
+// The agent knows two needs. With leader.transfer a replica takes over from this master, in a moment and without losing
+// a write. With member.remove the other nodes forget this node, and the agent resets it.
+//
+// Redis forms no cluster by itself, so the agent also keeps its node in the cluster:
+//
+//   - A node that takes no requests meets all other pods, since their addresses may have changed.
+//   - While the application begins, the first nodes share out the slots. No node does so later: an empty disk is no beginning.
+//   - A node without slots follows the master with the fewest replicas. A spare replica moves to a master that has none.
+//   - A dead node without slots is forgotten once another node has its host name: the pod is back with an empty disk.
+//
+// Sources: the documentation of Sentinel and of CLIENT PAUSE, the cluster specification, and runs against 7.0.15.
+package agent

@@ -1,0 +1,83 @@
+package agent
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDI22_WhomAServerFollowsWhenItStarts(t *testing.T) {
+	const own, first, other, another = "redis-1:6379", "redis-0:6379", "redis-2:6379", "redis-3:6379"
+	for what, c := range map[string]struct {
+		situation
+		master, wait string
+	}{
+		"the first pods follow the first one":                         {situation{begins: true}, first, ""},
+		"which is master itself":                                      {situation{begins: true, first: own}, own, ""},
+		"later it has no special part":                                {situation{first: own}, "", "no Sentinel tells"},
+		"nor when its disk is new":                                    {situation{first: own, named: other}, other, ""},
+		"the Sentinels' word counts":                                  {situation{named: other, ran: true, former: another, data: true, begins: true}, other, ""},
+		"a replica goes on as one when nobody answers":                {situation{ran: true, former: other, data: true}, other, ""},
+		"and a master as one":                                         {situation{ran: true, data: true}, own, ""},
+		"a master that was stopped leaves it to its replicas":         {situation{named: own, ran: true, data: true, replicas: 2, candidates: 2}, "", "take over"},
+		"but not for ever":                                            {situation{named: own, data: true, replicas: 2, candidates: 2, waited: takeOverWithin}, own, ""},
+		"unless its data is gone":                                     {situation{named: own, replicas: 2, candidates: 2, waited: time.Hour}, "", "take over"},
+		"which replicas that are down may have":                       {situation{named: own, replicas: 2, waited: time.Hour}, "", "its data is gone"},
+		"alone it begins again":                                       {situation{named: own, data: true, replicas: 2}, own, ""},
+		"and so it does when the Sentinels were first and nobody ran": {situation{named: own, begins: true}, own, ""},
+	} {
+		t.Run(what, func(t *testing.T) {
+			s := c.situation
+			s.own = own
+			if s.first == "" {
+				s.first = first
+			}
+			master, wait := s.master()
+			require.Equal(t, c.master, master)
+			require.Contains(t, wait, c.wait)
+			require.Equal(t, c.wait == "", wait == "")
+		})
+	}
+}
+
+func TestSentinelsKeepWhatTheyLearnedAndSettingsHold(t *testing.T) {
+	o := InitOptions{
+		Host: "redis-1", First: "redis-0", Index: 1, Voters: 3, Dir: t.TempDir(), Settings: []string{"sentinel down-after-milliseconds redis 5000"},
+	}
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(o.Dir, name))
+		require.NoError(t, err)
+		return string(text)
+	}
+	require.NoError(t, o.write("redis-0:6379", "redis-1:6379"))
+	require.Contains(t, read(serverFile), "replicaof redis-0 6379\n")
+	first := read(sentinelFile)
+	require.Contains(t, first, "sentinel monitor redis redis-0 6379 2\n")
+	require.Contains(t, first, o.Settings[0])
+	address, ran, err := formerMaster(filepath.Join(o.Dir, serverFile))
+	require.NoError(t, err)
+	require.True(t, ran)
+	require.Equal(t, "redis-0:6379", address)
+
+	learned := strings.Replace(first, "redis-0 6379", "redis-2 6379", 1) + "sentinel known-replica redis redis-0 6379\n"
+	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, sentinelFile), []byte(learned), 0o600))
+	o.Settings = []string{"sentinel down-after-milliseconds redis 9000"}
+	require.NoError(t, o.write("redis-1:6379", "redis-1:6379"))
+	require.NotContains(t, read(serverFile), "replicaof")
+	second := read(sentinelFile)
+	require.Equal(t, 1, strings.Count(second, "sentinel monitor"))
+	require.Contains(t, second, "sentinel monitor redis redis-2 6379 2\n")
+	require.Contains(t, second, "known-replica")
+	require.Less(t, strings.Index(second, "5000"), strings.Index(second, "9000"), "the last word counts")
+	require.Equal(t, 1, strings.Count(second, "myid"))
+
+	o.Index, o.Settings = 3, append(o.Settings, "bind 10.0.0.3")
+	fourth := strings.Join(o.sentinel(nil, "redis-0", "6379"), "\n")
+	require.Contains(t, fourth, "bind 10.0.0.3")
+	require.NotContains(t, fourth, "monitor", "a fourth one does not vote")
+	require.NotContains(t, fourth, "9000", "nor may anything be said of a master that it does not know")
+}
