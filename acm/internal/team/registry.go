@@ -64,10 +64,11 @@ type Registry struct {
 
 // state is what decides for one Policy. It is replaced, never changed.
 type state struct {
-	// object is the one that was last tried, or the first while it is being tried.
+	// object has the mode, the connection and the actions, which wait for no rules.
 	object     *v1alpha1.Policy
-	tried      bool
 	connection *connection
+	// tried is the generation whose rules were last tried; 0 before the first try has ended.
+	tried int64
 	// good is nil while no rules have passed.
 	good     *rules
 	since    time.Time
@@ -133,7 +134,7 @@ func (r *Registry) own(key string) (evaluator.Bound, *decision.SystemError) {
 			bound.Policy = s.good.loaded.Policy
 			return bound, nil
 		}
-	case !s.tried:
+	case s.tried == 0:
 		fault.Message = fmt.Sprintf("Policy %s is being loaded", s.object.Name)
 		return bound, fault
 	default:
@@ -198,7 +199,7 @@ func (r *Registry) StatusOf(key string) (revision, problem string) {
 	return status.Revision, status.Problems.Error()
 }
 
-// Object is a Policy as it was last tried, or nil. The caller must not change it.
+// Object is the newest of a Policy, or nil. The caller must not change it.
 func (r *Registry) Object(namespace, name string) *v1alpha1.Policy {
 	if s := r.stateOf(namespace, name); s != nil {
 		return s.object

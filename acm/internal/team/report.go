@@ -37,10 +37,10 @@ func steady(err error) bundle.Problems {
 // Report says how a Policy stands. It asks the members on connections of its own, so it also proves the present credentials.
 func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_ *acmv1.GetPolicyResponse, err error) {
 	out, s := &acmv1.GetPolicyResponse{Floor: r.o.Floor}, r.stateOf(asked.GetNamespace(), asked.GetName())
-	if s == nil || !s.tried {
+	if s == nil || s.tried == 0 {
 		return out, nil
 	}
-	out.Uid, out.Generation, out.Revision = string(s.object.UID), s.object.Generation, s.good.revision()
+	out.Uid, out.Generation, out.Revision = string(s.object.UID), s.tried, s.good.revision()
 	out.Problem = acmv1.CutBundleError(cmp.Or(s.problems.Error(), r.FloorProblem()))
 	if s.good == nil {
 		return out, nil

@@ -47,6 +47,7 @@ func (w *worker) run(ctx context.Context) {
 		try, interrupt := context.WithCancel(ctx)
 		w.interrupt.Store(&interrupt)
 		p := w.newest.Load()
+		w.adopt(p)
 		changes, err := w.try(try, p)
 		switch {
 		case err == nil:
@@ -65,6 +66,19 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
+// adopt puts all but the rules in force. Those may take long, or never pass.
+func (w *worker) adopt(p *v1alpha1.Policy) {
+	is := *w.state.Load()
+	if is.object.Generation == p.Generation {
+		return
+	}
+	if is.object = p; !reflect.DeepEqual(is.connection.spec, p.Spec.Connection) {
+		is.connection = &connection{namespace: w.namespace, spec: p.Spec.Connection}
+	}
+	w.state.Store(&is)
+	w.namespace.registry.o.Changed(p.Namespace, p.Name)
+}
+
 // try loads the newest rules. The function waits until their source may have changed.
 func (w *worker) try(ctx context.Context, p *v1alpha1.Policy) (changes func(context.Context), err error) {
 	n := w.namespace
@@ -73,10 +87,10 @@ func (w *worker) try(ctx context.Context, p *v1alpha1.Policy) (changes func(cont
 		changes, err = never, mistake("spec", "loading it makes this ACM fail, whose log says where")
 		w.publish(p, nil, err)
 	})
-	// An edit of the rest counts at once, and a start needs no source, even if that hangs.
+	// An edit of the other rules counts at once, and a start needs no source, even if that hangs.
 	if isRemote(p.Spec.Bundle) {
 		w.restore(ctx, p)
-		if s := w.state.Load(); s.good != nil && (!s.tried || s.object.Generation != p.Generation) && reflect.DeepEqual(s.good.spec.Bundle, p.Spec.Bundle) {
+		if s := w.state.Load(); s.good != nil && s.tried != p.Generation && reflect.DeepEqual(s.good.spec.Bundle, p.Spec.Bundle) {
 			_ = w.take(ctx, p, s.good.own.Content) //nolint:errcheck // it is published, and the next one tells again
 		}
 	}
@@ -100,7 +114,7 @@ func (w *worker) take(ctx context.Context, p *v1alpha1.Policy, content *bundle.C
 			return nil, err
 		}
 		// Somebody waits for an edit. At the ACM's start, most rules will not be asked for a long time.
-		if own, is := good.loaded.Policy.(*isolated.Policy); is && good.revision() != was.good.revision() && (was.tried || p.Status.LastGood == "") {
+		if own, is := good.loaded.Policy.(*isolated.Policy); is && good.revision() != was.good.revision() && (was.tried != 0 || p.Status.LastGood == "") {
 			_ = own.Compile(ctx) //nolint:errcheck // the first evaluation tells
 		}
 		w.publish(p, good, nil)
@@ -109,18 +123,15 @@ func (w *worker) take(ctx context.Context, p *v1alpha1.Policy, content *bundle.C
 	return err
 }
 
-// publish keeps the last good rules if there are no new ones. Mode and connection are always the newest.
+// publish keeps the last good rules if there are no new ones.
 func (w *worker) publish(p *v1alpha1.Policy, good *rules, err error) {
 	o, was := w.namespace.registry.o, w.state.Load()
-	is := &state{object: p, tried: true, connection: was.connection, good: cmp.Or(good, was.good), since: was.since, problems: steady(err)}
-	if !reflect.DeepEqual(was.connection.spec, p.Spec.Connection) {
-		is.connection = &connection{namespace: w.namespace, spec: p.Spec.Connection}
-	}
+	is := &state{object: p, tried: p.Generation, connection: was.connection, good: cmp.Or(good, was.good), since: was.since, problems: steady(err)}
 	if is.good.revision() != was.good.revision() {
 		is.since = o.Clock.Now()
 	}
 	w.state.Store(is)
-	if !was.tried || was.object.Generation != p.Generation || is.good.revision() != was.good.revision() || is.problems.Error() != was.problems.Error() {
+	if was.tried != p.Generation || is.good.revision() != was.good.revision() || is.problems.Error() != was.problems.Error() {
 		o.Log.Info("Policy tried", "namespace", p.Namespace, "policy", p.Name, "generation", p.Generation, "revisionInForce", is.good.revision(), "problem", is.problems.Error())
 		o.Changed(p.Namespace, p.Name)
 	}
