@@ -88,7 +88,9 @@ func onlyPolicy(file string) (*v1alpha1.Policy, error) {
 func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
 	var content *bundle.Content
 	base := gate
+	extension, size, err := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	switch problems := team.CheckFields(&p.Spec); {
+	case err != nil:
 	case problems != nil:
 		err = problems
 	case (p.Spec.Extends == "") == (p.Spec.Bundle == nil):
@@ -104,7 +106,6 @@ func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.
 	if err == nil {
 		loaded, report, err = base.Load(ctx, content)
 	}
-	extension, size := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if err != nil || size == 0 {
 		return loaded, report, err
 	}

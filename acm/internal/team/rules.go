@@ -42,7 +42,7 @@ func mistake(field, format string, args ...any) bundle.Problems {
 }
 
 // ExtensionOf is what a Policy adds to its bundle. The size is 0 if it adds nothing.
-func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, size int) {
+func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, size int, _ error) {
 	raw := func(r *runtime.RawExtension) []byte {
 		if r == nil {
 			return nil
@@ -50,16 +50,19 @@ func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, si
 		return r.Raw
 	}
 	e = bundle.Extension{Name: name, Checks: raw(spec.Checks), Collectors: raw(spec.Collectors), Rego: spec.Rego, Tests: spec.Tests}
-	return e, len(e.Checks) + len(e.Collectors) + len(e.Rego) + len(e.Tests)
+	if len(e.Checks)+len(e.Collectors) > mostSettings {
+		return e, 0, mistake("spec", "checks and collectors are larger than %d KiB together", mostSettings>>10)
+	}
+	return e, len(e.Checks) + len(e.Collectors) + len(e.Rego) + len(e.Tests), nil
 }
 
 // rulesOf loads what differs from the last good rules, which may be nil. The content is nil for a Policy that extends.
 func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.PolicyRules, content *bundle.Content, last *rules) (_ *rules, err error) {
-	extension, size := ExtensionOf(name, spec)
-	r := &rules{spec: spec, weight: size + weightOf(spec, content)}
-	if len(extension.Checks)+len(extension.Collectors) > mostSettings {
-		return nil, mistake("spec", "checks and collectors are larger than %d KiB together", mostSettings>>10)
+	extension, size, err := ExtensionOf(name, spec)
+	if err != nil {
+		return nil, err
 	}
+	r := &rules{spec: spec, weight: size + weightOf(spec, content)}
 	if err := n.registry.signed(content, size); err != nil {
 		return nil, err
 	}

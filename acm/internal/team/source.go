@@ -69,6 +69,7 @@ func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource, last *r
 		}
 	default:
 		c, err = Inline(s)
+		return c, never, err
 	}
 	if err == nil {
 		err = key.Verify(c)
@@ -76,9 +77,17 @@ func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource, last *r
 	return c, changes, inFields(err)
 }
 
-// Inline is the bundle in a Policy's own files.
+// Inline is the bundle in a Policy's own files, verified.
 func Inline(s *v1alpha1.BundleSource) (*bundle.Content, error) {
-	return bundle.ContentOf(sourceField, bytesOf(s.Files, nil))
+	key, err := keyOf(s)
+	if err != nil {
+		return nil, err
+	}
+	c, err := bundle.ContentOf(sourceField, bytesOf(s.Files, nil))
+	if err == nil {
+		err = key.Verify(c)
+	}
+	return c, inFields(err)
 }
 
 func bytesOf(texts map[string]string, files map[string][]byte) map[string][]byte {
