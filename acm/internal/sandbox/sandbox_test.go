@@ -23,6 +23,9 @@ func deep(n int) int {
 // The handler does what its request says, and replies with its process id.
 func init() {
 	Serve(map[string]Handler{"test": func(c *Call, request json.RawMessage) (any, error) {
+		if string(request) == `"allowed"` {
+			return time.Duration(c.allowed.Load()).String(), nil
+		}
 		c.Allow(time.Minute)
 		switch strings.Trim(string(request), `"`) {
 		case "half":
@@ -48,6 +51,11 @@ func TestAlone(t *testing.T) {
 	_, cpu, err := Alone(t.Context(), Job{Handler: "test", Request: "half"})
 	require.NoError(t, err)
 	require.Positive(t, cpu)
+	t.Run("allowed", func(t *testing.T) {
+		reply, _, err := Alone(t.Context(), Job{Handler: "test", Request: "allowed"})
+		require.NoError(t, err)
+		require.Equal(t, `"1s"`, string(reply))
+	})
 	for name, want := range map[string]string{"memory": "384 MiB of memory", "stack": "nested too deeply", "result": "larger than 16 MiB", "CPU": "10ms of CPU time"} {
 		t.Run(name, func(t *testing.T) {
 			_, _, err := Alone(t.Context(), Job{Handler: "test", Request: name})

@@ -1,13 +1,24 @@
 package team
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/runtime"
+	clocktesting "k8s.io/utils/clock/testing"
 
 	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
 )
 
 const closing = `defer contains {"code": "orders.closing", "message": data.facts.pods[input.operation.pod].node} if input.operation.takes_down`
@@ -39,6 +50,23 @@ func TestPolicy(t *testing.T) {
 	require.Equal(t, "approve", u.neighbor().decide("default"))
 	require.NoError(t, cluster.admin.Delete(t.Context(), shadowing))
 	u.soon("approve", func() string { return u.decide("default") })
+}
+
+func TestModeAndConnectionWaitForNoRules(t *testing.T) {
+	u := newTenant(t, "")
+	before := u.policy("extends: default, rego: %q", closing)
+	u.secret("db", map[string]string{"token": "new"})
+	loading := u.namespace(u.ns).loading
+	loading <- struct{}{} // as a slow load of another Policy has it
+	u.apply("{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: orders}, spec: {extends: default, mode: Observe, connection: {secretRef: {name: db}}}}")
+	u.decides("approve observe.would_defer: orders.closing")
+	folder, _, err := u.Of(t.Context(), u.application())
+	require.NoError(t, err)
+	require.Equal(t, "new", folder.Given.Items["token"])
+	require.Equal(t, before.GetGeneration(), u.report(nil).GetGeneration(), "the status does not call the new rules tried")
+
+	<-loading
+	wait.For(t, "the new rules", func() bool { return u.decide("orders") == "approve" })
 }
 
 func TestFloor(t *testing.T) {
@@ -112,6 +140,45 @@ func TestAtLimit(t *testing.T) {
 			u.mu.Unlock()
 			problems, _ := other.check("extends: default, checks: %s", spec)
 			require.Regexp(t, want, problems)
+		}
+	})
+	t.Run("loads", func(t *testing.T) {
+		o, now := cluster.Options, clocktesting.NewFakeClock(time.Unix(1e9, 0))
+		o.Clock = now
+		n := New(o).namespace("shop")
+		load := func(most int) error {
+			_, err := n.rulesOf(t.Context(), "orders", v1alpha1.PolicyRules{
+				Extends: "default", Checks: &runtime.RawExtension{Raw: fmt.Appendf(nil, `{"budget": {"set": {"max_unavailable": %d}}}`, most)},
+			}, nil, nil)
+			return err
+		}
+		n.cpu.ReserveN(now.Now(), int(loadBurst.Milliseconds()))
+		require.NoError(t, load(1), "the clock stands, so it has not waited")
+		n.cpu.ReserveN(now.Now(), 1000)
+		done := make(chan error)
+		go func() { done <- load(2) }()
+		wait.For(t, "the load to rest", now.HasWaiters)
+		now.Step(20*time.Second - time.Millisecond)
+		require.True(t, now.HasWaiters(), "a second too much costs twenty")
+		now.Step(time.Millisecond)
+		require.NoError(t, <-done)
+	})
+	t.Run("mapped answer", func(t *testing.T) {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			size, _ := strconv.Atoi(r.URL.Path[1:]) //nolint:errcheck // the test has written it
+			_, _ = fmt.Fprintf(w, "%q", strings.Repeat("x", size-len(`""`)))
+		}))
+		defer server.Close()
+		other := newTenant(t, "", server.Listener.Addr().String())
+		for size, want := range map[int]string{4 << 20: `"length":4194302`, 4<<20 + 1: "answers with more than 4 MiB"} {
+			require.Empty(t, other.policy(`extends: default, collectors: {http: {max_age_seconds: 5, settings: {cluster: {url: "%s/%d", raw: "{length: length}"}}}}`, server.URL, size).GetProblem())
+			policy, fault := other.Policy(other.Resolve(other.ns, "orders"))
+			require.Nil(t, fault)
+			other.soon(want, func() string {
+				seen, err := json.Marshal(collect.Once(t.Context(), other.o.Kinds, other.o.Clock, other.application(), policy.Manifest(), facts.Changes{}))
+				require.NoError(t, err)
+				return string(seen)
+			})
 		}
 	})
 	t.Run("Secret", func(t *testing.T) {
