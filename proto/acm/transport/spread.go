@@ -12,7 +12,10 @@ import (
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/balancer/base"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // byApplication is the name of the load balancer below in gRPC's service config.
@@ -44,7 +47,7 @@ type route struct {
 type replica struct {
 	address string
 	conn    balancer.SubConn
-	// late: a call ended without an answer in time. It holds until any connection comes or goes, which is when pickers are made anew.
+	// late: a prompt call ended without an answer in time. It holds until any connection comes or goes, which is when pickers are made anew.
 	late atomic.Bool
 }
 
@@ -77,10 +80,17 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	}
 	chosen := r.next(p.replicas)
 	return balancer.PickResult{SubConn: chosen.conn, Done: func(done balancer.DoneInfo) {
-		if status.Code(done.Err) == codes.DeadlineExceeded {
+		if status.Code(done.Err) == codes.DeadlineExceeded && isPrompt(info) {
 			chosen.late.Store(true)
 		}
 	}}, nil
+}
+
+// isPrompt says whether a sound replica answers the call in time. Other calls last as long as one team's tests, rules or servers
+// take, and must not move the applications of all teams.
+func isPrompt(info balancer.PickInfo) bool {
+	sent, _ := metadata.FromOutgoingContext(info.Ctx)
+	return info.FullMethodName == acmv1.ClusterManagerService_Evaluate_FullMethodName || len(sent.Get(lookupHeader)) > 0
 }
 
 // next prefers replicas that this context has not tried, then those that answer in time, then the highest hash.

@@ -38,7 +38,7 @@ func (r Relay) Answer(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1a
 	if conn == nil {
 		return unanswered(v1alpha1.InspectionFailed, "the operator has no --acm named %q", set.ACMName())
 	}
-	// A deadline would make the balancer count the replica as late, and move every team's applications away from it.
+	// The call is canceled and has no deadline, so no balancer can take one team's slow request for a late replica.
 	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	ctx, stop := context.WithTimeout(ctx, relayTimeout)
