@@ -16,7 +16,9 @@ func addPolicies(mgr ctrl.Manager, o *options, r reach, acms acm.Connections) er
 	if !r.policies {
 		return nil
 	}
-	status := &policy.Status{Client: mgr.GetClient(), Clock: clock.RealClock{}, Report: acm.Policies{Cluster: o.cluster, Connections: acms}.Report}
+	status := &policy.Status{
+		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Clock: clock.RealClock{}, Report: acm.Policies{Cluster: o.cluster, Connections: acms}.Report,
+	}
 	grants := &policy.Grants{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Account: types.NamespacedName{Namespace: o.leaderNamespace, Name: o.acmAccount}}
 	return errors.Join(status.SetupWithManager(mgr), grants.SetupWithManager(mgr))
 }

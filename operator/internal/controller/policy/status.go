@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	clientretry "k8s.io/client-go/util/retry"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -38,6 +39,7 @@ const (
 // Status reconciles the status of Policies. It polls the ACM, and writes only what has changed.
 type Status struct {
 	Client client.Client
+	Live   client.Reader
 	Clock  clock.PassiveClock
 	Report func(ctx context.Context, p *v1alpha1.Policy, sets map[string]string) plan.Report
 	// busy are the namespaces that have a worker: members that hang must not take the workers of other teams.
@@ -75,19 +77,39 @@ func (c *Status) Reconcile(ctx context.Context, req reconcile.Request) (reconcil
 	if equality.Semantic.DeepEqual(was, p.Status) {
 		return again, nil
 	}
-	stored := p.Status.LastGood
-	switch err := c.Client.Status().Update(ctx, p); {
+	stored, replaced := p.Status.LastGood, was.LastGood
+	err := c.Client.Status().Update(ctx, p)
+	if apierrors.IsConflict(err) && stored != replaced {
+		again.RequeueAfter = retry
+		replaced, err = c.nameStored(ctx, p, stored)
+	}
+	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 		return reconcile.Result{RequeueAfter: retry}, nil
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("writing the status: %w", err)
-	case was.LastGood != "" && was.LastGood != stored:
-		old := &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: was.LastGood}}
+	case replaced != "" && replaced != stored:
+		old := &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: replaced}}
 		if err := c.Client.Delete(ctx, old); client.IgnoreNotFound(err) != nil {
 			return reconcile.Result{}, fmt.Errorf("deleting the rules that were last good before: %w", err)
 		}
 	}
 	return again, nil
+}
+
+// nameStored writes only lastGood into the newest status, and returns what it replaces. The next report may have other rules,
+// and the operator may not list ControllerRevisions: one that no status names would stay as long as its Policy.
+func (c *Status) nameStored(ctx context.Context, p *v1alpha1.Policy, stored string) (replaced string, err error) {
+	err = clientretry.RetryOnConflict(clientretry.DefaultRetry, func() error {
+		now := &v1alpha1.Policy{}
+		if err := c.Live.Get(ctx, client.ObjectKeyFromObject(p), now); err != nil || now.UID != p.UID {
+			replaced = "" // the garbage collector deletes the rules of a Policy that is gone
+			return err
+		}
+		replaced, now.Status.LastGood = now.Status.LastGood, stored
+		return c.Client.Status().Update(ctx, now)
+	})
+	return replaced, err
 }
 
 // store keeps the rules where `edit` cannot write, and notes that in the status. A failure must not hold the status back.
