@@ -63,7 +63,7 @@ func Make(in Input) Plan {
 			if asked != nil && asked.Digest == r.Digest && (step.State == v1alpha1.Waiting || r.CalledAt == nil) {
 				p.schedule(in, r)
 			}
-		case r.Undo == nil, in.removedItsTarget(&r, step):
+		case r.Undo == nil, in.removedItsTarget(&r):
 		case in.abandons(&r):
 			p.Abandoned = append(p.Abandoned, r)
 		default:
@@ -149,12 +149,14 @@ func parametersOf(r *v1alpha1.ActionRecord) []byte {
 	return ptr.Deref(r.Need.Parameters, runtime.RawExtension{}).Raw
 }
 
-// removedItsTarget says whether the undo would go to a pod that the step has removed for good.
-func (in Input) removedItsTarget(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus) bool {
-	return r.Undo.URL == "" && r.Need.Subject == r.Pod && step != nil && step.State == v1alpha1.Succeeded &&
-		slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool {
-			return op.Name == r.Operation && (op.Spec.Type == v1alpha1.ScaleIn || op.Spec.Type == v1alpha1.SwapPods)
-		})
+// removedItsTarget says whether the undo would go to a pod that its own step, or a later one, has removed for good.
+func (in Input) removedItsTarget(r *v1alpha1.ActionRecord) bool {
+	removed := func(s v1alpha1.InstanceStatus) bool {
+		return s.Pod == r.Need.Subject && s.State == v1alpha1.Succeeded && !s.Since.Before(&r.Since)
+	}
+	return r.Undo.URL == "" && slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool {
+		return (op.Spec.Type == v1alpha1.ScaleIn || op.Spec.Type == v1alpha1.SwapPods) && slices.ContainsFunc(op.Status.Instances, removed)
+	})
 }
 
 func (in Input) abandons(r *v1alpha1.ActionRecord) bool {

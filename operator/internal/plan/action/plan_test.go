@@ -107,6 +107,36 @@ func TestMake(t *testing.T) {
 		f.Now = f.Now.Add(-1)
 		require.Len(t, Make(f.Input).Due, 1)
 	})
+	// An undo that is kept for such a pod fails forever, and no other pod may prepare meanwhile.
+	for name, c := range map[string]struct {
+		kind    v1alpha1.OperationType
+		state   v1alpha1.InstanceState
+		pod     string
+		at      time.Time
+		url     string
+		records int
+	}{
+		"is scaled in":          {v1alpha1.ScaleIn, v1alpha1.Succeeded, "db-0", later, "", 0},
+		"is swapped":            {v1alpha1.SwapPods, v1alpha1.Succeeded, "db-0", later, "", 0},
+		"is restarted":          {v1alpha1.Deployment, v1alpha1.Succeeded, "db-0", later, "", 1},
+		"may still stay":        {v1alpha1.ScaleIn, v1alpha1.Waiting, "db-0", later, "", 1},
+		"stays, another goes":   {v1alpha1.ScaleIn, v1alpha1.Succeeded, "db-1", later, "", 1},
+		"had a predecessor":     {v1alpha1.ScaleIn, v1alpha1.Succeeded, "db-0", noon.Add(-time.Second), "", 1},
+		"goes, a Service stays": {v1alpha1.ScaleIn, v1alpha1.Succeeded, "db-0", later, "http://pd", 1},
+	} {
+		t.Run("the pod of a failing undo "+name, func(t *testing.T) {
+			f := waiting(1)
+			f.Policy.Spec.Actions[0].Undo.URL = c.url
+			f.settle("")
+			f.end()
+			f.settle("no running pod")
+			f.Operations = append(f.Operations, v1alpha1.Operation{
+				ObjectMeta: metav1.ObjectMeta{Name: "other"}, Spec: v1alpha1.OperationSpec{Set: "db", Type: c.kind},
+				Status: v1alpha1.OperationStatus{Instances: []v1alpha1.InstanceStatus{{Pod: c.pod, State: c.state, Since: seconds(c.at)}}},
+			})
+			require.Len(t, Make(f.Input).Records, c.records)
+		})
+	}
 	t.Run("records", func(t *testing.T) {
 		p := Make(waiting(maxRecords + 1).Input)
 		require.Len(t, p.Records, maxRecords)
