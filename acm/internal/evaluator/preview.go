@@ -1,6 +1,7 @@
 package evaluator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -17,9 +18,18 @@ type Query struct {
 	Type        decision.Type
 	Pods        []string
 	Node, Zone  string
+	// Updates are by pod.
+	Updates map[string]Update
 	// Own says that an operator has named this policy for the application. Only such a policy may start collectors: they
 	// send the application's credentials wherever the bundle says.
 	Own bool
+}
+
+// Update is what a deployment would bring to a pod. Its fields are as in decision.Instance.
+type Update struct {
+	RevisionFrom, RevisionTo string
+	ImagesFrom, ImagesTo     map[string]string
+	Rollback                 bool
 }
 
 // Preview answers as Evaluate would, each step as if the approved ones before it were in flight,
@@ -157,11 +167,13 @@ func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State
 		if !(slices.Contains(q.Pods, name) || q.Node != "" && p.Node == q.Node || q.Zone != "" && p.Zone == q.Zone) {
 			continue
 		}
+		u := q.Updates[name]
 		instances = append(instances, decision.Instance{
 			Step: decision.Step{
 				Operation: "preview", Type: q.Type, Stage: firstStage(q.Type), Set: p.Set, Pod: name, Index: p.Index, Incarnation: p.Incarnation,
 			},
-			State: decision.Waiting, RevisionFrom: p.Revision, WaitingSince: now,
+			State: decision.Waiting, WaitingSince: now, RevisionFrom: cmp.Or(u.RevisionFrom, p.Revision), RevisionTo: u.RevisionTo,
+			ImagesFrom: u.ImagesFrom, ImagesTo: u.ImagesTo, Rollback: u.Rollback,
 		})
 	}
 	// The operator's caps are of its last request, which may be long ago.

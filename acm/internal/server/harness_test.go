@@ -40,13 +40,17 @@ func (s *source) Refresh()                   { s.refreshed.Add(1) }
 type policy struct {
 	outcome decision.Outcome
 	gate    func(ctx context.Context)
+	hear    func(*decision.Question)
 }
 
 func (*policy) Revision() string                                          { return "test-1" }
 func (*policy) Manifest() evaluator.Manifest                              { return evaluator.Manifest{} }
 func (*policy) Options(decision.OptionsKey) *decision.Options             { return &decision.Options{} }
 func (p *policy) Policy(string) (evaluator.Policy, *decision.SystemError) { return p, nil }
-func (p *policy) Evaluate(ctx context.Context, _ *decision.Question, _ *facts.Snapshot) decision.Outcome {
+func (p *policy) Evaluate(ctx context.Context, q *decision.Question, _ *facts.Snapshot) decision.Outcome {
+	if p.hear != nil {
+		p.hear(q)
+	}
 	if p.gate != nil {
 		p.gate(ctx)
 	}

@@ -49,6 +49,7 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 	}
 	answer, fault := s.preview(ctx, evaluator.Query{
 		Application: ref, Type: decision.Type(r.GetType().Code()), Pods: r.GetPods(), Node: r.GetNode(), Zone: r.GetZone(),
+		Updates: updatesOf(r.GetUpdates()),
 	})
 	if ctx.Err() != nil {
 		return nil, status.FromContextError(ctx.Err()).Err()
@@ -57,6 +58,19 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 		return nil, unanswered(fault)
 	}
 	return &acmv1.PreviewResponse{Decisions: decisionsOf(answer.Decisions)}, nil
+}
+
+func updatesOf(all []*acmv1.PreviewUpdate) map[string]evaluator.Update {
+	byPod := map[string]evaluator.Update{}
+	for _, u := range all {
+		for _, pod := range u.GetPods() {
+			byPod[pod] = evaluator.Update{
+				RevisionFrom: u.GetRevisionFrom(), RevisionTo: u.GetRevisionTo(),
+				ImagesFrom: u.GetImagesFrom(), ImagesTo: u.GetImagesTo(), Rollback: u.GetRollback(),
+			}
+		}
+	}
+	return byPod
 }
 
 func unanswered(fault *decision.SystemError) error {

@@ -8,8 +8,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 )
 
 func TestPreviewAnswersInOrderAndReservesNothing(t *testing.T) {
@@ -31,6 +33,27 @@ func TestPreviewAnswersInOrderAndReservesNothing(t *testing.T) {
 	ask.Node, ask.Type = "n", 0
 	_, err = w.acm.Preview(t.Context(), ask)
 	require.Equal(t, codes.InvalidArgument, status.Code(err))
+}
+
+func TestPreviewTellsRulesWhatAnUpdateBrings(t *testing.T) {
+	heard, p := make(chan decision.Operation, 1), approving()
+	p.hear = func(q *decision.Question) { heard <- q.Operation }
+	w := acm(t, "a", p)
+	opened(t, w)
+	from, to := map[string]string{"etcd": "etcd:3.6"}, map[string]string{"etcd": "etcd:3.5"}
+	about := func(pod string) []any {
+		_, err := w.acm.Preview(t.Context(), &acmv1.PreviewRequest{
+			Application: &acmv1.Application{Namespace: "default", Name: "etcd"}, Type: acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, Pods: []string{pod},
+			Updates: []*acmv1.PreviewUpdate{{Pods: []string{"etcd-0", "etcd-1"}, RevisionFrom: "r2", RevisionTo: "r1", ImagesFrom: from, ImagesTo: to, Rollback: true}},
+		})
+		require.NoError(t, err)
+		op := wait.Receive(t, "a question", heard)
+		return []any{op.RevisionFrom, op.RevisionTo, op.ImagesFrom, op.ImagesTo, op.Rollback}
+	}
+	require.Equal(t, []any{"r2", "r1", from, to, true}, about("etcd-1"))
+	for _, field := range about("etcd-2") {
+		require.Zero(t, field)
+	}
 }
 
 // The default of --cluster is not every operator's. An application that is known under another cluster's name has steps in

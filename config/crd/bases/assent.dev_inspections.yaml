@@ -72,6 +72,45 @@ spec:
                 - disruption
                 - swap
                 type: string
+              updates:
+                description: Updates say what a deployment that Preview supposes would
+                  bring.
+                items:
+                  description: InspectionUpdate is the same change of revision for
+                    several pods.
+                  properties:
+                    imagesFrom:
+                      additionalProperties:
+                        type: string
+                      description: ImagesFrom are by container.
+                      type: object
+                    imagesTo:
+                      additionalProperties:
+                        type: string
+                      description: ImagesTo are by container.
+                      type: object
+                    pods:
+                      description: Pods are among those of the request.
+                      items:
+                        type: string
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    revisionFrom:
+                      description: RevisionFrom is the one that the pods have.
+                      type: string
+                    revisionTo:
+                      description: RevisionTo is absent while the revision has no
+                        name.
+                      type: string
+                    rollback:
+                      description: Rollback says that the pods go back to an earlier
+                        revision.
+                      type: boolean
+                  required:
+                  - pods
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
             required:
             - call
             - set

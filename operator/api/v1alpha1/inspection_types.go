@@ -50,9 +50,35 @@ type InspectionSpec struct {
 	// Type is the step that Preview supposes.
 	// +optional
 	Type OperationType `json:"type,omitempty"`
+	// Updates say what a deployment that Preview supposes would bring.
+	// +listType=atomic
+	// +optional
+	Updates []InspectionUpdate `json:"updates,omitempty"`
 	// Operation is the one whose decision Explain is about.
 	// +optional
 	Operation string `json:"operation,omitempty"`
+}
+
+// InspectionUpdate is the same change of revision for several pods.
+type InspectionUpdate struct {
+	// Pods are among those of the request.
+	// +listType=atomic
+	Pods []string `json:"pods"`
+	// RevisionFrom is the one that the pods have.
+	// +optional
+	RevisionFrom string `json:"revisionFrom,omitempty"`
+	// RevisionTo is absent while the revision has no name.
+	// +optional
+	RevisionTo string `json:"revisionTo,omitempty"`
+	// ImagesFrom are by container.
+	// +optional
+	ImagesFrom map[string]string `json:"imagesFrom,omitempty"`
+	// ImagesTo are by container.
+	// +optional
+	ImagesTo map[string]string `json:"imagesTo,omitempty"`
+	// Rollback says that the pods go back to an earlier revision.
+	// +optional
+	Rollback bool `json:"rollback,omitempty"`
 }
 
 // InspectionResult says how an Inspection ended.

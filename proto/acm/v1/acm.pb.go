@@ -2661,9 +2661,11 @@ type PreviewRequest struct {
 	Application *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
 	Type        OperationType          `protobuf:"varint,2,opt,name=type,proto3,enum=acm.v1.OperationType" json:"type,omitempty"`
 	// Which pods: named ones, or all on a node, or all in a zone. At least one of the three.
-	Pods          []string `protobuf:"bytes,3,rep,name=pods,proto3" json:"pods,omitempty"`
-	Node          string   `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
-	Zone          string   `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
+	Pods []string `protobuf:"bytes,3,rep,name=pods,proto3" json:"pods,omitempty"`
+	Node string   `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
+	Zone string   `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
+	// What a deployment would bring. A pod that none names has no revision_to and no images.
+	Updates       []*PreviewUpdate `protobuf:"bytes,6,rep,name=updates,proto3" json:"updates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2733,6 +2735,99 @@ func (x *PreviewRequest) GetZone() string {
 	return ""
 }
 
+func (x *PreviewRequest) GetUpdates() []*PreviewUpdate {
+	if x != nil {
+		return x.Updates
+	}
+	return nil
+}
+
+// PreviewUpdate is the same change of revision for several pods. Its fields are as in Instance and Images.
+type PreviewUpdate struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Pods         []string               `protobuf:"bytes,1,rep,name=pods,proto3" json:"pods,omitempty"`
+	RevisionFrom string                 `protobuf:"bytes,2,opt,name=revision_from,json=revisionFrom,proto3" json:"revision_from,omitempty"`
+	// Empty while the revision has no name.
+	RevisionTo    string            `protobuf:"bytes,3,opt,name=revision_to,json=revisionTo,proto3" json:"revision_to,omitempty"`
+	ImagesFrom    map[string]string `protobuf:"bytes,4,rep,name=images_from,json=imagesFrom,proto3" json:"images_from,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	ImagesTo      map[string]string `protobuf:"bytes,5,rep,name=images_to,json=imagesTo,proto3" json:"images_to,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Rollback      bool              `protobuf:"varint,6,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewUpdate) Reset() {
+	*x = PreviewUpdate{}
+	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewUpdate) ProtoMessage() {}
+
+func (x *PreviewUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewUpdate.ProtoReflect.Descriptor instead.
+func (*PreviewUpdate) Descriptor() ([]byte, []int) {
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *PreviewUpdate) GetPods() []string {
+	if x != nil {
+		return x.Pods
+	}
+	return nil
+}
+
+func (x *PreviewUpdate) GetRevisionFrom() string {
+	if x != nil {
+		return x.RevisionFrom
+	}
+	return ""
+}
+
+func (x *PreviewUpdate) GetRevisionTo() string {
+	if x != nil {
+		return x.RevisionTo
+	}
+	return ""
+}
+
+func (x *PreviewUpdate) GetImagesFrom() map[string]string {
+	if x != nil {
+		return x.ImagesFrom
+	}
+	return nil
+}
+
+func (x *PreviewUpdate) GetImagesTo() map[string]string {
+	if x != nil {
+		return x.ImagesTo
+	}
+	return nil
+}
+
+func (x *PreviewUpdate) GetRollback() bool {
+	if x != nil {
+		return x.Rollback
+	}
+	return false
+}
+
 type PreviewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order in which Evaluate would take them, each as if the approved ones before it were in flight.
@@ -2744,7 +2839,7 @@ type PreviewResponse struct {
 
 func (x *PreviewResponse) Reset() {
 	*x = PreviewResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	mi := &file_acm_v1_acm_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +2851,7 @@ func (x *PreviewResponse) String() string {
 func (*PreviewResponse) ProtoMessage() {}
 
 func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[26]
+	mi := &file_acm_v1_acm_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +2864,7 @@ func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewResponse.ProtoReflect.Descriptor instead.
 func (*PreviewResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{26}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PreviewResponse) GetDecisions() []*Decision {
@@ -2794,7 +2889,7 @@ type ListApplicationsRequest struct {
 
 func (x *ListApplicationsRequest) Reset() {
 	*x = ListApplicationsRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[27]
+	mi := &file_acm_v1_acm_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2806,7 +2901,7 @@ func (x *ListApplicationsRequest) String() string {
 func (*ListApplicationsRequest) ProtoMessage() {}
 
 func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[27]
+	mi := &file_acm_v1_acm_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2819,7 +2914,7 @@ func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsRequest.ProtoReflect.Descriptor instead.
 func (*ListApplicationsRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{27}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{28}
 }
 
 type ListApplicationsResponse struct {
@@ -2831,7 +2926,7 @@ type ListApplicationsResponse struct {
 
 func (x *ListApplicationsResponse) Reset() {
 	*x = ListApplicationsResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[28]
+	mi := &file_acm_v1_acm_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2843,7 +2938,7 @@ func (x *ListApplicationsResponse) String() string {
 func (*ListApplicationsResponse) ProtoMessage() {}
 
 func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[28]
+	mi := &file_acm_v1_acm_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +2951,7 @@ func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsResponse.ProtoReflect.Descriptor instead.
 func (*ListApplicationsResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{28}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListApplicationsResponse) GetApplications() []*ApplicationStatus {
@@ -2886,7 +2981,7 @@ type ApplicationStatus struct {
 
 func (x *ApplicationStatus) Reset() {
 	*x = ApplicationStatus{}
-	mi := &file_acm_v1_acm_proto_msgTypes[29]
+	mi := &file_acm_v1_acm_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2898,7 +2993,7 @@ func (x *ApplicationStatus) String() string {
 func (*ApplicationStatus) ProtoMessage() {}
 
 func (x *ApplicationStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[29]
+	mi := &file_acm_v1_acm_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2911,7 +3006,7 @@ func (x *ApplicationStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStatus.ProtoReflect.Descriptor instead.
 func (*ApplicationStatus) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{29}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ApplicationStatus) GetApplication() *Application {
@@ -2972,7 +3067,7 @@ type GetApplicationRequest struct {
 
 func (x *GetApplicationRequest) Reset() {
 	*x = GetApplicationRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[30]
+	mi := &file_acm_v1_acm_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2984,7 +3079,7 @@ func (x *GetApplicationRequest) String() string {
 func (*GetApplicationRequest) ProtoMessage() {}
 
 func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[30]
+	mi := &file_acm_v1_acm_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2997,7 +3092,7 @@ func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApplicationRequest.ProtoReflect.Descriptor instead.
 func (*GetApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{30}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetApplicationRequest) GetApplication() *Application {
@@ -3024,7 +3119,7 @@ type GetApplicationResponse struct {
 
 func (x *GetApplicationResponse) Reset() {
 	*x = GetApplicationResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[31]
+	mi := &file_acm_v1_acm_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3036,7 +3131,7 @@ func (x *GetApplicationResponse) String() string {
 func (*GetApplicationResponse) ProtoMessage() {}
 
 func (x *GetApplicationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[31]
+	mi := &file_acm_v1_acm_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3049,7 +3144,7 @@ func (x *GetApplicationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApplicationResponse.ProtoReflect.Descriptor instead.
 func (*GetApplicationResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{31}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetApplicationResponse) GetStatus() *ApplicationStatus {
@@ -3108,7 +3203,7 @@ type FactChange struct {
 
 func (x *FactChange) Reset() {
 	*x = FactChange{}
-	mi := &file_acm_v1_acm_proto_msgTypes[32]
+	mi := &file_acm_v1_acm_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3120,7 +3215,7 @@ func (x *FactChange) String() string {
 func (*FactChange) ProtoMessage() {}
 
 func (x *FactChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[32]
+	mi := &file_acm_v1_acm_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3133,7 +3228,7 @@ func (x *FactChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactChange.ProtoReflect.Descriptor instead.
 func (*FactChange) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{32}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FactChange) GetTime() *timestamppb.Timestamp {
@@ -3178,7 +3273,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_acm_v1_acm_proto_msgTypes[33]
+	mi := &file_acm_v1_acm_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3190,7 +3285,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[33]
+	mi := &file_acm_v1_acm_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3203,7 +3298,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{33}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Candidate) GetBundleRevision() string {
@@ -3271,7 +3366,7 @@ type Disagreement struct {
 
 func (x *Disagreement) Reset() {
 	*x = Disagreement{}
-	mi := &file_acm_v1_acm_proto_msgTypes[34]
+	mi := &file_acm_v1_acm_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3283,7 +3378,7 @@ func (x *Disagreement) String() string {
 func (*Disagreement) ProtoMessage() {}
 
 func (x *Disagreement) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[34]
+	mi := &file_acm_v1_acm_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3296,7 +3391,7 @@ func (x *Disagreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disagreement.ProtoReflect.Descriptor instead.
 func (*Disagreement) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{34}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Disagreement) GetTime() *timestamppb.Timestamp {
@@ -3354,7 +3449,7 @@ type CollectorStatus struct {
 
 func (x *CollectorStatus) Reset() {
 	*x = CollectorStatus{}
-	mi := &file_acm_v1_acm_proto_msgTypes[35]
+	mi := &file_acm_v1_acm_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3366,7 +3461,7 @@ func (x *CollectorStatus) String() string {
 func (*CollectorStatus) ProtoMessage() {}
 
 func (x *CollectorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[35]
+	mi := &file_acm_v1_acm_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3379,7 +3474,7 @@ func (x *CollectorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectorStatus.ProtoReflect.Descriptor instead.
 func (*CollectorStatus) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{35}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CollectorStatus) GetName() string {
@@ -3424,7 +3519,7 @@ type Reservation struct {
 
 func (x *Reservation) Reset() {
 	*x = Reservation{}
-	mi := &file_acm_v1_acm_proto_msgTypes[36]
+	mi := &file_acm_v1_acm_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3436,7 +3531,7 @@ func (x *Reservation) String() string {
 func (*Reservation) ProtoMessage() {}
 
 func (x *Reservation) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[36]
+	mi := &file_acm_v1_acm_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3449,7 +3544,7 @@ func (x *Reservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reservation.ProtoReflect.Descriptor instead.
 func (*Reservation) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{36}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Reservation) GetDecisionId() string {
@@ -3497,7 +3592,7 @@ type WatchDecisionsRequest struct {
 
 func (x *WatchDecisionsRequest) Reset() {
 	*x = WatchDecisionsRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[37]
+	mi := &file_acm_v1_acm_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3509,7 +3604,7 @@ func (x *WatchDecisionsRequest) String() string {
 func (*WatchDecisionsRequest) ProtoMessage() {}
 
 func (x *WatchDecisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[37]
+	mi := &file_acm_v1_acm_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3522,7 +3617,7 @@ func (x *WatchDecisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchDecisionsRequest.ProtoReflect.Descriptor instead.
 func (*WatchDecisionsRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{37}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WatchDecisionsRequest) GetApplication() *Application {
@@ -3543,7 +3638,7 @@ type WatchDecisionsResponse struct {
 
 func (x *WatchDecisionsResponse) Reset() {
 	*x = WatchDecisionsResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[38]
+	mi := &file_acm_v1_acm_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3555,7 +3650,7 @@ func (x *WatchDecisionsResponse) String() string {
 func (*WatchDecisionsResponse) ProtoMessage() {}
 
 func (x *WatchDecisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[38]
+	mi := &file_acm_v1_acm_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3568,7 +3663,7 @@ func (x *WatchDecisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchDecisionsResponse.ProtoReflect.Descriptor instead.
 func (*WatchDecisionsResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{38}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WatchDecisionsResponse) GetTime() *timestamppb.Timestamp {
@@ -3605,7 +3700,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_acm_v1_acm_proto_msgTypes[39]
+	mi := &file_acm_v1_acm_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3617,7 +3712,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[39]
+	mi := &file_acm_v1_acm_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3630,7 +3725,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{39}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ExplainRequest) GetApplication() *Application {
@@ -3666,7 +3761,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_acm_v1_acm_proto_msgTypes[40]
+	mi := &file_acm_v1_acm_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3773,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[40]
+	mi := &file_acm_v1_acm_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3786,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{40}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ExplainResponse) GetTime() *timestamppb.Timestamp {
@@ -3734,7 +3829,7 @@ type ExplainedReason struct {
 
 func (x *ExplainedReason) Reset() {
 	*x = ExplainedReason{}
-	mi := &file_acm_v1_acm_proto_msgTypes[41]
+	mi := &file_acm_v1_acm_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3746,7 +3841,7 @@ func (x *ExplainedReason) String() string {
 func (*ExplainedReason) ProtoMessage() {}
 
 func (x *ExplainedReason) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[41]
+	mi := &file_acm_v1_acm_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3759,7 +3854,7 @@ func (x *ExplainedReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainedReason.ProtoReflect.Descriptor instead.
 func (*ExplainedReason) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{41}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ExplainedReason) GetCode() string {
@@ -3821,7 +3916,7 @@ type FactRead struct {
 
 func (x *FactRead) Reset() {
 	*x = FactRead{}
-	mi := &file_acm_v1_acm_proto_msgTypes[42]
+	mi := &file_acm_v1_acm_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3833,7 +3928,7 @@ func (x *FactRead) String() string {
 func (*FactRead) ProtoMessage() {}
 
 func (x *FactRead) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_acm_proto_msgTypes[42]
+	mi := &file_acm_v1_acm_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3846,7 +3941,7 @@ func (x *FactRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactRead.ProtoReflect.Descriptor instead.
 func (*FactRead) Descriptor() ([]byte, []int) {
-	return file_acm_v1_acm_proto_rawDescGZIP(), []int{42}
+	return file_acm_v1_acm_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FactRead) GetPath() string {
@@ -4113,13 +4208,29 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12&\n" +
 	"\fbundle_error\x18\x03 \x01(\tH\x00R\vbundleError\x88\x01\x01B\x0f\n" +
-	"\r_bundle_error\"\xae\x01\n" +
+	"\r_bundle_error\"\xdf\x01\n" +
 	"\x0ePreviewRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x15.acm.v1.OperationTypeR\x04type\x12\x12\n" +
 	"\x04pods\x18\x03 \x03(\tR\x04pods\x12\x12\n" +
 	"\x04node\x18\x04 \x01(\tR\x04node\x12\x12\n" +
-	"\x04zone\x18\x05 \x01(\tR\x04zone\"W\n" +
+	"\x04zone\x18\x05 \x01(\tR\x04zone\x12/\n" +
+	"\aupdates\x18\x06 \x03(\v2\x15.acm.v1.PreviewUpdateR\aupdates\"\x8b\x03\n" +
+	"\rPreviewUpdate\x12\x12\n" +
+	"\x04pods\x18\x01 \x03(\tR\x04pods\x12#\n" +
+	"\rrevision_from\x18\x02 \x01(\tR\frevisionFrom\x12\x1f\n" +
+	"\vrevision_to\x18\x03 \x01(\tR\n" +
+	"revisionTo\x12F\n" +
+	"\vimages_from\x18\x04 \x03(\v2%.acm.v1.PreviewUpdate.ImagesFromEntryR\n" +
+	"imagesFrom\x12@\n" +
+	"\timages_to\x18\x05 \x03(\v2#.acm.v1.PreviewUpdate.ImagesToEntryR\bimagesTo\x12\x1a\n" +
+	"\brollback\x18\x06 \x01(\bR\brollback\x1a=\n" +
+	"\x0fImagesFromEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
+	"\rImagesToEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
 	"\x0fPreviewResponse\x12.\n" +
 	"\tdecisions\x18\x01 \x03(\v2\x10.acm.v1.DecisionR\tdecisions\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\"\x19\n" +
@@ -4308,7 +4419,7 @@ func file_acm_v1_acm_proto_rawDescGZIP() []byte {
 }
 
 var file_acm_v1_acm_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_acm_v1_acm_proto_goTypes = []any{
 	(OperationType)(0),                    // 0: acm.v1.OperationType
 	(Stage)(0),                            // 1: acm.v1.Stage
@@ -4341,58 +4452,61 @@ var file_acm_v1_acm_proto_goTypes = []any{
 	(*WatchRequest)(nil),                  // 28: acm.v1.WatchRequest
 	(*WatchResponse)(nil),                 // 29: acm.v1.WatchResponse
 	(*PreviewRequest)(nil),                // 30: acm.v1.PreviewRequest
-	(*PreviewResponse)(nil),               // 31: acm.v1.PreviewResponse
-	(*ListApplicationsRequest)(nil),       // 32: acm.v1.ListApplicationsRequest
-	(*ListApplicationsResponse)(nil),      // 33: acm.v1.ListApplicationsResponse
-	(*ApplicationStatus)(nil),             // 34: acm.v1.ApplicationStatus
-	(*GetApplicationRequest)(nil),         // 35: acm.v1.GetApplicationRequest
-	(*GetApplicationResponse)(nil),        // 36: acm.v1.GetApplicationResponse
-	(*FactChange)(nil),                    // 37: acm.v1.FactChange
-	(*Candidate)(nil),                     // 38: acm.v1.Candidate
-	(*Disagreement)(nil),                  // 39: acm.v1.Disagreement
-	(*CollectorStatus)(nil),               // 40: acm.v1.CollectorStatus
-	(*Reservation)(nil),                   // 41: acm.v1.Reservation
-	(*WatchDecisionsRequest)(nil),         // 42: acm.v1.WatchDecisionsRequest
-	(*WatchDecisionsResponse)(nil),        // 43: acm.v1.WatchDecisionsResponse
-	(*ExplainRequest)(nil),                // 44: acm.v1.ExplainRequest
-	(*ExplainResponse)(nil),               // 45: acm.v1.ExplainResponse
-	(*ExplainedReason)(nil),               // 46: acm.v1.ExplainedReason
-	(*FactRead)(nil),                      // 47: acm.v1.FactRead
-	nil,                                   // 48: acm.v1.Instance.NeedsEntry
-	nil,                                   // 49: acm.v1.Images.ByContainerEntry
-	nil,                                   // 50: acm.v1.EvaluateRequest.ImagesEntry
-	nil,                                   // 51: acm.v1.Decision.ParametersEntry
-	(*durationpb.Duration)(nil),           // 52: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 53: google.protobuf.Timestamp
-	(*structpb.Struct)(nil),               // 54: google.protobuf.Struct
-	(*descriptorpb.EnumValueOptions)(nil), // 55: google.protobuf.EnumValueOptions
+	(*PreviewUpdate)(nil),                 // 31: acm.v1.PreviewUpdate
+	(*PreviewResponse)(nil),               // 32: acm.v1.PreviewResponse
+	(*ListApplicationsRequest)(nil),       // 33: acm.v1.ListApplicationsRequest
+	(*ListApplicationsResponse)(nil),      // 34: acm.v1.ListApplicationsResponse
+	(*ApplicationStatus)(nil),             // 35: acm.v1.ApplicationStatus
+	(*GetApplicationRequest)(nil),         // 36: acm.v1.GetApplicationRequest
+	(*GetApplicationResponse)(nil),        // 37: acm.v1.GetApplicationResponse
+	(*FactChange)(nil),                    // 38: acm.v1.FactChange
+	(*Candidate)(nil),                     // 39: acm.v1.Candidate
+	(*Disagreement)(nil),                  // 40: acm.v1.Disagreement
+	(*CollectorStatus)(nil),               // 41: acm.v1.CollectorStatus
+	(*Reservation)(nil),                   // 42: acm.v1.Reservation
+	(*WatchDecisionsRequest)(nil),         // 43: acm.v1.WatchDecisionsRequest
+	(*WatchDecisionsResponse)(nil),        // 44: acm.v1.WatchDecisionsResponse
+	(*ExplainRequest)(nil),                // 45: acm.v1.ExplainRequest
+	(*ExplainResponse)(nil),               // 46: acm.v1.ExplainResponse
+	(*ExplainedReason)(nil),               // 47: acm.v1.ExplainedReason
+	(*FactRead)(nil),                      // 48: acm.v1.FactRead
+	nil,                                   // 49: acm.v1.Instance.NeedsEntry
+	nil,                                   // 50: acm.v1.Images.ByContainerEntry
+	nil,                                   // 51: acm.v1.EvaluateRequest.ImagesEntry
+	nil,                                   // 52: acm.v1.Decision.ParametersEntry
+	nil,                                   // 53: acm.v1.PreviewUpdate.ImagesFromEntry
+	nil,                                   // 54: acm.v1.PreviewUpdate.ImagesToEntry
+	(*durationpb.Duration)(nil),           // 55: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 56: google.protobuf.Timestamp
+	(*structpb.Struct)(nil),               // 57: google.protobuf.Struct
+	(*descriptorpb.EnumValueOptions)(nil), // 58: google.protobuf.EnumValueOptions
 }
 var file_acm_v1_acm_proto_depIdxs = []int32{
-	52, // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
-	52, // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
+	55, // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
+	55, // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
 	7,  // 2: acm.v1.PodSet.wanted:type_name -> acm.v1.IndexRange
 	7,  // 3: acm.v1.PodSet.ever_available:type_name -> acm.v1.IndexRange
-	53, // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
+	56, // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
 	0,  // 5: acm.v1.OperationSummary.type:type_name -> acm.v1.OperationType
 	0,  // 6: acm.v1.Instance.type:type_name -> acm.v1.OperationType
 	1,  // 7: acm.v1.Instance.stage:type_name -> acm.v1.Stage
 	2,  // 8: acm.v1.Instance.state:type_name -> acm.v1.InstanceState
-	53, // 9: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
-	53, // 10: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
-	53, // 11: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
+	56, // 9: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
+	56, // 10: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
+	56, // 11: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
 	16, // 12: acm.v1.Instance.old_claims:type_name -> acm.v1.OldClaim
-	48, // 13: acm.v1.Instance.needs:type_name -> acm.v1.Instance.NeedsEntry
-	53, // 14: acm.v1.NeedStatus.since:type_name -> google.protobuf.Timestamp
-	53, // 15: acm.v1.NeedStatus.called_at:type_name -> google.protobuf.Timestamp
-	49, // 16: acm.v1.Images.by_container:type_name -> acm.v1.Images.ByContainerEntry
-	53, // 17: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
+	49, // 13: acm.v1.Instance.needs:type_name -> acm.v1.Instance.NeedsEntry
+	56, // 14: acm.v1.NeedStatus.since:type_name -> google.protobuf.Timestamp
+	56, // 15: acm.v1.NeedStatus.called_at:type_name -> google.protobuf.Timestamp
+	50, // 16: acm.v1.Images.by_container:type_name -> acm.v1.Images.ByContainerEntry
+	56, // 17: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
 	0,  // 18: acm.v1.Holding.type:type_name -> acm.v1.OperationType
 	1,  // 19: acm.v1.Holding.stage:type_name -> acm.v1.Stage
-	53, // 20: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
-	53, // 21: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
+	56, // 20: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
+	56, // 21: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
 	7,  // 22: acm.v1.DisabledCheck.indices:type_name -> acm.v1.IndexRange
 	1,  // 23: acm.v1.Forced.stage:type_name -> acm.v1.Stage
-	53, // 24: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
+	56, // 24: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
 	22, // 25: acm.v1.Omitted.backlog:type_name -> acm.v1.Backlog
 	7,  // 26: acm.v1.Backlog.indices:type_name -> acm.v1.IndexRange
 	5,  // 27: acm.v1.EvaluateRequest.application:type_name -> acm.v1.Application
@@ -4407,7 +4521,7 @@ var file_acm_v1_acm_proto_depIdxs = []int32{
 	14, // 36: acm.v1.EvaluateRequest.caps:type_name -> acm.v1.Cap
 	15, // 37: acm.v1.EvaluateRequest.history:type_name -> acm.v1.History
 	21, // 38: acm.v1.EvaluateRequest.omitted:type_name -> acm.v1.Omitted
-	50, // 39: acm.v1.EvaluateRequest.images:type_name -> acm.v1.EvaluateRequest.ImagesEntry
+	51, // 39: acm.v1.EvaluateRequest.images:type_name -> acm.v1.EvaluateRequest.ImagesEntry
 	13, // 40: acm.v1.EvaluateRequest.preparing:type_name -> acm.v1.Preparing
 	25, // 41: acm.v1.EvaluateResponse.decisions:type_name -> acm.v1.Decision
 	1,  // 42: acm.v1.Decision.stage:type_name -> acm.v1.Stage
@@ -4415,65 +4529,68 @@ var file_acm_v1_acm_proto_depIdxs = []int32{
 	26, // 44: acm.v1.Decision.reasons:type_name -> acm.v1.Reason
 	26, // 45: acm.v1.Decision.warnings:type_name -> acm.v1.Reason
 	27, // 46: acm.v1.Decision.needs:type_name -> acm.v1.Need
-	51, // 47: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
-	52, // 48: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
-	52, // 49: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
-	52, // 50: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
-	54, // 51: acm.v1.Reason.details:type_name -> google.protobuf.Struct
-	52, // 52: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
-	54, // 53: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
+	52, // 47: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
+	55, // 48: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
+	55, // 49: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
+	55, // 50: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
+	57, // 51: acm.v1.Reason.details:type_name -> google.protobuf.Struct
+	55, // 52: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
+	57, // 53: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
 	5,  // 54: acm.v1.WatchRequest.application:type_name -> acm.v1.Application
 	5,  // 55: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
 	0,  // 56: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
-	25, // 57: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
-	34, // 58: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
-	5,  // 59: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
-	53, // 60: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
-	5,  // 61: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
-	34, // 62: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
-	40, // 63: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
-	54, // 64: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
-	41, // 65: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
-	37, // 66: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
-	38, // 67: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
-	53, // 68: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
-	39, // 69: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
-	53, // 70: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
-	53, // 71: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
-	1,  // 72: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
-	53, // 73: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 74: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
-	53, // 75: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
-	5,  // 76: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
-	25, // 77: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
-	5,  // 78: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
-	53, // 79: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
-	25, // 80: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
-	46, // 81: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
-	47, // 82: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
-	52, // 83: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
-	11, // 84: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
-	12, // 85: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
-	55, // 86: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
-	23, // 87: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
-	28, // 88: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
-	30, // 89: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
-	32, // 90: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
-	35, // 91: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
-	42, // 92: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
-	44, // 93: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
-	24, // 94: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
-	29, // 95: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
-	31, // 96: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
-	33, // 97: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
-	36, // 98: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
-	43, // 99: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
-	45, // 100: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
-	94, // [94:101] is the sub-list for method output_type
-	87, // [87:94] is the sub-list for method input_type
-	87, // [87:87] is the sub-list for extension type_name
-	86, // [86:87] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	31, // 57: acm.v1.PreviewRequest.updates:type_name -> acm.v1.PreviewUpdate
+	53, // 58: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
+	54, // 59: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
+	25, // 60: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
+	35, // 61: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
+	5,  // 62: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
+	56, // 63: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
+	5,  // 64: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
+	35, // 65: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
+	41, // 66: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
+	57, // 67: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
+	42, // 68: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
+	38, // 69: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
+	39, // 70: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
+	56, // 71: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
+	40, // 72: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
+	56, // 73: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
+	56, // 74: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
+	1,  // 75: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
+	56, // 76: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 77: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
+	56, // 78: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
+	5,  // 79: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
+	25, // 80: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
+	5,  // 81: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
+	56, // 82: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
+	25, // 83: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
+	47, // 84: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
+	48, // 85: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
+	55, // 86: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
+	11, // 87: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
+	12, // 88: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
+	58, // 89: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
+	23, // 90: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
+	28, // 91: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
+	30, // 92: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
+	33, // 93: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
+	36, // 94: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
+	43, // 95: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
+	45, // 96: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
+	24, // 97: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
+	29, // 98: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
+	32, // 99: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
+	34, // 100: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
+	37, // 101: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
+	44, // 102: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
+	46, // 103: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
+	97, // [97:104] is the sub-list for method output_type
+	90, // [90:97] is the sub-list for method input_type
+	90, // [90:90] is the sub-list for extension type_name
+	89, // [89:90] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_acm_proto_init() }
@@ -4488,7 +4605,7 @@ func file_acm_v1_acm_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acm_v1_acm_proto_rawDesc), len(file_acm_v1_acm_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   47,
+			NumMessages:   50,
 			NumExtensions: 1,
 			NumServices:   2,
 		},

@@ -28,7 +28,7 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 		response, err := acmv1.NewInspectServiceClient(conn).GetApplication(ctx, &acmv1.GetApplicationRequest{Application: a})
 		return answer{Members: membersOf(response)}, err
 	case v1alpha1.InspectPreview:
-		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, &acmv1.PreviewRequest{Application: a, Type: acmv1.OperationTypeOf(string(spec.Type)), Pods: spec.Pods})
+		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, previewRequest(a, spec))
 		return answer{Verdicts: verdictsOf(response)}, err
 	case v1alpha1.InspectExplain:
 		if len(spec.Pods) != 1 {
@@ -38,6 +38,16 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 		return answer{Explanation: explanationOf(response)}, err
 	}
 	return answer{}, fmt.Errorf("spec.call: %.40q is unknown; write Members, Preview or Explain", spec.Call)
+}
+
+func previewRequest(a *acmv1.Application, spec v1alpha1.InspectionSpec) *acmv1.PreviewRequest {
+	r := &acmv1.PreviewRequest{Application: a, Type: acmv1.OperationTypeOf(string(spec.Type)), Pods: spec.Pods}
+	for _, u := range spec.Updates {
+		r.Updates = append(r.Updates, &acmv1.PreviewUpdate{
+			Pods: u.Pods, RevisionFrom: u.RevisionFrom, RevisionTo: u.RevisionTo, ImagesFrom: u.ImagesFrom, ImagesTo: u.ImagesTo, Rollback: u.Rollback,
+		})
+	}
+	return r
 }
 
 func applicationOf(cluster string, set *v1alpha1.LiStatefulSet) *acmv1.Application {
@@ -88,8 +98,10 @@ type Verdict struct {
 }
 
 // Preview answers in the ACM's order, each pod as if those approved before it were in flight. Pods that do not exist are left out.
-func (c *Client) Preview(ctx context.Context, set *v1alpha1.LiStatefulSet, kind v1alpha1.OperationType, pods []string) ([]Verdict, error) {
-	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: kind, Pods: pods})
+func (c *Client) Preview(
+	ctx context.Context, set *v1alpha1.LiStatefulSet, kind v1alpha1.OperationType, pods []string, updates ...v1alpha1.InspectionUpdate,
+) ([]Verdict, error) {
+	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: kind, Pods: pods, Updates: updates})
 	return got.Verdicts, err
 }
 

@@ -75,13 +75,13 @@ func (w *world) images() map[string]*acmv1.Images {
 	return all
 }
 
-// rollback says whether the step calls off a rollout, or goes to an older revision. An equal template reuses its Revision.
-// Kubernetes reuses a ControllerRevision too, and only renumbers it (getStatefulSetRevisions).
 func (w *world) rollback(i *instance) bool {
-	from, to := i.spec.RevisionFrom, i.op.Spec.Target.Revision
-	if i.op.Spec.Type != v1alpha1.Deployment || from == to || i.set == nil {
-		return false
-	}
-	created := w.in.Templates[to].Created
-	return to == i.set.Status.CurrentRevision || !created.IsZero() && created.Before(w.in.Templates[from].Created)
+	return i.op.Spec.Type == v1alpha1.Deployment && i.set != nil && Rollback(i.set, w.in.Templates, i.spec.RevisionFrom, i.op.Spec.Target.Revision)
+}
+
+// Rollback says whether an update calls off a rollout, or goes to an older revision. An equal template reuses its Revision.
+// Kubernetes reuses a ControllerRevision too, and only renumbers it (getStatefulSetRevisions).
+func Rollback(set *v1alpha1.LiStatefulSet, templates map[string]Template, from, to string) bool {
+	created := templates[to].Created
+	return from != to && (to == set.Status.CurrentRevision || !created.IsZero() && created.Before(templates[from].Created))
 }

@@ -4,13 +4,16 @@ package suppose
 
 import (
 	"errors"
+	"maps"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/operation"
@@ -27,10 +30,29 @@ type Step struct {
 	Obstacle v1alpha1.Reason
 	// StaysDown: the pod comes back only when its node does.
 	StaysDown bool
+	// Update is what a deployment brings, without Pods; nil for other steps.
+	Update *v1alpha1.InspectionUpdate
+}
+
+// Updates are those of the steps, each with all its pods.
+func Updates(steps []Step) (all []v1alpha1.InspectionUpdate) {
+	for _, s := range steps {
+		if s.Update == nil {
+			continue
+		}
+		at := slices.IndexFunc(all, func(u v1alpha1.InspectionUpdate) bool {
+			return u.RevisionFrom == s.Update.RevisionFrom && u.RevisionTo == s.Update.RevisionTo
+		})
+		if at < 0 {
+			at, all = len(all), append(all, *s.Update)
+		}
+		all[at].Pods = append(all[at].Pods, s.Pod)
+	}
+	return all
 }
 
 // Edit gives the steps that bring the pods to the edited set, those that are wanted already included. Scale-ins come in their order.
-// The input is the application as it is; its Operations do not matter.
+// The input is the application as it is; its Operations do not matter. Its Templates are the set's history.
 func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
 	in.Sets = slices.Clone(in.Sets)
 	in.Sets[slices.IndexFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Name == edited.Name })] = *edited
@@ -44,6 +66,12 @@ func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
 	if c := meta.FindStatusCondition(plan.Status.Conditions, v1alpha1.ConditionTemplateValid); c != nil && c.Status == metav1.ConditionFalse {
 		return nil, errors.New(c.Message)
 	}
+	history := in.Templates
+	in.Templates = map[string]operation.Template{}
+	for i := range plan.Revisions {
+		in.Templates[plan.Revisions[i].Name] = operation.ReadTemplate(plan.Revisions[i].Spec.Template.Raw, time.Time{})
+	}
+	maps.Copy(in.Templates, history)
 	in.Indexes = fresh(in.Indexes)
 	for _, x := range plan.IndexChanges.Update {
 		in.Indexes[slices.IndexFunc(in.Indexes, func(old v1alpha1.PodIndex) bool { return old.Name == x.Name })].Spec.Indices = x.Spec.Indices
@@ -136,10 +164,23 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 				step.Obstacle = d.Reasons[0]
 			}
 			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && operation.StaysDown(sets[op.Spec.Set], pods[i.Pod])
+			if op.Spec.Type == v1alpha1.Deployment {
+				step.Update = update(sets[op.Spec.Set], in.Templates, i.RevisionFrom, op.Spec.Target.Revision)
+			}
 			steps = append(steps, step)
 		}
 	}
 	return steps
+}
+
+func update(set *v1alpha1.LiStatefulSet, templates map[string]operation.Template, from, to string) *v1alpha1.InspectionUpdate {
+	u := &v1alpha1.InspectionUpdate{
+		RevisionFrom: from, ImagesFrom: templates[from].Images, ImagesTo: templates[to].Images, Rollback: operation.Rollback(set, templates, from, to),
+	}
+	if to != guard.NextRevision(set.Name) { // a rule may ask a person to approve the name
+		u.RevisionTo = to
+	}
+	return u
 }
 
 // ofSet are the objects that the set owns.

@@ -24,7 +24,7 @@ type source interface {
 	// blank is an empty object of its kind, and the kind of patch that kubectl sends for it.
 	blank() (client.Object, types.PatchType)
 	// supposed is what the set would be if the live object were edited so.
-	supposed(live, edited client.Object) (report.Edit, error)
+	supposed(live, edited client.Object, history []earlier) (report.Edit, error)
 }
 
 func (e Editor) sourceOf(set *look.Set) source {

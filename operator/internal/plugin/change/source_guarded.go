@@ -100,7 +100,7 @@ func (guardedSource) blank() (client.Object, types.PatchType) {
 	return &appsv1.StatefulSet{}, types.StrategicMergePatchType
 }
 
-func (s guardedSource) supposed(live, edited client.Object) (report.Edit, error) {
+func (s guardedSource) supposed(live, edited client.Object, history []earlier) (report.Edit, error) {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(edited)
 	if err != nil {
 		return report.Edit{}, err
@@ -122,6 +122,10 @@ func (s guardedSource) supposed(live, edited client.Object) (report.Edit, error)
 	case w.Unfit() != "":
 		return report.Edit{}, fmt.Errorf("after this edit %s cannot be guarded: %s", s.set.Name, w.Unfit())
 	}
-	standIn, fromTheTop := guard.Suppose(s.set.LiStatefulSet, live.(*appsv1.StatefulSet), w)
+	templates := map[string][]byte{}
+	for _, r := range history {
+		templates[r.name] = r.template
+	}
+	standIn, fromTheTop := guard.Suppose(s.set.LiStatefulSet, live.(*appsv1.StatefulSet), w, templates)
 	return report.Edit{Set: s.set, Edited: standIn, FromTheTop: fromTheTop}, nil
 }

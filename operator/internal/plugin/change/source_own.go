@@ -57,6 +57,6 @@ func (ownSource) blank() (client.Object, types.PatchType) {
 	return &v1alpha1.LiStatefulSet{}, types.MergePatchType
 }
 
-func (s ownSource) supposed(_, edited client.Object) (report.Edit, error) {
+func (s ownSource) supposed(_, edited client.Object, _ []earlier) (report.Edit, error) {
 	return report.Edit{Set: s.set, Edited: edited.(*v1alpha1.LiStatefulSet)}, nil
 }

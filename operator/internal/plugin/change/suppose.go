@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 )
@@ -84,7 +85,23 @@ func (s Supposer) patched(ctx context.Context, set *look.Set, live client.Object
 	if err != nil {
 		return report.Edit{}, fmt.Errorf("this edit of %s would be refused: %w", set.Name, err)
 	}
-	return s.sourceOf(set).supposed(live, edited)
+	return s.withHistory(ctx, set, live, edited)
+}
+
+// withHistory makes the edit. From the set's revisions, rules learn the images and whether the edit goes back.
+func (s Supposer) withHistory(ctx context.Context, set *look.Set, live, edited client.Object) (report.Edit, error) {
+	history, err := s.sourceOf(set).history(ctx)
+	if apierrors.IsForbidden(err) {
+		s.Lack("earlier images and revisions of %s: you may not list controllerrevisions", set.Name)
+	} else if err != nil {
+		return report.Edit{}, fmt.Errorf("reading the revisions of %s: %w", set.Name, err)
+	}
+	edit, err := s.sourceOf(set).supposed(live, edited, history)
+	edit.History = map[string]operation.Template{}
+	for _, r := range history {
+		edit.History[r.name] = operation.ReadTemplate(r.template, r.made)
+	}
+	return edit, err
 }
 
 func patchCopy(live client.Object, kind types.PatchType, patch []byte, into client.Object) error {

@@ -156,6 +156,8 @@ type Edit struct {
 	Set        *look.Set
 	Edited     *v1alpha1.LiStatefulSet
 	FromTheTop bool
+	// History has the set's revisions, by name.
+	History map[string]operation.Template
 }
 
 // PreviewEdits is about edits of sets. Each is judged alone.
@@ -166,6 +168,7 @@ func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, er
 		if err != nil {
 			return nil, err
 		}
+		in.Templates = e.History
 		steps, err := suppose.Edit(in, e.Edited)
 		if err != nil {
 			return nil, fmt.Errorf("set %s: %w", e.Set.Name, err)

@@ -197,7 +197,7 @@ func (t *turns) verdicts(ctx context.Context, asked []suppose.Step) (verdicts []
 	}
 	answered, unknown := t.ask(t.set, "verdicts", func() (err error) {
 		_ = wait.PollUntilContextTimeout(ctx, time.Second/2, firstFacts, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
-			verdicts, err = t.ACM.Preview(ctx, t.set.LiStatefulSet, asked[0].Type, pods)
+			verdicts, err = t.ACM.Preview(ctx, t.set.LiStatefulSet, asked[0].Type, pods, suppose.Updates(asked)...)
 			return err != nil || !slices.ContainsFunc(verdicts, lacksFacts), nil
 		})
 		return err
