@@ -1,11 +1,14 @@
 package bundles_test
 
 import (
+	"encoding/json"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
@@ -33,4 +36,33 @@ func TestEveryBundleHasAReadmeAndASample(t *testing.T) {
 		delete(policies, policy)
 	}
 	require.Empty(t, policies, "samples name policies that are not shipped")
+}
+
+// containerd mounts an empty folder at each VOLUME of an image that is not itself a mount of the pod, also inside a PVC.
+// apache/kafka declares /var/lib/kafka/data (docker/jvm/Dockerfile).
+func TestKafkasDataIsOnItsPVC(t *testing.T) {
+	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), "../config/samples")
+	require.NoError(t, err)
+	sets := 0
+	for _, r := range built.Resources() {
+		if r.GetKind() != "LiStatefulSet" {
+			continue
+		}
+		text, err := r.MarshalJSON()
+		require.NoError(t, err)
+		var set struct {
+			Spec struct{ Template corev1.PodTemplateSpec }
+		}
+		require.NoError(t, json.Unmarshal(text, &set))
+		c := set.Spec.Template.Spec.Containers[0]
+		if !strings.HasPrefix(c.Image, "apache/kafka:") {
+			continue
+		}
+		sets++
+		logs := c.Env[slices.IndexFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == "KAFKA_LOG_DIRS" })].Value
+		pvc := c.VolumeMounts[slices.IndexFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == "data" })].MountPath
+		require.True(t, strings.HasPrefix(logs, pvc+"/"), "%s: %s is not on the PVC at %s", r.GetName(), logs, pvc)
+		require.False(t, strings.HasPrefix("/var/lib/kafka/data", pvc+"/"), "%s: the image's VOLUME is inside the PVC", r.GetName())
+	}
+	require.Equal(t, 3, sets)
 }

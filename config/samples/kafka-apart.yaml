@@ -66,7 +66,7 @@ spec:
             - name: KAFKA_CONTROLLER_QUORUM_VOTERS
               value: 100@events-controller-0.events-controller.$(POD_NAMESPACE).svc:9093,101@events-controller-1.events-controller.$(POD_NAMESPACE).svc:9093,102@events-controller-2.events-controller.$(POD_NAMESPACE).svc:9093
             - name: KAFKA_LOG_DIRS
-              value: /var/lib/kafka/data
+              value: /srv/kafka/data
             - name: KAFKA_DEFAULT_REPLICATION_FACTOR
               value: "3"
             - name: KAFKA_MIN_INSYNC_REPLICAS
@@ -88,7 +88,8 @@ spec:
               drop: [ALL]
           volumeMounts:
             - name: data
-              mountPath: /var/lib/kafka
+              # Not /var/lib/kafka: the image declares its folder data a VOLUME, which would hide that of the PVC.
+              mountPath: /srv/kafka
   volumeClaimTemplates:
     - name: data
       spec:
@@ -166,7 +167,7 @@ spec:
             - name: KAFKA_CONTROLLER_QUORUM_VOTERS
               value: 100@events-controller-0.events-controller.$(POD_NAMESPACE).svc:9093,101@events-controller-1.events-controller.$(POD_NAMESPACE).svc:9093,102@events-controller-2.events-controller.$(POD_NAMESPACE).svc:9093
             - name: KAFKA_LOG_DIRS
-              value: /var/lib/kafka/data
+              value: /srv/kafka/data
             - name: KAFKA_DEFAULT_REPLICATION_FACTOR
               value: "3"
             - name: KAFKA_MIN_INSYNC_REPLICAS
@@ -195,7 +196,8 @@ spec:
               drop: [ALL]
           volumeMounts:
             - name: data
-              mountPath: /var/lib/kafka
+              # Not /var/lib/kafka: the image declares its folder data a VOLUME, which would hide that of the PVC.
+              mountPath: /srv/kafka
   volumeClaimTemplates:
     - name: data
       spec:

@@ -74,7 +74,7 @@ spec:
             - name: KAFKA_CONTROLLER_QUORUM_VOTERS
               value: 0@kafka-0.kafka.$(POD_NAMESPACE).svc:9093,1@kafka-1.kafka.$(POD_NAMESPACE).svc:9093,2@kafka-2.kafka.$(POD_NAMESPACE).svc:9093
             - name: KAFKA_LOG_DIRS
-              value: /var/lib/kafka/data
+              value: /srv/kafka/data
             - name: KAFKA_DEFAULT_REPLICATION_FACTOR
               value: "3"
             - name: KAFKA_MIN_INSYNC_REPLICAS
@@ -105,7 +105,8 @@ spec:
               drop: [ALL]
           volumeMounts:
             - name: data
-              mountPath: /var/lib/kafka
+              # Not /var/lib/kafka: the image declares its folder data a VOLUME, which would hide that of the PVC.
+              mountPath: /srv/kafka
   volumeClaimTemplates:
     - name: data
       spec:
