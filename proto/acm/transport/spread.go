@@ -14,8 +14,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-
-	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // byApplication is the name of the load balancer below in gRPC's service config.
@@ -86,11 +84,14 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	}}, nil
 }
 
+// evaluateMethod is spelled out, since this package imports nothing of ours.
+const evaluateMethod = "/acm.v1.ClusterManagerService/Evaluate"
+
 // isPrompt says whether a sound replica answers the call in time. Other calls last as long as one team's tests, rules or servers
 // take, and must not move the applications of all teams.
 func isPrompt(info balancer.PickInfo) bool {
 	sent, _ := metadata.FromOutgoingContext(info.Ctx)
-	return info.FullMethodName == acmv1.ClusterManagerService_Evaluate_FullMethodName || len(sent.Get(lookupHeader)) > 0
+	return info.FullMethodName == evaluateMethod || len(sent.Get(lookupHeader)) > 0
 }
 
 // next prefers replicas that this context has not tried, then those that answer in time, then the highest hash.
