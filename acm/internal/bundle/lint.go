@@ -47,6 +47,7 @@ func lint(b *Bundle, library *Library) (problems, warnings Problems) {
 	}
 	for _, m := range l.written {
 		l.negations(m)
+		l.reasonShapes(m)
 	}
 	return l.problems, l.warnings
 }

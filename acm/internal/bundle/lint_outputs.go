@@ -123,6 +123,49 @@ func (l *linter) reasonKeys(r rule) {
 	check("a need", "action", "subject", "parameters")
 }
 
+// reasonShapes finds reasons that are written out and would give policy.malformed, such as Gatekeeper's {"msg": ...}. A bundle
+// that has always loaded must go on loading, so only a Policy's own rules are refused.
+func (l *linter) reasonShapes(m *ast.Module) {
+	for _, r := range m.Rules {
+		if !l.inRoot(m) || r.Head.Key == nil || !slices.Contains([]string{"deny", "defer", "warn"}, ruleName(r)) {
+			continue
+		}
+		found := &l.warnings
+		if r.Location.File == inlineRules {
+			found = &l.problems
+		}
+		reason := r.Head.Key
+		for _, e := range r.Body {
+			if e.IsAssignment() && e.Operand(0).Equal(r.Head.Key) {
+				reason = e.Operand(1)
+			}
+		}
+		if fault := shapeFault(reason.Value); fault != "" {
+			found.add(reason.Location, `this reason %s; want {"code": "team.what_is_wrong", "message": "why it waits"}`, fault)
+		}
+	}
+}
+
+// shapeFault is empty for what may be a reason.
+func shapeFault(reason ast.Value) string {
+	switch v := reason.(type) {
+	case ast.String:
+		return "is a text"
+	case ast.Call:
+		if v[0].Equal(ast.NewTerm(ast.Sprintf.Ref())) {
+			return "is a text"
+		}
+	case ast.Object:
+		computed := slices.ContainsFunc(v.Keys(), func(k *ast.Term) bool { return !ast.IsScalar(k.Value) })
+		for _, key := range []string{"code", "message"} {
+			if !computed && !hasKeys(v, key) {
+				return fmt.Sprintf("has no key %q", key)
+			}
+		}
+	}
+	return ""
+}
+
 // objectsWith lists the rule's object literals that have all these keys.
 func (r rule) objectsWith(keys ...string) (found []ast.Object) {
 	ast.WalkTerms(r.Rule, func(t *ast.Term) bool {

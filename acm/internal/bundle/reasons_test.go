@@ -21,6 +21,11 @@ func TestKeysOfAReasonThatNobodyReadsAreWarnedOf(t *testing.T) {
 		"in an else":      {function + "1 if x == 1\n\nelse := {" + reason + `, "retry": x}`, []string{`:8: nobody reads this key of a reason: "retry"`}},
 		"in a need":       {function + `{` + reason + `, "need": {"action": "a", "subject": x, "params": {}}}`, []string{`nobody reads this key of a need: "params"`}},
 		"in a named need": {function + "r if {\n\tn := {\"action\": \"a\", \"subject\": x, \"subjects\": 1}\n\tr := {" + reason + ", \"need\": n}\n}", []string{`:7: nobody reads this key of a need: "subjects"`}},
+		"msg":             {`defer contains {"code": "own.x", "msg": "x"} if input.a`, []string{`:5: this reason has no key "message"`}},
+		"no code":         {"defer contains r if {\n\tinput.a\n\tr := {\"message\": \"x\"}\n}", []string{`:7: this reason has no key "code"`}},
+		"a text":          {`defer contains "x" if input.a`, []string{`:5: this reason is a text`}},
+		"a made text":     {"defer contains msg if msg := sprintf(\"%v\", [input.a])", []string{`:5: this reason is a text`}},
+		"a computed key":  {`defer contains {"code": "own.x", input.a: "x"} if input.a`, nil},
 		"nothing wrong":   {function + `{` + reason + `, "retry_after": 1, "details": {"needs": x}, "need": {"action": "a", "subject": "s", "parameters": {"b": 1}}}`, nil},
 		"no reason":       {function + `{"code": x, "needs": 1}`, nil},
 	} {
