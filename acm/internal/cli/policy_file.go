@@ -95,6 +95,8 @@ func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.
 		err = problems
 	case (p.Spec.Extends == "") == (p.Spec.Bundle == nil):
 		err = errors.New("spec: write either extends or bundle")
+	case !slices.Contains([]v1alpha1.PolicyMode{"", v1alpha1.PolicyEnforce, v1alpha1.PolicyObserve}, p.Spec.Mode):
+		err = fmt.Errorf("spec.mode: %q, want Enforce or Observe", p.Spec.Mode)
 	case p.Spec.Extends != "":
 		base.Untested = true // its tests are not the team's
 		content, err = extendedBundle(filepath.Dir(file), p.Spec.Extends)
