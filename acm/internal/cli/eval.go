@@ -41,7 +41,7 @@ type questionOptions struct {
 }
 
 func (o *questionOptions) flags(f *pflag.FlagSet) {
-	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle, for example bundles/etcd")
+	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle, or a file with a Policy, for example bundles/etcd")
 	f.StringVar(&o.facts, "facts", "", "file with the facts document, for example facts.json")
 	f.StringVar(&o.operation, "operation", "", "file with the operation, for example operation.yaml")
 	f.StringVar(&o.now, "now", "", "the time to evaluate at, for example 2026-12-01T02:30:00Z")

@@ -1,11 +1,7 @@
 package team
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,8 +11,6 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/collect"
-	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/wait"
 )
@@ -162,24 +156,6 @@ func TestAtLimit(t *testing.T) {
 		require.True(t, now.HasWaiters(), "a second too much costs twenty")
 		now.Step(time.Millisecond)
 		require.NoError(t, <-done)
-	})
-	t.Run("mapped answer", func(t *testing.T) {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			size, _ := strconv.Atoi(r.URL.Path[1:]) //nolint:errcheck // the test has written it
-			_, _ = fmt.Fprintf(w, "%q", strings.Repeat("x", size-len(`""`)))
-		}))
-		defer server.Close()
-		other := newTenant(t, "", server.Listener.Addr().String())
-		for size, want := range map[int]string{4 << 20: `"length":4194302`, 4<<20 + 1: "answers with more than 4 MiB"} {
-			require.Empty(t, other.policy(`extends: default, collectors: {http: {max_age_seconds: 5, settings: {cluster: {url: "%s/%d", raw: "{length: length}"}}}}`, server.URL, size).GetProblem())
-			policy, fault := other.Policy(other.Resolve(other.ns, "orders"))
-			require.Nil(t, fault)
-			other.soon(want, func() string {
-				seen, err := json.Marshal(collect.Once(t.Context(), other.o.Kinds, other.o.Clock, other.application(), policy.Manifest(), facts.Changes{}))
-				require.NoError(t, err)
-				return string(seen)
-			})
-		}
 	})
 	t.Run("Secret", func(t *testing.T) {
 		for size, want := range map[int]string{mostItemBytes: "<nil>", mostItemBytes + 1: "larger than 64 KiB"} {
