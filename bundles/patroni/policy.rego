@@ -48,6 +48,19 @@ defer contains r if {
 }
 
 # METADATA
+# title: Nothing goes in failsafe mode
+# description: Without its store the leader demotes itself as soon as one member does not answer, and nobody can be elected.
+# custom:
+#   codes: [patroni.failsafe]
+# related_resources:
+#   - ref: https://patroni.readthedocs.io/en/latest/dcs_failsafe_mode.html
+defer contains r if {
+	input.target.goes_down == true
+	data.facts.raw.patroni.failsafe == true
+	r := {"code": "patroni.failsafe", "message": "Patroni does not reach its store, and the leader stops if any member goes; mend the store first"}
+}
+
+# METADATA
 # title: A replica on another timeline is no copy
 # description: >
 #   It runs, is Ready, and may be at a higher position than the leader. But it has none of the leader's new rows.
@@ -67,7 +80,7 @@ defer contains r if {
 
 # METADATA
 # title: Replicas replay the log first
-# description: The default is that of Patroni's maximum_lag_on_failover.
+# description: The default is that of Patroni's maximum_lag_on_failover. A replica that must never lead may be delayed on purpose, and only has to receive the log.
 # custom:
 #   codes: [patroni.lagging]
 # related_resources:
@@ -84,7 +97,7 @@ defer contains r if {
 behind := {pod |
 	some pod, member in data.facts.raw.patroni.members
 	pod != input.operation.pod
-	member.lag > input.options.own.max_lag_bytes
+	member.lag - object.get(member, "held_back", 0) > input.options.own.max_lag_bytes
 }
 
 # METADATA
@@ -102,7 +115,7 @@ defer contains r if {
 	data.facts.raw.patroni.candidates == []
 	r := {
 		"code": "patroni.no_candidate",
-		"message": "no replica could take over; one must stream, have no tag nofailover, and in synchronous mode be a synchronous standby",
+		"message": "no replica could take over; one must stream, have neither the tag nofailover nor failover_priority 0, and in synchronous mode be a synchronous standby",
 	}
 }
 

@@ -125,3 +125,24 @@ test_the_last_synchronous_standby_goes_with_a_note_unless_the_mode_is_strict if 
 	notes(few(["db-0", "db-1"], "db-1", 1, {})) == set()
 	notes(few(["db-0", "db-1"], "db-1", 1, object.union(synchronous, down("db-1")))) == set()
 }
+
+test_a_standby_that_nobody_can_replace_stays if {
+	every name in ["nosync", "own_standby"] {
+		testing.expect(on(name, [deploy("db-1")]), "defer", {"shards.unsatisfiable"})
+		testing.expect(on(name, [deploy("db-2")]), "approve", set())
+	}
+}
+
+test_a_delayed_replica_holds_up_nobody if {
+	data.apps.patroni_test.recorded.delayed.facts.raw.patroni.members["db-2"].lag > 1048576
+	every pod in ["db-0", "db-1", "db-2"] { testing.expect(on("delayed", [deploy(pod)]), "approve", set()) }
+}
+
+test_nothing_goes_in_failsafe_mode if {
+	testing.expect(on("failsafe", [deploy("db-2")]), "defer", {"patroni.failsafe"})
+	testing.expect(on("failsafe", [deploy("db-2"), down("db-2")]), "approve", set())
+}
+
+test_nothing_goes_while_a_member_without_a_pod_is_down if {
+	testing.expect(on("steady", [deploy("db-1"), {"members": {"far": {"healthy": false, "caught_up": false}}}]), "defer", {"caught_up.lagging"})
+}

@@ -22,6 +22,8 @@ const network = "127.0.72"
 // The answers in testdata are those of real servers: see real_test.go.
 var replay = ct.Replay[member]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{
 	NonZero: []string{"timeline"},
+	// The store follows the members by seconds.
+	Ignored: []string{"registered"},
 	// Which of the two a further standby is depends on which standby connects first.
 	Random: regexp.MustCompile(`^(potential|async)$`),
 }}
@@ -36,9 +38,69 @@ func TestOnlyASynchronousStandbyCouldTakeOver(t *testing.T) {
 	f := replay.Facts(t, "steady", func(a answers) { a["db-2"].Value.Tags.NoFailover = nil })
 	require.Equal(t, []any{"db-1"}, ct.Raw(f, "candidates"))
 	require.Equal(t, 2, f.Shards["data"].MinInSync)
-	f = replay.Facts(t, "steady", func(a answers) { a["db-0"].Value.Settings.Synchronous = "off" })
+	f = replay.Facts(t, "steady", func(a answers) {
+		leader := a["db-0"].Value
+		leader.Settings.Synchronous, leader.Senders[0].SyncState, leader.Senders[1].SyncState = "off", "async", "async"
+	})
 	require.Equal(t, []any{"db-1"}, ct.Raw(f, "candidates"), "db-2 has the tag nofailover")
 	require.Equal(t, 1, f.Shards["data"].MinInSync, "strict means nothing then")
+}
+
+func TestAReplicaThatPatroniWouldNotPromoteIsNoCandidate(t *testing.T) {
+	for tags, candidates := range map[tags]int{
+		{FailoverPriority: 0.0}: 0, {FailoverPriority: "-1"}: 0, {NoFailover: "false"}: 0, {FailoverPriority: 2.0}: 1, {NoFailover: false, FailoverPriority: 0.0}: 1,
+	} {
+		require.Len(t, ct.Raw(replay.Facts(t, "steady", func(a answers) { a["db-1"].Value.Tags = tags }), "candidates"), candidates, "%+v", tags)
+	}
+	require.Empty(t, ct.Raw(replay.Facts(t, "steady", func(a answers) { a["db-1"].Value.WatchdogFailed = true }), "candidates"))
+}
+
+func TestCommitsMayWaitForAStandbyWithoutSynchronousMode(t *testing.T) {
+	pair := []string{"db-0", "db-1"}
+	for _, name := range []string{"own_standby", "nosync"} {
+		require.Equal(t, &facts.Shard{Leader: "db-0", Replicas: pair, InSync: pair, MinInSync: 2}, replay.Facts(t, name, nil).Shards["commits"], name)
+	}
+	for names, least := range map[string]int{"ANY 1 (*)": 2, ` any 2("db-1", "db-2")`: 3, "": 3} {
+		f := replay.Facts(t, "own_standby", func(a answers) {
+			leader := a["db-0"].Value
+			leader.Settings.PostgreSQL.Parameters.StandbyNames, leader.Senders[0].SyncState, leader.Senders[1].SyncState = names, "quorum", "quorum"
+		})
+		require.Len(t, f.Shards, 1, names)
+		require.Equal(t, least, f.Shards["data"].MinInSync, names)
+	}
+}
+
+func TestAStandbyClusterHasNoSynchronousMode(t *testing.T) {
+	f := replay.Facts(t, "steady", func(a answers) {
+		leader := a["db-0"].Value
+		leader.Role, leader.Senders[0].SyncState, leader.Senders[1].SyncState = "standby_leader", "async", "async"
+	})
+	require.Equal(t, []any{"db-1"}, ct.Raw(f, "candidates"))
+	require.Equal(t, 1, f.Shards["data"].MinInSync)
+}
+
+func TestAReplicaThatOnlyRestoresIsWellAndNoCopy(t *testing.T) {
+	f := replay.Facts(t, "wrong_timeline", func(a answers) { a["db-2"].Value.Tags.NoStream = true })
+	require.Equal(t, 3, ct.CaughtUp(f))
+	require.Empty(t, ct.Raw(f, "detached"))
+	require.Equal(t, []string{"db-0", "db-1"}, f.Shards["data"].Replicas)
+}
+
+func TestAMemberWithoutAPodCounts(t *testing.T) {
+	require.Equal(t, []string{"db-0", "db-1", "db-2"}, replay.Facts(t, "steady", func(a answers) { delete(a, "db-2") }).Shards["data"].InSync)
+	f := replay.Facts(t, "steady", func(a answers) {
+		a["db-0"].Value.Registered = append(a["db-0"].Value.Registered, registered{Name: "stopped", State: "stopped"},
+			registered{Name: "killed", State: streaming, Timeline: 1}, registered{Name: "far", State: running, Timeline: 1, Tags: tags{ReplicateFrom: "killed"}})
+	})
+	require.True(t, ct.IsNot(f.Members["stopped"].Healthy))
+	require.True(t, ct.IsNot(f.Members["killed"].CaughtUp), "nobody sends to it")
+	require.True(t, ct.Is(f.Members["far"].CaughtUp), "its sender cannot be asked")
+}
+
+func TestOfMembersOfTwoClustersNothingIsKnown(t *testing.T) {
+	f := replay.Facts(t, "steady", func(a answers) { a["db-1"].Value.Patroni.Scope = "standby" })
+	require.Nil(t, f.Election)
+	require.Contains(t, f.Members["db-0"].Unknown["healthy"], "different clusters")
 }
 
 func TestAReplicaThatStreamsMayReplayNothing(t *testing.T) {
@@ -95,6 +157,10 @@ func TestTheStatusCodeTellsWhoHoldsTheLock(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/config" {
 				fmt.Fprint(w, `{"synchronous_mode": "quorum", "synchronous_node_count": "2"}`)
+				return
+			}
+			if r.URL.Path == "/cluster" {
+				fmt.Fprint(w, `{"members": [{"name": "db-0", "state": "running"}]}`)
 				return
 			}
 			w.WriteHeader(c.code)

@@ -4,22 +4,29 @@
 // Facts, and where they come from:
 //
 //   - role: leader holds the leader lock (/leader answers 200) and runs as a primary or as the leader of a standby
-//     cluster. Of several, the one on the highest timeline leads. Other running members are followers.
+//     cluster. Of several, the one on the highest timeline leads. Other running members are followers, or with the
+//     tag nostream observers.
 //   - healthy: PostgreSQL runs. False when the pod does not run, refuses connections, or PostgreSQL has stopped. A
 //     time-out is unknown. So is a member that starts or copies its data; that member is not caught up.
-//   - caught_up: the member leads; or it streams from a member, is on the leader's timeline, and replays.
+//   - caught_up: the member leads; or it streams from a member, is on the leader's timeline, and replays. An
+//     observer only has to run.
 //   - lag: bytes of the write-ahead log that the leader has and the member has not replayed.
-//   - shards: one, called data; unknown without a leader. min_in_sync is 1, or with synchronous_mode_strict the leader
-//     and synchronous_node_count standbys.
-//   - raw.patroni.members: {state, role, timeline, lag} by pod, of those that answer.
+//   - shards: data, on all but observers; unknown without a leader. min_in_sync is the leader and the standbys without
+//     which commits hang: by synchronous_mode_strict, or by synchronous_standby_names without synchronous_mode. If
+//     some copies can never be such a standby, a second shard, commits, has the others.
+//   - raw.patroni.members: {state, role, timeline, lag} by pod, of those that answer. A replica that must never lead
+//     also has held_back: the bytes that it has received and not replayed.
 //   - raw.patroni.primaries: the pods that run as a primary, with or without the lock.
 //   - raw.patroni.detached: the running replicas that are on another timeline than the leader, or that nobody sends to.
-//   - raw.patroni.candidates: the pods that a switchover could go to. They are caught up, have no tag nofailover, and
-//     in synchronous mode they are synchronous standbys.
-//   - raw.patroni.synchronous_mode: whether it is on. raw.patroni.synchronous: the standbys that commits wait for.
+//   - raw.patroni.candidates: the pods that a switchover could go to. They are caught up, neither nofailover nor
+//     failover_priority nor a failed watchdog bars them, and in synchronous mode they are synchronous standbys.
+//   - raw.patroni.synchronous_mode: whether it is on; never in a standby cluster.
+//   - raw.patroni.synchronous: the standbys that commits wait for.
 //   - raw.patroni.paused: Patroni neither fails over nor starts PostgreSQL.
+//   - raw.patroni.failsafe: the leader does not reach the store, and leads only while every member answers it.
 //
-// There are no voters: Patroni's store elects the leader.
+// There are no voters: Patroni's store elects the leader. A member that the store lists and that has no pod goes by its
+// name. Of members of several clusters nothing is known.
 //
-// Sources: Patroni's api.py, and runs against Patroni 3.0 with PostgreSQL 15.
+// Sources: api.py, ha.py and tags.py of Patroni 3.0 and 4.1, and runs against Patroni 3.0 with PostgreSQL 15.
 package patroni

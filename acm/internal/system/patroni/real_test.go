@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -34,8 +35,8 @@ name: %[1]s
 restapi: {listen: "%[2]s:8008", connect_address: "%[2]s:8008", authentication: {username: agent, password: secret}}
 etcd3: {host: "%[4]s.100:2379"}
 bootstrap:
-  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 8, synchronous_mode: true, synchronous_mode_strict: true, postgresql: {use_pg_rewind: false}}
-tags: {nofailover: %[5]t, nosync: %[5]t}
+  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 8, synchronous_mode: true, synchronous_mode_strict: true, failsafe_mode: true, postgresql: {use_pg_rewind: false}}
+tags: {%[5]s}
 postgresql:
   listen: "%[2]s:5432"
   connect_address: "%[2]s:5432"
@@ -44,14 +45,26 @@ postgresql:
   bin_dir: %[6]s
   authentication: {superuser: {username: postgres, password: x}, replication: {username: replicator, password: x}}
   parameters: {unix_socket_directories: "", shared_buffers: 16MB}
+  recovery_conf: {recovery_min_apply_delay: %[7]s}
   pg_hba: [host all all all trust, host replication all all trust]
 `
 
 // realMembers are processes. Patroni starts PostgreSQL in a session of its own, so that has to be killed apart.
 type realMembers struct {
 	*ct.Cluster
-	dir string
+	dir, programs string
+	store         *ct.Cluster
 }
+
+// configure writes a member's own settings, which it reads at its start and at SIGHUP.
+func (c realMembers) configure(i int, tags, delay string) string {
+	home := filepath.Join(c.dir, c.Pod(i))
+	require.NoError(c.T, os.MkdirAll(home, 0o700))
+	require.NoError(c.T, os.WriteFile(home+".yml", fmt.Appendf(nil, config, c.Pod(i), c.Address(i), home, network, tags, c.programs, delay), 0o600))
+	return home + ".yml"
+}
+
+const noFailover = "nofailover: true"
 
 func (c realMembers) start(indices ...int) {
 	for _, i := range indices {
@@ -86,15 +99,39 @@ func realCluster(t *testing.T) realMembers {
 			"--listen-peer-urls="+url+"2380")
 	}}
 	store.Start(0)
-	c := &ct.Cluster{T: t, Set: "db", Network: network}
+	c := realMembers{&ct.Cluster{T: t, Set: "db", Network: network}, dir, programs[0], store}
 	c.Command = func(i int) *exec.Cmd {
-		home := filepath.Join(dir, c.Pod(i))
-		require.NoError(t, os.MkdirAll(home, 0o700))
-		require.NoError(t, os.WriteFile(home+".yml", fmt.Appendf(nil, config, c.Pod(i), c.Address(i), home, network, i == 2, programs[0]), 0o600))
-		command := append(servers.NotAsRoot(), patroni, home+".yml")
+		command := append(servers.NotAsRoot(), patroni, c.configure(i, map[int]string{2: noFailover}[i], "0"))
 		return exec.Command(command[0], command[1:]...)
 	}
-	return realMembers{c, dir}
+	return c
+}
+
+func (c realMembers) send(i int, method, path string, body any) {
+	_, login := ct.Login(c.T, "agent", "secret")
+	rest := web.New(login, "")
+	defer rest.Close()
+	require.NoError(c.T, rest.Send(c.T.Context(), method, "http://"+c.Address(i)+":8008"+path, body))
+}
+
+func (c realMembers) run(i int, statement string) {
+	conn, err := pgx.Connect(c.T.Context(), "host="+c.Address(i)+" user=postgres")
+	require.NoError(c.T, err)
+	defer func() { _ = conn.Close(c.T.Context()) }()
+	_, err = conn.Exec(c.T.Context(), statement)
+	require.NoError(c.T, err, statement)
+}
+
+func steady(f *facts.Facts) bool {
+	return ct.CaughtUp(f) == 3 && len(ct.Raw(f, "candidates").([]any)) == 1 && len(f.Shards) == 1
+}
+
+// begin lets db-0 lead. The tag of db-2 makes db-1 the synchronous standby.
+func (c realMembers) begin(pods *facts.Snapshot) {
+	c.start(0)
+	c.Until("a leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "db-0" })
+	c.start(1, 2)
+	c.Until("a cluster", pods, steady)
 }
 
 func TestRealPatroniAnswersAsRecorded(t *testing.T) {
@@ -102,26 +139,17 @@ func TestRealPatroniAnswersAsRecorded(t *testing.T) {
 	recorder := replay.Recorder(t)
 	c.Collector = recorder
 	_, login := ct.Login(t, "agent", "secret")
-	rest, pods := web.New(login, ""), c.Pods(0, 1, 2)
-	defer rest.Close()
-	send := func(i int, method, path string, body any) {
-		require.NoError(t, rest.Send(t.Context(), method, "http://"+c.Address(i)+":8008"+path, body))
-	}
-	run := func(i int, statement string) {
-		conn, err := pgx.Connect(t.Context(), "host="+c.Address(i)+" user=postgres")
-		require.NoError(t, err)
-		defer func() { _ = conn.Close(t.Context()) }()
-		_, err = conn.Exec(t.Context(), statement)
-		require.NoError(t, err, statement)
-	}
-	steady := func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 && len(ct.Raw(f, "candidates").([]any)) == 1 }
-	// The tags of db-2 make db-1 the synchronous standby.
-	c.start(0)
-	c.Until("a leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "db-0" })
-	c.start(1, 2)
-	c.Until("a cluster", pods, steady)
+	pods, send, run := c.Pods(0, 1, 2), c.send, c.run
+	c.begin(pods)
 	recorder.Keep(t, "steady")
 
+	send(0, http.MethodPatch, "/config", map[string]any{"pause": true})
+	c.Until("the pause", pods, func(f *facts.Facts) bool {
+		return steady(f) && ct.Raw(f, "paused") == true && *f.Members["db-2"].Lag < 1<<20
+	})
+	recorder.Keep(t, "paused")
+
+	// Unless it is paused, Patroni resumes the replay within loop_wait (handle_parameter_change).
 	t.Log("a replica that streams and does not replay")
 	run(2, "SELECT pg_wal_replay_pause()")
 	run(0, "CREATE TABLE t AS SELECT generate_series(1, 50000)")
@@ -130,12 +158,6 @@ func TestRealPatroniAnswersAsRecorded(t *testing.T) {
 	})
 	recorder.Keep(t, "replay_paused")
 	run(2, "SELECT pg_wal_replay_resume()")
-
-	send(0, http.MethodPatch, "/config", map[string]any{"pause": true})
-	c.Until("the pause", pods, func(f *facts.Facts) bool {
-		return steady(f) && ct.Raw(f, "paused") == true && *f.Members["db-2"].Lag < 1<<20
-	})
-	recorder.Keep(t, "paused")
 	send(0, http.MethodPatch, "/config", map[string]any{"pause": nil})
 	c.Until("its end", pods, func(f *facts.Facts) bool { return steady(f) && ct.Raw(f, "paused") == false })
 
@@ -159,4 +181,55 @@ func TestRealPatroniAnswersAsRecorded(t *testing.T) {
 	c.kill(0)
 	c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Healthy(f) == 2 })
 	recorder.Keep(t, "leader_gone")
+}
+
+func TestRealPatroniWithUnequalReplicas(t *testing.T) {
+	c, recorder := realCluster(t), replay.Recorder(t)
+	c.Collector = recorder
+	pods := c.Pods(0, 1, 2)
+	c.begin(pods)
+	reload := func(i int, tags, delay string) {
+		c.configure(i, tags, delay)
+		c.Signal(i, syscall.SIGHUP)
+	}
+	onlyOneStandby := func(f *facts.Facts) bool {
+		return ct.CaughtUp(f) == 3 && f.Shards["commits"] != nil && slices.Equal(f.Shards["commits"].InSync, []string{"db-0", "db-1"})
+	}
+	reload(2, noFailover+", nosync: true", "0")
+	c.Until("nosync", pods, onlyOneStandby)
+	recorder.Keep(t, "nosync")
+
+	reload(2, noFailover, "1h")
+	c.Until("a delay", pods, func(f *facts.Facts) bool {
+		c.run(0, "DROP TABLE IF EXISTS t; CREATE TABLE t AS SELECT generate_series(1, 1000)")
+		said, _ := ct.Raw(f, "members").(map[string]any)["db-2"].(map[string]any)
+		held, _ := said["held_back"].(float64)
+		return steady(f) && held > 1<<20 && said["lag"].(float64)-held < 1<<20
+	})
+	recorder.Keep(t, "delayed")
+	reload(2, noFailover, "0")
+	c.Until("its end", pods, func(f *facts.Facts) bool { return steady(f) && *f.Members["db-2"].Lag < 1<<20 })
+
+	c.store.Kill(0)
+	c.Until("failsafe mode", pods, func(f *facts.Facts) bool {
+		return ct.Leader(f) == "db-0" && ct.CaughtUp(f) == 3 && ct.Raw(f, "failsafe") == true
+	})
+	recorder.Keep(t, "failsafe")
+	c.store.Start(0)
+	c.Until("the store", pods, func(f *facts.Facts) bool { return steady(f) && ct.Raw(f, "failsafe") == false })
+
+	c.send(0, http.MethodPatch, "/config", map[string]any{"synchronous_mode": false})
+	c.Until("no synchronous standby", pods, func(f *facts.Facts) bool { return steady(f) && len(ct.Raw(f, "synchronous").([]any)) == 0 })
+	c.send(0, http.MethodPatch, "/config", map[string]any{"postgresql": map[string]any{"parameters": map[string]any{"synchronous_standby_names": `"db-1"`}}})
+	c.Until("a standby of the user's choice", pods, onlyOneStandby)
+	recorder.Keep(t, "own_standby")
+
+	reload(1, "failover_priority: 0", "0")
+	c.Until("no candidate", pods, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 && len(ct.Raw(f, "candidates").([]any)) == 0 })
+
+	t.Log("a member without a pod runs, and stops")
+	two := c.Pods(0, 1)
+	c.Until("three members", two, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 })
+	c.Stop(2)
+	c.Until("one that is down", two, func(f *facts.Facts) bool { return f.Members["db-2"] != nil && ct.IsNot(f.Members["db-2"].CaughtUp) })
 }

@@ -1,0 +1,136 @@
+package patroni
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+const running, streaming = "running", "streaming"
+
+// member is Patroni's status document, and what the store has if this member holds the lock.
+type member struct {
+	State    string `json:"state"`
+	Role     string `json:"role"`
+	Timeline int64  `json:"timeline"`
+	Log      struct {
+		// Written is a primary's position. Received and Replayed are a replica's.
+		Written  *float64 `json:"location,omitempty"`
+		Received *float64 `json:"received_location,omitempty"`
+		Replayed *float64 `json:"replayed_location,omitempty"`
+		Paused   bool     `json:"paused,omitempty"`
+	} `json:"xlog"`
+	// Senders are the rows of pg_stat_replication.
+	Senders []struct {
+		Name      string `json:"application_name"`
+		State     string `json:"state"`
+		SyncState string `json:"sync_state"`
+	} `json:"replication,omitempty"`
+	Paused         bool `json:"pause,omitempty"`
+	Failsafe       bool `json:"failsafe_mode_is_active,omitempty"`
+	WatchdogFailed bool `json:"watchdog_failed,omitempty"`
+	Tags           tags `json:"tags,omitzero"`
+	Patroni        struct {
+		// Scope is the cluster's name.
+		Scope string `json:"scope"`
+	} `json:"patroni"`
+
+	// Settings are nil unless the member holds the lock. Only then is Registered asked for.
+	Settings   *settings    `json:"settings,omitempty"`
+	Registered []registered `json:"registered,omitempty"`
+}
+
+// registered is a member as it last wrote itself into the store. The entry outlasts it by the cluster's ttl at most.
+type registered struct {
+	Name     string `json:"name"`
+	State    string `json:"state"`
+	Timeline int64  `json:"timeline,omitempty"`
+	Tags     tags   `json:"tags,omitzero"`
+}
+
+// state is that of PostgreSQL. For a running replica newer Patronis list where its log comes from instead.
+func (r registered) state() string {
+	if r.State == streaming || r.State == "in archive recovery" {
+		return running
+	}
+	return r.State
+}
+
+// tags are as people write them in a member's configuration.
+type tags struct {
+	NoFailover       any `json:"nofailover,omitempty"`
+	FailoverPriority any `json:"failover_priority,omitempty"`
+	NoSync           any `json:"nosync,omitempty"`
+	SyncPriority     any `json:"sync_priority,omitempty"`
+	NoStream         any `json:"nostream,omitempty"`
+	ReplicateFrom    any `json:"replicatefrom,omitempty"`
+}
+
+// never reads a tag and the priority that goes with it (tags.py, _bool_tag). The tag comes first, and is true as Python
+// sees it: so is the text "false".
+func never(tag, priority any) bool {
+	if tag != nil {
+		return tag != false && tag != "" && tag != 0.0
+	}
+	n, err := strconv.ParseFloat(strings.TrimSpace(fmt.Sprint(priority)), 64)
+	return err == nil && n <= 0
+}
+
+// settings are some of the dynamic configuration. People write true, "on" or "quorum" there.
+type settings struct {
+	Synchronous any         `json:"synchronous_mode,omitempty"`
+	Strict      any         `json:"synchronous_mode_strict,omitempty"`
+	Standbys    json.Number `json:"synchronous_node_count,omitempty"`
+	PostgreSQL  struct {
+		Parameters struct {
+			StandbyNames any `json:"synchronous_standby_names,omitempty"`
+		} `json:"parameters,omitzero"`
+	} `json:"postgresql,omitzero"`
+}
+
+var counted = regexp.MustCompile(`(?i)^(?:first|any)?\s*(\d{1,4})\s*\(`)
+
+// named is how many standbys synchronous_standby_names asks for: FIRST 2 (a, b), ANY 2 (a, b), 2 (a, b), or one of a
+// plain list (PostgreSQL's manual, "Replication"). It is 0 if the parameter is not set here.
+func (s *settings) named() int {
+	names, _ := s.PostgreSQL.Parameters.StandbyNames.(string)
+	if names = strings.TrimSpace(names); names == "" {
+		return 0
+	}
+	if found := counted.FindStringSubmatch(names); found != nil {
+		n, _ := strconv.Atoi(found[1]) //nolint:errcheck // four digits at most
+		return n
+	}
+	return 1
+}
+
+// on reads a switch as Patroni's parse_bool does; quorum is a synchronous mode since Patroni 4.
+func on(value any) bool {
+	switch strings.ToLower(fmt.Sprint(value)) {
+	case "on", "true", "yes", "1", "quorum":
+		return true
+	}
+	return false
+}
+
+func (m *member) runs() bool { return m.State == running }
+
+// writes says whether PostgreSQL runs as a primary. Patroni 4 has renamed the role.
+func (m *member) writes() bool { return m.runs() && (m.Role == "master" || m.Role == "primary") }
+
+// down says whether PostgreSQL neither runs nor is on its way. The other states are such as starting, creating replica
+// and restarting, or unknown when PostgreSQL does not answer Patroni.
+func (m *member) down() bool {
+	return strings.HasPrefix(m.State, "stop") || m.State == "crashed" || strings.Contains(m.State, "failed")
+}
+
+// mayLead says whether Patroni would ever promote the member (ha.py, failover_limitation).
+func (m *member) mayLead() bool {
+	return !never(m.Tags.NoFailover, m.Tags.FailoverPriority) && !m.WatchdogFailed
+}
+
+// synchronousMode says whether Patroni chooses this leader's synchronous standbys. In a standby cluster it does not,
+// whatever the setting says (global_config.py, is_synchronous_mode).
+func (m *member) synchronousMode() bool { return m.writes() && on(m.Settings.Synchronous) }
