@@ -80,6 +80,74 @@ behind := {pod |
 }
 
 # METADATA
+# title: The primary stays until somebody could take over
+# description: Members with priority 0 vote and have all data, and never lead.
+# custom:
+#   codes: [mongodb.no_candidate]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/core/replica-set-priority-0-member/
+defer contains r if {
+	input.target.goes_down == true
+	irreplaceable
+	r := {"code": "mongodb.no_candidate", "message": "no secondary could become the primary; one must be caught up, and have a priority above 0"}
+}
+
+irreplaceable if {
+	leads
+	count(own_set.voters) > 1
+	own_set.candidates == []
+}
+
+leads if input.target.member.role == "leader"
+
+own_set := [s | some s in data.facts.raw.mongodb.sets; input.operation.pod in s.voters][0]
+
+several if count(data.facts.raw.mongodb.sets) > 1
+
+# METADATA
+# title: Each of several replica sets keeps its own majority
+# description: The check quorum counts the voters of all of them together.
+# custom:
+#   codes: [mongodb.majority]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/core/replica-set-elections/
+defer contains r if {
+	input.target.goes_down == true
+	input.operation.type != "scale-in"
+	some r in minority
+}
+
+minority contains r if {
+	several
+	input.target.member.healthy == true
+	up := count([pod | some pod in own_set.voters; pod != input.operation.pod; data.facts.members[pod].healthy == true])
+	up * 2 <= count(own_set.voters)
+	r := {"code": "mongodb.majority", "message": sprintf("%d of the %d voters of its replica set would be up", [up, count(own_set.voters)])}
+}
+
+# METADATA
+# title: The primaries of further replica sets go last too, and step down first
+# description: The check leader knows one leader.
+# custom:
+#   codes: [shards.leader_last, shards.transfer_first]
+# related_resources:
+#   - ref: https://www.mongodb.com/docs/manual/reference/command/replSetStepDown/
+defer contains r if {
+	several
+	input.target.is_leader == false
+	options := {"leader_last": input.options.leader.last, "transfer_first": steps_down}
+	some r in data.acm.checks.shards.defer with input.options.shards as options
+	r.code in {"shards.leader_last", "shards.transfer_first"}
+}
+
+default steps_down := false
+
+steps_down if {
+	input.target.custom.agent
+	unhindered
+}
+
+# METADATA
 # title: The primary steps down first
 # description: >
 #   It refuses unless a secondary has all writes. On a signal it would stop all the same. Only pods with an agent are
@@ -89,8 +157,7 @@ behind := {pod |
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/reference/command/replSetStepDown/
 defer contains r if {
-	input.target.custom.agent
-	unhindered
+	steps_down
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
 }
 
@@ -126,6 +193,7 @@ default removal := {}
 removal := {"need": {"action": "member.remove", "subject": input.operation.pod, "parameters": {"host": data.facts.raw.mongodb.hosts[input.operation.pod]}}} if {
 	unhindered
 	input.target.is_leader == false
+	not leads
 }
 
 # METADATA
@@ -134,6 +202,7 @@ removal := {"need": {"action": "member.remove", "subject": input.operation.pod, 
 unhindered if {
 	acm.clear
 	not backup
+	not irreplaceable
 	count(syncing | behind) == 0
 }
 

@@ -126,3 +126,37 @@ test_di_22_only_the_first_pod_of_all_begins if {
 	told(testing.world(first)) == {"mongodb-begins": "true"}
 	every other in [{"bootstrapping": false}, {"operation": {"pod": "db-1"}}] { told(testing.world(object.union(first, other))) == {} }
 }
+
+test_the_primary_waits_for_a_secondary_that_could_lead if {
+	none := raw({"sets": {"data": {"candidates": []}}})
+	testing.expect(on("steady", [deploy("db-0"), agent, none]), "defer", {"mongodb.no_candidate"})
+	testing.expect(on("steady", [deploy("db-1"), none]), "approve", set())
+	testing.expect(on("steady", [deploy("db-0"), down("db-0"), none]), "approve", set())
+	testing.expect(on("steady", [deploy("db-0"), raw({"sets": {"data": {"voters": ["db-0"], "candidates": []}}})]), "approve", set())
+}
+
+# In two_sets db-0 leads db-1, and db-2 leads db-3, which has priority 0. The election names db-0.
+two(specs) := on("two_sets", array.concat([{"election": {"leader": "db-0"}}], specs))
+
+test_a_member_of_the_other_replica_set_is_not_taken_for_removed if {
+	every pod in ["db-1", "db-3"] {
+		d := two([scale_in(pod)])
+		testing.expect(d, "defer", {"mongodb.still_member"})
+		needs(d) == {"member.remove"}
+	}
+	other := {"election": {"leader": "db-2"}}
+	needs(two([scale_in("db-0"), other])) == set()
+	needs(two([scale_in("db-0"), other, agent])) == {"leader.transfer"}
+	"mongodb.no_candidate" in two([scale_in("db-2")]).codes
+}
+
+test_each_replica_set_keeps_its_majority if {
+	every pod in ["db-1", "db-3"] { "mongodb.majority" in two([deploy(pod)]).codes }
+	not "mongodb.majority" in two([deploy("db-3"), down("db-3")]).codes
+	not "mongodb.majority" in on("steady", [deploy("db-1"), raw({"sets": {"other": {"voters": [], "candidates": []}}})]).codes
+}
+
+test_each_primary_goes_after_its_own_secondaries if {
+	"shards.leader_last" in two([deploy("db-2"), {"waiting": ["db-3"]}]).codes
+	not "shards.leader_last" in two([deploy("db-2"), {"waiting": ["db-0", "db-1"]}]).codes
+}

@@ -8,7 +8,6 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
-	"assent.dev/assent/acm/internal/collect/election"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/system/mongodb/client"
@@ -24,9 +23,7 @@ const (
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
 		port, servers := collect.Port(settings, defaultPort), client.NewServers(collect.Credentials(dir, a, settings), a.Namespace)
-		// hosts remembers which member each pod was.
-		hosts := map[string]string{}
-		var tracker election.Tracker
+		all := &sets{hosts: map[string]string{}}
 		return &ask.Each[member]{
 			Question: func(ctx context.Context, p *facts.Pod) (*member, error) {
 				return look(ctx, servers, ask.Address(p, portAnnotation, port))
@@ -37,7 +34,7 @@ func Kind(dir string) collect.Kind {
 					used[ask.Address(p, portAnnotation, port)] = true
 				}
 				servers.Keep(func(address string) bool { return used[address] })
-				return newSet(s.Pods(), answers, hosts).facts(&tracker, decision.Unix(now))
+				return all.facts(s.Pods(), answers, decision.Unix(now))
 			},
 			Free: servers.Close,
 		}

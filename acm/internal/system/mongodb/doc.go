@@ -11,11 +11,16 @@
 //     refuses connections. A time-out is unknown.
 //   - caught_up: the member is the primary, a secondary or an arbiter, by its own word and by the primary's.
 //   - lag: seconds by which the primary sees the member behind, less secondaryDelaySecs.
-//   - shards: one, called data, on the members that vote and have data; unknown without a primary. min_in_sync is
-//     writeMajorityCount.
+//   - shards: one, called data, on the members that vote, have data and are not delayed; unknown without a primary.
+//     min_in_sync is writeMajorityCount.
 //   - raw.mongodb.members: {state, lag} by pod, of those that answer.
 //   - raw.mongodb.hosts: the host of each pod that the configuration lists; absent when no member answers.
+//   - raw.mongodb.sets: {voters, candidates} by the name of the shard; absent with hosts. Candidates are the secondaries
+//     that are caught up and have a priority.
 //   - raw.mongodb.backups: what shows a running backup, by pod: fsyncLock, a backup cursor, or a connection of mongodump.
+//
+// Of several replica sets each has its own leader, and its own shard, which is called by the set's name and the end of
+// its id. The election is that of a set without a primary, or else of the newest primary.
 //
 // The user needs the role clusterMonitor.
 //

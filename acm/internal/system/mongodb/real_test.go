@@ -5,9 +5,11 @@ package mongodb
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -144,4 +146,25 @@ func TestRealMongoDBWithPasswordsAnswersAClusterMonitor(t *testing.T) {
 		_ = admin.Run(t.Context(), address, user, nil) //nolint:errcheck // refused until there is a primary, and again afterwards
 		return ct.Leader(f) == "db-0"
 	})
+}
+
+func TestRealMongoDBWithTwoReplicaSets(t *testing.T) {
+	c, recorder, admin := realSet(t, nil), replay.Recorder(t), client.NewServers(credentials.Folder{}, "")
+	defer admin.Close()
+	c.Collector = recorder
+	pods, at := c.Pods(0, 1, 2, 3), func(i int) string { return c.Address(i) + ":27017" }
+	c.Start(0, 1, 2, 3)
+	c.Until("four servers", pods, func(f *facts.Facts) bool { return ct.Healthy(f) == 4 })
+	// The second set's secondary can never lead. The first one's can, but is not preferred.
+	for first, priority := range map[int]int{0: 1, 2: 0} {
+		members := bson.A{bson.M{"_id": 0, "host": at(first), "priority": 2}, bson.M{"_id": 1, "host": at(first + 1), "priority": priority}}
+		require.NoError(t, admin.Run(t.Context(), at(first), command("replSetInitiate", bson.M{"_id": "db", "members": members}), nil))
+	}
+	f := c.Until("two primaries", pods, func(f *facts.Facts) bool {
+		return ct.CaughtUp(f) == 4 && len(f.Shards) == 2 && f.Members["db-0"].Role == facts.RoleLeader && *f.Members["db-1"].Lag < 5 && *f.Members["db-3"].Lag < 5
+	})
+	require.ElementsMatch(t, []any{
+		map[string]any{"voters": []any{"db-0", "db-1"}, "candidates": []any{"db-1"}}, map[string]any{"voters": []any{"db-2", "db-3"}, "candidates": []any{}},
+	}, slices.Collect(maps.Values(ct.Raw(f, "sets").(map[string]any))))
+	recorder.Keep(t, "two_sets")
 }

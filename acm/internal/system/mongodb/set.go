@@ -12,7 +12,7 @@ import (
 	"assent.dev/assent/acm/internal/system/mongodb/client"
 )
 
-// set is what all answers together say.
+// set is what the answers of one replica set together say.
 type set struct {
 	answers map[string]ask.Answer[member]
 	// best is the primary, or else the member with the newest configuration; nil when no member answers.
@@ -23,29 +23,20 @@ type set struct {
 	configured map[string]client.Configured
 }
 
-// newSet keeps known, the last host of each pod, up to date.
-func newSet(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member], known map[string]string) *set {
-	s := &set{answers: answers, configured: map[string]client.Configured{}}
-	s.elect()
-	podOf := match.ByAnswer(known, answers, func(a ask.Answer[member]) string {
-		if a.Value == nil {
-			return ""
-		}
-		return a.Value.Own().Host
-	})
-	if s.best == nil {
-		return s
-	}
+// configure finds the pods of best's members. PodOf has the pods by the host that they call their own. A foreign pod is
+// in another set, whatever this one lists.
+func (s *set) configure(pods *facts.Table[facts.Pod], podOf map[string]string, foreign func(pod string) bool) {
 	byHost := map[string]client.Configured{}
 	for _, m := range s.best.Config.Members {
 		byHost[m.Host] = m
 	}
+	podOf = maps.Clone(podOf)
 	maps.DeleteFunc(podOf, func(host, _ string) bool { return !s.best.Config.Lists(host) })
 	match.ByAddress(podOf, pods, byHost, func(host string) []string { return []string{match.Replacement(pods, host)} })
+	maps.DeleteFunc(podOf, func(_, pod string) bool { return foreign(pod) })
 	for host, m := range byHost {
 		s.configured[cmp.Or(podOf[host], host)] = m
 	}
-	return s
 }
 
 // elect finds the primary. One that was cut off calls itself PRIMARY for ten more seconds (electionTimeoutMillis).
@@ -67,28 +58,31 @@ func (s *set) elect() {
 	}
 }
 
-func (s *set) facts(tracker *election.Tracker, now float64) *facts.Facts {
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}}
+func (s *set) members() map[string]*facts.Member {
+	members := map[string]*facts.Member{}
 	for pod, a := range s.answers {
-		f.Members[pod] = s.member(pod, a)
+		members[pod] = s.member(pod, a)
+	}
+	for name, c := range s.configured {
+		if members[name] == nil {
+			members[name] = s.withoutPod(c)
+		}
+	}
+	return members
+}
+
+func (s *set) election(tracker *election.Tracker, now float64) *facts.Election {
+	if s.primary != "" {
+		return tracker.Observe(s.primary, s.best.Term, false, now)
 	}
 	voters, answering := 0, 0
 	for name, c := range s.configured {
-		if f.Members[name] == nil {
-			f.Members[name] = s.withoutPod(c)
-		}
 		voters += c.Votes
 		if s.answers[name].Value != nil {
 			answering += c.Votes
 		}
 	}
-	if s.primary == "" {
-		f.Election = tracker.ByMajority("", 0, answering, voters, now)
-	} else {
-		f.Election, f.Shards = tracker.Observe(s.primary, s.best.Term, false, now), map[string]*facts.Shard{"data": s.shard(f.Members)}
-	}
-	f.Raw = s.raw(f.Members)
-	return f
+	return tracker.ByMajority("", 0, answering, voters, now)
 }
 
 func (s *set) member(pod string, a ask.Answer[member]) *facts.Member {
@@ -148,13 +142,13 @@ func (s *set) describe(m *facts.Member, c client.Configured, state string) {
 	m.Lag = new(max(0, s.best.Own().Applied.Sub(seen.Applied).Seconds()-float64(c.Delay)))
 }
 
-// shard has those that count for w: majority. A delayed member acknowledges too late to count as in sync.
+// shard has those that count for w: majority. A delayed member acknowledges too late to count at all.
 func (s *set) shard(members map[string]*facts.Member) *facts.Shard {
 	shard := &facts.Shard{Leader: s.primary, MinInSync: s.best.WriteMajority}
 	for _, name := range slices.Sorted(maps.Keys(s.configured)) {
-		if c := s.configured[name]; c.Votes > 0 && !c.Arbiter {
+		if c := s.configured[name]; c.Votes > 0 && !c.Arbiter && c.Delay == 0 {
 			shard.Replicas = append(shard.Replicas, name)
-			if caughtUp := members[name].CaughtUp; caughtUp != nil && *caughtUp && c.Delay == 0 {
+			if caughtUp := members[name].CaughtUp; caughtUp != nil && *caughtUp {
 				shard.InSync = append(shard.InSync, name)
 			}
 		}
@@ -162,25 +156,18 @@ func (s *set) shard(members map[string]*facts.Member) *facts.Shard {
 	return shard
 }
 
-// raw is what the servers said, for a bundle's own rules.
-func (s *set) raw(rows map[string]*facts.Member) map[string]any {
-	members, backups, hosts := map[string]any{}, map[string]any{}, map[string]any{}
-	for pod, m := range ask.Values(s.answers) {
-		said := map[string]any{"state": m.State}
-		if lag := rows[pod].Lag; lag != nil {
-			said["lag"] = *lag
+// raw names the voters, and the secondaries that could be elected. One with priority 0 never is, and hidden or delayed
+// members must have that priority (MongoDB's manual, "Priority 0 Replica Set Members").
+func (s *set) raw(members map[string]*facts.Member) map[string]any {
+	voters, candidates := []any{}, []any{}
+	for _, name := range slices.Sorted(maps.Keys(s.configured)) {
+		c, m := s.configured[name], members[name]
+		if c.Votes > 0 {
+			voters = append(voters, name)
 		}
-		members[pod] = said
-		if m.Backup != "" {
-			backups[pod] = m.Backup
+		if c.Priority > 0 && m.Role == facts.RoleFollower && *m.CaughtUp {
+			candidates = append(candidates, name)
 		}
 	}
-	raw := map[string]any{"members": members, "backups": backups}
-	if s.best != nil {
-		for name, c := range s.configured {
-			hosts[name] = c.Host
-		}
-		raw["hosts"] = hosts
-	}
-	return raw
+	return map[string]any{"voters": voters, "candidates": candidates}
 }

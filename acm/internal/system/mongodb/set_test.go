@@ -1,6 +1,7 @@
 package mongodb
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,7 +15,9 @@ import (
 const network = "127.0.73"
 
 // The answers in testdata are those of real servers: see real_test.go.
-var replay = ct.Replay[member]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{Exact: []string{"health", "votes", "priority", "write_majority"}, NonZero: []string{"term", "version"}}}
+var replay = ct.Replay[member]{Kind: Kind(""), Network: network, Recordings: ct.Recordings{
+	Random: regexp.MustCompile(`-[[:xdigit:]]{8}$`), Exact: []string{"health", "votes", "priority", "write_majority"}, NonZero: []string{"term", "version"},
+}}
 
 type answers = map[string]ask.Answer[member]
 
@@ -47,6 +50,7 @@ func TestDI17_ASecondaryMayBeFarBehind(t *testing.T) {
 	delayed := replay.Facts(t, "behind", func(a answers) { configured(a, "db-1").Delay = 3600 })
 	require.Zero(t, *delayed.Members["db-1"].Lag)
 	require.Equal(t, []string{"db-0", "db-2"}, delayed.Shards["data"].InSync)
+	require.Equal(t, []string{"db-0", "db-2"}, delayed.Shards["data"].Replicas, "or it would be left alone for a day, to catch up")
 }
 
 func TestDI17_AMemberInItsInitialSyncIsWellAndHasNothing(t *testing.T) {
@@ -76,4 +80,39 @@ func TestAnArbiterVotesWithoutDataOrLogin(t *testing.T) {
 	})
 	require.Equal(t, facts.RoleArbiter, f.Members["db-2"].Role)
 	require.Equal(t, &facts.Shard{Leader: "db-0", Replicas: []string{"db-0", "db-1"}, InSync: []string{"db-0", "db-1"}, MinInSync: 2}, f.Shards["data"])
+}
+
+func TestASecondaryWithoutAPriorityCannotTakeOver(t *testing.T) {
+	f := replay.Facts(t, "steady", func(a answers) { configured(a, "db-1").Priority = 0 })
+	require.Equal(t, map[string]any{"data": map[string]any{"voters": []any{"db-0", "db-1", "db-2"}, "candidates": []any{"db-2"}}}, ct.Raw(f, "sets"))
+}
+
+func TestEachOfTwoReplicaSetsOfOneNameIsJudgedByItself(t *testing.T) {
+	f := replay.Facts(t, "two_sets", nil)
+	require.Equal(t, map[facts.Role]int{facts.RoleLeader: 2, facts.RoleFollower: 2}, ct.Roles(f))
+	require.Len(t, ct.Raw(f, "hosts"), 4)
+	require.Len(t, f.Shards, 2)
+
+	for _, primary := range []string{"db-0", "db-2"} {
+		f = replay.Facts(t, "two_sets", func(a answers) { a[primary] = ask.Answer[member]{Refused: "nothing listens"} })
+		require.Empty(t, ct.Leader(f))
+		require.Nil(t, f.Shards)
+		require.Equal(t, 4, ct.Voters(f))
+	}
+}
+
+func TestTheMembersOfASetThatHasFallenSilentAreNotRemoved(t *testing.T) {
+	var a answers
+	replay.Read(t, "two_sets", &a)
+	all, pods := &sets{hosts: map[string]string{}}, ct.PodsOf(a)
+	all.facts(pods, a, 1)
+	a["db-2"], a["db-3"] = ask.Answer[member]{Refused: "nothing listens"}, ask.Answer[member]{Failure: "no answer"}
+	for now := range 2 {
+		f := all.facts(pods, a, float64(2+now))
+		require.Nil(t, ct.Raw(f, "hosts"))
+		require.Nil(t, f.Election)
+	}
+	delete(a, "db-2")
+	delete(a, "db-3")
+	require.Equal(t, &facts.Election{Leader: "db-0", Since: 1}, all.facts(ct.PodsOf(a), a, 4).Election, "until its pods are gone")
 }

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -84,6 +86,8 @@ func (s *Servers) Status(ctx context.Context, address string) (*Status, error) {
 
 // Config is a replica set's configuration. It keeps the fields that we do not know, since it is written back whole.
 type Config struct {
+	// Set tells replica sets apart, also those of one name: it is the name and the end of settings.replicaSetId.
+	Set     string       `bson:"-" json:"set,omitempty"`
 	Version int64        `bson:"version" json:"version"`
 	Members []Configured `bson:"members" json:"members"`
 	Others  bson.M       `bson:",inline" json:"-"`
@@ -120,10 +124,17 @@ func (c *Config) Voters(s *Status) (all, up int) {
 // Config asks one member.
 func (s *Servers) Config(ctx context.Context, address string) (*Config, error) {
 	var reply struct {
-		Config Config `bson:"config"`
+		Config bson.Raw `bson:"config"`
 	}
 	if err := s.Run(ctx, address, bson.D{{Key: "replSetGetConfig", Value: 1}}, &reply); err != nil {
 		return nil, err
 	}
-	return &reply.Config, bound.Members(len(reply.Config.Members))
+	config := &Config{}
+	if err := bson.Unmarshal(reply.Config, config); err != nil {
+		return nil, fmt.Errorf("reading the reply to replSetGetConfig: %w", err)
+	}
+	name, _ := reply.Config.Lookup("_id").StringValueOK()
+	id, _ := reply.Config.Lookup("settings", "replicaSetId").ObjectIDOK()
+	config.Set = fmt.Sprintf("%s-%x", name, id[len(id)-4:])
+	return config, cmp.Or(bound.Members(len(config.Members)), bound.Names(name))
 }
