@@ -92,6 +92,20 @@ defer contains r if {
 }
 
 # METADATA
+# title: A master stays if no replica would take over
+# description: With cluster-replica-no-failover a replica does so only when it is told to. Where that is asked for, the next rule holds.
+# custom:
+#   codes: [redis_cluster.no_candidate]
+# related_resources:
+#   - ref: https://redis.io/docs/latest/commands/cluster-nodes/
+defer contains r if {
+	input.target.goes_down == true
+	input.operation.pod in data.facts.raw["redis-cluster"].irreplaceable
+	not prepared
+	r := {"code": "redis_cluster.no_candidate", "message": "its replicas have cluster-replica-no-failover; on one of them: CLUSTER FAILOVER"}
+}
+
+# METADATA
 # title: A replica takes over before a master is stopped
 # description: >
 #   The shards check's transfer_first, for pods whose agent can do it, and when nothing else speaks against the step, so

@@ -236,3 +236,11 @@ test_an_old_node_comes_back_only_where_agents_reset_who_leaves if {
 	testing.expect(on("steady", back), "deny", {"old_claims.outdated"})
 	testing.expect(on("steady", object.union(back, with_agent)), "approve", set())
 }
+
+test_a_master_waits_if_no_replica_would_take_over if {
+	barred := {"raw": {"redis-cluster": {"irreplaceable": [name(0)]}}}
+	testing.expect(on("steady", object.union(deploy(0), barred)), "defer", {"redis_cluster.no_candidate"})
+	testing.expect(on("steady", object.union_n([deploy(0), barred, with_agent])), "defer", {"shards.transfer_first"})
+	testing.expect(on("steady", object.union(deploy(1), barred)), "approve", set())
+	not "redis_cluster.no_candidate" in on("steady", object.union_n([deploy(0), barred, down(0)])).codes
+}

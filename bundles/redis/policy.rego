@@ -61,6 +61,21 @@ defer contains r if {
 }
 
 # METADATA
+# title: The master stays until a replica could take over
+# description: The Sentinels never promote one with replica-priority 0, not even at SENTINEL FAILOVER.
+# custom:
+#   codes: [redis.no_candidate]
+# related_resources:
+#   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/#replicas-priority
+defer contains r if {
+	input.target.goes_down == true
+	irreplaceable
+	r := {"code": "redis.no_candidate", "message": "no replica could take over; give one that is in sync a replica-priority above 0"}
+}
+
+irreplaceable if input.operation.pod in data.facts.raw.redis.irreplaceable
+
+# METADATA
 # title: The step leaves too few Sentinels
 # description: Fewer than their own quorum.
 no_failover if {
@@ -83,6 +98,7 @@ defer contains object.union(r, {"message": sprintf("%s; by hand: SENTINEL FAILOV
 	moves_first
 	acm.clear
 	not no_failover
+	not irreplaceable
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
 }
 

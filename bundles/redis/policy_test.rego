@@ -242,3 +242,10 @@ test_a_voter_that_is_down_is_scaled_in_once_it_is_removed if {
 	testing.expect(on(well, down), "defer", {"redis.absent_voter"})
 	testing.expect(on(well, object.union(down, {"members": {"redis-2": {"voter": false}}})), "approve", set())
 }
+
+test_the_master_waits_for_a_replica_that_could_take_over if {
+	barred := {"raw": {"redis": {"irreplaceable": ["redis-0"]}}}
+	testing.expect(on(well, object.union_n([deploy("redis-0"), with_agent, barred])), "defer", {"redis.no_candidate"})
+	testing.expect(on(well, object.union(deploy("redis-1"), barred)), "approve", set())
+	not "redis.no_candidate" in on(well, object.union_n([deploy("redis-0"), barred, {"pods": {"redis-0": {"ready": false, "available": false}}}])).codes
+}

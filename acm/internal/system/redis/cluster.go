@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -221,6 +222,15 @@ func slotsName(slots []string) string {
 	return fmt.Sprintf("%s and %d more", slots[0], len(slots)-1)
 }
 
+// irreplaceable says whether a master has copies in sync, and none would take over by itself. The flag nofailover
+// stands for cluster-replica-no-failover (the documentation of CLUSTER NODES).
+func (g *cluster) irreplaceable(s *facts.Shard) bool {
+	return s.Leader != "" && len(s.InSync) > 1 && !slices.ContainsFunc(s.InSync, func(pod string) bool {
+		v := g.byPod[pod].view()
+		return pod != s.Leader && v != nil && !v.Self.Is("nofailover")
+	})
+}
+
 // raw is what a bundle's own rules may look at.
 func (g *cluster) raw(shards map[string]*facts.Shard) map[string]any {
 	notOK, moving, volatile, nodes := []any{}, []any{}, []any{}, map[string]any{}
@@ -240,11 +250,17 @@ func (g *cluster) raw(shards map[string]*facts.Shard) map[string]any {
 		}
 		nodes[t.pod] = describe(t.Value)
 	}
-	copies := map[string]any{}
-	for slots, s := range shards {
-		copies[slots] = float64(len(s.InSync))
+	copies, irreplaceable := map[string]any{}, []any{}
+	for _, slots := range slices.Sorted(maps.Keys(shards)) {
+		s := shards[slots]
+		if copies[slots] = float64(len(s.InSync)); g.irreplaceable(s) {
+			irreplaceable = append(irreplaceable, s.Leader)
+		}
 	}
 	raw := map[string]any{"nodes": nodes, "copies": copies}
+	if len(irreplaceable) > 0 {
+		raw["irreplaceable"] = irreplaceable
+	}
 	if len(nodes) > 0 {
 		raw["not_ok"], raw["moving"], raw["volatile"] = notOK, moving, volatile
 	}

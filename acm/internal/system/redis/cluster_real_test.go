@@ -49,6 +49,16 @@ func TestSixRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 		candidate = shard.Replicas[1]
 	}
 
+	t.Run("a replica that is told not to does not take over", func(t *testing.T) {
+		replica := client.Secrets{}.Server(net.JoinHostPort(c.Address(c.Index(candidate)), "6379"))
+		defer func() { _ = replica.Close() }()
+		require.NoError(t, replica.ConfigSet(t.Context(), "cluster-replica-no-failover", "yes").Err())
+		f := c.Until("the flag", pods, func(f *facts.Facts) bool { return raw(f)["irreplaceable"] != nil })
+		require.Equal(t, []any{"redis-1"}, raw(f)["irreplaceable"])
+		require.NoError(t, replica.ConfigSet(t.Context(), "cluster-replica-no-failover", "no").Err())
+		c.Until("its end", pods, func(f *facts.Facts) bool { return wholeCluster(f) && raw(f)["irreplaceable"] == nil })
+	})
+
 	t.Run("DI11 a killed master leads nothing, and its replica takes over", func(t *testing.T) {
 		c.Kill(1)
 		f := c.Collect(pods)

@@ -101,6 +101,13 @@ func TestDI17_AReplicaThatReceivesAFullCopyIsNotInSync(t *testing.T) {
 	require.NotEmpty(t, f.Members[pod(3)].Unknown["lag"])
 }
 
+func TestAReplicaWithTheFlagNofailoverDoesNotTakeOver(t *testing.T) {
+	targets := replies(t, "steady")
+	require.NotContains(t, raw(newClusterCollector().facts(targets)), "irreplaceable")
+	targets[4].Value.View.Self.Flags = append(targets[4].Value.View.Self.Flags, "nofailover")
+	require.Equal(t, []any{pod(0)}, raw(newClusterCollector().facts(targets))["irreplaceable"])
+}
+
 func TestOfTwoClustersNoneIsBelieved(t *testing.T) {
 	c, targets := newClusterCollector(), replies(t, "steady")
 	c.facts(targets)

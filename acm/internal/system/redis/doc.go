@@ -31,6 +31,7 @@
 //     min-replicas-to-write + 1. Without a master the shard keeps its last state.
 //   - raw.redis.masters: the pods whose servers call themselves master.
 //   - raw.redis.volatile: the masters that write nothing to disk.
+//   - raw.redis.irreplaceable: the master, if all its replicas in sync have replica-priority 0; absent otherwise.
 //   - raw.redis.servers: some fields of INFO, by pod.
 //   - raw.redis.quorum: how many Sentinels a failover needs. Present only when their "quorum" is more than a majority.
 //

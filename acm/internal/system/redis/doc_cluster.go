@@ -22,6 +22,8 @@
 //   - raw.redis-cluster.not_ok: the pods whose cluster_state is not ok.
 //   - raw.redis-cluster.moving: the pods that send or receive slots.
 //   - raw.redis-cluster.volatile: the masters that write nothing to disk.
+//   - raw.redis-cluster.irreplaceable: the masters whose replicas in sync all have cluster-replica-no-failover; absent
+//     when there is none.
 //   - raw.redis-cluster.copies: how many copies are in sync, by shard.
 //   - raw.redis-cluster.disagree: why no view counts; absent when one does.
 //   - raw.redis-cluster.nodes: what each node reports of itself, by pod.

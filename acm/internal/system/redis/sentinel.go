@@ -211,6 +211,20 @@ func (g *group) shard(last *facts.Shard) *facts.Shard {
 	return now
 }
 
+// irreplaceable says whether the master has copies in sync, and the Sentinels would promote none of them: they never
+// take a replica with replica-priority 0 (sentinel.c, sentinelSelectSlave).
+func (g *group) irreplaceable() bool {
+	barred := false
+	for _, t := range g.targets {
+		if s := t.server.Value; s != nil && t != g.master && s.InSync(g.master.server.Value) {
+			if barred = s.Info["slave_priority"] == "0"; !barred {
+				break
+			}
+		}
+	}
+	return barred
+}
+
 // raw is what a bundle's own rules may look at.
 func (g *group) raw() map[string]any {
 	servers, volatile := map[string]any{}, []any{}
@@ -230,6 +244,9 @@ func (g *group) raw() map[string]any {
 		servers[t.pod] = fields
 	}
 	raw := map[string]any{"masters": g.selfDeclared, "servers": servers, "volatile": volatile}
+	if g.master != nil && g.irreplaceable() {
+		raw["irreplaceable"] = []any{g.master.pod}
+	}
 	if g.best != nil && g.best.Needed() > len(g.registered)/2+1 {
 		raw["quorum"] = float64(g.best.Needed())
 	}

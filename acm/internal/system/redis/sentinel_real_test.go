@@ -99,6 +99,7 @@ func TestThreeRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	s.asRecorded(t, "steady")
 
 	t.Run("a master that writes nothing to disk is named", s.volatileMaster)
+	t.Run("replicas with priority 0 cannot take over", s.barredReplicas)
 	t.Run("CO06 DI21 a killed master that comes back takes itself for the master", s.killedMaster)
 	t.Run("CO06 a frozen master is nobody's, and a second one when it thaws", s.frozenMaster)
 	t.Run("DI17 a replica that receives a full copy answers, and is not in sync", s.fullCopy)
@@ -117,6 +118,18 @@ func (s *servers) volatileMaster(t *testing.T) {
 	s.until("snapshots", func(f *facts.Facts) bool { return len(volatile(f)) == 0 })
 	require.NoError(t, c.ConfigSet(t.Context(), "save", "").Err())
 	require.NoError(t, c.ConfigSet(t.Context(), "appendonly", "yes").Err())
+}
+
+func (s *servers) barredReplicas(t *testing.T) {
+	priority := func(pod, value string) {
+		require.NoError(t, s.client(pod).ConfigSet(t.Context(), "replica-priority", value).Err())
+	}
+	priority("redis-1", "0")
+	require.NotContains(t, raw(s.until("one that may", whole)), "irreplaceable")
+	priority("redis-2", "0")
+	require.Equal(t, []any{"redis-0"}, raw(s.until("none that may", whole))["irreplaceable"])
+	priority("redis-1", "100")
+	priority("redis-2", "100")
 }
 
 func (s *servers) killedMaster(t *testing.T) {

@@ -361,3 +361,11 @@ func TestATargetThatNeverAnswersDelaysNobodyBeyondItsTimeout(t *testing.T) {
 	require.False(t, *f.Members["redis-2"].Healthy, "the address refuses")
 	require.Nil(t, f.Election)
 }
+
+func TestAReplicaWithPriorityZeroCannotTakeOver(t *testing.T) {
+	targets := three()
+	targets[1].server.Value.Info = map[string]string{"slave_priority": "0"}
+	require.NotContains(t, raw(factsOf(targets)), "irreplaceable")
+	targets[2].server.Value.Linked = false
+	require.Equal(t, []any{name(0)}, raw(factsOf(targets))["irreplaceable"], "the other one is not in sync")
+}
