@@ -69,6 +69,7 @@ func observedByLabel(u *tenant, operator *program) {
 	}, "deployment db-2 defer gate.closed")
 	u.prints("get events --field-selector reason=WouldHold", "db-1: policy orders would defer the disruption: gate.closed")
 	u.pluginPrints("status db", "gate.closed")
+	u.pluginPrints("why db-1", "its Policy has mode Observe")
 	metrics := get(u.Context(), operator.metrics+"/metrics")
 	require.Regexp(u, `would_hold_total\{namespace="`+u.ns+`",set="db",verdict="defer"\} [1-9]`, metrics)
 	require.NotContains(u, metrics, `workload_guarded{namespace="`+u.ns+`"`)

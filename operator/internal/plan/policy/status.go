@@ -108,7 +108,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	}
 	switch {
 	case len(sets) == 0:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets", v1alpha1.LabelPolicy, p.Name))
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets, which looks at a StatefulSet's own labels and not at those of its pods", v1alpha1.LabelPolicy, p.Name))
 	case all == 0:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "no member is asked, since the sets have no pods or nothing decides")
 	case unseen > 0:

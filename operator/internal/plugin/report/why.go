@@ -15,6 +15,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plugin/look"
@@ -110,6 +111,9 @@ func (r *Reporter) whyPod(ctx context.Context, a *Why, name string) (bool, error
 	if len(a.Causes) == 0 {
 		a.Note = "is available, and no Operation concerns it"
 	}
+	if guard.Observes(set.LiStatefulSet) {
+		a.Note = "is not held, since its Policy has mode Observe; what would have been: " + r.Shell.Kubectl(r.Namespace, "assent", "status", set.Name)
+	}
 	r.addSet(a, set)
 	return true, nil
 }
@@ -128,6 +132,10 @@ func (r *Reporter) setOfPod(ctx context.Context, name string) (*look.Set, error)
 	switch {
 	case errors.Is(err, look.ErrNoSet):
 		return nil, nil
+	case err == nil && guard.Observes(set.LiStatefulSet): // its pods have no StatefulPods
+		if found, err := r.get(ctx, r.Namespace, name, &corev1.Pod{}); !found {
+			return nil, err
+		}
 	case err != nil || !slices.ContainsFunc(set.Steps(), func(s look.Step) bool { return s.Pod == name }):
 		return nil, err
 	}
