@@ -45,6 +45,39 @@ defer contains r if {
 }
 
 # METADATA
+# title: The vote of a controller on a new disk moves first
+# description: >
+#   A dynamic quorum knows a voter by its number and its directory. Until the vote has moved, one voter is down, and the
+#   old claims are the only place that it could return from.
+# custom:
+#   codes: [kafka.replaced_controller]
+# related_resources:
+#   - ref: https://kafka.apache.org/documentation/#kraft_nodes
+defer contains r if {
+	some pod, former in data.facts.raw.kafka.replaced
+	waits_for_vote(pod)
+	r := {
+		"code": "kafka.replaced_controller",
+		"message": sprintf(
+			"%s has a new disk, and its old one still has the vote; run kafka-metadata-quorum.sh remove-controller --controller-id %v --controller-directory-id %s, then add-controller in the pod",
+			[pod, former.node, former.directory],
+		),
+	}
+}
+
+waits_for_vote(_) if input.target.goes_down == true
+
+waits_for_vote(pod) if {
+	input.operation.stage == "release"
+	input.operation.counterpart == pod
+}
+
+waits_for_vote(pod) if {
+	input.operation.type == "scale-in"
+	input.operation.pod == pod
+}
+
+# METADATA
 # title: The last complete copy is not left behind
 # description: >
 #   With eligible leader replicas (Kafka 4.1), a partition has no replica in sync once its last such broker is down.

@@ -117,6 +117,24 @@ test_di_11_without_a_majority_of_controllers_only_the_dead_may_go if {
 	"leader.none" in on("controllers_lost", object.union(deploy("kafka-1"), just_now)).codes
 }
 
+test_a_controller_on_a_new_disk_is_none_of_the_majority if {
+	d := on("new_disk", deploy("kafka-0"))
+	testing.expect(d, "defer", {"caught_up.lagging", "kafka.replaced_controller", "quorum.majority"})
+	some message in messages(d)
+	contains(message, "--controller-id 1 --controller-directory-id AQAAAAAAAAAAAAAAAAAAAA,")
+}
+
+test_the_vote_of_an_old_disk_is_not_left_behind if {
+	release := {"operation": {"type": "swap", "stage": "release", "pod": "kafka-1-i0", "counterpart": "kafka-1"}}
+	testing.expect(on("new_disk", release), "defer", {"kafka.replaced_controller"})
+	testing.expect(on("new_disk", object.union(release, {"operation": {"pod": "kafka-0-i0", "counterpart": "kafka-0"}})), "approve", set())
+	down := {"pods": {"kafka-1": {"ready": false, "available": false}}}
+	"kafka.replaced_controller" in on("new_disk", object.union(scale_in("kafka-1"), down)).codes
+	testing.expect(on("new_disk", object.union(deploy("kafka-1"), down)), "approve", set())
+	not "kafka.replaced_controller" in on("new_disk", {"operation": {"type": "scale-in", "stage": "release", "pod": "kafka-3"}}).codes
+	not "kafka.replaced_controller" in on("new_disk", {"operation": {"type": "swap", "stage": "add", "pod": "kafka-1-i1", "counterpart": "kafka-1"}}).codes
+}
+
 # Leaving for good
 
 scale_in(pod) := {"operation": {"type": "scale-in", "pod": pod}}

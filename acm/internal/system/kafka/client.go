@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,11 @@ import (
 	"assent.dev/assent/acm/internal/memory"
 )
 
-const minInSync = "min.insync.replicas"
+const (
+	minInSync = "min.insync.replicas"
+	// controllerEndpoint says that a request is meant for a controller (KIP-919).
+	controllerEndpoint = 2
+)
 
 // client talks to the process at one address, whatever addresses the cluster advertises.
 type client struct {
@@ -106,6 +111,8 @@ func (c *client) Close() {
 
 // report is what one process tells of the cluster.
 type report struct {
+	// cluster is the ID of its cluster; empty when it does not tell.
+	cluster string
 	// brokers are those that it knows; nil when it is a controller only.
 	brokers []kmsg.MetadataResponseBroker
 	// quorum is nil when it cannot tell, and noQuorum says why.
@@ -131,12 +138,24 @@ func (c *client) ask(ctx context.Context, disks bool) (*report, error) {
 		if err := bound.Members(len(response.Brokers)); err != nil {
 			return nil, err
 		}
-		s.brokers = response.Brokers
+		s.brokers, s.cluster = response.Brokers, *cmp.Or(response.ClusterID, new(""))
 		if disks {
 			if s.topics, err = c.onDisk(ctx); err != nil {
 				return nil, err
 			}
 		}
+	} else if c.answers[kmsg.DescribeCluster.Int16()] {
+		r := kmsg.NewPtrDescribeClusterRequest()
+		r.EndpointType = controllerEndpoint
+		// A controller tells this only to users who may alter the cluster. Others get an error code, and no ID.
+		response, err := r.RequestWith(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		s.cluster = response.ClusterID
+	}
+	if err := bound.Names(s.cluster); err != nil {
+		return nil, err
 	}
 	// A broker passes this on to the controller that leads, and waits for one while there is none.
 	q, err := c.quorum(ctx)

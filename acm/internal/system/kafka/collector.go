@@ -32,6 +32,8 @@ type Collector struct {
 	clients map[listener]*client
 	// places remembers the pods of nodes.
 	places map[int32]string
+	// clusters remembers the cluster ID of pods.
+	clusters map[string]string
 	// voters are the pods of the controllers, as last told.
 	voters []string
 	// readers are the pods that refuse connections.
@@ -49,7 +51,7 @@ func Kind(dir string) collect.Kind {
 		open := func(l listener) *client { return newClient(l, a.Namespace, collect.Credentials(dir, a, settings)) }
 		return &Collector{
 			port: collect.Port(settings, defaultPort), open: open, clients: map[listener]*client{}, places: map[int32]string{}, readers: map[string]reader{},
-			complete: map[listener]time.Time{},
+			complete: map[listener]time.Time{}, clusters: map[string]string{},
 		}
 	}
 }
@@ -59,9 +61,11 @@ func Kind(dir string) collect.Kind {
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	c.connect(s)
 	due := func(l listener) bool { return now.Sub(c.complete[l]) >= disksEvery }
-	k := newCluster(s.Pods(), ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*report, error) {
+	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*report, error) {
 		return c.clients[c.listener(p)].ask(ctx, due(c.listener(p)))
-	}))
+	})
+	strangers := c.strangers(answers)
+	k := newCluster(s.Pods(), answers)
 	// A node that did not report the quorum may still wait for a controller, which blocks its connection.
 	c.connect(s)
 	k.place(c.places)
@@ -80,9 +84,27 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 		c.voters = k.voters()
 	}
 	f := k.facts(t, noTable)
+	for _, pod := range strangers {
+		f.Members[pod].Unknown["shards"] = "its node was last seen in another cluster"
+	}
 	c.recall(k, f)
 	f.Election = c.observe(k, decision.Unix(now))
 	return f, nil
+}
+
+// strangers are the silent pods that were last seen in another cluster than the one that answers.
+func (c *Collector) strangers(answers map[string]ask.Answer[report]) []string {
+	var pods []string
+	present := clustersOf(answers)
+	maps.DeleteFunc(c.clusters, func(pod, _ string) bool { _, exists := answers[pod]; return !exists })
+	for pod, a := range answers {
+		if a.Value != nil {
+			c.clusters[pod] = a.Value.cluster
+		} else if was := c.clusters[pod]; was != "" && len(present) > 0 && !present[was] {
+			pods = append(pods, pod)
+		}
+	}
+	return pods
 }
 
 // connect has one client for each pod's listener that is ready to ask, and no others.

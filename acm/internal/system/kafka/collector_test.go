@@ -74,6 +74,49 @@ func TestDI12AControllerThatAnswersAndLagsIsNotCaughtUp(t *testing.T) {
 	require.True(t, *f.collect(pods()).Members["kafka-1"].CaughtUp)
 }
 
+func TestAControllerOnANewDiskHasNoVoteAndItsFormerSelfIsDown(t *testing.T) {
+	f := newFake(t).play()
+	f.newDisk(1)
+	found := f.collect(pods())
+	now, former := found.Members["kafka-1"], found.Members["node-1@AQAAAAAAAAAAAAAAAAAAAA"]
+	require.Equal(t, facts.RoleObserver, now.Role)
+	require.True(t, !*now.Voter && *now.Healthy && *now.CaughtUp)
+	require.True(t, *former.Voter && !*former.Healthy)
+	require.Equal(t, map[string]any{"kafka-1": map[string]any{"node": 1.0, "directory": "AQAAAAAAAAAAAAAAAAAAAA"}}, collecttest.Raw(found, "replaced"))
+
+	f.mu.Lock()
+	f.headless = true
+	f.mu.Unlock()
+	require.False(t, f.collect(pods(2)).Election.InProgress, "one voter of three is left")
+}
+
+func TestADirectoryThatIsNoLongerUsedHidesNoNode(t *testing.T) {
+	f := newFake(t).play()
+	f.quorum.CurrentVoters = f.quorum.CurrentVoters[1:]
+	f.observes(0, 1, 60_000)
+	f.observes(0, 2, 0)
+	f.observes(0, 3, 30_000)
+	f.observes(1, 1, 60_000)
+	found := f.collect(pods())
+	require.Len(t, found.Members, 3)
+	require.Equal(t, []int{2, 3}, []int{collecttest.Voters(found), collecttest.CaughtUp(found)})
+}
+
+func TestNodesOfTwoClustersAreNotJudgedByOneOfThem(t *testing.T) {
+	f := newFake(t).play()
+	f.stranger = new(int32(1))
+	found := f.collect(pods())
+	require.Nil(t, found.Shards)
+	require.Nil(t, found.Election)
+	for name, m := range found.Members {
+		require.Contains(t, m.Unknown["healthy"], "different clusters", name)
+	}
+
+	found = f.collect(pods(1))
+	require.Contains(t, found.Members["kafka-1"].Unknown["shards"], "another cluster", "it is down, and not empty")
+	require.Empty(t, found.Members["kafka-0"].Unknown)
+}
+
 func TestABrokerThatHangsIsUnknownAndDelaysNobody(t *testing.T) {
 	f := newFake(t).play()
 	f.collect(pods())
@@ -291,6 +334,9 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	f = newFake(t).play()
 	f.behind(1, 40, 10_000)
 	note("controller_lags", pods())
+	f.leads(2, 7)
+	f.newDisk(1)
+	note("new_disk", pods())
 	f.cluster.Close()
 	f = newFake(t).play()
 	f.silent(0)

@@ -14,7 +14,8 @@
 //
 //   - role: leader is the leader of the controllers' quorum, not the random broker that Metadata calls controller.
 //     Other controllers are followers. Plain brokers are observers.
-//   - voter: the node is a controller. Without a leader, the last known controllers count.
+//   - voter: the node is a controller. Without a leader, the last known controllers count. In a dynamic quorum a
+//     controller on a new disk has no vote. Its former self is a voter that is down, called node-<number>@<directory>.
 //   - lag: records of the metadata log that the leader has and the node lacks.
 //   - caught_up: the node's log is at most two seconds old, the default of controller.quorum.fetch.timeout.ms.
 //   - healthy: the process answers. A recovering broker is healthy, too: it refuses connections but keeps reading the
@@ -25,10 +26,14 @@
 //     if that is less. A node without a pod is called node-<number>.
 //   - All shards are unknown when one topic's settings are unknown, or a broker holds an unlisted topic. Kafka hides
 //     topics that the user may not describe, so the brokers' disks are checked once a minute.
+//   - Nothing is known of any node while nodes of different clusters answer. A node that is only a controller tells its
+//     cluster to users with Alter on the cluster.
 //   - raw.kafka.nodes: the node number, by pod.
+//   - raw.kafka.replaced: node and directory of the voter that a pod's node was before it got a new disk, by pod; absent
+//     when there is none.
 //   - raw.kafka.behind: how many of a pod's copies are not in sync; absent when all are.
 //   - raw.kafka.complete: how many complete copies a pod has of partitions with no replica in sync. A copy is complete
 //     if it is eligible to lead, or last was (Kafka 4.1 and newer).
 //
-// Sources: Kafka's protocol guide, KIP-595, KIP-836 and KIP-966, and runs against Kafka 4.3.
+// Sources: Kafka's protocol guide, KIP-595, KIP-836, KIP-853 and KIP-966, and runs against Kafka 4.3.
 package kafka

@@ -42,6 +42,8 @@ type fake struct {
 	quorum   kmsg.DescribeQuorumResponseTopicPartition
 	// hangs are nodes that take questions and do not answer.
 	hangs map[int32]bool
+	// stranger is a node of another cluster, if it is set.
+	stranger *int32
 	// headless brokers wait for a controller that leads.
 	headless bool
 	// eligible are the pages that tell who may lead partitions with nobody in sync.
@@ -116,6 +118,9 @@ func (f *fake) answer(r kmsg.Request) (kmsg.Response, error, bool) {
 	case *kmsg.MetadataRequest:
 		response := *f.metadata
 		response.Version = r.Version
+		if f.stranger != nil && *f.stranger == f.cluster.CurrentNode() {
+			response.ClusterID = new("other")
+		}
 		if r.Topics != nil {
 			response.Topics = nil
 		}
@@ -167,6 +172,25 @@ func (f *fake) silent(node int32) {
 	f.quorum.CurrentVoters[node].LastFetchTimestamp -= 60_000
 	f.metadata.Brokers = slices.DeleteFunc(slices.Clone(f.metadata.Brokers), func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == node })
 	f.outOfSync(node, "orders", 0, 1, 2)
+}
+
+// observes has a node read the log into the directory with the given first byte. It last did so many milliseconds ago.
+func (f *fake) observes(node int32, directory byte, ago int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.quorum.Observers = append(f.quorum.Observers, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
+		ReplicaID: node, ReplicaDirectoryID: [16]byte{directory}, LogEndOffset: 1000, LastFetchTimestamp: clock - ago, LastCaughtUpTimestamp: clock - ago,
+	})
+}
+
+// newDisk has a controller of a dynamic quorum return with an empty disk.
+func (f *fake) newDisk(node int32) {
+	f.observes(node, 2, 0)
+	f.behind(node, 500, 60_000)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.quorum.CurrentVoters[node].LastFetchTimestamp -= 60_000
+	f.quorum.CurrentVoters[node].ReplicaDirectoryID = [16]byte{1}
 }
 
 // outOfSync takes a node out of the copies in sync; the last one stays, as Kafka has it.

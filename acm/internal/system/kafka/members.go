@@ -38,24 +38,46 @@ func (k *cluster) facts(t *table, noTable string) *facts.Facts {
 		}
 		f.Members[pod] = m
 	}
+	raw := map[string]any{"nodes": nodes}
 	if k.quorum != nil {
-		for node, voter := range k.quorum.nodes {
-			if voter.voter && k.podOf[node] == "" {
-				m := &facts.Member{Unknown: map[string]string{}, Healthy: new(voter.heard)}
-				k.describe(m, node, false)
-				f.Members[k.name(node)] = m
-			}
+		k.addVotersWithoutPod(f.Members)
+		if len(k.quorum.replaced) > 0 {
+			raw["replaced"] = k.replacedVoters()
 		}
 	}
-	f.Raw = map[string]any{"nodes": nodes}
 	if t != nil {
 		complete := map[string]any{}
 		for node, n := range t.complete {
 			complete[k.name(node)] = float64(n)
 		}
-		f.Raw = map[string]any{"nodes": nodes, "behind": behindIn(f.Shards), "complete": complete}
+		raw["behind"], raw["complete"] = behindIn(f.Shards), complete
 	}
+	f.Raw = raw
 	return f
+}
+
+func (k *cluster) addVotersWithoutPod(members map[string]*facts.Member) {
+	for node, voter := range k.quorum.nodes {
+		if voter.voter && k.podOf[node] == "" {
+			m := &facts.Member{Unknown: map[string]string{}, Healthy: new(voter.heard)}
+			k.describe(m, node, false)
+			members[k.name(node)] = m
+		}
+	}
+	for node, directory := range k.quorum.replaced {
+		m := &facts.Member{Unknown: map[string]string{}, Voter: new(true), Healthy: new(false), CaughtUp: new(false)}
+		m.SetUnknown("its node has another directory now", "role", "lag")
+		members[formerName(node, directory)] = m
+	}
+}
+
+// replacedVoters tells by pod which voter its node was before it got a new disk.
+func (k *cluster) replacedVoters() map[string]any {
+	replaced := map[string]any{}
+	for node, directory := range k.quorum.replaced {
+		replaced[k.name(node)] = map[string]any{"node": float64(node), "directory": directory}
+	}
+	return replaced
 }
 
 // behindIn counts by pod the partitions in which its copy is not in sync.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 
@@ -19,6 +20,8 @@ type quorum struct {
 	leader int32
 	epoch  int32
 	nodes  map[int32]follower
+	// replaced has the directory of each voter whose node has returned with another one, as Kafka's tools write it.
+	replaced map[int32]string
 	// hosts that voters advertise; newer versions tell them.
 	hosts map[int32][]string
 }
@@ -45,7 +48,7 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 	if err := bound.Members(len(p.CurrentVoters), len(p.Observers), len(r.Nodes)); err != nil {
 		return nil, err
 	}
-	q := &quorum{leader: p.LeaderID, epoch: p.LeaderEpoch, nodes: map[int32]follower{}, hosts: map[int32][]string{}}
+	q := &quorum{leader: p.LeaderID, epoch: p.LeaderEpoch, nodes: map[int32]follower{}, replaced: map[int32]string{}, hosts: map[int32][]string{}}
 	// The leader's own times are its clock, by which it takes those of the others.
 	var now, end int64
 	for _, v := range p.CurrentVoters {
@@ -56,20 +59,41 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 	if now <= 0 {
 		return nil, errors.New("nobody tells who leads, or when the leader heard from the others; Kafka before 3.3 does not")
 	}
-	note := func(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState, voter bool) {
-		for _, s := range states {
-			q.nodes[s.ReplicaID] = follower{
-				voter: voter, lag: max(0, end-s.LogEndOffset), asked: s.LastFetchTimestamp,
-				heard: now-s.LastFetchTimestamp <= fetchTimeout, caughtUp: now-s.LastCaughtUpTimestamp <= fetchTimeout,
-			}
-		}
-	}
-	note(p.Observers, false)
-	note(p.CurrentVoters, true)
+	q.note(p, now, end)
 	for _, node := range r.Nodes {
 		for _, l := range node.Listeners {
 			q.hosts[node.NodeID] = append(q.hosts[node.NodeID], l.Host)
 		}
 	}
 	return q, nil
+}
+
+// note finds the process that has each node's number now. A dynamic quorum knows a replica by its number and the ID of
+// its directory (KIP-853). So a node on a new disk is listed twice: as what it was, and as an observer. The leader
+// forgets an observer after five minutes, and a voter only when somebody removes it.
+func (q *quorum) note(p kmsg.DescribeQuorumResponseTopicPartition, now, end int64) {
+	of := func(s kmsg.DescribeQuorumResponseTopicPartitionReplicaState, voter bool) follower {
+		return follower{
+			voter: voter, lag: max(0, end-s.LogEndOffset), asked: s.LastFetchTimestamp,
+			heard: now-s.LastFetchTimestamp <= fetchTimeout, caughtUp: now-s.LastCaughtUpTimestamp <= fetchTimeout,
+		}
+	}
+	for _, s := range p.Observers {
+		if other, twice := q.nodes[s.ReplicaID]; !twice || s.LastFetchTimestamp > other.asked {
+			q.nodes[s.ReplicaID] = of(s, false)
+		}
+	}
+	for _, s := range p.CurrentVoters {
+		voter := of(s, true)
+		if observer, twice := q.nodes[s.ReplicaID]; twice && !voter.heard && observer.asked > voter.asked {
+			q.replaced[s.ReplicaID] = base64.RawURLEncoding.EncodeToString(s.ReplicaDirectoryID[:])
+		} else {
+			q.nodes[s.ReplicaID] = voter
+		}
+	}
+}
+
+// formerName is the name in facts of a voter whose node has another directory now.
+func formerName(node int32, directory string) string {
+	return fmt.Sprintf("node-%d@%s", node, directory)
 }

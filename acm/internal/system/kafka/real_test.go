@@ -4,6 +4,7 @@ package kafka
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,9 +23,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	ct "assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/servers"
+	"assent.dev/assent/test/wait"
 )
 
 // realCluster has three brokers, which want TLS and SCRAM of their clients, and db-3, a controller that wants nothing.
@@ -39,7 +43,7 @@ func realCluster(t *testing.T, folder string) *ct.Cluster {
 	c := &ct.Cluster{T: t, Set: "db", Network: network}
 	c.Command = func(i int) *exec.Cmd {
 		cmd := exec.Command("../../../../test/e2e/images/kafka", home, c.Address(i), "--add-scram", "SCRAM-SHA-512=[name=assent,password=secret]")
-		cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "CLUSTER_ID=bXktc2FtcGxlLWNsdXN0ZQ", fmt.Sprint("KAFKA_NODE_ID=", i), "KAFKA_LOG_DIRS="+filepath.Join(dir, c.Pod(i)),
+		cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "CLUSTER_ID="+clusterID, fmt.Sprint("KAFKA_NODE_ID=", i), "KAFKA_LOG_DIRS="+filepath.Join(dir, c.Pod(i)),
 			"KAFKA_CONTROLLER_QUORUM_VOTERS=3@"+c.Address(3)+":9093", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
 			"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,CLIENT:SASL_SSL")
 		if i == 3 {
@@ -93,7 +97,7 @@ func asRecorded(t *testing.T, secrets, name string) {
 func resultOf(response kmsg.Response, err error) (r result) {
 	if versions, is := response.(*kmsg.ApiVersionsResponse); is { // of some 70 requests, the collector sends these
 		response = &kmsg.ApiVersionsResponse{ErrorCode: versions.ErrorCode, ApiKeys: slices.DeleteFunc(slices.Clone(versions.ApiKeys), func(k kmsg.ApiVersionsResponseApiKey) bool {
-			return !slices.Contains([]kmsg.Key{kmsg.Metadata, kmsg.DescribeQuorum, kmsg.DescribeLogDirs, kmsg.DescribeConfigs, kmsg.DescribeTopicPartitions}, kmsg.Key(k.ApiKey))
+			return !slices.Contains([]kmsg.Key{kmsg.Metadata, kmsg.DescribeQuorum, kmsg.DescribeLogDirs, kmsg.DescribeConfigs, kmsg.DescribeTopicPartitions, kmsg.DescribeCluster}, kmsg.Key(k.ApiKey))
 		})}
 	}
 	if err == nil {
@@ -163,4 +167,105 @@ func TestRealKafkaAnswersAsRecorded(t *testing.T) {
 	c.Kill(3)
 	c.Until("no leader", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "" && ct.Is(f.Members["db-2"].Healthy) })
 	asRecorded(t, secrets, "no_controller")
+}
+
+// directoryOf is the ID of a controller's first directory.
+func directoryOf(node int) [16]byte { return [16]byte{1, byte(node)} }
+
+func written(directory [16]byte) string { return base64.RawURLEncoding.EncodeToString(directory[:]) }
+
+// dynamicCluster has three nodes that are broker and controller of a dynamic quorum. A node that starts again has a new
+// disk. db-3 is the controller of another cluster.
+func dynamicCluster(t *testing.T) *ct.Cluster {
+	home, err := servers.Dir("kafka")
+	require.NoError(t, err)
+	c := &ct.Cluster{T: t, Set: "db", Network: network}
+	var first, addresses []string
+	for i := range 3 {
+		addresses = append(addresses, c.Address(i)+":9093")
+		first = append(first, fmt.Sprintf("%d@%s:%s", i, addresses[i], written(directoryOf(i))))
+	}
+	started := map[int]bool{}
+	c.Command = func(i int) *exec.Cmd {
+		format := "--initial-controllers=" + strings.Join(first, ",")
+		env := []string{"CLUSTER_ID=" + clusterID, "KAFKA_PROCESS_ROLES=broker,controller", "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093",
+			"KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=" + strings.Join(addresses, ",")}
+		switch {
+		case i == 3:
+			format = "--standalone"
+			env = []string{"CLUSTER_ID=YW5vdGhlci1jbHVzdGVyIQ", "KAFKA_PROCESS_ROLES=controller", "KAFKA_LISTENERS=CONTROLLER://:9093",
+				"KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=" + c.Address(3) + ":9093"}
+		case started[i]:
+			format = "--no-initial-controllers"
+		}
+		started[i] = true
+		cmd := exec.Command("../../../../test/e2e/images/kafka", home, c.Address(i), format)
+		cmd.Env = slices.Concat(os.Environ(), env, []string{"HOME=" + t.TempDir(), fmt.Sprint("KAFKA_NODE_ID=", i), "KAFKA_LOG_DIRS=" + t.TempDir(),
+			"KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER"})
+		return cmd
+	}
+	return c
+}
+
+func TestRealKafkaKnowsVotersByNumberAndDirectory(t *testing.T) {
+	c := dynamicCluster(t)
+	c.Collector = Kind("")(ct.Application, nil)
+	defer c.Collector.Close()
+	pods := c.Pods(0, 1, 2)
+	whole := func(f *facts.Facts) bool {
+		return len(f.Members) == 3 && ct.Voters(f) == 3 && ct.CaughtUp(f) == 3 && ct.Healthy(f) == 3
+	}
+	c.Start(0, 1, 2)
+	c.Until("three voters", pods, whole)
+
+	t.Log("a controller returns on a new disk")
+	c.Stop(1)
+	c.Start(1)
+	f := c.Until("an observer", pods, func(f *facts.Facts) bool {
+		return f.Members["db-1"].Role == facts.RoleObserver && ct.CaughtUp(f) == 3 && ct.Healthy(f) == 3
+	})
+	former := f.Members[formerName(1, written(directoryOf(1)))]
+	require.True(t, ct.IsNot(f.Members["db-1"].Voter) && ct.Is(former.Voter) && ct.IsNot(former.Healthy))
+
+	t.Log("the vote moves to the new directory")
+	wait.NoError(t, "the vote to move", func() error { return moveVote(t.Context(), c, 1) })
+	c.Until("three voters again", pods, whole)
+
+	c.Start(3)
+	f = c.Until("two clusters", realPods(), func(f *facts.Facts) bool { return f.Members["db-3"].Unknown["healthy"] == mixed })
+	require.Nil(t, f.Shards)
+}
+
+// moveVote does what the reason kafka.replaced_controller tells people. It may be repeated.
+func moveVote(ctx context.Context, c *ct.Cluster, node int32) error {
+	admin := newClient(listener{address: c.Address(0) + ":9092"}, "default", credentials.Folder{})
+	defer admin.Close()
+	remove := kmsg.NewPtrRemoveRaftVoterRequest()
+	remove.ClusterID, remove.VoterID, remove.VoterDirectoryID = new(clusterID), node, directoryOf(int(node))
+	if _, err := remove.RequestWith(ctx, admin); err != nil {
+		return err
+	}
+	describe := kmsg.NewPtrDescribeQuorumRequest()
+	describe.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	described, err := describe.RequestWith(ctx, admin)
+	if err != nil || len(described.Topics) == 0 {
+		return errors.Join(errors.New("the quorum is not told"), err)
+	}
+	p := described.Topics[0].Partitions[0]
+	for _, s := range slices.Concat(p.CurrentVoters, p.Observers) {
+		if s.ReplicaID == node && s.ReplicaDirectoryID != remove.VoterDirectoryID {
+			add := kmsg.NewPtrAddRaftVoterRequest()
+			add.ClusterID, add.VoterID, add.VoterDirectoryID, add.TimeoutMillis = remove.ClusterID, node, s.ReplicaDirectoryID, 10_000
+			add.Listeners = []kmsg.AddRaftVoterRequestListener{{Name: "CONTROLLER", Host: c.Address(int(node)), Port: 9093}}
+			if _, err := add.RequestWith(ctx, admin); err != nil {
+				return err
+			}
+			if slices.ContainsFunc(p.CurrentVoters, func(v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool {
+				return v.ReplicaDirectoryID == s.ReplicaDirectoryID
+			}) {
+				return nil
+			}
+		}
+	}
+	return errors.New("the new directory does not vote yet")
 }

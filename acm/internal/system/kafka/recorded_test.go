@@ -16,7 +16,10 @@ import (
 	"assent.dev/assent/acm/internal/facts"
 )
 
-const network = "127.0.74"
+const (
+	network   = "127.0.74"
+	clusterID = "bXktc2FtcGxlLWNsdXN0ZQ"
+)
 
 // The answers in testdata are those of real nodes: see real_test.go.
 var recordings = ct.Recordings{Exact: []string{"ErrorCode", "Value"}}
@@ -94,5 +97,6 @@ func TestRecordedAnswers(t *testing.T) {
 	f = found["no_controller"]
 	require.Empty(t, ct.Leader(f))
 	require.True(t, ct.Is(f.Members["db-2"].Healthy))
+	require.Equal(t, map[string]string{"db-0": clusterID, "db-1": clusterID, "db-2": clusterID, "db-3": clusterID}, c.clusters, "the controller tells it, too")
 	ct.Observed(t, "kafka", found)
 }
