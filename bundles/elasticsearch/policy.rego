@@ -58,7 +58,8 @@ defer contains r if {
 
 # METADATA
 # title: One node that may become master at a time
-# description: Whatever the budgets allow.
+# description: >
+#   Whatever the budgets allow. A node without a vote counts, too: it is given the vote of one that goes.
 # custom:
 #   codes: [elasticsearch.one_master]
 # related_resources:
@@ -66,12 +67,84 @@ defer contains r if {
 #     description: one_master_at_a_time
 defer contains r if {
 	input.target.goes_down == true
-	input.target.member.voter == true
-	q := input.target.quorum
-	q.up < q.voters
+	eligible(input.operation.pod)
+	spares := [pod | some pod in data.facts.raw.elasticsearch.spares]
+	all := input.target.quorum.voters + count(spares)
+	up := input.target.quorum.up + count({pod | some pod in spares; stays(pod)})
+	up < all
 	r := {
 		"code": "elasticsearch.one_master",
-		"message": sprintf("of %d nodes that may become master %d are up, and they go one at a time", [q.voters, q.up]),
+		"message": sprintf("of %d nodes that may become master %d are up, and they go one at a time", [all, up]),
+	}
+}
+
+eligible(pod) if data.facts.members[pod].voter == true
+
+eligible(pod) if data.facts.members[pod].role == "follower"
+
+stays(pod) if {
+	data.facts.members[pod].healthy == true
+	not input.in_flight[pod].takes_down == true
+}
+
+# METADATA
+# title: The master goes only if another node can take over
+# description: >
+#   Voting-only nodes make a majority, and none of them becomes master. The only voter is left to the check quorum, and
+#   its option single_member accepts this outage, too.
+# custom:
+#   codes: [elasticsearch.no_successor]
+# related_resources:
+#   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
+defer contains r if {
+	input.target.goes_down == true
+	input.target.is_leader == true
+	input.target.quorum.voters > 1
+	not input.options.quorum.single_member == "allow"
+	successors := data.facts.raw.elasticsearch.successors
+	every pod in successors { not stays(pod) }
+	r := {
+		"code": "elasticsearch.no_successor",
+		"message": sprintf("%s is the master, and no other node that is up could become it; voting-only nodes cannot", [input.operation.pod]),
+	}
+}
+
+# METADATA
+# title: Why the master is the only voter
+# description: An exclusion lasts until it is taken back. With one of three nodes excluded, one node votes.
+# custom:
+#   codes: [elasticsearch.voting_exclusion]
+# related_resources:
+#   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
+deny contains r if {
+	some denied in acm.deny
+	denied.code == "quorum.single"
+	names := data.facts.raw.elasticsearch.voting_exclusions
+	count(names) > 0
+	r := {
+		"code": "elasticsearch.voting_exclusion",
+		"message": sprintf("excluded from voting: %s; to take that back: DELETE _cluster/voting_config_exclusions?wait_for_removal=false", [concat(", ", names)]),
+		"retry_after": 30,
+	}
+}
+
+# METADATA
+# title: A voter without a pod is down
+# description: The voting configuration does not shrink from three by itself, so waiting may not help.
+# custom:
+#   codes: [elasticsearch.absent_voter]
+# related_resources:
+#   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
+defer contains r if {
+	some waits in acm.defer
+	waits.code == "caught_up.lagging"
+	some id in data.facts.raw.elasticsearch.absent_voters
+	r := {
+		"code": "elasticsearch.absent_voter",
+		"message": sprintf(
+			"node %s votes, is down and has no pod; start it, or add a node that may become master; if it is gone for good: POST _cluster/voting_config_exclusions?node_ids=%s, then DELETE _cluster/voting_config_exclusions",
+			[id, id],
+		),
 	}
 }
 
@@ -108,7 +181,7 @@ defer contains r if {
 defer contains r if {
 	input.target.goes_down == true
 	input.operation.type == "deployment"
-	input.target.member.voter == true
+	eligible(input.operation.pod)
 	not another_waits
 	first := {pod | some pod in input.target.peers.examples} - hotter
 	count(first) > 0
@@ -120,10 +193,8 @@ defer contains r if {
 
 another_waits if {
 	some pod in input.target.peers.examples
-	votes(pod)
+	eligible(pod)
 }
-
-votes(pod) if data.facts.members[pod].voter == true
 
 hotter := {pod | some pod in input.target.peers.examples; tier(pod) > tier(input.operation.pod)}
 

@@ -157,7 +157,50 @@ test_it_does_not_wait_for_a_hotter_node_that_waits_for_it if {
 	testing.expect(on("green", object.union_n([deploy("es-1"), same, {"waiting": ["es-3"]}])), "defer", {"elasticsearch.last_master"})
 }
 
+# Who votes
+
+test_the_only_voter_of_three_nodes_stays_and_the_exclusion_is_named if {
+	testing.expect(on("voting_exclusion", deploy("es-0")), "deny", {"elasticsearch.voting_exclusion", "quorum.single"})
+	testing.expect(on("voting_exclusion", deploy("es-1")), "approve", set())
+	none := {"raw": {"elasticsearch": {"voting_exclusions": []}}}
+	testing.expect(on("voting_exclusion", object.union(deploy("es-0"), none)), "deny", {"quorum.single"})
+}
+
+test_a_node_without_a_vote_may_still_become_master if {
+	"elasticsearch.one_master" in on("voting_exclusion", object.union(deploy("es-1"), {"in_flight": {"es-2": {"type": "deployment"}}})).codes
+	testing.expect(on("voting_exclusion", object.union(deploy("es-1"), {"waiting": ["es-3"]})), "defer", {"elasticsearch.last_master"})
+}
+
+test_a_voter_without_a_pod_is_waited_for if {
+	waits := {"caught_up.lagging", "elasticsearch.absent_voter"}
+	testing.expect(on("voter_gone", deploy("es-1")), "defer", waits | {"elasticsearch.one_master", "quorum.majority"})
+	testing.expect(on("voter_gone", deploy("es-3")), "defer", waits)
+	testing.expect(on("voter_gone", {"operation": {"type": "scale-out", "pod": "es-4"}}), "approve", set())
+	not "elasticsearch.absent_voter" in on("red", deploy("es-0")).codes
+}
+
+test_the_master_goes_only_if_another_node_can_take_over if {
+	nobody := {"raw": {"elasticsearch": {"successors": []}}}
+	testing.expect(on("green", object.union(deploy("es-0"), nobody)), "defer", {"elasticsearch.no_successor"})
+	testing.expect(on("green", object.union(deploy("es-1"), nobody)), "approve", set())
+	testing.expect(on("green", object.union_n([deploy("es-0"), nobody, lost("es-0")])), "approve", set())
+	promised := {"raw": {"elasticsearch": {"successors": ["es-2"]}}, "in_flight": {"es-2": {"type": "deployment"}}}
+	"elasticsearch.no_successor" in on("green", object.union(deploy("es-0"), promised)).codes
+	options := testing.options_for("elasticsearch", {"application": "es", "namespace": "default", "set": "es", "type": "deployment", "stage": "remove", "pod": "es-0"})
+	outage := {"options": object.union(options, {"quorum": {"single_member": "allow"}})}
+	testing.expect(on("green", object.union_n([deploy("es-0"), nobody, outage])), "approve", set())
+}
+
+test_no_node_of_two_clusters_goes if {
+	every pod in ["es-0", "es-1", "es-3"] {
+		on("two_clusters", deploy(pod)).verdict != "approve"
+		on("two_clusters", scale_in(pod)).verdict != "approve"
+	}
+}
+
 # Leaving for good
+
+test_a_node_that_a_copy_moves_to_is_not_empty if "drained.not_empty" in on("moving_to_es3", scale_in("es-3")).codes
 
 test_op_15_a_node_is_excluded_and_empty_before_it_leaves if {
 	d := on("green", scale_in("es-3"))

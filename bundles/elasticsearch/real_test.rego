@@ -24,3 +24,10 @@ test_op_12_a_node_that_is_down_in_a_red_cluster_is_restarted_and_not_removed if 
 	testing.expect(on("red", {"type": "deployment", "pod": "db-1"}), "approve", set())
 	"drained.leaderless" in on("red", {"type": "scale-in", "pod": "db-1"}).codes
 }
+
+test_an_excluded_node_stays_while_a_copy_moves_to_it if "drained.not_empty" in on("moving", {"type": "scale-in", "pod": "db-2"}).codes
+
+test_the_master_stays_while_a_voting_exclusion_leaves_it_the_only_voter if {
+	master := data.apps.elasticsearch_test.real.voting_exclusion.facts.election.leader
+	testing.expect(on("voting_exclusion", {"type": "deployment", "pod": master}), "deny", {"elasticsearch.voting_exclusion", "quorum.single"})
+}

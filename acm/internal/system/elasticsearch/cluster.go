@@ -35,8 +35,27 @@ func newCluster(answers map[string]ask.Answer[node], known map[string]*node) *cl
 			k.podOf[n.id] = pod
 		}
 	}
+	k.dropMixedClusters()
 	k.elect()
 	return k
+}
+
+// dropMixedClusters discards all answers when they come from different clusters. One master knows nothing of the other
+// cluster's votes and shards, and would call its nodes empty.
+func (k *cluster) dropMixedClusters() {
+	clusters := map[string]bool{}
+	for _, n := range ask.Values(k.answers) {
+		if n.cluster != "" {
+			clusters[n.cluster] = true
+		}
+	}
+	if len(clusters) < 2 {
+		return
+	}
+	k.noState = "the nodes that answer are of different clusters; give each cluster an application of its own"
+	for pod := range ask.Values(k.answers) {
+		k.answers[pod] = ask.Answer[node]{Failure: k.noState}
+	}
 }
 
 // elect finds the master: it names itself, and more nodes name it than any other, which may be silent.
@@ -74,6 +93,9 @@ func (k *cluster) facts() *facts.Facts {
 	if k.state != nil {
 		f.Shards = k.shards()
 		raw["health"], raw["excluded"] = k.state.health, k.excluded()
+		k.vote(f.Members)
+		raw["spares"], raw["absent_voters"] = k.sparesAndAbsent(f.Members)
+		raw["successors"], raw["voting_exclusions"] = k.successors(), k.state.voting.excludedNames()
 	}
 	f.Raw = raw
 	return f
@@ -108,6 +130,8 @@ func (k *cluster) member(pod string, a ask.Answer[node]) *facts.Member {
 		m.Unknown["shards"] = k.noState
 	case n == nil && k.withoutPod():
 		m.Unknown["shards"] = "not known which node runs here, and there is one without a pod"
+	case n != nil && n.cluster != "" && n.cluster != k.nodes[k.master].cluster:
+		m.Unknown["shards"] = "its node was last seen in another cluster"
 	}
 	return m
 }
@@ -126,30 +150,39 @@ func (k *cluster) shards() map[string]*facts.Shard {
 	shards, takers := map[string]*facts.Shard{}, k.takers()
 	for index, in := range k.state.Routing.Indices {
 		for number, copies := range in.Shards {
-			s := &facts.Shard{Replicas: []string{}, InSync: []string{}, MinInSync: 1}
-			var nowhere []string
-			for _, c := range copies {
-				if c.Node == "" {
-					nowhere = append(nowhere, fmt.Sprintf("unassigned-%d", len(nowhere)+1))
-					continue
-				}
-				pod := k.podAt(c.Node)
-				s.Replicas = append(s.Replicas, pod)
-				// A copy that is moved serves until the move is done.
-				if c.State == "STARTED" || c.State == "RELOCATING" {
-					s.InSync = append(s.InSync, pod)
-					if c.Primary {
-						s.Leader = pod
-					}
-				}
-			}
-			if len(s.InSync) == 0 || len(s.InSync) == 1 && takers > 1 {
-				s.Replicas = append(s.Replicas, nowhere...)
-			}
-			shards[fmt.Sprintf("%s[%s]", index, number)] = s
+			shards[fmt.Sprintf("%s[%s]", index, number)] = k.shard(copies, takers)
 		}
 	}
 	return shards
+}
+
+func (k *cluster) shard(copies []shardCopy, takers int) *facts.Shard {
+	s := &facts.Shard{Replicas: []string{}, InSync: []string{}, MinInSync: 1}
+	var nowhere []string
+	for _, c := range copies {
+		if c.Node == "" {
+			nowhere = append(nowhere, fmt.Sprintf("unassigned-%d", len(nowhere)+1))
+			continue
+		}
+		pod := k.podAt(c.Node)
+		s.Replicas = append(s.Replicas, pod)
+		// A move goes on when its target is excluded, and ends with the source's copy deleted.
+		if c.State == "RELOCATING" && c.Target != "" {
+			s.Replicas = append(s.Replicas, k.podAt(c.Target))
+		}
+		// A copy that is moved serves until the move is done.
+		if c.State == "STARTED" || c.State == "RELOCATING" {
+			s.InSync = append(s.InSync, pod)
+			if c.Primary {
+				s.Leader = pod
+			}
+		}
+	}
+	// The master forgets a node that has left. If that node has no pod, only its copies tell of it.
+	if len(s.InSync) == 0 || len(s.InSync) == 1 && (takers > 1 || slices.ContainsFunc(copies, shardCopy.lost)) {
+		s.Replicas = append(s.Replicas, nowhere...)
+	}
+	return s
 }
 
 // takers counts the pods that may hold data, including pods whose roles are unknown.

@@ -73,11 +73,16 @@ type node struct {
 	roles    []string
 	// master is the ID of whom it sees as the master; empty when it sees none.
 	master string
+	// cluster is the UUID of its cluster; empty until it has joined one.
+	cluster string
 }
 
 func (n *node) eligible() bool {
 	return slices.Contains(n.roles, "master") || slices.Contains(n.roles, "cluster_manager")
 }
+
+// noCluster is the cluster UUID of a node that has not joined one yet.
+const noCluster = "_na_"
 
 func (c *Collector) askNode(ctx context.Context, address string) (*node, error) {
 	var who struct {
@@ -94,16 +99,20 @@ func (c *Collector) askNode(ctx context.Context, address string) (*node, error) 
 	}
 	// Without local=true a node that has lost its master would wait for one.
 	var sees struct {
-		Master string `json:"master_node"`
+		Master  string `json:"master_node"`
+		Cluster string `json:"cluster_uuid"`
 	}
 	if err := c.web.Get(ctx, c.web.URL(address, "/_cluster/state/master_node?local=true"), &sees); err != nil {
 		return nil, err
 	}
 	n := &node{master: sees.Master}
+	if sees.Cluster != noCluster {
+		n.cluster = sees.Cluster
+	}
 	for id, is := range who.Nodes {
 		n.id, n.name, n.roles = id, is.Name, is.Roles
 	}
-	return n, bound.Names(n.id, n.name)
+	return n, bound.Names(n.id, n.name, n.cluster)
 }
 
 // state is what the master tells of its cluster.
@@ -111,6 +120,8 @@ type state struct {
 	// Nodes by ID.
 	Nodes map[string]struct {
 		Name string `json:"name"`
+		// Roles are told only by Elasticsearch.
+		Roles []string `json:"roles"`
 	} `json:"nodes"`
 	Routing struct {
 		Indices map[string]struct {
@@ -118,6 +129,7 @@ type state struct {
 		} `json:"indices"`
 	} `json:"routing_table"`
 
+	voting voting
 	health map[string]any
 	// excluded are patterns of the names of nodes that are to be empty.
 	excluded string
@@ -128,35 +140,61 @@ type shardCopy struct {
 	State   string `json:"state"`
 	Primary bool   `json:"primary"`
 	Node    string `json:"node"`
+	// Target is the ID of whom a copy in the state RELOCATING moves to. The routing table has no entry for that end.
+	Target     string `json:"relocating_node"`
+	Unassigned struct {
+		Reason string `json:"reason"`
+	} `json:"unassigned_info"`
 }
+
+// lost says whether the copy was on a node that has gone. Other unassigned copies may never have had a node.
+func (c shardCopy) lost() bool {
+	return c.Unassigned.Reason == "NODE_LEFT" || c.Unassigned.Reason == "NODE_RESTARTING"
+}
+
+const (
+	copiesPath = "routing_table.indices.*.shards.*."
+	shardsPath = "/_cluster/state/nodes,routing_table?master_timeout=1s&filter_path=nodes.*.name,nodes.*.roles," + copiesPath + "state," +
+		copiesPath + "primary," + copiesPath + "node," + copiesPath + "relocating_node," + copiesPath + "unassigned_info.reason"
+	// Index names are lower case. A pattern that fits none spares the master going through all mappings.
+	votingPath = "/_cluster/state/metadata/NONE*?master_timeout=1s&filter_path=metadata.cluster_coordination"
+)
 
 const exclude = "cluster.routing.allocation.exclude._name"
 
 func (c *Collector) askMaster(ctx context.Context, address string) (*state, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
-	const copies = "routing_table.indices.*.shards.*."
 	s := &state{}
 	var settings struct {
 		Persistent map[string]any `json:"persistent"`
 		Transient  map[string]any `json:"transient"`
 	}
-	var questions panics.Group
-	var failed [3]error
-	get := func(i int, what, path string, into any) {
-		questions.Go(func() {
-			if err := c.web.Get(ctx, c.web.URL(address, path), into); err != nil {
-				failed[i] = fmt.Errorf("asking the master for %s: %w", what, err)
-			}
-		})
+	var voting struct {
+		Metadata struct {
+			Voting voting `json:"cluster_coordination"`
+		} `json:"metadata"`
 	}
-	get(0, "its shards", "/_cluster/state/nodes,routing_table?master_timeout=1s&filter_path=nodes.*.name,"+copies+"state,"+copies+"primary,"+copies+"node", s)
-	get(1, "the health", "/_cluster/health?master_timeout=1s", &s.health)
-	get(2, "the settings", "/_cluster/settings?master_timeout=1s&flat_settings=true", &settings)
+	get := func(what, path string, into any) error {
+		if err := c.web.Get(ctx, c.web.URL(address, path), into); err != nil {
+			return fmt.Errorf("asking the master for %s: %w", what, err)
+		}
+		return nil
+	}
+	var questions panics.Group
+	var failed [4]error
+	questions.Go(func() {
+		// In this order: a node that was empty before it was excluded may have been given a shard in between.
+		failed[1] = get("the settings", "/_cluster/settings?master_timeout=1s&flat_settings=true", &settings)
+		failed[0] = get("its shards", shardsPath, s)
+	})
+	questions.Go(func() { failed[2] = get("the health", "/_cluster/health?master_timeout=1s", &s.health) })
+	questions.Go(func() { failed[3] = get("the voters", votingPath, &voting) })
 	questions.Wait()
 	if err := cmp.Or(failed[:]...); err != nil {
 		return nil, err
 	}
+	s.voting = voting.Metadata.Voting
 	// A transient setting hides a persistent one.
 	s.excluded = fmt.Sprint(cmp.Or(settings.Transient[exclude], settings.Persistent[exclude], any("")))
 	return s, s.check()
@@ -164,7 +202,11 @@ func (c *Collector) askMaster(ctx context.Context, address string) (*state, erro
 
 // check bounds what facts repeat for each shard, and what is compared with each pod.
 func (s *state) check() error {
-	err := bound.Members(len(s.Nodes), strings.Count(s.excluded, ",")+1)
+	err := bound.Members(len(s.Nodes), strings.Count(s.excluded, ",")+1, len(s.voting.Committed), len(s.voting.Exclusions))
+	err = cmp.Or(err, bound.Names(s.voting.Committed...))
+	for _, e := range s.voting.Exclusions {
+		err = cmp.Or(err, bound.Names(e.ID, e.Name))
+	}
 	for _, n := range s.Nodes {
 		err = cmp.Or(err, bound.Names(n.Name))
 	}

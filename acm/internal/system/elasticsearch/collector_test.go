@@ -153,6 +153,56 @@ func TestAnswersThatSayNoAreUnknownWithTheReason(t *testing.T) {
 	require.Contains(t, f.collect(pods(1)).Members["es-0"].Unknown["healthy"], "<html>gateway</html>")
 }
 
+func TestACopyOnItsWayCountsAtBothEnds(t *testing.T) {
+	f := newFake(t, 3)
+	f.shard("single/0", 1)
+	f.moves("single/0", 2)
+	require.Equal(t, &facts.Shard{Leader: "es-1", Replicas: []string{"es-1", "es-2"}, InSync: []string{"es-1"}, MinInSync: 1}, f.collect(pods(3)).Shards["single[0]"])
+}
+
+func TestTheShardsAreNoOlderThanTheExclusion(t *testing.T) {
+	f := newFake(t, 2)
+	f.shard("single/0", 0)
+	f.asked = func(path string) {
+		if path == "/_cluster/settings" {
+			f.moves("single/0", 1)
+			f.excluded = "es-1"
+		}
+	}
+	found := f.collect(pods(2))
+	require.Equal(t, []any{"es-1"}, collecttest.Raw(found, "excluded"))
+	require.Contains(t, found.Shards["single[0]"].Replicas, "es-1")
+}
+
+func TestACopyThatLeftWithANodeWithoutAPodIsMissed(t *testing.T) {
+	f := newFake(t, 1)
+	for reason, replicas := range map[string][]string{
+		"NODE_LEFT": {"es-0", "unassigned-1"}, "NODE_RESTARTING": {"es-0", "unassigned-1"}, "INDEX_CREATED": {"es-0"},
+	} {
+		f.shard("logs/0", 0, -1)
+		f.copies["logs/0"][1]["unassigned_info"] = object{"reason": reason}
+		require.Equal(t, replicas, f.collect(pods(1)).Shards["logs[0]"].Replicas, reason)
+	}
+}
+
+func TestNodesOfTwoClustersAreNotJudgedByOneMaster(t *testing.T) {
+	f := newFake(t, 4)
+	f.master[3], f.clusters = -1, map[int]string{3: noCluster}
+	require.Equal(t, "es-0", f.collect(pods(4)).Election.Leader, "a new node is of no cluster yet")
+
+	f.master[3], f.clusters[3] = 3, "other"
+	found := f.collect(pods(4))
+	require.Nil(t, found.Shards)
+	require.Nil(t, found.Election)
+	for name, m := range found.Members {
+		require.Contains(t, m.Unknown["healthy"], "different clusters", name)
+	}
+
+	found = f.collect(pods(4, 3))
+	require.Contains(t, found.Members["es-3"].Unknown["shards"], "another cluster", "it is down, and not empty")
+	require.Empty(t, found.Members["es-1"].Unknown)
+}
+
 func TestAPortOfItsOwn(t *testing.T) {
 	c := Kind("")(decision.ApplicationRef{}, map[string]any{"port": 9201}).(*Collector)
 	defer c.Close()
@@ -184,6 +234,21 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	f.is("green", 0, 0)
 	f.excluded = "es-3"
 	note("es3_drained")
+	f.shard("single/0", 1)
+	f.moves("single/0", 3)
+	note("moving_to_es3")
+	delete(f.copies, "single/0")
+	f.excluded, f.master[2] = "", -1
+	f.shard("logs/1", 3, 1)
+	unlabeled := pods(4)
+	delete(unlabeled, "es-2")
+	found["voter_gone"], shown["voter_gone"] = f.collect(unlabeled), unlabeled
+	f.master[2], f.voters, f.retired = 0, []int{0}, []int{2}
+	note("voting_exclusion")
+	f.voters, f.retired, f.clusters = nil, nil, map[int]string{3: "other"}
+	note("two_clusters")
+	f.clusters = nil
+	f.collect(pods(4))
 	f.master = map[int]int{0: -1, 3: -1}
 	note("no_master", 1, 2)
 	collecttest.Recorded(t, "elasticsearch", shown, found, now+0.5)

@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -43,6 +44,12 @@ type fake struct {
 	health   object
 	excluded string
 	hangs    map[int]bool
+	// voters are the voting configuration; nil for all master-eligible nodes. retired are excluded from it.
+	voters, retired []int
+	// clusters are the UUIDs of nodes that are not of the cluster "u".
+	clusters map[int]string
+	// asked runs before each answer, if it is set.
+	asked func(path string)
 	// says replaces the answers of the node odd, by path.
 	says map[string]string
 	odd  int
@@ -88,9 +95,33 @@ func (f *fake) shard(name string, nodes ...int) {
 	}
 }
 
+// moves has the primary of a shard move to a node.
+func (f *fake) moves(name string, to int) {
+	f.copies[name][0]["state"], f.copies[name][0]["relocating_node"] = "RELOCATING", id(to)
+}
+
+func (f *fake) voting() object {
+	committed, exclusions := []string{}, []object{}
+	for i, roles := range f.roles {
+		if f.voters == nil && slices.Contains(roles, "master") {
+			committed = append(committed, id(i))
+		}
+	}
+	for _, i := range f.voters {
+		committed = append(committed, id(i))
+	}
+	for _, i := range f.retired {
+		exclusions = append(exclusions, object{"node_id": id(i), "node_name": pod(i)})
+	}
+	return object{"last_committed_config": committed, "voting_config_exclusions": exclusions}
+}
+
 func (f *fake) node(i int) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		f.mu.Lock()
+		if f.asked != nil {
+			f.asked(r.URL.Path)
+		}
 		// A node without a master waits for one, unless it is asked for what it knows itself.
 		hangs := f.hangs[i] || f.master[i] < 0 && strings.HasPrefix(r.URL.Path, "/_cluster/") && r.URL.Query().Get("local") != "true"
 		answer, err := json.Marshal(f.answer(i, r.URL.Path))
@@ -120,12 +151,14 @@ func (f *fake) answer(i int, path string) object {
 	case "/_nodes/_local/http":
 		return object{"nodes": object{id(i): object{"name": pod(i), "roles": f.roles[i]}}}
 	case "/_cluster/state/master_node":
-		return object{"cluster_name": "es", "cluster_uuid": "u", "master_node": master}
+		return object{"cluster_name": "es", "cluster_uuid": cmp.Or(f.clusters[i], "u"), "master_node": master}
+	case "/_cluster/state/metadata/NONE*":
+		return object{"metadata": object{"cluster_coordination": f.voting()}}
 	case "/_cluster/state/nodes,routing_table":
 		nodes, indices := object{}, object{}
 		for n := range f.roles {
 			if f.master[n] == f.master[i] && !f.hangs[n] {
-				nodes[id(n)] = object{"name": pod(n)}
+				nodes[id(n)] = object{"name": pod(n), "roles": f.roles[n]}
 			}
 		}
 		for shard, copies := range f.copies {

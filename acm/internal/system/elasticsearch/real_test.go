@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,16 +21,16 @@ import (
 	"assent.dev/assent/test/servers"
 )
 
-// realCluster has db-0, which alone may manage it and has no data, and two data nodes.
-func realCluster(t *testing.T) *ct.Cluster {
+// realCluster has nodes with the given roles. db-0 begins it, and db-3 begins a cluster of its own.
+func realCluster(t *testing.T, roles ...string) *ct.Cluster {
 	home, err := servers.Dir("opensearch")
 	require.NoError(t, err)
 	dir := t.TempDir()
 	c := &ct.Cluster{T: t, Set: "db", Network: network}
 	c.Command = func(i int) *exec.Cmd {
-		roles := map[bool]string{true: "cluster_manager", false: "data"}[i == 0]
-		command := append(servers.NotAsRoot(), "../../../../test/e2e/images/opensearch", home, "-Enode.name="+c.Pod(i), "-Enode.roles="+roles,
-			"-Enetwork.host="+c.Address(i), "-Ediscovery.seed_hosts="+c.Address(0), "-Ecluster.initial_cluster_manager_nodes=db-0",
+		first := i / 3 * 3
+		command := append(servers.NotAsRoot(), "../../../../test/e2e/images/opensearch", home, "-Enode.name="+c.Pod(i), "-Enode.roles="+roles[i],
+			"-Enetwork.host="+c.Address(i), "-Ediscovery.seed_hosts="+c.Address(first), "-Ecluster.initial_cluster_manager_nodes="+c.Pod(first),
 			"-Ecluster.routing.allocation.disk.threshold_enabled=false")
 		cmd := exec.Command(command[0], command[1:]...)
 		cmd.Env = append(os.Environ(), "HOME="+filepath.Join(dir, c.Pod(i)))
@@ -38,7 +40,7 @@ func realCluster(t *testing.T) *ct.Cluster {
 }
 
 func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
-	c, admin := realCluster(t), web.New(credentials.Folder{}, "")
+	c, admin := realCluster(t, "cluster_manager", "data", "data"), web.New(credentials.Folder{}, "")
 	defer admin.Close()
 	c.Collector = Kind("")(ct.Application, nil)
 	defer c.Collector.Close()
@@ -73,6 +75,10 @@ func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 	f = c.Until("yellow", pods, func(f *facts.Facts) bool { return is("yellow", 2)(f) && len(f.Shards["pair[0]"].InSync) == 1 })
 	require.Equal(t, []string{"db-1", "unassigned-1"}, f.Shards["pair[0]"].Replicas)
 	recordings.Check(t, "yellow", Kind(""), pods)
+	c.Until("the copy to be missed although its node has no pod", c.Pods(0, 1), func(f *facts.Facts) bool {
+		return f.Shards != nil && slices.Equal(f.Shards["pair[0]"].Replicas, []string{"db-1", "unassigned-1"})
+	})
+	put("/alone", map[string]any{"settings": map[string]any{"number_of_replicas": 1}})
 
 	t.Log("nothing tells which node had the copies of a red cluster")
 	c.Kill(1)
@@ -81,10 +87,74 @@ func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 	recordings.Check(t, "red", Kind(""), pods)
 
 	c.Start(1)
-	c.Until("the copies again", pods, is("yellow", 2))
+	f = c.Until("the copies again", c.Pods(0, 1), func(f *facts.Facts) bool { return is("yellow", 2)(f) && len(f.Shards["alone[0]"].InSync) == 1 })
+	require.Equal(t, []string{"db-1"}, f.Shards["alone[0]"].Replicas, "a copy that never had a node is not missed after a restart either")
 	c.Kill(0)
 	c.Until("no cluster manager", pods, func(f *facts.Facts) bool {
 		return ct.Leader(f) == "" && ct.Is(f.Members["db-1"].Healthy) && f.Shards == nil
 	})
 	recordings.Check(t, "no_manager", Kind(""), pods)
+}
+
+func TestRealOpenSearchTellsWhoVotesAndWhatMoves(t *testing.T) {
+	const all = "cluster_manager,data"
+	c, admin := realCluster(t, all, all, all, all), web.New(credentials.Folder{}, "")
+	defer admin.Close()
+	c.Collector = Kind("")(ct.Application, nil)
+	defer c.Collector.Close()
+	pods := c.Pods(0, 1, 2)
+	send := func(method, path string, body any) {
+		require.NoError(t, admin.Send(t.Context(), method, fmt.Sprintf("http://%s:9200%s", c.Address(0), path), body))
+	}
+	voters := func(n int) func(*facts.Facts) bool {
+		return func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 && ct.Voters(f) == n }
+	}
+	c.Start(0, 1, 2)
+	c.Until("three voters", pods, voters(3))
+
+	t.Log("a copy goes on moving to a node that is excluded meanwhile")
+	send(http.MethodPut, "/single", object{"settings": object{"number_of_replicas": 0, "routing.allocation.require._name": "db-1"}})
+	written := admin.Send(t.Context(), http.MethodPut, "http://"+c.Address(0)+":9200/single/_doc/only", object{"some": "text"})
+	require.NotNil(t, web.Refusal(written, http.StatusCreated), "the client takes only 200 for a success: %v", written)
+	send(http.MethodPost, "/single/_flush", nil)
+	// At one byte a second the move outlasts the test.
+	send(http.MethodPut, "/_cluster/settings", object{"persistent": object{"indices.recovery.max_bytes_per_sec": "1b"}})
+	send(http.MethodPut, "/single/_settings", object{"index.routing.allocation.require._name": "db-2"})
+	moving := func(f *facts.Facts) bool {
+		return f.Shards != nil && slices.Equal(f.Shards["single[0]"].Replicas, []string{"db-1", "db-2"})
+	}
+	c.Until("the move", pods, moving)
+	send(http.MethodPut, "/_cluster/settings", object{"persistent": object{exclude: "db-2"}})
+	f := c.Until("the filter", pods, func(f *facts.Facts) bool { return moving(f) && len(ct.Raw(f, "excluded").([]any)) == 1 })
+	require.Equal(t, []string{"db-1"}, f.Shards["single[0]"].InSync)
+	recordings.Check(t, "moving", Kind(""), pods)
+	send(http.MethodDelete, "/single", nil)
+
+	t.Log("with one of three excluded from voting, the cluster manager alone votes")
+	send(http.MethodPost, "/_cluster/voting_config_exclusions?node_names=db-2", nil)
+	f = c.Until("one voter", pods, voters(1))
+	require.True(t, ct.Is(f.Members[ct.Leader(f)].Voter))
+	require.NotContains(t, ct.Raw(f, "successors"), "db-2")
+	recordings.Check(t, "voting_exclusion", Kind(""), pods)
+	send(http.MethodDelete, "/_cluster/voting_config_exclusions?wait_for_removal=false", nil)
+
+	t.Log("a voter without a pod counts, up or down")
+	c.Until("three voters in two pods", c.Pods(0, 1), voters(3))
+	c.Kill(2)
+	c.Start(3)
+	f = c.Until("a voter that is down", c.Pods(0, 1), func(f *facts.Facts) bool { return ct.Voters(f) == 3 && ct.Healthy(f) == 2 })
+
+	t.Log("an exclusion takes its vote away for good")
+	for name, m := range f.Members {
+		if ct.IsNot(m.Healthy) {
+			send(http.MethodPost, "/_cluster/voting_config_exclusions?node_ids="+name, nil)
+		}
+	}
+	send(http.MethodDelete, "/_cluster/voting_config_exclusions", nil)
+	c.Until("two members", c.Pods(0, 1), func(f *facts.Facts) bool { return len(f.Members) == 2 && ct.CaughtUp(f) == 2 && ct.Voters(f) == 1 })
+
+	f = c.Until("two clusters", c.Pods(0, 1, 3), func(f *facts.Facts) bool {
+		return strings.Contains(f.Members["db-3"].Unknown["healthy"], "different clusters")
+	})
+	require.Nil(t, f.Shards)
 }

@@ -31,6 +31,13 @@ func TestRecordedAnswers(t *testing.T) {
 	require.Equal(t, []any{"db-2"}, ct.Raw(found["excluded"], "excluded"))
 	require.Equal(t, []string{"db-1", "unassigned-1"}, found["yellow"].Shards["pair[0]"].Replicas)
 	require.Equal(t, []string{"unassigned-1"}, found["red"].Shards["single[0]"].Replicas)
+	for _, name := range []string{"moving", "voting_exclusion"} { // of other nodes
+		other := Kind("")(ct.Application, nil)
+		defer other.Close()
+		found[name] = recordings.Facts(t, name, other, pods)
+	}
+	require.Equal(t, []string{"db-1", "db-2"}, found["moving"].Shards["single[0]"].Replicas)
+	require.Equal(t, 1, ct.Voters(found["voting_exclusion"]))
 	ct.Observed(t, "elasticsearch", found)
 
 	f := recordings.Facts(t, "no_manager", c, pods)
