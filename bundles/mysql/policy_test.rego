@@ -152,3 +152,10 @@ test_di_22_only_the_first_pod_of_all_begins_unasked if {
 		told(testing.world(object.union(first, other))) == {}
 	}
 }
+
+test_d6_nobody_else_goes_while_a_member_without_a_pod_is_down if {
+	up := {"voter": true, "healthy": true, "caught_up": true, "unknown": {}}
+	gone := object.union(up, {"healthy": false, "caught_up": false})
+	testing.expect(on("steady", [deploy("db-1"), {"members": {"member-a": up, "member-b": up}}]), "approve", set())
+	testing.expect(on("steady", [deploy("db-1"), {"members": {"member-a": gone, "member-b": gone}}]), "defer", {"caught_up.lagging", "quorum.majority"})
+}

@@ -23,12 +23,14 @@ func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
 		port, secrets := collect.Port(settings, defaultPort), collect.Credentials(dir, a, settings)
 		var tracker election.Tracker
+		outside := newOutsiders()
 		return &ask.Each[client.State]{
 			Question: func(ctx context.Context, p *facts.Pod) (*client.State, error) {
 				return client.Ask(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
 			},
 			Facts: func(_ *facts.Snapshot, answers map[string]ask.Answer[client.State], now time.Time) *facts.Facts {
-				return newGroup(answers).facts(&tracker, decision.Unix(now))
+				g, at := newGroup(answers), decision.Unix(now)
+				return g.facts(&tracker, outside.observe(g, at), at)
 			},
 		}
 	}

@@ -10,7 +10,9 @@
 //     does not run or refuses connections. A time-out is unknown.
 //   - caught_up: the member is healthy and ONLINE.
 //   - lag: transactions that the member has received and not applied.
-//   - raw.mysql.members: {state, lag} by pod, of those that answer.
+//   - A member without a pod is the row "member-<UUID>". It votes, may lead, and is as well as the pods see it. Once the
+//     group has forgotten it, it counts as down for ten minutes, or until the ACM restarts.
+//   - raw.mysql.members: {state, lag} of the pods that answer, and of the members without a pod.
 //   - raw.mysql.group: the pods that are in a group, with or without a majority; absent when no pod answers.
 //   - raw.mysql.split: there are two groups. raw.mysql.single_primary: no member allows several primaries.
 //   - raw.mysql.positions: how far the data of each member outside the group is, by pod. A position is the number of

@@ -17,11 +17,12 @@ type group struct {
 	states, serving map[string]*client.State
 	// primary is its pod; empty when there is none.
 	primary string
+	// named counts the serving members that call a UUID their primary.
+	named map[string]int
 }
 
 func newGroup(answers map[string]ask.Answer[client.State]) *group {
-	g := &group{answers: answers, states: ask.Values(answers), serving: map[string]*client.State{}}
-	named := map[string]int{}
+	g := &group{answers: answers, states: ask.Values(answers), serving: map[string]*client.State{}, named: map[string]int{}}
 	for pod, s := range g.states {
 		if !s.HasMajority() {
 			continue
@@ -29,28 +30,35 @@ func newGroup(answers map[string]ask.Answer[client.State]) *group {
 		g.serving[pod] = s
 		for _, m := range s.Members {
 			if m.Primary && m.State == client.Online {
-				named[m.UUID]++
+				g.named[m.UUID]++
 			}
 		}
 	}
 	// A primary that was frozen goes on naming itself until it learns that it was expelled.
 	for pod, s := range g.serving {
-		if s.Own().Primary && election.Wins(s.UUID, named) {
+		if s.Own().Primary && election.Wins(s.UUID, g.named) {
 			g.primary = pod
 		}
 	}
 	return g
 }
 
-func (g *group) facts(tracker *election.Tracker, now float64) *facts.Facts {
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: g.raw()}
+func (g *group) facts(tracker *election.Tracker, outside map[string]client.Member, now float64) *facts.Facts {
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: g.raw(outside)}
 	for pod, a := range g.answers {
 		f.Members[pod] = g.member(pod, a)
+	}
+	leader := g.primary
+	for uuid, seen := range outside {
+		m := g.outsider(seen)
+		if f.Members[rowName(uuid)] = m; *m.CaughtUp && election.Wins(uuid, g.named) {
+			leader, m.Role = rowName(uuid), facts.RoleLeader
+		}
 	}
 	if len(g.states) == 0 {
 		f.Election = tracker.Lose()
 	} else {
-		f.Election = tracker.Observe(g.primary, 0, len(g.serving) > 0, now)
+		f.Election = tracker.Observe(leader, 0, len(g.serving) > 0, now)
 	}
 	return f
 }
@@ -74,7 +82,7 @@ func (g *group) member(pod string, a ask.Answer[client.State]) *facts.Member {
 }
 
 // raw is what the members said, for a bundle's own rules.
-func (g *group) raw() map[string]any {
+func (g *group) raw(withoutPod map[string]client.Member) map[string]any {
 	members, positions, inGroup, untold, single := map[string]any{}, map[string]any{}, []any{}, []any{}, true
 	outside := map[string]*client.State{}
 	for _, pod := range slices.Sorted(maps.Keys(g.answers)) {
@@ -89,6 +97,9 @@ func (g *group) raw() map[string]any {
 		} else {
 			outside[pod], positions[pod] = s, s.Position().Name()
 		}
+	}
+	for uuid, m := range withoutPod {
+		members[rowName(uuid)] = map[string]any{"state": m.State, "lag": m.Queue}
 	}
 	raw := map[string]any{"members": members, "positions": positions, "untold": untold}
 	if len(g.states) > 0 {

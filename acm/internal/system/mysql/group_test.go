@@ -3,6 +3,7 @@ package mysql
 import (
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -75,4 +76,68 @@ func TestDI20_TheFirstMemberHasEveryTransactionAndNotOnlyTheMost(t *testing.T) {
 	const errant = ",bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb:1-1000"
 	require.Equal(t, "db-1", ct.Raw(replay.Facts(t, "outage", func(a answers) { a["db-1"].Value.Transactions += errant }), "first"))
 	require.Nil(t, ct.Raw(replay.Facts(t, "outage", func(a answers) { a["db-2"].Value.Transactions += errant }), "first"))
+}
+
+// watch gives one collector the steady group again and again, at a second and after a change.
+func watch(t *testing.T) func(second int64, change func(answers)) *facts.Facts {
+	collector := replay.Recorder(t)
+	return func(second int64, change func(answers)) *facts.Facts {
+		var a answers
+		replay.Read(t, "steady", &a)
+		change(a)
+		return collector.Facts(nil, a, time.Unix(ct.ReplayedAt+second, 0))
+	}
+}
+
+// unlabeled takes db-2 out of the application, and lets db-1 see its member in the state.
+func unlabeled(state string) func(answers) {
+	return func(a answers) {
+		for i, m := range a["db-1"].Value.Members {
+			if m.UUID == a["db-2"].Value.UUID {
+				a["db-1"].Value.Members[i].State = state
+			}
+		}
+		delete(a, "db-2")
+	}
+}
+
+func expelled(a answers) {
+	alone(a, "db-0", "db-1")
+	delete(a, "db-2")
+}
+
+func counts(f *facts.Facts) []int { return []int{ct.Voters(f), ct.Healthy(f), ct.CaughtUp(f)} }
+
+func TestD6_AMemberWithoutAPodCounts(t *testing.T) {
+	at := watch(t)
+	f := at(0, unlabeled(client.Online))
+	require.Equal(t, []int{3, 3, 3}, counts(f))
+	require.Len(t, ct.Raw(f, "members"), 3, "its queue counts, too")
+	require.Equal(t, []int{3, 3, 2}, counts(at(1, unlabeled(client.Recovering))))
+	require.Equal(t, []int{3, 2, 2}, counts(at(2, unlabeled("UNREACHABLE"))))
+	require.Equal(t, []int{3, 2, 2}, counts(at(2+missedSeconds-1, expelled)), "it may return")
+	require.Equal(t, []int{2, 2, 2}, counts(at(2+missedSeconds, expelled)), "it was removed")
+}
+
+func TestD6_APrimaryWithoutAPodLeads(t *testing.T) {
+	f := replay.Facts(t, "steady", func(a answers) { delete(a, "db-0") })
+	require.Regexp(t, "^member-", ct.Leader(f))
+	require.Equal(t, facts.RoleLeader, f.Members[ct.Leader(f)].Role)
+}
+
+func TestD6_NobodyMissesAMemberThatWasScaledIn(t *testing.T) {
+	at := watch(t)
+	at(0, func(answers) {})
+	at(1, unlabeled(client.Online))
+	require.Equal(t, []int{3, 2, 2}, counts(at(2, unlabeled("UNREACHABLE"))), "the group still counts it")
+	require.Equal(t, []int{2, 2, 2}, counts(at(3, expelled)))
+}
+
+func TestD6_AMemberOfAPodIsCountedOnce(t *testing.T) {
+	silent := func(a answers) { a["db-2"] = ask.Answer[client.State]{Failure: "no answer"} }
+	at := watch(t)
+	require.Len(t, at(0, silent).Members, 3, "it has never answered")
+	at(1, unlabeled(client.Online))
+	require.Len(t, at(2, func(answers) {}).Members, 3, "its pod has got the label")
+	require.Len(t, at(3, silent).Members, 3)
 }

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -118,8 +119,16 @@ func TestRealMySQLAnswersAsRecorded(t *testing.T) {
 	c.Until("recovered", pods, steady)
 
 	t.Log("one member after the other is killed")
+	// To these two, db-2 and db-0 are members without a pod.
+	partial, leaderless := *c, *c
+	partial.Collector, leaderless.Collector = replay.Recorder(t), replay.Recorder(t)
+	partial.Until("a member without a pod", c.Pods(0, 1), steady)
+	leaderless.Until("a primary without a pod", c.Pods(1, 2), steady)
 	c.Kill(2)
 	session(0, insert)
+	partial.Until("an expelled member that is missed", c.Pods(0, 1), func(f *facts.Facts) bool {
+		return slices.Equal(counts(f), []int{3, 2, 2}) && strings.Contains(ct.Text(f), client.Offline)
+	})
 	session(1, "SET SESSION group_replication_consistency = 'BEFORE'", "SELECT COUNT(*) FROM app.t")
 	c.Kill(1)
 	c.Until("no majority", pods, func(f *facts.Facts) bool { return ct.IsNot(f.Members["db-0"].Healthy) })

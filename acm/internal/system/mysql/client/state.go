@@ -124,6 +124,9 @@ func readMembers(ctx context.Context, db *sql.DB) ([]Member, error) {
 		if err := rows.Scan(&m.UUID, &m.State, &m.Primary, &m.Queue); err != nil {
 			return nil, err
 		}
+		if err := bound.Names(m.UUID, m.State); err != nil {
+			return nil, err
+		}
 		members = append(members, m)
 	}
 	return members, cmp.Or(rows.Err(), bound.Members(len(members)))
