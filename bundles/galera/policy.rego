@@ -44,6 +44,59 @@ deny contains r if {
 }
 
 # METADATA
+# title: The others have been Synced for a while
+# description: >
+#   A member is Synced as soon as its queue is short. It has then hardly served, and may still fail or fall back. A pod
+#   that is unhealthy itself need not wait.
+# custom:
+#   codes: [galera.settling]
+# related_resources:
+#   - ref: https://galeracluster.com/library/documentation/node-states.html
+defer contains r if {
+	input.target.goes_down == true
+	not input.target.member.healthy == false
+	seconds := object.get(input.options, ["own", "settle_seconds"], 5)
+	waits := {pod: wait |
+		some pod, since in data.facts.raw.galera.synced_since
+		pod != input.operation.pod
+		wait := (since + seconds) - input.now
+		wait > 0
+	}
+	r := {
+		"code": "galera.settling",
+		"message": sprintf("Synced for less than %v seconds: %s", [seconds, concat(", ", object.keys(waits))]),
+		"retry_after": min([86400, ceil(max([wait | some wait in waits]))]),
+	}
+}
+
+# METADATA
+# title: Somebody with weight stays
+# description: >
+#   Galera takes the weight of a member that leaves cleanly out of the count. If those that stay have none, they are no
+#   primary component, however many they are.
+# custom:
+#   codes: [galera.no_weight]
+# related_resources:
+#   - ref: https://galeracluster.com/library/documentation/weighted-quorum.html
+defer contains r if {
+	input.target.goes_down == true
+	own := data.facts.raw.galera.members[input.operation.pod]
+	own.status == "Primary"
+	own.size > 1
+	sum([m.weight | some pod, m in data.facts.raw.galera.members; goes(pod)]) >= own.cluster_weight
+	r := {
+		"code": "galera.no_weight",
+		"message": sprintf("without %s no member with a pc.weight above 0 would be left, and the cluster would stop; give another member weight", [input.operation.pod]),
+	}
+}
+
+goes(pod) if pod == input.operation.pod
+
+goes(pod) if input.in_flight[pod].takes_down == true
+
+goes(pod) if data.facts.pods[pod].terminating == true
+
+# METADATA
 # title: New members join one after another
 # description: >
 #   Each new member takes all data from a donor, which may write nothing meanwhile. As many new members as old ones

@@ -278,3 +278,40 @@ test_a_member_comes_back_with_the_data_that_it_has if testing.expect(
 	ask({"operation": {"type": "scale-out", "pod": "db-3", "old_claims": [{"name": "data-db-3", "age_seconds": 864000}]}}),
 	"approve", set(),
 )
+
+test_d7_a_member_that_has_just_become_synced_is_waited_for if {
+	testing.expect(on(seen("just_synced"), deploy("db-1")), "defer", {"galera.settling"})
+	testing.expect(on(seen("just_synced"), deploy("db-2")), "approve", set())
+	every spec in [{"pods": {"db-1": {"ready": false, "available": false}}}, {"members": {"db-1": {"healthy": false}}}] {
+		testing.expect(on(seen("just_synced"), object.union(deploy("db-1"), spec)), "approve", set())
+	}
+}
+
+synced_for(seconds) := {"raw": {"galera": {"synced_since": {"db-2": data.apps.galera_test.recorded.steady.now - seconds}}}}
+
+test_d7_five_seconds_are_enough if {
+	testing.expect(ask(object.union(deploy("db-1"), synced_for(4))), "defer", {"galera.settling"})
+	testing.expect(ask(object.union(deploy("db-1"), synced_for(5))), "approve", set())
+}
+
+test_the_only_member_with_weight_stays if {
+	weighted := seen("one_has_all_weight")
+	testing.expect(on(weighted, deploy("db-0")), "defer", {"galera.no_weight"})
+	testing.expect(on(weighted, deploy("db-1")), "approve", set())
+	every spec in [
+		{"pods": {"db-0": {"ready": false, "available": false}}},
+		{"raw": {"galera": {"members": {"db-0": {"size": 1}}}}},
+		{"raw": {"galera": {"members": {"db-0": {"status": "non-Primary"}}}}},
+	] {
+		testing.expect(on(weighted, object.union(deploy("db-0"), spec)), "approve", set())
+	}
+	every going in [{"in_flight": {"db-0": {"type": "deployment"}}}, {"pods": {"db-0": {"terminating": true}}}] {
+		"galera.no_weight" in on(weighted, object.union(deploy("db-1"), going)).codes
+	}
+}
+
+test_a_stop_waits_neither_for_weight_nor_for_settling if {
+	every name in ["one_has_all_weight", "just_synced"] {
+		every w in testing.stops(seen(name)) { testing.expect(judge(w), "approve", set()) }
+	}
+}

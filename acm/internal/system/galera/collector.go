@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -31,6 +32,7 @@ type Collector struct {
 	port      int
 	secrets   credentials.Folder
 	namespace string
+	past      past
 }
 
 // Kind makes collectors. The user that asks (keys username and password, which needs no rights) and the certificates
@@ -44,12 +46,12 @@ func Kind(dir string) collect.Kind {
 
 // Collect asks every pod that Kubernetes runs, in parallel, and makes facts of the answers. It never fails as a whole:
 // who does not answer is unknown.
-func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, _ time.Time) (*facts.Facts, error) {
+func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	arbitrators := map[string]bool{}
 	for pod, p := range s.Pods().All() {
 		arbitrators[pod] = arbitrates(p)
 	}
-	return factsOf(ask.Pods(ctx, s, c.look), arbitrators), nil
+	return c.past.facts(ask.Pods(ctx, s, c.look), arbitrators, decision.Unix(now)), nil
 }
 
 // Close has nothing to free.
@@ -57,8 +59,8 @@ func (c *Collector) Close() {}
 
 // member is what one pod says.
 type member struct {
-	// status are the wsrep_ variables, Threads_connected and wsrep_reject_queries; nil when the server takes no
-	// clients.
+	// status are the wsrep_ variables, Threads_connected, wsrep_reject_queries and pc.weight; nil when the server
+	// takes no clients.
 	status map[string]string
 	// joins: the server runs and is about to take clients.
 	joins bool
@@ -96,8 +98,11 @@ func (c *Collector) look(ctx context.Context, p *facts.Pod) (*member, error) {
 // questions work even while the server refuses to read tables. Only its settings show that it rejects all clients.
 var questions = []string{
 	"SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep\\_%' OR Variable_name = 'Threads_connected'",
-	"SHOW GLOBAL VARIABLES LIKE 'wsrep_reject_queries'",
+	"SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_reject_queries', 'wsrep_provider_options')",
 }
+
+// ownWeight is the provider's option for what a member's vote weighs.
+const ownWeight = "pc.weight"
 
 // status reads the status variables, and whether clients are refused.
 func (c *Collector) status(ctx context.Context, address string) (map[string]string, error) {
@@ -112,6 +117,12 @@ func (c *Collector) status(ctx context.Context, address string) (map[string]stri
 			return nil, db.Why(err)
 		}
 	}
+	for option := range strings.SplitSeq(status["wsrep_provider_options"], ";") {
+		if name, value, _ := strings.Cut(option, "="); strings.TrimSpace(name) == ownWeight {
+			status[ownWeight] = strings.TrimSpace(value)
+		}
+	}
+	delete(status, "wsrep_provider_options") // the others may hold secrets
 	return status, bound.Members(arbitratorsIn(status))
 }
 

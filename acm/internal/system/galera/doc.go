@@ -16,8 +16,11 @@
 //   - caught_up: the member is Synced and rejects no clients (wsrep_reject_queries). A donor serves, but is behind.
 //   - lag: write sets that the member has received and not applied.
 //   - connections: of clients.
-//   - raw.galera.members: {state, status, size, ready, uuid, committed} by pod. refuses is true while the member
-//     rejects all clients.
+//   - A member with data and without a pod has no row while it is in the cluster. Once it has left, it is a voter that
+//     is down, called missing-member-<number>, for ten minutes or until the ACM restarts.
+//   - raw.galera.members: {state, status, size, ready, uuid, committed, weight, cluster_weight} by pod. refuses is true
+//     while the member rejects all clients.
+//   - raw.galera.synced_since: Unix seconds since which each collection has found the member Synced, by pod.
 //   - raw.galera.primary: the pods in a primary component; absent when no pod answers.
 //   - raw.galera.split: there is more than one primary component.
 //   - raw.galera.positions: {empty, uuid, seqno, text} of each waiting member, by pod. A member without data has only

@@ -3,6 +3,7 @@ package galera
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/facts"
@@ -16,8 +17,8 @@ const (
 	on      = "ON"
 )
 
-// factsOf makes the normal form of the answers. Arbitrators are the pods that run garbd.
-func factsOf(answers map[string]ask.Answer[member], arbitrators map[string]bool) *facts.Facts {
+// facts makes the normal form of the answers. Arbitrators are the pods that run garbd.
+func (p *past) facts(answers map[string]ask.Answer[member], arbitrators map[string]bool, now float64) *facts.Facts {
 	f := &facts.Facts{Replace: true, Members: arbitratorRows(answers, arbitrators)}
 	withData := map[string]ask.Answer[member]{}
 	for pod, a := range answers {
@@ -25,7 +26,10 @@ func factsOf(answers map[string]ask.Answer[member], arbitrators map[string]bool)
 			withData[pod], f.Members[pod] = a, row(a)
 		}
 	}
-	f.Raw = raw(withData)
+	maps.Copy(f.Members, p.missing(withData, now))
+	said := raw(withData)
+	said["synced_since"] = p.syncedSince(withData, now)
+	f.Raw = said
 	return f
 }
 
@@ -101,9 +105,28 @@ func raw(answers map[string]ask.Answer[member]) map[string]any {
 	if told {
 		// Members of one component count each other. If more pods are primary than any member counts, there are several
 		// components.
-		found["primary"], found["split"] = inPrimary, float64(len(inPrimary)) > largest
+		found["primary"], found["split"] = inPrimary, float64(len(inPrimary)) > largest || apart(answers)
 	}
 	return found
+}
+
+// apart says whether primary members have different histories, or list no member in common. Their sizes do not show
+// that where members without a pod fill the components up.
+func apart(answers map[string]ask.Answer[member]) bool {
+	histories, listedBy, listing := map[string]bool{}, map[string]int{}, 0
+	for _, m := range ask.Values(answers) {
+		if !serving(m.status) {
+			continue
+		}
+		histories[m.status["wsrep_cluster_state_uuid"]] = true
+		addresses := strings.FieldsFunc(m.status["wsrep_incoming_addresses"], func(r rune) bool { return r == ',' })
+		slices.Sort(addresses)
+		for _, address := range slices.Compact(addresses) {
+			listedBy[address]++
+		}
+		listing += min(1, len(addresses))
+	}
+	return len(histories) > 1 || listing > 0 && slices.Max(slices.Collect(maps.Values(listedBy))) < listing
 }
 
 // summary are some of the status variables, as the member says them.
@@ -116,7 +139,9 @@ func summary(status map[string]string) map[string]any {
 			said[name] = status[variable]
 		}
 	}
-	for name, variable := range map[string]string{"size": "wsrep_cluster_size", "committed": "wsrep_last_committed"} {
+	for name, variable := range map[string]string{
+		"size": "wsrep_cluster_size", "committed": "wsrep_last_committed", "weight": ownWeight, "cluster_weight": "wsrep_cluster_weight",
+	} {
 		if n := ask.Number(status[variable]); n != nil {
 			said[name] = *n
 		}

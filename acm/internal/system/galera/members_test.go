@@ -3,6 +3,7 @@ package galera
 import (
 	"fmt"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,7 +16,10 @@ import (
 	"assent.dev/assent/acm/internal/system/galera/client"
 )
 
-const history = "6b1c6f2e-db2a-11f0-9a2e-0f5d1f4c1a11"
+const (
+	history = "6b1c6f2e-db2a-11f0-9a2e-0f5d1f4c1a11"
+	now     = 1_796_000_000.0
+)
 
 // says is a status as MariaDB 10.11 gives it, with changes.
 func says(changes ...string) ask.Answer[member] {
@@ -32,6 +36,13 @@ func says(changes ...string) ask.Answer[member] {
 
 func waits(uuid string, seqno int64) ask.Answer[member] {
 	return ask.Answer[member]{Value: &member{waits: &client.Report{Position: &client.Position{UUID: uuid, Seqno: seqno}}}}
+}
+
+// factsOf gives the facts of a collector that has had these answers for an hour.
+func factsOf(answers map[string]ask.Answer[member], arbitrators map[string]bool) *facts.Facts {
+	var p past
+	p.facts(answers, arbitrators, now-3600)
+	return p.facts(answers, arbitrators, now)
 }
 
 func of(a ask.Answer[member]) *facts.Member {
@@ -174,7 +185,6 @@ func pods(now float64, unready ...int) map[string]*facts.Pod {
 }
 
 func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
-	const now = 1_796_000_000.0
 	found, shown := map[string]*facts.Facts{}, map[string]map[string]*facts.Pod{}
 	note := func(name string, pods map[string]*facts.Pod, answers ...ask.Answer[member]) {
 		found[name], shown[name] = factsOf(map[string]ask.Answer[member]{"db-0": answers[0], "db-1": answers[1], "db-2": answers[2]}, nil), pods
@@ -184,9 +194,68 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	note("two_clusters", pods(now), says("wsrep_cluster_size", "1"), says("wsrep_cluster_size", "2"), says("wsrep_cluster_size", "2"))
 	note("all_killed", pods(now, 0, 1, 2), waits(history, 132), waits(history, 148), waits(history, 138))
 	note("one_untold", pods(now, 0, 1, 2), waits(history, 132), waits(history, 148), ask.Answer[member]{Refused: "nothing listens at the pod's address"})
+	weighs := func(weight string) ask.Answer[member] { return says(ownWeight, weight, "wsrep_cluster_weight", "1") }
+	note("one_has_all_weight", pods(now), weighs("1"), weighs("0"), weighs("0"))
+	var p past
+	p.facts(byIndex(says(), says(), ask.Answer[member]{Value: &member{joins: true}}), nil, now-3600)
+	found["just_synced"], shown["just_synced"] = p.facts(byIndex(says(), says(), says()), nil, now-0.5), pods(now)
 	two := pods(now)
 	delete(two, "db-2")
 	counts := says("wsrep_cluster_size", "3", "wsrep_incoming_addresses", withArbitrator)
 	found["arbitrator"], shown["arbitrator"] = factsOf(map[string]ask.Answer[member]{"db-0": counts, "db-1": counts}, nil), two
 	collecttest.Recorded(t, "galera", shown, found, now)
+}
+
+// byIndex are the answers of db-0, db-1 and so on.
+func byIndex(answers ...ask.Answer[member]) map[string]ask.Answer[member] {
+	byPod := map[string]ask.Answer[member]{}
+	for i, a := range answers {
+		byPod[fmt.Sprint("db-", i)] = a
+	}
+	return byPod
+}
+
+func TestD7_SyncedCountsFromTheLastInterruption(t *testing.T) {
+	var p past
+	since := func(at float64, a ask.Answer[member]) any {
+		return collecttest.Raw(p.facts(byIndex(a), nil, at), "synced_since").(map[string]any)["db-0"]
+	}
+	require.Nil(t, since(1, says("wsrep_local_state_comment", "Joined")))
+	require.Equal(t, 2.0, since(2, says()))
+	require.Equal(t, 2.0, since(3, says()))
+	require.Nil(t, since(4, ask.Answer[member]{Failure: "no answer"}))
+	require.Equal(t, 5.0, since(5, says()))
+	require.Equal(t, 6.0, since(6, says("wsrep_gcomm_uuid", "another")), "it was restarted between two collections")
+}
+
+// sized are so many pods, which all count the size.
+func sized(pods int, size string) map[string]ask.Answer[member] {
+	return byIndex(slices.Repeat([]ask.Answer[member]{says("wsrep_cluster_size", size)}, pods)...)
+}
+
+func TestAMemberWithoutAPodIsMissed(t *testing.T) {
+	var p past
+	down := func(at float64, answers map[string]ask.Answer[member]) int {
+		f := p.facts(answers, nil, now+at)
+		return collecttest.Voters(f) - collecttest.Healthy(f)
+	}
+	require.Zero(t, down(0, sized(3, "5")))
+	require.Equal(t, 2, down(1, sized(3, "3")))
+	require.Zero(t, down(2, sized(3, "5")), "they are back")
+	require.Equal(t, 1, down(2+missedSeconds-1, sized(3, "4")))
+	require.Zero(t, down(2+missedSeconds, sized(3, "4")), "it was removed")
+	require.Zero(t, down(3+missedSeconds, sized(4, "4")), "the last one has got the label")
+
+	p = past{}
+	require.Zero(t, down(0, sized(4, "4")))
+	require.Zero(t, down(1, sized(3, "4")))
+	require.Zero(t, down(7, sized(3, "3")), "it was scaled in, and counted for some seconds more")
+}
+
+func TestTwoClustersAreSeenThoughMembersWithoutAPodFillThemUp(t *testing.T) {
+	split := func(answers ...ask.Answer[member]) any { return raw(byIndex(answers...))["split"] }
+	lists := func(addresses string) ask.Answer[member] { return says("wsrep_incoming_addresses", addresses) }
+	require.Equal(t, true, split(says(), says(), says("wsrep_cluster_state_uuid", "another")))
+	require.Equal(t, true, split(lists("a,b,c"), lists("a,b,c"), lists("d,e,f")), "both began from the same data")
+	require.Equal(t, false, split(lists("a,b"), lists("a,b,c"), lists("a,b,c")), "one was asked just before the third joined")
 }

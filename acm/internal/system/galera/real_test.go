@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
@@ -193,6 +194,7 @@ func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	replay.Check(t, "steady", all)
 
 	t.Run("DI-17: a donor serves and is behind", func(t *testing.T) { donor(t, m, all) })
+	t.Run("members tell their weights", func(*testing.T) { weights(m, all) })
 	t.Run("a slow member is unknown and delays nobody", func(t *testing.T) { slowMember(t, m, all) })
 	t.Run("a killed member returns from its position", func(t *testing.T) { killedMember(t, m, all) })
 	t.Run("without a majority nobody serves, though SQL answers", func(t *testing.T) { lostQuorum(t, m, all) })
@@ -260,18 +262,44 @@ func slowMember(t *testing.T, m *members, all *facts.Snapshot) {
 }
 
 func killedMember(t *testing.T, m *members, all *facts.Snapshot) {
+	partial := *m.Cluster // to this one, db-2 is a member without a pod
+	partial.Collector = Kind("")(decision.ApplicationRef{}, nil)
+	voters := func(n int) func(*facts.Facts) bool {
+		return func(f *facts.Facts) bool { return collecttest.Healthy(f) == 2 && collecttest.Voters(f) == n }
+	}
+	partial.Until("two pods of three members", m.Pods(0, 1), voters(2))
+	killed := decision.Unix(time.Now())
 	m.Kill(2)
 	f := m.Collect(all)
+	require.Nil(t, syncedSince(f, "db-2"))
 	require.False(t, *f.Members["db-2"].Healthy)
 	require.True(t, *f.Members["db-2"].Voter)
 	m.Until("the others write again", all, twoWrite)
 	m.write(0, 5)
 	replay.Check(t, "one_killed", all)
+	partial.Until("a member that is missed", m.Pods(0, 1), voters(3))
 	m.await(2)
 	require.Equal(t, 2, m.startNext(all))
 	require.Contains(t, strings.Join(m.commands[2], " "), "--wsrep-start-position=")
 	require.Contains(t, m.Log(2), "IST", "it takes what it lacks, and no full copy")
 	require.Equal(t, 15, m.rows(2))
+	partial.Until("nobody is missed", m.Pods(0, 1), voters(2))
+	f = m.Until("it is Synced", all, func(f *facts.Facts) bool { return inStep(f, "db-2") })
+	require.Greater(t, syncedSince(f, "db-2"), killed, "D7: Synced counts from its return")
+}
+
+func syncedSince(f *facts.Facts, pod string) any {
+	return collecttest.Raw(f, "synced_since").(map[string]any)[pod]
+}
+
+func weights(m *members, all *facts.Snapshot) {
+	for _, weight := range []int{0, 1} {
+		m.exec(1, "SET GLOBAL wsrep_provider_options='pc.weight="+strconv.Itoa(weight)+"'")
+		m.Until("the new weight", all, func(f *facts.Facts) bool {
+			row, _ := collecttest.Raw(f, "members").(map[string]any)["db-1"].(map[string]any)
+			return row["weight"] == float64(weight) && row["cluster_weight"] == float64(2+weight)
+		})
+	}
 }
 
 // twoWrite says that db-0 has given one of three members up. For a moment it counts two and has no majority.
@@ -332,4 +360,22 @@ func allKilled(t *testing.T, m *members, all *facts.Snapshot) {
 	for i := range 3 {
 		require.Equal(t, written, m.rows(i), "rows of %s", m.Pod(i))
 	}
+}
+
+func TestTwoRealClustersAreSeenThoughAMemberWithoutAPodFillsOneUp(t *testing.T) {
+	m := newMembers(t)
+	all := m.Pods(0, 1, 2)
+	m.bootstrap(0, agent.First)
+	m.await(0, 1, 2)
+	for range 3 {
+		m.startNext(all)
+	}
+	m.exec(2, "SET GLOBAL wsrep_provider_options='gmcast.isolate=1'")
+	m.Until("a member that is cut off", all, func(f *facts.Facts) bool { return twoWrite(f) && collecttest.IsNot(f.Members["db-2"].Healthy) })
+	db, err := sql.Open("mysql", "root@tcp("+m.Address(2)+":3306)/") // without a majority it cannot wait for the others' rows
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = db.Close() })
+	_, err = db.ExecContext(t.Context(), "SET GLOBAL wsrep_provider_options='pc.bootstrap=YES'")
+	require.NoError(t, err)
+	m.Until("two clusters", m.Pods(0, 2), func(f *facts.Facts) bool { return collecttest.Raw(f, "split") == true })
 }
