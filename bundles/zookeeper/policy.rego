@@ -54,6 +54,95 @@ defer contains r if {
 }
 
 # METADATA
+# title: There are two ensembles
+# description: >
+#   The facts are of one, and say nothing of the other's majority. Deferred, since it looks the same for a moment when a
+#   member has not yet noticed that it lost the others.
+# custom:
+#   codes: [zookeeper.two_ensembles]
+# related_resources:
+#   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperAdmin.html#sc_zkMulitServerSetup
+defer contains r if {
+	input.target.goes_down == true
+	data.facts.raw.zookeeper.split == true
+	r := {
+		"code": "zookeeper.two_ensembles",
+		"message": "not all members that serve have the same leader; if there are two ensembles, make each an application of its own",
+	}
+}
+
+# METADATA
+# title: A hierarchical quorum stays
+# description: >
+#   With groups, heads do not count: most groups must each keep more than half of their weight. A group without weight
+#   is left out. Only a member with weight can be elected, and a quorum always has one.
+# custom:
+#   codes: [zookeeper.weighted_quorum]
+# related_resources:
+#   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperHierarchicalQuorums.html
+defer contains r if {
+	serving_voter_goes
+	groups := [weights | some weights in data.facts.raw.zookeeper.groups; weight_of(weights) > 0]
+	kept := [weights | some weights in groups; 2 * weight_left(weights) > weight_of(weights)]
+	count(groups) > 0
+	2 * count(kept) <= count(groups)
+	r := {
+		"code": "zookeeper.weighted_quorum",
+		"message": sprintf(
+			"without %s, %d of %d groups would have most of their weight up, which is no quorum; if all are up, change the weights",
+			[input.operation.pod, count(kept), count(groups)],
+		),
+	}
+}
+
+weight_of(weights) := sum([weight | some weight in weights])
+
+weight_left(weights) := sum([weight | some pod, weight in weights; serves(pod); not pod in going])
+
+# METADATA
+# title: The majority stays as the leader counts it
+# description: >
+#   Without the configuration, the pods are taken for the voters. The leader's numbers also cover voters without a pod,
+#   and leave out followers without a vote.
+# custom:
+#   codes: [zookeeper.counted_majority]
+# related_resources:
+#   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperAdmin.html#sc_4lw
+defer contains r if {
+	serving_voter_goes
+	counted := data.facts.raw.zookeeper.counted
+	left := counted.in_step - count({pod | some pod in going; serves(pod)})
+	2 * left <= counted.voters
+	count(data.facts.members) + counted.voters > 2 # the check quorum decides on an only member
+	r := {
+		"code": "zookeeper.counted_majority",
+		"message": sprintf(
+			"%d of the leader's %d voters might be left in step, which is no majority; add conf to 4lw.commands.whitelist to see who they are",
+			[left, counted.voters],
+		),
+	}
+}
+
+serving_voter_goes if {
+	input.target.goes_down == true
+	serves(input.operation.pod)
+}
+
+serves(pod) if {
+	data.facts.members[pod].healthy == true
+	data.facts.members[pod].voter == true
+}
+
+going contains input.operation.pod
+
+going contains pod if input.in_flight[pod].takes_down == true
+
+going contains pod if {
+	some pod, _ in data.facts.index.unavailable
+	data.facts.pods[pod].terminating == true
+}
+
+# METADATA
 # title: Go
 # description: Every check has answered and none objects.
 approve if acm.clear

@@ -138,3 +138,47 @@ test_a_voter_that_is_down_is_scaled_in_once_it_is_removed if {
 	testing.expect(ask(down), "defer", {"zookeeper.absent_voter"})
 	testing.expect(ask(object.union(down, {"members": {"zk-2": {"voter": false}}})), "approve", set())
 }
+
+raw(facts) := {"raw": {"zookeeper": facts}}
+
+test_nobody_goes_by_the_facts_of_another_ensemble if {
+	testing.expect(on("two_ensembles", deploy("zk-0")), "defer", {"zookeeper.two_ensembles"})
+	down := {"pods": {"zk-0": {"ready": false, "available": false}}}
+	testing.expect(on("two_ensembles", object.union(deploy("zk-0"), down)), "approve", set())
+}
+
+test_a_member_that_outweighs_the_others_stays if {
+	testing.expect(on("weighted", deploy("zk-0")), "defer", {"zookeeper.weighted_quorum"})
+	testing.expect(on("weighted", deploy("zk-1")), "approve", set())
+	testing.expect(on("weighted", object.union(deploy("zk-0"), raw({"groups": {"1": {"zk-0": 2}}}))), "defer", {"zookeeper.weighted_quorum"})
+	testing.expect(on("weighted", object.union(deploy("zk-0"), raw({"groups": {"1": {"zk-0": 1}}}))), "approve", set())
+	dead := {"members": {"zk-0": {"healthy": false, "caught_up": false}}}
+	testing.expect(on("weighted", object.union(deploy("zk-0"), dead)), "approve", set())
+}
+
+test_most_groups_keep_their_weight if {
+	two := raw({"groups": {"1": {"zk-0": 1}, "2": {"zk-1": 1, "zk-2": 0}}})
+	testing.expect(on("steady", object.union(deploy("zk-1"), two)), "defer", {"zookeeper.weighted_quorum"})
+	weightless := raw({"groups": {"1": {"zk-0": 1}, "2": {"zk-1": 0, "zk-2": 0}}})
+	testing.expect(on("steady", object.union(deploy("zk-1"), weightless)), "approve", set())
+}
+
+test_weight_that_is_about_to_go_does_not_count if {
+	even := object.union(deploy("zk-1"), raw({"groups": {"1": {"zk-0": 1, "zk-1": 1, "zk-2": 1}}}))
+	every going in [{"in_flight": {"zk-0": {"type": "deployment"}}}, {"pods": {"zk-0": {"terminating": true, "available": false}}}] {
+		"zookeeper.weighted_quorum" in on("steady", object.union(even, going)).codes
+	}
+}
+
+test_voters_that_only_the_leader_knows_count if {
+	testing.expect(on("two_unseen", deploy("zk-1")), "defer", {"zookeeper.counted_majority"})
+	testing.expect(on("two_unseen", object.union(deploy("zk-1"), raw({"counted": {"in_step": 4}}))), "approve", set())
+	one_has_no_vote := raw({"counted": {"voters": 2, "in_step": 2}})
+	testing.expect(on("two_unseen", object.union(deploy("zk-1"), one_has_no_vote)), "defer", {"zookeeper.counted_majority"})
+}
+
+test_the_only_member_is_left_to_the_check if {
+	only := {"application": "zk", "policy": "zookeeper", "pods": {"zk-0": {}}, "members": testing.voters(["zk-0"], "zk-0")}
+	spec := object.union_n([only, deploy("zk-0"), raw({"counted": {"voters": 1, "in_step": 1}}), {"disabled": {"quorum": {}}}])
+	testing.expect(judge(testing.world(spec)), "approve", set())
+}

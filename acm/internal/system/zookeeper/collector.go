@@ -37,6 +37,8 @@ type Collector struct {
 	web   *web.Client
 	// voters is the last configuration that a member told: without a majority nobody tells or changes it.
 	voters map[string]string
+	// groups are the last weights that a member told, by group and id.
+	groups map[string]map[string]float64
 	// known remembers which member a pod was.
 	known    map[string]string
 	election election.Tracker

@@ -17,10 +17,14 @@
 //   - lag: transactions of the current epoch that the leader has and the member lacks.
 //   - caught_up: the member serves, and lag is at most 1000. False for a member that does not serve while there is a
 //     leader.
-//   - connections: of clients.
+//   - connections: of clients. A member that tells no number is known in all else.
 //   - A configured voter without a pod is down. Its row is "server-<id>".
 //   - raw.zookeeper.members: {serving, mode?, zxid?} of each pod that answers.
 //   - raw.zookeeper.unknown: which command was refused and which setting allows it, by pod.
+//   - raw.zookeeper.split: another pod leads, too, or more pods follow than the leader has followers. Absent without a
+//     leader.
+//   - raw.zookeeper.groups: the weights of a hierarchical quorum, by group and member. Only conf tells them.
+//   - raw.zookeeper.counted: {voters, in_step} as the leader counts them. Present only while no configuration is known.
 //
 // Sources: ZooKeeper's administrator's guide, and runs against 3.8.0.
 package zookeeper

@@ -18,6 +18,8 @@ type ensemble struct {
 	leader string
 	// voters are the addresses of the configuration's voters by id; empty when nobody ever told.
 	voters map[string]string
+	// groups are the voters' weights by group and id; empty for a plain majority.
+	groups map[string]map[string]float64
 	// podOf is the pod of a voter. open are the pods whose member is not known.
 	podOf map[string]string
 	open  map[string]bool
@@ -80,10 +82,13 @@ func (c *Collector) configure(e *ensemble) {
 	for _, pod := range append([]string{e.leader}, slices.Sorted(maps.Keys(e.answers))...) {
 		if s := e.answers[pod].Value; s != nil && s.mode != "" && len(s.voters) > 0 {
 			c.voters = s.voters
+			if s.groups != nil { // the AdminServer tells the voters without them
+				c.groups = s.groups
+			}
 			break
 		}
 	}
-	e.voters = c.voters
+	e.voters, e.groups = c.voters, c.groups
 }
 
 // match finds the pods of the voters: by their answers, then by their addresses.
@@ -157,7 +162,10 @@ func (e *ensemble) vote(m *facts.Member, pod string, s *server) {
 
 // describe tells of a member that serves.
 func (e *ensemble) describe(m *facts.Member, pod string, s *server) {
-	m.Healthy, m.Connections = new(true), &s.connections
+	m.Healthy, m.Connections = new(true), s.connections
+	if s.connections == nil {
+		m.SetUnknown("its reply to srvr has no number of connections", "connections")
+	}
 	m.Role = map[string]facts.Role{follower: facts.RoleFollower, observer: facts.RoleObserver}[s.mode]
 	if pod == e.leader {
 		m.Role = facts.RoleLeader
@@ -195,5 +203,43 @@ func (e *ensemble) raw() map[string]any {
 			refused[pod] = strings.Join(a.Value.refused, "; ")
 		}
 	}
-	return map[string]any{"members": members, "unknown": refused}
+	raw := map[string]any{"members": members, "unknown": refused}
+	if len(e.groups) > 0 {
+		raw["groups"] = e.weights()
+	}
+	if leads := e.answers[e.leader].Value; leads != nil {
+		raw["split"] = e.split(leads)
+		if len(e.voters) == 0 && leads.size > 0 {
+			raw["counted"] = map[string]any{"voters": float64(leads.size), "in_step": float64(leads.inStep)}
+		}
+	}
+	return raw
+}
+
+// weights are the groups with the names of members in place of ids.
+func (e *ensemble) weights() map[string]any {
+	groups := map[string]any{}
+	for group, weights := range e.groups {
+		named := map[string]any{}
+		for id, weight := range weights {
+			named[cmp.Or(e.podOf[id], "server-"+id)] = weight
+		}
+		groups[group] = named
+	}
+	return groups
+}
+
+// split says whether some pod serves without this leader. ZooKeeper has no id for an ensemble, ids of servers repeat,
+// and members of one ensemble may spell their addresses differently. So it counts who leads and who follows.
+func (e *ensemble) split(leads *server) bool {
+	followers := 0
+	for pod, s := range ask.Values(e.answers) {
+		if pod != e.leader && (s.mode == leader || s.mode == standalone) {
+			return true
+		}
+		if s.mode == follower {
+			followers++
+		}
+	}
+	return leads.size > 0 && followers > leads.followers
 }

@@ -247,3 +247,33 @@ func TestCO01_WithoutMntrAndAdminServerTheModesHaveToDo(t *testing.T) {
 		require.Contains(t, f.Raw.(map[string]any)["unknown"].(map[string]any)[pod], "4lw-not-allowed: ZooKeeper does not answer mntr; add it to 4lw.commands.whitelist")
 	}
 }
+
+func TestRealMembersTellTheirWeights(t *testing.T) {
+	c := startEnsemble(t, "127.0.69", allWords, "admin.enableServer=false", "group.1=1:2:3", "weight.1=3")
+	all := c.Pods(0, 1, 2)
+	f := c.Until("a leader, and weights", all, func(f *facts.Facts) bool { return well(f) && collecttest.Raw(f, "groups") != nil })
+	require.Equal(t, map[string]any{"1": map[string]any{"zk-0": 3.0, "zk-1": 1.0, "zk-2": 1.0}}, collecttest.Raw(f, "groups"))
+	c.Kill(0)
+	c.Until("two of three that do not serve", all, func(f *facts.Facts) bool {
+		return strings.Contains(f.Members["zk-1"].Unknown["healthy"], "does not serve") && strings.Contains(f.Members["zk-2"].Unknown["healthy"], "does not serve")
+	})
+}
+
+func TestARealLeaderCountsVotersWithoutAPodAndAnotherEnsembleIsSeen(t *testing.T) {
+	c := startEnsemble(t, "127.0.69", "4lw.commands.whitelist=srvr,mntr", "admin.enableServer=false")
+	all := c.Pods(0, 1, 2)
+	c.Until("one ensemble", all, func(f *facts.Facts) bool { return well(f) && collecttest.Raw(f, "split") == false })
+	c.Kill(2)
+	c.Until("two of three in step", c.Pods(0, 1), func(f *facts.Facts) bool {
+		counted, _ := collecttest.Raw(f, "counted").(map[string]any)
+		return counted["voters"] == 3.0 && counted["in_step"] == 2.0
+	})
+
+	arguments := c.Command(2).Args
+	file := arguments[len(arguments)-1]
+	config, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(file, regexp.MustCompile(`(?m)^server\..*`).ReplaceAll(config, nil), 0o600))
+	c.Start(2)
+	c.Until("a server of its own", all, func(f *facts.Facts) bool { return collecttest.Raw(f, "split") == true })
+}

@@ -193,6 +193,17 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	note("one_joins", p.pods())
 	p.idle(0, 1, 2)
 	note("election", p.pods())
+	settled := func(name string, change func(*played)) {
+		p = play(t)
+		change(p)
+		p.now -= 600
+		p.collect(p.pods())
+		p.now += 600
+		note(name, p.pods())
+	}
+	settled("weighted", (*played).weigh)
+	settled("two_ensembles", (*played).setApart)
+	settled("two_unseen", (*played).hideTwo)
 	p = play(t)
 	p.now -= 90
 	p.collect(p.pods())
@@ -341,4 +352,78 @@ func TestLagIsWithinTheNewestEpoch(t *testing.T) {
 	require.True(t, *p.collect(p.pods()).Members["zk-0"].CaughtUp)
 	p.serve(0x600000000, 0x6000003e9, 0x6000003e9)
 	require.False(t, *p.collect(p.pods()).Members["zk-0"].CaughtUp)
+}
+
+// edit changes one reply of each member.
+func (p *played) edit(word string, change func(string) string) {
+	for _, m := range p.members {
+		m.mu.Lock()
+		m.replies[word] = change(m.replies[word])
+		m.mu.Unlock()
+	}
+}
+
+func TestD13_AMemberThatTellsNoConnectionsIsKnownInAllElse(t *testing.T) {
+	p := play(t)
+	p.edit("srvr", strings.NewReplacer("Connections: 3", "Connections: n/a").Replace)
+	m := p.collect(p.pods()).Members["zk-2"]
+	require.Equal(t, &facts.Member{
+		Role: facts.RoleLeader, Voter: new(true), Healthy: new(true), CaughtUp: new(true), Lag: new(0.0),
+		Unknown: map[string]string{"connections": "its reply to srvr has no number of connections"},
+	}, m)
+}
+
+// weigh lets zk-0 outweigh the two others.
+func (p *played) weigh() {
+	p.edit("conf", strings.NewReplacer("version=", "group.1=1:2:3\nweight.1=3\nweight.2=1\nversion=").Replace)
+}
+
+func TestVotersMayHaveWeights(t *testing.T) {
+	p := play(t)
+	require.Nil(t, collecttest.Raw(p.collect(p.pods()), "groups"))
+	p.weigh()
+	groups := map[string]any{"1": map[string]any{"zk-0": 3.0, "zk-1": 1.0, "zk-2": 1.0}}
+	require.Equal(t, groups, collecttest.Raw(p.collect(p.pods()), "groups"))
+	p.members[2].say(map[string]string{
+		"srvr": fmt.Sprintf(srvrReply, 0x500000010, leader), "mntr": fmt.Sprintf(leaderFigures, 2, 0), "conf": nothing,
+		"voting_view": fmt.Sprintf(viewReply, `"1": {}, "2": {}, "3": {}`),
+	})
+	require.Equal(t, groups, collecttest.Raw(p.collect(p.pods()), "groups"), "the AdminServer does not tell them")
+}
+
+// setApart makes zk-0 the leader of another ensemble, while zk-1 and zk-2 are all voters of theirs.
+func (p *played) setApart() {
+	p.edit("conf", strings.NewReplacer("server.1="+host(0)+":2888:3888:participant\n", "").Replace)
+	p.members[0].say(map[string]string{"srvr": fmt.Sprintf(srvrReply, 0x100000000, leader), "mntr": fmt.Sprintf(leaderFigures, 2, 0), "conf": conf(0, 0, 7, 8)})
+}
+
+func TestTwoEnsemblesAreSeen(t *testing.T) {
+	p := play(t)
+	split := func() any { return collecttest.Raw(p.collect(p.pods()), "split") }
+	require.Equal(t, false, split())
+	p.edit("mntr", strings.NewReplacer("zk_synced_followers\t2", "zk_synced_followers\t1").Replace)
+	require.Equal(t, true, split(), "one follows a leader that has no pod")
+	p.setApart()
+	require.Equal(t, true, split())
+	p.members[0].say(map[string]string{"srvr": fmt.Sprintf(srvrReply, 0x10, standalone), "mntr": nothing, "conf": nothing})
+	require.Equal(t, true, split())
+}
+
+// hideTwo makes the pods three of five voters, and does not allow conf. The two others are down.
+func (p *played) hideTwo() {
+	p.edit("conf", func(string) string { return fmt.Sprintf(notAllowed, "conf") })
+	p.edit("mntr", strings.NewReplacer("zk_quorum_size\t3", "zk_quorum_size\t5").Replace)
+	for _, m := range p.members {
+		m.mu.Lock()
+		m.replies["monitor"], m.replies["voting_view"] = "{}", "{}"
+		m.mu.Unlock()
+	}
+}
+
+func TestWithoutAConfigurationTheLeaderCountsTheVoters(t *testing.T) {
+	p := play(t)
+	require.Nil(t, collecttest.Raw(p.collect(p.pods()), "counted"))
+	p = play(t)
+	p.hideTwo()
+	require.Equal(t, map[string]any{"voters": 5.0, "in_step": 3.0}, collecttest.Raw(p.collect(p.pods()), "counted"))
 }

@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,13 +19,18 @@ type server struct {
 	// mode is leader, follower, observer or standalone; empty when it does not serve.
 	mode string
 	// zxid of the last transaction that it has: the epoch in the upper half, a number within it in the lower one.
-	zxid        uint64
-	connections float64
+	zxid uint64
+	// connections are nil when not told.
+	connections *float64
 	// inStep are the voters that the leader has in step, itself included, and size all that there are; 0 when not told.
 	inStep, size int
+	// followers are those that the leader has in step, with a vote or without.
+	followers int
 	// id is the member's own, and voters are the addresses of the configuration's by id; both empty when not told.
 	id     string
 	voters map[string]string
+	// groups are the weights of the voters by group and id; empty for a plain majority.
+	groups map[string]map[string]float64
 	// refused are the reasons why the member did not answer some commands.
 	refused []string
 }
@@ -70,11 +76,7 @@ func (s *server) readMode(reply string) error {
 	if s.zxid = zxid; f["Mode"] != "read-only" { // that one is cut off from the others and serves what it had
 		s.mode = f["Mode"]
 	}
-	connections := ask.Number(f["Connections"])
-	if connections == nil {
-		return fmt.Errorf("reading the reply to srvr: Connections %q", f["Connections"])
-	}
-	s.connections = *connections
+	s.connections = ask.Number(f["Connections"])
 	return nil
 }
 
@@ -86,7 +88,7 @@ func (s *server) readFigures(f map[string]string) {
 	}
 	s.size, _ = number(f["quorum_size"])
 	withoutVote, _ := number(f["synced_non_voting_followers"])
-	s.inStep = 1 + synced - withoutVote
+	s.inStep, s.followers = 1+synced-withoutVote, synced
 	// With leaderServes=no it takes no clients, and says only here that it leads.
 	if s.mode == "" && s.inStep > s.size/2 {
 		s.mode = leader
@@ -111,8 +113,30 @@ func (s *server) readConfiguration(reply string) {
 		}
 	}
 	if len(voters) > 0 {
-		s.voters = voters
+		s.voters, s.groups = voters, groupsIn(f, voters)
 	}
+}
+
+// groupsIn reads a hierarchical quorum: group.1=1:2:3 and weight.1=2. A server is in one group, and weighs 1 by default
+// (the administrator's guide, "Cluster Options").
+func groupsIn(conf, voters map[string]string) map[string]map[string]float64 {
+	groups, placed := map[string]map[string]float64{}, map[string]bool{}
+	for name, ids := range conf {
+		group, ok := strings.CutPrefix(name, "group.")
+		if !ok || bound.Names(group) != nil {
+			continue
+		}
+		for id := range strings.SplitSeq(ids, ":") {
+			if _, votes := voters[id]; !votes || placed[id] {
+				continue
+			}
+			if placed[id] = true; groups[group] == nil {
+				groups[group] = map[string]float64{}
+			}
+			groups[group][id] = *cmp.Or(ask.Number(conf["weight."+id]), new(1.0))
+		}
+	}
+	return groups
 }
 
 // askAdmin asks the AdminServer what the words did not tell.
