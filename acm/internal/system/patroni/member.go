@@ -50,7 +50,7 @@ type registered struct {
 	Tags     tags   `json:"tags,omitzero"`
 }
 
-// state is that of PostgreSQL. For a running replica newer Patronis list where its log comes from instead.
+// state is that of PostgreSQL. For a running replica, newer versions list where its log comes from instead.
 func (r registered) state() string {
 	if r.State == streaming || r.State == "in archive recovery" {
 		return running
