@@ -98,7 +98,7 @@ test_di_12_a_member_that_lags_stops_the_others if testing.expect(
 test_di_12_a_frozen_member_stops_the_others if {
 	d := on(data.apps.etcd_test.follower_hung, deploy("etcd-0"))
 	testing.expect(d, "defer", {"quorum.majority", "caught_up.unknown"})
-	"not known whether caught up: etcd-2; etcd-2: no answer within 1s" in messages(d)
+	"not known whether caught up: etcd-2" in messages(d)
 }
 
 test_di_12_a_frozen_member_that_kubernetes_calls_ready_is_not_touched if testing.expect(

@@ -42,9 +42,10 @@ defer contains r if {
 defer contains r if {
 	input.target.others.unknown.count > 0
 	input.target.goes_down == true
-	names := input.target.others.unknown.examples
-	why := [sprintf("; %s: %s", [names[0], text]) | text := data.facts.members[names[0]].unknown.caught_up]
-	r := {"code": "caught_up.unknown", "message": sprintf("not known whether caught up: %s%s", [concat(", ", names), concat("", why)])}
+	r := {
+		"code": "caught_up.unknown",
+		"message": sprintf("not known whether caught up: %s", [concat(", ", input.target.others.unknown.examples)]),
+	}
 }
 
 # METADATA

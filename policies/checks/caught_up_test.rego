@@ -64,7 +64,7 @@ test_a_pod_that_joins_waits_for_nobody if testing.expect(
 test_po_06_an_unknown_member_is_not_caught_up if {
 	d := ask({"members": {"db-2": {"unknown": {"caught_up": "time-out"}, "healthy": true}}})
 	testing.expect(d, "defer", {"caught_up.unknown"})
-	message(d) == "not known whether caught up: db-2; db-2: time-out"
+	message(d) == "not known whether caught up: db-2"
 }
 
 test_po_06_no_member_facts_are_not_caught_up if testing.expect(
