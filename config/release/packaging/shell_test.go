@@ -78,6 +78,7 @@ func (s *shell) run(script string, input ...*object) (string, error) {
 
 func (s *shell) must(script string, input ...*object) string {
 	s.t.Helper()
+	s.t.Logf("$ %.100s", script) // a row of Helm's commands takes minutes on a busy machine, and silence counts as a hang
 	out, err := s.run(script, input...)
 	require.NoError(s.t, err)
 	return out
