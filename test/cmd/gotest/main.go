@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"time"
 )
@@ -20,7 +21,7 @@ type options struct {
 	// tier is a build tag: only the tests that it adds run. Empty: the tests without a tag.
 	tier            string
 	packages, flags []string
-	// silence is how long a test may go without output and without a subtest's start or end.
+	// silence is how long a test may go without output and without a subtest's start or end, in the time of an idle machine.
 	silence time.Duration
 }
 
@@ -86,12 +87,13 @@ func follow(events <-chan event, r *report, goTest int, silence time.Duration) {
 			}
 			r.add(e)
 		case <-tick.C:
+			passed := time.Duration(float64(step) * shareOfCPU(loadAverage(), runtime.NumCPU()))
 			for pkg, binary := range testBinaries(goTest, r.running()) {
 				if binary.compiling {
 					continue
 				}
-				if test, silent := r.age(pkg, step); silent >= silence {
-					r.hung(pkg, test, silent)
+				if test, silent := r.age(pkg, passed); silent >= silence {
+					r.hung(pkg, test, silence)
 					binary.quit()
 				}
 			}

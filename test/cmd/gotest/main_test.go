@@ -67,3 +67,14 @@ func TestAge(t *testing.T) {
 	say("pass", "B/one")
 	requireQuietest("B", time.Second)
 }
+
+func TestSilenceCountsLessOnABusyMachine(t *testing.T) {
+	for loadAverage, want := range map[string]float64{
+		"0.10 0.20 0.30 1/200 4711\n": 1,
+		"9.00 9.00 9.00 2/200 4711\n": 1,
+		"0.10 0.20 0.30 8/200 4711\n": 0.25,
+		"":                            1,
+	} {
+		require.InDelta(t, want, shareOfCPU(loadAverage, 2), 0, loadAverage)
+	}
+}

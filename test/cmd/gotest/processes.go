@@ -78,3 +78,20 @@ func processes() tree {
 	}
 	return all
 }
+
+// loadAverage is empty on a system without /proc.
+func loadAverage() string {
+	text, _ := os.ReadFile("/proc/loadavg") //nolint:errcheck // then the machine counts as idle
+	return string(text)
+}
+
+// shareOfCPU is how much of a CPU a thread gets now. Beside other packages, a command of half a minute can take several
+// minutes, and is not hung. The fourth field begins with the number of runnable threads: proc_loadavg(5).
+func shareOfCPU(loadAverage string, cpus int) float64 {
+	var average float64
+	var runnable int
+	if _, err := fmt.Sscanf(loadAverage, "%f %f %f %d/", &average, &average, &average, &runnable); err != nil {
+		return 1
+	}
+	return float64(cpus) / float64(max(cpus, runnable))
+}

@@ -152,7 +152,7 @@ func (r *report) summarize() {
 		r.print("FAILED: %s\n", failure)
 	}
 	if r.longest > 0 {
-		r.print("longest silence: %s in %s\n", r.longest, r.quietest)
+		r.print("longest silence: %s in %s\n", r.longest.Round(time.Second), r.quietest)
 	}
 	r.print("%d passed, %d failed\n", r.passed, len(r.failures))
 }
