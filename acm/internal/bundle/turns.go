@@ -18,10 +18,10 @@ const (
 	// patience is how much of the turn a bundle's tests may have had before the ACM gets ready without that bundle.
 	patience = 2 * time.Second
 	// A load that replaces a slow one rests restFactor times as long as it has run, its compilation included. Endless tests that are
-	// edited again and again then take a fifth of a CPU. Other loads never rest: on a busy node the tests of a good bundle are slow too.
-	restFactor = 4
+	// edited again and again then take a tenth of a CPU. Other loads never rest: on a busy node the tests of a good bundle are slow too.
+	restFactor = 9
 	// longestRest bounds how long the next edit of that folder waits for it.
-	longestRest = 2 * time.Second
+	longestRest = 5 * time.Second
 )
 
 // system is the real clock. Loads take real time, even when the rest of the ACM has a fake clock.

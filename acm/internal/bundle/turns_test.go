@@ -30,5 +30,5 @@ func TestALoadRestsForItsCompilation(t *testing.T) {
 	load.since = load.since.Add(-compilation)
 	load.pause(t.Context())
 	load.leave()
-	require.GreaterOrEqual(t, rested, 4*compilation)
+	require.GreaterOrEqual(t, rested, 9*compilation)
 }

@@ -59,14 +59,15 @@ func (p *Policy) run(ctx context.Context, r request, read engine.Reader) (out re
 	if err != nil {
 		return out, err
 	}
-	raw, err := sandbox.Run(ctx, p.namespace, sandbox.Job{Handler: rulesHandler, Request: json.RawMessage(encoded), Answer: func(raw json.RawMessage) (any, error) {
+	answer := func(raw json.RawMessage) (any, error) {
 		var q question
 		if err := json.Unmarshal(raw, &q); err != nil || q.Source {
 			return p.source, err
 		}
 		value, err := read(q.Path)
 		return fact{value}, err
-	}})
+	}
+	raw, err := sandbox.Run(ctx, p.namespace, sandbox.Job{Handler: rulesHandler, Program: r.Digest, Request: json.RawMessage(encoded), Answer: answer})
 	if err == nil {
 		err = json.Unmarshal(raw, &out)
 	}

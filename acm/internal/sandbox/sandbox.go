@@ -22,6 +22,9 @@ const (
 	cpuBurst = 10 * time.Second
 	// suspectFor is for how long. After its job has ended a process, its jobs are refused for refusedFor.
 	suspectFor, refusedFor = time.Hour, 3 * time.Second
+	// longestRefusal is for a program that ends one process after another: its refusal doubles each time. A new process and its
+	// compilation cost CPU, and the namespace's other programs wait meanwhile.
+	longestRefusal = time.Minute
 	// mostAlone is how many jobs have a process of their own at once.
 	mostAlone = 2
 	// idleFor is how long a process waits for its next job.
@@ -35,6 +38,8 @@ var system = clock.RealClock{}
 type Job struct {
 	// Handler is its name. Each has a process of its own, so that quick jobs do not wait for a compiler.
 	Handler string
+	// Program names what the job runs, so that an edit is not refused for what its predecessor did. It may be empty.
+	Program string
 	Request any
 	// Answer answers what the handler asks meanwhile. It may be called after a Run whose context has ended.
 	Answer func(question json.RawMessage) (any, error)
@@ -52,11 +57,15 @@ type lane struct {
 // team is one namespace's record.
 type team struct {
 	// queued lets one job for each handler wait in a lane.
-	queued           map[string]chan struct{}
-	cpu              *rate.Limiter
-	used             time.Time
-	suspect, refused time.Time
-	why              error
+	queued  map[string]chan struct{}
+	cpu     *rate.Limiter
+	used    time.Time
+	suspect time.Time
+	why     error
+	// culprit is the last program that ended a process, at stopped. It is refused for refusal.
+	culprit string
+	stopped time.Time
+	refusal time.Duration
 }
 
 var pool = struct {
@@ -100,7 +109,7 @@ func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error
 	if err := take(ctx, queued); err != nil {
 		return nil, err
 	}
-	l, err := t.lane(job.Handler)
+	l, err := t.lane(job)
 	if err == nil {
 		err = take(ctx, l.token)
 	}
@@ -113,7 +122,7 @@ func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error
 	go func() {
 		defer func() { <-l.token; <-queued }()
 		got, cpu, err := l.do(job)
-		t.charge(cpu, err)
+		t.charge(job.Program, cpu, err)
 		reply = got
 		done <- err
 	}()
@@ -140,26 +149,29 @@ func teamOf(namespace, handler string) (*team, chan struct{}) {
 	return t, t.queued[handler]
 }
 
-func (t *team) lane(handler string) (*lane, error) {
+func (t *team) lane(job Job) (*lane, error) {
 	pool.Lock()
 	defer pool.Unlock()
 	switch now := system.Now(); {
-	case now.Before(t.refused):
+	case now.Sub(t.stopped) < refusedFor, job.Program != "" && job.Program == t.culprit && now.Sub(t.stopped) < t.refusal:
 		return nil, t.why
 	case now.Before(t.suspect):
 		return pool.suspects, nil
-	case pool.lanes[handler] == nil:
-		pool.lanes[handler] = &lane{token: make(chan struct{}, 1)}
+	case pool.lanes[job.Handler] == nil:
+		pool.lanes[job.Handler] = &lane{token: make(chan struct{}, 1)}
 	}
-	return pool.lanes[handler], nil
+	return pool.lanes[job.Handler], nil
 }
 
-func (t *team) charge(cpu time.Duration, err error) {
+func (t *team) charge(program string, cpu time.Duration, err error) {
 	pool.Lock()
 	defer pool.Unlock()
 	now, stopped := system.Now(), errors.Is(err, ErrStopped)
 	if stopped {
-		t.refused, t.why = now.Add(refusedFor), err
+		if program != t.culprit {
+			t.refusal = 0
+		}
+		t.culprit, t.stopped, t.why, t.refusal = program, now, err, min(max(refusedFor, 2*t.refusal), longestRefusal)
 	}
 	if stopped || !t.cpu.AllowN(now, int(cpu.Microseconds())) {
 		t.suspect = now.Add(suspectFor)

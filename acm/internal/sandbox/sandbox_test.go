@@ -76,7 +76,7 @@ func TestRun(t *testing.T) {
 		crash := func() {
 			_, err := Run(t.Context(), "bad", Job{Handler: "test", Request: "memory"})
 			require.ErrorIs(t, err, ErrStopped)
-			pool.teams["bad"].refused = time.Time{}
+			pool.teams["bad"].stopped = time.Time{}
 		}
 		crash()
 		shared := pid("good")
@@ -84,9 +84,27 @@ func TestRun(t *testing.T) {
 		require.Equal(t, shared, pid("good"))
 		require.NotEqual(t, shared, pid("bad"))
 	})
+	t.Run("a program that ends one process after another waits longer, and its edit does not", func(t *testing.T) {
+		again, _ := teamOf("again", "test")
+		// refused says whether a program is refused so long after the last stop.
+		refused := func(program string, after time.Duration) bool {
+			again.stopped = system.Now().Add(-after)
+			_, err := again.lane(Job{Handler: "test", Program: program})
+			return err != nil
+		}
+		for _, want := range []time.Duration{3, 6, 12, 24, 48, 60, 60} {
+			again.charge("greedy", 0, ErrStopped)
+			require.Equal(t, want*time.Second, again.refusal)
+		}
+		require.True(t, refused("greedy", refusedFor))
+		require.False(t, refused("greedy", longestRefusal))
+		require.False(t, refused("edited", refusedFor))
+		again.charge("edited", 0, ErrStopped)
+		require.Equal(t, refusedFor, again.refusal)
+	})
 	t.Run("a namespace that uses much CPU leaves it", func(t *testing.T) {
 		shared := pid("busy")
-		pool.teams["busy"].charge(cpuBurst+time.Millisecond, nil)
+		pool.teams["busy"].charge("", cpuBurst+time.Millisecond, nil)
 		require.NotEqual(t, shared, pid("busy"))
 	})
 	t.Run("a job that is given up spoils no other", func(t *testing.T) {

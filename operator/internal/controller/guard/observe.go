@@ -31,8 +31,12 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 		return in, err
 	}
 	ofSet, guarded := client.MatchingLabels{v1alpha1.LabelSet: key.Name}, client.HasLabels{v1alpha1.LabelGuard}
-	in.Indexes = kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items
-	in.StatefulPods = kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items
+	if in.Workload.Asks() && in.Set != nil {
+		in.Indexes = kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items
+	}
+	if in.Workload.Asks() {
+		in.StatefulPods = kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items
+	}
 	in.Pods = kube.List(ctx, reads, &corev1.PodList{}, ofSet, guarded).Items
 	in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet, guarded).Items
 	if in.Workload.Asks() && in.Set.StandsIn() {

@@ -28,7 +28,7 @@ type Input struct {
 	// Workload and Set of that name; nil when there is none.
 	Workload *Workload
 	Set      *v1alpha1.LiStatefulSet
-	// Indexes and StatefulPods with the set's label, whoever owns them.
+	// Indexes and StatefulPods with the set's label, whoever owns them. Only a workload that asks needs them, and Indexes only with a Set.
 	Indexes      []v1alpha1.PodIndex
 	StatefulPods []v1alpha1.StatefulPod
 	// Pods and Claims of the workload, and those that still have the guard's labels for its name.

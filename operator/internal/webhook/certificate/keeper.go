@@ -32,7 +32,7 @@ const every = time.Minute
 const firstRetry = time.Second
 
 // doubtPause is the least time between two checks that callers without the token cause.
-const doubtPause = time.Second
+const doubtPause = 5 * time.Second
 
 // +kubebuilder:rbac:groups="",resources=secrets,resourceNames=assent-operator-webhook,verbs=get;update,namespace=assent-system
 
