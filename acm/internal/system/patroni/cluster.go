@@ -73,7 +73,7 @@ func (k *cluster) addWithoutPod(pods *facts.Table[facts.Pod], all []registered) 
 		if match.Pod(pods, r.Name) != "" {
 			continue
 		}
-		m := &member{State: r.state(), Role: "replica", Timeline: r.Timeline, Tags: r.Tags}
+		m := &member{State: r.state(), Role: "replica", Timeline: r.Timeline, Tags: r.Tags, storedLag: r.lag}
 		k.answers[r.Name], k.members[r.Name], k.withoutPod[r.Name] = ask.Answer[member]{Value: m}, m, true
 		// Nobody who is asked sends to a member behind another one without a pod.
 		if from, _ := r.Tags.ReplicateFrom.(string); from != "" && match.Pod(pods, from) == "" && m.runs() {
@@ -124,10 +124,10 @@ func (k *cluster) member(pod string, a ask.Answer[member]) *facts.Member {
 		// Positions on different timelines cannot be compared: a replica that went its own way may be "ahead".
 		if end := cmp.Or(leader.Log.Written, leader.Log.Replayed); end != nil && says.Log.Replayed != nil && k.attached(pod) {
 			m.Lag = new(max(0, *end-*says.Log.Replayed))
-		} else if k.attached(pod) {
-			m.SetUnknown("it has no pod, or does not tell its position", "lag")
-		} else {
+		} else if !k.attached(pod) {
 			m.SetUnknown("it does not follow the leader's timeline", "lag")
+		} else if m.Lag = says.storedLag; m.Lag == nil {
+			m.SetUnknown("it does not tell its position", "lag")
 		}
 	}
 	return m

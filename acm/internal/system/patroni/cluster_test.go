@@ -1,6 +1,7 @@
 package patroni
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -95,6 +96,18 @@ func TestAMemberWithoutAPodCounts(t *testing.T) {
 	require.True(t, ct.IsNot(f.Members["stopped"].Healthy))
 	require.True(t, ct.IsNot(f.Members["killed"].CaughtUp), "nobody sends to it")
 	require.True(t, ct.Is(f.Members["far"].CaughtUp), "its sender cannot be asked")
+}
+
+func TestTheLagOfAMemberWithoutAPodIsTheStores(t *testing.T) {
+	for lag, want := range map[string]*float64{"5000000": new(5e6), "0": new(0.0), `"unknown"`: nil} {
+		f := replay.Facts(t, "steady", func(a answers) {
+			delete(a, "db-2")
+			require.NoError(t, json.Unmarshal([]byte(`{"name": "db-2", "state": "streaming", "timeline": 1, "lag": `+lag+`}`), &a["db-0"].Value.Registered[2]))
+		})
+		require.Equal(t, want, f.Members["db-2"].Lag, lag)
+		_, told := ct.Raw(f, "members").(map[string]any)["db-2"].(map[string]any)["lag"]
+		require.Equal(t, want != nil, told, "the bundle reads it there")
+	}
 }
 
 func TestOfMembersOfTwoClustersNothingIsKnown(t *testing.T) {

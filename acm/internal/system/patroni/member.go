@@ -40,6 +40,8 @@ type member struct {
 	// Settings are nil unless the member holds the lock. Only then is Registered asked for.
 	Settings   *settings    `json:"settings,omitempty"`
 	Registered []registered `json:"registered,omitempty"`
+	// storedLag is that of a member without a pod, if the store knows it.
+	storedLag *float64
 }
 
 // registered is a member as it last wrote itself into the store. The entry outlasts it by the cluster's ttl at most.
@@ -48,6 +50,22 @@ type registered struct {
 	State    string `json:"state"`
 	Timeline int64  `json:"timeline,omitempty"`
 	Tags     tags   `json:"tags,omitzero"`
+	// lag is how many bytes it had not received; nil if unknown. Patroni itself goes by it in a failover.
+	lag *float64
+}
+
+// UnmarshalJSON reads a lag that is a number or "unknown" (utils.py, cluster_as_json).
+func (r *registered) UnmarshalJSON(text []byte) error {
+	type plain registered
+	all := struct {
+		*plain
+		Lag any `json:"lag"`
+	}{plain: (*plain)(r)}
+	err := json.Unmarshal(text, &all)
+	if lag, known := all.Lag.(float64); known {
+		r.lag = new(max(0, lag))
+	}
+	return err
 }
 
 // state is that of PostgreSQL. For a running replica, newer versions list where its log comes from instead.

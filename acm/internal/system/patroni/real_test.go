@@ -229,7 +229,7 @@ func TestRealPatroniWithUnequalReplicas(t *testing.T) {
 
 	t.Log("a member without a pod runs, and stops")
 	two := c.Pods(0, 1)
-	c.Until("three members", two, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 })
+	c.Until("three members", two, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 && f.Members["db-2"].Lag != nil })
 	c.Stop(2)
 	c.Until("one that is down", two, func(f *facts.Facts) bool { return f.Members["db-2"] != nil && ct.IsNot(f.Members["db-2"].CaughtUp) })
 }
