@@ -25,7 +25,7 @@ func (s spending) Collect(ctx context.Context, _ *facts.Snapshot, _ time.Time) (
 func (spending) Close() {}
 
 func TestPause(t *testing.T) {
-	for bytes, want := range map[spending]time.Duration{costly: 0, costly + 1: time.Second / 8, memory.Most + 1: 2 * time.Second} {
+	for bytes, want := range map[spending]time.Duration{costly: 0, costly + 1: time.Second / 8, memory.Most: 2 * time.Second, memory.Most + 1: 4 * time.Second} {
 		clock := clocktesting.NewFakeClock(t0)
 		app := Open(Options{Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: "pause"}, nil)
 		l := &loop{Application: app, name: "x", collector: bytes, kept: new(memory.Pool).Kept("pause")}

@@ -68,12 +68,13 @@ func (a *Allowance) Spent() int {
 	return a.spent
 }
 
-// Wanted is how many bytes the collection has spent; Most if something did not fit.
+// Wanted is how many bytes the collection has spent. If something did not fit, it is twice Most: nobody knows how much more
+// there was, and the next collection would read as much for nothing.
 func (a *Allowance) Wanted() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.refused {
-		return Most
+		return 2 * Most
 	}
 	return a.spent
 }

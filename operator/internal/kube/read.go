@@ -32,6 +32,18 @@ func (r *Reads) Get(ctx context.Context, name string, into client.Object) (found
 	return found
 }
 
+// Together makes series of reads that do not depend on each other, at most limit at once.
+func (r *Reads) Together(limit int, series ...func(*Reads)) {
+	if r.Err != nil {
+		return
+	}
+	r.Err = Each(len(series), limit, func(i int) error {
+		own := &Reads{From: r.From, Namespace: r.Namespace}
+		series[i](own)
+		return own.Err
+	})
+}
+
 // List fills the list and returns it. Its objects are Shared.
 func List[L client.ObjectList](ctx context.Context, r *Reads, list L, options ...client.ListOption) L {
 	if r.Err != nil {

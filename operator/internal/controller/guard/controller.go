@@ -51,7 +51,8 @@ type Options struct {
 type Controller struct {
 	deps kube.Deps
 	Options
-	gone gone
+	gone  gone
+	churn churn
 }
 
 // New makes the controller.
@@ -119,9 +120,13 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), name)}
 }
 
+func (c *Controller) gatherFor(o client.Object, _ reconcile.Request) time.Duration {
+	return c.churn.gatherFor(o.GetNamespace(), c.deps.Clock.Now())
+}
+
 // SetupWithManager starts the watches. A stand-in's status changes after its PodIndexes do, so those need no watch.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
-	gathered, gone := kube.Coalesce(coalesceFor, c.Requests), handler.Funcs{DeleteFunc: c.gone.note}
+	gathered, gone := kube.CoalesceBy(c.gatherFor, c.Requests), handler.Funcs{DeleteFunc: c.noteGone}
 	b := builder.ControllerManagedBy(mgr).Named("guard").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.LiStatefulSet{}, gathered).Watches(&v1alpha1.LiStatefulSet{}, gone).
 		Watches(&v1alpha1.StatefulPod{}, gathered).

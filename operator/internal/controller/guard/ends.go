@@ -25,19 +25,20 @@ type gone struct {
 	removed sync.Map
 }
 
-// note: a watch by a label reports a workload that loses the label as deleted.
-func (g *gone) note(_ context.Context, e ctrlevent.DeleteEvent, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) {
+// noteGone: a watch by a label reports a workload that loses the label as deleted.
+func (c *Controller) noteGone(_ context.Context, e ctrlevent.DeleteEvent, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) {
 	request := kube.Request(e.Object.GetNamespace(), e.Object.GetName())
 	set, isSet := e.Object.(*v1alpha1.LiStatefulSet)
-	switch _, ours := g.removed.LoadAndDelete(e.Object.GetUID()); {
+	switch _, ours := c.gone.removed.LoadAndDelete(e.Object.GetUID()); {
 	case !isSet:
-		g.labels.Store(request.NamespacedName, e.Object.GetUID())
+		c.gone.labels.Store(request.NamespacedName, e.Object.GetUID())
 	case set.StandsIn() && !ours:
-		g.standIns.Store(request.NamespacedName, set)
+		c.gone.standIns.Store(request.NamespacedName, set)
 	default:
 		return
 	}
-	queue.AddAfter(request, coalesceFor)
+	c.churn.note(request.Namespace, c.deps.Clock.Now())
+	queue.AddAfter(request, c.gatherFor(e.Object, request))
 }
 
 func (g *gone) has(key types.NamespacedName) bool {

@@ -28,15 +28,17 @@ func (c *Controller) observe(
 		return in, look, false, reads.Err
 	}
 	ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
-	in.Revisions, in.Found.Revisions = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.RevisionList{}, ofSet).Items, in.Set.UID)
-	in.Services = kube.List(ctx, reads, &corev1.ServiceList{}, ofSet).Items
-	for _, name := range plan.ServiceNames(in.Set) { // somebody else's Service may have the name
-		listed := slices.ContainsFunc(in.Services, func(s corev1.Service) bool { return s.Name == name })
-		if foreign := (&corev1.Service{}); !listed && reads.Get(ctx, name, foreign) {
-			in.Services = append(in.Services, *foreign)
-		}
+	atOnce := 1 // the cache makes nobody wait
+	if r == c.deps.Live {
+		atOnce = c.deps.Parallel
 	}
-	in.Budgets = budgets(ctx, reads, in.Set)
+	reads.Together(atOnce,
+		func(reads *kube.Reads) {
+			in.Revisions, in.Found.Revisions = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.RevisionList{}, ofSet).Items, in.Set.UID)
+		},
+		func(reads *kube.Reads) { in.Services = services(ctx, reads, in.Set) },
+		func(reads *kube.Reads) { in.Budgets = budgets(ctx, reads, in.Set) },
+	)
 	look = blocks.Look(plan.Basis(in))
 	in.Resting, reads.From = look.Resting, look.Within(r)
 	in.Indexes, in.Found.Indexes = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items, in.Set.UID)
@@ -52,6 +54,18 @@ func (c *Controller) observe(
 	reads.From = c.deps.Cached
 	in.Siblings = kube.SetsOf(ctx, reads, in.Set.ApplicationName())
 	return in, look, true, reads.Err
+}
+
+// services are the set's own, and somebody else's that have a name that it needs.
+func services(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet) []corev1.Service {
+	list := kube.List(ctx, reads, &corev1.ServiceList{}, client.MatchingLabels{v1alpha1.LabelSet: set.Name}).Items
+	for _, name := range plan.ServiceNames(set) {
+		listed := slices.ContainsFunc(list, func(s corev1.Service) bool { return s.Name == name })
+		if foreign := (&corev1.Service{}); !listed && reads.Get(ctx, name, foreign) {
+			list = append(list, *foreign)
+		}
+	}
+	return list
 }
 
 // budgets are the set's own, the one with the name that it needs, and all that belong to no set: any of those may select its pods.
