@@ -70,7 +70,7 @@ func New(deps kube.Deps) *Controller {
 // Reconcile brings what belongs to one set, named by the request, one step on.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	memory := c.memoryOf(req.NamespacedName)
-	in, look, ok, err := c.observe(ctx, c.deps.Cached, req.NamespacedName, &memory.blocks)
+	in, look, ok, err := c.observe(ctx, c.deps.Cached, 1, req.NamespacedName, &memory.blocks)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
@@ -82,7 +82,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	p := plan.Make(in)
 	memory.blocks.Keep(look, p.Resting)
 	if destructive(p) { // then nothing is left out
-		if in, _, ok, err = c.observe(ctx, c.deps.Live, req.NamespacedName, &kube.Blocks[*plan.Block]{}); err != nil || !ok {
+		if in, _, ok, err = c.observe(ctx, c.deps.Live, c.deps.Parallel, req.NamespacedName, &kube.Blocks[*plan.Block]{}); err != nil || !ok {
 			return reconcile.Result{}, err
 		}
 		p = plan.Make(in)

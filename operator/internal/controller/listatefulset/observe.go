@@ -17,10 +17,10 @@ import (
 )
 
 // observe looks at a set through a reader, and at its Pods and siblings through the cache: they only feed the status.
-// It leaves out the blocks at rest.
+// It leaves out the blocks at rest, and makes up to atOnce reads at a time.
 // It returns false if the set is gone or going: then nothing is done, garbage collection does the rest.
 func (c *Controller) observe(
-	ctx context.Context, r client.Reader, key types.NamespacedName, blocks *kube.Blocks[*plan.Block],
+	ctx context.Context, r client.Reader, atOnce int, key types.NamespacedName, blocks *kube.Blocks[*plan.Block],
 ) (in plan.Input, look kube.Look[*plan.Block], ok bool, err error) {
 	in = plan.Input{Set: &v1alpha1.LiStatefulSet{}, Marked: c.memoryOf(key).marked, WholeUpTo: c.deps.WholeUpTo, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
@@ -28,10 +28,6 @@ func (c *Controller) observe(
 		return in, look, false, reads.Err
 	}
 	ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
-	atOnce := 1 // the cache makes nobody wait
-	if r == c.deps.Live {
-		atOnce = c.deps.Parallel
-	}
 	reads.Together(atOnce,
 		func(reads *kube.Reads) {
 			in.Revisions, in.Found.Revisions = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.RevisionList{}, ofSet).Items, in.Set.UID)
