@@ -7,7 +7,7 @@ package acm.testing
 #   the operation are the contract's.
 spec_keys := {
 	"application", "bootstrapping", "collectors", "disabled", "election", "history", "in_flight", "last_change", "max_unavailable", "members",
-	"namespace", "nodes", "now", "operation", "options", "pods", "policy", "raw", "sets", "shards", "waiting",
+	"namespace", "nodes", "now", "operation", "options", "pods", "policy", "raw", "runs_actions", "sets", "shards", "waiting",
 }
 
 # METADATA

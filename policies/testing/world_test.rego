@@ -102,7 +102,7 @@ operation_of(spec) := object.union_n([
 # METADATA
 # title: input.application
 # description: Sets are those of the pods and of the operation, with as many replicas as pods should exist.
-application_of(spec, facts, op) := object.union(object.filter(spec, ["max_unavailable"]), {
+application_of(spec, facts, op) := object.union(object.filter(spec, ["max_unavailable", "runs_actions"]), {
 	"name": name,
 	"namespace": object.get(spec, "namespace", "default"),
 	"policy": object.get(spec, "policy", replace(name, "-", "_")),

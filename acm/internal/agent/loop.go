@@ -14,7 +14,7 @@ type Loop struct {
 	// PodInfo is the downward API file with the Pod's annotations.
 	PodInfo  string
 	Interval time.Duration
-	Clock    clock.WithTicker
+	Clock    clock.Clock
 	Log      *slog.Logger
 }
 

@@ -41,8 +41,15 @@ var collectors = map[string]*configurable{
 // Collectors lists the names that a manifest may declare.
 func Collectors() []string { return sortedKeys(collectors) }
 
-// asksMembers is false for the collectors that ask only the API server.
-func asksMembers(collector string) bool {
+// AsksASystem says whether a collector speaks one database's protocol with the application's own pods. No settings tell it what to
+// send, or where.
+func AsksASystem(collector string) bool {
+	settings, known := collectors[collector]
+	return known && settings == nil && collector != facts.Kubernetes
+}
+
+// AsksMembers is false for the collectors that ask only the API server.
+func AsksMembers(collector string) bool {
 	return collector != facts.Kubernetes && collector != objects.Name
 }
 
@@ -70,7 +77,7 @@ func (m Manifest) rawShape(collector string) *facts.Shape {
 // may fill in any field.
 func (m Manifest) memberShape() (all *facts.Shape) {
 	for _, name := range sortedKeys(m.Collectors) {
-		if !asksMembers(name) {
+		if !AsksMembers(name) {
 			continue
 		}
 		if collectors[name] == nil {

@@ -120,7 +120,7 @@ func (l *linter) reasonKeys(r rule) {
 		}
 	}
 	check("a reason", "code", "message", "retry_after", "details", "need")
-	check("a need", "action", "subject", "parameters")
+	check("a need", "action", "subject", "parameters", "by_acm", "undo")
 }
 
 // reasonShapes finds reasons that are written out and would give policy.malformed, such as Gatekeeper's {"msg": ...}. A bundle

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/operator/api/connection"
 )
 
 // ContractVersion is the policy contract that this version of the ACM speaks.
@@ -44,6 +45,8 @@ type Manifest struct {
 	Collectors map[string]Collector
 	// Groups are groupings from pod labels, by name; several labels make one name, joined by "/".
 	Groups map[string][]string
+	// Connection says where pods have their ports and logins; nil when the manifest does not.
+	Connection *connection.Hints
 }
 
 // Collector is what a bundle asks of one source of facts.
@@ -81,6 +84,7 @@ type assentMetadata struct {
 	Contract   string                   `json:"contract"`
 	Collectors map[string]collectorFile `json:"collectors"`
 	Groups     map[string]groupFile     `json:"groups"`
+	Connection *connection.Hints        `json:"connection"`
 }
 
 type collectorFile struct {
@@ -141,7 +145,7 @@ func manifestProblem(file string, raw []byte, err error) Problem {
 	case strings.HasPrefix(p.Message, "unknown field "):
 		key := strings.TrimPrefix(p.Message, "unknown field ")
 		p.Line = lineAt(raw, int64(bytes.Index(raw, []byte(key))))
-		p.Message = "unknown key " + key + "; known: revision, roots, rego_version, metadata.assent.{contract, collectors.<name>.{max_age_seconds, port, settings}, groups.<name>.labels}"
+		p.Message = "unknown key " + key + "; known: revision, roots, rego_version, metadata.assent.{contract, collectors.<name>.{max_age_seconds, port, settings}, groups.<name>.labels, connection.{images, signs, cluster, ports, logins, tls}}"
 	}
 	return p
 }
@@ -182,6 +186,9 @@ func (f manifestFile) checked() (Manifest, []string) {
 	}
 	texts = append(texts, a.checkCollectors(m.Collectors)...)
 	texts = append(texts, a.checkGroups(m.Groups)...)
+	if m.Connection = a.Connection; m.Connection.Check() != nil {
+		texts = append(texts, "metadata.assent.connection."+m.Connection.Check().Error())
+	}
 	return m, texts
 }
 
@@ -266,7 +273,7 @@ func (a assentMetadata) checkHealth() []string {
 		return nil
 	}
 	for name := range a.Collectors {
-		if name != "prometheus" && asksMembers(name) {
+		if name != "prometheus" && AsksMembers(name) {
 			return nil
 		}
 	}

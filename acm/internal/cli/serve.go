@@ -69,6 +69,7 @@ type serveOptions struct {
 	bundleMaxAge                     time.Duration
 	key                              bundle.KeyFile
 	secrets                          string
+	podSecrets                       bool
 	tls                              transport.Files
 	clients                          string
 	peers                            []string
@@ -115,6 +116,7 @@ func serveCommand(env Env) *cobra.Command {
 	f.IntVar(&o.logKeep, "decision-log-keep", 5, "how many of the rotated files are kept")
 	f.StringSliceVar(&o.mask, "decision-log-mask", nil, "facts that the decision log leaves out, for example /raw/http or /raw/http/*/password; what they decided cannot be replayed. Reasons, and the pods and members in a question, are written all the same")
 	f.StringVar(&o.secrets, "secrets", "", "directory with a folder <namespace>/<application> for what the application's servers want to see, such as a mounted Secret with the key password")
+	f.BoolVar(&o.podSecrets, "pod-secrets", true, "log in with the password and the CA that a pod's own spec names, where no Policy and no folder of --secrets has any")
 	f.DurationVar(&o.expiresAfter, "expires-after", evaluator.DefaultExpiresAfter, "how long an approval may be acted on")
 	f.DurationVar(&o.budget, "evaluation-budget", engine.DefaultBudget, "processor time that one evaluation may use")
 	needFlags(cmd, "bundles")

@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/system"
 	"assent.dev/assent/acm/internal/team"
 )
 
@@ -33,6 +34,7 @@ func (p *process) addPolicies(o serveOptions, config *rest.Config, gate bundle.G
 	})
 	p.teams = team.New(team.Options{
 		Bundles: p.bundles, Floor: o.floor, Gate: gate, Budget: o.budget, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
+		PodSecrets: o.podSecrets, Actions: system.Actions(),
 		Clock: collecting.Clock, Log: p.log.WithName("policies"), Changed: func(namespace, name string) { p.server.PolicyChanged(namespace, name) },
 	})
 	return nil

@@ -21,7 +21,7 @@ type loop struct {
 	refresh  chan struct{}
 	cancel   context.CancelFunc
 	done     chan struct{}
-	// team is nil without a Policy. Shown are the credentials that the collector was made with.
+	// team may be nil. Shown are the credentials that the collector was made with.
 	team  credentials.Team
 	shown credentials.Folder
 	// collector is nil before the first attempt. It is dropped after a panic, which may leave its state inconsistent.
@@ -113,7 +113,8 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 		l.close()
 		err = fmt.Errorf("a fault of this ACM, whose log says where: %w", p)
 	})
-	settings, shown, err := withCredentials(ctx, l.team, l.ref.Name, l.settings)
+	pods := l.store.Snapshot() // the credentials are for these, and for no pod that comes meanwhile
+	settings, shown, err := withCredentials(ctx, l.team, l.ref, l.name, pods, l.settings)
 	if err != nil || !shown.Same(l.shown) {
 		l.close() // its connections have the old ones
 	}
@@ -125,7 +126,7 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 	}
 	ctx, end := memory.Replies.Allow(ctx, l.ref.Namespace)
 	defer end()
-	found, err := l.collector.Collect(ctx, l.store.Snapshot(), began)
+	found, err := l.collector.Collect(ctx, pods, began)
 	l.wanted = memory.AllowanceOf(ctx).Wanted()
 	if err != nil || ctx.Err() != nil {
 		return err

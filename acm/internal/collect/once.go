@@ -30,7 +30,7 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 			continue
 		}
 		var found *facts.Facts
-		settings, _, err := withCredentials(ctx, m.Team, a.Name, m.Collectors[name].Settings)
+		settings, _, err := withCredentials(ctx, m.Team, a, name, store.Snapshot(), m.Collectors[name].Settings)
 		began := clk.Now()
 		if err == nil {
 			found, err = once(ctx, kinds[name](a, settings), store.Snapshot(), began)

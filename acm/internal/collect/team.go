@@ -20,11 +20,13 @@ func Credentials(dir string, a decision.ApplicationRef, settings map[string]any)
 }
 
 // withCredentials adds the team's present credentials to a copy of the settings. The team may be nil.
-func withCredentials(ctx context.Context, team credentials.Team, application string, settings map[string]any) (map[string]any, credentials.Folder, error) {
+func withCredentials(
+	ctx context.Context, team credentials.Team, a decision.ApplicationRef, collector string, s *facts.Snapshot, settings map[string]any,
+) (map[string]any, credentials.Folder, error) {
 	if team == nil {
 		return settings, credentials.Folder{}, nil
 	}
-	folder, err := team.Folder(ctx, application)
+	folder, err := team.Folder(ctx, a, collector, s.Pods())
 	with := map[string]any{}
 	maps.Copy(with, settings)
 	with[givenSetting] = folder.Given

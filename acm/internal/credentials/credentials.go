@@ -62,7 +62,7 @@ func (f Files) Config() (*tls.Config, error) {
 // Folder is a mounted Secret, or the Secrets of a Policy. Each of its keys may be absent, and so may the folder. The zero value is empty.
 type Folder struct {
 	Dir string
-	// Given is nil without a Policy.
+	// Given is nil unless a Policy or a pod gives something.
 	Given *Given
 }
 

@@ -25,20 +25,22 @@ func Of(dir string, a decision.ApplicationRef) Folder {
 
 // Dial connects to a server, with TLS when the folder has keys for it. Pods are reached by IP address, which
 // certificates rarely name. So a certificate for any Service of the namespace is accepted, such as *.kafka.default.svc.
-func (f Folder) Dial(ctx context.Context, network, address, namespace string) (net.Conn, error) {
+// Protocols are offered by ALPN.
+func (f Folder) Dial(ctx context.Context, network, address, namespace string, protocols ...string) (net.Conn, error) {
 	if f.TLS() == (Files{}) {
 		return f.DialPlain(ctx, network, address)
 	}
-	return f.DialTLS(ctx, network, address, namespace)
+	return f.DialTLS(ctx, network, address, namespace, protocols...)
 }
 
 // DialTLS is as Dial, always encrypted.
-func (f Folder) DialTLS(ctx context.Context, network, address, namespace string) (net.Conn, error) {
+func (f Folder) DialTLS(ctx context.Context, network, address, namespace string, protocols ...string) (net.Conn, error) {
 	secure, err := f.To(address).TLS().Config()
 	if err != nil {
 		return nil, err
 	}
 	secure = cmp.Or(secure, &tls.Config{MinVersion: tls.VersionTLS12})
+	secure.NextProtos = protocols
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", address, err)

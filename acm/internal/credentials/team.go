@@ -5,15 +5,16 @@ import (
 	"maps"
 	"net"
 
+	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
 
-// Team is what a Policy says about reaching its members. It goes with the Policy's manifest, so that no collector with a team's
+// Team is what a Policy and the pods' specs say about reaching the members. It goes with the Policy's manifest, so that no collector with a team's
 // settings can run without the team's limits. Each edit of the connection makes another Team.
 type Team interface {
-	// Folder has the application's credentials as they are now.
-	Folder(ctx context.Context, application string) (Folder, error)
-	// Admit gives a pod the Policy's ports, or says in Unasked why it is not asked.
+	// Folder has the credentials that a collector may show to these pods now.
+	Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (Folder, error)
+	// Admit gives a pod its ports, or says in Unasked why it is not asked.
 	Admit(*facts.Pod)
 }
 
@@ -26,10 +27,13 @@ type Given struct {
 	Items map[string]string
 	// Alone: no file is read.
 	Alone bool
+	// Found: the login is from a pod's spec, so nobody has chosen it.
+	Found bool
 	// TLS is on even without a CA or a certificate.
 	TLS        bool
 	ServerName string
-	Route      Route
+	// Route is nil where every address may be reached.
+	Route Route
 	// Foreign says whether an address is one that gets no credentials.
 	Foreign func(address string) bool
 }
@@ -65,7 +69,7 @@ func (f Folder) DialPlain(ctx context.Context, network, address string) (net.Con
 }
 
 func (f Folder) route(ctx context.Context, address string) (string, error) {
-	if f.Given == nil {
+	if f.Given == nil || f.Given.Route == nil {
 		return address, nil
 	}
 	return f.Given.Route(ctx, address)

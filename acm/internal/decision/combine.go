@@ -30,6 +30,8 @@ type Need struct {
 	Action     string
 	Subject    string
 	Parameters map[string]any
+	// ByACM asks for the ACM's own action, and Undo for its undo after the step.
+	ByACM, Undo bool
 }
 
 // Judgement is a verdict with its reasons. Reasons are never empty for defer and deny.
@@ -277,7 +279,7 @@ func parseNeed(value any) (*Need, string) {
 	if !ok {
 		return nil, want
 	}
-	n := &Need{}
+	n := &Need{ByACM: object["by_acm"] == true, Undo: object["undo"] == true}
 	var okAction, okSubject bool
 	n.Action, okAction = object["action"].(string)
 	n.Subject, okSubject = object["subject"].(string)

@@ -79,7 +79,10 @@ func (b *Batch) application() Application {
 		}
 	}
 	a := b.State.Application
-	return Application{Name: a.Name, Namespace: a.Namespace, Policy: a.Policy, Bootstrapping: b.State.Bootstrapping(), MaxUnavailable: b.State.MaxUnavailable, Sets: b.sets}
+	return Application{
+		Name: a.Name, Namespace: a.Namespace, Policy: a.Policy, Bootstrapping: b.State.Bootstrapping(), RunsActions: b.State.RunsActions,
+		MaxUnavailable: b.State.MaxUnavailable, Sets: b.sets,
+	}
 }
 
 func oldClaims(claims []OldClaim, now time.Time) []ClaimAge {

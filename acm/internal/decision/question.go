@@ -116,6 +116,8 @@ type Application struct {
 	Namespace     string `json:"namespace"`
 	Policy        string `json:"policy"`
 	Bootstrapping bool   `json:"bootstrapping"`
+	// RunsActions: a need with by_acm will be met.
+	RunsActions bool `json:"runs_actions,omitempty"`
 	// MaxUnavailable is the operator's cap for the whole application.
 	MaxUnavailable int                `json:"max_unavailable,omitempty"`
 	Sets           map[string]*SetRef `json:"sets"`

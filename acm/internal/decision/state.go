@@ -31,6 +31,8 @@ type State struct {
 	OmittedPods uint64
 	// Preparing also has pods that are not asked about.
 	Preparing []Preparing
+	// RunsActions: the operator asks for the ACM's own actions.
+	RunsActions bool
 }
 
 // ApplicationRef identifies an application; Policy names its bundle.

@@ -132,6 +132,8 @@ type Need struct {
 	Action     string         `json:"action"`
 	Subject    string         `json:"subject"`
 	Parameters map[string]any `json:"parameters,omitempty"`
+	ByACM      bool           `json:"by_acm,omitempty"`
+	Undo       bool           `json:"undo,omitempty"`
 }
 
 // RecordOf gives the line of an entry, without the facts that the mask covers and with about most bytes of the others.

@@ -15,7 +15,7 @@ type Bound struct {
 	Floor Policy
 	// Observe: the bundle holds nothing.
 	Observe bool
-	// Team is nil for a bundle of the cluster.
+	// Team is nil for a bundle of the cluster that says nothing of connections.
 	Team credentials.Team
 }
 

@@ -41,7 +41,7 @@ type Manifest struct {
 	Collectors map[string]CollectorSpec
 	// Groups are pod label groupings by name: the label keys whose values, joined by "/", name the group.
 	Groups map[string][]string
-	// Team has the credentials and the limits of a Policy; nil for a bundle of the cluster.
+	// Team has the credentials and the limits of a Policy, and what the pods say of them. It may be nil.
 	Team credentials.Team
 }
 

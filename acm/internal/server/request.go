@@ -21,6 +21,7 @@ func stateOf(r *acmv1.EvaluateRequest) *decision.State {
 		RequestNumber:  r.GetRequestNumber(),
 		MaxUnavailable: int(r.GetApplicationMaxUnavailable()),
 		History:        historyOf(r.GetHistory()),
+		RunsActions:    r.GetRunsActions(),
 		OmittedPods:    r.GetOmitted().GetDigest(),
 	}
 	for _, b := range r.GetOmitted().GetBacklog() {

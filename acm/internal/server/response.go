@@ -62,7 +62,7 @@ func decisionOf(d *decision.Decision) *acmv1.Decision {
 		FactsAge: positive(d.FactsAge), ExpiresAfter: positive(d.ExpiresAfter), RetryAfter: positive(d.RetryAfter),
 	}
 	for _, n := range d.Needs {
-		out.Needs = append(out.Needs, &acmv1.Need{Action: n.Action, Subject: n.Subject, Parameters: structOf(n.Parameters)})
+		out.Needs = append(out.Needs, &acmv1.Need{Action: n.Action, Subject: n.Subject, Parameters: structOf(n.Parameters), ByAcm: n.ByACM, Undo: n.Undo})
 	}
 	return out
 }

@@ -23,6 +23,7 @@ type Teams interface {
 	Resolve(namespace, name string) string
 	Check(context.Context, *v1alpha1.Policy) (problems, warnings bundle.Problems)
 	Report(context.Context, *acmv1.GetPolicyRequest) (*acmv1.GetPolicyResponse, error)
+	Members(context.Context, decision.ApplicationRef, []byte) (*acmv1.GetMembersResponse, error)
 	RunAction(context.Context, decision.ApplicationRef, *v1alpha1.ActionRecord) error
 }
 
@@ -64,7 +65,7 @@ func (s *Server) PolicyChanged(namespace, name string) {
 // FloorChanged notifies all applications.
 func (s *Server) FloorChanged() { s.notify(func(string, string) bool { return true }) }
 
-// policyService is for operators only: both calls make the ACM connect where a Policy says.
+// policyService is for operators only: its calls make the ACM connect where a Policy says.
 type policyService struct {
 	acmv1.UnimplementedPolicyServiceServer
 	server *Server
@@ -105,4 +106,12 @@ func (p policyService) GetPolicy(ctx context.Context, r *acmv1.GetPolicyRequest)
 		}
 	}
 	return p.server.o.Teams.Report(ctx, r)
+}
+
+// GetMembers asks the members of an application.
+func (p policyService) GetMembers(ctx context.Context, r *acmv1.GetMembersRequest) (*acmv1.GetMembersResponse, error) {
+	if err := p.server.admit(ctx, r.GetApplication(), true); err != nil {
+		return nil, err
+	}
+	return p.server.o.Teams.Members(ctx, applicationOf(r.GetApplication()), r.GetPodSpec())
 }

@@ -3,6 +3,7 @@
 package system
 
 import (
+	"assent.dev/assent/acm/internal/agent"
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/httpjson"
 	"assent.dev/assent/acm/internal/collect/prometheus"
@@ -13,3 +14,6 @@ import (
 func Kinds(secrets string) map[string]collect.Kind {
 	return map[string]collect.Kind{"etcd": etcd.Kind(secrets), "http": httpjson.Kind(secrets), "prometheus": prometheus.Kind(secrets)}
 }
+
+// Actions are etcd's.
+func Actions() map[string]agent.Act { return map[string]agent.Act{"etcd": etcd.Act} }

@@ -3,6 +3,7 @@
 package system
 
 import (
+	"assent.dev/assent/acm/internal/agent"
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/httpjson"
 	"assent.dev/assent/acm/internal/collect/prometheus"
@@ -34,5 +35,13 @@ func Kinds(secrets string) map[string]collect.Kind {
 		"redis":         redis.Kind(secrets),
 		"redis-cluster": redis.ClusterKind(secrets),
 		"zookeeper":     zookeeper.Kind(secrets),
+	}
+}
+
+// Actions meet needs without an agent, by the name of the system's collector.
+func Actions() map[string]agent.Act {
+	return map[string]agent.Act{
+		"elasticsearch": elasticsearch.Act, "etcd": etcd.Act, "mongodb": mongodb.Act, "mysql": mysql.Act, "patroni": patroni.Act,
+		"redis": redis.Act, "redis-cluster": redis.ClusterAct,
 	}
 }

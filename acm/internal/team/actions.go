@@ -2,25 +2,70 @@ package team
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 
 	"assent.dev/assent/acm/internal/action"
+	"assent.dev/assent/acm/internal/agent"
 	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/memory"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// RunAction makes a call or an undo of the application's Policy, with its credentials and within its reach.
+// RunAction makes a call or an undo: one of the application's Policy, with its credentials and within its reach, or the ACM's own.
 func (r *Registry) RunAction(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) error {
-	policy := r.Object(a.Namespace, a.Policy)
-	if policy == nil {
+	if record.Shipped() {
+		return r.runShipped(ctx, a, record)
+	}
+	s := r.stateOf(a.Namespace, a.Policy)
+	if s == nil {
 		return fmt.Errorf("the ACM has no Policy %s in namespace %s", a.Policy, a.Namespace)
 	}
-	folder, pods, err := r.Of(ctx, a)
+	c := r.accessOf(s)
+	pods := r.podsOf(a, c)
+	folder, err := c.Folder(ctx, a, "", pods)
 	if err != nil {
 		return err
 	}
-	return action.Run(ctx, &policy.Spec, action.Target{Application: a, Credentials: folder, Pods: pods}, record)
+	return action.Run(ctx, &s.object.Spec, action.Target{Application: a, Credentials: folder, Pods: maps.Collect(pods.All())}, record)
+}
+
+// runShipped has the client of the application's system meet a need.
+func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) (err error) {
+	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	switch {
+	case fault != nil:
+		return errors.New(fault.Message)
+	case bound.Observe && record.UndoingSince == nil:
+		return errors.New("the Policy's mode is Observe")
+	}
+	c, _ := bound.Team.(access)
+	c.registry = r
+	for name, collector := range bound.Manifest().Collectors {
+		if r.o.Actions[name] == nil {
+			continue
+		}
+		remote := agent.Remote{Application: a, Need: record.Need, Undo: record.UndoingSince != nil, Pods: r.podsOf(a, c), Settings: collector.Settings, Clock: r.o.Clock}
+		if remote.Secrets, err = c.Folder(ctx, a, name, remote.Pods); err != nil {
+			return err
+		}
+		ctx, end := memory.Replies.Allow(ctx, a.Namespace)
+		defer end()
+		return remote.Run(ctx, r.o.Actions[name])
+	}
+	return fmt.Errorf("no collector of policy %s has an action of its own for %s; declare one in a Policy's spec.actions", a.Policy, record.Need.Action)
+}
+
+// podsOf are the application's pods now, with their ports.
+func (r *Registry) podsOf(a decision.ApplicationRef, c access) *facts.Table[facts.Pod] {
+	rows := r.o.Pods.Pods(a.Namespace, a.Name)
+	for _, p := range rows {
+		c.Admit(p)
+	}
+	return facts.NewStore(nil).Apply(facts.Changes{Pods: rows}).Pods()
 }
 
 // checkActions finds the mistakes of all calls. reachable is nil without a cluster.

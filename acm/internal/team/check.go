@@ -17,7 +17,7 @@ import (
 
 // portKeys are the collectors' pod annotations assent.dev/<key>-port.
 var portKeys = []string{
-	"elasticsearch", "etcd", "galera", "galera-agent", "galera-group", "http", "kafka", "mongodb", "mysql", "patroni", "prometheus",
+	"elasticsearch", "etcd", "galera", "galera-agent", "galera-group", "http", "kafka", "mongodb", "mysql", "patroni", "postgresql", "prometheus",
 	"rabbitmq", "rabbitmq-metrics", "redis", "sentinel", "zookeeper", "zookeeper-admin",
 }
 

@@ -13,9 +13,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -25,10 +27,17 @@ const mostItemBytes = 64 << 10
 // allItems are what collectors read of a Secret.
 var allItems = []string{"username", "password", "token", "mechanism", "sentinel-username", "sentinel-password", "ca.crt", "tls.crt", "tls.key"}
 
-// connection is the credentials.Team of one spec, which may be nil.
-type connection struct {
-	namespace *namespace
-	spec      *v1alpha1.PolicyConnection
+// access is the credentials.Team of a Policy or of a bundle of the cluster. Equal values keep the collectors running.
+type access struct {
+	registry *Registry
+	// limited is true for a Policy, whose spec may be nil.
+	limited bool
+	spec    *v1alpha1.PolicyConnection
+	// hints are those of the cluster's bundle, or nil. A team's own could turn any variable of a pod into a user's name, which
+	// servers repeat in their errors.
+	hints *connection.Hints
+	// portGiven: a collector has a port in the manifest, which comes before the hints.
+	portGiven bool
 }
 
 // secretField is one field that names a Secret, with the items that it may give.
@@ -54,12 +63,27 @@ func secretFields(c *v1alpha1.PolicyConnection) (named []secretField) {
 }
 
 // Folder reads the Secrets. With an error it still has the limits.
-func (c *connection) Folder(ctx context.Context, application string) (credentials.Folder, error) {
-	n, spec := c.namespace, cmp.Or(c.spec, &v1alpha1.PolicyConnection{})
-	folder := credentials.Of(n.registry.o.Secrets, decision.ApplicationRef{Namespace: n.name, Name: application})
+func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (credentials.Folder, error) {
+	folder, err := c.named(ctx, a)
+	if err == nil && bundle.AsksASystem(collector) {
+		folder = c.find(ctx, a, folder, pods).addTo(folder)
+	}
+	if c.spec != nil && c.spec.Username != "" {
+		folder.Given.Items["username"] = c.spec.Username
+	}
+	return folder, err
+}
+
+// named has what the Policy and --secrets give.
+func (c access) named(ctx context.Context, a decision.ApplicationRef) (credentials.Folder, error) {
+	folder := credentials.Of(c.registry.o.Secrets, a)
+	if !c.limited {
+		return folder, nil
+	}
+	n, spec := c.registry.namespace(a.Namespace), cmp.Or(c.spec, &v1alpha1.PolicyConnection{})
 	own := func(address string) bool {
 		ip, _, err := net.SplitHostPort(address)
-		return err == nil && ip != "" && n.registry.o.Pods.Owns(n.name, application, ip)
+		return err == nil && ip != "" && n.registry.o.Pods.Owns(n.name, a.Name, ip)
 	}
 	folder.Given = &credentials.Given{
 		Items: map[string]string{}, Alone: spec.SecretRef != nil, TLS: spec.TLS != nil, ServerName: cmp.Or(spec.TLS, &v1alpha1.ConnectionTLS{}).ServerName,
@@ -78,15 +102,12 @@ func (c *connection) Folder(ctx context.Context, application string) (credential
 		}
 		maps.Copy(folder.Given.Items, items)
 	}
-	if spec.Username != "" {
-		folder.Given.Items["username"] = spec.Username
-	}
 	return folder, nil
 }
 
 // items reads one Secret by name. No error has a value of it.
 func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.SecretKeys, wanted []string) (map[string]string, error) {
-	return read(ctx, n, fmt.Sprintf("%s %q", field, *ref), func(ctx context.Context) (map[string]string, error) {
+	return read(ctx, n, fmt.Sprintf("%s %q", field, *ref), readFresh, func(ctx context.Context) (map[string]string, error) {
 		// Version 0 lets the API server answer from its cache.
 		secret, err := n.registry.o.Client.CoreV1().Secrets(n.name).Get(ctx, ref.Name, metav1.GetOptions{ResourceVersion: "0"})
 		if apierrors.IsForbidden(err) {
@@ -115,15 +136,13 @@ func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.Secre
 }
 
 // Admit writes the ports where collectors read them.
-func (c *connection) Admit(p *facts.Pod) {
-	if !p.Owned {
+func (c access) Admit(p *facts.Pod) {
+	c.hintPorts(p)
+	if c.limited && !p.Owned {
 		p.Unasked = fmt.Sprintf("workload %s does not own the pod, so it is not asked and gets no credentials", p.Set)
 	}
 	if c.spec == nil || len(c.spec.Ports) == 0 {
 		return
-	}
-	if p.Annotations == nil {
-		p.Annotations = map[string]string{}
 	}
 	for _, key := range sorted(c.spec.Ports) {
 		port := c.spec.Ports[key]
@@ -134,6 +153,27 @@ func (c *connection) Admit(p *facts.Pod) {
 		if number == 0 {
 			p.Unasked = fmt.Sprintf("spec.connection.ports.%s: the pod has no port %q; it has: %.300s", key, port.String(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "none"))
 		}
-		p.Annotations["assent.dev/"+key+"-port"] = strconv.Itoa(number)
+		setPort(p, key, number)
 	}
+}
+
+// hintPorts leaves a pod's own annotations as they are.
+func (c access) hintPorts(p *facts.Pod) {
+	if c.hints == nil || c.portGiven {
+		return
+	}
+	for key := range c.hints.Ports {
+		if number := c.hints.Port(key, p.Ports); number != 0 && p.Annotations[portAnnotation(key)] == "" {
+			setPort(p, key, number)
+		}
+	}
+}
+
+func portAnnotation(key string) string { return "assent.dev/" + key + "-port" }
+
+func setPort(p *facts.Pod, key string, number int) {
+	if p.Annotations == nil {
+		p.Annotations = map[string]string{}
+	}
+	p.Annotations[portAnnotation(key)] = strconv.Itoa(number)
 }

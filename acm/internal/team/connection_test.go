@@ -164,7 +164,7 @@ func TestReach(t *testing.T) {
 	u.apply("{apiVersion: v1, kind: Service, metadata: {name: manual}, spec: {clusterIP: None}}")
 	u.secret("db", map[string]string{"username": "root", "password": "secret"})
 	u.policy("extends: default, connection: {secretRef: {name: db}}")
-	folder, _, err := u.Of(t.Context(), u.application())
+	folder, err := u.folderOf(u.application())
 	require.NoError(t, err)
 	asking := web.New(folder, u.ns)
 	defer asking.Close()

@@ -137,15 +137,15 @@ func (n *namespace) load(ctx context.Context, c *bundle.Content, last *bundle.Lo
 
 var errTooManyReads = errors.New("the Policies of this namespace name more Secrets and Services than the ACM reads in a second; name fewer")
 
-// read asks the API server unless the last answer is fresh. While it cannot be asked, the last answer stays.
-func read[T any](ctx context.Context, n *namespace, key string, get func(context.Context) (T, error)) (T, error) {
+// read asks the API server unless the last answer is younger than fresh. While it cannot be asked, the last answer stays.
+func read[T any](ctx context.Context, n *namespace, key string, fresh time.Duration, get func(context.Context) (T, error)) (T, error) {
 	now := n.registry.o.Clock.Now()
 	n.mu.Lock()
 	last, known := n.readings[key]
 	n.mu.Unlock()
 	value, _ := last.value.(T)
 	switch {
-	case known && now.Sub(last.at) < readFresh:
+	case known && now.Sub(last.at) < fresh && (last.err == nil || now.Sub(last.at) < readFresh):
 		return value, last.err
 	case n.reads.AllowN(now, 1):
 	case known:

@@ -73,7 +73,7 @@ func (n *namespace) route(ctx context.Context, address string) (string, error) {
 		return address, err
 	}
 	pod, name, _ := n.serviceOf(address)
-	found, err := read(ctx, n, "service "+name, func(ctx context.Context) (map[string]string, error) { return n.addressesOf(ctx, name) })
+	found, err := read(ctx, n, "service "+name, readFresh, func(ctx context.Context) (map[string]string, error) { return n.addressesOf(ctx, name) })
 	if err != nil {
 		return "", err
 	}

@@ -1,7 +1,6 @@
 package team
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,9 +13,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/clock"
 
+	"assent.dev/assent/acm/internal/agent"
 	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/collect"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
@@ -29,7 +28,7 @@ type Pods interface {
 	Pods(namespace, application string) map[string]*facts.Pod
 }
 
-// Options of a Registry. All are needed but Floor, Reach and Secrets.
+// Options of a Registry. All are needed but Floor, Reach, Secrets and PodSecrets.
 type Options struct {
 	// Bundles are those of the cluster, and Floor names one of them.
 	Bundles *bundle.Manager
@@ -40,6 +39,10 @@ type Options struct {
 	Reach  Reach
 	// Secrets is the directory of --secrets.
 	Secrets string
+	// PodSecrets: logins and certificates are looked for in the specs of pods.
+	PodSecrets bool
+	// Actions are those that come with the ACM, by collector.
+	Actions map[string]agent.Act
 	Client  kubernetes.Interface
 	Dynamic dynamic.Interface
 	Pods    Pods
@@ -57,6 +60,8 @@ type Registry struct {
 	workers sync.WaitGroup
 	// downloads bounds the memory and the disk that all downloads take.
 	downloads chan struct{}
+	// hints has a knownHints for each bundle of the cluster.
+	hints sync.Map
 
 	mu         sync.RWMutex
 	namespaces map[string]*namespace
@@ -65,8 +70,9 @@ type Registry struct {
 // state is what decides for one Policy. It is replaced, never changed.
 type state struct {
 	// object has the mode, the connection and the actions, which wait for no rules.
-	object     *v1alpha1.Policy
-	connection *connection
+	object *v1alpha1.Policy
+	// connection stays the same pointer while the object's says the same.
+	connection *v1alpha1.PolicyConnection
 	// tried is the generation whose rules were last tried; 0 before the first try has ended.
 	tried int64
 	// good is nil while no rules have passed.
@@ -124,9 +130,13 @@ func (r *Registry) own(key string) (evaluator.Bound, *decision.SystemError) {
 	s := r.byKey(key)
 	if s == nil {
 		policy, fault := r.o.Bundles.Policy(key)
-		return evaluator.Bound{Policy: policy}, fault
+		bound := evaluator.Bound{Policy: policy}
+		if hints := r.hintsOf(key); fault == nil && hints != nil {
+			bound.Team = access{registry: r, hints: hints, portGiven: givesPort(policy)}
+		}
+		return bound, fault
 	}
-	bound := evaluator.Bound{Team: s.connection, Observe: s.object.Spec.Mode == v1alpha1.PolicyObserve}
+	bound := evaluator.Bound{Team: r.accessOf(s), Observe: s.object.Spec.Mode == v1alpha1.PolicyObserve}
 	fault := &decision.SystemError{Code: decision.CodeBundleInvalid}
 	switch {
 	case s.good != nil:
@@ -205,21 +215,6 @@ func (r *Registry) Object(namespace, name string) *v1alpha1.Policy {
 		return s.object
 	}
 	return nil
-}
-
-// Of gives the credentials and the limits of an application under a Policy, and its pods with the Policy's ports. An application
-// whose Policy is gone keeps the limits.
-func (r *Registry) Of(ctx context.Context, a decision.ApplicationRef) (credentials.Folder, map[string]*facts.Pod, error) {
-	c := &connection{namespace: r.namespace(a.Namespace)}
-	if s := r.stateOf(a.Namespace, a.Policy); s != nil {
-		c = s.connection
-	}
-	pods := r.o.Pods.Pods(a.Namespace, a.Name)
-	for _, p := range pods {
-		c.Admit(p)
-	}
-	folder, err := c.Folder(ctx, a.Name)
-	return folder, pods, err
 }
 
 // BundleChanged loads again what extends a bundle of the cluster.

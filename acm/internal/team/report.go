@@ -51,7 +51,7 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 	if out.LastGoodDigest == asked.GetStoredDigest() {
 		out.LastGood = nil
 	}
-	manifest := evaluator.Bound{Policy: s.good.loaded.Policy, Team: s.connection}.Manifest()
+	manifest := evaluator.Bound{Policy: s.good.loaded.Policy, Team: r.accessOf(s)}.Manifest()
 	ctx, end := memory.Replies.Allow(ctx, asked.GetNamespace())
 	defer end()
 	var mu sync.Mutex

@@ -77,6 +77,9 @@ func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.Poli
 		r.loaded, err = n.registry.extended(spec.Extends)
 	} else if r.own, err = n.load(ctx, content, last.own); err == nil {
 		r.loaded, r.warnings = r.own, slices.DeleteFunc(slices.Clone(r.own.Bundle.Warnings), func(p bundle.Problem) bool { return p.Message == bundle.NoTests })
+		if r.own.Bundle.Manifest.Connection != nil {
+			r.warnings = append(r.warnings, mistake(sourceField, "metadata.assent.connection counts only in the cluster's bundles; write spec.connection, or extends")...)
+		}
 	}
 	if err != nil || size == 0 {
 		return r, err

@@ -54,7 +54,7 @@ func TestModeAndConnectionWaitForNoRules(t *testing.T) {
 	loading <- struct{}{} // as a slow load of another Policy has it
 	u.apply("{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: orders}, spec: {extends: default, mode: Observe, connection: {secretRef: {name: db}}}}")
 	u.decides("approve observe.would_defer: orders.closing")
-	folder, _, err := u.Of(t.Context(), u.application())
+	folder, err := u.folderOf(u.application())
 	require.NoError(t, err)
 	require.Equal(t, "new", folder.Given.Items["token"])
 	require.Equal(t, before.GetGeneration(), u.report(nil).GetGeneration(), "the status does not call the new rules tried")
@@ -162,7 +162,7 @@ func TestAtLimit(t *testing.T) {
 			other := u.neighbor()
 			other.secret("db", map[string]string{"token": strings.Repeat("x", size)})
 			other.policy("extends: default, connection: {secretRef: {name: db}}")
-			_, _, err := u.Of(t.Context(), other.application())
+			_, err := u.folderOf(other.application())
 			require.Contains(t, fmt.Sprint(err), want)
 		}
 	})

@@ -91,7 +91,7 @@ func (r *Registry) put(ctx context.Context, o any) {
 	ctx, end := context.WithCancel(ctx)
 	w := &worker{namespace: n, end: end}
 	w.newest.Store(p)
-	w.state.Store(&state{object: p, connection: &connection{namespace: n, spec: p.Spec.Connection}})
+	w.state.Store(&state{object: p, connection: p.Spec.Connection})
 	n.policies[p.Name] = w
 	r.workers.Go(func() { w.run(ctx) })
 }

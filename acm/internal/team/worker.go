@@ -72,8 +72,8 @@ func (w *worker) adopt(p *v1alpha1.Policy) {
 	if is.object.Generation == p.Generation {
 		return
 	}
-	if is.object = p; !reflect.DeepEqual(is.connection.spec, p.Spec.Connection) {
-		is.connection = &connection{namespace: w.namespace, spec: p.Spec.Connection}
+	if is.object = p; !reflect.DeepEqual(is.connection, p.Spec.Connection) {
+		is.connection = p.Spec.Connection
 	}
 	w.state.Store(&is)
 	w.namespace.registry.o.Changed(p.Namespace, p.Name)

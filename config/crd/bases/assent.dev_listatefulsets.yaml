@@ -970,6 +970,149 @@ spec:
           status:
             description: LiStatefulSetStatus is the observed state of the set.
             properties:
+              actions:
+                description: Actions are the ACM's own, for steps that have not ended,
+                  and those that are not undone yet.
+                items:
+                  description: ActionRecord is stored before the first call for a
+                    need, and is removed once the undo has succeeded.
+                  properties:
+                    acm:
+                      description: ACM makes the calls.
+                      type: string
+                    application:
+                      description: Application, Set, Operation, Pod and Index name
+                        the step.
+                      type: string
+                    calledAt:
+                      description: CalledAt is since when the call succeeds.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                      type: string
+                    digest:
+                      description: Digest is of the action's call and undo. The ACM
+                        makes no call of another version. It is empty for the ACM's
+                        own actions.
+                      type: string
+                    failure:
+                      description: Failure is why the last try failed.
+                      type: string
+                    index:
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    need:
+                      description: Need is as the rule gave it.
+                      properties:
+                        action:
+                          type: string
+                        byACM:
+                          description: 'ByACM: the ACM has an action of its own for
+                            it. A Policy''s action comes first.'
+                          type: boolean
+                        parameters:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        subject:
+                          type: string
+                        undo:
+                          description: 'Undo: that action is undone after the step.'
+                          type: boolean
+                      required:
+                      - action
+                      type: object
+                    operation:
+                      type: string
+                    pod:
+                      type: string
+                    set:
+                      type: string
+                    since:
+                      description: Since is when the rule first gave it.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                      type: string
+                    undo:
+                      description: Undo is a copy, which an edit of the Policy does
+                        not change.
+                      properties:
+                        accept:
+                          description: Accept lists the HTTP statuses that count as
+                            success beside 2xx.
+                          items:
+                            format: int32
+                            maximum: 599
+                            minimum: 200
+                            type: integer
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        body:
+                          description: Body is sent as JSON. A text that is only a
+                            placeholder keeps the parameter's type.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        headers:
+                          additionalProperties:
+                            type: string
+                          description: Headers are sent too. Credentials come from
+                            spec.connection.
+                          maxProperties: 16
+                          type: object
+                        method:
+                          description: Method is POST by default.
+                          enum:
+                          - GET
+                          - POST
+                          - PUT
+                          - PATCH
+                          - DELETE
+                          type: string
+                        path:
+                          description: Path on that port, perhaps with a query.
+                          maxLength: 1024
+                          type: string
+                        port:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Port is a number or the name of a container
+                            port, of the pod that is the need's subject.
+                          maximum: 2147483647
+                          minimum: -2147483648
+                          x-kubernetes-int-or-string: true
+                        timeoutSeconds:
+                          description: TimeoutSeconds is 10 by default.
+                          format: int32
+                          maximum: 30
+                          minimum: 1
+                          type: integer
+                        url:
+                          description: URL is that of a Service of the namespace,
+                            in place of port and path.
+                          maxLength: 1024
+                          type: string
+                      type: object
+                    undoingSince:
+                      description: UndoingSince is when the undo became due.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                      type: string
+                  required:
+                  - acm
+                  - application
+                  - digest
+                  - index
+                  - need
+                  - operation
+                  - pod
+                  - set
+                  - since
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               availableReplicas:
                 description: AvailableReplicas have been Ready for minReadySeconds
                   on their approved revision.
@@ -1021,7 +1164,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: Ready, Reconciling, TemplateValid, Stalled, ApplicationAgreed, ClaimsAsWanted, EvictionGuarded,
-                  ServiceFits, OverrideActive.
+                  ServiceFits, OverrideActive, PolicyAccepted, MembersVisible.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1180,6 +1323,14 @@ spec:
                 maximum: 2147483647
                 minimum: -2147483648
                 type: integer
+              secrets:
+                description: Secrets of the pods that the ACM may read, for the login
+                  and the CA of the members.
+                items:
+                  type: string
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               selector:
                 description: Selector of the set's pods, as text.
                 type: string

@@ -266,11 +266,18 @@ spec:
                         properties:
                           action:
                             type: string
+                          byACM:
+                            description: 'ByACM: the ACM has an action of its own
+                              for it. A Policy''s action comes first.'
+                            type: boolean
                           parameters:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           subject:
                             type: string
+                          undo:
+                            description: 'Undo: that action is undone after the step.'
+                            type: boolean
                         required:
                         - action
                         type: object

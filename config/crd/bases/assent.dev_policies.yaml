@@ -218,6 +218,12 @@ spec:
                 x-kubernetes-list-map-keys:
                 - need
                 x-kubernetes-list-type: map
+              application:
+                description: Application makes the StatefulSets that targets selects
+                  one application of this name. Without it, each is one of its own.
+                maxLength: 63
+                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                type: string
               bundle:
                 description: Bundle is a whole bundle of the team's own, in place
                   of extends.
@@ -516,7 +522,8 @@ spec:
                       type: string
                     digest:
                       description: Digest is of the action's call and undo. The ACM
-                        makes no call of another version.
+                        makes no call of another version. It is empty for the ACM's
+                        own actions.
                       type: string
                     failure:
                       description: Failure is why the last try failed.
@@ -531,11 +538,18 @@ spec:
                       properties:
                         action:
                           type: string
+                        byACM:
+                          description: 'ByACM: the ACM has an action of its own for
+                            it. A Policy''s action comes first.'
+                          type: boolean
                         parameters:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         subject:
                           type: string
+                        undo:
+                          description: 'Undo: that action is undone after the step.'
+                          type: boolean
                       required:
                       - action
                       type: object

@@ -86,7 +86,7 @@ type ActionRecord struct {
 	Need Need `json:"need"`
 	// Since is when the rule first gave it.
 	Since metav1.Time `json:"since"`
-	// Digest is of the action's call and undo. The ACM makes no call of another version.
+	// Digest is of the action's call and undo. The ACM makes no call of another version. It is empty for the ACM's own actions.
 	Digest string `json:"digest"`
 	// Undo is a copy, which an edit of the Policy does not change.
 	// +optional
@@ -101,6 +101,12 @@ type ActionRecord struct {
 	// +optional
 	Failure string `json:"failure,omitempty"`
 }
+
+// Shipped says whether the record is for an action that comes with the ACM.
+func (r *ActionRecord) Shipped() bool { return r.Digest == "" && r.Need.ByACM }
+
+// OwesUndo says whether the record stays until an undo has succeeded.
+func (r *ActionRecord) OwesUndo() bool { return r.Undo != nil || r.Shipped() && r.Need.Undo }
 
 // ActionFor is the action for a need; nil when there is none.
 func (s *PolicySpec) ActionFor(need string) *Action {

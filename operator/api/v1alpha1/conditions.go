@@ -25,6 +25,9 @@ const (
 	ConditionTerminating = "Terminating"
 	// ConditionPolicyAccepted is False on a set whose ACM refuses the newest content of its policy; absent otherwise.
 	ConditionPolicyAccepted = "PolicyAccepted"
+	// ConditionMembersVisible is False while the ACM gets no answer from a Ready pod, or members belong to a StatefulSet outside the
+	// application. It is absent when the policy looks at pods only.
+	ConditionMembersVisible = "MembersVisible"
 	// ConditionComplete is True on an Operation whose instances have all ended.
 	ConditionComplete = "Complete"
 	// ConditionAvailable is the availability of a StatefulPod.

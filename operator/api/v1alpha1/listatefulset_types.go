@@ -331,11 +331,21 @@ type LiStatefulSetStatus struct {
 	// WouldHold is what the set's Policy has let pass under mode Observe.
 	// +optional
 	WouldHold *WouldHold `json:"wouldHold,omitempty"`
+	// Secrets of the pods that the ACM may read, for the login and the CA of the members.
+	// +kubebuilder:validation:MaxItems=16
+	// +listType=atomic
+	// +optional
+	Secrets []string `json:"secrets,omitempty"`
+	// Actions are the ACM's own, for steps that have not ended, and those that are not undone yet.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Actions []ActionRecord `json:"actions,omitempty"`
 	// Summary for people.
 	// +optional
 	Summary Summary `json:"summary,omitempty"`
 	// Conditions: Ready, Reconciling, TemplateValid, Stalled, ApplicationAgreed, ClaimsAsWanted, EvictionGuarded,
-	// ServiceFits, OverrideActive.
+	// ServiceFits, OverrideActive, PolicyAccepted, MembersVisible.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

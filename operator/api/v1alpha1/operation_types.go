@@ -288,4 +288,10 @@ type Need struct {
 	// +optional
 	// +kubebuilder:pruning:PreserveUnknownFields
 	Parameters *runtime.RawExtension `json:"parameters,omitempty"`
+	// ByACM: the ACM has an action of its own for it. A Policy's action comes first.
+	// +optional
+	ByACM bool `json:"byACM,omitempty"`
+	// Undo: that action is undone after the step.
+	// +optional
+	Undo bool `json:"undo,omitempty"`
 }

@@ -69,6 +69,11 @@ type PolicySpec struct {
 	// Targets selects StatefulSets of the namespace by their labels. They are guarded without the label assent.dev/policy.
 	// +optional
 	Targets *metav1.LabelSelector `json:"targets,omitempty"`
+	// Application makes the StatefulSets that targets selects one application of this name. Without it, each is one of its own.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +optional
+	Application string `json:"application,omitempty"`
 	// ACM is the name by which the operator knows the ACM that checks this Policy, as in a LiStatefulSet.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional

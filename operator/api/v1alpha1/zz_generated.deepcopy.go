@@ -835,6 +835,18 @@ func (in *LiStatefulSetStatus) DeepCopyInto(out *LiStatefulSetStatus) {
 		*out = new(WouldHold)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.Secrets != nil {
+		in, out := &in.Secrets, &out.Secrets
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
+	if in.Actions != nil {
+		in, out := &in.Actions, &out.Actions
+		*out = make([]ActionRecord, len(*in))
+		for i := range *in {
+			(*in)[i].DeepCopyInto(&(*out)[i])
+		}
+	}
 	in.Summary.DeepCopyInto(&out.Summary)
 	if in.Conditions != nil {
 		in, out := &in.Conditions, &out.Conditions

@@ -92,9 +92,12 @@ func needsOf(all []*acmv1.Need) (out []v1alpha1.Need, err error) {
 		if err := acmv1.CheckNeed(n.GetAction(), n.GetSubject(), n.GetParameters().AsMap()); err != nil {
 			return nil, err
 		}
-		need, raw := v1alpha1.Need{Action: n.GetAction(), Subject: n.GetSubject()}, jsonOf(n.GetParameters())
+		need, raw := v1alpha1.Need{Action: n.GetAction(), Subject: n.GetSubject(), ByACM: n.GetByAcm(), Undo: n.GetByAcm() && n.GetUndo()}, jsonOf(n.GetParameters())
 		if raw != nil {
 			need.Parameters = &runtime.RawExtension{Raw: raw}
+		}
+		if need.ByACM {
+			left -= len(`,"byACM":true,"undo":true`)
 		}
 		if left -= needFrame + acmv1.TextSize(need.Action) + acmv1.TextSize(need.Subject) + len(raw); left < 0 {
 			break

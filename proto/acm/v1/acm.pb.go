@@ -1991,8 +1991,10 @@ type EvaluateRequest struct {
 	// Absent unless the last answer had takes_omitted.
 	Omitted *Omitted `protobuf:"bytes,14,opt,name=omitted,proto3" json:"omitted,omitempty"`
 	// By revision, for revision_from and revision_to of deployments. A revision whose template is unknown is left out.
-	Images        map[string]*Images `protobuf:"bytes,15,rep,name=images,proto3" json:"images,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Preparing     []*Preparing       `protobuf:"bytes,16,rep,name=preparing,proto3" json:"preparing,omitempty"`
+	Images    map[string]*Images `protobuf:"bytes,15,rep,name=images,proto3" json:"images,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Preparing []*Preparing       `protobuf:"bytes,16,rep,name=preparing,proto3" json:"preparing,omitempty"`
+	// The operator calls RunAction for needs that have by_acm.
+	RunsActions   bool `protobuf:"varint,17,opt,name=runs_actions,json=runsActions,proto3" json:"runs_actions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2137,6 +2139,13 @@ func (x *EvaluateRequest) GetPreparing() []*Preparing {
 		return x.Preparing
 	}
 	return nil
+}
+
+func (x *EvaluateRequest) GetRunsActions() bool {
+	if x != nil {
+		return x.RunsActions
+	}
+	return false
 }
 
 type EvaluateResponse struct {
@@ -2490,9 +2499,13 @@ func (x *Reason) GetDisabled() bool {
 type Need struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// leader.transfer, shards.drain, member.remove, ...
-	Action        string           `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	Subject       string           `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
-	Parameters    *structpb.Struct `protobuf:"bytes,3,opt,name=parameters,proto3" json:"parameters,omitempty"`
+	Action     string           `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
+	Subject    string           `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	Parameters *structpb.Struct `protobuf:"bytes,3,opt,name=parameters,proto3" json:"parameters,omitempty"`
+	// The ACM meets it when RunAction asks, though no Policy declares a call for it.
+	ByAcm bool `protobuf:"varint,4,opt,name=by_acm,json=byAcm,proto3" json:"by_acm,omitempty"`
+	// With by_acm: RunAction has to ask for the undo too, after the step.
+	Undo          bool `protobuf:"varint,5,opt,name=undo,proto3" json:"undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2546,6 +2559,20 @@ func (x *Need) GetParameters() *structpb.Struct {
 		return x.Parameters
 	}
 	return nil
+}
+
+func (x *Need) GetByAcm() bool {
+	if x != nil {
+		return x.ByAcm
+	}
+	return false
+}
+
+func (x *Need) GetUndo() bool {
+	if x != nil {
+		return x.Undo
+	}
+	return false
 }
 
 type WatchRequest struct {
@@ -4132,7 +4159,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\aBacklog\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12,\n" +
 	"\aindices\x18\x02 \x03(\v2\x12.acm.v1.IndexRangeR\aindices\x12\x12\n" +
-	"\x04pods\x18\x03 \x03(\tR\x04pods\"\xc6\x06\n" +
+	"\x04pods\x18\x03 \x03(\tR\x04pods\"\xe9\x06\n" +
 	"\x0fEvaluateRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\asession\x18\x02 \x01(\v2\x0f.acm.v1.SessionR\asession\x12%\n" +
@@ -4152,7 +4179,8 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\ahistory\x18\r \x01(\v2\x0f.acm.v1.HistoryR\ahistory\x12)\n" +
 	"\aomitted\x18\x0e \x01(\v2\x0f.acm.v1.OmittedR\aomitted\x12;\n" +
 	"\x06images\x18\x0f \x03(\v2#.acm.v1.EvaluateRequest.ImagesEntryR\x06images\x12/\n" +
-	"\tpreparing\x18\x10 \x03(\v2\x11.acm.v1.PreparingR\tpreparing\x1aI\n" +
+	"\tpreparing\x18\x10 \x03(\v2\x11.acm.v1.PreparingR\tpreparing\x12!\n" +
+	"\fruns_actions\x18\x11 \x01(\bR\vrunsActions\x1aI\n" +
 	"\vImagesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
 	"\x05value\x18\x02 \x01(\v2\x0e.acm.v1.ImagesR\x05value:\x028\x01\"\xe6\x01\n" +
@@ -4195,13 +4223,15 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x01(\v2\x17.google.protobuf.StructR\adetails\x12:\n" +
 	"\vretry_after\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12\x1a\n" +
-	"\bdisabled\x18\x05 \x01(\bR\bdisabled\"q\n" +
+	"\bdisabled\x18\x05 \x01(\bR\bdisabled\"\x9c\x01\n" +
 	"\x04Need\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x18\n" +
 	"\asubject\x18\x02 \x01(\tR\asubject\x127\n" +
 	"\n" +
 	"parameters\x18\x03 \x01(\v2\x17.google.protobuf.StructR\n" +
-	"parameters\"E\n" +
+	"parameters\x12\x15\n" +
+	"\x06by_acm\x18\x04 \x01(\bR\x05byAcm\x12\x12\n" +
+	"\x04undo\x18\x05 \x01(\bR\x04undo\"E\n" +
 	"\fWatchRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\"t\n" +
 	"\rWatchResponse\x12\x14\n" +

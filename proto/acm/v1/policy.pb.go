@@ -320,6 +320,149 @@ func (x *GetPolicyResponse) GetLastGoodDigest() string {
 	return ""
 }
 
+type GetMembersRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Application *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
+	// A PodSpec as JSON. With it no member is asked, and the answer has only the secrets of such a pod.
+	PodSpec       []byte `protobuf:"bytes,2,opt,name=pod_spec,json=podSpec,proto3" json:"pod_spec,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetMembersRequest) Reset() {
+	*x = GetMembersRequest{}
+	mi := &file_acm_v1_policy_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetMembersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetMembersRequest) ProtoMessage() {}
+
+func (x *GetMembersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_policy_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetMembersRequest.ProtoReflect.Descriptor instead.
+func (*GetMembersRequest) Descriptor() ([]byte, []int) {
+	return file_acm_v1_policy_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *GetMembersRequest) GetApplication() *Application {
+	if x != nil {
+		return x.Application
+	}
+	return nil
+}
+
+func (x *GetMembersRequest) GetPodSpec() []byte {
+	if x != nil {
+		return x.PodSpec
+	}
+	return nil
+}
+
+type GetMembersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False when the policy looks at pods only, or does not decide.
+	Asks bool `protobuf:"varint,1,opt,name=asks,proto3" json:"asks,omitempty"`
+	// Of the pods that are Ready.
+	Members []*MemberSight `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	// What to write if a member has a problem.
+	Advice string `protobuf:"bytes,3,opt,name=advice,proto3" json:"advice,omitempty"`
+	// The ACM wants to read these, for the login and the CA.
+	Secrets []string `protobuf:"bytes,4,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	// One of them is not granted yet.
+	Forbidden bool `protobuf:"varint,5,opt,name=forbidden,proto3" json:"forbidden,omitempty"`
+	// Members that are up and have no pod in the application, by the names that they have among the others.
+	Outside       []string `protobuf:"bytes,6,rep,name=outside,proto3" json:"outside,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetMembersResponse) Reset() {
+	*x = GetMembersResponse{}
+	mi := &file_acm_v1_policy_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetMembersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetMembersResponse) ProtoMessage() {}
+
+func (x *GetMembersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acm_v1_policy_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetMembersResponse.ProtoReflect.Descriptor instead.
+func (*GetMembersResponse) Descriptor() ([]byte, []int) {
+	return file_acm_v1_policy_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *GetMembersResponse) GetAsks() bool {
+	if x != nil {
+		return x.Asks
+	}
+	return false
+}
+
+func (x *GetMembersResponse) GetMembers() []*MemberSight {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *GetMembersResponse) GetAdvice() string {
+	if x != nil {
+		return x.Advice
+	}
+	return ""
+}
+
+func (x *GetMembersResponse) GetSecrets() []string {
+	if x != nil {
+		return x.Secrets
+	}
+	return nil
+}
+
+func (x *GetMembersResponse) GetForbidden() bool {
+	if x != nil {
+		return x.Forbidden
+	}
+	return false
+}
+
+func (x *GetMembersResponse) GetOutside() []string {
+	if x != nil {
+		return x.Outside
+	}
+	return nil
+}
+
 // MemberSight says whether the collectors get one pod's answer.
 type MemberSight struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -333,7 +476,7 @@ type MemberSight struct {
 
 func (x *MemberSight) Reset() {
 	*x = MemberSight{}
-	mi := &file_acm_v1_policy_proto_msgTypes[4]
+	mi := &file_acm_v1_policy_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -345,7 +488,7 @@ func (x *MemberSight) String() string {
 func (*MemberSight) ProtoMessage() {}
 
 func (x *MemberSight) ProtoReflect() protoreflect.Message {
-	mi := &file_acm_v1_policy_proto_msgTypes[4]
+	mi := &file_acm_v1_policy_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -358,7 +501,7 @@ func (x *MemberSight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSight.ProtoReflect.Descriptor instead.
 func (*MemberSight) Descriptor() ([]byte, []int) {
-	return file_acm_v1_policy_proto_rawDescGZIP(), []int{4}
+	return file_acm_v1_policy_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MemberSight) GetSet() string {
@@ -386,7 +529,7 @@ var File_acm_v1_policy_proto protoreflect.FileDescriptor
 
 const file_acm_v1_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x13acm/v1/policy.proto\x12\x06acm.v1\"d\n" +
+	"\x13acm/v1/policy.proto\x12\x06acm.v1\x1a\x10acm/v1/acm.proto\"d\n" +
 	"\x12CheckPolicyRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x16\n" +
@@ -413,14 +556,26 @@ const file_acm_v1_policy_proto_rawDesc = "" +
 	"\x05floor\x18\x05 \x01(\tR\x05floor\x12-\n" +
 	"\amembers\x18\x06 \x03(\v2\x13.acm.v1.MemberSightR\amembers\x12\x1b\n" +
 	"\tlast_good\x18\a \x01(\fR\blastGood\x12(\n" +
-	"\x10last_good_digest\x18\b \x01(\tR\x0elastGoodDigest\"K\n" +
+	"\x10last_good_digest\x18\b \x01(\tR\x0elastGoodDigest\"e\n" +
+	"\x11GetMembersRequest\x125\n" +
+	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12\x19\n" +
+	"\bpod_spec\x18\x02 \x01(\fR\apodSpec\"\xc1\x01\n" +
+	"\x12GetMembersResponse\x12\x12\n" +
+	"\x04asks\x18\x01 \x01(\bR\x04asks\x12-\n" +
+	"\amembers\x18\x02 \x03(\v2\x13.acm.v1.MemberSightR\amembers\x12\x16\n" +
+	"\x06advice\x18\x03 \x01(\tR\x06advice\x12\x18\n" +
+	"\asecrets\x18\x04 \x03(\tR\asecrets\x12\x1c\n" +
+	"\tforbidden\x18\x05 \x01(\bR\tforbidden\x12\x18\n" +
+	"\aoutside\x18\x06 \x03(\tR\aoutside\"K\n" +
 	"\vMemberSight\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x10\n" +
 	"\x03pod\x18\x02 \x01(\tR\x03pod\x12\x18\n" +
-	"\aproblem\x18\x03 \x01(\tR\aproblem2\x99\x01\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem2\xde\x01\n" +
 	"\rPolicyService\x12F\n" +
 	"\vCheckPolicy\x12\x1a.acm.v1.CheckPolicyRequest\x1a\x1b.acm.v1.CheckPolicyResponse\x12@\n" +
-	"\tGetPolicy\x12\x18.acm.v1.GetPolicyRequest\x1a\x19.acm.v1.GetPolicyResponseB&Z$assent.dev/assent/proto/acm/v1;acmv1b\x06proto3"
+	"\tGetPolicy\x12\x18.acm.v1.GetPolicyRequest\x1a\x19.acm.v1.GetPolicyResponse\x12C\n" +
+	"\n" +
+	"GetMembers\x12\x19.acm.v1.GetMembersRequest\x1a\x1a.acm.v1.GetMembersResponseB&Z$assent.dev/assent/proto/acm/v1;acmv1b\x06proto3"
 
 var (
 	file_acm_v1_policy_proto_rawDescOnce sync.Once
@@ -434,27 +589,34 @@ func file_acm_v1_policy_proto_rawDescGZIP() []byte {
 	return file_acm_v1_policy_proto_rawDescData
 }
 
-var file_acm_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_acm_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_acm_v1_policy_proto_goTypes = []any{
 	(*CheckPolicyRequest)(nil),  // 0: acm.v1.CheckPolicyRequest
 	(*CheckPolicyResponse)(nil), // 1: acm.v1.CheckPolicyResponse
 	(*GetPolicyRequest)(nil),    // 2: acm.v1.GetPolicyRequest
 	(*GetPolicyResponse)(nil),   // 3: acm.v1.GetPolicyResponse
-	(*MemberSight)(nil),         // 4: acm.v1.MemberSight
-	nil,                         // 5: acm.v1.GetPolicyRequest.SetsEntry
+	(*GetMembersRequest)(nil),   // 4: acm.v1.GetMembersRequest
+	(*GetMembersResponse)(nil),  // 5: acm.v1.GetMembersResponse
+	(*MemberSight)(nil),         // 6: acm.v1.MemberSight
+	nil,                         // 7: acm.v1.GetPolicyRequest.SetsEntry
+	(*Application)(nil),         // 8: acm.v1.Application
 }
 var file_acm_v1_policy_proto_depIdxs = []int32{
-	5, // 0: acm.v1.GetPolicyRequest.sets:type_name -> acm.v1.GetPolicyRequest.SetsEntry
-	4, // 1: acm.v1.GetPolicyResponse.members:type_name -> acm.v1.MemberSight
-	0, // 2: acm.v1.PolicyService.CheckPolicy:input_type -> acm.v1.CheckPolicyRequest
-	2, // 3: acm.v1.PolicyService.GetPolicy:input_type -> acm.v1.GetPolicyRequest
-	1, // 4: acm.v1.PolicyService.CheckPolicy:output_type -> acm.v1.CheckPolicyResponse
-	3, // 5: acm.v1.PolicyService.GetPolicy:output_type -> acm.v1.GetPolicyResponse
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	7, // 0: acm.v1.GetPolicyRequest.sets:type_name -> acm.v1.GetPolicyRequest.SetsEntry
+	6, // 1: acm.v1.GetPolicyResponse.members:type_name -> acm.v1.MemberSight
+	8, // 2: acm.v1.GetMembersRequest.application:type_name -> acm.v1.Application
+	6, // 3: acm.v1.GetMembersResponse.members:type_name -> acm.v1.MemberSight
+	0, // 4: acm.v1.PolicyService.CheckPolicy:input_type -> acm.v1.CheckPolicyRequest
+	2, // 5: acm.v1.PolicyService.GetPolicy:input_type -> acm.v1.GetPolicyRequest
+	4, // 6: acm.v1.PolicyService.GetMembers:input_type -> acm.v1.GetMembersRequest
+	1, // 7: acm.v1.PolicyService.CheckPolicy:output_type -> acm.v1.CheckPolicyResponse
+	3, // 8: acm.v1.PolicyService.GetPolicy:output_type -> acm.v1.GetPolicyResponse
+	5, // 9: acm.v1.PolicyService.GetMembers:output_type -> acm.v1.GetMembersResponse
+	7, // [7:10] is the sub-list for method output_type
+	4, // [4:7] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_policy_proto_init() }
@@ -462,13 +624,14 @@ func file_acm_v1_policy_proto_init() {
 	if File_acm_v1_policy_proto != nil {
 		return
 	}
+	file_acm_v1_acm_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acm_v1_policy_proto_rawDesc), len(file_acm_v1_policy_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

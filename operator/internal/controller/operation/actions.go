@@ -16,6 +16,7 @@ func (c *Controller) readPolicy(ctx context.Context, in *plan.Input) error {
 	if !c.deps.Actions || len(in.Sets) == 0 {
 		return nil
 	}
+	in.RunsActions = true
 	policy := &v1alpha1.Policy{}
 	err := c.deps.Cached.Get(ctx, client.ObjectKey{Namespace: in.Application.Namespace, Name: in.Sets[0].Spec.Policy}, policy, kube.Shared)
 	if err == nil {

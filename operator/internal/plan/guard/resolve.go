@@ -14,6 +14,8 @@ import (
 type resolution struct {
 	// policy and acm decide, where the label does not name them.
 	policy, acm string
+	// application is the Policy's, and counts where no label names one.
+	application string
 	// targetedBy is the Policy that selects it. Its UID is empty once it no longer does.
 	targetedBy  string
 	targetedUID types.UID
@@ -37,7 +39,7 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	// For the label, config/guards/unlabel.yaml refuses such an end. No admission policy sees all ways to this one.
 	if ends := r.observed || Targeted(set) && !w.Asks(); ends && held && w.dataWouldGo() {
 		*r = resolution{
-			policy: set.Spec.Policy, acm: set.Spec.ACM, targetedBy: set.Spec.Guards.TargetedBy, found: true, byStandIn: true, keepsData: true,
+			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, byStandIn: true, keepsData: true,
 			problem: fmt.Sprintf("no Policy enforces anymore, but the guard stays: Kubernetes would delete the PVCs of the surplus pods at once; "+
 				"raise spec.replicas to %d, or set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain", w.statefulSet.Status.Replicas),
 		}
@@ -64,7 +66,7 @@ func (w *Workload) byTargets(policies Policies, set *v1alpha1.LiStatefulSet) (r 
 		}
 		return r
 	}
-	r.policy, r.acm, r.found = p.Name, p.Spec.ACM, true
+	r.policy, r.acm, r.application, r.found = p.Name, p.Spec.ACM, p.Spec.Application, true
 	if _, err := Targets(p); err != nil {
 		r.byStandIn, r.problem = true, fmt.Sprintf("Policy %s keeps this set, and selects no further one: %v", p.Name, err)
 	} else if len(all) > 1 && !w.labeled() {
@@ -103,7 +105,7 @@ func (w *Workload) PolicyHold() v1alpha1.Hold {
 // readOptions is ReadOptions with what a Policy adds.
 func (w *Workload) readOptions(into *spec) (problems []string) {
 	problems = ReadOptions(w, into)
-	into.Policy, into.ACM = w.Policy(), cmp.Or(into.ACM, w.resolved.acm)
+	into.Policy, into.ACM, into.Application = w.Policy(), cmp.Or(into.ACM, w.resolved.acm), cmp.Or(into.Application, w.resolved.application)
 	if w.resolved.observed {
 		into.Paused, into.Eviction = "", nil
 		e := made(&into.Eviction)

@@ -79,18 +79,23 @@ func (v *view) told(old []metav1.Condition) []metav1.Condition {
 	if c := v.override.condition(meta.FindStatusCondition(old, v1alpha1.ConditionOverrideActive)); c != nil {
 		all = append(all, *c)
 	}
-	if c := meta.FindStatusCondition(old, v1alpha1.ConditionPolicyAccepted); c != nil {
-		all = append(all, *c)
+	for _, c := range old {
+		if fromACM[c.Type] {
+			all = append(all, c)
+		}
 	}
 	return all
 }
+
+// fromACM are the conditions that whoever asks the ACM writes.
+var fromACM = map[string]bool{v1alpha1.ConditionPolicyAccepted: true, v1alpha1.ConditionMembersVisible: true}
 
 // conditions are the set's, with transition times of Now: those told of, and the two that follow from them and from the summary.
 func (v *view) conditions(old, told []metav1.Condition, waitingFor string) []metav1.Condition {
 	var next []metav1.Condition
 	for _, c := range append([]metav1.Condition{v.isReady(), v.reconciling(told[0], waitingFor)}, told...) {
-		if c.Type == v1alpha1.ConditionPolicyAccepted {
-			next = append(next, c) // whoever asks the ACM writes it
+		if fromACM[c.Type] {
+			next = append(next, c)
 			continue
 		}
 		if len(c.Message) > maxMessage {

@@ -55,7 +55,8 @@ func (v *view) summary(old v1alpha1.Summary, told []metav1.Condition) v1alpha1.S
 	s := v.headline()
 	stable := s.State == stateStable
 	for _, c := range told {
-		if patient[c.Reason] || strings.Contains(s.WaitingFor, c.Message) || byPods[c.Reason] && !stable {
+		seen := c.Type == v1alpha1.ConditionMembersVisible && c.Status != metav1.ConditionFalse
+		if seen || patient[c.Reason] || strings.Contains(s.WaitingFor, c.Message) || byPods[c.Reason] && !stable {
 			continue
 		}
 		if stable {

@@ -73,6 +73,8 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		RemovedPods:        old.RemovedPods,                         // the operation controller writes it
 		DecidedBy:          cmp.Or(old.DecidedBy, in.Set.Decider()), // and changes this
 		WouldHold:          old.WouldHold,
+		Secrets:            old.Secrets,
+		Actions:            old.Actions,
 		Canaries:           v.canaries,
 		CanariesDoneAt:     v.canariesDone(old.CanariesDoneAt),
 		Override:           v.override.active(),

@@ -66,6 +66,8 @@ type Input struct {
 	Templates map[string]Template
 	// Policy is the object that the sets name; nil for a bundle of the cluster.
 	Policy *v1alpha1.Policy
+	// RunsActions: the action controller runs.
+	RunsActions bool
 	// Budgets of the namespace, while LooksAtBudgets.
 	Budgets []policyv1.PodDisruptionBudget
 	// Refused says, by Revision, why the API server would not take a Pod of it, and until when that holds.

@@ -56,24 +56,27 @@ func (i *instance) prepares() bool {
 }
 
 // preparationDiffers compares two statuses with the same instances. The CRD of an earlier release drops needsSince, so its
-// absence alone is worth a write only where a Policy shows that the CRDs are new.
+// absence alone is worth a write only where Policies show that the CRDs are new.
 func (w *world) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {
 	for n := range stored.Instances {
 		a, b := &stored.Instances[n], &next.Instances[n]
 		same := a.MaxPreparing == b.MaxPreparing && maps.EqualFunc(a.NeedsSince, b.NeedsSince, func(x, y metav1.Time) bool { return x.Equal(&y) })
-		if !same && (len(a.NeedsSince) > 0 || w.in.Policy != nil) {
+		if !same && (len(a.NeedsSince) > 0 || w.in.Policy != nil || w.in.RunsActions) {
 			return true
 		}
 	}
 	return false
 }
 
-// records are the Policy's, of all its applications.
-func (w *world) records() []v1alpha1.ActionRecord {
-	if w.in.Policy == nil {
-		return nil
+// records are the sets', and the Policy's of all its applications.
+func (w *world) records() (all []v1alpha1.ActionRecord) {
+	if w.in.Policy != nil {
+		all = slices.Clip(w.in.Policy.Status.Actions)
 	}
-	return w.in.Policy.Status.Actions
+	for _, name := range w.names {
+		all = append(all, w.sets[name].Status.Actions...)
+	}
+	return all
 }
 
 // recordsOf are the calls for the instance's present needs.
@@ -115,7 +118,7 @@ func (w *world) preparing() (list []*acmv1.Preparing) {
 		}
 	}
 	for _, r := range w.records() {
-		if r.Application != w.in.Application.Name || r.Undo == nil {
+		if r.Application != w.in.Application.Name || !r.OwesUndo() {
 			continue
 		}
 		if i := w.byRef[Ref{r.Operation, r.Pod}]; i == nil || !action.Stands(&r, i.lastDecision.NeedsSince) {

@@ -129,6 +129,7 @@ func (w *world) ask(p *Plan) {
 		q.Operations = append(q.Operations, w.summary(name))
 	}
 	q.Pods, q.Images, q.Preparing = w.questionPods(), w.images(), w.preparing()
+	q.RunsActions = w.in.RunsActions
 	w.omit(q)
 	w.overrides(q)
 	// An observed step gives no notice. The heartbeat keeps the ACM collecting facts, and tells it the wanted pods and the caps.

@@ -287,5 +287,7 @@ func sameCodes(a, b []v1alpha1.Reason) bool {
 }
 
 func samePreconditions(a, b []v1alpha1.Need) bool {
-	return slices.EqualFunc(a, b, func(x, y v1alpha1.Need) bool { return x.Action == y.Action && x.Subject == y.Subject })
+	return slices.EqualFunc(a, b, func(x, y v1alpha1.Need) bool {
+		return x.Action == y.Action && x.Subject == y.Subject && x.ByACM == y.ByACM
+	})
 }

@@ -113,6 +113,11 @@ func (n *node) tidy(ctx context.Context, needs []agent.Need[struct{}]) (string, 
 	if err != nil || id == "" {
 		return "", err
 	}
+	return n.include(ctx, s, id)
+}
+
+// include takes back the exclusion of a noted node.
+func (n *node) include(ctx context.Context, s *settings, id string) (string, error) {
 	if err := n.shutdown(ctx, http.MethodDelete, id, nil); err != nil {
 		return "", err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -34,6 +35,8 @@ type Options struct {
 // preparer prepares steps on the members of one cluster.
 type preparer struct {
 	o Options
+	// dial is nil in a sidecar, which reaches what the members name.
+	dial func(context.Context, string) (net.Conn, error)
 	// known are the client URLs of all voters, as last seen.
 	known []string
 	// announced are the members that a need asked for, by address. The time is since when the need is gone; zero while
@@ -58,7 +61,7 @@ func (a *preparer) act(ctx context.Context, choose func([]member) step) (string,
 		return "", fmt.Errorf("connecting to the cluster: %w", err)
 	}
 	defer c.Close()
-	members, err := observe(ctx, c)
+	members, err := a.observe(ctx, c)
 	if err != nil {
 		return "", err
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,14 +29,29 @@ func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
+	options := []grpc.DialOption{grpc.WithMaxHeaderListSize(bound.MostGRPC)}
+	if a.dial != nil {
+		secure, options, endpoints = nil, append(options, grpc.WithContextDialer(a.dial)), slices.Clone(endpoints)
+		for i := range endpoints {
+			endpoints[i] = a.endpoint(endpoints[i])
+		}
+	}
 	return clientv3.New(clientv3.Config{
 		Endpoints: endpoints, TLS: secure, Username: user, Password: password, DialTimeout: callTimeout, Logger: zap.NewNop(),
-		MaxCallRecvMsgSize: bound.MostGRPC, DialOptions: []grpc.DialOption{grpc.WithMaxHeaderListSize(bound.MostGRPC)},
+		MaxCallRecvMsgSize: bound.MostGRPC, DialOptions: options,
 	})
 }
 
+// endpoint drops the scheme where the dialer does TLS: with https the client would do it a second time.
+func (a *preparer) endpoint(url string) string {
+	if _, address, has := strings.Cut(url, "://"); has && a.dial != nil {
+		return address
+	}
+	return url
+}
+
 // observe asks the cluster for its members, as agreed by a majority, and each of them for its status.
-func observe(ctx context.Context, c *clientv3.Client) ([]member, error) {
+func (a *preparer) observe(ctx context.Context, c *clientv3.Client) ([]member, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	list, err := c.MemberList(ctx)
@@ -49,17 +66,17 @@ func observe(ctx context.Context, c *clientv3.Client) ([]member, error) {
 	for i, m := range list.Members {
 		members[i] = member{id: m.ID, name: m.Name, peerURLs: m.PeerURLs, clientURLs: m.ClientURLs, learner: m.IsLearner}
 		if m := &members[i]; m.started() {
-			asked.Go(func() { m.ask(ctx, c) })
+			asked.Go(func() { m.ask(ctx, c, a.endpoint(m.clientURLs[0])) })
 		}
 	}
 	asked.Wait()
 	return members, nil
 }
 
-func (m *member) ask(ctx context.Context, c *clientv3.Client) {
+func (m *member) ask(ctx context.Context, c *clientv3.Client, endpoint string) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	status, err := c.Status(ctx, m.clientURLs[0])
+	status, err := c.Status(ctx, endpoint)
 	if err != nil || status.Header.GetMemberId() != m.id {
 		return
 	}

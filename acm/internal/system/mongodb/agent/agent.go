@@ -209,9 +209,14 @@ func (m *member) add(ctx context.Context, v view) (string, error) {
 
 func (m *member) remove(ctx context.Context, host string) (string, error) {
 	v, err := m.look(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
+	}
+	return m.removeAt(ctx, v, host)
+}
+
+func (m *member) removeAt(ctx context.Context, v view, host string) (string, error) {
+	switch {
 	case v.primary == "":
 		return "", agent.Waiting("there is no primary")
 	case v.status.Own().Host == host:

@@ -30,6 +30,8 @@ const (
 // connector makes connections that withhold from the driver what it would not survive.
 type connector struct {
 	config *mysql.Config
+	// found: the login is from the pod's spec.
+	found bool
 	// refused is why a reply was withheld. The driver says only "invalid connection".
 	refused atomic.Pointer[error]
 }
@@ -37,9 +39,21 @@ type connector struct {
 // Driver is the library's.
 func (*connector) Driver() driver.Driver { return mysql.MySQLDriver{} }
 
-// Connect logs in.
+// Connect logs in. The user in a pod's spec is root, whom many servers admit only locally. They may have the default user for us.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
-	allowance, config := memory.AllowanceOf(ctx), c.config.Clone()
+	conn, err := c.connect(ctx, c.config.Clone())
+	if _, refused := errors.AsType[*mysql.MySQLError](err); refused && c.found {
+		plain := c.config.Clone()
+		plain.User, plain.Passwd = defaultUser, ""
+		if conn, again := c.connect(ctx, plain); again == nil {
+			return conn, nil
+		}
+	}
+	return conn, err
+}
+
+func (c *connector) connect(ctx context.Context, config *mysql.Config) (driver.Conn, error) {
+	allowance := memory.AllowanceOf(ctx)
 	received, plain := &total{allowance: allowance}, &packets{allowance: allowance}
 	scan := c.noting(plain.frames().Scan)
 	giveBack := func() {}

@@ -45,6 +45,6 @@ func Open(address string, secrets credentials.Folder, namespace string) (*DB, er
 	if host, _, err := net.SplitHostPort(address); err == nil && secure != nil {
 		config.TLS = credentials.For(secure, host, namespace)
 	}
-	c := &connector{config: config}
+	c := &connector{config: config, found: secrets.Given != nil && secrets.Given.Found}
 	return &DB{sql.OpenDB(c), c}, nil
 }

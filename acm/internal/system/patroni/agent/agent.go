@@ -18,6 +18,17 @@ const switchoverTimeout = 2 * time.Minute
 func Run(ctx context.Context, o agent.Sidecar) {
 	client := web.New(o.Secrets, o.Namespace)
 	defer client.Close()
+	agent.Run(ctx, o.Loop, actions(client, o).For(o.Pod), nil)
+}
+
+// Act does the same from the ACM.
+func Act(ctx context.Context, r agent.Remote, o agent.Sidecar) error {
+	client := web.New(o.Secrets, o.Namespace)
+	defer client.Close()
+	return r.Do(ctx, o, actions(client, o))
+}
+
+func actions(client *web.Client, o agent.Sidecar) agent.Actions {
 	switchover := func(ctx context.Context) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, switchoverTimeout)
 		defer cancel()
@@ -29,5 +40,5 @@ func Run(ctx context.Context, o agent.Sidecar) {
 		}
 		return "another member leads", err
 	}
-	agent.Run(ctx, o.Loop, agent.Actions{agent.TransferLeader: switchover}.For(o.Pod), nil)
+	return agent.Actions{agent.TransferLeader: switchover}
 }

@@ -1,0 +1,18 @@
+package redis
+
+import (
+	"context"
+
+	"assent.dev/assent/acm/internal/agent"
+	own "assent.dev/assent/acm/internal/system/redis/agent"
+)
+
+// Act lets the Sentinels promote a replica, without an agent.
+func Act(ctx context.Context, r agent.Remote) error {
+	return own.ActWithSentinels(ctx, r, r.Beside(portAnnotation, r.Port(defaultPort)), r.Addresses(sentinelAnnotation, defaultSentinelPort))
+}
+
+// ClusterAct lets a replica take over from a master and takes a node out of its cluster, without an agent.
+func ClusterAct(ctx context.Context, r agent.Remote) error {
+	return own.ActInCluster(ctx, r, r.Beside(portAnnotation, r.Port(defaultPort)))
+}

@@ -1,0 +1,116 @@
+package team
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/memory"
+	"assent.dev/assent/operator/api/connection"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// mostOutside is how many members without a pod are named.
+const mostOutside = 32
+
+// aboutTLS finds a refused certificate, and the ways in which a server with TLS ends a plain connection.
+var aboutTLS = regexp.MustCompile(`(?i)x509|tls|ssl|certificate|https|EOF|connection reset|malformed HTTP`)
+
+// Members asks an application's members on connections of its own. Given a pod's spec, it only names the Secrets that it would read.
+func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSpec []byte) (*acmv1.GetMembersResponse, error) {
+	out := &acmv1.GetMembersResponse{}
+	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	if fault != nil || !slices.ContainsFunc(sorted(bound.Manifest().Collectors), bundle.AsksMembers) {
+		return out, nil
+	}
+	c, _ := bound.Team.(access)
+	c.registry, out.Asks = r, true
+	named, _ := c.named(ctx, a) //nolint:errcheck // each member's problem has it
+	if podSpec != nil {
+		spec := &corev1.PodSpec{}
+		if err := json.Unmarshal(podSpec, spec); err != nil {
+			return nil, fmt.Errorf("pod_spec: want a PodSpec as JSON: %w", err)
+		}
+		out.Secrets = connection.Secrets(c.wanted(named, c.hints.Find(spec)))
+		return out, nil
+	}
+	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
+	defer end()
+	pods := r.podsOf(a, c)
+	found := c.find(ctx, a, named, pods)
+	out.Secrets, out.Forbidden = found.secrets, apierrors.IsForbidden(found.problem)
+	seen := collect.Once(ctx, r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
+	sets := map[string]string{}
+	for _, p := range seen.Pods().All() {
+		sets[p.Set] = a.Name
+	}
+	out.Members = slices.DeleteFunc(sights(seen, sets), func(m *acmv1.MemberSight) bool { return !seen.Pods().Get(m.GetPod()).Serves() })
+	slices.SortFunc(out.Members, func(a, b *acmv1.MemberSight) int { return strings.Compare(a.GetPod(), b.GetPod()) })
+	if at := slices.IndexFunc(out.Members, func(m *acmv1.MemberSight) bool { return m.GetProblem() != "" }); at >= 0 {
+		out.Advice = acmv1.CutBundleError(c.advice(a, found, seen.Pods().Get(out.Members[at].GetPod()), out.Members[at].GetProblem()))
+	}
+	out.Outside = outside(seen)
+	return out, nil
+}
+
+// advice says what to write, by the kind of the problem.
+func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, problem string) string {
+	write := fmt.Sprintf("apply a Policy named %s with extends: %s and", strings.ReplaceAll(a.Policy, "_", "-"), a.Policy)
+	if c.limited {
+		write = "give Policy " + a.Policy
+	} else if strings.Contains(a.Policy, "_") {
+		write = "put its name into the label, and " + write
+	}
+	switch {
+	case problem == ask.NotListening:
+		return fmt.Sprintf("if the port is another one, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
+			c.portKey(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "not named"))
+	case strings.HasPrefix(problem, "no answer within"):
+		return "if a NetworkPolicy selects the pods, let it admit the ACM's namespace"
+	case found.problem != nil:
+		return found.problem.Error()
+	case aboutTLS.MatchString(problem):
+		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}"
+	}
+	tried := "no password is found in the pod's spec"
+	switch {
+	case c.spec != nil && c.spec.SecretRef != nil:
+		return "check connection.username and connection.secretRef of Policy " + a.Policy
+	case found.from != "":
+		tried = "the password is from " + found.from
+	case !c.registry.o.PodSecrets:
+		tried = "the platform team has turned off passwords from pods"
+	}
+	return fmt.Sprintf("%s; for a login of your choice, %s connection: {username: USER, secretRef: {name: SECRET, keys: {password: KEY}}}", tried, write)
+}
+
+func (c access) portKey() string {
+	if c.hints == nil || len(c.hints.Ports) == 0 {
+		return "KEY"
+	}
+	return sorted(c.hints.Ports)[0]
+}
+
+// outside are the members that are up, and that no pod of the application runs.
+func outside(seen *facts.Snapshot) (names []string) {
+	members := maps.Collect(seen.Members().All())
+	for _, name := range sorted(members) {
+		if m := members[name]; seen.Pods().Get(name) == nil && (m.Healthy == nil || *m.Healthy) && len(names) < mostOutside {
+			names = append(names, acmv1.CutText(name, mostSightMessage))
+		}
+	}
+	return names
+}

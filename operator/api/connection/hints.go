@@ -1,0 +1,86 @@
+// Package connection reads in a pod's spec how its database is reached. A bundle's manifest says what to look for. The ACM logs in
+// by it, and kubectl assent scan recognizes systems by it.
+package connection
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// Hints are metadata.assent.connection of a manifest: what the charts and operators of one system call things.
+type Hints struct {
+	// Images are words of which the last part of an image's name has one.
+	Images []string `json:"images,omitempty"`
+	// Signs tell apart the bundles for one image. One of them is in the name of an image, a container, a port or a variable, or in
+	// an argument. Case does not count. A bundle without signs is for what no other one fits.
+	Signs []string `json:"signs,omitempty"`
+	// Cluster are variables that have the same value in all sets of one cluster.
+	Cluster []string `json:"cluster,omitempty"`
+	// Ports are numbers and names of container ports, by the key of a Policy's connection.ports. The first that a pod has counts.
+	Ports map[string][]intstr.IntOrString `json:"ports,omitempty"`
+	// Logins and TLS are tried in their order.
+	Logins []Login `json:"logins,omitempty"`
+	TLS    []TLS   `json:"tls,omitempty"`
+}
+
+// Source names a place in a container:
+//
+//	NAME            the variable NAME, else NAME_FILE. It has a text, a Secret's key, or a path in a Secret's volume
+//	--flag          the same, as an argument
+//	file:DIR/NAME   the file of a Secret's volume whose path ends so
+//	file:NAME#KEY   another key of that file's Secret
+type Source string
+
+// Login is one way in which a pod has a password.
+type Login struct {
+	Password Source `json:"password"`
+	// UserFrom comes before User.
+	UserFrom Source `json:"user_from,omitempty"`
+	User     string `json:"user,omitempty"`
+	// List: both are lists with commas, whose first entries count.
+	List bool `json:"list,omitempty"`
+	// Sentinel: it is the login of Redis' Sentinels.
+	Sentinel bool `json:"sentinel,omitempty"`
+}
+
+// TLS is one way in which a pod has certificates.
+type TLS struct {
+	// If must be true, yes, on or https. Without it, the CA turns TLS on.
+	If Source `json:"if,omitempty"`
+	CA Source `json:"ca"`
+	// Cert and Key are shown to servers that ask for a certificate.
+	Cert Source `json:"cert,omitempty"`
+	Key  Source `json:"key,omitempty"`
+}
+
+// Check finds a hint that could never fit. Nil hints are fine.
+func (h *Hints) Check() error {
+	if h == nil {
+		return nil
+	}
+	if at := slices.IndexFunc(h.Logins, func(l Login) bool { return l.Password == "" }); at >= 0 {
+		return fmt.Errorf("logins[%d].password: missing; want a variable such as REDIS_PASSWORD", at)
+	}
+	if at := slices.IndexFunc(h.TLS, func(t TLS) bool { return t.CA == "" || (t.Cert == "") != (t.Key == "") }); at >= 0 {
+		return fmt.Errorf("tls[%d]: want ca, and cert only with key", at)
+	}
+	if slices.Contains(h.Images, "") || slices.Contains(h.Signs, "") {
+		return errors.New("images, signs: an empty word would fit every pod; remove it")
+	}
+	return nil
+}
+
+// Port is the first of a key's ports that a pod has among its named ones; 0 when it has none.
+func (h *Hints) Port(key string, named map[string]int) int {
+	for _, want := range h.Ports[key] {
+		for name, number := range named {
+			if want.StrVal == name || want.IntValue() == number {
+				return number
+			}
+		}
+	}
+	return 0
+}
