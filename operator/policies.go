@@ -16,9 +16,11 @@ func addPolicies(mgr ctrl.Manager, o *options, r reach, acms acm.Connections) er
 	if !r.policies {
 		return nil
 	}
+	ask := acm.Policies{Cluster: o.cluster, Connections: acms}
 	status := &policy.Status{
-		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Clock: clock.RealClock{}, Report: acm.Policies{Cluster: o.cluster, Connections: acms}.Report,
+		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Clock: clock.RealClock{}, Report: ask.Report,
 	}
 	grants := &policy.Grants{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Account: types.NamespacedName{Namespace: o.leaderNamespace, Name: o.acmAccount}}
-	return errors.Join(status.SetupWithManager(mgr), grants.SetupWithManager(mgr))
+	members := &policy.Members{Client: mgr.GetClient(), Targets: r.targets, Clock: clock.RealClock{}, Events: mgr.GetEventRecorder(leaseName), See: ask.See}
+	return errors.Join(status.SetupWithManager(mgr), members.SetupWithManager(mgr), grants.SetupWithManager(mgr))
 }

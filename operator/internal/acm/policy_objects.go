@@ -72,8 +72,7 @@ func (p Policies) Report(ctx context.Context, object *v1alpha1.Policy, sets map[
 		Members: map[string][]v1alpha1.PolicyMember{}, LastGood: r.GetLastGood(), LastGoodDigest: r.GetLastGoodDigest(),
 	}
 	for _, m := range r.GetMembers() {
-		member := v1alpha1.PolicyMember{Pod: m.GetPod(), Visible: m.GetProblem() == "", Message: acmv1.CutBundleError(m.GetProblem())}
-		report.Members[m.GetSet()] = append(report.Members[m.GetSet()], member)
+		report.Members[m.GetSet()] = append(report.Members[m.GetSet()], memberOf(m))
 	}
 	return report
 }

@@ -22,6 +22,7 @@ const (
 	ReasonSpecInvalid              = "SpecInvalid"
 	ReasonApplicationConflict      = "ApplicationConflict"
 	ReasonPolicyRefused            = "PolicyRefused"
+	ReasonMembersNotVisible        = "MembersNotVisible"
 	ReasonServiceTaken             = "ServiceTaken"
 	ReasonGuarded                  = "Guarded"
 	ReasonNotGuarded               = "NotGuarded"
@@ -74,6 +75,7 @@ var plain = map[string]struct{ kind, action string }{
 	ReasonOverrideUnreadable:       {corev1.EventTypeWarning, "Override"},
 	ReasonApplicationConflict:      {corev1.EventTypeWarning, "Stage"},
 	ReasonPolicyRefused:            {corev1.EventTypeWarning, "Ask"},
+	ReasonMembersNotVisible:        {corev1.EventTypeWarning, "Ask"},
 	ReasonServiceTaken:             {corev1.EventTypeWarning, "ApplyService"},
 	ReasonGuarded:                  {corev1.EventTypeNormal, "Guard"},
 	ReasonNotGuarded:               {corev1.EventTypeWarning, "Guard"},

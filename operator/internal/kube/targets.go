@@ -39,7 +39,7 @@ func SlimForTargets(o any) (any, error) {
 		m.SetOwnerReferences(nil)
 	}
 	if p, ok := o.(*v1alpha1.Policy); ok {
-		p.Spec, p.Status.Sets = v1alpha1.PolicySpec{Mode: p.Spec.Mode, Targets: p.Spec.Targets, ACM: p.Spec.ACM}, nil
+		p.Spec, p.Status.Sets = v1alpha1.PolicySpec{Mode: p.Spec.Mode, Targets: p.Spec.Targets, Application: p.Spec.Application, ACM: p.Spec.ACM}, nil
 	}
 	return o, nil
 }
@@ -54,6 +54,17 @@ func (t *Targets) Policies(ctx context.Context, namespace string) (guard.Policie
 	return list.Items, reads.Err
 }
 
+// StatefulSets are those of a namespace, or of all.
+func (t *Targets) StatefulSets(ctx context.Context, namespace string) ([]metav1.PartialObjectMetadata, error) {
+	if t == nil {
+		return nil, nil
+	}
+	list, reads := &metav1.PartialObjectMetadataList{}, &Reads{From: t.Cache, Namespace: namespace}
+	list.SetGroupVersionKind(guard.StatefulSetKind.GroupVersion().WithKind("StatefulSetList"))
+	List(ctx, reads, list)
+	return list.Items, reads.Err
+}
+
 // Selected are the StatefulSets that a Policy selects, in a namespace or in all.
 func (t *Targets) Selected(ctx context.Context, namespace string) (selected []client.Object, err error) {
 	policies, err := t.Policies(ctx, namespace)
@@ -61,14 +72,13 @@ func (t *Targets) Selected(ctx context.Context, namespace string) (selected []cl
 		return nil, err
 	}
 	byNamespace := policies.ByNamespace()
-	list, reads := &metav1.PartialObjectMetadataList{}, &Reads{From: t.Cache, Namespace: namespace}
-	list.SetGroupVersionKind(guard.StatefulSetKind.GroupVersion().WithKind("StatefulSetList"))
-	for i := range List(ctx, reads, list).Items {
-		if o := &list.Items[i]; byNamespace[o.Namespace].Select(o) {
+	all, err := t.StatefulSets(ctx, namespace)
+	for i := range all {
+		if o := &all[i]; byNamespace[o.Namespace].Select(o) {
 			selected = append(selected, o)
 		}
 	}
-	return selected, reads.Err
+	return selected, err
 }
 
 // Find reads a workload through the reader, and resolves its policy. The set of that name may be nil. elsewhere says that the reader

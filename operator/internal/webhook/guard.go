@@ -57,10 +57,25 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	}
 	// A weakness may be a choice, so each is told once.
 	warnings = append(warnings, slices.DeleteFunc(w.Weaknesses(), func(s string) bool { return slices.Contains(old.Weaknesses(), s) })...)
+	if old == nil || old.GetLabels()[v1alpha1.LabelPolicy] != set.Spec.Policy {
+		warnings = append(warnings, o.tellSecrets(ctx, w, set)...)
+	}
 	if old != nil && !old.Asks() {
 		warnings = slices.Concat(warnings, besideHelm(w, req), o.tryLabel(ctx, w))
 	}
 	return admission.Allowed("").WithWarnings(warnings...)
+}
+
+// tellSecrets lets nobody be surprised by what the label gives the ACM.
+func (o Options) tellSecrets(ctx context.Context, w *guard.Workload, set *v1alpha1.LiStatefulSet) []string {
+	if o.PodSecrets == nil || w.PodSpec() == nil {
+		return nil
+	}
+	names := o.PodSecrets(ctx, set, w.PodSpec())
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("Assent will read Secret %s to reach the members of %s; a Policy's spec.connection overrides that", strings.Join(names, ", "), w.GetName())}
 }
 
 // readWorkload is nil for a request without that object.

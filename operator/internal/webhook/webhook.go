@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
@@ -57,6 +58,8 @@ type Options struct {
 	PolicyFault func(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string
 	// FindPolicy asks the set's ACM whether it has the set's policy.
 	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) question.PolicyLookup
+	// PodSecrets asks the set's ACM which Secrets it would read for such pods. It may be nil.
+	PodSecrets func(context.Context, *v1alpha1.LiStatefulSet, *corev1.PodSpec) []string
 }
 
 // Register adds the webhooks to a server that believes every caller. One that listens needs the Gate.

@@ -1,4 +1,4 @@
-// Package action has the ACM make the calls of a Policy's actions. It stores a record before each first call, and removes the record
+// Package action has the ACM make the calls of a Policy's actions, and its own. It stores a record before each first call, and removes the record
 // after the undo. It never sees a credential.
 package action
 
@@ -48,7 +48,7 @@ type Runner func(ctx context.Context, policy types.NamespacedName, r *v1alpha1.A
 // tries holds when each record of a Policy was last tried. Losing it only brings the next try forward.
 type tries = map[plan.Key]time.Time
 
-// Controller reconciles the Policies of a namespace.
+// Controller reconciles the Policies and sets of a namespace.
 type Controller struct {
 	deps kube.Deps
 	run  Runner
@@ -62,25 +62,20 @@ func New(deps kube.Deps, run Runner) *Controller { return &Controller{deps: deps
 // Reconcile makes the calls that are due in the request's namespace.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: req.Namespace}
-	policies := slices.DeleteFunc(kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items, func(p v1alpha1.Policy) bool {
-		return len(p.Spec.Actions)+len(p.Status.Actions) == 0
-	})
+	all := plan.Inputs(kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items, kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items,
+		kube.List(ctx, reads, &v1alpha1.OperationList{}).Items)
 	stored, _ := c.tried.LoadAndDelete(req.Namespace)
-	if len(policies) == 0 {
-		return reconcile.Result{}, reads.Err
-	}
-	sets, operations := kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items, kube.List(ctx, reads, &v1alpha1.OperationList{}).Items
-	if reads.Err != nil {
+	if len(all) == 0 || reads.Err != nil {
 		return reconcile.Result{}, reads.Err
 	}
 	before, _ := stored.(map[types.UID]tries)
-	tried := remaining(before, policies)
+	tried := remaining(before, all)
 	c.tried.Store(req.Namespace, tried)
-	waits := make([]time.Duration, len(policies))
-	err := kube.Each(len(policies), parallel, func(i int) (err error) {
-		p := &policies[i]
-		waits[i], err = c.serve(ctx, plan.Input{Policy: p, Sets: sets, Operations: operations, Tried: tried[p.UID], Now: c.deps.Clock.Now()})
-		if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+	waits := make([]time.Duration, len(all))
+	err := kube.Each(len(all), parallel, func(i int) (err error) {
+		in := all[i]
+		in.Tried, in.Now = tried[holder(in).GetUID()], c.deps.Clock.Now()
+		if waits[i], err = c.serve(ctx, in); apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
 			waits[i], err = soon, nil
 		}
 		return err
@@ -97,66 +92,85 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 }
 
 // remaining keeps the tries of the records that still exist.
-func remaining(before map[types.UID]tries, policies []v1alpha1.Policy) map[types.UID]tries {
+func remaining(before map[types.UID]tries, all []plan.Input) map[types.UID]tries {
 	kept := map[types.UID]tries{}
-	for i := range policies {
-		p := &policies[i]
-		kept[p.UID] = tries{}
-		for _, r := range p.Status.Actions {
-			if at, known := before[p.UID][plan.KeyOf(&r)]; known {
-				kept[p.UID][plan.KeyOf(&r)] = at
+	for _, in := range all {
+		uid := holder(in).GetUID()
+		kept[uid] = tries{}
+		for _, r := range in.Records() {
+			if at, known := before[uid][plan.KeyOf(&r)]; known {
+				kept[uid][plan.KeyOf(&r)] = at
 			}
 		}
 	}
 	return kept
 }
 
-// serve brings one Policy a step on, and returns when to come back. The cache only decides that nothing is to do.
+// holder has the records in its status.
+func holder(in plan.Input) client.Object {
+	if in.Set != nil {
+		return in.Set
+	}
+	return in.Policy
+}
+
+// reread replaces the holder by the stored one.
+func (c *Controller) reread(ctx context.Context, in *plan.Input) error {
+	key := client.ObjectKeyFromObject(holder(*in))
+	if in.Set != nil {
+		in.Set = &v1alpha1.LiStatefulSet{}
+	} else {
+		in.Policy = &v1alpha1.Policy{}
+	}
+	if err := c.deps.Live.Get(ctx, key, holder(*in)); err != nil {
+		return fmt.Errorf("reading the actions of %s: %w", key.Name, err)
+	}
+	return nil
+}
+
+// serve brings one Policy or set a step on, and returns when to come back. The cache only decides that nothing is to do.
 func (c *Controller) serve(ctx context.Context, in plan.Input) (time.Duration, error) {
-	if p := plan.Make(in); len(p.Due) == 0 && equality.Semantic.DeepEqual(p.Records, in.Policy.Status.Actions) {
+	if p := plan.Make(in); len(p.Due) == 0 && equality.Semantic.DeepEqual(p.Records, in.Records()) {
 		return p.Wait, nil
 	}
 	p, err := c.confirm(ctx, &in)
 	if err == nil {
-		err = c.store(ctx, in.Policy, p.Records)
+		err = c.store(ctx, in, p.Records)
 	}
 	if err != nil {
 		return 0, err
 	}
 	for i := range p.Abandoned {
-		event.Emit(c.deps.Events, in.Policy, event.ReasonUndoAbandoned, plan.Describe(&p.Abandoned[i])+"; it is given up, so undo it by hand")
+		event.Emit(c.deps.Events, holder(in), event.ReasonUndoAbandoned, plan.Describe(&p.Abandoned[i])+"; it is given up, so undo it by hand")
 	}
 	if len(p.Due) == 0 || !c.deps.Session.Leads() {
 		return soon, nil
 	}
-	if err := c.try(ctx, in.Policy, p.Due); err != nil {
+	if err := c.try(ctx, in, p.Due); err != nil {
 		return 0, err
 	}
 	for i := range p.Due {
 		in.Tried[plan.KeyOf(&p.Due[i])] = c.deps.Clock.Now()
 	}
 	return soon, retry.RetryOnConflict(retry.DefaultRetry, func() error {
-		policy := &v1alpha1.Policy{}
-		if err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(in.Policy), policy); err != nil {
+		if err := c.reread(ctx, &in); err != nil {
 			return err
 		}
-		return c.store(ctx, policy, plan.Finish(policy.Status.Actions, p.Due, c.deps.Clock.Now()))
+		return c.store(ctx, in, plan.Finish(in.Records(), p.Due, c.deps.Clock.Now()))
 	})
 }
 
-// confirm plans on the stored Policy, and on the stored Operations of its records before any is undone.
+// confirm plans on the stored holder, and on the stored Operations of its records before any is undone.
 func (c *Controller) confirm(ctx context.Context, in *plan.Input) (plan.Plan, error) {
-	key := client.ObjectKeyFromObject(in.Policy)
-	in.Policy = &v1alpha1.Policy{}
-	if err := c.deps.Live.Get(ctx, key, in.Policy); err != nil {
-		return plan.Plan{}, fmt.Errorf("reading Policy %s: %w", key.Name, err)
+	if err := c.reread(ctx, in); err != nil {
+		return plan.Plan{}, err
 	}
 	if p := plan.Make(*in); !p.Releases {
 		return p, nil
 	}
 	var keys []types.NamespacedName
-	for _, r := range in.Policy.Status.Actions {
-		if k := (types.NamespacedName{Namespace: key.Namespace, Name: r.Operation}); !slices.Contains(keys, k) {
+	for _, r := range in.Records() {
+		if k := (types.NamespacedName{Namespace: in.Policy.Namespace, Name: r.Operation}); !slices.Contains(keys, k) {
 			keys = append(keys, k)
 		}
 	}
@@ -166,7 +180,7 @@ func (c *Controller) confirm(ctx context.Context, in *plan.Input) (plan.Plan, er
 }
 
 // try makes the undos and then the calls, since both may change one setting. It puts each outcome into its record.
-func (c *Controller) try(ctx context.Context, policy *v1alpha1.Policy, due []v1alpha1.ActionRecord) error {
+func (c *Controller) try(ctx context.Context, in plan.Input, due []v1alpha1.ActionRecord) error {
 	for _, undos := range []bool{true, false} {
 		err := kube.Each(len(due), parallel, func(i int) error {
 			r := &due[i]
@@ -174,11 +188,11 @@ func (c *Controller) try(ctx context.Context, policy *v1alpha1.Policy, due []v1a
 				return nil
 			}
 			before := r.Failure
-			switch r.Failure = c.run(ctx, client.ObjectKeyFromObject(policy), r); {
+			switch r.Failure = c.run(ctx, client.ObjectKeyFromObject(in.Policy), r); {
 			case r.Failure == "" && r.CalledAt == nil:
-				event.Emit(c.deps.Events, policy, event.ReasonActionSucceeded, plan.Describe(r))
+				event.Emit(c.deps.Events, holder(in), event.ReasonActionSucceeded, plan.Describe(r))
 			case r.Failure != "" && r.Failure != before:
-				event.Emit(c.deps.Events, policy, event.ReasonActionFailed, plan.Describe(r))
+				event.Emit(c.deps.Events, holder(in), event.ReasonActionFailed, plan.Describe(r))
 			}
 			return ctx.Err()
 		})
@@ -189,31 +203,40 @@ func (c *Controller) try(ctx context.Context, policy *v1alpha1.Policy, due []v1a
 	return nil
 }
 
-func (c *Controller) store(ctx context.Context, policy *v1alpha1.Policy, records []v1alpha1.ActionRecord) error {
-	if equality.Semantic.DeepEqual(policy.Status.Actions, records) {
+func (c *Controller) store(ctx context.Context, in plan.Input, records []v1alpha1.ActionRecord) error {
+	if equality.Semantic.DeepEqual(in.Records(), records) {
 		return nil
 	}
-	next := *policy
-	next.Status.Actions = records
+	next := holder(in).DeepCopyObject().(client.Object)
+	*recordsIn(next) = records
 	// The answer is decoded into what is sent, and records share parts with the cache.
-	if err := c.deps.Writer.Status().Update(ctx, next.DeepCopy()); err != nil {
-		return fmt.Errorf("recording the actions of Policy %s: %w", policy.Name, err)
+	if err := c.deps.Writer.Status().Update(ctx, next.DeepCopyObject().(client.Object)); err != nil {
+		return fmt.Errorf("recording the actions of %s: %w", next.GetName(), err)
 	}
 	return nil
 }
 
-// deleted tells of the undos that go with a Policy, as its credentials do.
-func (c *Controller) deleted(e ctrlevent.DeleteEvent) bool {
-	var lost []string
-	for _, r := range e.Object.(*v1alpha1.Policy).Status.Actions {
-		if r.Undo != nil {
-			lost = append(lost, r.Need.Action+" for "+r.Pod)
+func recordsIn(holder client.Object) *[]v1alpha1.ActionRecord {
+	if set, is := holder.(*v1alpha1.LiStatefulSet); is {
+		return &set.Status.Actions
+	}
+	return &holder.(*v1alpha1.Policy).Status.Actions
+}
+
+// deleted tells of the undos that go with a Policy or a set, as its credentials do.
+func (c *Controller) deleted(kind string) predicate.Funcs {
+	return predicate.Funcs{DeleteFunc: func(e ctrlevent.DeleteEvent) bool {
+		var lost []string
+		for _, r := range *recordsIn(e.Object) {
+			if r.OwesUndo() {
+				lost = append(lost, r.Need.Action+" for "+r.Pod)
+			}
 		}
-	}
-	if len(lost) > 0 {
-		event.Emit(c.deps.Events, e.Object, event.ReasonUndoAbandoned, "the Policy was deleted, so undo by hand: "+strings.Join(lost, ", "))
-	}
-	return true
+		if len(lost) > 0 {
+			event.Emit(c.deps.Events, e.Object, event.ReasonUndoAbandoned, "the "+kind+" was deleted, so undo by hand: "+strings.Join(lost, ", "))
+		}
+		return true
+	}}
 }
 
 // Requests is the namespace of the object.
@@ -226,8 +249,8 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	changed := kube.Coalesce(soon, c.Requests)
 	return builder.ControllerManagedBy(mgr).Named("action").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
-		Watches(&v1alpha1.Policy{}, changed, builder.WithPredicates(predicate.Funcs{DeleteFunc: c.deleted})).
+		Watches(&v1alpha1.Policy{}, changed, builder.WithPredicates(c.deleted("Policy"))).
 		Watches(&v1alpha1.Operation{}, changed).
-		Watches(&v1alpha1.LiStatefulSet{}, changed, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		Watches(&v1alpha1.LiStatefulSet{}, changed, builder.WithPredicates(predicate.GenerationChangedPredicate{}, c.deleted("set"))).
 		Complete(c)
 }

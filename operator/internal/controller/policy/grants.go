@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	ctrlevent "sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -42,7 +43,8 @@ const (
 )
 
 // Grants lets the ACM read, in each namespace with a Policy, the Secrets that are named and what the role view shows. The
-// admission policy assent-policy-authors has seen to it that whoever named a Secret may read it.
+// admission policy assent-policy-authors has seen to it that whoever named a Secret may read it. It also grants the Secrets in the
+// status of sets, which whoever may write such a set can mount.
 type Grants struct {
 	Client client.Client
 	Live   client.Reader
@@ -50,41 +52,62 @@ type Grants struct {
 	Account types.NamespacedName
 }
 
-// SetupWithManager starts the watch.
+// SetupWithManager starts the watches.
 func (c *Grants) SetupWithManager(mgr ctrl.Manager) error {
+	namespace := kube.Coalesce(retry/5, func(o client.Object) []reconcile.Request {
+		return []reconcile.Request{kube.Request(o.GetNamespace(), secretsGrant)}
+	})
+	secretsOf := func(o client.Object) []string { return o.(*v1alpha1.LiStatefulSet).Status.Secrets }
+	named := predicate.NewPredicateFuncs(func(o client.Object) bool { return len(secretsOf(o)) > 0 })
+	named.UpdateFunc = func(e ctrlevent.UpdateEvent) bool {
+		return !slices.Equal(secretsOf(e.ObjectOld), secretsOf(e.ObjectNew))
+	}
 	return builder.ControllerManagedBy(mgr).Named("policy-grants").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
-		WithEventFilter(predicate.GenerationChangedPredicate{}).
-		Watches(&v1alpha1.Policy{}, kube.Coalesce(retry/5, func(o client.Object) []reconcile.Request {
-			return []reconcile.Request{kube.Request(o.GetNamespace(), secretsGrant)}
-		})).Complete(c)
+		Watches(&v1alpha1.Policy{}, namespace, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		Watches(&v1alpha1.LiStatefulSet{}, namespace, builder.WithPredicates(named)).Complete(c)
 }
 
-// Reconcile writes the grants of one namespace. Its Policies own them, so they go with the last one even while the operator is away.
+// Reconcile writes the grants of one namespace. Those who need them own them, so they go with the last one even while the operator is away.
 func (c *Grants) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	all, namespace := &v1alpha1.PolicyList{}, req.Namespace
-	if err := c.Client.List(ctx, all, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-		return reconcile.Result{}, fmt.Errorf("listing the Policies: %w", err)
+	namespace := req.Namespace
+	reads := &kube.Reads{From: c.Client, Namespace: namespace}
+	policies, sets := kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items, kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items
+	if reads.Err != nil {
+		return reconcile.Result{}, reads.Err
 	}
-	if len(all.Items) == 0 {
-		return reconcile.Result{}, errors.Join(c.remove(ctx, &rbacv1.Role{}, namespace, secretsGrant),
-			c.remove(ctx, &rbacv1.RoleBinding{}, namespace, secretsGrant), c.remove(ctx, &rbacv1.RoleBinding{}, namespace, viewGrant))
-	}
+	sets = slices.DeleteFunc(sets, func(s v1alpha1.LiStatefulSet) bool { return len(s.Status.Secrets) == 0 })
 	role := &rbacv1.Role{TypeMeta: typeOf("Role"), ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: secretsGrant}}
-	if names := plan.Secrets(all.Items); len(names) > 0 { // a rule without names would be for all Secrets
+	if names := plan.Secrets(policies, sets); len(names) > 0 { // a rule without names would be for all Secrets
 		role.Rules = []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"secrets"}, Verbs: []string{"get"}, ResourceNames: names}}
 	}
-	var owners []metav1.OwnerReference
-	for i := range all.Items {
-		owners = append(owners, metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy", Name: all.Items[i].Name, UID: all.Items[i].UID})
-	}
-	slices.SortFunc(owners, func(a, b metav1.OwnerReference) int { return strings.Compare(a.Name, b.Name) })
-	for _, grant := range []client.Object{role, c.binding(namespace, secretsGrant, "Role", secretsGrant), c.binding(namespace, viewGrant, "ClusterRole", "view")} {
-		grant.SetOwnerReferences(owners)
-		if err := c.apply(ctx, grant); err != nil && !kube.IsNamespaceTerminating(err) {
-			return reconcile.Result{}, fmt.Errorf("writing %T %s: %w", grant, grant.GetName(), err)
-		}
+	viewers := owners("Policy", policies)
+	readers := slices.Concat(viewers, owners("LiStatefulSet", sets))
+	err := errors.Join(c.write(ctx, role, readers), c.write(ctx, c.binding(namespace, secretsGrant, "Role", secretsGrant), readers),
+		c.write(ctx, c.binding(namespace, viewGrant, "ClusterRole", "view"), viewers))
+	if err != nil || len(readers) == 0 {
+		return reconcile.Result{}, err
 	}
 	return reconcile.Result{RequeueAfter: mendEvery}, nil
+}
+
+func owners[T any, P interface {
+	*T
+	client.Object
+}](kind string, all []T) (refs []metav1.OwnerReference) {
+	for i := range all {
+		o := P(&all[i])
+		refs = append(refs, metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: kind, Name: o.GetName(), UID: o.GetUID()})
+	}
+	slices.SortFunc(refs, func(a, b metav1.OwnerReference) int { return strings.Compare(a.Name, b.Name) })
+	return refs
+}
+
+func (c *Grants) write(ctx context.Context, grant client.Object, owners []metav1.OwnerReference) error {
+	grant.SetOwnerReferences(owners)
+	if err := c.apply(ctx, grant); err != nil && !kube.IsNamespaceTerminating(err) {
+		return fmt.Errorf("writing %T %s: %w", grant, grant.GetName(), err)
+	}
+	return nil
 }
 
 func typeOf(kind string) metav1.TypeMeta {
@@ -99,7 +122,7 @@ func (c *Grants) binding(namespace, name, kind, role string) *rbacv1.RoleBinding
 	}
 }
 
-// apply reads first, so that nothing is written at rest.
+// apply reads first, so that nothing is written at rest. It removes a grant without owners.
 func (c *Grants) apply(ctx context.Context, grant client.Object) error {
 	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(grant)
 	if err != nil {
@@ -110,6 +133,13 @@ func (c *Grants) apply(ctx context.Context, grant client.Object) error {
 	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(want), have); client.IgnoreNotFound(err) != nil {
 		return err
 	}
+	switch {
+	case len(want.GetOwnerReferences()) > 0:
+	case have.GetUID() == "":
+		return nil
+	default:
+		return client.IgnoreNotFound(c.Client.Delete(ctx, have))
+	}
 	ours := func(u *unstructured.Unstructured) []any {
 		return []any{u.Object["rules"], u.Object["subjects"], u.GetOwnerReferences()}
 	}
@@ -117,10 +147,4 @@ func (c *Grants) apply(ctx context.Context, grant client.Object) error {
 		return nil
 	}
 	return c.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want), fieldOwner, client.ForceOwnership)
-}
-
-func (c *Grants) remove(ctx context.Context, grant client.Object, namespace, name string) error {
-	grant.SetNamespace(namespace)
-	grant.SetName(name)
-	return client.IgnoreNotFound(c.Client.Delete(ctx, grant))
 }

@@ -1,4 +1,4 @@
-// Package action plans the calls of a Policy's actions, and the records by which their undo outlasts any process.
+// Package action plans the calls of a Policy's actions and of the ACM's own, and the records by which their undo outlasts any process.
 package action
 
 import (
@@ -20,18 +20,43 @@ const (
 	// defaultRepeat is the pause between two tries, unless the action names one. maxRetry bounds it after a failure.
 	defaultRepeat = 10 * time.Second
 	maxRetry      = time.Minute
-	// abandonAfter is how long an undo is tried that the Policy no longer has, or whose set has left the Policy.
+	// abandonAfter is how long an undo is tried that no Policy has, or whose set has left the Policy.
 	abandonAfter = time.Hour
 )
 
-// Input is one Policy with the sets and Operations of its namespace. Nothing in it is changed.
+// shipped stands for each action that comes with the ACM. They hand over within seconds, or not at all.
+var shipped = &v1alpha1.Action{RepeatSeconds: 3}
+
+// Input is one Policy or set, with the sets and Operations of its namespace. Nothing in it is changed.
 type Input struct {
-	Policy     *v1alpha1.Policy
+	// Policy has only a name where a Set names a bundle.
+	Policy *v1alpha1.Policy
+	// Set, unless nil, has the records: those of the ACM's own actions. It is the only one in Sets then.
+	Set        *v1alpha1.LiStatefulSet
 	Sets       []v1alpha1.LiStatefulSet
 	Operations []v1alpha1.Operation
 	// Tried is when the last try of each record ended, as far as this process knows.
 	Tried map[Key]time.Time
 	Now   time.Time
+}
+
+// Records are those that are stored.
+func (in Input) Records() []v1alpha1.ActionRecord {
+	if in.Set != nil {
+		return in.Set.Status.Actions
+	}
+	return in.Policy.Status.Actions
+}
+
+// actionFor is nil for a need that these records are not for. A Policy's action comes before the ACM's.
+func (in Input) actionFor(need v1alpha1.Need) *v1alpha1.Action {
+	switch declared := in.Policy.Spec.ActionFor(need.Action); {
+	case in.Set == nil:
+		return declared
+	case declared == nil && need.ByACM:
+		return shipped
+	}
+	return nil
 }
 
 // Plan is what to store, and then what to call.
@@ -50,7 +75,7 @@ type Plan struct {
 // Make plans.
 func Make(in Input) Plan {
 	p, wanted := Plan{}, in.wanted()
-	for _, r := range in.Policy.Status.Actions {
+	for _, r := range in.Records() {
 		step, asked := in.stepOf(&r), askedAgain(wanted, &r)
 		if r.UndoingSince == nil && in.releases(&r, step, asked) {
 			p.Releases = true
@@ -63,7 +88,7 @@ func Make(in Input) Plan {
 			if asked != nil && asked.Digest == r.Digest && (step.State == v1alpha1.Waiting || r.CalledAt == nil) {
 				p.schedule(in, r)
 			}
-		case r.Undo == nil, in.removedItsTarget(&r):
+		case !r.OwesUndo(), in.removedItsTarget(&r):
 		case in.abandons(&r):
 			p.Abandoned = append(p.Abandoned, r)
 		default:
@@ -94,10 +119,10 @@ func (in Input) wanted() (records []v1alpha1.ActionRecord) {
 			step := &op.Status.Instances[i]
 			for _, need := range step.Needs {
 				since, prepares := step.NeedsSince[need.Action]
-				if a := in.Policy.Spec.ActionFor(need.Action); a != nil && prepares {
+				if a := in.actionFor(need); a != nil && prepares {
 					records = append(records, v1alpha1.ActionRecord{
 						Application: op.Spec.Application, Set: set.Name, Operation: op.Name, Pod: step.Pod, Index: step.Index, ACM: set.ACMName(),
-						Need: need, Since: since, Digest: a.Digest(), Undo: a.Undo,
+						Need: need, Since: since, Digest: digestOf(a), Undo: a.Undo,
 					})
 				}
 			}
@@ -107,6 +132,13 @@ func (in Input) wanted() (records []v1alpha1.ActionRecord) {
 		return cmp.Or(a.Since.Compare(b.Since.Time), cmp.Compare(a.Operation, b.Operation))
 	})
 	return records
+}
+
+func digestOf(a *v1alpha1.Action) string {
+	if a == shipped {
+		return ""
+	}
+	return a.Digest()
 }
 
 // setOf is nil unless the set names the Policy.
@@ -142,7 +174,7 @@ func (in Input) releases(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus
 	case asked != nil:
 		return asked.Digest != r.Digest || !bytes.Equal(parametersOf(asked), parametersOf(r))
 	}
-	return in.setOf(r.Set) == nil || in.Policy.Spec.ActionFor(r.Need.Action) == nil
+	return in.setOf(r.Set) == nil || in.actionFor(r.Need) == nil
 }
 
 func parametersOf(r *v1alpha1.ActionRecord) []byte {
@@ -154,20 +186,20 @@ func (in Input) removedItsTarget(r *v1alpha1.ActionRecord) bool {
 	removed := func(s v1alpha1.InstanceStatus) bool {
 		return s.Pod == r.Need.Subject && s.State == v1alpha1.Succeeded && !s.Since.Before(&r.Since)
 	}
-	return r.Undo.URL == "" && slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool {
+	return !r.Shipped() && r.Undo.URL == "" && slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool {
 		return (op.Spec.Type == v1alpha1.ScaleIn || op.Spec.Type == v1alpha1.SwapPods) && slices.ContainsFunc(op.Status.Instances, removed)
 	})
 }
 
 func (in Input) abandons(r *v1alpha1.ActionRecord) bool {
-	a := in.Policy.Spec.ActionFor(r.Need.Action)
+	a := in.actionFor(r.Need)
 	_, tried := in.Tried[KeyOf(r)]
 	return (a == nil || a.Undo == nil || in.setOf(r.Set) == nil) && tried && r.Failure != "" && in.Now.Sub(r.UndoingSince.Time) >= abandonAfter
 }
 
 func (p *Plan) schedule(in Input, r v1alpha1.ActionRecord) {
 	pause := defaultRepeat
-	if a := in.Policy.Spec.ActionFor(r.Need.Action); a != nil && a.RepeatSeconds > 0 {
+	if a := in.actionFor(r.Need); a != nil && a.RepeatSeconds > 0 {
 		pause = time.Duration(a.RepeatSeconds) * time.Second
 	}
 	if r.Failure != "" {

@@ -121,6 +121,14 @@ func (w *Workload) Options() *v1alpha1.LiStatefulSet {
 	return set
 }
 
+// PodSpec is that of a StatefulSet's template; nil for other kinds.
+func (w *Workload) PodSpec() *corev1.PodSpec {
+	if w.statefulSet == nil {
+		return nil
+	}
+	return &w.statefulSet.Spec.Template.Spec
+}
+
 // statusIsCurrent says whether the status is about the present spec.
 func (w *Workload) statusIsCurrent() bool {
 	s := w.statefulSet

@@ -15,8 +15,11 @@ const (
 	maxPolicyBytes = 4 << 20
 )
 
-// Secrets are those that the ACM may read in the namespace of these Policies, sorted.
-func Secrets(all []v1alpha1.Policy) (names []string) {
+// Secrets are those that the ACM may read in the namespace of these Policies and sets, sorted.
+func Secrets(all []v1alpha1.Policy, sets []v1alpha1.LiStatefulSet) (names []string) {
+	for i := range sets {
+		names = append(names, sets[i].Status.Secrets...)
+	}
 	for i := range all {
 		names = slices.AppendSeq(names, maps.Values(all[i].Spec.Secrets()))
 	}

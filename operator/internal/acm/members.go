@@ -1,0 +1,61 @@
+package acm
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/policy"
+	"assent.dev/assent/proto/acm/transport"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// lookLimit leaves the ACM time to read a Secret, and to wait for a member that hangs.
+const lookLimit = 10 * time.Second
+
+// members gives an empty answer for an ACM that does not know the call.
+func (p Policies) members(ctx context.Context, set *v1alpha1.LiStatefulSet, podSpec []byte) (*acmv1.GetMembersResponse, error) {
+	conn, name := p.Connections[set.ACMName()], set.ApplicationName()
+	if conn == nil {
+		return nil, nil
+	}
+	r, err := acmv1.NewPolicyServiceClient(conn).GetMembers(transport.ForApplication(ctx, p.Cluster, set.Namespace, name), &acmv1.GetMembersRequest{
+		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: set.Namespace, Name: name, Policy: set.Spec.Policy}, PodSpec: podSpec,
+	})
+	if status.Code(err) == codes.Unimplemented {
+		return nil, nil
+	}
+	return r, err
+}
+
+// See has the set's ACM ask the members of its application.
+func (p Policies) See(ctx context.Context, set *v1alpha1.LiStatefulSet) policy.Sight {
+	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	defer cancel()
+	r, err := p.members(ctx, set, nil)
+	sight := policy.Sight{
+		Silent: err != nil, Asks: r.GetAsks(), Advice: acmv1.CutBundleError(r.GetAdvice()), Secrets: r.GetSecrets(), Forbidden: r.GetForbidden(), Outside: r.GetOutside(),
+	}
+	for _, m := range r.GetMembers() {
+		sight.Members = append(sight.Members, memberOf(m))
+	}
+	return sight
+}
+
+func memberOf(m *acmv1.MemberSight) v1alpha1.PolicyMember {
+	return v1alpha1.PolicyMember{Pod: m.GetPod(), Visible: m.GetProblem() == "", Message: acmv1.CutBundleError(m.GetProblem())}
+}
+
+// Secrets are those that the set's ACM would read for such pods; none when it does not tell at once.
+func (p Policies) Secrets(ctx context.Context, set *v1alpha1.LiStatefulSet, pod *corev1.PodSpec) []string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	raw, _ := json.Marshal(pod)      //nolint:errcheck // it was decoded from JSON
+	r, _ := p.members(ctx, set, raw) //nolint:errcheck // the set's status will tell
+	return r.GetSecrets()
+}
