@@ -6,6 +6,7 @@
 package apps.elasticsearch
 
 import data.acm
+import data.acm.checks.actions
 
 # An old volume (checks.old_claims): a node that may become master keeps the voting configuration of its time. After 3 to 1 to 3 two
 # old ones are a majority of it, and elect a master of the old state when they do not reach the present one. Old copies of shards do
@@ -207,7 +208,7 @@ hotter := {pod | some pod in input.target.peers.examples; tier(pod) > tier(input
 #   codes: [elasticsearch.not_excluded]
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	input.operation.leaves == true
 	input.target.goes_down == true
 	holds_data
@@ -221,14 +222,14 @@ defer contains r if {
 
 # METADATA
 # title: An excluded node stays excluded while it waits
-# description: Its agent takes the exclusion back once nobody asks for it, and the shards would return.
+# description: Its agent or the ACM takes the exclusion back once nobody asks for it, and the shards would return.
 # custom:
 #   codes: [elasticsearch.stays_excluded]
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	input.operation.leaves == true
-	input.target.custom.agent
+	taken_back
 	excluded
 	not acm.clear
 	r := {
@@ -237,6 +238,10 @@ defer contains r if {
 		"need": {"action": "allocation.exclude", "subject": input.operation.pod, "parameters": {"setting": setting, "value": name}},
 	}
 }
+
+taken_back if input.target.custom.agent
+
+taken_back if actions.offered("allocation.exclude")
 
 # METADATA
 # title: Go

@@ -1,10 +1,11 @@
 # Members that come and go. etcd knows its members by name and address. A new member is announced before its pod is
 # made. A member that goes for good is removed before its pod is stopped. Leadership moves before a leader is stopped.
 # The policy names each of these preconditions in `needs`, and the agent (`acm agent etcd`) or a person fulfils it. What
-# counts is what etcd says afterwards. None of this applies to pods without an agent.
+# counts is what etcd says afterwards. Without an agent, the ACM moves leadership and removes members.
 package apps.etcd
 
 import data.acm
+import data.acm.checks.actions
 
 # METADATA
 # title: A new member is announced first
@@ -65,7 +66,7 @@ warn contains r if {
 #   codes: [etcd.still_registered]
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	input.operation.leaves == true
 	asked("member.remove")
 	some m in registrations
@@ -163,13 +164,13 @@ defer contains r if {
 # METADATA
 # title: Leadership moves before a leader is stopped
 # description: >
-#   The leader check's transfer_first, for pods whose agent can do it, and when nothing else speaks against the step, so
+#   The leader check's transfer_first, where somebody can do it, and when nothing else speaks against the step, so
 #   that leadership moves once.
 # custom:
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/maintenance/
-defer contains object.union(r, {"message": sprintf("%s; by hand: etcdctl move-leader", [r.message])}) if {
+defer contains actions.by_acm(object.union(r, {"message": sprintf("%s; by hand: etcdctl move-leader", [r.message])})) if {
 	leads_on
 	preparable
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
@@ -247,6 +248,19 @@ founder if input.operation.pod in founders
 asked(action) if {
 	action in input.options.own.prepare
 	heard
+}
+
+asked("leader.transfer") if {
+	"leader.transfer" in input.options.own.prepare
+	actions.hands_over
+}
+
+# Three members stay registered: two voters can spare no more than three with one down, and only an agent can add a member again.
+asked("member.remove") if {
+	"member.remove" in input.options.own.prepare
+	actions.offered("member.remove")
+	input.operation.type == "scale-in"
+	count(data.facts.raw.etcd.registered) > 3
 }
 
 heard if input.target.custom.agent
@@ -331,7 +345,7 @@ first_in_line := {pod |
 }
 
 # METADATA
-# title: A leader whose agent can hand leadership over
+# title: A leader whose leadership somebody can hand over
 # description: The leader check knows whether there is anybody to take it.
 leads_on if {
 	input.target.goes_down == true

@@ -6,6 +6,7 @@
 package apps.etcd
 
 import data.acm
+import data.acm.checks.actions
 
 # An old volume (checks.old_claims): a member that was removed never starts again on its data, also when one of its name is added. The
 # agent puts that data aside (`acm agent etcd init`); without it a person does.
@@ -38,7 +39,7 @@ defer contains r if {
 #   codes: [etcd.still_member]
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	input.operation.stage == "release"
 	listed
 	r := {
@@ -103,7 +104,7 @@ warn contains r if some r in acm.warn
 # METADATA
 # title: A member that is scaled in stays registered
 # description: >
-#   Only where no agent removes it first. It counts as a voter that is down until somebody does, which the next scale-in
+#   Only where nobody removes it first. It counts as a voter that is down until somebody does, which the next scale-in
 #   will meet as quorum.scale_in.
 # custom:
 #   codes: [etcd.stays_registered]

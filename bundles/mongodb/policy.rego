@@ -6,6 +6,7 @@
 package apps.mongodb
 
 import data.acm
+import data.acm.checks.actions
 
 # METADATA
 # title: Why not in this form
@@ -132,7 +133,7 @@ minority contains r if {
 #   codes: [shards.leader_last, shards.transfer_first]
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/reference/command/replSetStepDown/
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	several
 	input.target.is_leader == false
 	options := {"leader_last": input.options.leader.last, "transfer_first": steps_down}
@@ -143,20 +144,20 @@ defer contains r if {
 default steps_down := false
 
 steps_down if {
-	input.target.custom.agent
+	actions.hands_over
 	unhindered
 }
 
 # METADATA
 # title: The primary steps down first
 # description: >
-#   It refuses unless a secondary has all writes. On a signal it would stop all the same. Only pods with an agent are
-#   asked, and only when nothing else holds the step up, so that leadership moves once.
+#   It refuses unless a secondary has all writes. On a signal it would stop all the same. It is
+#   asked for only when nothing else holds the step up, so that leadership moves once.
 # custom:
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/reference/command/replSetStepDown/
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	steps_down
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
 }
@@ -170,7 +171,7 @@ defer contains r if {
 #   codes: [mongodb.still_member]
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/tutorial/remove-replica-set-member/
-defer contains object.union(r, removal) if {
+defer contains actions.by_acm(object.union(r, removal)) if {
 	input.operation.type == "scale-in"
 	not data.acm.checks.stop.whole
 	not removed

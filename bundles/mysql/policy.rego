@@ -6,6 +6,7 @@
 package apps.mysql
 
 import data.acm
+import data.acm.checks.actions
 
 # METADATA
 # title: Why not in this form
@@ -76,14 +77,14 @@ behind := {pod |
 # METADATA
 # title: The primary moves before it is stopped
 # description: >
-#   Running transactions end first that way. Only pods with an agent are asked, and only when nothing else holds the
+#   Running transactions end first that way. It is asked for only when nothing else holds the
 #   step up, so that leadership moves once.
 # custom:
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-change-primary.html
-defer contains r if {
-	input.target.custom.agent
+defer contains actions.by_acm(r) if {
+	actions.hands_over
 	acm.clear
 	count(behind) == 0
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true

@@ -6,6 +6,7 @@
 package apps.patroni
 
 import data.acm
+import data.acm.checks.actions
 
 # METADATA
 # title: Why not in this form
@@ -122,14 +123,14 @@ defer contains r if {
 # METADATA
 # title: A switchover comes first
 # description: >
-#   Patroni picks the replica, and checks it before the leader stops. Only pods with an agent are asked, and only when
+#   Patroni picks the replica, and checks it before the leader stops. It is asked for only when
 #   nothing else holds the step up, so that leadership moves once.
 # custom:
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/rest_api.html#switchover-and-failover-endpoints
-defer contains r if {
-	input.target.custom.agent
+defer contains actions.by_acm(r) if {
+	actions.hands_over
 	acm.clear
 	count(behind) == 0
 	data.facts.raw.patroni.paused == false

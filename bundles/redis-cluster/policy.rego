@@ -6,6 +6,7 @@
 package apps.redis_cluster
 
 import data.acm
+import data.acm.checks.actions
 
 # An old volume (checks.old_claims): nodes.conf has the cluster of its time. A node that the others were told to forget takes itself for
 # one of them, with the slots that it had. The agent resets a node before it leaves, so that its volume remembers nothing.
@@ -108,13 +109,13 @@ defer contains r if {
 # METADATA
 # title: A replica takes over before a master is stopped
 # description: >
-#   The shards check's transfer_first, for pods whose agent can do it, and when nothing else speaks against the step, so
+#   The shards check's transfer_first, where somebody can do it, and when nothing else speaks against the step, so
 #   that each shard's master moves once. Pods with an agent carry the label that the manifest's group "agent" names.
 # custom:
 #   codes: [shards.transfer_first]
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-failover/
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	input.target.shards.leading > 0
 	prepared
 	count(needed_here | unreplicated) == 0
@@ -150,7 +151,7 @@ defer contains r if {
 #   codes: [redis_cluster.still_member]
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-forget/
-defer contains r if {
+defer contains actions.by_acm(r) if {
 	for_good
 	input.target.shards.count > 0
 	input.target.shards.leading == 0
@@ -230,9 +231,14 @@ costs_a_copy if input.operation.leaves == true
 # METADATA
 # title: Leadership is moved for the step
 # description: >
-#   Beside the pod runs an agent; the pod goes for good, which a master cannot; or it writes nothing to disk: if it is
+#   Beside the pod runs an agent; the ACM has a replica to ask; the pod goes for good, which a master cannot; or it writes nothing to disk: if it is
 #   back sooner than the others miss it, its replicas copy the emptiness.
 prepared if input.target.custom.agent
+
+prepared if {
+	actions.hands_over
+	every shard in input.target.groups.shard { shard.size > 1 }
+}
 
 prepared if input.operation.pod in data.facts.raw["redis-cluster"].volatile
 

@@ -6,6 +6,7 @@
 package apps.redis
 
 import data.acm
+import data.acm.checks.actions
 
 # An old volume (checks.old_claims): a replica throws its old data away for the master's. But a server that the Sentinels do not know
 # anymore begins as the master that it was, and clients write to it. The agent asks the Sentinels first whom to follow.
@@ -86,14 +87,14 @@ no_failover if {
 # METADATA
 # title: A replica takes over before the master is stopped
 # description: >
-#   The leader check's transfer_first, for pods whose agent can do it, and for a master that would come back without its
+#   The leader check's transfer_first, where an agent or the ACM can do it, and for a master that would come back without its
 #   data: if that is sooner than the Sentinels miss it, all replicas copy the emptiness. When nothing else speaks
 #   against the step, so that the master moves once.
 # custom:
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/replication/#safety-of-replication-when-master-has-persistence-turned-off
-defer contains object.union(r, {"message": sprintf("%s; by hand: SENTINEL FAILOVER redis", [r.message])}) if {
+defer contains actions.by_acm(object.union(r, {"message": sprintf("%s; by hand: SENTINEL FAILOVER redis", [r.message])})) if {
 	input.target.is_leader == true
 	moves_first
 	acm.clear
@@ -105,9 +106,9 @@ defer contains object.union(r, {"message": sprintf("%s; by hand: SENTINEL FAILOV
 # METADATA
 # title: The master has to move before its pod goes
 # description: >
-#   An agent beside it sees to that (such pods carry the label that the manifest's group "agent" names), or the pod
+#   An agent or the ACM sees to that, or the pod
 #   would begin without data: the server writes nothing to disk, or the pod gets new volumes.
-moves_first if input.target.custom.agent
+moves_first if actions.hands_over
 
 moves_first if input.operation.pod in data.facts.raw.redis.volatile
 

@@ -1,0 +1,29 @@
+package apps.etcd_test.actions
+
+import data.acm.testing
+import data.apps.etcd_test.members
+
+# A cluster without agents, whose operator asks for the ACM's own actions.
+ask(n, spec) := members.judge(testing.world(object.union_n([
+	object.remove(members.cluster(n), ["pods"]),
+	{"runs_actions": true, "pods": {name: {} | some name in members.names(n)}},
+	spec,
+])))
+
+for_acm(d) := {r.need.action | some r in d.reasons; r.need.by_acm}
+
+test_the_acm_moves_the_leader_for_a_while if {
+	for_acm(ask(3, members.drain("etcd-0"))) == {"leader.transfer"}
+	testing.expect(ask(3, object.union(members.drain("etcd-0"), {"operation": {"needs": {"leader.transfer": {"since": 0}}}})), "approve", set())
+}
+
+test_the_acm_removes_members_down_to_three if {
+	for_acm(ask(4, members.leave("etcd-3"))) == {"member.remove"}
+	testing.expect(ask(3, members.leave("etcd-2")), "approve", set())
+	testing.expect(ask(2, members.leave("etcd-1")), "deny", {"quorum.scale_in"})
+}
+
+test_a_team_may_keep_its_members_registered if {
+	options := object.union(members.options, {"actions": {"remove_members": false}})
+	testing.expect(ask(4, object.union(members.leave("etcd-3"), {"options": options})), "approve", set())
+}

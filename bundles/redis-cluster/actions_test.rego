@@ -1,0 +1,22 @@
+package apps.redis_cluster_test
+
+import data.acm.testing
+
+# What the ACM is asked for, where no agent runs.
+acts := {"runs_actions": true}
+
+for_acm(d) := {r.need.action | some r in d.reasons; r.need.by_acm}
+
+asked_long_ago := {"runs_actions": true, "operation": {"needs": {"leader.transfer": {"since": 0}}}}
+
+test_the_acm_moves_a_master_for_a_while if {
+	for_acm(on("steady", object.union(deploy(0), acts))) == {"leader.transfer"}
+	testing.expect(on("steady", object.union(deploy(0), asked_long_ago)), "approve", set())
+}
+
+test_a_master_that_would_return_empty_is_never_given_up if {
+	volatile := {"raw": {"redis-cluster": {"volatile": [name(0)]}}}
+	for_acm(on("steady", object.union_n([deploy(0), asked_long_ago, volatile]))) == {"leader.transfer"}
+}
+
+test_the_acm_takes_a_spare_node_out if for_acm(on("steady", object.union_n([scale_in(6), seventh, acts]))) == {"member.remove"}

@@ -1,0 +1,20 @@
+package apps.redis_test
+
+import data.acm.testing
+
+# What the ACM is asked for, where no agent runs.
+acts := {"runs_actions": true}
+
+for_acm(d) := {r.need.action | some r in d.reasons; r.need.by_acm}
+
+asked_long_ago := {"runs_actions": true, "operation": {"needs": {"leader.transfer": {"since": 0}}}}
+
+test_the_acm_moves_the_master_for_a_while if {
+	for_acm(on(well, object.union(deploy("redis-0"), acts))) == {"leader.transfer"}
+	testing.expect(on(well, object.union(deploy("redis-0"), asked_long_ago)), "approve", set())
+}
+
+test_a_master_that_would_return_empty_is_never_given_up if {
+	volatile := {"raw": {"redis": {"volatile": ["redis-0"]}}}
+	for_acm(on(well, object.union_n([deploy("redis-0"), asked_long_ago, volatile]))) == {"leader.transfer"}
+}

@@ -1,0 +1,74 @@
+# METADATA
+# title: actions
+# description: >
+#   The ACM meets the needs of a shipped bundle itself, for pods without an agent. The check holds nothing back: the
+#   bundle's rules ask it.
+package acm.checks.actions
+
+# METADATA
+# title: Options
+# description: What data.json may say under checks.actions.
+options := {
+	"give_up_seconds": {
+		"type": "seconds",
+		"default": 60,
+		"description": "how long a leader waits for a handover that the system can do without",
+	},
+	"remove_members": {
+		"type": "boolean",
+		"default": true,
+		"description": "whether the ACM takes a member that is scaled in out of its cluster",
+	},
+}
+
+# METADATA
+# title: The handover did not happen
+# description: The login may lack the right. The system elects a new leader when this one stops, which takes longer.
+# custom:
+#   codes: [actions.given_up]
+# related_resources:
+#   - ref: docs/actions.md
+warn contains r if {
+	given_up
+	true in {input.target.is_leader, object.get(input.target, ["member", "role"], "") == "leader"}
+	r := {"code": "actions.given_up", "message": "leadership has not moved, so the others elect a leader once this pod stops; the set's event ActionFailed says why"}
+}
+
+# METADATA
+# title: The ACM would meet the need
+# description: An agent comes first. That is the pod's own, or any where there is no pod.
+offered(action) if {
+	input.application.runs_actions == true
+	input.options.actions
+	not has_agent
+	[action, object.get(input.options.actions, "remove_members", true)] != ["member.remove", false]
+}
+
+has_agent if input.target.custom.agent
+
+has_agent if {
+	input.target.exists == false
+	some _ in data.facts.index.groups.agent
+}
+
+# METADATA
+# title: Somebody hands leadership over
+# description: An agent for as long as it takes, or the ACM for a while.
+hands_over if input.target.custom.agent
+
+hands_over if {
+	offered("leader.transfer")
+	not given_up
+}
+
+given_up if {
+	offered("leader.transfer")
+	input.now >= input.operation.needs["leader.transfer"].since + object.get(input.options.actions, "give_up_seconds", 60)
+}
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it. Only an exclusion has to be taken back.
+by_acm(r) := object.union(r, {"need": {"by_acm": true, "undo": r.need.action == "allocation.exclude"}}) if {
+	offered(r.need.action)
+} else := r
