@@ -281,7 +281,7 @@ test-e2e: servers controlplane ## The demo's scenarios and a short life of each 
 	@go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased' $(TESTFLAGS) ./test/e2e
 
 .PHONY: e2e
-e2e: ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, opensearch, patroni, rabbitmq, redis, redis-cluster, zookeeper or all)
+e2e: ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, mysql-replication, opensearch, patroni, postgresql, rabbitmq, redis, redis-cluster, redis-replication, zookeeper or all)
 	$(call say,end to end: $(APP))
 	@.ci/systems whole '$(APP)' $(TESTFLAGS)
 

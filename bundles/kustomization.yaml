@@ -123,3 +123,27 @@ configMapGenerator:
       - patroni/policy_test.rego
       - patroni/stop_test.rego
       - recorded.json=patroni/apps/patroni_test/recorded/data.json
+  - name: assent-bundle-mysql-replication
+    files:
+      - mysql-replication/.manifest
+      - mysql-replication/data.json
+      - mysql-replication/policy.rego
+      - mysql-replication/policy_test.rego
+      - mysql-replication/stop_test.rego
+      - recorded.json=mysql-replication/apps/mysql_replication_test/recorded/data.json
+  - name: assent-bundle-postgresql
+    files:
+      - postgresql/.manifest
+      - postgresql/data.json
+      - postgresql/policy.rego
+      - postgresql/policy_test.rego
+      - postgresql/stop_test.rego
+      - recorded.json=postgresql/apps/postgresql_test/recorded/data.json
+  - name: assent-bundle-redis-replication
+    files:
+      - redis-replication/.manifest
+      - redis-replication/data.json
+      - redis-replication/policy.rego
+      - redis-replication/policy_test.rego
+      - redis-replication/stop_test.rego
+      - recorded.json=redis-replication/apps/redis_replication_test/recorded/data.json

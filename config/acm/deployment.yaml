@@ -126,6 +126,15 @@ spec:
             - name: bundle-patroni
               mountPath: /bundles/patroni
               readOnly: true
+            - name: bundle-mysql-replication
+              mountPath: /bundles/mysql-replication
+              readOnly: true
+            - name: bundle-postgresql
+              mountPath: /bundles/postgresql
+              readOnly: true
+            - name: bundle-redis-replication
+              mountPath: /bundles/redis-replication
+              readOnly: true
             - name: bundle-rabbitmq
               mountPath: /bundles/rabbitmq
               readOnly: true
@@ -255,6 +264,60 @@ spec:
                       path: stop_test.rego
                     - key: recorded.json
                       path: apps/patroni_test/recorded/data.json
+        - name: bundle-mysql-replication
+          projected:
+            sources:
+              - configMap:
+                  name: assent-bundle-mysql-replication
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: stop_test.rego
+                      path: stop_test.rego
+                    - key: recorded.json
+                      path: apps/mysql_replication_test/recorded/data.json
+        - name: bundle-postgresql
+          projected:
+            sources:
+              - configMap:
+                  name: assent-bundle-postgresql
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: stop_test.rego
+                      path: stop_test.rego
+                    - key: recorded.json
+                      path: apps/postgresql_test/recorded/data.json
+        - name: bundle-redis-replication
+          projected:
+            sources:
+              - configMap:
+                  name: assent-bundle-redis-replication
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: stop_test.rego
+                      path: stop_test.rego
+                    - key: recorded.json
+                      path: apps/redis_replication_test/recorded/data.json
         - name: bundle-rabbitmq
           projected:
             sources:

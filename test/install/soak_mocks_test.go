@@ -146,6 +146,14 @@ func mysqlReplies() protocol {
 	return protocol{greets: true, replies: [4]reply{packets(hugeBytes >> 24), stream("\xff\xff\xff\x00", "x", 0), packets(endless), trickle("\xff\x00\x00\x00")}}
 }
 
+// postgresqlReplies: a message has a type and four bytes of length. These are notices, which may come at any time.
+func postgresqlReplies() protocol {
+	notice := func(n uint32) string { return string(endian.BigEndian.AppendUint32([]byte("N"), n)) }
+	return protocol{replies: [4]reply{
+		stream(notice(hugeBytes+4), "x", hugeBytes), stream(notice(math.MaxInt32), "x", 0), stream("", notice(5)+"\x00", endless), trickle(notice(1000)),
+	}}
+}
+
 // http2Replies: a frame has three bytes of length, a type, flags and a stream. After empty SETTINGS come frames of an unknown type.
 func http2Replies() protocol {
 	const settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
@@ -174,6 +182,10 @@ func systems() map[string]system {
 		"redis":         {redisReplies(), []string{"redis", "sentinel"}},
 		"redis_cluster": {redisReplies(), []string{"redis"}},
 		"zookeeper":     {zookeeperReplies(), []string{"zookeeper", "zookeeper-admin"}},
+
+		"mysql_replication": {mysqlReplies(), []string{"mysql"}},
+		"postgresql":        {postgresqlReplies(), []string{"postgresql"}},
+		"redis_replication": {redisReplies(), []string{"redis"}},
 	}
 }
 

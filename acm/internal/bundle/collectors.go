@@ -36,6 +36,10 @@ var collectors = map[string]*configurable{
 	"redis":         nil,
 	"redis-cluster": nil,
 	"zookeeper":     nil,
+
+	"mysql-replication": nil,
+	"postgresql":        nil,
+	"redis-replication": nil,
 }
 
 // Collectors lists the names that a manifest may declare.

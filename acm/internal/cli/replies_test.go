@@ -60,12 +60,15 @@ func TestCollectors(t *testing.T) {
 		"kafka":             kafkaReplies(),
 		"mongodb":           mongodbReplies(t),
 		"mysql":             mysqlReplies(),
+		"mysql-replication": joined(mysqlReplies(), mysqlReplicationReplies()),
 		"patroni":           webReplies(),
+		"postgresql":        postgresqlReplies(),
 		"prometheus":        exporter,
 		"prometheus server": webReplies(),
 		"rabbitmq":          joined(webReplies(), rabbitmqReplies()),
 		"redis":             redisReplies(),
 		"redis-cluster":     redisReplies(),
+		"redis-replication": joined(redisReplies(), redisReplicationReplies()),
 		"zookeeper":         zookeeperReplies(),
 	}
 	for name := range system.Kinds("") {

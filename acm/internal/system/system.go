@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/system/mongodb"
 	"assent.dev/assent/acm/internal/system/mysql"
 	"assent.dev/assent/acm/internal/system/patroni"
+	"assent.dev/assent/acm/internal/system/postgresql"
 	"assent.dev/assent/acm/internal/system/rabbitmq"
 	"assent.dev/assent/acm/internal/system/redis"
 	"assent.dev/assent/acm/internal/system/zookeeper"
@@ -35,6 +36,10 @@ func Kinds(secrets string) map[string]collect.Kind {
 		"redis":         redis.Kind(secrets),
 		"redis-cluster": redis.ClusterKind(secrets),
 		"zookeeper":     zookeeper.Kind(secrets),
+
+		"mysql-replication": mysql.ReplicationKind(secrets),
+		"postgresql":        postgresql.Kind(secrets),
+		"redis-replication": redis.ReplicationKind(secrets),
 	}
 }
 

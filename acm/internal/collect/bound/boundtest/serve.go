@@ -149,3 +149,8 @@ func Requests(rest func(length []byte) uint32, reply func(request []byte) []byte
 		return err
 	})
 }
+
+// PostgreSQL is a message of that server.
+func PostgreSQL(kind byte, body string) string {
+	return string(binary.BigEndian.AppendUint32([]byte{kind}, uint32(4+len(body)))) + body
+}

@@ -1,0 +1,84 @@
+// Package replicas makes facts of plain replication: one primary, replicas that read its log, and nothing that fails
+// over. Each system only says what one of its servers has answered.
+package replicas
+
+// State is how a replica gets on, by its own word.
+type State int
+
+// States of a replica.
+const (
+	// Cut: it receives nothing, or cannot apply what it has received.
+	Cut State = iota
+	// Copying: it receives or loads a full copy.
+	Copying
+	// Paused: it applies nothing because somebody said so.
+	Paused
+	// Streaming: it receives and applies.
+	Streaming
+)
+
+// Position is a place in a log, in bytes. File is empty in a log that counts through.
+type Position struct {
+	File   string `json:"file"`
+	Offset int64  `json:"offset"`
+}
+
+// Server is what one server says of itself.
+type Server struct {
+	// ID and Name are those of its Link at its source. Only an ID is unique. Both may be empty.
+	ID, Name string
+	// Log names the log that it serves. It is empty for a replica that passes its source's log on unchanged.
+	Log string
+	// Ends are those of the newest files of Log, oldest first.
+	Ends []Position
+	// Links are the replicas that are connected to it.
+	Links []Link
+	// Source is nil for a primary.
+	Source *Source
+
+	// Needed is how many replicas a write waits for. With FallsBack, writes go on without them after a short time.
+	Needed    int
+	FallsBack bool
+	// Volatile: it writes nothing to disk.
+	Volatile bool
+
+	RequestsPerSecond, Connections *float64
+}
+
+// Source is what a replica follows, and how far it is.
+type Source struct {
+	Host, Log         string
+	State             State
+	Received, Applied Position
+	// Delayed: it lags on purpose.
+	Delayed bool
+	// Acknowledges is for systems in which only the replica knows that.
+	Acknowledges bool
+}
+
+// Link is a replica as its source sees it.
+type Link struct {
+	// Key tells it from the source's other links, and stays while it is connected.
+	Key            string
+	ID, Name, Host string
+	// Copying: it receives a full copy.
+	Copying bool
+	// Received is nil if the source does not know it.
+	Received *Position
+	// Acknowledges: the source would count it for Needed.
+	Acknowledges bool
+}
+
+// mostLag is by how many bytes a replica may be behind and count as caught up. Servers are not asked at one instant.
+const mostLag = 1 << 20
+
+// behind is how many bytes of a log come after a position. False if its file is not among the ends.
+func behind(ends []Position, at Position) (float64, bool) {
+	found, bytes := false, -float64(at.Offset)
+	for _, end := range ends {
+		if found = found || end.File == at.File; found {
+			bytes += float64(end.Offset)
+		}
+	}
+	return max(0, bytes), found
+}

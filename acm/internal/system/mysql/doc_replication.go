@@ -1,0 +1,25 @@
+// Package mysql also is the collector "mysql-replication". It asks a primary and its replicas, of MySQL 8.0 and newer or
+// of MariaDB, over SQL. The port is 3306, the manifest's "port", or the pod's annotation assent.dev/mysql-port.
+//
+// Facts, and where they come from:
+//
+//   - role: leader is the only server that follows nobody. Replicas are followers, and those with a delay observers.
+//   - voter: nobody. election: never in progress. It has no leader while the primary is away, or there are several.
+//   - healthy: the server answers. A replica that is cut off from a primary that is up, or stopped by an error, is not.
+//   - lag: bytes of the primary's binary log that a replica has not applied.
+//   - caught_up: the replica receives and applies, its source lists it, and it is at most 1 MiB behind. A delayed
+//     replica always is, so that nobody waits for it.
+//   - A primary or replica without a pod has a row that is named by its host. It is as well as the pods see it. A
+//     replica that has gone counts as down for ten minutes, or until the ACM restarts.
+//   - shards: one, called data, while there is a leader. in_sync are the primary and the followers that are caught up.
+//   - raw.mysql-replication.primaries: the servers that follow nobody, and the sources without a pod.
+//   - raw.mysql-replication.primary: the only one of them, also while it is down. Absent if that is unknown.
+//   - raw.mysql-replication.volatile: the primary writes nothing to disk. Only Redis can.
+//   - raw.mysql-replication.needed: for how many replicas a write waits. acknowledging: the replicas that count for that.
+//     falls_back: writes go on without them within a minute. All three are absent unless the primary answers.
+//
+// The user needs REPLICATION CLIENT and REPLICATION SLAVE. In MariaDB it needs SLAVE MONITOR, BINLOG MONITOR and
+// REPLICATION MASTER ADMIN.
+//
+// Sources: the manuals of MySQL and MariaDB on replication, and runs against MySQL 9.6 and MariaDB 10.11.
+package mysql

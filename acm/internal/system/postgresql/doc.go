@@ -1,0 +1,16 @@
+// Package postgresql asks a PostgreSQL primary and its standbys (12 and newer) for the state of streaming replication,
+// over SQL. The port is 5432, the manifest's "port", or the pod's annotation assent.dev/postgresql-port.
+//
+// The facts are those of mysql-replication, below raw.postgresql. They come from here:
+//
+//   - A primary is not in recovery. A standby follows it while it streams the same system identifier and timeline.
+//   - lag: bytes of the write-ahead log that a standby has not replayed. Without a pod: that it has not received.
+//   - A standby with recovery_min_apply_delay is delayed. One whose replay is paused is not caught up.
+//   - A running pg_basebackup is a replica on its way. A logical subscriber is no replica.
+//   - A standby without a pod is named by its application_name if that looks like a pod's name, else by its host.
+//   - needed is the number in synchronous_standby_names. acknowledging are the standbys that it names and that stream.
+//
+// The user is postgres by default. Another one needs the role pg_monitor, and access to the database postgres.
+//
+// Sources: PostgreSQL's manual, chapter "High Availability, Load Balancing, and Replication", and runs against 15.
+package postgresql

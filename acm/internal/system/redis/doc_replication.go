@@ -1,0 +1,16 @@
+// Package redis also is the collector "redis-replication". It asks a primary and its replicas, of Redis or Valkey
+// without Sentinels, for INFO. The port is 6379, the manifest's "port", or the pod's annotation assent.dev/redis-port.
+//
+// The facts are those of mysql-replication, below raw.redis-replication. They come from here:
+//
+//   - A primary calls itself master. A replica follows it while its link is up and it has the same replication ID.
+//   - lag: bytes that the primary has written and the replica has not received.
+//   - A replica that waits for, receives or loads a full copy is healthy and not caught up. None can be delayed.
+//   - needed is min-replicas-to-write. acknowledging are the replicas that are online.
+//   - volatile: the primary has neither appendonly nor save.
+//   - requests_per_second, connections: from INFO.
+//
+// Where CONFIG is turned off, a primary without appendonly counts as volatile, and needed is at most 1.
+//
+// Sources: the Redis documentation of replication, and runs against 7.0.15.
+package redis

@@ -1,0 +1,58 @@
+package redis
+
+import (
+	"context"
+	"net"
+	"strconv"
+	"strings"
+
+	"assent.dev/assent/acm/internal/collect"
+	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/replicas"
+	"assent.dev/assent/acm/internal/decision"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/system/redis/client"
+)
+
+// ReplicationKind makes collectors for a primary with replicas and without Sentinels.
+func ReplicationKind(dir string) collect.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
+		to := accessTo(dir, a, settings)
+		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
+			c := to.secrets.Server(ask.Address(p, portAnnotation, to.port))
+			defer c.Close()
+			return client.AskReplication(ctx, c)
+		}, serverOf)
+	}
+}
+
+func serverOf(r *client.Replication) *replicas.Server {
+	info := r.Info
+	s := &replicas.Server{RequestsPerSecond: ask.Number(info["instantaneous_ops_per_sec"]), Connections: ask.Number(info["connected_clients"])}
+	for _, line := range r.Replicas {
+		f := ask.Fields(strings.ReplaceAll(line, ",", "\n"), "=")
+		online := f["state"] == "online"
+		s.Links = append(s.Links, replicas.Link{
+			Key: net.JoinHostPort(f["ip"], f["port"]), Host: f["ip"], Copying: !online, Acknowledges: online, Received: new(offset(f["offset"])),
+		})
+	}
+	if info["role"] == "master" {
+		s.Log, s.Ends, s.Volatile = info["master_replid"], []replicas.Position{offset(info["master_repl_offset"])}, r.Volatile
+		s.Needed = r.MinReplicas
+		return s
+	}
+	at := offset(info["slave_repl_offset"])
+	s.Source = &replicas.Source{Host: info["master_host"], Log: info["master_replid"], Received: at, Applied: at}
+	switch {
+	case info["loading"] == "1", info["master_sync_in_progress"] == "1":
+		s.Source.State = replicas.Copying
+	case info["master_link_status"] == "up":
+		s.Source.State = replicas.Streaming
+	}
+	return s
+}
+
+func offset(text string) replicas.Position {
+	n, _ := strconv.ParseInt(text, 10, 64) //nolint:errcheck // 0 is as far behind as can be
+	return replicas.Position{Offset: n}
+}

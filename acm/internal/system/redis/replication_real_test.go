@@ -1,0 +1,79 @@
+//go:build systems
+
+package redis
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	ct "assent.dev/assent/acm/internal/collect/collecttest"
+	"assent.dev/assent/acm/internal/collect/replicas/replicastest"
+	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/system/redis/client"
+)
+
+func realReplication(t *testing.T, appendonly string) (c *ct.Cluster, do func(index int, command ...any) any) {
+	program, dir := ct.Need(t, "redis-server", "redis-server"), t.TempDir()
+	c = &ct.Cluster{T: t, Set: "db", Network: replication("").Network}
+	c.Command = func(i int) *exec.Cmd {
+		data := filepath.Join(dir, c.Pod(i))
+		require.NoError(t, os.MkdirAll(data, 0o700))
+		cmd := exec.Command(program, "--bind", c.Address(i), "--dir", data, "--appendonly", appendonly, "--save", "", "--repl-diskless-sync-delay", "0",
+			"--replica-announce-ip", c.Address(i), "--requirepass", replicastest.Password, "--masterauth", replicastest.Password)
+		if i == 1 || i == 2 {
+			cmd.Args = append(cmd.Args, "--replicaof", c.Address(0), "6379")
+		}
+		return cmd
+	}
+	_, login := ct.Login(t, "", replicastest.Password)
+	return c, func(i int, command ...any) any {
+		server := client.Secrets{Folder: login}.Server(c.Address(i) + ":6379")
+		defer server.Close()
+		reply, err := server.Do(t.Context(), command...).Result()
+		require.NoError(t, err)
+		return reply
+	}
+}
+
+func TestRealReplicationAnswersAsRecorded(t *testing.T) {
+	c, do := realReplication(t, "yes")
+	one := map[bool]int{true: 1}
+	replicastest.Real[client.Replication]{
+		Cluster: c, LoggedIn: replication,
+		Write:       func() { do(0, "SET", "text", strings.Repeat("x", 2_000_000)) },
+		Synchronous: func(on bool) { do(0, "CONFIG", "SET", "min-replicas-to-write", one[on]) },
+		// While it waits for a full copy, the replica only says that its link is down.
+		Hold: func(on bool) {
+			do(0, "CONFIG", "SET", "repl-diskless-sync-delay", 3600*one[on])
+			if on {
+				do(2, "REPLICAOF", "NO", "ONE")
+				do(2, "REPLICAOF", c.Address(0), 6379)
+			}
+		},
+	}.Run(t)
+}
+
+func TestRealReplicasCopyTheEmptinessOfAPrimaryThatWritesNothing(t *testing.T) {
+	c, do := realReplication(t, "no")
+	secrets, _ := ct.Login(t, "", replicastest.Password)
+	recorder, pods := replication(secrets).Recorder(t), c.Pods(0, 1)
+	c.Collector = recorder
+	steady := func(f *facts.Facts) bool { return ct.CaughtUp(f) == 2 }
+	c.Start(0, 1)
+	c.Until("a replica", pods, steady)
+	do(0, "SET", "text", strings.Repeat("x", 2_000_000))
+	c.Until("a copy", pods, steady)
+	require.EqualValues(t, 1, do(1, "DBSIZE"))
+	recorder.Keep(t, "volatile")
+	c.Stop(0)
+	f := c.Until("no primary", pods, func(f *facts.Facts) bool { return ct.IsNot(f.Members["db-0"].Healthy) })
+	require.Equal(t, true, ct.Raw(f, "volatile"), "it is remembered")
+	c.Start(0)
+	c.Until("the primary again", pods, steady)
+	require.EqualValues(t, 0, do(1, "DBSIZE"))
+}

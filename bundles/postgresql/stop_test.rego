@@ -1,0 +1,13 @@
+package apps.postgresql_test.stop
+
+import data.acm.testing
+import data.apps.postgresql_test as policy
+
+steady := object.union({"application": "db", "policy": "postgresql"}, testing.recorded(data.apps.postgresql_test.recorded.steady))
+
+test_all_can_be_stopped_and_come_back if {
+	count(testing.stops(steady)) == count(steady.pods)
+	every w in array.concat(testing.stops(steady), testing.returns(steady)) {
+		testing.expect(policy.judge(w), "approve", set())
+	}
+}
