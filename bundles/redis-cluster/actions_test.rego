@@ -19,4 +19,7 @@ test_a_master_that_would_return_empty_is_never_given_up if {
 	for_acm(on("steady", object.union_n([deploy(0), asked_long_ago, volatile]))) == {"leader.transfer"}
 }
 
-test_the_acm_takes_a_spare_node_out if for_acm(on("steady", object.union_n([scale_in(6), seventh, acts]))) == {"member.remove"}
+test_the_acm_takes_a_spare_node_out if {
+	without_agent := object.union(object.remove(seventh, ["pods"]), {"pods": {name(6): {}}})
+	for_acm(on("steady", object.union_n([scale_in(6), without_agent, acts]))) == {"member.remove"}
+}

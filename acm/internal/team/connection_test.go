@@ -190,3 +190,8 @@ func TestReach(t *testing.T) {
 		require.ErrorContains(t, Reach{bad}.Check(), "want HOST:PORT")
 	}
 }
+
+// folderOf has the credentials and the limits of an application under its Policy.
+func (u *tenant) folderOf(a decision.ApplicationRef) (credentials.Folder, error) {
+	return u.accessOf(u.stateOf(a.Namespace, a.Policy)).named(u.Context(), a)
+}

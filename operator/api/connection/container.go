@@ -39,16 +39,12 @@ func (c container) value(s Source) (Value, bool) {
 		return v, there
 	}
 	// A file that is in no Secret, such as one that Vault writes, cannot be had.
-	v, _ := c.variable(name+"_FILE", len(c.Env))
-	return c.fileOf(name+"_FILE", v)
-}
-
-// fileOf takes a value only if it came from a path.
-func (c container) fileOf(name string, v Value) (Value, bool) {
-	if v.Secret == "" || slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == name && e.ValueFrom != nil }) {
-		return Value{}, false
+	for _, e := range slices.Backward(c.Env) {
+		if e.Name == name+"_FILE" {
+			return c.fileAt(e.Value)
+		}
 	}
-	return v, true
+	return Value{}, false
 }
 
 // variable looks among the first so many. The last of one name wins, and $(NAME) means an earlier one (Kubernetes, EnvVar.value).

@@ -37,6 +37,7 @@ func TestEachReasonHasAnActionAndOnlyProblemsWarn(t *testing.T) {
 		ReasonTemplateInvalid:          {"Warning", func() { Emit(r, set, ReasonTemplateInvalid, "x") }},
 		ReasonApplicationConflict:      {"Warning", func() { Emit(r, set, ReasonApplicationConflict, "x") }},
 		ReasonServiceTaken:             {"Warning", func() { Emit(r, set, ReasonServiceTaken, "x") }},
+		ReasonMembersNotVisible:        {"Warning", func() { Emit(r, set, ReasonMembersNotVisible, "x") }},
 		ReasonNameTaken:                {"Warning", func() { NameTaken(r, set, "x") }},
 		ReasonProgressDeadlineExceeded: {"Warning", func() { Emit(r, set, ReasonProgressDeadlineExceeded, "x") }},
 		ReasonPodLost:                  {"Warning", func() { Emit(r, pod, ReasonPodLost, "x") }},

@@ -19,8 +19,7 @@
 //     etcdctl. started says whether the member has ever run; name is empty until then. pod is absent when no pod runs
 //     the member. The list is absent while no member reports one.
 //
-// With authentication on, the collector needs any etcd user. Put username and password beside the certificates, into
-// the application's folder of acm serve --secrets.
+// With authentication on, the collector needs any etcd user.
 //
 // Sources: etcd's documentation of the maintenance API, and runs against 3.7.3.
 package etcd
