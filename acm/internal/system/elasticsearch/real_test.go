@@ -71,6 +71,23 @@ func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 	recordings.Check(t, "excluded", Kind(""), pods)
 	put("/_cluster/settings", map[string]any{"persistent": map[string]any{exclude: nil}})
 
+	t.Log("the ACM excludes a node, and takes that back when its pod has gone")
+	excludes := func(n int) func(*facts.Facts) bool {
+		return func(f *facts.Facts) bool {
+			names, known := ct.Raw(f, "excluded").([]any)
+			return is("green", 3)(f) && known && len(names) == n
+		}
+	}
+	c.Until("no filter", pods, excludes(0))
+	for range 2 {
+		require.NoError(t, ct.Remote(pods, "allocation.exclude", "db-2", `{"value": "db-2"}`).Run(t.Context(), Act))
+	}
+	c.Until("the ACM's filter", pods, excludes(1))
+	undo := ct.Remote(c.Pods(0, 1), "allocation.exclude", "db-2", `{"value": "db-2"}`)
+	undo.Undo = true
+	require.NoError(t, undo.Run(t.Context(), Act))
+	c.Until("its undo", pods, excludes(0))
+
 	c.Kill(2)
 	f = c.Until("yellow", pods, func(f *facts.Facts) bool { return is("yellow", 2)(f) && len(f.Shards["pair[0]"].InSync) == 1 })
 	require.Equal(t, []string{"db-1", "unassigned-1"}, f.Shards["pair[0]"].Replicas)

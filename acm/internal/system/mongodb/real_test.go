@@ -168,3 +168,29 @@ func TestRealMongoDBWithTwoReplicaSets(t *testing.T) {
 	}, slices.Collect(maps.Values(ct.Raw(f, "sets").(map[string]any))))
 	recorder.Keep(t, "two_sets")
 }
+
+func TestRealMongoDBStepsDownAndLosesAMemberWithoutAnAgent(t *testing.T) {
+	c, admin := realSet(t, nil), client.NewServers(credentials.Folder{}, "")
+	defer admin.Close()
+	c.Collector = replay.Recorder(t)
+	pods, at := c.Pods(0, 1, 2), func(i int) string { return c.Address(i) + ":27017" }
+	c.Start(0, 1, 2)
+	c.Until("three servers", pods, func(f *facts.Facts) bool { return ct.Healthy(f) == 3 })
+	members := bson.A{bson.M{"_id": 0, "host": at(0)}, bson.M{"_id": 1, "host": at(1)}, bson.M{"_id": 2, "host": at(2)}}
+	require.NoError(t, admin.Run(t.Context(), at(0), command("replSetInitiate", bson.M{"_id": "db", "members": members}), nil))
+	old := ct.Leader(c.Until("a primary", pods, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 && ct.Leader(f) != "" }))
+	repeat := func(action, parameters string, met func(*facts.Facts) bool) {
+		c.Until(action, pods, func(f *facts.Facts) bool {
+			if met(f) {
+				return true
+			}
+			t.Log(ct.Remote(pods, action, old, parameters).Run(t.Context(), Act))
+			return false
+		})
+	}
+	repeat(agent.TransferLeader, "{}", func(f *facts.Facts) bool { return ct.Leader(f) != "" && ct.Leader(f) != old })
+	repeat(agent.RemoveMember, fmt.Sprintf(`{"host": %q}`, at(c.Index(old))), func(f *facts.Facts) bool {
+		hosts, _ := ct.Raw(f, "hosts").(map[string]any)
+		return len(hosts) == 2 && hosts[old] == nil
+	})
+}

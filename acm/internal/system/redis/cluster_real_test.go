@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"assent.dev/assent/acm/internal/agent"
 	"assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/system/redis/client"
@@ -129,4 +130,20 @@ func TestAServerWithoutClusterSupportSaysSo(t *testing.T) {
 	c.Start(0)
 	f := c.Until("an answer", c.Pods(0), func(f *facts.Facts) bool { return collecttest.Healthy(f) == 1 })
 	require.Contains(t, f.Members["redis-0"].Unknown["role"], "cluster support disabled")
+}
+
+func TestAMasterHandsOverAndLeavesWithoutAnAgent(t *testing.T) {
+	c := redistest.NewNodes(t, "127.0.80")
+	c.Collector = newClusterCollector()
+	c.Join()
+	pods := c.Pods(0, 1, 2, 3, 4, 5)
+	id, _ := led(c.Until("all is well", pods, wholeCluster), "redis-1")
+	act := func(action string) error {
+		return collecttest.Remote(pods, action, "redis-1", "{}").Run(t.Context(), ClusterAct)
+	}
+	require.ErrorContains(t, act(agent.RemoveMember), "has slots still")
+	require.NoError(t, act(agent.TransferLeader))
+	c.Until("its replica to lead", pods, func(f *facts.Facts) bool { return wholeCluster(f) && f.Shards[id].Leader != "redis-1" })
+	require.NoError(t, act(agent.RemoveMember))
+	c.Until("the others to forget it", pods, func(f *facts.Facts) bool { return f.Shards[id] != nil && len(f.Shards[id].Replicas) == 1 })
 }
