@@ -38,7 +38,7 @@ deny contains r if {
 
 # METADATA
 # title: The step costs the data
-# description: A single instance that is down has lost them already. A stop is denied before its first pod goes.
+# description: The primary goes, unless it has lost them already. A stop is denied before its first pod goes.
 empties(primary) if {
 	input.operation.pod == primary
 	not lost
@@ -46,6 +46,9 @@ empties(primary) if {
 
 empties(_) if data.acm.checks.stop.whole
 
+# METADATA
+# title: A single instance that is down
+# description: It has no replica that could copy its emptiness.
 lost if {
 	input.target.member.healthy == false
 	count(data.facts.members) == 1

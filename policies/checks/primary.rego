@@ -50,8 +50,8 @@ deny contains r if {
 # METADATA
 # title: The primary is not swapped
 # description: >
-#   The new pod would begin empty, and replicas would copy that or stop. A single instance that is down has nobody to
-#   harm.
+#   The new pod would begin empty, and replicas would copy that or stop. An empty primary is caught up at once, so the
+#   old claims would be deleted next.
 # custom:
 #   codes: [primary.stays]
 # related_resources:
@@ -59,7 +59,6 @@ deny contains r if {
 deny contains r if {
 	input.operation.type == "swap"
 	swapped == told.primary
-	not lost_alone
 	r := {
 		"code": "primary.stays",
 		"message": sprintf("%s is the primary, and a new pod would begin without its data; promote a replica and point the others at it first", [swapped]),
@@ -73,14 +72,6 @@ deny contains r if {
 swapped := input.operation.counterpart if input.operation.joins == true
 
 swapped := input.operation.pod if input.operation.takes_down == true
-
-# METADATA
-# title: A single instance that is down
-# description: No other member is known.
-lost_alone if {
-	data.facts.members[swapped].healthy == false
-	object.keys(data.facts.members) - {input.operation.pod, swapped} == set()
-}
 
 # METADATA
 # title: A replica that writes need is not scaled in
@@ -151,8 +142,11 @@ defer contains r if {
 
 # METADATA
 # title: The step gives up a copy
-# description: The check leader has the rule for a swap's old pod.
-gives_up if input.operation.type == "scale-in"
+# description: The check leader would let the only pod be swapped.
+gives_up if {
+	input.operation.type in {"scale-in", "swap"}
+	input.operation.takes_down == true
+}
 
 gives_up if input.operation.stage == "release"
 

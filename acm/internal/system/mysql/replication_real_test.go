@@ -16,6 +16,7 @@ import (
 
 	ct "assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/collect/replicas/replicastest"
+	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/system/mysql/client"
 	"assent.dev/assent/test/servers"
 )
@@ -40,7 +41,7 @@ func TestRealMySQLReplicationAnswersAsRecorded(t *testing.T) {
 	flavor{
 		name: "mysql", install: slices.Concat(mysqld, []string{"--initialize-insecure", "--skip-log-bin"}),
 		server: slices.Concat(mysqld, []string{"--mysqlx=OFF", "--plugin-load-add=semisync_source.so;semisync_replica.so", "--rpl-semi-sync-replica-enabled=ON"}),
-		rights: "REPLICATION CLIENT, REPLICATION SLAVE", words: strings.NewReplacer(), follow: ", GET_SOURCE_PUBLIC_KEY = 1",
+		rights: "REPLICATION CLIENT, REPLICATION SLAVE", words: strings.NewReplacer(), follow: ", GET_SOURCE_PUBLIC_KEY = 1, SOURCE_RETRY_COUNT = 86400",
 	}.run(t)
 }
 
@@ -83,7 +84,7 @@ CREATE TABLE IF NOT EXISTS app.t (id INT AUTO_INCREMENT PRIMARY KEY, text LONGTE
 func (f flavor) run(t *testing.T) {
 	password := "'" + strings.ReplaceAll(replicastest.Password, "'", "''") + "'"
 	c := f.cluster(t, password)
-	_, login := ct.Login(t, "admin", replicastest.Password)
+	secrets, login := ct.Login(t, "admin", replicastest.Password)
 	session := func(i int, statements ...string) *sql.Conn {
 		db, err := client.Open(c.Address(i)+":3306", login, "")
 		require.NoError(t, err)
@@ -103,6 +104,11 @@ func (f flavor) run(t *testing.T) {
 			if i == 1 || i == 2 {
 				session(i, fmt.Sprintf(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '%s', SOURCE_USER = 'admin', SOURCE_PASSWORD = %s,
 					SOURCE_CONNECT_RETRY = 1, SOURCE_HEARTBEAT_PERIOD = 0.5%s`, c.Address(0), password, f.follow), "START REPLICA")
+			}
+			if i == 1 { // MySQL tells a replica's host only to a user who may read performance_schema
+				admin := *c
+				admin.Collector = replication(f.name, secrets).Recorder(t)
+				admin.Until("a replica's host", c.Pods(0), func(seen *facts.Facts) bool { return seen.Members["127.0.0.1"] != nil })
 			}
 		},
 		Write: func() { session(0, "INSERT INTO app.t (text) VALUES (REPEAT('x', 2000000))") },

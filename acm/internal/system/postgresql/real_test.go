@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -41,6 +42,12 @@ func realCluster(t *testing.T) *ct.Cluster {
 			}
 			out, err := first.CombinedOutput()
 			require.NoError(t, err, "%s", out)
+			if i == 0 || i == 3 { // the user has only the role that doc.go names
+				single := command("postgres", "--single", "-D", data, "--fsync=off", "postgres")
+				single.Stdin = strings.NewReader("CREATE USER assent IN ROLE pg_monitor PASSWORD $$" + replicastest.Password + "$$\n")
+				out, err := single.CombinedOutput()
+				require.NoError(t, err, "%s", out)
+			}
 		}
 		return command("postgres", "-D", data, "-h", c.Address(i), "-k", "", "--shared_buffers=16MB", "--fsync=off", "--wal_keep_size=128MB",
 			"--wal_retrieve_retry_interval=500ms")
@@ -68,7 +75,7 @@ func TestRealPostgreSQLAnswersAsRecorded(t *testing.T) {
 		run(i, "ALTER SYSTEM SET "+setting+" = "+value, "SELECT pg_reload_conf()")
 	}
 	replicastest.Real[state]{
-		Cluster: c, LoggedIn: replay,
+		Cluster: c, User: "assent", LoggedIn: replay,
 		Write: func() {
 			run(0, "CREATE TABLE IF NOT EXISTS t (text text)", "INSERT INTO t SELECT repeat('x', 1000) FROM generate_series(1, 2000)")
 		},

@@ -4,6 +4,7 @@
 // The facts are those of mysql-replication, below raw.redis-replication. They come from here:
 //
 //   - A primary calls itself master. A replica follows it while its link is up and it has the same replication ID.
+//     Nothing is known of a primary that still loads its data.
 //   - lag: bytes that the primary has written and the replica has not received.
 //   - A replica that waits for, receives or loads a full copy is healthy and not caught up. None can be delayed.
 //   - needed is min-replicas-to-write. acknowledging are the replicas that are online.

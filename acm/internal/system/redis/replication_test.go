@@ -44,4 +44,6 @@ func TestWithoutCONFIGOnlyTheLogCountsAsDisk(t *testing.T) {
 	require.Zero(t, r.MinReplicas)
 	_, err = asked("cluster_enabled:1")
 	require.ErrorContains(t, err, "redis_cluster")
+	_, err = asked("loading:1")
+	require.ErrorContains(t, err, "loading", "a primary that takes no writes yet")
 }

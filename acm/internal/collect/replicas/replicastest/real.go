@@ -64,6 +64,9 @@ func (r Real[T]) Run(t *testing.T) {
 
 	if r.Delay != nil {
 		r.Delay(true)
+		r.Until("a delay", all, func(f *facts.Facts) bool { return f.Members["db-2"].Role == facts.RoleObserver })
+		// PostgreSQL replays a transaction's rows at once, and only delays its commit (its manual, recovery_min_apply_delay).
+		r.Write()
 		r.Write()
 		keep("delayed", all)
 		r.Delay(false)

@@ -37,6 +37,10 @@ func AskReplication(ctx context.Context, c *Client) (*Replication, error) {
 	if s.Info["cluster_enabled"] == "1" {
 		return nil, errors.New("is part of a Redis Cluster; use the policy redis_cluster")
 	}
+	// It serves no replica yet (server.c, processCommand: PSYNC is refused while loading), so they would all look broken.
+	if s.Master && s.Loading {
+		return nil, errors.New("is still loading its data")
+	}
 	r := &Replication{Info: map[string]string{}, Volatile: s.Volatile}
 	// This field is there only if neither min-replicas-to-write nor min-replicas-max-lag is 0 (server.c, genRedisInfoString).
 	if _, enforced := s.Info["min_slaves_good_slaves"]; enforced {
