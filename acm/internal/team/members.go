@@ -33,7 +33,10 @@ var aboutTLS = regexp.MustCompile(`(?i)x509|tls|ssl|certificate|https|EOF|connec
 func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSpec []byte) (*acmv1.GetMembersResponse, error) {
 	out := &acmv1.GetMembersResponse{}
 	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
-	if fault != nil || !slices.ContainsFunc(sorted(bound.Manifest().Collectors), bundle.AsksMembers) {
+	if fault != nil { // not an empty answer: the operator would take the grants back while a Policy loads
+		return nil, fault
+	}
+	if !slices.ContainsFunc(sorted(bound.Manifest().Collectors), bundle.AsksMembers) {
 		return out, nil
 	}
 	c, _ := bound.Team.(access)

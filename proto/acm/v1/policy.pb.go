@@ -375,7 +375,7 @@ func (x *GetMembersRequest) GetPodSpec() []byte {
 
 type GetMembersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// False when the policy looks at pods only, or does not decide.
+	// False when the policy looks at pods only. The call fails while the policy does not decide.
 	Asks bool `protobuf:"varint,1,opt,name=asks,proto3" json:"asks,omitempty"`
 	// Of the pods that are Ready.
 	Members []*MemberSight `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`

@@ -23,7 +23,7 @@ const (
 
 // Sight is what an ACM sees of one application.
 type Sight struct {
-	// Silent: the ACM has not answered. Asks is false when the policy looks at pods only.
+	// Silent: the ACM has not answered, or has no such policy now. Asks is false when the policy looks at pods only.
 	Silent, Asks bool
 	// Members are the Ready pods, and Advice is for the first that is not visible.
 	Members []v1alpha1.PolicyMember
@@ -115,7 +115,7 @@ func (l Look) granted(before []string, pods []corev1.Pod) (names []string) {
 func (l Look) Again() time.Duration {
 	switch {
 	case l.Silent:
-		return 10 * time.Second
+		return 5 * time.Second
 	case !l.Asks:
 		return 2 * time.Minute
 	case l.doubts():
