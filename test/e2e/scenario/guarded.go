@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// PlainEtcd is etcd as a StatefulSet, without an agent. Its leader hands over by itself when it is stopped.
+// PlainEtcd is etcd as a StatefulSet, without an agent. The ACM moves its leader, which hands over by itself once the label is off.
 func PlainEtcd() Application {
 	a := Etcd()
 	a.Manifest, a.StatefulSet, a.Elects = nil, "etcd-statefulset.yaml", true
@@ -37,8 +37,8 @@ func (d *demo) applyStatefulSet(ctx context.Context) error {
 // GuardedRolloutAndDrain are the two parts that every labeled StatefulSet meets.
 func (r *Run) GuardedRolloutAndDrain() []Life {
 	return []Life{
-		{"one label, then an edit: one member at a time, the leader last", r.labelAndEdit, 0},
-		{"kubectl drain empties the leader's node", r.guardedDrain, 0},
+		{"one label, then an edit: one member at a time, the leader last", r.labelAndEdit, 1},
+		{"kubectl drain empties the leader's node", r.guardedDrain, 1},
 	}
 }
 
@@ -47,7 +47,7 @@ func (r *Run) GuardedLives() []Life {
 	short := r.GuardedRolloutAndDrain()
 	return []Life{
 		short[0],
-		{"a scale-in stops where the majority would be lost", r.guardedScaleIn, 0},
+		{"a scale-in stops where the majority would be lost", r.guardedScaleIn, 1},
 		short[1],
 		{"without an ACM an edit waits, and without the label Kubernetes goes on alone", r.labelOff, 0},
 		{"the take-over and the way back restart no pod", r.thereAndBack, 0},
