@@ -1,7 +1,5 @@
 package apps.elasticsearch_test
 
-import data.acm.testing
-
 # What the ACM is asked for, where no agent runs.
 acts := {"runs_actions": true}
 
