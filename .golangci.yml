@@ -84,12 +84,17 @@ linters:
         # The operator knows the protocol; never the ACM, never Rego.
         operator:
           list-mode: lax
-          files: ["${base-path}/operator/**"]
+          files: ["${base-path}/operator/**", "!${base-path}/operator/internal/plugin/scan/systems.go"]
           deny: &not-in-operator
             - {pkg: assent.dev/assent/acm, desc: "the operator knows the protocol, not our ACM"}
             - {pkg: assent.dev/assent/policies, desc: "policy is the ACM's business"}
             - {pkg: assent.dev/assent/bundles, desc: "policy is the ACM's business"}
             - {pkg: github.com/open-policy-agent, desc: "policy is the ACM's business"}
+        # kubectl assent scan recognizes systems by the shipped bundles, so that there is no second table of them.
+        plugin-systems:
+          list-mode: strict
+          files: ["${base-path}/operator/internal/plugin/scan/systems.go"]
+          allow: [$gostd, assent.dev/assent/bundles, assent.dev/assent/operator/api, k8s.io/api]
         operator-wire:
           list-mode: lax
           # The chain passes the wire form on to whoever stands in for an ACM, such as the simulated world.

@@ -118,7 +118,7 @@ func (c container) login(l Login, password Value, from *corev1.EnvFromSource) Ca
 func (c container) tls(t TLS) (Candidate, bool) {
 	on, _ := c.value(t.If)
 	ca, _ := c.value(t.CA)
-	if ca.Secret == "" || t.If != "" && !slices.Contains([]string{"true", "yes", "on", "https"}, strings.ToLower(on.Text)) {
+	if ca.Secret == "" || t.If != "" && !isOn(on.Text) {
 		return Candidate{}, false
 	}
 	found := Candidate{Main: "ca.crt", Items: map[string]Value{"ca.crt": ca}}
@@ -127,6 +127,10 @@ func (c container) tls(t TLS) (Candidate, bool) {
 		found.Items["tls.crt"], found.Items["tls.key"] = cert, key
 	}
 	return found, true
+}
+
+func isOn(text string) bool {
+	return slices.Contains([]string{"true", "yes", "on", "https"}, strings.ToLower(text))
 }
 
 // fromSecret is where a variable would be, if this envFrom gives it.

@@ -14,9 +14,12 @@ import (
 type Hints struct {
 	// Images are words of which the last part of an image's name has one.
 	Images []string `json:"images,omitempty"`
-	// Signs tell apart the bundles for one image. One of them is in the name of an image, a container, a port or a variable, or in
-	// an argument. Case does not count. A bundle without signs is for what no other one fits.
+	// Signs tell apart the bundles for one image. One of them is a word in the name of an image, a container, a port or a variable,
+	// or in an argument. A number is a container's port, and NAME=VALUE a variable. Case does not count, nor does what is switched
+	// off. A bundle without signs is for what no other one fits.
 	Signs []string `json:"signs,omitempty"`
+	// Unless are signs of a pod that has the image and is no member, such as mongos.
+	Unless []string `json:"unless,omitempty"`
 	// Cluster are variables that have the same value in all sets of one cluster.
 	Cluster []string `json:"cluster,omitempty"`
 	// Ports are numbers and names of container ports, by the key of a Policy's connection.ports. The first that a pod has counts.
@@ -24,6 +27,22 @@ type Hints struct {
 	// Logins and TLS are tried in their order.
 	Logins []Login `json:"logins,omitempty"`
 	TLS    []TLS   `json:"tls,omitempty"`
+	// ImageCA is for an image that encrypts with certificates of its own.
+	ImageCA *ImageCA `json:"image_ca,omitempty"`
+}
+
+// ImageCA counts for a pod with one of Signs, and none of Unless.
+type ImageCA struct {
+	Signs  []string `json:"signs"`
+	Unless []string `json:"unless,omitempty"`
+	FileCA
+}
+
+// FileCA is a CA in a container's file, where the ACM cannot read it.
+type FileCA struct {
+	Path string `json:"path"`
+	// ServerName is the name in the members' certificates, if that is no Service's.
+	ServerName string `json:"server_name,omitempty"`
 }
 
 // Source names a place in a container:
@@ -67,7 +86,7 @@ func (h *Hints) Check() error {
 	if at := slices.IndexFunc(h.TLS, func(t TLS) bool { return t.CA == "" || (t.Cert == "") != (t.Key == "") }); at >= 0 {
 		return fmt.Errorf("tls[%d]: want ca, and cert only with key", at)
 	}
-	if slices.Contains(h.Images, "") || slices.Contains(h.Signs, "") {
+	if slices.Contains(slices.Concat(h.Images, h.Signs, h.Unless), "") {
 		return errors.New("images, signs: an empty word would fit every pod; remove it")
 	}
 	return nil

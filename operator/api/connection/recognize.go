@@ -2,51 +2,161 @@ package connection
 
 import (
 	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 )
 
-// helpers are words in the names of images that only serve a database, such as redis-exporter.
-var helpers = []string{"exporter", "operator", "ui", "dashboards", "proxy", "router", "connect", "insight", "commander", "backup", "kibana"}
+var (
+	// helpers are words in the names of what only serves a database, or imitates one, such as redis-exporter.
+	helpers = strings.Fields(`exporter metrics operator agent sidecar ui dashboards kibana insight commander express connect maker backup
+		xtrabackup proxy haproxy proxysql maxscale router pgpool pgbouncer pooler redpanda dragonfly keydb kvrocks ferretdb`)
+	// editions are words that leave an image what it is, such as those of percona-server-mongodb.
+	editions = strings.Fields(`server cluster ha sentinel repmgr stack community enterprise distribution oss native alpine ubi rhel
+		cp percona crunchy bitnami`)
+	// hostName is a pod's or a Service's name. People call a Service redis-cluster whatever runs behind it.
+	hostName = regexp.MustCompile(`\S*(-\d+\.[a-z]|\.svc\b)\S*`)
+	// switchedOff is such as --cluster-enabled no.
+	switchedOff = regexp.MustCompile(`\S+[= ]+["']?(no|off|false)\b`)
+)
 
-// Runs says whether a container of the pod has one of the images. An operator may pin a nameless one, so its name counts too.
+// anyonesPort says nothing about who listens.
+const anyonesPort = 8080
+
+func wordsOf(name string) []string {
+	return strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r < 'a' || r > 'z' })
+}
+
+// imageName has no registry, folder, tag or digest.
+func imageName(image string) string {
+	name, _, _ := strings.Cut(path.Base(strings.Split(image, "@")[0]), ":")
+	return name
+}
+
+func among(words, list []string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(list, word) })
+}
+
+// Runs says whether the pod is a member of the system. A container behind the first counts only with a claim: else it is
+// somebody's cache or client.
 func (h *Hints) Runs(spec *corev1.PodSpec) bool {
-	return h != nil && slices.ContainsFunc(spec.Containers, func(c corev1.Container) bool {
-		name, _, _ := strings.Cut(path.Base(strings.Split(c.Image, "@")[0]), ":")
-		words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r < 'a' || r > 'z' })
-		among := func(list []string) bool {
-			return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(list, word) })
+	if h == nil || shows(spec, h.Unless) {
+		return false
+	}
+	first := true
+	for _, c := range containersOf(spec)[:len(spec.Containers)] {
+		if c.helps() {
+			continue
 		}
-		return !among(helpers) && (among(h.Images) || slices.Contains(h.Images, c.Name))
+		if (first || c.hasClaim()) && h.isServer(c) {
+			return true
+		}
+		first = false
+	}
+	return false
+}
+
+// helps looks at the last word of the container's name only: charts put the release's name before it.
+func (c container) helps() bool {
+	name := wordsOf(c.Name)
+	return among(wordsOf(imageName(c.Image)), helpers) || among(name[max(0, len(name)-1):], helpers)
+}
+
+// hasClaim: in a StatefulSet's template, a mount without a volume is a claim.
+func (c container) hasClaim() bool {
+	return slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool {
+		return !slices.ContainsFunc(c.volumes, func(v corev1.Volume) bool { return v.Name == m.Name && v.PersistentVolumeClaim == nil })
 	})
 }
 
+// isServer trusts an image whose name says nothing else. A name such as orders-postgres, or the container's name alone, needs
+// the system's port too.
+func (h *Hints) isServer(c container) bool {
+	words := wordsOf(imageName(c.Image))
+	named := among(words, h.Images)
+	other := slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(h.Images, w) && !slices.Contains(editions, w) })
+	return named && !other || (named || slices.Contains(h.Images, c.Name)) && h.listens(c.Container)
+}
+
+// Listens says whether a container declares one of the system's ports by its number.
+func (h *Hints) Listens(spec *corev1.PodSpec) bool {
+	return slices.ContainsFunc(spec.Containers, func(c corev1.Container) bool { return h.listens(&c) })
+}
+
+func (h *Hints) listens(c *corev1.Container) bool {
+	for _, wanted := range h.Ports {
+		for _, want := range wanted {
+			has := func(p corev1.ContainerPort) bool { return p.ContainerPort == want.IntVal }
+			if want.IntVal != anyonesPort && slices.ContainsFunc(c.Ports, has) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Shows says whether the pod has one of the signs.
-func (h *Hints) Shows(spec *corev1.PodSpec) bool {
-	var texts []string
+func (h *Hints) Shows(spec *corev1.PodSpec) bool { return shows(spec, h.Signs) }
+
+func shows(spec *corev1.PodSpec, signs []string) bool {
+	if len(signs) == 0 {
+		return false
+	}
+	var texts, whole []string
 	for _, c := range containersOf(spec) {
-		texts = slices.Concat(texts, []string{c.Name, path.Base(c.Image)}, c.Command, c.Args)
+		line := strings.ToLower(strings.Join(slices.Concat(c.Command, c.Args), " "))
+		texts = append(texts, c.Name, path.Base(c.Image), switchedOff.ReplaceAllString(hostName.ReplaceAllString(line, ""), ""))
 		for _, p := range c.Ports {
-			texts = append(texts, p.Name)
+			texts, whole = append(texts, p.Name), append(whole, strconv.Itoa(int(p.ContainerPort)))
 		}
 		for _, e := range c.Env {
-			texts = append(texts, e.Name)
+			whole = append(whole, strings.ToLower(e.Name+"="+e.Value))
+			if !slices.Contains([]string{"no", "off", "false"}, strings.ToLower(e.Value)) {
+				texts = append(texts, e.Name)
+			}
 		}
 	}
 	all := strings.ToLower(strings.Join(texts, "\n"))
-	return slices.ContainsFunc(h.Signs, func(sign string) bool { return strings.Contains(all, strings.ToLower(sign)) })
+	return slices.ContainsFunc(signs, func(sign string) bool {
+		sign = strings.ToLower(sign)
+		if len(wordsOf(sign)) == 0 || strings.Contains(sign, "=") {
+			return slices.Contains(whole, sign)
+		}
+		return regexp.MustCompile(`(^|[^a-z])` + regexp.QuoteMeta(sign) + `($|[^a-z])`).MatchString(all) // mongos is not in mongosh
+	})
 }
 
-// ClusterOf is the value of the first of the variables in Cluster that the pod has as a text; empty without one.
+// ClusterOf is the value of the first of the variables in Cluster that the pod has, or the Secret and key that hold it; empty
+// without one.
 func (h *Hints) ClusterOf(spec *corev1.PodSpec) string {
 	for _, name := range h.Cluster {
 		for _, c := range containersOf(spec) {
-			if v, _ := c.value(Source(name)); v.Text != "" {
-				return v.Text
+			if v, there := c.value(Source(name)); there {
+				return v.Text + path.Join(v.Secret, v.Key)
 			}
 		}
 	}
 	return ""
+}
+
+// LooseCA is the CA of a pod that encrypts, and has its CA in no Secret. Its path may be unknown. It is nil for other pods.
+func (h *Hints) LooseCA(spec *corev1.PodSpec) *FileCA {
+	if slices.ContainsFunc(h.Find(spec), func(c Candidate) bool { return c.Main == "ca.crt" }) {
+		return nil
+	}
+	for _, t := range h.TLS {
+		for _, c := range containersOf(spec) {
+			on, _ := c.value(t.If)
+			if ca, named := c.value(t.CA); isOn(on.Text) || t.If == "" && named {
+				return &FileCA{Path: ca.Text}
+			}
+		}
+	}
+	if ca := h.ImageCA; ca != nil && shows(spec, ca.Signs) && !shows(spec, ca.Unless) {
+		return &ca.FileCA
+	}
+	return nil
 }

@@ -15,19 +15,27 @@ import (
 	"assent.dev/assent/operator/internal/plugin/screen"
 )
 
+const dryRunUsage = "let the API server check the edit, but change nothing"
+
+// editor comes with the words that go before what it says.
+func (p *plugin) editor(cmd *cobra.Command, conn connection, dryRun bool) (e change.Editor, before string) {
+	e = change.Editor{Client: conn.Client, Warnings: p.warnings.all, Shell: p.shell(cmd), Now: p.clock.Now()}
+	if dryRun {
+		e.Client, before = client.NewDryRunClient(conn.Client), "Dry run, nothing is changed. Otherwise: "
+	}
+	return e, before
+}
+
 // edits makes a command edit the object that its argument names, and print what it did.
 func (p *plugin) edits(cmd *cobra.Command, edit func(context.Context, change.Editor, client.ObjectKey) (string, error)) *cobra.Command {
-	dryRun := cmd.Flags().Bool("dry-run", false, "let the API server check the edit, but change nothing")
+	dryRun := cmd.Flags().Bool("dry-run", false, dryRunUsage)
 	cmd.Args = oneSet
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		conn, err := p.connect()
 		if err != nil {
 			return err
 		}
-		e, before := change.Editor{Client: conn.Client, Warnings: p.warnings.all, Shell: p.shell(cmd), Now: p.clock.Now()}, ""
-		if *dryRun {
-			e.Client, before = client.NewDryRunClient(conn.Client), "Dry run, nothing is changed. Otherwise: "
-		}
+		e, before := p.editor(cmd, conn, *dryRun)
 		said, err := edit(cmd.Context(), e, client.ObjectKey{Namespace: conn.namespace, Name: args[0]})
 		if err == nil {
 			_, err = fmt.Fprintln(screen.Cleaned(p.out), before+said)
@@ -46,26 +54,6 @@ func (p *plugin) editsSet(cmd *cobra.Command, edit func(context.Context, change.
 			return "", err
 		}
 		return edit(ctx, e, set)
-	})
-}
-
-func (p *plugin) guard() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "guard STATEFULSET --policy POLICY", Short: "Let a policy decide about a StatefulSet's pods, without a restart",
-		Example: "  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off", ValidArgsFunction: firstArgument(p.names("", statefulSets)),
-	}
-	policy := cmd.Flags().String("policy", "", "policy that decides; default is the one that looks at pods only")
-	application := cmd.Flags().String("application", "", "name shared by sets that have one policy and one cap (default: the set's)")
-	off := cmd.Flags().Bool("off", false, "end the guard")
-	complete(cmd, "policy", p.policies)
-	return p.edits(cmd, func(ctx context.Context, e change.Editor, key client.ObjectKey) (string, error) {
-		switch {
-		case *off == (*policy != "") || *off && *application != "":
-			return "", errors.New("give either --policy, as in --policy default, or --off alone")
-		case *off:
-			return e.Unguard(ctx, key)
-		}
-		return e.Guard(ctx, key, *policy, *application)
 	})
 }
 

@@ -13,7 +13,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"assent.dev/assent/operator/internal/plugin/change"
 )
@@ -24,26 +26,38 @@ type filenames struct {
 	recursive bool
 }
 
+func (f *filenames) flags(cmd *cobra.Command, usage string) {
+	cmd.Flags().StringSliceVarP(&f.names, "filename", "f", nil, usage)
+	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "read the folders within a folder too")
+	complete(cmd, "filename", files)
+}
+
 // manifests reads the sets of all files, in order.
-func (f filenames) manifests(ctx context.Context, stdin io.Reader) (all []*unstructured.Unstructured, err error) {
+func (f filenames) manifests(ctx context.Context, stdin io.Reader) ([]*unstructured.Unstructured, error) {
 	if len(f.names) == 0 {
 		return nil, errors.New("-f: name a file, or - for standard input")
 	}
+	all, err := f.objects(ctx, stdin, change.SetKinds)
+	if err == nil && len(all) == 0 {
+		return nil, fmt.Errorf("-f %s: has no StatefulSet and no LiStatefulSet", strings.Join(f.names, ","))
+	}
+	return all, err
+}
+
+// objects reads those of some kinds from all files, in order.
+func (f filenames) objects(ctx context.Context, stdin io.Reader, kinds []schema.GroupVersionKind) (all []*unstructured.Unstructured, err error) {
 	for _, name := range f.names {
 		files, err := f.expand(name)
 		if err != nil {
 			return nil, fmt.Errorf("-f %s: %w", name, err)
 		}
 		for _, file := range files {
-			sets, err := manifestsOf(ctx, file, stdin)
+			sets, err := manifestsOf(ctx, file, stdin, kinds)
 			if err != nil {
 				return nil, fmt.Errorf("-f %s: %w", file, err)
 			}
 			all = append(all, sets...)
 		}
-	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("-f %s: has no StatefulSet and no LiStatefulSet", strings.Join(f.names, ","))
 	}
 	return all, nil
 }
@@ -78,22 +92,22 @@ func isURL(name string) bool {
 	return strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://")
 }
 
-func manifestsOf(ctx context.Context, name string, stdin io.Reader) ([]*unstructured.Unstructured, error) {
+func manifestsOf(ctx context.Context, name string, stdin io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
 	switch {
 	case name == "-":
-		return change.Manifests(stdin)
+		return change.Manifests(stdin, kinds)
 	case isURL(name):
-		return manifestsAt(ctx, name)
+		return manifestsAt(ctx, name, kinds)
 	}
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	return change.Manifests(file)
+	return change.Manifests(file, kinds)
 }
 
-func manifestsAt(ctx context.Context, url string) ([]*unstructured.Unstructured, error) {
+func manifestsAt(ctx context.Context, url string, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
@@ -106,7 +120,7 @@ func manifestsAt(ctx context.Context, url string) ([]*unstructured.Unstructured,
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the server answers with status %d", response.StatusCode)
 	}
-	return change.Manifests(response.Body)
+	return change.Manifests(response.Body, kinds)
 }
 
 // lastOfEach drops a manifest if a later one is for the same set: kubectl apply leaves what the later one says.

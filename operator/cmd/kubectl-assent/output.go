@@ -31,16 +31,13 @@ type reporting struct {
 // reports gives a command the flags for output and ACM. It runs once the connections are made.
 func (p *plugin) reports(cmd *cobra.Command, run func(ctx context.Context, r *reporting, args []string) error) *reporting {
 	r := &reporting{plugin: p}
-	cmd.Flags().StringVarP(&r.format, "output", "o", "table", strings.Join(formats, ", "))
-	complete(cmd, "output", func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-		return matching(slices.Clone(formats), typed)
-	})
+	r.formatFlag(cmd)
 	p.acmFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		switch {
-		case !slices.Contains(formats, r.format):
-			return fmt.Errorf("-o: %.80q is unknown; write one of %s", r.format, strings.Join(formats, ", "))
-		case r.limit < 0:
+		if err := r.checkFormat(); err != nil {
+			return err
+		}
+		if r.limit < 0 {
 			return fmt.Errorf("--limit: %d is negative; write a number of pods, or 0 for all", r.limit)
 		}
 		if r.conn, err = p.connect(); err != nil {
@@ -57,6 +54,20 @@ func (p *plugin) reports(cmd *cobra.Command, run func(ctx context.Context, r *re
 		return run(cmd.Context(), r, args)
 	}
 	return r
+}
+
+func (r *reporting) formatFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&r.format, "output", "o", "table", strings.Join(formats, ", "))
+	complete(cmd, "output", func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		return matching(slices.Clone(formats), typed)
+	})
+}
+
+func (r *reporting) checkFormat() error {
+	if !slices.Contains(formats, r.format) {
+		return fmt.Errorf("-o: %.80q is unknown; write one of %s", r.format, strings.Join(formats, ", "))
+	}
+	return nil
 }
 
 func (r *reporting) limitFlag(cmd *cobra.Command) {

@@ -85,9 +85,7 @@ func (p *plugin) previewUpdate() *cobra.Command {
 		Use: "update -f FILE", Short: "Ask what kubectl apply of a file would do", Args: cobra.NoArgs,
 		Example: "  kubectl assent preview update -f db.yaml",
 	}
-	cmd.Flags().StringSliceVarP(&from.names, "filename", "f", nil, "files, folders or URLs with StatefulSets or LiStatefulSets; - is standard input")
-	cmd.Flags().BoolVarP(&from.recursive, "recursive", "R", false, "read the folders within a folder too")
-	complete(cmd, "filename", files)
+	from.flags(cmd, "files, folders or URLs with StatefulSets or LiStatefulSets; - is standard input")
 	p.previews(cmd, func(ctx context.Context, r *report.Reporter, s change.Supposer, _ []string) (*report.Preview, error) {
 		manifests, err := from.manifests(ctx, p.in)
 		if err != nil {

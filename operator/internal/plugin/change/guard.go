@@ -28,16 +28,26 @@ func (e Editor) statefulSet(ctx context.Context, key client.ObjectKey) (*unstruc
 	return o, err
 }
 
+// CheckPolicy refuses what no label could name.
+func CheckPolicy(policy string) error {
+	if why := guard.BadPolicyName(policy); why != "" {
+		return errors.New("--policy: " + why)
+	}
+	return nil
+}
+
+// CheckApplication accepts the empty name.
+func CheckApplication(application string) error {
+	if application != "" && len(validation.IsDNS1123Label(application)) > 0 {
+		return fmt.Errorf("--application: write at most 63 lower case letters, digits and '-', not %.80q", application)
+	}
+	return nil
+}
+
 // Guard labels a StatefulSet. Unlike kubectl label, it refuses a label that would have no effect.
 func (e Editor) Guard(ctx context.Context, key client.ObjectKey, policy, application string) (string, error) {
-	if why := guard.BadPolicyName(policy); why != "" {
-		return "", errors.New("--policy: " + why)
-	}
 	labels := object{v1alpha1.LabelPolicy: policy}
 	if application != "" {
-		if len(validation.IsDNS1123Label(application)) > 0 {
-			return "", fmt.Errorf("--application: write at most 63 lower case letters, digits and '-', not %.80q", application)
-		}
 		labels[v1alpha1.LabelApplication] = application
 	}
 	o, err := e.statefulSet(ctx, key)

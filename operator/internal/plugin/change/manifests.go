@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -18,30 +20,33 @@ import (
 // LargestFile is the limit of a file of manifests, in bytes.
 const LargestFile = 16 << 20
 
-// Manifests returns the StatefulSets and LiStatefulSets of a file. It skips other kinds, as a rendered chart has them.
+// SetKinds are StatefulSet and LiStatefulSet.
+var SetKinds = []schema.GroupVersionKind{guard.StatefulSetKind, v1alpha1.GroupVersion.WithKind("LiStatefulSet")}
+
+// Manifests returns the objects of some kinds in a file. It skips other kinds, as a rendered chart has them.
 // As for kubectl, a byte order mark says that the file is in UTF-16 (FileVisitor in k8s.io/cli-runtime).
-func Manifests(file io.Reader) ([]*unstructured.Unstructured, error) {
+func Manifests(file io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
 	limited := &io.LimitedReader{R: file, N: LargestFile + 1}
 	text := transform.NewReader(limited, unicode.BOMOverride(transform.Nop))
-	var sets []*unstructured.Unstructured
+	var found []*unstructured.Unstructured
 	for d, n := yaml.NewYAMLOrJSONDecoder(text, 4096), 1; ; n++ {
 		o := &unstructured.Unstructured{}
 		switch err := d.Decode(&o.Object); {
 		case limited.N == 0:
 			return nil, fmt.Errorf("larger than %d MiB; give the set's own manifest", LargestFile>>20)
 		case errors.Is(err, io.EOF):
-			return sets, nil
+			return found, nil
 		case err != nil:
 			return nil, fmt.Errorf("document %d: %w", n, err)
 		}
-		sets = append(sets, setsIn(o)...)
+		found = append(found, objectsIn(o, kinds)...)
 	}
 }
 
-// setsIn is the object itself if it is a set, or the sets among the items of a list.
-func setsIn(o *unstructured.Unstructured) (sets []*unstructured.Unstructured) {
-	if kind := o.GroupVersionKind(); kind == guard.StatefulSetKind || kind == v1alpha1.GroupVersion.WithKind("LiStatefulSet") {
-		return append(sets, o)
+// objectsIn is the object itself if it is of the kinds, or those among the items of a list.
+func objectsIn(o *unstructured.Unstructured, kinds []schema.GroupVersionKind) (found []*unstructured.Unstructured) {
+	if slices.Contains(kinds, o.GroupVersionKind()) {
+		return append(found, o)
 	}
 	items, _ := o.Object["items"].([]any)
 	for _, fields := range items {
@@ -51,7 +56,7 @@ func setsIn(o *unstructured.Unstructured) (sets []*unstructured.Unstructured) {
 			item.SetAPIVersion(o.GetAPIVersion())
 			item.SetKind(strings.TrimSuffix(o.GetKind(), "List"))
 		}
-		sets = append(sets, setsIn(item)...)
+		found = append(found, objectsIn(item, kinds)...)
 	}
-	return sets
+	return found
 }

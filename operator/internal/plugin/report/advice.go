@@ -93,6 +93,9 @@ var byCondition = map[string]advice{
 	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", person: true, ways: []way{endOverride}},
 }
 
+// unseen is for the condition MembersVisible, whatever its reason. A member may answer again by itself.
+var unseen = advice{endsWhen: "the ACM sees all members; the message says what to write", ways: []way{scanSets, acmLog}}
+
 // fromPolicy says whether a rule of the policy gave the code.
 func fromPolicy(code string) bool {
 	_, system := byCode[code]

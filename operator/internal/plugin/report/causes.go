@@ -165,6 +165,9 @@ func (r *Reporter) setCauses(set *look.Set) []Cause {
 			bad = metav1.ConditionTrue
 		}
 		a, known := byCondition[c.Reason]
+		if c.Type == v1alpha1.ConditionMembersVisible {
+			a, known = unseen, true
+		}
 		told := slices.ContainsFunc(causes, func(other Cause) bool { return other.Reasons[0].Code == c.Reason })
 		if known && c.Status == bad && c.Type != v1alpha1.ConditionReady && !told {
 			causes = append(causes, s.cause("set/"+set.Name, set.Status.Summary.State, &c.LastTransitionTime, inspect.Reason{Code: c.Reason, Message: c.Message}, a))

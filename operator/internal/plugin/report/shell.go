@@ -20,11 +20,16 @@ func (s Shell) Kubectl(namespace string, args ...string) string {
 	if namespace != "" {
 		words = append(words, "-n", namespace)
 	}
-	words = append(words, s.ClusterFlags...)
+	return s.Words(append(words, s.ClusterFlags...)...)
+}
+
+// Words reach a program as they are.
+func (Shell) Words(words ...string) string {
+	quoted := make([]string, len(words))
 	for i, w := range words {
-		words[i] = quote(w)
+		quoted[i] = quote(w)
 	}
-	return strings.Join(words, " ")
+	return strings.Join(quoted, " ")
 }
 
 // Why is the command that explains a subject, such as pod/db-1.

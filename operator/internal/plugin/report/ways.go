@@ -203,6 +203,13 @@ func events(s situation) Way {
 	return Way{"see the set's events", s.kubectl("describe", "lss", s.set.Name)}
 }
 
+func scanSets(s situation) Way {
+	if !s.set.StandsIn() {
+		return Way{}
+	}
+	return Way{"see which Secret and ports are used, and which sets belong together", s.kubectl("assent", "scan", "-o", "wide")}
+}
+
 func whySet(s situation) Way {
 	return Way{"see all that waits in the set", s.Why(s.set.Namespace, "set/"+s.set.Name)}
 }

@@ -1,0 +1,136 @@
+package report
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/listatefulset"
+	"assent.dev/assent/operator/internal/plan/suppose"
+	"assent.dev/assent/operator/internal/plugin/look"
+)
+
+// FirstFacts are what is known of an application right after its guard began.
+type FirstFacts struct {
+	// Secrets are those that the ACM uses.
+	Secrets []string
+	// Unseen says why the ACM cannot see members, and what to write.
+	Unseen  []string
+	Leaders []string
+	// Steps are evictions, each judged alone. One with a turn would be approved.
+	Steps []Step
+	Lacks []string
+}
+
+// Begun is a guard that has just been asked for.
+type Begun struct {
+	Sets   []string
+	Policy string
+	// AsksMembers: the policy is known to ask the members, so the sets will get the condition MembersVisible.
+	AsksMembers bool
+}
+
+// FirstFacts waits at most so long for the ACM to see the members. It does not fail: the guard has begun whatever it learns.
+func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Duration) *FirstFacts {
+	f := &FirstFacts{}
+	var sets []*look.Set
+	// False is waited out too: the ACM may read a Secret only a moment after the guard begins.
+	err := wait.PollUntilContextTimeout(ctx, time.Second/2, patience, true, func(context.Context) (_ bool, err error) {
+		sets, err = r.begun(ctx, b)
+		return sets != nil && !slices.ContainsFunc(sets, b.unseen), err
+	})
+	switch status := r.Shell.Kubectl(r.Namespace, append([]string{"assent", "status"}, r.Shell.ACMFlags...)...); {
+	case err != nil && !wait.Interrupted(err):
+		r.Lack("the first facts: %v", err)
+	case sets == nil:
+		r.Lack("the first facts: the operator has not begun the guard within %s; see: %s", patience, status)
+	default:
+		f.visibility(sets)
+		if err == nil {
+			r.whoCouldGo(ctx, sets[0], f)
+		} else if len(f.Unseen) == 0 {
+			r.Lack("the first facts: the ACM has not seen the members within %s; see: %s", patience, status)
+		}
+	}
+	f.Lacks = r.Lacks
+	return f
+}
+
+// begun is nil until the operator has taken in all sets and their pods.
+func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*look.Set, err error) {
+	first, err := r.Set(ctx, r.Namespace, b.Sets[0])
+	if errors.Is(err, look.ErrNoSet) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, s := range first.Application {
+		counted := guard.Observes(s.LiStatefulSet) || s.Workload == nil ||
+			min(s.Workload.Status.AvailableReplicas, listatefulset.Replicas(s.LiStatefulSet)) <= s.Status.AvailableReplicas
+		if slices.Contains(b.Sets, s.Name) && s.Spec.Policy == b.Policy && !s.Behind() && counted {
+			sets = append(sets, s)
+		}
+	}
+	if len(sets) < len(b.Sets) {
+		return nil, nil
+	}
+	return sets, nil
+}
+
+func (b Begun) unseen(s *look.Set) bool {
+	if c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible); c != nil {
+		return c.Status != metav1.ConditionTrue
+	}
+	return b.AsksMembers
+}
+
+func (f *FirstFacts) visibility(sets []*look.Set) {
+	for _, s := range sets {
+		f.Secrets = append(f.Secrets, s.Status.Secrets...)
+		c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible)
+		if c != nil && c.Status == metav1.ConditionFalse && !slices.Contains(f.Unseen, c.Message) {
+			f.Unseen = append(f.Unseen, c.Message)
+		}
+	}
+	slices.Sort(f.Secrets)
+	f.Secrets = slices.Compact(f.Secrets)
+}
+
+// whoCouldGo asks about each pod as a drain of its node would.
+func (r *Reporter) whoCouldGo(ctx context.Context, set *look.Set, f *FirstFacts) {
+	in, err := r.plannersInput(ctx, set)
+	if err != nil {
+		r.Lack("who could go: %v", err)
+		return
+	}
+	pods := slices.SortedFunc(slices.Values(in.StatefulPods), func(a, b v1alpha1.StatefulPod) int { return strings.Compare(a.Name, b.Name) })
+	if len(pods) > mostTurns {
+		r.Lack("who could go: only the first %d of %d pods were asked about", mostTurns, len(pods))
+	}
+	for _, p := range pods[:min(len(pods), mostTurns)] {
+		t := &turns{Reporter: r, set: set, preview: &Preview{}}
+		t.take(ctx, slices.DeleteFunc(suppose.Drain(in, map[string]bool{p.Status.Node: true}), func(s suppose.Step) bool { return s.Pod != p.Name }), false)
+		if t.preview.Unanswered {
+			return
+		}
+		f.Steps = append(f.Steps, t.steps...)
+		if len(t.steps) > 0 && len(t.steps[0].Reasons) > 0 && strings.HasPrefix(t.steps[0].Reasons[0].Code, "facts.") {
+			break // each further pod would wait as long for the same answer
+		}
+	}
+	members, _ := r.members(ctx, set)
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if members[name].Role == "leader" {
+			f.Leaders = append(f.Leaders, name)
+		}
+	}
+}

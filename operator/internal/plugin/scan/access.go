@@ -1,0 +1,160 @@
+package scan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"assent.dev/assent/operator/api/connection"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// Access is how the ACM will reach the members. It never has a password.
+type Access struct {
+	Secrets []Secret `json:"secrets,omitempty"`
+	// PasswordInSpec: the pods have it as a text.
+	PasswordInSpec bool   `json:"passwordInSpec,omitempty"`
+	User           string `json:"user,omitempty"`
+	Ports          []int  `json:"ports,omitempty"`
+	// ToDo is what only a person can do so that the ACM sees the members.
+	ToDo []ToDo `json:"toDo,omitempty"`
+}
+
+// Secret is one that will be used. Of the keys for one purpose, the first that it has counts.
+type Secret struct {
+	Name string   `json:"name"`
+	Keys []string `json:"keys,omitempty"`
+}
+
+// ToDo may have no command.
+type ToDo struct {
+	Text    string `json:"text"`
+	Command string `json:"command,omitempty"`
+}
+
+// access puts first what the team's own Policy gives, if there is one. withPolicy: the plan creates one.
+func (g *group) access(own *v1alpha1.Policy, withPolicy bool) (a Access) {
+	if g.system == nil {
+		return a
+	}
+	given := &v1alpha1.PolicyConnection{}
+	if own != nil {
+		given = cmp.Or(own.Spec.Connection, given)
+		named := own.Spec.Secrets()
+		for _, field := range slices.Sorted(maps.Keys(named)) {
+			a.use(connection.Value{Secret: named[field]})
+		}
+	}
+	for _, m := range g.members {
+		for _, c := range g.system.Find(m.spec()) {
+			if isCA := c.Main == "ca.crt"; isCA && given.TLS == nil || !isCA && given.SecretRef == nil {
+				a.take(c)
+			}
+		}
+		g.reach(m, &a)
+	}
+	if ca := g.looseCA(); ca != nil && withPolicy {
+		a.use(connection.Value{Secret: g.caSecret(), Key: "ca.crt"})
+		a.ToDo = append(a.ToDo, g.copyCA(ca))
+	} else if ca != nil && given.TLS == nil && given.SecretRef == nil {
+		a.ToDo = append(a.ToDo, ToDo{Text: "its CA is in no Secret; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef"})
+	}
+	return a
+}
+
+func (a *Access) take(c connection.Candidate) {
+	a.use(c.Items[c.Main])
+	for _, item := range slices.Sorted(maps.Keys(c.Items)) {
+		a.use(c.Items[item])
+	}
+	if c.Main == "password" {
+		a.PasswordInSpec = a.PasswordInSpec || c.Items[c.Main].Secret == ""
+		a.User = cmp.Or(a.User, c.Items["username"].Text)
+	}
+}
+
+func (a *Access) use(v connection.Value) {
+	if v.Secret == "" {
+		return
+	}
+	at := slices.IndexFunc(a.Secrets, func(s Secret) bool { return s.Name == v.Secret })
+	if at < 0 {
+		at, a.Secrets = len(a.Secrets), append(a.Secrets, Secret{Name: v.Secret})
+	}
+	if s := &a.Secrets[at]; v.Key != "" && !slices.Contains(s.Keys, v.Key) {
+		s.Keys = append(s.Keys, v.Key)
+	}
+}
+
+// looseCA is nil unless the members encrypt, and their CA is in no Secret. An operator brings certificates of its own, not the image's.
+func (g *group) looseCA() *connection.FileCA {
+	if g.system == nil {
+		return nil
+	}
+	ca := g.system.LooseCA(g.members[0].spec())
+	if ca != nil && ca.ServerName != "" && g.members[0].owner != "" {
+		return nil
+	}
+	return ca
+}
+
+func (g *group) caSecret() string { return g.name + "-assent-ca" }
+
+func (g *group) copyCA(ca *connection.FileCA) ToDo {
+	todo := ToDo{Text: fmt.Sprintf("its CA is in no Secret; put it into %s as ca.crt", g.caSecret())}
+	if m := g.members[0]; path.IsAbs(ca.Path) {
+		todo.Command = g.shell.Kubectl("", "exec", "-n", m.Namespace, "statefulset/"+m.Name) + " -- " + g.shell.Words("cat", ca.Path) + " | " +
+			g.kubectl("create", "secret", "generic", g.caSecret(), "--from-file=ca.crt=/dev/stdin")
+	}
+	return todo
+}
+
+// reach adds the member's ports, and the NetworkPolicies that close them.
+func (g *group) reach(m *member, a *Access) {
+	named := map[string]int{}
+	for _, c := range m.spec().Containers {
+		for _, p := range c.Ports {
+			named[cmp.Or(p.Name, strconv.Itoa(int(p.ContainerPort)))] = int(p.ContainerPort)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(g.system.Ports)) {
+		port := g.system.Port(key, named)
+		if port == 0 {
+			continue
+		}
+		if !slices.Contains(a.Ports, port) {
+			a.Ports = append(a.Ports, port)
+		}
+		if by := g.closes(m, port, named); by != "" {
+			if todo := (ToDo{Text: fmt.Sprintf("NetworkPolicy %s closes port %d; open it to the ACM", by, port)}); !slices.Contains(a.ToDo, todo) {
+				a.ToDo = append(a.ToDo, todo)
+			}
+		}
+	}
+}
+
+// closes names a NetworkPolicy if none lets another namespace reach the port.
+func (g *group) closes(m *member, port int, named map[string]int) (by string) {
+	fits := func(p networkingv1.NetworkPolicyPort) bool {
+		return p.Port == nil || named[p.Port.StrVal] == port || int(p.Port.IntVal) == port || p.EndPort != nil && int(p.Port.IntVal) < port && port <= int(*p.EndPort)
+	}
+	outside := func(p networkingv1.NetworkPolicyPeer) bool { return p.NamespaceSelector != nil || p.IPBlock != nil }
+	for i := range g.Networks {
+		n := &g.Networks[i].Spec
+		if !selects(&n.PodSelector, m.Spec.Template.Labels) || len(n.PolicyTypes) > 0 && !slices.Contains(n.PolicyTypes, networkingv1.PolicyTypeIngress) {
+			continue
+		}
+		for _, rule := range n.Ingress {
+			if (len(rule.Ports) == 0 || slices.ContainsFunc(rule.Ports, fits)) && (len(rule.From) == 0 || slices.ContainsFunc(rule.From, outside)) {
+				return ""
+			}
+		}
+		by = g.Networks[i].Name
+	}
+	return by
+}

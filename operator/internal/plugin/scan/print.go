@@ -1,0 +1,40 @@
+package scan
+
+import (
+	"sigs.k8s.io/yaml"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// Labels are those that the plan puts on each set.
+func (p *Plan) Labels() map[string]string {
+	labels := map[string]string{v1alpha1.LabelPolicy: p.Policy}
+	if p.Application != "" {
+		labels[v1alpha1.LabelApplication] = p.Application
+	}
+	return labels
+}
+
+// Manifests are the plan's YAML documents. That of a StatefulSet has only the labels to add, as a patch for kustomize does.
+func (a *Application) Manifests() (documents []string, err error) {
+	if p := a.Plan.Create; p != nil {
+		text, err := yaml.Marshal(p)
+		if err != nil {
+			return nil, err
+		}
+		documents = append(documents, string(text))
+	}
+	if !a.Plan.Label {
+		return documents, nil
+	}
+	for _, name := range a.Names() {
+		text, err := yaml.Marshal(map[string]any{
+			"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"namespace": a.Namespace, "name": name, "labels": a.Plan.Labels()},
+		})
+		if err != nil {
+			return nil, err
+		}
+		documents = append(documents, "# A patch: add these labels to the StatefulSet's own manifest.\n"+string(text))
+	}
+	return documents, nil
+}

@@ -1,0 +1,112 @@
+package scan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/look"
+)
+
+// Read looks at a namespace, or with everywhere at all. What the account may not list is noted, and left out.
+func Read(ctx context.Context, r client.Reader, namespace string, everywhere bool) (Input, error) {
+	c, sets, where := &look.Cluster{Client: r}, &appsv1.StatefulSetList{}, client.InNamespace(namespace)
+	if everywhere {
+		where = ""
+	}
+	err := r.List(ctx, sets, where)
+	if everywhere && apierrors.IsForbidden(err) {
+		c.Lack("other namespaces than %s: you may not list their StatefulSets", namespace)
+		where = client.InNamespace(namespace)
+		err = r.List(ctx, sets, where)
+	}
+	switch {
+	case apierrors.IsForbidden(err):
+		return Input{}, fmt.Errorf("%w; check -n, or ask for the ClusterRole view", err)
+	case err != nil:
+		return Input{}, fmt.Errorf("listing statefulsets: %w", err)
+	}
+	var in Input
+	pods, budgets, networks := &corev1.PodList{}, &policyv1.PodDisruptionBudgetList{}, &networkingv1.NetworkPolicyList{}
+	policies, standIns := &v1alpha1.PolicyList{}, &v1alpha1.LiStatefulSetList{}
+	err = c.List(ctx, "listatefulsets", standIns, where)
+	if in.NotInstalled = meta.IsNoMatchError(err) || apierrors.IsNotFound(err); in.NotInstalled {
+		err = nil
+	} else if err == nil {
+		policies.Items, err = look.Policies(ctx, r, string(where))
+	}
+	if err := cmp.Or(err,
+		c.List(ctx, "pods", pods, where, client.HasLabels{appsv1.StatefulSetPodNameLabel}),
+		c.List(ctx, "poddisruptionbudgets", budgets, where), c.List(ctx, "networkpolicies", networks, where),
+	); err != nil {
+		return Input{}, err
+	}
+	// Only a list that was read has a version.
+	in.NoBudgets, in.NoStandIns, in.Lacks = budgets.ResourceVersion == "", standIns.ResourceVersion == "" && !in.NotInstalled, c.Lacks
+	for _, list := range []runtime.Object{sets, pods, budgets, networks, policies, standIns} {
+		if err := meta.EachListItem(list, func(o runtime.Object) error { in.add(o.(client.Object)); return nil }); err != nil {
+			return Input{}, err
+		}
+	}
+	return in, nil
+}
+
+// Kinds are those that count in a file.
+var Kinds = map[schema.GroupVersionKind]func() client.Object{
+	guard.StatefulSetKind: func() client.Object { return &appsv1.StatefulSet{} },
+	policyv1.SchemeGroupVersion.WithKind("PodDisruptionBudget"): func() client.Object { return &policyv1.PodDisruptionBudget{} },
+	networkingv1.SchemeGroupVersion.WithKind("NetworkPolicy"):   func() client.Object { return &networkingv1.NetworkPolicy{} },
+	v1alpha1.GroupVersion.WithKind("Policy"):                    func() client.Object { return &v1alpha1.Policy{} },
+}
+
+// Of takes manifests of Kinds. Those without a namespace are in the given one.
+func Of(manifests []*unstructured.Unstructured, namespace string) (Input, error) {
+	in := Input{NoStandIns: true}
+	for _, m := range manifests {
+		o := Kinds[m.GroupVersionKind()]()
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, o); err != nil {
+			return Input{}, fmt.Errorf("%s %.80q: %w; kubectl apply --dry-run=server names the field", m.GetKind(), m.GetName(), err)
+		}
+		if o.GetName() == "" {
+			return Input{}, fmt.Errorf("a %s has no metadata.name; write one", m.GetKind())
+		}
+		o.SetNamespace(cmp.Or(o.GetNamespace(), namespace))
+		in.add(o)
+	}
+	return in, nil
+}
+
+func (in *Input) add(object client.Object) {
+	if in.Namespaces == nil {
+		in.Namespaces = map[string]*Namespace{}
+	}
+	n := cmp.Or(in.Namespaces[object.GetNamespace()], &Namespace{})
+	in.Namespaces[object.GetNamespace()] = n
+	switch o := object.(type) {
+	case *appsv1.StatefulSet:
+		n.Sets = append(n.Sets, *o)
+	case *corev1.Pod:
+		n.Pods = append(n.Pods, *o)
+	case *policyv1.PodDisruptionBudget:
+		n.Budgets = append(n.Budgets, *o)
+	case *networkingv1.NetworkPolicy:
+		n.Networks = append(n.Networks, *o)
+	case *v1alpha1.Policy:
+		n.Policies = append(n.Policies, *o)
+	case *v1alpha1.LiStatefulSet:
+		n.StandIns = append(n.StandIns, *o)
+	}
+}

@@ -1,0 +1,88 @@
+package scan
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+var keepsNoData = regexp.MustCompile(`(^|-)(` + dataless + `)$`)
+
+// risks leaves out what a guard prevents, once there is one.
+func (g *group) risks(guarded bool) (all []string) {
+	pods := 0
+	for _, m := range g.members {
+		pods += m.replicas()
+	}
+	switch {
+	case pods == 0:
+		return nil
+	case pods == 1:
+		all = append(all, "a single instance: it is down while its pod moves")
+	case g.system != nil && g.system.plain:
+		all = append(all, "no failover that Assent knows of: writes pause while the primary is away")
+	}
+	if !g.in.NoBudgets {
+		all = append(all, g.budgetRisks(pods, guarded)...)
+	}
+	for _, m := range g.members {
+		if g.losesData(m) {
+			all = append(all, m.Name+" has no persistent volume: an evicted pod loses its data")
+		}
+		if guarded && m.owner != "" && g.selecting(m) == nil {
+			all = append(all, fmt.Sprintf("%s owns %s and may drop its label, which ends the guard", m.owner, m.Name))
+		}
+	}
+	return append(all, g.podRisks()...)
+}
+
+// losesData: of an unknown system, only an emptyDir shows that it writes at all.
+func (g *group) losesData(m *member) bool {
+	volumes := m.spec().Volumes
+	lasts := len(m.Spec.VolumeClaimTemplates) > 0 || slices.ContainsFunc(volumes, func(v corev1.Volume) bool {
+		return v.PersistentVolumeClaim != nil || v.HostPath != nil || v.NFS != nil
+	})
+	writes := g.system != nil || slices.ContainsFunc(volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
+	return m.replicas() > 0 && writes && !lasts && !keepsNoData.MatchString(m.Name)
+}
+
+func (g *group) podRisks() (all []string) {
+	onNode := map[string][]string{}
+	var down []string
+	for i := range g.Pods {
+		p := &g.Pods[i]
+		if owner := metav1.GetControllerOf(p); owner == nil || owner.Kind != "StatefulSet" || !g.has(owner.Name) {
+			continue
+		}
+		onNode[p.Spec.NodeName] = append(onNode[p.Spec.NodeName], p.Name)
+		if !slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }) {
+			down = append(down, p.Name)
+		}
+	}
+	var crowded []string
+	for _, node := range slices.Sorted(maps.Keys(onNode)) {
+		if node != "" && len(onNode[node]) > 1 {
+			crowded = append(crowded, fmt.Sprintf("%s has %d", node, len(onNode[node])))
+		}
+	}
+	if len(crowded) > 0 {
+		all = append(all, "several members on one node: "+few(crowded))
+	}
+	if len(down) > 0 {
+		all = append(all, "not ready already: "+few(down))
+	}
+	return all
+}
+
+func few(names []string) string {
+	const most = 3
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,178 @@
+// Package scan tells from StatefulSets which systems they run, which belong together, what a drain could do to them, and how to
+// guard them. It needs nothing of Assent in the cluster, and reads no Secret.
+package scan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/report"
+)
+
+// Input is what was read, by namespace.
+type Input struct {
+	Namespaces map[string]*Namespace
+	// NoBudgets and NoStandIns: they could not be read, so their absence says nothing.
+	NoBudgets, NoStandIns bool
+	// NotInstalled: the cluster lacks Assent's kinds.
+	NotInstalled bool
+	Lacks        []string
+}
+
+// Namespace has the objects of one.
+type Namespace struct {
+	Sets     []appsv1.StatefulSet
+	Pods     []corev1.Pod
+	Budgets  []policyv1.PodDisruptionBudget
+	Networks []networkingv1.NetworkPolicy
+	Policies guard.Policies
+	StandIns []v1alpha1.LiStatefulSet
+}
+
+// Report is what -o json prints.
+type Report struct {
+	Applications []Application `json:"applications"`
+	NotInstalled bool          `json:"notInstalled,omitempty"`
+	Lacks        []string      `json:"lacks,omitempty"`
+}
+
+// Application is StatefulSets that belong together.
+type Application struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	// System is the name of its policy; empty when none is recognized.
+	System string `json:"system,omitempty"`
+	Sets   []Set  `json:"sets"`
+	// Guarded: nothing is left to do. Guard says how far it is guarded; empty for not at all.
+	Guarded bool   `json:"guarded"`
+	Guard   string `json:"guard,omitempty"`
+	// Risks are what could go wrong in a drain today.
+	Risks  []string `json:"risks,omitempty"`
+	Access `json:",inline"`
+	// Command guards it, or leads to what is in the way.
+	Command string `json:"command,omitempty"`
+	Plan    Plan   `json:"-"`
+}
+
+// Set is one StatefulSet.
+type Set struct {
+	Name     string `json:"name"`
+	Replicas int    `json:"replicas"`
+}
+
+// Names are those of its sets.
+func (a *Application) Names() (names []string) {
+	for _, s := range a.Sets {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+// Wish is what a person chooses in the scan's place. Empty fields choose nothing.
+type Wish struct {
+	// Sets limit the report to their applications.
+	Sets []string
+	// Policy goes into the label of exactly those sets.
+	Policy      string
+	Application string
+}
+
+// groups are those that the wish is about.
+func (w Wish) groups(all [][]*member) (groups [][]*member) {
+	if w.Policy == "" {
+		return all
+	}
+	named := slices.DeleteFunc(slices.Concat(all...), func(m *member) bool { return !slices.Contains(w.Sets, m.Name) })
+	if w.Application != "" && len(named) > 0 {
+		return [][]*member{named}
+	}
+	return slices.Collect(slices.Chunk(named, 1))
+}
+
+// Make scans. Applications are sorted by namespace, and by the name of their first set.
+func Make(in Input, systems Systems, shell report.Shell, wish Wish) *Report {
+	r := &Report{Applications: []Application{}, NotInstalled: in.NotInstalled, Lacks: in.Lacks}
+	for _, name := range slices.Sorted(maps.Keys(in.Namespaces)) {
+		n := in.Namespaces[name]
+		slices.SortFunc(n.Sets, func(a, b appsv1.StatefulSet) int { return strings.Compare(a.Name, b.Name) })
+		taken := map[string]bool{}
+		for _, members := range wish.groups(together(n.Sets, systems)) {
+			g := &group{members: members, system: members[0].system, Namespace: n, in: &in, shell: shell}
+			own := g.applicationName(taken)
+			g.name, g.shared, taken[own] = cmp.Or(wish.Application, own), len(members) > 1 || wish.Application != "", true
+			switch {
+			case wish.Policy != "":
+				r.Applications = append(r.Applications, g.labeled(systems, wish))
+			case len(wish.Sets) == 0 || slices.ContainsFunc(wish.Sets, g.has):
+				r.Applications = append(r.Applications, g.application())
+			}
+		}
+	}
+	return r
+}
+
+// group is an application while it is looked at.
+type group struct {
+	*Namespace
+	in      *Input
+	shell   report.Shell
+	members []*member
+	// system is nil when none is recognized.
+	system *System
+	name   string
+	// shared: its sets must be told the application's name.
+	shared bool
+}
+
+func (g *group) described() Application {
+	a := Application{Namespace: g.members[0].Namespace, Name: g.name}
+	for _, m := range g.members {
+		a.Sets = append(a.Sets, Set{m.Name, m.replicas()})
+	}
+	if g.system != nil {
+		a.System = g.system.Policy
+	}
+	return a
+}
+
+// labeled is the application under the policy that a person has named. That may be a Policy of the namespace.
+func (g *group) labeled(systems Systems, wish Wish) Application {
+	own := g.policyNamed(wish.Policy)
+	if g.system = systems.Named(wish.Policy); own != nil {
+		g.system = systems.Named(own.Spec.Extends)
+	}
+	a := g.described()
+	a.Plan, a.Access = Plan{Policy: wish.Policy, Application: wish.Application, Label: true}, g.access(own, false)
+	return a
+}
+
+func (g *group) application() Application {
+	a, now := g.described(), g.state()
+	a.Guarded, a.Guard = now.whole, now.text
+	a.Plan, a.Risks = g.plan(now), g.risks(now.whole)
+	a.Access = g.access(now.own, a.Plan.Create != nil)
+	switch {
+	case a.Plan.Instead != "":
+		a.Command = a.Plan.Instead
+	case !a.Guarded:
+		a.Command = g.kubectl(append([]string{"assent", "guard"}, a.Names()...)...)
+	}
+	return a
+}
+
+func (g *group) has(set string) bool {
+	return slices.ContainsFunc(g.members, func(m *member) bool { return m.Name == set })
+}
+
+func (g *group) kubectl(args ...string) string {
+	return g.shell.Kubectl(g.members[0].Namespace, args...)
+}

@@ -1,0 +1,100 @@
+package scan
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/bundles"
+	"assent.dev/assent/operator/api/connection"
+)
+
+// System is a shipped bundle that knows a database.
+type System struct {
+	// Policy is the bundle's name in a label.
+	Policy string
+	*connection.Hints
+	// votes: the bundle keeps a majority.
+	votes bool
+	// plain: it is for what the other bundles of its image do not fit, which is a primary with replicas.
+	plain bool
+}
+
+// Systems are those that a scan tells apart.
+type Systems []*System
+
+// Shipped reads the bundles that are built into the program.
+func Shipped() (Systems, error) {
+	folders, err := fs.ReadDir(bundles.Files(), ".")
+	if err != nil {
+		return nil, err
+	}
+	var all Systems
+	for _, folder := range folders {
+		var manifest struct {
+			Metadata struct {
+				Assent struct{ Connection *connection.Hints }
+			}
+		}
+		var data struct {
+			Apps map[string]struct {
+				Config struct{ Checks map[string]any }
+			}
+		}
+		if err := errors.Join(decode(folder.Name(), ".manifest", &manifest), decode(folder.Name(), "data.json", &data)); err != nil {
+			return nil, fmt.Errorf("reading the built-in bundle %s: %w", folder.Name(), err)
+		}
+		if s := (&System{Policy: strings.ReplaceAll(folder.Name(), "-", "_"), Hints: manifest.Metadata.Assent.Connection}); s.Hints != nil {
+			quorum := data.Apps[s.Policy].Config.Checks["quorum"]
+			s.votes, all = quorum != nil && quorum != false, append(all, s)
+		}
+	}
+	for _, s := range all {
+		s.plain = len(s.Signs) == 0 && slices.ContainsFunc(all, func(o *System) bool { return o != s && o.sharesImage(s) })
+	}
+	return all, nil
+}
+
+func decode(folder, file string, into any) error {
+	text, err := fs.ReadFile(bundles.Files(), path.Join(folder, file))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
+func (s *System) sharesImage(other *System) bool {
+	return slices.ContainsFunc(s.Images, func(image string) bool { return slices.Contains(other.Images, image) })
+}
+
+// Named is nil for a policy that is none of them.
+func (all Systems) Named(policy string) *System {
+	if at := slices.IndexFunc(all, func(s *System) bool { return s.Policy == policy }); at >= 0 {
+		return all[at]
+	}
+	return nil
+}
+
+// recognize is nil if no system fits, or several do: a wrong one is worse than none.
+func (all Systems) recognize(spec *corev1.PodSpec) *System {
+	fits := all.where(func(s *System) bool { return s.Runs(spec) && (len(s.Signs) == 0 || s.Shows(spec)) })
+	if signed := fits.where(func(s *System) bool { return !s.plain }); len(signed) > 0 {
+		fits = signed
+	} else if len(all.where(func(s *System) bool { return len(fits) > 0 && s.sharesImage(fits[0]) && s.Shows(spec) })) > 0 {
+		return nil // it has the sign of a bundle that it does not fit, as Galera's arbitrator does
+	}
+	if len(fits) != 1 {
+		return nil
+	}
+	return fits[0]
+}
+
+func (all Systems) where(is func(*System) bool) Systems {
+	return slices.DeleteFunc(slices.Clone(all), func(s *System) bool { return !is(s) })
+}
