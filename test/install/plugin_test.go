@@ -36,6 +36,8 @@ func TestKubectlAssent(t *testing.T) {
 		"recipe for a backup Job":              waitsForBackupJob,
 		"recipe for an approval":               waitsForApproval,
 		"an ACM with TLS":                      asksWithTLS,
+		"guard ends with the first facts":      guardsAndTellsFirstFacts,
+		"guard writes a Policy for an owner":   guardsWhatIsOwned,
 		"a read-only account":                  onlyReads,
 		"names are completed, and checked too": completesNames,
 	}
@@ -51,6 +53,7 @@ func TestKubectlAssent(t *testing.T) {
 // Each line runs while a backup holds a rollout back, so that no line depends on how far a rollout has come.
 func followsThePluginsManuals(u *onCall) {
 	u.apply(strings.ReplaceAll(workload("StatefulSet", "cache"), "replicas: 3", "replicas: 1"))
+	write(u.T, u.dir, "rendered.yaml", workload("StatefulSet", "cache"))
 	u.runs("ledger", "scaleIn: {maxPercent: 100}")
 	u.reportsThat(`{"backup": "nightly"}`, waits, "ledger.backup")
 	write(u.T, u.dir, "db.yaml", strings.NewReplacer("TENANT", u.ns, "image: v1", "image: v3").Replace(ownSet("db", "ledger")))

@@ -17,10 +17,9 @@ var (
 	// editions are words that leave an image what it is, such as those of percona-server-mongodb.
 	editions = strings.Fields(`server cluster ha sentinel repmgr stack community enterprise distribution oss native alpine ubi rhel
 		cp percona crunchy bitnami`)
-	// hostName is a pod's or a Service's name. People call a Service redis-cluster whatever runs behind it.
-	hostName = regexp.MustCompile(`\S*(-\d+\.[a-z]|\.svc\b)\S*`)
-	// switchedOff is such as --cluster-enabled no.
-	switchedOff = regexp.MustCompile(`\S+[= ]+["']?(no|off|false)\b`)
+	// noSigns are the parts of a command line that say nothing of the system: a comment, what is switched off, and the name of a pod
+	// or a Service. People call a Service redis-cluster whatever runs behind it.
+	noSigns = regexp.MustCompile(`(?m)(^|\s)#.*|\S+[= ]+["']?(no|off|false)\b|\S*(-\d+\.[a-z]|\.svc\b)\S*`)
 )
 
 // anyonesPort says nothing about who listens.
@@ -108,7 +107,7 @@ func shows(spec *corev1.PodSpec, signs []string) bool {
 	var texts, whole []string
 	for _, c := range containersOf(spec) {
 		line := strings.ToLower(strings.Join(slices.Concat(c.Command, c.Args), " "))
-		texts = append(texts, c.Name, path.Base(c.Image), switchedOff.ReplaceAllString(hostName.ReplaceAllString(line, ""), ""))
+		texts = append(texts, c.Name, path.Base(c.Image), noSigns.ReplaceAllString(line, " "))
 		for _, p := range c.Ports {
 			texts, whole = append(texts, p.Name), append(whole, strconv.Itoa(int(p.ContainerPort)))
 		}
@@ -143,6 +142,7 @@ func (h *Hints) ClusterOf(spec *corev1.PodSpec) string {
 }
 
 // LooseCA is the CA of a pod that encrypts, and has its CA in no Secret. Its path may be unknown. It is nil for other pods.
+// A CA without a switch or a certificate beside it only offers TLS, as MySQL's --ssl-ca does.
 func (h *Hints) LooseCA(spec *corev1.PodSpec) *FileCA {
 	if slices.ContainsFunc(h.Find(spec), func(c Candidate) bool { return c.Main == "ca.crt" }) {
 		return nil
@@ -150,7 +150,7 @@ func (h *Hints) LooseCA(spec *corev1.PodSpec) *FileCA {
 	for _, t := range h.TLS {
 		for _, c := range containersOf(spec) {
 			on, _ := c.value(t.If)
-			if ca, named := c.value(t.CA); isOn(on.Text) || t.If == "" && named {
+			if ca, named := c.value(t.CA); isOn(on.Text) || t.If == "" && t.Cert != "" && named {
 				return &FileCA{Path: ca.Text}
 			}
 		}

@@ -47,6 +47,7 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "preview update -f - -n a", stdin: "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db, namespace: b}", want: "leave -n out"},
 		{args: "scan db", want: "choose with -n NAMESPACE, -A or -f FILE"},
 		{args: "scan -o xml", want: "write one of table, wide, json, yaml"},
+		{args: "scan -f -", stdin: "kind: Secret", want: "has no StatefulSet; give what helm template"},
 		{args: "scan -A -f -", want: "leave it out with -f"},
 		{args: "scan -f -", stdin: "apiVersion: apps/v1\nkind: StatefulSet", want: "has no metadata.name"},
 		{args: "scan -f -", stdin: "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec: {replicas: two}", want: `StatefulSet "db": `},

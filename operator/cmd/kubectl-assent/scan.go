@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
@@ -73,6 +75,9 @@ func (p *plugin) toScan(ctx context.Context, from filenames, everywhere bool) (s
 	manifests, err := from.objects(ctx, p.in, slices.Collect(maps.Keys(scan.Kinds)))
 	if err != nil {
 		return scan.Input{}, err
+	}
+	if !slices.ContainsFunc(manifests, func(m *unstructured.Unstructured) bool { return m.GetKind() == "StatefulSet" }) {
+		return scan.Input{}, fmt.Errorf("-f %s: has no StatefulSet; give what helm template or kustomize build prints", strings.Join(from.names, ","))
 	}
 	namespace, _, err := p.loaded().Namespace()
 	if err != nil { // files need no kubeconfig

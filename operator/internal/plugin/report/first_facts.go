@@ -19,6 +19,12 @@ import (
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
+const (
+	lookEvery = time.Second / 2
+	// staleFor: a MembersVisible that is False may be from before the edit. The operator then looks every five seconds.
+	staleFor = 7 * time.Second
+)
+
 // FirstFacts are what is known of an application right after its guard began.
 type FirstFacts struct {
 	// Secrets are those that the ACM uses.
@@ -43,10 +49,13 @@ type Begun struct {
 func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Duration) *FirstFacts {
 	f := &FirstFacts{}
 	var sets []*look.Set
-	// False is waited out too: the ACM may read a Secret only a moment after the guard begins.
-	err := wait.PollUntilContextTimeout(ctx, time.Second/2, patience, true, func(context.Context) (_ bool, err error) {
+	refusals := 0
+	err := wait.PollUntilContextTimeout(ctx, lookEvery, patience, true, func(context.Context) (_ bool, err error) {
 		sets, err = r.begun(ctx, b)
-		return sets != nil && !slices.ContainsFunc(sets, b.unseen), err
+		if slices.ContainsFunc(sets, invisible) {
+			refusals++
+		}
+		return sets != nil && !slices.ContainsFunc(sets, b.unseen) || refusals > int(staleFor/lookEvery), err
 	})
 	switch status := r.Shell.Kubectl(r.Namespace, append([]string{"assent", "status"}, r.Shell.ACMFlags...)...); {
 	case err != nil && !wait.Interrupted(err):
@@ -55,7 +64,7 @@ func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Durati
 		r.Lack("the first facts: the operator has not begun the guard within %s; see: %s", patience, status)
 	default:
 		f.visibility(sets)
-		if err == nil {
+		if !slices.ContainsFunc(sets, b.unseen) {
 			r.whoCouldGo(ctx, sets[0], f)
 		} else if len(f.Unseen) == 0 {
 			r.Lack("the first facts: the ACM has not seen the members within %s; see: %s", patience, status)
@@ -86,6 +95,10 @@ func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*look.Set, err er
 	return sets, nil
 }
 
+func invisible(s *look.Set) bool {
+	return meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionMembersVisible)
+}
+
 func (b Begun) unseen(s *look.Set) bool {
 	if c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible); c != nil {
 		return c.Status != metav1.ConditionTrue
@@ -97,7 +110,7 @@ func (f *FirstFacts) visibility(sets []*look.Set) {
 	for _, s := range sets {
 		f.Secrets = append(f.Secrets, s.Status.Secrets...)
 		c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible)
-		if c != nil && c.Status == metav1.ConditionFalse && !slices.Contains(f.Unseen, c.Message) {
+		if invisible(s) && !slices.Contains(f.Unseen, c.Message) {
 			f.Unseen = append(f.Unseen, c.Message)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
@@ -124,7 +125,7 @@ func (g *group) reach(m *member, a *Access) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(g.system.Ports)) {
 		port := g.system.Port(key, named)
-		if port == 0 {
+		if port == 0 || strings.HasSuffix(key, "-group") { // only the members connect to their group's port
 			continue
 		}
 		if !slices.Contains(a.Ports, port) {

@@ -1,0 +1,85 @@
+//go:build integration
+
+package install_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/controlplane"
+)
+
+// chartSet is a StatefulSet of release shop, whose password is in Secret shop-redis.
+func chartSet(name string) string {
+	return strings.NewReplacer(
+		"metadata: {name: "+name+"}", "metadata: {name: "+name+", labels: {app.kubernetes.io/instance: shop, app.kubernetes.io/name: redis}}",
+		"image: v1", "image: 'redis:8', env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: shop-redis, key: pass}}}]",
+	).Replace(workload("StatefulSet", name))
+}
+
+// The cluster has nothing of Assent, and the user has rights in one namespace only.
+func TestScanBeforeAssentIsInstalled(t *testing.T) {
+	o := &office{cp: controlplane.ForTest(t, planeOptions())}
+	o.c = installed(t, o.cp)
+	kubectl, err := o.cp.Binary("kubectl")
+	require.NoError(t, err)
+	o.path = strings.Join([]string{filepath.Dir(binary(t, "operator/cmd/kubectl-assent")), filepath.Dir(kubectl), os.Getenv("PATH")}, ":")
+	u, other := o.onCall(t), o.onCall(t)
+	other.apply(workload("StatefulSet", "foreign"))
+	u.apply(chartSet("shop-redis-master") + "---" + chartSet("shop-redis-replicas"))
+	u.kubectl("create pdb tight --selector=app=shop-redis-master --min-available=3")
+	u.kubectl("create rolebinding editor --clusterrole=edit --user=editor")
+	u.kubectl("create role sets --verb=list --resource=statefulsets")
+	u.kubectl("create rolebinding sets --role=sets --user=lister")
+
+	answer := u.says("kubectl assent scan --as editor", done, u.ns+"/shop-redis +redis_replication", `shop-redis-master \(3 pods\), shop-redis-replicas \(3 pods\)`,
+		"tight lets no pod go", "no PodDisruptionBudget for shop-redis-replicas", "several members on one node", `Secret +shop-redis \(pass\)`,
+		"kubectl assent guard shop-redis-master shop-redis-replicas -n "+u.ns+" --as=editor\n", "Assent is not installed")
+	require.NotContains(t, answer, "Lacking")
+	require.NotContains(t, u.does("kubectl assent scan -A --as editor", done, "shop-redis", "Lacking other namespaces than "+u.ns), "foreign")
+	u.does("kubectl assent scan -A", done, "shop-redis", other.ns+"/foreign +no system recognized")
+	u.does("kubectl assent scan --as editor -n "+other.ns, failed, "ask for the ClusterRole view")
+	answer = u.says("kubectl assent scan --as lister", done, "redis_replication", "Lacking pods: you may not", "Lacking poddisruptionbudgets")
+	require.NotContains(t, answer, "no PodDisruptionBudget")
+
+	u.does("kubectl assent guard shop-redis-master --as editor", failed, "install Assent .* or add --print")
+	u.does("kubectl assent guard shop-redis-master --print --as editor > patch.yaml", done, `Secret +shop-redis \(pass\)`)
+	require.NotContains(t, u.kubectl("get statefulsets --show-labels"), "assent.dev")
+	u.does("kubectl apply --server-side --field-manager=labels -f patch.yaml --as editor", done)
+	require.Equal(t, "statefulset.apps/shop-redis-master\nstatefulset.apps/shop-redis-replicas\n",
+		u.kubectl("get statefulsets -o name -l assent.dev/policy=redis_replication,assent.dev/application=shop-redis"))
+	u.does("kubectl assent scan --as editor", done, "Guarded +no: it asks for policy redis_replication, and Assent is not installed")
+}
+
+func guardsAndTellsFirstFacts(u *onCall) {
+	u.running()
+	u.apply(chartSet("shop-redis-master") + "---" + chartSet("shop-redis-replicas"))
+	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
+	as := " --wait 2m --as " + u.ns
+	u.says("kubectl assent guard db --policy ledger --dry-run"+as, done, "nothing is changed")
+	u.does("kubectl assent guard shop-redis-master"+as, failed, "the label would have no effect") // this ACM lacks the bundle
+	require.NotContains(u, u.kubectl("get statefulsets --show-labels"), "assent.dev")
+
+	u.does("kubectl assent guard db --policy ledger"+as, done, "db is labeled, and policy ledger decides", "Leads +db-0\n", "Could go +any one of .*db-1, db-2\n")
+	u.reportsThat(`{"backup": "nightly"}`, waits, "ledger.backup")
+	u.does("kubectl assent guard db"+as, done, "has policy ledger already", "Could go +no pod now", "db-1: backup nightly runs")
+	u.does("kubectl assent scan", done, "Guarded +by policy ledger")
+}
+
+func guardsWhatIsOwned(u *onCall) {
+	u.kubectl("create configmap orders")
+	owner := "{apiVersion: v1, kind: ConfigMap, name: orders, controller: true, uid: " + u.kubectl("get configmap orders -o jsonpath={.metadata.uid}") + "}"
+	u.apply(strings.Replace(workload("StatefulSet", "db"), "{name: db}", "{name: db, labels: {cluster: orders}, ownerReferences: ["+owner+"]}", 1))
+	u.awaits(`(?m)(^pod db-\d v1 ready\n){3}`)
+	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
+	as := " --application orders --wait 2m --as " + u.ns
+	u.says("kubectl assent guard db --dry-run"+as, done, "nothing is changed")
+	u.does("kubectl assent guard db"+as, done, "Policy db-guard is created", "No system is recognized", "Could go +any one of db-0, db-1, db-2\n")
+	require.NotContains(u, u.kubectl("get statefulsets --show-labels"), "assent.dev")
+	require.Equal(u, "db-guard orders", u.kubectl("get lss db -o", "jsonpath={.spec.policy} {.spec.application}"))
+	u.does("kubectl assent scan", done, "Guarded +by policy db-guard")
+}
