@@ -16,7 +16,7 @@ import (
 // chartSet is a StatefulSet of release shop, whose password is in Secret shop-redis.
 func chartSet(name string) string {
 	return strings.NewReplacer(
-		"metadata: {name: "+name+"}", "metadata: {name: "+name+", labels: {app.kubernetes.io/instance: shop, app.kubernetes.io/name: redis}}",
+		"metadata: {name: "+name+"}", "metadata: {name: "+name+", namespace: TENANT, labels: {app.kubernetes.io/instance: shop, app.kubernetes.io/name: redis}}",
 		"image: v1", "image: 'redis:8', env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: shop-redis, key: pass}}}]",
 	).Replace(workload("StatefulSet", name))
 }
@@ -30,7 +30,8 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 	o.path = strings.Join([]string{filepath.Dir(binary(t, "operator/cmd/kubectl-assent")), filepath.Dir(kubectl), os.Getenv("PATH")}, ":")
 	u, other := o.onCall(t), o.onCall(t)
 	other.apply(workload("StatefulSet", "foreign"))
-	u.apply(chartSet("shop-redis-master") + "---" + chartSet("shop-redis-replicas"))
+	chart := chartSet("shop-redis-master") + "---" + chartSet("shop-redis-replicas")
+	u.apply(chart)
 	u.kubectl("create pdb tight --selector=app=shop-redis-master --min-available=3")
 	u.kubectl("create rolebinding editor --clusterrole=edit --user=editor")
 	u.kubectl("create role sets --verb=list --resource=statefulsets")
@@ -49,7 +50,9 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 	u.does("kubectl assent guard shop-redis-master --as editor", failed, "install Assent .* or add --print")
 	u.does("kubectl assent guard shop-redis-master --print --as editor > patch.yaml", done, `Secret +shop-redis \(pass\)`)
 	require.NotContains(t, u.kubectl("get statefulsets --show-labels"), "assent.dev")
-	u.does("kubectl apply --server-side --field-manager=labels -f patch.yaml --as editor", done)
+	write(t, u.dir, "chart.yaml", strings.ReplaceAll(chart, "TENANT", u.ns))
+	write(t, u.dir, "kustomization.yaml", "{resources: [chart.yaml], patches: [{path: patch.yaml}]}")
+	u.does("kubectl apply -k . --as editor", done)
 	require.Equal(t, "statefulset.apps/shop-redis-master\nstatefulset.apps/shop-redis-replicas\n",
 		u.kubectl("get statefulsets -o name -l assent.dev/policy=redis_replication,assent.dev/application=shop-redis"))
 	u.does("kubectl assent scan --as editor", done, "Guarded +no: it asks for policy redis_replication, and Assent is not installed")
