@@ -13,7 +13,7 @@ func TestAtLimit(t *testing.T) {
 	t.Run("file", func(t *testing.T) {
 		read := func(bytes int) error {
 			const set = `{"apiVersion": "apps/v1", "kind": "StatefulSet"`
-			_, err := change.Manifests(strings.NewReader(set + strings.Repeat(" ", bytes-len(set)-1) + "}"), change.SetKinds)
+			_, err := change.Manifests(strings.NewReader(set+strings.Repeat(" ", bytes-len(set)-1)+"}"), change.SetKinds)
 			return err
 		}
 		require.NoError(t, read(change.LargestFile))
