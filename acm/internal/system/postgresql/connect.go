@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -59,7 +60,24 @@ func query(ctx context.Context, address string, secrets credentials.Folder, name
 	config = config.Copy()
 	config.User, config.Password = cmp.Or(user, defaultUser), password
 	config.RuntimeParams = map[string]string{"application_name": "assent", "search_path": "pg_catalog"}
-	config.DialFunc = once(bound.Conn(conn, (&messages{allowance: memory.AllowanceOf(ctx)}).scan))
+	// The library turns a failed read into "conn closed", and may read in the background.
+	var refused atomic.Pointer[error]
+	replies := &messages{allowance: memory.AllowanceOf(ctx)}
+	config.DialFunc = once(bound.Conn(conn, func(data []byte) error {
+		err := replies.scan(data)
+		if err != nil {
+			refused.Store(&err)
+		}
+		return err
+	}))
+	value, err := onlyValue(ctx, config, statement)
+	if why := refused.Load(); err != nil && why != nil {
+		return nil, *why
+	}
+	return value, err
+}
+
+func onlyValue(ctx context.Context, config *pgconn.Config, statement string) ([]byte, error) {
 	session, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, cause(err)
