@@ -37,7 +37,9 @@ type past struct {
 	// primary is the row that was the only primary last, and volatile what it said then.
 	primary  string
 	volatile bool
-	podless  podless
+	// rivals are the primaries of the last look, if there were several.
+	rivals  []string
+	podless podless
 }
 
 // look is what all answers of one collection say together.
@@ -57,7 +59,10 @@ type look struct {
 }
 
 func (l *look) facts(p *past, now float64) *facts.Facts {
-	l.findPrimary(p.primary)
+	l.findPrimary(p.primary, p.rivals)
+	if p.rivals = nil; len(l.primaries) > 1 {
+		p.rivals = l.primaries
+	}
 	if l.primary != "" && l.primary != p.primary {
 		p.primary, p.volatile = l.primary, false
 	}

@@ -57,6 +57,19 @@ func TestAReplicaThatStillHearsADeadPrimaryIsNotBelieved(t *testing.T) {
 	require.Zero(t, ct.CaughtUp(f))
 }
 
+func TestASecondPrimaryCountsWhileItIsDown(t *testing.T) {
+	look := looks(t)
+	look(0, said{"p-0": primary(), "r-0": {Log: "b"}})
+	for second := range int64(2) {
+		f := look(1+second, said{"p-0": primary(), "r-0": nil})
+		require.Equal(t, []any{"p-0", "r-0"}, ct.Raw(f, "primaries"))
+		require.Empty(t, ct.Leader(f))
+	}
+	require.Equal(t, "p-0", ct.Leader(look(3, said{"p-0": primary(), "r-0": follower("p-0", Streaming)})))
+	require.Equal(t, "p-0", ct.Leader(look(4, said{"p-0": primary(), "r-0": nil})))
+	require.Equal(t, "r-0", ct.Leader(look(5, said{"p-0": nil, "r-0": {Log: "b"}})), "a replica may be promoted in place of a dead primary")
+}
+
 func TestServersThatFollowEachOtherHaveNoPrimary(t *testing.T) {
 	a, b := follower("r-1", Streaming), follower("r-0", Streaming)
 	a.Log, b.Log, a.Source.Log = "a", "b", "b"

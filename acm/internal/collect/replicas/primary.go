@@ -9,7 +9,7 @@ import (
 
 // findPrimary counts every server that follows nobody, and every source from which a replica streams and that no
 // answering pod runs. Last is the primary of earlier looks.
-func (l *look) findPrimary(last string) {
+func (l *look) findPrimary(last string, rivals []string) {
 	l.outside = map[string]bool{}
 	for _, pod := range sorted(l.servers) {
 		if l.servers[pod].Source == nil {
@@ -23,6 +23,12 @@ func (l *look) findPrimary(last string) {
 		if source.State == Streaming && !logs[source.Log] {
 			logs[source.Log] = true
 			l.addSource(source, last, own)
+		}
+	}
+	// The primary of a second cluster is still one while it is down, or its pod would pass for a broken replica.
+	for _, pod := range rivals {
+		if _, silent := l.silent[pod]; silent && !slices.Contains(l.primaries, pod) {
+			l.primaries = append(l.primaries, pod)
 		}
 	}
 	if len(l.primaries) == 0 {
