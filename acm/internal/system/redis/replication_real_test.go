@@ -26,7 +26,8 @@ func realReplication(t *testing.T, appendonly string) (c *ct.Cluster, do func(in
 		cmd := exec.Command(program, "--bind", c.Address(i), "--dir", data, "--appendonly", appendonly, "--save", "", "--repl-diskless-sync-delay", "0",
 			"--replica-announce-ip", c.Address(i), "--requirepass", replicastest.Password, "--masterauth", replicastest.Password)
 		if i == 1 || i == 2 {
-			cmd.Args = append(cmd.Args, "--replicaof", c.Address(0), "6379")
+			// After a full copy it ignores SIGTERM until it has rewritten its log (server.c, finishShutdown).
+			cmd.Args = append(cmd.Args, "--replicaof", c.Address(0), "6379", "--shutdown-on-sigterm", "force")
 		}
 		return cmd
 	}
