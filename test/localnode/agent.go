@@ -59,6 +59,10 @@ type Options struct {
 	// Image is a folder whose entries every container finds in its /. With it, each container has a file system of its own, in
 	// which its volumes are really mounted. That needs user namespaces. Empty: processes see this machine's files.
 	Image string
+	// EntryPoints are the commands of containers that have none, by image.
+	EntryPoints map[string][]string
+	// Exec lists the commands that kubectl exec may run. No others: the agent asks nobody who they are.
+	Exec [][]string
 	// HostPaths are folders outside Dir that hostPath volumes may name.
 	HostPaths []string
 	// Backoff of restarts; default 10 s to 5 min, as the kubelet.
@@ -174,7 +178,7 @@ func (a *Agent) open() (err error) {
 		return err
 	}
 	a.logs = logs.New(filepath.Join(dir, "logs"))
-	if a.server, err = serve(a.logs, a.servePortForward, a.clock); err != nil {
+	if a.server, err = serve(a.logs, a.servePortForward, a.serveExec, a.clock); err != nil {
 		a.runner.Close()
 		return err
 	}

@@ -136,7 +136,7 @@ func (m *Machine) workerNode() *worker.Node {
 	roots := append([]string{a.options.Dir}, a.options.HostPaths...)
 	return &worker.Node{
 		Name: m.node.Name, HostIP: hostIP, Client: a.client, Clock: a.clock, Runner: a.runner, Book: a.book, Logs: a.logs,
-		Frozen:  &a.frozen,
+		Frozen: &a.frozen, EntryPoints: a.options.EntryPoints,
 		Volumes: volume.New(a.client, a.clock, filepath.Join(m.dir(), "pods"), roots),
 		Events:  a.events.NewRecorder(scheme.Scheme, corev1.EventSource{Component: "localnode", Host: m.node.Name}),
 		Backoff: a.options.Backoff, Refresh: a.options.Refresh, Given: a.given(), Services: a.services(), Log: a.log,

@@ -53,6 +53,12 @@ func (s *podSync) present(obj any) {
 	if !ok || s.life.Err() != nil {
 		return
 	}
+	pod = pod.DeepCopy()
+	for i := range pod.Spec.Containers {
+		if c := &pod.Spec.Containers[i]; len(c.Command) == 0 {
+			c.Command = s.node.EntryPoints[c.Image]
+		}
+	}
 	s.mu.Lock()
 	e := s.workers[pod.UID]
 	if e == nil {

@@ -26,7 +26,7 @@ import (
 // followPause is how often a followed log is looked at.
 const followPause = 200 * time.Millisecond
 
-// server is the part of the kubelet's HTTP interface that makes kubectl logs and port-forward work. It listens on loopback
+// server is the part of the kubelet's HTTP interface that makes kubectl logs, port-forward and exec work. It listens on loopback
 // only and asks nobody who they are, as its files and ports can be reached on this machine anyway.
 type server struct {
 	http  *http.Server
@@ -36,7 +36,7 @@ type server struct {
 	done  chan struct{}
 }
 
-func serve(store *logs.Store, portForward http.HandlerFunc, c clock.Clock) (*server, error) {
+func serve(store *logs.Store, portForward, exec http.HandlerFunc, c clock.Clock) (*server, error) {
 	cert, err := selfSigned(c.Now())
 	if err != nil {
 		return nil, err
@@ -53,6 +53,7 @@ func serve(store *logs.Store, portForward http.HandlerFunc, c clock.Clock) (*ser
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /containerLogs/{namespace}/{pod}/{container}", s.serveLog)
 	mux.HandleFunc("/portForward/{namespace}/{pod}", portForward)
+	mux.HandleFunc("/exec/{namespace}/{pod}/{container}", exec)
 	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	tlsListener := tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12})
 	go func() {

@@ -42,6 +42,8 @@ type Node struct {
 	Refresh time.Duration
 	// Given stands in for images' environments, Services are the service variables (see render.Input).
 	Given, Services map[string]string
+	// EntryPoints are the commands of containers that have none, by image.
+	EntryPoints map[string][]string
 	// Image is the folder of render.Contain; empty: no container has a file system of its own.
 	Image string
 	Log   logr.Logger
@@ -242,6 +244,27 @@ func (w *Worker) signal(name string, s syscall.Signal) error {
 		return c.proc.Signal(s)
 	}
 	return fmt.Errorf("pod %s has no container %s: %w", w.pod.Name, name, ErrNotRunning)
+}
+
+// Exec runs a command beside a container's process, and returns its exit code and what it printed.
+func (w *Worker) Exec(ctx context.Context, name string, argv []string) (int32, string, error) {
+	found := make(chan func(context.Context, []string) (int32, string, error), 1)
+	w.post(func() {
+		defer close(found)
+		for _, c := range w.all() {
+			if c.spec.Name == name && c.proc != nil {
+				found <- w.exec(c)
+			}
+		}
+	})
+	select {
+	case run, running := <-found:
+		if running {
+			return run(ctx, argv)
+		}
+	case <-w.over:
+	}
+	return 0, "", ErrNotRunning
 }
 
 // endAll returns when every process is gone, or frozen if the power is lost.
