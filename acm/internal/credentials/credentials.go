@@ -102,8 +102,8 @@ func (f Folder) TLS() Files {
 		return file
 	}
 	files := Files{CA: there("ca.crt"), Cert: there("tls.crt"), Key: there("tls.key")}
-	if f.Given != nil && (f.Given.TLS || files != Files{}) {
-		if files.given = f.Given; files.Key == "" {
+	if given := cmp.Or(f.Given, &Given{}); given.TLS || files != (Files{}) {
+		if files.given = given; files.Key == "" {
 			files.Cert = "" // it is the server's, published without its key
 		}
 	}
