@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 
+	_ "golang.org/x/crypto/x509roots/fallback" // the image has no CAs, and a collector of traces may have a public one
 	ctrl "sigs.k8s.io/controller-runtime"
 )
 

@@ -34,9 +34,8 @@ spec:
             matchLabels:
               app.kubernetes.io/name: assent-acm
       securityContext:
+        # The image names the user. OpenShift gives another, and would refuse a fixed one here.
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:

@@ -29,9 +29,8 @@ spec:
             matchLabels:
               app.kubernetes.io/name: assent-operator
       securityContext:
+        # The image names the user. OpenShift gives another, and would refuse a fixed one here.
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:

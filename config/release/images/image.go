@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// nobody is the user and group that the Deployments in config/ run as.
+// nobody is the user and group that the Deployments in config/ run as, unless the cluster gives others. runAsNonRoot needs a number.
 const nobody = "65532:65532"
 
 // image holds one program and nothing else, for each architecture.
