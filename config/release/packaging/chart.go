@@ -4,6 +4,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -41,6 +42,11 @@ var templating = strings.NewReplacer(
 	someNamespace, "{{ .Release.Namespace }}",
 )
 
+// setting matches the variables of config/guards/pods.yaml that users patch. _setting.tpl keeps such a patch.
+var setting = regexp.MustCompile(`- expression: (.+)(\n +name: (statefulSetControllers|otherControllers)\n)`)
+
+const keptSetting = "- expression: {{ include \"assent.setting\" `$3` | default `$1` }}$2"
+
 func chart(root string, o Options) (files, error) {
 	f := files{"Chart.yaml": fmt.Sprintf(chartFile, o.semver(), o.Version)}
 	var deployments []*object
@@ -68,7 +74,7 @@ func chart(root string, o Options) (files, error) {
 	}
 	for name, text := range f {
 		if strings.HasPrefix(name, "templates/") {
-			f[name] = templating.Replace(text)
+			f[name] = setting.ReplaceAllString(templating.Replace(text), keptSetting)
 		}
 	}
 	var errValues, errSchema error

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -52,6 +54,15 @@ func TestHelmRendersWhatKubectlBuilds(t *testing.T) {
 	}
 }
 
+// patchOfControllers is the command in operator/docs/guard.md.
+func patchOfControllers(t *testing.T) string {
+	text, err := os.ReadFile(filepath.Join(root, "operator", "docs", "guard.md"))
+	require.NoError(t, err)
+	command := regexp.MustCompile("kubectl patch validatingadmissionpolicy [^`]+").Find(text)
+	require.NotEmpty(t, command)
+	return string(command)
+}
+
 func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 	t.Parallel()
 	c := newShell(t).withPackages().withHelm().withCluster()
@@ -64,13 +75,19 @@ func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 		kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations -o jsonpath='{..caBundle}'`
 	const sets = "kubectl get listatefulsets,revisions -o jsonpath='{range .items[*]}{.metadata.uid} {.metadata.generation} {.metadata.deletionTimestamp}{end}'"
 	certificatesBefore, setsBefore := c.must(certificates), c.must(sets)
+	const settings = "kubectl get validatingadmissionpolicy assent-guarded-pods -o jsonpath='{.spec.variables[0,1].expression}'"
+	c.must(patchOfControllers(t))
+	patched := c.must(settings)
+	require.Regexp(t, "statefulset-controller.*db-operator", patched)
 	c.must(upgrade)
+	require.Equal(t, patched, c.must(settings))
 	require.Equal(t, "registry.example.com/assent/acm:1.2.4 registry.example.com/assent/operator:1.2.4", c.must(images))
 	require.Equal(t, certificatesBefore, c.must(certificates))
 
 	c.must("cd '" + t.TempDir() + "'\n" + page(t, "Helm's values", 1)[0])
 	require.Contains(t, c.must("kubectl get deployment assent-acm -n assent-system -o yaml"), "--floor=freeze")
 	require.Contains(t, c.must("kubectl get configmap assent-own-bundle-freeze -n assent-system -o yaml"), "package apps.freeze")
+	require.Equal(t, patched, c.must(settings))
 
 	c.must(uninstall)
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))

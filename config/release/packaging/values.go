@@ -26,6 +26,9 @@ floor: ""
 # What the Policies of all teams may reach beyond their namespaces: HOST:PORT or *.DOMAIN:PORT.
 reach: []
 
+# Whether the ACM logs in with the password and the CA that a pod's own spec names.
+podSecrets: true
+
 # ServiceMonitors, alerts and a dashboard. They need the CRDs of the Prometheus Operator, and the labels that it selects.
 monitoring:
   enabled: false
@@ -90,6 +93,7 @@ func valuesSchema() (string, error) {
 		"reach":      fields{"type": "array", "items": matching(`^((\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:.]+\]):[0-9]{1,5}$`)},
 		"monitoring": closed(fields{"enabled": flag, "labels": schemaOf(reflect.TypeFor[map[string]string]())}),
 		"console":    closed(fields{"enabled": flag}),
+		"podSecrets": flag,
 	}), "", " ")
 	return string(text) + "\n", err
 }

@@ -55,6 +55,13 @@ func TestValues(t *testing.T) {
 			[]string{"serve", "--floor=year_end", "--reach=a.b:1,*.example.com:443,[::1]:2", "--console=127.0.0.1:8082"})
 		require.Equal(t, "123", mountedAt(t, objects, "/bundles/year_end").Name)
 	})
+	t.Run("podSecrets", func(t *testing.T) {
+		args := func(values string) []string { return podIn(t, render(t, values), "assent-acm").Containers[0].Args }
+		on := args(`{}`)
+		require.NotContains(t, strings.Join(on, " "), "--pod-secrets")
+		require.Equal(t, on, args(`podSecrets: true`))
+		require.Equal(t, append(on, "--pod-secrets=false"), args(`podSecrets: false`))
+	})
 	t.Run("files stay text", func(t *testing.T) {
 		want := map[string]string{".manifest": "{}", "no": "", "data.json": "1.10", "a/data.json": " {{ fail 1 }}\n---\nkind: <no value>\r\n\t\"ü\\\n\n"}
 		text, err := json.Marshal(want)
@@ -121,6 +128,7 @@ operator: {priorityClassName: "", topologySpreadConstraints: [], resources: {lim
 			`reach: ["a:1,b:2"]`:                                     "reach",
 			`acm: {tolerations: [{efect: NoSchedule}]}`:              "efect",
 			`operator: {resources: {limits: {memory: 512m}}}`:        "memory",
+			`podSecrets: "false"`:                                    "boolean",
 			`console: {enabled: "false"}`:                            "boolean",
 		} {
 			s, flags := with(t, values)

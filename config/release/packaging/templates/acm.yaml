@@ -27,6 +27,7 @@
   {{- $args = printf "--floor=%s" . | append $args -}}
 {{- end -}}
 {{- with .Values.reach }}{{ $args = join "," . | printf "--reach=%s" | append $args }}{{ end -}}
+{{- if eq (toString .Values.podSecrets) "false" }}{{ $args = append $args "--pod-secrets=false" }}{{ end -}}
 {{- if (.Values.console).enabled }}{{ $args = append $args "--console=127.0.0.1:8082" }}{{ end -}}
 {{- $_ := set $container "args" $args -}}
 {{ toYaml $deployment }}
