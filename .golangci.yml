@@ -4,7 +4,7 @@ version: "2"
 run:
   relative-path-mode: cfg
   timeout: 20m
-  build-tags: [integration, systems, released, release, charts, neighbors, soak, limits]
+  build-tags: [integration, systems, released, release, charts, neighbors, operators, soak, limits]
 
 linters:
   default: none

@@ -58,7 +58,7 @@ SLOWEST      := ./test/install ./test/e2e ./operator/chain ./test/simulation ./o
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL := test verify test-integration test-systems e2e race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
+ALL := test verify test-integration test-systems e2e race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
@@ -295,6 +295,11 @@ test-twins: controlplane ## The same seeded histories for a plain StatefulSet an
 test-neighbors: integration-tools controlplane ## Karpenter, cluster-autoscaler and the descheduler empty nodes; Helm and Argo CD meet a held scale-in (it builds them first)
 	$(call say,real neighbors)
 	@go test -tags neighbors -count=1 -v -timeout 60m -run '^TestNeighbors' $(TESTFLAGS) ./test/install
+
+.PHONY: test-operators
+test-operators: servers controlplane ## RabbitMQ's and Zalando's operators roll pods that a Policy guards (it builds them first)
+	$(call say,real operators)
+	@go test -tags operators -count=1 -v -timeout 60m $(TESTFLAGS) ./test/operators
 
 .PHONY: simulate
 simulate: ## Random faults, stale reads and answers against the whole chain in memory (SEEDS=1000, or SEED=17 for one)

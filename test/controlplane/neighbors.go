@@ -8,14 +8,17 @@ import (
 	"slices"
 )
 
-// neighbors evict pods. binaries/neighbors pins them, and Ensure never builds them.
+// neighbors evict pods, or own StatefulSets. Modules under binaries pin them, and Ensure never builds them.
 var neighbors = []program{
 	{"karpenter", "neighbors", "./karpenter", "v1.14.1"},
 	{"cluster-autoscaler", "neighbors", "./cluster-autoscaler", "v0.0.0-k8s.v1.37.0"},
 	{"descheduler", "neighbors", "sigs.k8s.io/descheduler/cmd/descheduler", "v0.36.0"},
+	{"cluster-operator", "rabbitmq", "github.com/rabbitmq/cluster-operator/v2", "v2.17.0"},
+	{"postgres-operator", "zalando", "./postgres-operator", "v1.15.1"},
 }
 
-// Neighbor returns the path of karpenter, cluster-autoscaler or descheduler, built when it is missing.
+// Neighbor returns the path of karpenter, cluster-autoscaler, descheduler, RabbitMQ's cluster-operator or Zalando's
+// postgres-operator, built when it is missing.
 func Neighbor(ctx context.Context, out io.Writer, name string) (string, error) {
 	i := slices.IndexFunc(neighbors, func(p program) bool { return p.name == name })
 	if i < 0 {
@@ -40,4 +43,14 @@ func KarpenterCRDs(ctx context.Context, out io.Writer) ([]string, error) {
 		return nil, err
 	}
 	return []string{filepath.Join(source, "pkg", "apis", "crds"), filepath.Join(source, "kwok", "apis", "crds")}, nil
+}
+
+// RabbitMQSource returns the folder of the Go module of RabbitMQ's operator, which has its CRD and roles.
+func RabbitMQSource(ctx context.Context, out io.Writer) (string, error) {
+	return sourceOf(ctx, out, "rabbitmq", "github.com/rabbitmq/cluster-operator/v2")
+}
+
+// ZalandoSource returns the folder of the Go module of Zalando's operator, which has its CRDs and roles.
+func ZalandoSource(ctx context.Context, out io.Writer) (string, error) {
+	return sourceOf(ctx, out, "zalando", "github.com/zalando/postgres-operator/pkg/controller")
 }

@@ -1,0 +1,113 @@
+//go:build operators
+
+package operators
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/wait"
+)
+
+const members = 3
+
+// serving are the pods that are ready and not being deleted.
+func (w *world) serving() (uids []types.UID) {
+	var pods corev1.PodList
+	require.NoError(w, w.Client.List(w.Context(), &pods, client.InNamespace(namespace)))
+	for _, p := range pods.Items {
+		if p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+		}) {
+			uids = append(uids, p.UID)
+		}
+	}
+	return uids
+}
+
+func (w *world) steps() (all []v1alpha1.InstanceStatus) {
+	var operations v1alpha1.OperationList
+	require.NoError(w, w.Client.List(w.Context(), &operations, client.InNamespace(namespace)))
+	for _, o := range operations.Items {
+		all = append(all, o.Status.Instances...)
+	}
+	return all
+}
+
+func (w *world) succeeded() (pods []string) {
+	for _, s := range w.steps() {
+		if s.State == v1alpha1.Succeeded {
+			pods = append(pods, s.Pod)
+		}
+	}
+	return pods
+}
+
+// guard is all that the team does. The Policy is called orders.
+func (w *world) guard(command string) {
+	w.must(w.team, command)
+	w.until("the guard", func() error {
+		return errors.Join(
+			w.prints("kubectl get pods -l assent.dev/guard=by-target -o name | wc -l", fmt.Sprintln(members)), w.condition("Ready"))
+	})
+}
+
+func (w *world) condition(name string) error {
+	return w.prints(`kubectl get apol orders -o jsonpath='{.status.conditions[?(@.type=="`+name+`")].status}'`, "True")
+}
+
+// rules replaces the Policy's own rules, and waits until they decide.
+func (w *world) rules(rego string) {
+	const revision = "kubectl get apol orders -o jsonpath={.status.revision}"
+	before := w.must(w.team, revision)
+	w.must(w.team, fmt.Sprintf(`kubectl patch apol orders --type merge -p '{"spec": {"rego": %q}}'`, rego))
+	w.until("the new rules", func() error {
+		if w.prints(revision, before) == nil {
+			return errors.New("the old ones decide")
+		}
+		return nil
+	})
+}
+
+// rollout has the owner replace all pods, first against a rule that defers, then with the bundle alone.
+// The owner has nothing left to do when done returns nil.
+func (w *world) rollout(change string, done func() error) {
+	old, earlier := w.serving(), len(w.succeeded())
+	require.Len(w, old, members)
+	w.rules(`defer contains {"code": "orders.hold", "message": "not now"} if input.operation.type == "deployment"`)
+	w.must(w.admin, change)
+	w.until("a step that the rule defers", func() error {
+		if steps := fmt.Sprint(w.steps()); !strings.Contains(steps, "orders.hold") {
+			return fmt.Errorf("the steps are %s", steps)
+		}
+		return nil
+	})
+	wait.Never(w, 20*time.Second, "a pod went while the policy deferred", func() bool { return !slices.Equal(old, w.serving()) })
+
+	w.rules("")
+	w.until("the rollout to end", func() error {
+		now := w.serving()
+		require.GreaterOrEqual(w, len(now), members-1, "one pod at a time")
+		if err := done(); err != nil {
+			return err
+		}
+		if len(now) < members || slices.ContainsFunc(now, func(uid types.UID) bool { return slices.Contains(old, uid) }) {
+			return fmt.Errorf("the pods were %s, and are %s", old, now)
+		}
+		if slices.ContainsFunc(w.steps(), func(s v1alpha1.InstanceStatus) bool { return !s.State.Ended() }) {
+			return fmt.Errorf("the steps are %v", w.steps())
+		}
+		return nil
+	})
+	require.Len(w, w.succeeded(), earlier+members, "each pod went once, by an approved step")
+	w.Logf("%d pods replaced by approved steps", members)
+}
