@@ -41,27 +41,42 @@ func systems() []system {
 	}
 }
 
-// chosen are the systems of `make test-systems APP=x` and `make e2e APP=x`, or all.
-func chosen(t *testing.T) []system {
+// labeled are the samples in config/samples/labeled. Every system has one.
+func labeled() (all []system) {
+	for _, s := range scenario.LabeledSamples() {
+		all = append(all, system{s.Name, s.Application(), s.Nodes(), s.Lives})
+	}
+	return all
+}
+
+// chosen are those of `make test-systems APP=x` and `make e2e APP=x`, or all. Plain replication is only among the labeled ones.
+func chosen(t *testing.T, among []system) []system {
 	t.Helper()
 	app := os.Getenv("ASSENT_APP")
+	if app == "" {
+		return among
+	}
 	var names []string
-	all := slices.DeleteFunc(systems(), func(s system) bool {
+	for _, s := range labeled() {
 		names = append(names, s.name)
-		return app != "" && s.name != app
-	})
-	require.NotEmpty(t, all, "APP is %q; write one of %s", app, strings.Join(names, ", "))
-	return all
+	}
+	require.True(t, slices.Contains(names, app), "APP is %q; write one of %s", app, strings.Join(names, ", "))
+	return slices.DeleteFunc(among, func(s system) bool { return s.name != app })
+}
+
+// TestLabelAlone gives each labeled sample nothing but its label, and then rolls and drains it under write load.
+func TestLabelAlone(t *testing.T) {
+	twoAtATime(t, chosen(t, labeled()), func(lives []scenario.Life) []scenario.Life { return lives })
 }
 
 // TestShortLife takes each system through an update, the drain of its leader's node, and a lost node, under write load.
 func TestShortLife(t *testing.T) {
-	twoAtATime(t, chosen(t), scenario.Short)
+	twoAtATime(t, chosen(t, systems()), scenario.Short)
 }
 
 // TestWholeLife is `make e2e`. `make test-systems` leaves out all tests with WholeLife in their names.
 func TestWholeLife(t *testing.T) {
-	all := chosen(t)
+	all := chosen(t, systems())
 	if slices.ContainsFunc(all, func(s system) bool { return s.name == "kafka" }) {
 		all = append(all, system{"kafka-apart", scenario.KafkaApart(), scenario.TwoInOneZone(), (*scenario.Run).KafkaApartLives})
 	}

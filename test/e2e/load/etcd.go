@@ -13,9 +13,12 @@ import (
 type etcd struct{ client *clientv3.Client }
 
 // Etcd is an etcd cluster with these members.
-func Etcd(members []string) (Store, error) {
+func Etcd(members []string) (Store, error) { return Login{}.Etcd(members) }
+
+// Etcd is the same with a login.
+func (l Login) Etcd(members []string) (Store, error) {
 	client, err := clientv3.New(clientv3.Config{
-		Endpoints: members, DialTimeout: 2 * time.Second, Logger: zap.NewNop(),
+		Endpoints: members, Username: l.User, Password: l.Password, DialTimeout: 2 * time.Second, Logger: zap.NewNop(),
 		DialKeepAliveTime: time.Second, DialKeepAliveTimeout: time.Second,
 	})
 	if err != nil {

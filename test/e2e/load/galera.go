@@ -13,14 +13,18 @@ import (
 
 // table is a client that writes each row through the next member.
 type table struct {
+	login   record.Login
 	mu      sync.Mutex
 	members []string
 	next    int
 }
 
 // Galera writes rows to a table, which it makes.
-func Galera(members []string) (Store, error) {
-	t := &table{members: members}
+func Galera(members []string) (Store, error) { return Login{User: "root"}.Galera(members) }
+
+// Galera is the same with a login.
+func (l Login) Galera(members []string) (Store, error) {
+	t := &table{login: record.Login(l), members: members}
 	for _, statement := range []string{"CREATE DATABASE IF NOT EXISTS assent", "CREATE TABLE IF NOT EXISTS assent.writes (name VARCHAR(64) PRIMARY KEY, value VARCHAR(64))"} {
 		if err := t.do(context.Background(), members[0], statement); err != nil {
 			return nil, fmt.Errorf("making a table: %w", err)
@@ -30,7 +34,7 @@ func Galera(members []string) (Store, error) {
 }
 
 func (t *table) do(ctx context.Context, member, statement string, args ...any) error {
-	db, err := record.OpenGalera(member)
+	db, err := t.login.OpenGalera(member)
 	if err != nil {
 		return err
 	}
@@ -54,7 +58,7 @@ func (t *table) All(ctx context.Context, prefix string) (map[string]string, erro
 	t.mu.Unlock()
 	var all map[string]string
 	for _, member := range members {
-		found, err := rowsOf(ctx, member, prefix)
+		found, err := t.rowsOf(ctx, member, prefix)
 		if err != nil {
 			return nil, fmt.Errorf("reading back from %s: %w", member, err)
 		}
@@ -67,8 +71,8 @@ func (t *table) All(ctx context.Context, prefix string) (map[string]string, erro
 }
 
 // rowsOf waits until the member has applied everything that was written before.
-func rowsOf(ctx context.Context, member, prefix string) (map[string]string, error) {
-	db, err := record.OpenGalera(member)
+func (t *table) rowsOf(ctx context.Context, member, prefix string) (map[string]string, error) {
+	db, err := t.login.OpenGalera(member)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 // Topic is what Kafka's writer writes to. It has three partitions, with three replicas each.
@@ -18,15 +19,22 @@ const Topic = "writes"
 
 type topic struct {
 	*kgo.Client
-	seeds kgo.Opt
+	// reach says where the brokers are, and how to log in.
+	reach []kgo.Opt
 }
 
 // Kafka writes records with acks=all, to a topic that it makes.
-func Kafka(members []string) (Store, error) {
-	t := topic{seeds: kgo.SeedBrokers(members...)}
+func Kafka(members []string) (Store, error) { return Login{}.Kafka(members) }
+
+// Kafka is the same with a login.
+func (l Login) Kafka(members []string) (Store, error) {
+	t := topic{reach: []kgo.Opt{kgo.SeedBrokers(members...), kgo.DisableClientMetrics()}}
+	if l != (Login{}) {
+		t.reach = append(t.reach, kgo.SASL(scram.Auth{User: l.User, Pass: l.Password}.AsSha512Mechanism()))
+	}
 	var err error
 	// An idempotent producer would not give a record up when its time is over.
-	if t.Client, err = kgo.NewClient(t.seeds, kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.MetadataMinAge(100*time.Millisecond), kgo.DisableClientMetrics()); err != nil {
+	if t.Client, err = t.connect(kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.MetadataMinAge(100*time.Millisecond)); err != nil {
 		return nil, err
 	}
 	return t, patiently(func(ctx context.Context) error {
@@ -36,6 +44,10 @@ func Kafka(members []string) (Store, error) {
 		}
 		return err
 	})
+}
+
+func (t topic) connect(options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(options, t.reach...)...)
 }
 
 func (t topic) Put(ctx context.Context, key, value string) error {
@@ -50,7 +62,7 @@ func (t topic) All(ctx context.Context, _ string) (map[string]string, error) {
 	if err := errors.Join(err, ends.Error()); err != nil || len(ends[Topic]) != 3 {
 		return nil, fmt.Errorf("asking where the partitions end: %v: %w", ends, err)
 	}
-	reader, err := kgo.NewClient(t.seeds, kgo.ConsumeTopics(Topic), kgo.DisableClientMetrics())
+	reader, err := t.connect(kgo.ConsumeTopics(Topic))
 	if err != nil {
 		return nil, err
 	}

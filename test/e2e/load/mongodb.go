@@ -8,8 +8,9 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
-	"go.mongodb.org/mongo-driver/v2/mongo/options"
 	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
+
+	"assent.dev/assent/test/e2e/record"
 )
 
 type collection struct{ *mongo.Collection }
@@ -20,8 +21,11 @@ type document struct {
 }
 
 // MongoDB writes documents with w: majority.
-func MongoDB(members []string) (Store, error) {
-	client, err := mongo.Connect(options.Client().SetHosts(members).SetReplicaSet("mongodb").SetWriteConcern(writeconcern.Majority()))
+func MongoDB(members []string) (Store, error) { return Login{}.MongoDB(members) }
+
+// MongoDB is the same with a login.
+func (l Login) MongoDB(members []string) (Store, error) {
+	client, err := mongo.Connect(record.Login(l).MongoDBOptions().SetHosts(members).SetReplicaSet("mongodb").SetWriteConcern(writeconcern.Majority()))
 	if err != nil {
 		return nil, err
 	}

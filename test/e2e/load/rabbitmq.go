@@ -19,6 +19,7 @@ import (
 
 // queue is a client of one quorum queue. It stays with a node until that breaks the connection, and then goes to the next one.
 type queue struct {
+	login   Login
 	mu      sync.Mutex
 	members []string
 	next    int
@@ -29,12 +30,15 @@ type queue struct {
 }
 
 // RabbitMQ publishes to the queue that record.RabbitMQ watches. What most of its copies have is acknowledged.
-func RabbitMQ(members []string) (Store, error) {
-	return &queue{members: members, taken: map[string]string{}}, nil
+func RabbitMQ(members []string) (Store, error) { return Login{"guest", "guest"}.RabbitMQ(members) }
+
+// RabbitMQ is the same with a login.
+func (l Login) RabbitMQ(members []string) (Store, error) {
+	return &queue{login: l, members: members, taken: map[string]string{}}, nil
 }
 
-func dial(address string) (*amqp.Connection, error) {
-	return amqp.DialConfig("amqp://guest:guest@"+address, amqp.Config{
+func (q *queue) dial(address string) (*amqp.Connection, error) {
+	return amqp.DialConfig("amqp://"+q.login.User+":"+q.login.Password+"@"+address, amqp.Config{
 		Heartbeat: 4 * time.Second, Dial: func(network, address string) (net.Conn, error) {
 			conn, err := net.DialTimeout(network, address, 2*time.Second)
 			if err != nil {
@@ -53,7 +57,7 @@ func (q *queue) open() (*amqp.Channel, error) {
 	q.leave()
 	address := q.members[q.next%len(q.members)]
 	q.next++
-	conn, err := dial(address)
+	conn, err := q.dial(address)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", address, err)
 	}
@@ -104,7 +108,7 @@ func (q *queue) All(ctx context.Context, prefix string) (map[string]string, erro
 	q.mu.Lock()
 	address := q.members[(q.next+len(q.members)-1)%len(q.members)]
 	q.mu.Unlock()
-	conn, err := dial(address)
+	conn, err := q.dial(address)
 	if err != nil {
 		return nil, fmt.Errorf("reading back from %s: %w", address, err)
 	}

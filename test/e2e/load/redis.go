@@ -12,10 +12,13 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-type sentinels struct{ client *redis.Client }
+type redisMaster struct{ client *redis.Client }
 
 // Redis is a group of Redis servers with a Sentinel beside each.
-func Redis(members []string) (Store, error) {
+func Redis(members []string) (Store, error) { return Login{}.Redis(members) }
+
+// Redis is the same with a login.
+func (l Login) Redis(members []string) (Store, error) {
 	addresses := make([]string, len(members))
 	for i, m := range members {
 		host, _, err := net.SplitHostPort(m)
@@ -24,13 +27,21 @@ func Redis(members []string) (Store, error) {
 		}
 		addresses[i] = net.JoinHostPort(host, "26379")
 	}
-	return sentinels{redis.NewFailoverClient(&redis.FailoverOptions{
-		MasterName: "redis", SentinelAddrs: addresses, MaxRetries: -1, DialTimeout: time.Second, ContextTimeoutEnabled: true,
+	return redisMaster{redis.NewFailoverClient(&redis.FailoverOptions{
+		MasterName: "redis", SentinelAddrs: addresses, Password: l.Password, SentinelPassword: l.Password,
+		MaxRetries: -1, DialTimeout: time.Second, ContextTimeoutEnabled: true,
+	})}, nil
+}
+
+// RedisMaster is the first of the servers, which the others follow without Sentinels.
+func (l Login) RedisMaster(members []string) (Store, error) {
+	return redisMaster{redis.NewClient(&redis.Options{
+		Addr: members[0], Password: l.Password, MaxRetries: -1, DialTimeout: time.Second, ContextTimeoutEnabled: true,
 	})}, nil
 }
 
 // Put counts as acknowledged what a replica has, too: what only the master has is lost with it.
-func (s sentinels) Put(ctx context.Context, key, value string) error {
+func (s redisMaster) Put(ctx context.Context, key, value string) error {
 	return putWithReplica(ctx, s.client, key, value)
 }
 
@@ -47,13 +58,13 @@ func putWithReplica(ctx context.Context, master *redis.Client, key, value string
 	return err
 }
 
-// Follow does nothing: the client asks the Sentinels.
-func (s sentinels) Follow([]string) {}
+// Follow does nothing: the client asks the Sentinels, or the master never moves.
+func (s redisMaster) Follow([]string) {}
 
-func (s sentinels) Close() error { return s.client.Close() }
+func (s redisMaster) Close() error { return s.client.Close() }
 
 // All reads from the master.
-func (s sentinels) All(ctx context.Context, prefix string) (map[string]string, error) {
+func (s redisMaster) All(ctx context.Context, prefix string) (map[string]string, error) {
 	return allOf(ctx, s.client, prefix)
 }
 

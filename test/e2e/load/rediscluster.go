@@ -15,9 +15,12 @@ import (
 type redisCluster struct{ client *redis.ClusterClient }
 
 // RedisCluster is a cluster of Redis servers, of which some are given.
-func RedisCluster(members []string) (Store, error) {
+func RedisCluster(members []string) (Store, error) { return Login{}.RedisCluster(members) }
+
+// RedisCluster is the same with a login.
+func (l Login) RedisCluster(members []string) (Store, error) {
 	return redisCluster{redis.NewClusterClient(&redis.ClusterOptions{
-		Addrs: members, MaxRedirects: -1, DialTimeout: time.Second, ContextTimeoutEnabled: true,
+		Addrs: members, Password: l.Password, MaxRedirects: -1, DialTimeout: time.Second, ContextTimeoutEnabled: true,
 	})}, nil
 }
 

@@ -28,3 +28,16 @@ func (r *rotation) try(do func(member string) error) error {
 	}
 	return err
 }
+
+// first is a store whose client never goes to another member.
+type first struct{ Store }
+
+func (first) Follow([]string) {}
+
+// ToFirst writes to the first member only, as clients do where nothing fails over.
+func ToFirst(open func(members []string) (Store, error)) func([]string) (Store, error) {
+	return func(members []string) (Store, error) {
+		s, err := open(members[:1])
+		return first{s}, err
+	}
+}

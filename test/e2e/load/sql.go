@@ -26,30 +26,39 @@ type primary struct {
 }
 
 // MySQL writes rows as the sample's user app.
-func MySQL(members []string) (Store, error) {
-	p := &primary{table: "app.writes", insert: "INSERT INTO app.writes VALUES (?, ?)", writable: "NOT @@super_read_only"}
-	p.open = func(member string) (*sql.DB, error) { return record.OpenMySQL(member, "app", "change-me-too") }
+func MySQL(members []string) (Store, error) { return Login{"app", "change-me-too"}.MySQL(members) }
+
+// MySQL is the same with a login.
+func (l Login) MySQL(members []string) (Store, error) {
+	p := &primary{table: "app.writes", insert: "INSERT INTO app.writes VALUES (?, ?)", writable: "NOT @@read_only"}
+	p.open = func(member string) (*sql.DB, error) { return record.OpenMySQL(member, l.User, l.Password) }
 	return p, p.begin(members, "CREATE DATABASE IF NOT EXISTS app")
 }
 
+// postgres is the superuser of the samples with Patroni.
+var postgres = Login{"postgres", "change-me-too"}
+
 // PostgreSQL writes rows as the sample's superuser. Members are named by Patroni's port.
-func PostgreSQL(members []string) (Store, error) {
+func PostgreSQL(members []string) (Store, error) { return postgres.PostgreSQL(members) }
+
+// PostgreSQL is the same with a login.
+func (l Login) PostgreSQL(members []string) (Store, error) {
 	p := &primary{table: "writes", insert: "INSERT INTO writes VALUES ($1, $2)", writable: "NOT pg_is_in_recovery()"}
-	p.open = openPostgreSQL
+	p.open = l.openPostgreSQL
 	return p, p.begin(members)
 }
 
-func openPostgreSQL(member string) (*sql.DB, error) {
+func (l Login) openPostgreSQL(member string) (*sql.DB, error) {
 	host, _, err := net.SplitHostPort(member)
 	if err != nil {
 		return nil, err
 	}
-	return sql.Open("pgx", "host="+host+" user=postgres password=change-me-too sslmode=disable")
+	return sql.Open("pgx", "host="+host+" user="+l.User+" password="+l.Password+" sslmode=disable")
 }
 
 // PromotePostgreSQL makes a replica a primary without telling Patroni.
 func PromotePostgreSQL(ctx context.Context, member string) error {
-	db, err := openPostgreSQL(member)
+	db, err := postgres.openPostgreSQL(member)
 	if err != nil {
 		return err
 	}

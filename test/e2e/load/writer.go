@@ -32,6 +32,9 @@ type Store interface {
 	Close() error
 }
 
+// Login is how a client logs in. The empty one is for servers that want none.
+type Login struct{ User, Password string }
+
 // Writer puts one new key after another into a store.
 type Writer struct {
 	store   Store

@@ -25,8 +25,13 @@ func ZooKeeper(members []string) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connecting to ZooKeeper: %w", err)
 	}
-	_, err = conn.Create("/"+strings.TrimSuffix(prefix, "/"), nil, 0, zk.WorldACL(zk.PermAll))
-	if err != nil && !errors.Is(err, zk.ErrNodeExists) {
+	if err := patiently(func(context.Context) error {
+		_, err := conn.Create("/"+strings.TrimSuffix(prefix, "/"), nil, 0, zk.WorldACL(zk.PermAll))
+		if errors.Is(err, zk.ErrNodeExists) {
+			return nil
+		}
+		return err
+	}); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("making the folder: %w", err)
 	}

@@ -20,22 +20,43 @@ var atOnce = grpc.WithConnectParams(grpc.ConnectParams{
 const membersEvery = 300 * time.Millisecond
 
 type etcdMember struct {
+	login   Login
 	client  *clientv3.Client
 	address string
 	asked   time.Time
 }
 
 // Etcd connects to a member of etcd.
-func Etcd(address string) (Member, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{atOnce}})
-	return &etcdMember{client: client, address: address}, err
+func Etcd(address string) (Member, error) { return Login{}.Etcd(address) }
+
+// Etcd connects at the first question: a login needs a member that is up.
+func (l Login) Etcd(address string) (Member, error) {
+	return &etcdMember{login: l, address: address}, nil
+}
+
+func (m *etcdMember) connect() (err error) {
+	if m.client == nil {
+		m.client, err = clientv3.New(clientv3.Config{
+			Endpoints: []string{m.address}, Username: m.login.User, Password: m.login.Password, DialTimeout: time.Second,
+			Logger: zap.NewNop(), DialOptions: []grpc.DialOption{atOnce},
+		})
+	}
+	return err
 }
 
 // Close ends the connection.
-func (m *etcdMember) Close() error { return m.client.Close() }
+func (m *etcdMember) Close() error {
+	if m.client == nil {
+		return nil
+	}
+	return m.client.Close()
+}
 
 // Ask believes a member only what it says of itself: followers name a dead leader for a while.
 func (m *etcdMember) Ask(ctx context.Context) (Status, error) {
+	if err := m.connect(); err != nil {
+		return Status{}, err
+	}
 	status, err := m.client.Status(ctx, m.address)
 	if err != nil {
 		return Status{}, err

@@ -25,15 +25,21 @@ type galeraMember struct {
 }
 
 // Galera asks a member for its state. Galera has no leader: the member whose address ends in .1 stands for one.
-func Galera(address string) (Member, error) {
-	db, err := OpenGalera(address)
+func Galera(address string) (Member, error) { return Login{User: "root"}.Galera(address) }
+
+// Galera is the same with a login.
+func (l Login) Galera(address string) (Member, error) {
+	db, err := l.OpenGalera(address)
 	return galeraMember{address, db}, err
 }
 
 // OpenGalera connects to one member as its administrator. Each call makes a connection of its own, since members come and go.
-func OpenGalera(address string) (*sql.DB, error) {
+func OpenGalera(address string) (*sql.DB, error) { return Login{User: "root"}.OpenGalera(address) }
+
+// OpenGalera is the same with a login.
+func (l Login) OpenGalera(address string) (*sql.DB, error) {
 	config := mysql.NewConfig()
-	config.User, config.Net, config.Addr = "root", "tcp", address
+	config.User, config.Passwd, config.Net, config.Addr = l.User, l.Password, "tcp", address
 	config.Timeout, config.ReadTimeout, config.Logger = 2*time.Second, 20*time.Second, &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(config)
 	if err != nil {

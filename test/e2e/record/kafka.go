@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
 type kafkaMember struct {
@@ -19,12 +20,19 @@ type kafkaMember struct {
 
 // Kafka asks a pod's controller. A pod without one is never up, and never a voter. A controller's number ends in its
 // index, as its address does.
-func Kafka(address string) (Member, error) {
+func Kafka(address string) (Member, error) { return Login{}.Kafka(address) }
+
+// Kafka is the same with a login.
+func (l Login) Kafka(address string) (Member, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(host+":9093"), kgo.DisableClientMetrics())
+	options := []kgo.Opt{kgo.SeedBrokers(host + ":9093"), kgo.DisableClientMetrics()}
+	if l != (Login{}) {
+		options = append(options, kgo.SASL(plain.Auth{User: l.User, Pass: l.Password}.AsMechanism()))
+	}
+	client, err := kgo.NewClient(options...)
 	return kafkaMember{address, client}, err
 }
 

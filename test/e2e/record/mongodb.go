@@ -18,14 +18,28 @@ type mongoMember struct {
 }
 
 // MongoDB asks a member for its status. In these runs every member votes.
-func MongoDB(address string) (Member, error) {
-	client, err := OpenMongoDB(address)
+func MongoDB(address string) (Member, error) { return Login{}.MongoDB(address) }
+
+// MongoDB is the same with a login.
+func (l Login) MongoDB(address string) (Member, error) {
+	client, err := l.OpenMongoDB(address)
 	return mongoMember{address, client}, err
 }
 
 // OpenMongoDB connects to one server.
-func OpenMongoDB(address string) (*mongo.Client, error) {
-	return mongo.Connect(options.Client().SetHosts([]string{address}).SetDirect(true).SetServerSelectionTimeout(time.Second))
+func OpenMongoDB(address string) (*mongo.Client, error) { return Login{}.OpenMongoDB(address) }
+
+// OpenMongoDB is the same with a login.
+func (l Login) OpenMongoDB(address string) (*mongo.Client, error) {
+	return mongo.Connect(l.MongoDBOptions().SetHosts([]string{address}).SetDirect(true).SetServerSelectionTimeout(time.Second))
+}
+
+// MongoDBOptions have the login, unless it is empty.
+func (l Login) MongoDBOptions() *options.ClientOptions {
+	if l == (Login{}) {
+		return options.Client()
+	}
+	return options.Client().SetAuth(options.Credential{Username: l.User, Password: l.Password})
 }
 
 func (m mongoMember) Close() error {

@@ -19,8 +19,11 @@ type mysqlMember struct {
 }
 
 // MySQL asks a member for its group, as the sample's user assent.
-func MySQL(address string) (Member, error) {
-	db, err := OpenMySQL(address, "assent", "")
+func MySQL(address string) (Member, error) { return Login{User: "assent"}.MySQL(address) }
+
+// MySQL is the same with a login.
+func (l Login) MySQL(address string) (Member, error) {
+	db, err := OpenMySQL(address, l.User, l.Password)
 	return mysqlMember{address, db}, err
 }
 

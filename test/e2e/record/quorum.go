@@ -32,6 +32,9 @@ type Shard struct {
 	Copies []string
 }
 
+// Login is how members are asked. The empty one is for servers that want none.
+type Login struct{ User, Password string }
+
 // Member is a connection to one member.
 type Member interface {
 	// Ask gives its status; it errs when it is down.

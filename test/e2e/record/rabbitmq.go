@@ -17,6 +17,7 @@ import (
 const Queue = "load"
 
 type rabbitmqNode struct {
+	login   Login
 	host    string
 	client  *http.Client
 	leading bool
@@ -24,9 +25,12 @@ type rabbitmqNode struct {
 }
 
 // RabbitMQ asks a node for the queue that is written to, and makes that when it is not there. Its copies are the voters.
-func RabbitMQ(address string) (Member, error) {
+func RabbitMQ(address string) (Member, error) { return Login{"guest", "guest"}.RabbitMQ(address) }
+
+// RabbitMQ is the same with a login.
+func (l Login) RabbitMQ(address string) (Member, error) {
 	host, _, err := net.SplitHostPort(address)
-	return &rabbitmqNode{host: host, client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}, err
+	return &rabbitmqNode{login: l, host: host, client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}, err
 }
 
 func (*rabbitmqNode) Close() error { return nil }
@@ -72,7 +76,7 @@ func (m *rabbitmqNode) say(ctx context.Context, method, body string, into any) (
 	if err != nil {
 		return 0, err
 	}
-	r.SetBasicAuth("guest", "guest")
+	r.SetBasicAuth(m.login.User, m.login.Password)
 	answer, err := m.client.Do(r)
 	if err != nil {
 		return 0, err

@@ -18,13 +18,16 @@ type redisMember struct {
 }
 
 // Redis connects to the Sentinel beside a Redis server. The Sentinels are the voters, and only they know who is master.
-func Redis(address string) (Member, error) {
+func Redis(address string) (Member, error) { return Login{}.Redis(address) }
+
+// Redis is the same with a login.
+func (l Login) Redis(address string) (Member, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, fmt.Errorf("reading the address of a server: %w", err)
 	}
 	sentinel := redis.NewSentinelClient(&redis.Options{
-		Addr: net.JoinHostPort(host, "26379"), MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true, Protocol: 2,
+		Addr: net.JoinHostPort(host, "26379"), Password: l.Password, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true, Protocol: 2,
 	})
 	return &redisMember{sentinel, address}, nil
 }

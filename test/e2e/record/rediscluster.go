@@ -14,9 +14,12 @@ import (
 type redisNode struct{ *redis.Client }
 
 // RedisCluster connects to a node of a Redis Cluster. The masters are the voters, and each leads a shard.
-func RedisCluster(address string) (Member, error) {
+func RedisCluster(address string) (Member, error) { return Login{}.RedisCluster(address) }
+
+// RedisCluster is the same with a login.
+func (l Login) RedisCluster(address string) (Member, error) {
 	return redisNode{redis.NewClient(&redis.Options{
-		Addr: address, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true, Protocol: 2,
+		Addr: address, Password: l.Password, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true, Protocol: 2,
 	})}, nil
 }
 

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -29,6 +30,8 @@ type Application struct {
 	Manifest func(root, network string) (*v1alpha1.LiStatefulSet, error)
 	// StatefulSet names a file in test/e2e/manifests that is applied in place of a set.
 	StatefulSet string
+	// start stands in for applying a manifest; nil when one is applied.
+	start func(context.Context, *demo) error
 	// Others are what the set needs beside it, such as its ConfigMaps; nil when it needs nothing.
 	Others func(root, network string) ([]client.Object, error)
 	// Beside starts what the members need beside Kubernetes; nil when they need nothing.

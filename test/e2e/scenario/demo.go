@@ -131,6 +131,9 @@ func (d *demo) begin(ctx context.Context) error {
 
 // apply starts the application and waits until all members are Ready.
 func (d *demo) apply(ctx context.Context) error {
+	if d.app.start != nil {
+		return d.app.start(ctx, d)
+	}
 	if d.app.StatefulSet != "" {
 		return d.applyStatefulSet(ctx)
 	}
