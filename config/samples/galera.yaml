@@ -1,4 +1,4 @@
-# Three MariaDB servers that replicate with Galera, on a cluster with a pod network and DNS: kubectl apply -k config/samples
+# Three MariaDB servers that replicate with Galera, on a cluster with a pod network and DNS: kubectl apply -f config/samples/galera.yaml
 # The operator makes the headless Service `galera`, through which members find each other; clients use `galera-client`.
 # Each server is started by its agent (`acm agent galera`). After a full outage the agents tell how far each member's data is, and
 # the policy lets the most advanced one begin the cluster: bundles/galera/README.md.
@@ -49,7 +49,7 @@ spec:
       initContainers:
         # Brings the agent into the server's container.
         - name: agent
-          image: assent/acm
+          image: assent/acm:dev
           command: [/acm]
           args:
             - agent
