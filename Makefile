@@ -46,6 +46,7 @@ CLUSTER   ?=
 INSTALL   ?= kustomize
 PUSH      ?=
 APP       ?= all
+SYSTEMS   ?=
 ONLY      ?=
 CHARTS    ?=
 # Least part of the Rego lines, in per cent, that the policy tests must reach.
@@ -58,7 +59,7 @@ SLOWEST      := ./test/install ./test/e2e ./operator/chain ./test/simulation ./o
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL := test verify test-integration test-systems e2e race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
+ALL := test verify test-integration test-systems e2e test-label-alone race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
@@ -278,12 +279,17 @@ test-config: integration-tools controlplane ## Only the manifests: kustomize, CR
 .PHONY: test-e2e
 test-e2e: servers controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
-	@go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased' $(TESTFLAGS) ./test/e2e
+	@go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased|^TestLabelAlone' $(TESTFLAGS) ./test/e2e
 
 .PHONY: e2e
 e2e: ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, mysql-replication, opensearch, patroni, postgresql, rabbitmq, redis, redis-cluster, redis-replication, zookeeper or all)
 	$(call say,end to end: $(APP))
 	@.ci/systems whole '$(APP)' $(TESTFLAGS)
+
+.PHONY: test-label-alone
+test-label-alone: servers controlplane ## Each database as a plain StatefulSet with a password gets only the label, and is rolled and drained under load (SYSTEMS='etcd redis': only these)
+	$(call say,the label alone: $(or $(SYSTEMS),all systems))
+	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 120m -run '^TestLabelAlone$$' $(TESTFLAGS)
 
 .PHONY: test-twins
 test-twins: controlplane ## The same seeded histories for a plain StatefulSet and a labeled one, on the real controllers (SEEDS=200 FIRST_SEED=1)

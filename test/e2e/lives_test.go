@@ -49,22 +49,26 @@ func labeled() (all []system) {
 	return all
 }
 
-// chosen are those of `make test-systems APP=x` and `make e2e APP=x`, or all. Plain replication is only among the labeled ones.
+// chosen are those that make was given as APP or SYSTEMS, or all. Plain replication is only among the labeled ones.
 func chosen(t *testing.T, among []system) []system {
 	t.Helper()
-	app := os.Getenv("ASSENT_APP")
-	if app == "" {
+	apps := strings.Fields(strings.ReplaceAll(os.Getenv("ASSENT_APP"), ",", " "))
+	if len(apps) == 0 {
 		return among
 	}
 	var names []string
 	for _, s := range labeled() {
 		names = append(names, s.name)
 	}
-	require.True(t, slices.Contains(names, app), "APP is %q; write one of %s", app, strings.Join(names, ", "))
-	return slices.DeleteFunc(among, func(s system) bool { return s.name != app })
+	for _, app := range apps {
+		require.True(t, slices.Contains(names, app), "there is no system %q; write one of %s", app, strings.Join(names, ", "))
+	}
+	chosen := slices.DeleteFunc(among, func(s system) bool { return !slices.Contains(apps, s.name) })
+	require.NotEmpty(t, chosen, "only `make test-label-alone` runs %v", apps)
+	return chosen
 }
 
-// TestLabelAlone gives each labeled sample nothing but its label, and then rolls and drains it under write load.
+// TestLabelAlone is `make test-label-alone`. It gives each labeled sample nothing but its label, and then rolls and drains it under write load.
 func TestLabelAlone(t *testing.T) {
 	twoAtATime(t, chosen(t, labeled()), func(lives []scenario.Life) []scenario.Life { return lives })
 }
