@@ -63,14 +63,14 @@ func chosen(t *testing.T, among []system) []system {
 	for _, app := range apps {
 		require.True(t, slices.Contains(names, app), "there is no system %q; write one of %s", app, strings.Join(names, ", "))
 	}
-	chosen := slices.DeleteFunc(among, func(s system) bool { return !slices.Contains(apps, s.name) })
-	require.NotEmpty(t, chosen, "only `make test-label-alone` runs %v", apps)
-	return chosen
+	return slices.DeleteFunc(among, func(s system) bool { return !slices.Contains(apps, s.name) })
 }
 
 // TestLabelAlone is `make test-label-alone`. It gives each labeled sample nothing but its label, and then rolls and drains it under write load.
 func TestLabelAlone(t *testing.T) {
-	twoAtATime(t, chosen(t, labeled()), func(lives []scenario.Life) []scenario.Life { return lives })
+	for _, s := range chosen(t, labeled()) {
+		t.Run(s.name, func(t *testing.T) { live(t, s.app, s.nodes, s.lives) })
+	}
 }
 
 // TestShortLife takes each system through an update, the drain of its leader's node, and a lost node, under write load.

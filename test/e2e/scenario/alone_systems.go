@@ -27,29 +27,29 @@ const (
 	entryPoint = "docker-entrypoint.sh"
 )
 
-// LabeledSamples begin with the slowest.
+// LabeledSamples begin with the quickest.
 func LabeledSamples() []Labeled {
 	asks, writes := record.Login{User: "root", Password: password}, load.Login{User: "root", Password: password}
 	asksRedis, writesRedis := record.Login{Password: password}, load.Login{Password: password}
 	asksRabbitMQ := record.Login{User: "user", Password: password}
 	return []Labeled{
-		{Name: "opensearch", app: OpenSearch(), changes: (*here).opensearch, scaledIn: func(r *Run, ctx context.Context) error { return r.excluded(ctx, "") }},
-		{Name: "kafka", app: Kafka().with(record.Login{User: "node", Password: "change-me-too"}.Kafka, load.Login{User: "user1", Password: password}.Kafka), changes: (*here).kafka},
-		{Name: "mysql", app: MySQL().with(asks.MySQL, writes.MySQL), changes: (*here).mysql, setUp: formGroup},
+		{Name: "etcd", app: Etcd().with(asks.Etcd, writes.Etcd), setUp: enableAuthentication},
+		{Name: "redis", app: Redis().with(asksRedis.Redis, writesRedis.Redis), changes: (*here).sentinels},
+		{Name: "redis-replication", app: replication("redis-replication", 6379, writesRedis.RedisMaster), changes: (*here).redis},
+		{Name: "postgresql", app: replication("postgresql", 5432, load.Login{User: "postgres", Password: password}.PostgreSQL), changes: (*here).postgresql},
+		{Name: "mysql-replication", app: replication("mysql-replication", 3306, writes.MySQL), changes: (*here).mariadb},
+		{Name: "patroni", app: Patroni(), changes: (*here).patroni},
+		{Name: "redis-cluster", app: RedisCluster().with(asksRedis.RedisCluster, writesRedis.RedisCluster), changes: (*here).redis, sharded: true},
 		{
 			Name: "mongodb", app: MongoDB().with(asks.MongoDB, writes.MongoDB), changes: (*here).mongodb, setUp: initiateReplicaSet,
 			scaledIn: func(r *Run, ctx context.Context) error { return r.wholeWith(ctx, 2) },
 		},
-		{Name: "rabbitmq", app: RabbitMQ().with(asksRabbitMQ.RabbitMQ, load.Login(asksRabbitMQ).RabbitMQ), changes: (*here).rabbitmq},
 		{Name: "galera", app: Galera().with(asks.Galera, writes.Galera), changes: (*here).galera},
-		{Name: "patroni", app: Patroni(), changes: (*here).patroni},
+		{Name: "mysql", app: MySQL().with(asks.MySQL, writes.MySQL), changes: (*here).mysql, setUp: formGroup},
 		{Name: "zookeeper", app: ZooKeeper(), changes: (*here).zookeeper},
-		{Name: "redis", app: Redis().with(asksRedis.Redis, writesRedis.Redis), changes: (*here).sentinels},
-		{Name: "redis-cluster", app: RedisCluster().with(asksRedis.RedisCluster, writesRedis.RedisCluster), changes: (*here).redis, sharded: true},
-		{Name: "etcd", app: Etcd().with(asks.Etcd, writes.Etcd), setUp: enableAuthentication},
-		{Name: "mysql-replication", app: replication("mysql-replication", 3306, writes.MySQL), changes: (*here).mariadb},
-		{Name: "postgresql", app: replication("postgresql", 5432, load.Login{User: "postgres", Password: password}.PostgreSQL), changes: (*here).postgresql},
-		{Name: "redis-replication", app: replication("redis-replication", 6379, writesRedis.RedisMaster), changes: (*here).redis},
+		{Name: "rabbitmq", app: RabbitMQ().with(asksRabbitMQ.RabbitMQ, load.Login(asksRabbitMQ).RabbitMQ), changes: (*here).rabbitmq},
+		{Name: "kafka", app: Kafka().with(record.Login{User: "node", Password: "change-me-too"}.Kafka, load.Login{User: "user1", Password: password}.Kafka), changes: (*here).kafka},
+		{Name: "opensearch", app: OpenSearch(), changes: (*here).opensearch, scaledIn: func(r *Run, ctx context.Context) error { return r.excluded(ctx, "") }},
 	}
 }
 
