@@ -44,6 +44,9 @@ offered(action) if {
 	[action, object.get(input.options.actions, "remove_members", true)] != ["member.remove", false]
 }
 
+# METADATA
+# title: An agent would hear the need
+# description: Pods with one carry the label that the manifest's group "agent" names.
 has_agent if input.target.custom.agent
 
 has_agent if {
@@ -61,6 +64,9 @@ hands_over if {
 	not given_up
 }
 
+# METADATA
+# title: The ACM has tried long enough
+# description: The time counts from when a rule first asked.
 given_up if {
 	offered("leader.transfer")
 	input.now >= input.operation.needs["leader.transfer"].since + object.get(input.options.actions, "give_up_seconds", 60)
