@@ -28,6 +28,11 @@ func TestEveryBundleHasAReadmeAndASample(t *testing.T) {
 			policies[policy] = true
 		}
 	}
+	// Plain replication has only a labeled StatefulSet.
+	for _, bundle := range []string{"mysql-replication", "postgresql", "redis-replication"} {
+		require.FileExists(t, "../config/samples/labeled/"+bundle+".yaml")
+		policies[strings.ReplaceAll(bundle, "-", "_")] = true
+	}
 	for _, manifest := range manifests {
 		bundle := filepath.Dir(manifest)
 		require.FileExists(t, filepath.Join(bundle, "README.md"))
