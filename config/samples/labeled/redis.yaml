@@ -44,7 +44,7 @@ spec:
               printf '%s\n' "bind 0.0.0.0" "dir /data" "appendonly yes" "min-replicas-to-write 1" "replica-announce-ip $self" \
                 "requirepass $REDISCLI_AUTH" "masterauth $REDISCLI_AUTH" >/data/redis.conf
               [ $master = $self ] || echo "replicaof $master 6379" >>/data/redis.conf
-              [ -e /data/sentinel.conf ] || printf '%s\n' "bind 0.0.0.0" "requirepass $REDISCLI_AUTH" "sentinel resolve-hostnames yes" \
+              [ -e /data/sentinel.conf ] || printf '%s\n' "bind 0.0.0.0" "dir /data" "requirepass $REDISCLI_AUTH" "sentinel resolve-hostnames yes" \
                 "sentinel announce-hostnames yes" "sentinel announce-ip $self" "sentinel monitor redis $master 6379 2" \
                 "sentinel auth-pass redis $REDISCLI_AUTH" "sentinel down-after-milliseconds redis 5000" \
                 "sentinel failover-timeout redis 30000" >/data/sentinel.conf
