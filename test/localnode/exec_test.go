@@ -25,7 +25,7 @@ func TestKubectlExecRunsOnlyListedCommandsBesideAnEntryPoint(t *testing.T) {
 		return string(out), cmd.ProcessState.ExitCode()
 	}
 	out, code := run("printenv", "HOSTNAME")
-	require.Equal(t, "p\n", out)
+	require.Equal(t, "p", out)
 	require.Zero(t, code)
 	_, code = run("sh", "-c", "exit 3")
 	require.Equal(t, 3, code)
