@@ -303,7 +303,7 @@ test-neighbors: integration-tools controlplane ## Karpenter, cluster-autoscaler 
 	@go test -tags neighbors -count=1 -v -timeout 60m -run '^TestNeighbors' $(TESTFLAGS) ./test/install
 
 .PHONY: test-operators
-test-operators: servers controlplane ## RabbitMQ's and Zalando's operators roll pods that a Policy guards (it builds them first)
+test-operators: servers controlplane ## RabbitMQ's and Zalando's operators roll real servers that a Policy guards (it builds them first)
 	$(call say,real operators)
 	@go test -tags operators -count=1 -v -timeout 60m $(TESTFLAGS) ./test/operators
 

@@ -4,13 +4,20 @@ package operators
 
 import (
 	"errors"
+	"fmt"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"assent.dev/assent/test/child"
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/e2e/load"
+	"assent.dev/assent/test/e2e/record"
 	"assent.dev/assent/test/install"
 	"assent.dev/assent/test/localnode"
 )
@@ -30,25 +37,34 @@ spec:
   resources: {requests: {cpu: 100m}}
   override: {statefulSet: {spec: {template: {metadata: {annotations: {localnode.assent.dev/subnet: ` + rabbitNetwork + `.0/24}}}}}}`
 
-// rabbitImage is fake: the server only passes the readiness probe, and RabbitMQ's commands do nothing.
+// rabbitImage starts Erlang's port mapper, which all nodes share, and gives the pods RabbitMQ's programs.
 func rabbitImage(t *testing.T) localnode.Options {
+	address, err := child.FreeAddress()
+	require.NoError(t, err)
+	_, port, err := net.SplitHostPort(address)
+	require.NoError(t, err)
+	mapper, err := child.Start(exec.CommandContext(t.Context(), "epmd", "-port", port, "-address", fmt.Sprintf("%[1]s.1,%[1]s.2,%[1]s.3", rabbitNetwork)))
+	require.NoError(t, err)
+	t.Cleanup(func() { <-mapper.Exited })
 	bin := t.TempDir()
-	for _, name := range []string{"rabbitmqctl", "rabbitmq-upgrade", "rabbitmq-queues"} {
-		require.NoError(t, os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"), 0o755))
+	for _, name := range []string{"rabbitmq-server", "rabbitmqctl", "rabbitmq-upgrade", "rabbitmq-queues"} {
+		script := fmt.Sprintf("#!/bin/sh\nexec '%s/test/operators/images/rabbitmq' %s %s %s \"$@\"\n", root, rabbitNetwork, port, name)
+		require.NoError(t, os.WriteFile(filepath.Join(bin, name), []byte(script), 0o755))
 	}
-	const server = `import os, socket
-s = socket.create_server(("` + rabbitNetwork + `.%d" % (int(os.environ["MY_POD_NAME"][-1]) + 1), 5672))
-while True: s.accept()[0].close()`
 	return localnode.Options{
-		Path: []string{bin}, EntryPoints: map[string][]string{"rabbitmq": {"python3", "-c", server}},
-		Exec: [][]string{{"bash", "-c", "rabbitmqctl enable_feature_flag all"}, {"sh", "-c", "rabbitmq-queues rebalance all"}},
+		Path: []string{bin}, EntryPoints: map[string][]string{"rabbitmq": {"rabbitmq-server"}},
+		Exec: [][]string{
+			{"bash", "-c", "rabbitmqctl enable_feature_flag all"}, {"sh", "-c", "rabbitmq-queues rebalance all"}, // the operator's
+			{"rabbitmqctl", "add_user", "guest", "guest"}, {"rabbitmqctl", "set_user_tags", "guest", "management"},
+			{"rabbitmqctl", "set_permissions", "guest", ".*", ".*", ".*"},
+		},
 	}
 }
 
 func TestRabbitMQ(t *testing.T) {
 	source, err := controlplane.RabbitMQSource(t.Context(), t.Output())
 	require.NoError(t, err)
-	w := newWorld(t, rabbitImage(t), "rabbitmq", "default")
+	w := newWorld(t, rabbitImage(t), "rabbitmq")
 	w.must(w.admin, "kubectl create namespace rabbitmq-system; kubectl create -f '"+source+"/config/crd/bases'")
 	require.NoError(t, install.Apply(t.Context(), w.ControlPlane.Config(), filepath.Join(source, "config", "rbac")))
 	w.apply(rabbitCluster)
@@ -66,7 +82,24 @@ func TestRabbitMQ(t *testing.T) {
 	w.must(w.team, "kubectl label sts orders-server foreign=label")
 	w.until("the operator to drop a foreign label", func() error { return w.prints("kubectl get sts -l foreign -o name", "") })
 	w.guard(w.page("RabbitMQ", 1)[0])
-	// The bundle rabbitmq would never approve for fake servers.
-	w.must(w.team, `kubectl patch apol orders --type merge -p '{"spec": {"extends": "default"}}'`)
+	w.until("the ACM to see the members", func() error { return w.condition("MembersVisible") })
+
+	// The writer's user comes only now, so the ACM has got in with the operator's Secret.
+	w.must(w.admin, `ctl() { kubectl exec orders-server-0 -c rabbitmq -- rabbitmqctl "$@"; }
+		ctl add_user guest guest; ctl set_user_tags guest management; ctl set_permissions guest '.*' '.*' '.*'`)
+	nodes := []string{rabbitNetwork + ".1:5672", rabbitNetwork + ".2:5672", rabbitNetwork + ".3:5672"}
+	first, err := record.RabbitMQ(nodes[0])
+	require.NoError(t, err)
+	w.until("a quorum queue on all nodes", func() error {
+		status, err := first.Ask(t.Context())
+		if err == nil && len(status.Voters) != members {
+			err = fmt.Errorf("its copies are %v", status.Voters)
+		}
+		return err
+	})
+	store, err := load.RabbitMQ(nodes)
+	require.NoError(t, err)
+	writer := load.Start(t.Context(), store, func() []string { return nil }, 200*time.Millisecond)
 	w.rollout(`kubectl patch rabbitmqcluster orders --type merge -p '{"spec": {"rabbitmq": {"additionalConfig": "channel_max = 100"}}}'`, done)
+	w.nothingLost(writer)
 }

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/e2e/load"
 	"assent.dev/assent/test/wait"
 )
 
@@ -110,4 +111,13 @@ func (w *world) rollout(change string, done func() error) {
 	})
 	require.Len(w, w.succeeded(), earlier+members, "each pod went once, by an approved step")
 	w.Logf("%d pods replaced by approved steps", members)
+}
+
+func (w *world) nothingLost(writer *load.Writer) {
+	before := writer.Acknowledged()
+	wait.For(w, "a write after the rollout", func() bool { return writer.Acknowledged() > before })
+	report, err := writer.Check(w.Context())
+	require.NoError(w, err)
+	require.Empty(w, report.Lost)
+	w.Logf("%d writes acknowledged, %d lost", report.Acknowledged, len(report.Lost))
 }

@@ -15,7 +15,6 @@ import (
 	"assent.dev/assent/test/e2e/load"
 	"assent.dev/assent/test/localnode"
 	"assent.dev/assent/test/servers"
-	"assent.dev/assent/test/wait"
 )
 
 const postgresNetwork = "127.0.161"
@@ -67,12 +66,7 @@ func TestZalando(t *testing.T) {
 	writer := load.Start(t.Context(), store, func() []string { return nil }, 200*time.Millisecond)
 	rollout := func(round int, done func() error) {
 		w.rollout(fmt.Sprintf(`kubectl patch postgresql orders --type merge -p '{"spec": {"env": [{"name": "ROUND", "value": "%d"}]}}'`, round), done)
-		before := writer.Acknowledged()
-		wait.For(t, "a write after the rollout", func() bool { return writer.Acknowledged() > before })
-		report, err := writer.Check(t.Context())
-		require.NoError(t, err)
-		require.Empty(t, report.Lost)
-		t.Logf("%d writes acknowledged, %d lost", report.Acknowledged, len(report.Lost))
+		w.nothingLost(writer)
 	}
 
 	t.Log("the operator would try again in 30 minutes, so the team makes it try sooner")
