@@ -210,7 +210,7 @@ func TestEverySampleKeepsItsDataOnItsPVCAndNamesItsVersions(t *testing.T) {
 }
 
 func TestASampleThatWouldLoseItsDataIsNoticed(t *testing.T) {
-	for name, c := range map[string]struct{ file, old, new, want string }{
+	for name, c := range map[string]struct{ file, was, is, want string }{
 		"a PVC above Kafka's VOLUME":      {"kafka.yaml", "/srv/kafka", "/var/lib/kafka", "the VOLUME /var/lib/kafka/data hides the PVC"},
 		"a PVC above PostgreSQL's VOLUME": {"labeled/postgresql.yaml", "mountPath: /var/lib/postgresql/data", "mountPath: /var/lib/postgresql", "hides the PVC"},
 		"data beside the PVC":             {"labeled/etcd.yaml", "--data-dir=/var/lib/etcd/", "--data-dir=/var/lib/etcd-", "/var/lib/etcd-data is on no PVC"},
@@ -223,7 +223,7 @@ func TestASampleThatWouldLoseItsDataIsNoticed(t *testing.T) {
 		"a version with another VOLUME":   {"labeled/postgresql.yaml", "postgres:17", "postgres:18", "add it to the table"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.ErrorContains(t, faults(t, strings.ReplaceAll(read(t, c.file), c.old, c.new)), c.want)
+			require.ErrorContains(t, faults(t, strings.ReplaceAll(read(t, c.file), c.was, c.is)), c.want)
 		})
 	}
 }
