@@ -22,7 +22,7 @@ func TestObserve(t *testing.T) {
 		client, err := (&preparer{}).connect([]string{"http://" + address})
 		require.NoError(t, err)
 		defer client.Close()
-		_, err = observe(t.Context(), client)
+		_, err = new(preparer).observe(t.Context(), client)
 		return err
 	}
 	t.Run("members", func(t *testing.T) {

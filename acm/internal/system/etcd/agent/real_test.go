@@ -167,7 +167,7 @@ func (c *cluster) until(what string, fits func([]member) bool) []member {
 	c.Log("waiting for", what)
 	var seen []member
 	require.NoError(c, wait.Until(c.Context(), what, func(ctx context.Context) (err error) {
-		if seen, err = observe(ctx, client); err == nil && !fits(seen) {
+		if seen, err = new(preparer).observe(ctx, client); err == nil && !fits(seen) {
 			return fmt.Errorf("the members are %+v", seen)
 		}
 		return err

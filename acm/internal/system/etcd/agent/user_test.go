@@ -29,7 +29,7 @@ func TestWithAuthenticationOnTheAgentLogsIn(t *testing.T) {
 	anonymous, err := agent.connect([]string{at(0, 2379)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, anonymous.Close()) }()
-	_, err = observe(t.Context(), anonymous)
+	_, err = new(preparer).observe(t.Context(), anonymous)
 	require.ErrorContains(t, err, "user name is empty")
 
 	for key, text := range map[string]string{"username": "root\n", "password": "secret\n"} {
@@ -38,7 +38,7 @@ func TestWithAuthenticationOnTheAgentLogsIn(t *testing.T) {
 	user, err := agent.connect([]string{at(0, 2379)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, user.Close()) }()
-	members, err := observe(t.Context(), user)
+	members, err := new(preparer).observe(t.Context(), user)
 	require.NoError(t, err)
 	require.Len(t, members, 1)
 	require.True(t, members[0].answers)
