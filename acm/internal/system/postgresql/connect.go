@@ -112,7 +112,7 @@ func cause(err error) error {
 		return refused
 	}
 	for {
-		if joined, is := err.(interface{ Unwrap() []error }); is { //nolint:errorlint // one level at a time
+		if joined, is := err.(interface{ Unwrap() []error }); is {
 			err = joined.Unwrap()[0]
 		} else if inner := errors.Unwrap(err); inner != nil {
 			err = inner
