@@ -46,7 +46,7 @@ func TestCheckTellsABeginnerWhereAndWhatToWriteInstead(t *testing.T) {
 		"the syntax of old examples": {"policy.rego", last, last + "\n\ndefer[r] {\n\tr := 1\n}", 1, []string{"`if` keyword is required before rule body", " | defer[r] {"}},
 		"another name in the package": {"policy.rego", "package apps.ledger", "package apps.leger", 1, []string{
 			"package apps.leger is not the manifest's root apps/ledger; write: package apps.ledger", " | package apps.leger"}},
-		"a misspelled check":     {"data.json", `"guard"`, `"gard"`, 1, []string{"ledger/data.json:", ": checks.gard: no such check; known: budget, ", ` | "gard": `}},
+		"a misspelled check":     {"data.json", `"guard"`, `"gard"`, 1, []string{"ledger/data.json:", ": checks.gard: no such check; known: actions, budget, ", ` | "gard": `}},
 		"a misspelled rule":      {"policy.rego", "acm.clear", "acm.cleer", 1, []string{`no such rule in the library: data.acm has no "cleer"; did you mean "clear"?`, " | approve if acm.cleer"}},
 		"a reason that is text":  {"policy.rego", last, last + "\n\ndefer contains \"busy\" if input.now > 1", 1, []string{"policy.malformed - malformed defer: busy"}},
 		"a set written as value": {"policy.rego", last, last + "\n\ndeny := {\"code\": \"ledger.x\"}", 1, []string{"ledger/policy.rego:"}},

@@ -77,7 +77,7 @@ func TestTestTellsWhatTheGateRefuses(t *testing.T) {
 				`redis/data.json:3: checks.window.freeze[0].from: "2026-02-30T00:00:00Z", want a time such as "2026-12-24T00:00:00Z"`,
 			},
 		},
-		"a misspelled check": {bundletest.Files{"data.json": `{"apps": {"redis": {"config": {"checks": {"quorom": true}}}}}`}, []string{"redis/data.json:1: checks.quorom: no such check; known: budget"}},
+		"a misspelled check": {bundletest.Files{"data.json": `{"apps": {"redis": {"config": {"checks": {"quorom": true}}}}}`}, []string{"redis/data.json:1: checks.quorom: no such check; known: actions, budget"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out := acm("test", bundletest.Write(t, t.TempDir(), "redis", good.With(c.files)))
