@@ -62,10 +62,10 @@ func TestSystemsOfACommit(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "git"), []byte("#!/bin/sh\necho \"$3\"\n"), 0o755))
-	lives, err := os.ReadFile(filepath.Join(root, "test/e2e/lives_test.go"))
+	lives, err := os.ReadFile(filepath.Join(root, "test/e2e/scenario/alone_systems.go"))
 	require.NoError(t, err)
 	var known, picked []string
-	for _, match := range regexp.MustCompile(`(?m)^\t\t\{"([a-z-]+)", scenario\.`).FindAllStringSubmatch(string(lives), -1) {
+	for _, match := range regexp.MustCompile(`Name: "([a-z-]+)", app: `).FindAllStringSubmatch(string(lives), -1) {
 		known = append(known, match[1])
 	}
 	for _, digit := range "0123456789abcdef" {
