@@ -19,6 +19,7 @@ configMapGenerator:
   - name: assent-bundle-etcd
     files:
       - etcd/.manifest
+      - etcd/actions_test.rego
       - etcd/data.json
       - etcd/members.rego
       - etcd/members_test.rego
@@ -46,6 +47,7 @@ configMapGenerator:
   - name: assent-bundle-elasticsearch
     files:
       - elasticsearch/.manifest
+      - elasticsearch/actions_test.rego
       - elasticsearch/data.json
       - elasticsearch/policy.rego
       - elasticsearch/policy_test.rego
@@ -74,6 +76,7 @@ configMapGenerator:
   - name: assent-bundle-redis
     files:
       - redis/.manifest
+      - redis/actions_test.rego
       - redis/data.json
       - redis/policy.rego
       - redis/policy_test.rego
@@ -83,6 +86,7 @@ configMapGenerator:
   - name: assent-bundle-redis-cluster
     files:
       - redis-cluster/.manifest
+      - redis-cluster/actions_test.rego
       - redis-cluster/data.json
       - redis-cluster/policy.rego
       - redis-cluster/policy_test.rego
@@ -101,6 +105,7 @@ configMapGenerator:
   - name: assent-bundle-mongodb
     files:
       - mongodb/.manifest
+      - mongodb/actions_test.rego
       - mongodb/data.json
       - mongodb/policy.rego
       - mongodb/policy_test.rego
@@ -109,6 +114,7 @@ configMapGenerator:
   - name: assent-bundle-mysql
     files:
       - mysql/.manifest
+      - mysql/actions_test.rego
       - mysql/data.json
       - mysql/policy.rego
       - mysql/policy_test.rego
@@ -118,6 +124,7 @@ configMapGenerator:
   - name: assent-bundle-patroni
     files:
       - patroni/.manifest
+      - patroni/actions_test.rego
       - patroni/data.json
       - patroni/policy.rego
       - patroni/policy_test.rego

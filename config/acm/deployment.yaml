@@ -215,6 +215,8 @@ spec:
                   items:
                     - key: .manifest
                       path: .manifest
+                    - key: actions_test.rego
+                      path: actions_test.rego
                     - key: data.json
                       path: data.json
                     - key: policy.rego
@@ -233,6 +235,8 @@ spec:
                   items:
                     - key: .manifest
                       path: .manifest
+                    - key: actions_test.rego
+                      path: actions_test.rego
                     - key: data.json
                       path: data.json
                     - key: policy.rego
@@ -253,6 +257,8 @@ spec:
                   items:
                     - key: .manifest
                       path: .manifest
+                    - key: actions_test.rego
+                      path: actions_test.rego
                     - key: data.json
                       path: data.json
                     - key: policy.rego
@@ -381,6 +387,8 @@ spec:
                   items:
                     - key: .manifest
                       path: .manifest
+                    - key: actions_test.rego
+                      path: actions_test.rego
                     - key: data.json
                       path: data.json
                     - key: policy.rego
@@ -425,6 +433,8 @@ spec:
                   items:
                     - key: .manifest
                       path: .manifest
+                    - key: actions_test.rego
+                      path: actions_test.rego
                     - key: data.json
                       path: data.json
                     - key: policy.rego
@@ -445,6 +455,8 @@ spec:
                   items:
                     - key: .manifest
                       path: .manifest
+                    - key: actions_test.rego
+                      path: actions_test.rego
                     - key: data.json
                       path: data.json
                     - key: policy.rego
