@@ -15,6 +15,7 @@ import (
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/system/redis/client"
 	"assent.dev/assent/acm/internal/system/redis/redistest"
+	"assent.dev/assent/test/wait"
 )
 
 // wholeCluster says that three shards have a master and a replica in sync each.
@@ -142,7 +143,7 @@ func TestAMasterHandsOverAndLeavesWithoutAnAgent(t *testing.T) {
 		return collecttest.Remote(pods, action, "redis-1", "{}").Run(t.Context(), ClusterAct)
 	}
 	require.ErrorContains(t, act(agent.RemoveMember), "has slots still")
-	require.NoError(t, act(agent.TransferLeader))
+	wait.For(t, "the handover, which is repeated until a replica is in sync", func() bool { return act(agent.TransferLeader) == nil })
 	c.Until("its replica to lead", pods, func(f *facts.Facts) bool { return wholeCluster(f) && f.Shards[id].Leader != "redis-1" })
 	require.NoError(t, act(agent.RemoveMember))
 	c.Until("the others to forget it", pods, func(f *facts.Facts) bool { return f.Shards[id] != nil && len(f.Shards[id].Replicas) == 1 })
