@@ -23,8 +23,10 @@ func chartSet(name string) string {
 
 // The cluster has nothing of Assent, and the user has rights in one namespace only.
 func TestScanBeforeAssentIsInstalled(t *testing.T) {
-	o := &office{cp: controlplane.ForTest(t, planeOptions())}
-	o.c = installed(t, o.cp)
+	cp, err := controlplane.Start(t.Context(), planeOptions()) // other tests install Assent into the shared one
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, cp.Stop()) })
+	o := &office{cp: cp, c: installed(t, cp)}
 	kubectl, err := o.cp.Binary("kubectl")
 	require.NoError(t, err)
 	o.path = strings.Join([]string{filepath.Dir(binary(t, "operator/cmd/kubectl-assent")), filepath.Dir(kubectl), os.Getenv("PATH")}, ":")
