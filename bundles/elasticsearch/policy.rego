@@ -208,7 +208,7 @@ hotter := {pod | some pod in input.target.peers.examples; tier(pod) > tier(input
 #   codes: [elasticsearch.not_excluded]
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	input.operation.leaves == true
 	input.target.goes_down == true
 	holds_data
@@ -227,7 +227,7 @@ defer contains actions.by_acm(r) if {
 #   codes: [elasticsearch.stays_excluded]
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	input.operation.leaves == true
 	taken_back
 	excluded
@@ -241,7 +241,7 @@ defer contains actions.by_acm(r) if {
 
 taken_back if input.target.custom.agent
 
-taken_back if actions.offered("allocation.exclude")
+taken_back if actions.offered["allocation.exclude"]
 
 # METADATA
 # title: Go
@@ -316,3 +316,10 @@ tier(pod) := max([i |
 	some i, name in input.options.own.tiers
 	name == role
 ])
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it.
+by_acm(r) := object.union(r, {"need": keys}) if {
+	keys := actions.offered[r.need.action]
+} else := r

@@ -66,7 +66,7 @@ warn contains r if {
 #   codes: [etcd.still_registered]
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	input.operation.leaves == true
 	asked("member.remove")
 	some m in registrations
@@ -170,7 +170,7 @@ defer contains r if {
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/maintenance/
-defer contains actions.by_acm(object.union(r, {"message": sprintf("%s; by hand: etcdctl move-leader", [r.message])})) if {
+defer contains by_acm(object.union(r, {"message": sprintf("%s; by hand: etcdctl move-leader", [r.message])})) if {
 	leads_on
 	preparable
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
@@ -258,7 +258,7 @@ asked("leader.transfer") if {
 # Three members stay registered: two voters can spare no more than three with one down, and only an agent can add a member again.
 asked("member.remove") if {
 	"member.remove" in input.options.own.prepare
-	actions.offered("member.remove")
+	actions.offered["member.remove"]
 	input.operation.type == "scale-in"
 	count(data.facts.raw.etcd.registered) > 3
 }

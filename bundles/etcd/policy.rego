@@ -39,7 +39,7 @@ defer contains r if {
 #   codes: [etcd.still_member]
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	input.operation.stage == "release"
 	listed
 	r := {
@@ -132,3 +132,10 @@ listed if count(registrations) > 0
 # title: The cluster has its majority
 # description: Seen, with everything promised taken away.
 majority if input.totals.quorum.up >= input.totals.quorum.needed
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it.
+by_acm(r) := object.union(r, {"need": keys}) if {
+	keys := actions.offered[r.need.action]
+} else := r

@@ -133,7 +133,7 @@ minority contains r if {
 #   codes: [shards.leader_last, shards.transfer_first]
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/reference/command/replSetStepDown/
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	several
 	input.target.is_leader == false
 	options := {"leader_last": input.options.leader.last, "transfer_first": steps_down}
@@ -157,7 +157,7 @@ steps_down if {
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/reference/command/replSetStepDown/
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	steps_down
 	some r in data.acm.checks.leader.defer with input.options.leader.transfer_first as true
 }
@@ -171,7 +171,7 @@ defer contains actions.by_acm(r) if {
 #   codes: [mongodb.still_member]
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/tutorial/remove-replica-set-member/
-defer contains actions.by_acm(object.union(r, removal)) if {
+defer contains by_acm(object.union(r, removal)) if {
 	input.operation.type == "scale-in"
 	not data.acm.checks.stop.whole
 	not removed
@@ -224,3 +224,10 @@ parameters["mongodb-begins"] := "true" if {
 	input.application.bootstrapping == true
 	input.operation.index == 0
 }
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it.
+by_acm(r) := object.union(r, {"need": keys}) if {
+	keys := actions.offered[r.need.action]
+} else := r

@@ -83,7 +83,7 @@ behind := {pod |
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-change-primary.html
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	actions.hands_over
 	acm.clear
 	count(behind) == 0
@@ -99,3 +99,10 @@ approve if acm.clear
 # title: What is worth knowing
 # description: Notes of the checks.
 warn contains r if some r in acm.warn
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it.
+by_acm(r) := object.union(r, {"need": keys}) if {
+	keys := actions.offered[r.need.action]
+} else := r

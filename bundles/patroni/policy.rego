@@ -129,7 +129,7 @@ defer contains r if {
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/rest_api.html#switchover-and-failover-endpoints
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	actions.hands_over
 	acm.clear
 	count(behind) == 0
@@ -162,3 +162,10 @@ warn contains r if {
 	input.target.groups.application[0].size == 2
 	r := {"code": "patroni.unprotected", "message": "no other replica can become synchronous; until this one is back, commits are on the leader alone"}
 }
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it.
+by_acm(r) := object.union(r, {"need": keys}) if {
+	keys := actions.offered[r.need.action]
+} else := r

@@ -115,7 +115,7 @@ defer contains r if {
 #   codes: [shards.transfer_first]
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-failover/
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	input.target.shards.leading > 0
 	prepared
 	count(needed_here | unreplicated) == 0
@@ -151,7 +151,7 @@ defer contains r if {
 #   codes: [redis_cluster.still_member]
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-forget/
-defer contains actions.by_acm(r) if {
+defer contains by_acm(r) if {
 	for_good
 	input.target.shards.count > 0
 	input.target.shards.leading == 0
@@ -262,3 +262,10 @@ needed_here contains shard if {
 	some shard in input.target.groups.shard
 	shard.size - 1 < input.options.own.copies
 }
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it.
+by_acm(r) := object.union(r, {"need": keys}) if {
+	keys := actions.offered[r.need.action]
+} else := r

@@ -94,7 +94,7 @@ no_failover if {
 #   codes: [leader.transfer_first]
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/replication/#safety-of-replication-when-master-has-persistence-turned-off
-defer contains actions.by_acm(object.union(r, {"message": sprintf("%s; by hand: SENTINEL FAILOVER redis", [r.message])})) if {
+defer contains by_acm(object.union(r, {"message": sprintf("%s; by hand: SENTINEL FAILOVER redis", [r.message])})) if {
 	input.target.is_leader == true
 	moves_first
 	acm.clear
@@ -145,3 +145,10 @@ warn contains r if some r in acm.warn
 #   Only now may a server that has never run, and finds no Sentinel to ask, take the first pod for the master. Later
 #   that could be an empty server with which all others would lose their data.
 parameters["redis-begins"] := "true" if input.application.bootstrapping == true
+
+# METADATA
+# title: A reason whose need goes to the ACM
+# description: Unchanged where the ACM would not meet it.
+by_acm(r) := object.union(r, {"need": keys}) if {
+	keys := actions.offered[r.need.action]
+} else := r

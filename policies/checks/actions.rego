@@ -35,9 +35,12 @@ warn contains r if {
 }
 
 # METADATA
-# title: The ACM would meet the need
-# description: An agent comes first. That is the pod's own, or any where there is no pod.
-offered(action) if {
+# title: The needs that the ACM would meet, with the keys that ask for it
+# description: >
+#   An agent comes first. Only an exclusion has to be taken back. This is no function, since opa build compiles a
+#   bundle without the library.
+offered[action] := {"by_acm": true, "undo": action == "allocation.exclude"} if {
+	some action in ["leader.transfer", "member.remove", "allocation.exclude"]
 	input.application.runs_actions == true
 	input.options.actions
 	not has_agent
@@ -60,7 +63,7 @@ has_agent if {
 hands_over if input.target.custom.agent
 
 hands_over if {
-	offered("leader.transfer")
+	offered["leader.transfer"]
 	not given_up
 }
 
@@ -68,13 +71,6 @@ hands_over if {
 # title: The ACM has tried long enough
 # description: The time counts from when a rule first asked.
 given_up if {
-	offered("leader.transfer")
+	offered["leader.transfer"]
 	input.now >= input.operation.needs["leader.transfer"].since + object.get(input.options.actions, "give_up_seconds", 60)
 }
-
-# METADATA
-# title: A reason whose need goes to the ACM
-# description: Unchanged where the ACM would not meet it. Only an exclusion has to be taken back.
-by_acm(r) := object.union(r, {"need": {"by_acm": true, "undo": r.need.action == "allocation.exclude"}}) if {
-	offered(r.need.action)
-} else := r

@@ -2,29 +2,29 @@ package acm.checks.actions_test
 
 import data.acm.checks.actions
 
-need(action) := {"code": "x", "need": {"action": action}}
-
 plain := {
 	"now": 100, "application": {"runs_actions": true}, "options": {"actions": {}},
 	"target": {"exists": true, "is_leader": true}, "operation": {},
 }
 
-marked(action, change) := r.need if r := actions.by_acm(need(action)) with input as object.union(plain, change)
+offered(change) := object.keys(all) if all := actions.offered with input as object.union(plain, change)
 
-test_a_need_goes_to_the_acm if {
-	marked("leader.transfer", {}) == {"action": "leader.transfer", "by_acm": true, "undo": false}
-	marked("allocation.exclude", {}).undo == true
+test_needs_go_to_the_acm if {
+	actions.offered == {
+		"leader.transfer": {"by_acm": true, "undo": false},
+		"member.remove": {"by_acm": true, "undo": false},
+		"allocation.exclude": {"by_acm": true, "undo": true},
+	} with input as plain
 }
 
 test_an_agent_comes_first if {
-	not marked("member.remove", {"target": {"custom": {"agent": {}}}}).by_acm
-	marked("member.remove", {"target": {"exists": false}}) == {"action": "member.remove"} with data.facts.index.groups.agent as {"etcd": {}}
+	offered({"target": {"custom": {"agent": {}}}}) == set()
+	offered({"target": {"exists": false}}) == set() with data.facts.index.groups.agent as {"etcd": {}}
 	actions.hands_over with input as {"target": {"custom": {"agent": {}}}}
 }
 
 test_it_can_be_turned_off if {
-	marked("member.remove", {"options": {"actions": {"remove_members": false}}}) == {"action": "member.remove"}
-	marked("leader.transfer", {"options": {"actions": {"remove_members": false}}}).by_acm
+	offered({"options": {"actions": {"remove_members": false}}}) == {"leader.transfer", "allocation.exclude"}
 	not actions.hands_over with input as json.remove(plain, ["options/actions"])
 	not actions.hands_over with input as json.remove(plain, ["application/runs_actions"])
 }
