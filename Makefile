@@ -17,8 +17,14 @@ ACTIONLINT := go tool -modfile=$(CURDIR)/test/tools/actionlint/go.mod actionlint
 GOTEST   := go run ./test/cmd/gotest
 SCRATCH  := $(CURDIR)/.tmp
 
+# Tests are compiled as the images are. So Go's build cache holds each package once, for both and for every clone.
+# Only the race detector needs cgo.
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+export CGO_ENABLED = $(if $(filter -race,$(TESTFLAGS)),1,0)
+test-race race soak: export CGO_ENABLED = 1
+
 # Compilers, tests and Kubernetes all make much garbage. Collecting it less often, as config/ does, saves time. Benchmarks keep Go's default.
-demo tour test e2e soak-teams: export GOGC ?= 400
+demo tour test verify e2e soak-teams: export GOGC ?= 400
 test-%: export GOGC ?= 400
 
 # What a caller may set: make test-unit TESTFLAGS='-race -run TestOP01', make simulate SEED=17.
