@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// Dir is the folder of helm, kafka, mongodb, mysql, nodes or opensearch: below $ASSENT_CACHE/servers, else below assent/servers in the
+// Dir is the folder of what .ci/install knows by that name, or of nodes: below $ASSENT_CACHE/servers, else below assent/servers in the
 // user's cache folder.
 func Dir(name string) (string, error) {
 	base, err := os.UserCacheDir()

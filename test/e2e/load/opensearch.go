@@ -12,11 +12,17 @@ import (
 	"assent.dev/assent/test/e2e/record"
 )
 
-type index struct{ rotation }
+type index struct {
+	rotation
+	login record.Login
+}
 
 // OpenSearch writes documents to an index of three shards with two copies each, which it makes.
-func OpenSearch(members []string) (Store, error) {
-	x := &index{rotation{members: members}}
+func OpenSearch(members []string) (Store, error) { return Login{}.OpenSearch(members) }
+
+// OpenSearch is the same with a login.
+func (l Login) OpenSearch(members []string) (Store, error) {
+	x := &index{rotation{members: members}, record.Login(l)}
 	return x, patiently(func(ctx context.Context) error {
 		err := x.send(ctx, http.MethodPut, "?wait_for_active_shards=all", `{"settings": {"number_of_shards": 3, "number_of_replicas": 1, "max_result_window": 1000000},
 			"mappings": {"dynamic": false}}`, nil)
@@ -29,7 +35,7 @@ func OpenSearch(members []string) (Store, error) {
 
 func (x *index) send(ctx context.Context, method, path, body string, into any) error {
 	return x.try(func(member string) error {
-		_, err := record.JSON(ctx, method, "http://"+member+"/writes"+path, body, into)
+		_, err := record.JSON(ctx, method, x.login.URL(member)+"/writes"+path, body, into)
 		return err
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	neturl "net/url"
 )
 
 // JSON sends a request with a body, unless that is empty, and reads the answer into a value, unless that is nil. It
@@ -30,6 +31,15 @@ func JSON(ctx context.Context, method, url, body string, into any) (int, error) 
 		return code, fmt.Errorf("%s %s: %s: %.300s", method, url, response.Status, text)
 	}
 	return response.StatusCode, err
+}
+
+// URL of a server, with the login if there is one.
+func (l Login) URL(address string) string {
+	u := neturl.URL{Scheme: "http", Host: address}
+	if l.User != "" {
+		u.User = neturl.UserPassword(l.User, l.Password)
+	}
+	return u.String()
 }
 
 // overHTTP is a member that needs no connection of its own.

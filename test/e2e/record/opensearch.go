@@ -9,8 +9,11 @@ import (
 )
 
 // OpenSearch asks a node for its own copy of the cluster state. Only the cluster manager tells who votes.
-func OpenSearch(address string) (Member, error) {
-	url := "http://" + address + "/_cluster/state/cluster_manager_node,nodes,metadata?local=true" +
+func OpenSearch(address string) (Member, error) { return Login{}.OpenSearch(address) }
+
+// OpenSearch is the same with a login.
+func (l Login) OpenSearch(address string) (Member, error) {
+	url := l.URL(address) + "/_cluster/state/cluster_manager_node,nodes,metadata?local=true" +
 		"&filter_path=cluster_manager_node,nodes.*.transport_address,metadata.cluster_coordination"
 	return overHTTP(func(ctx context.Context) (Status, error) {
 		var state struct {

@@ -49,7 +49,10 @@ func LabeledSamples() []Labeled {
 		{Name: "zookeeper", app: ZooKeeper(), changes: (*here).zookeeper},
 		{Name: "rabbitmq", app: RabbitMQ().with(asksRabbitMQ.RabbitMQ, load.Login(asksRabbitMQ).RabbitMQ), changes: (*here).rabbitmq},
 		{Name: "kafka", app: Kafka().with(record.Login{User: "node", Password: "change-me-too"}.Kafka, load.Login{User: "user1", Password: password}.Kafka), changes: (*here).kafka},
-		{Name: "opensearch", app: OpenSearch(), changes: (*here).opensearch, scaledIn: func(r *Run, ctx context.Context) error { return r.excluded(ctx, "") }},
+		{
+			Name: "opensearch", app: securedOpenSearch(), changes: (*here).opensearch, setUp: refusesStrangers,
+			scaledIn: func(r *Run, ctx context.Context) error { return r.excluded(ctx, "") },
+		},
 	}
 }
 
@@ -175,14 +178,11 @@ func (h *here) kafka() [][2]string {
 	}
 }
 
-// opensearch asks for no password: conda-forge's build has no security plugin.
 func (h *here) opensearch() [][2]string {
 	command := notAsRoot(", ", image(h.root, "opensearch"), h.server("opensearch"), "-Epath.data=/usr/share/opensearch/data",
 		"-Ecluster.routing.allocation.disk.threshold_enabled=false")
-	return [][2]string{
-		{"          env:\n", "          command: [" + command + "]\n          env:\n"},
-		{`            - {name: plugins.security.ssl.http.enabled, value: "false"}` + "\n", ""},
-	}
+	h.server("opensearch-security")
+	return [][2]string{{"          env:\n", "          command: [" + command + "]\n          env:\n"}}
 }
 
 // enableAuthentication does what etcdctl does in the sample's Job.

@@ -40,6 +40,8 @@ type Application struct {
 	Policies func(bundles, network string) error
 	// Member connects to one member, to ask who leads and who votes.
 	Member func(address string) (record.Member, error)
+	// login is for the requests that a scenario makes itself.
+	login record.Login
 	// Store connects a client that writes.
 	Store func(members []string) (load.Store, error)
 	// Elects: the application cannot hand leadership over, so that its leader is stopped while it leads, once in each part.

@@ -25,6 +25,24 @@ func OpenSearch() Application {
 	}
 }
 
+// securedOpenSearch has the security plugin, and the password of the labeled sample.
+func securedOpenSearch() Application {
+	admin := record.Login{User: "admin", Password: "Change-me-7-Qz4w"}
+	a := OpenSearch().with(admin.OpenSearch, load.Login(admin).OpenSearch)
+	a.login = admin
+	return a
+}
+
+// refusesStrangers errs until each node asks for a password. Before the plugin has made its index, the answer is 503.
+func refusesStrangers(ctx context.Context, members []string) error {
+	for _, member := range members {
+		if code, err := record.JSON(ctx, http.MethodGet, "http://"+member, "", nil); code != http.StatusUnauthorized {
+			return errors.Join(fmt.Errorf("%s answers %d without a password", member, code), err)
+		}
+	}
+	return nil
+}
+
 // opensearchManifest is the sample with addresses in place of names, since there is no DNS here.
 func opensearchManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 	home, err := servers.Dir("opensearch")
@@ -55,7 +73,7 @@ func (r *Run) OpenSearchLives() []Life {
 
 // search sends a request to the first node.
 func (r *Run) search(ctx context.Context, method, path, body string, into any) error {
-	_, err := record.JSON(ctx, method, "http://"+r.rec.Addresses(r.app.Port)["opensearch-0"]+path, body, into)
+	_, err := record.JSON(ctx, method, r.app.login.URL(r.rec.Addresses(r.app.Port)["opensearch-0"])+path, body, into)
 	return err
 }
 
