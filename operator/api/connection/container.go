@@ -2,6 +2,7 @@ package connection
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,6 +10,9 @@ import (
 )
 
 const filePrefix = "file:"
+
+// reference is a text that Kubernetes replaces with a variable.
+var reference = regexp.MustCompile(`^\$\(([-.\w]+)\)$`)
 
 // container is one of a pod's, with the pod's volumes.
 type container struct {
@@ -26,66 +30,85 @@ func containersOf(spec *corev1.PodSpec) (all []container) {
 	return all
 }
 
+// setting is what a container's spec says about a source.
+type setting struct {
+	Value
+	// unknown: the container gets a value that the spec does not tell. Text is then at most an expression for it.
+	unknown bool
+	// mounted: the source is the path of the Secret's key.
+	mounted bool
+	// unset is the variable that would have the value. It is not in env, so only envFrom can give it.
+	unset string
+}
+
+func (s setting) known() (Value, bool) {
+	if s.unknown {
+		return Value{}, false
+	}
+	return s.Value, s.Value != Value{}
+}
+
+// content is that of the file at a path. A file that is in no Secret, such as one that Vault writes, cannot be had.
+func (s setting) content() setting {
+	if s.mounted {
+		return s
+	}
+	return setting{unknown: true}
+}
+
 // value finds a source, but not through envFrom.
-func (c container) value(s Source) (Value, bool) {
+func (c container) value(s Source) (Value, bool) { return c.lookup(s).known() }
+
+func (c container) lookup(s Source) setting {
 	name := string(s)
+	if name == "" {
+		return setting{}
+	}
 	if end, isFile := strings.CutPrefix(name, filePrefix); isFile {
-		return c.fileEnding(end)
+		v, _ := c.fileEnding(end)
+		return setting{Value: v}
 	}
 	if strings.HasPrefix(name, "--") {
-		return c.text(c.flag(name), len(c.Env))
+		found, _ := c.flag(name)
+		return found
 	}
-	if v, there := c.variable(name, len(c.Env)); there || name == "" {
-		return v, there
+	found, at := c.variable(name, len(c.Env)), c.variable(name+"_FILE", len(c.Env))
+	if _, there := found.known(); !there && (at.unknown || at.Value != Value{}) {
+		return at.content()
 	}
-	// A file that is in no Secret, such as one that Vault writes, cannot be had.
-	for _, e := range slices.Backward(c.Env) {
-		if e.Name == name+"_FILE" {
-			return c.fileAt(e.Value)
-		}
-	}
-	return Value{}, false
+	return found
 }
 
 // variable looks among the first so many. The last of one name wins, and $(NAME) means an earlier one (Kubernetes, EnvVar.value).
-func (c container) variable(name string, among int) (Value, bool) {
+func (c container) variable(name string, among int) setting {
 	for i, e := range slices.Backward(c.Env[:among]) {
 		switch {
 		case e.Name != name:
 		case e.ValueFrom == nil:
 			return c.text(e.Value, i)
 		case e.ValueFrom.SecretKeyRef != nil:
-			return Value{Secret: e.ValueFrom.SecretKeyRef.Name, Key: e.ValueFrom.SecretKeyRef.Key}, true
+			return setting{Value: Value{Secret: e.ValueFrom.SecretKeyRef.Name, Key: e.ValueFrom.SecretKeyRef.Key}}
 		default:
-			return Value{}, false
+			return setting{unknown: true}
 		}
 	}
-	return Value{}, false
+	return setting{unset: name}
 }
 
 // text is what a variable or an argument stands for.
-func (c container) text(text string, among int) (Value, bool) {
-	if inner, refers := strings.CutPrefix(text, "$("); refers && strings.Index(inner, ")") == len(inner)-1 {
-		return c.variable(strings.TrimSuffix(inner, ")"), among)
+func (c container) text(text string, among int) setting {
+	if name := reference.FindStringSubmatch(text); name != nil {
+		found := c.variable(name[1], among)
+		found.unknown = found.unknown || found.unset != ""
+		return found
+	}
+	if strings.Contains(text, "$(") {
+		return setting{Value: Value{Text: text}, unknown: true}
 	}
 	if v, mounted := c.fileAt(text); mounted {
-		return v, true
+		return setting{Value: v, mounted: true}
 	}
-	return Value{Text: text}, text != ""
-}
-
-// flag is the value of --name=VALUE or --name VALUE, also within a script.
-func (c container) flag(name string) string {
-	words := strings.Fields(strings.Join(slices.Concat(c.Command, c.Args), " "))
-	for i, word := range words {
-		if value, is := strings.CutPrefix(word, name+"="); is {
-			return strings.Trim(value, `"'`)
-		}
-		if word == name && i+1 < len(words) {
-			return strings.Trim(words[i+1], `"'`)
-		}
-	}
-	return ""
+	return setting{Value: Value{Text: text}}
 }
 
 // file is a Secret's key at a path. Without a key it is a folder with all keys.

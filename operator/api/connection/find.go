@@ -25,6 +25,8 @@ type Candidate struct {
 	// Items have the names of a Policy's connection.secretRef.
 	Items map[string]Value
 	List  bool
+	// UserUnknown: the pod may get another user than Items has, as from a ConfigMap.
+	UserUnknown bool
 }
 
 // Find lists what a pod may have. Only a Secret tells which variables envFrom gives, so there may be several candidates for one thing.
@@ -32,46 +34,57 @@ func (h *Hints) Find(spec *corev1.PodSpec) []Candidate {
 	if h == nil {
 		return nil
 	}
-	var sure, guessed []Candidate
-	containers := containersOf(spec)
-	for _, l := range h.Logins {
-		for _, c := range containers {
-			if password, there := c.value(l.Password); there {
-				sure = append(sure, c.login(l, password, nil))
-				continue
-			}
-			// Of several sources the last one wins (Kubernetes, Container.envFrom).
-			for _, from := range slices.Backward(c.EnvFrom) {
-				if password, may := fromSecret(&from, l.Password); may {
-					guessed = append(guessed, c.login(l, password, &from))
-				}
-			}
-		}
-	}
+	all := containersOf(spec)
+	sure, guessed := h.logins(slices.DeleteFunc(slices.Clone(all), container.helps))
 	for _, t := range h.TLS {
-		for _, c := range containers {
-			if found, there := c.tls(t); there {
+		for _, c := range all {
+			if found, there := c.tls(t, all); there {
 				sure = append(sure, found)
 			}
 		}
 	}
-	return firstOfEach(sure, guessed)
+	// An exporter often has a weaker login of its own, so the server's envFrom comes first.
+	helperSure, helperGuessed := h.logins(slices.DeleteFunc(all, func(c container) bool { return !c.helps() }))
+	var kept []Candidate
+	settled := map[string]bool{}
+	keep := func(list []Candidate, settles bool) {
+		for _, c := range list {
+			if !settled[c.Main] && len(Secrets(append(slices.Clip(kept), c))) <= mostCandidates {
+				settled[c.Main], kept = settles, append(kept, c)
+			}
+		}
+	}
+	keep(sure, true)
+	keep(guessed, false)
+	keep(helperSure, true)
+	keep(helperGuessed, false)
+	return kept
 }
 
-// firstOfEach keeps the first sure candidate for each item, and guesses only for the others.
-func firstOfEach(sure, guessed []Candidate) (kept []Candidate) {
-	settled := map[string]bool{}
-	for _, c := range sure {
-		if !settled[c.Main] {
-			settled[c.Main], kept = true, append(kept, c)
+// logins are guessed where only envFrom can give the password.
+func (h *Hints) logins(containers []container) (sure, guessed []Candidate) {
+	for _, l := range h.Logins {
+		for _, c := range containers {
+			found := c.lookup(l.Password)
+			if password, there := found.known(); there {
+				sure = append(sure, c.login(l, password))
+			}
+			// Of several sources the last one wins (Kubernetes, Container.envFrom).
+			for _, from := range slices.Backward(c.EnvFrom) {
+				if key, may := keyIn(&from, found.unset); may && from.SecretRef != nil {
+					guessed = append(guessed, c.login(l, Value{Secret: from.SecretRef.Name, Key: key}))
+				}
+			}
 		}
 	}
-	for _, c := range guessed {
-		if more := append(kept, c); !settled[c.Main] && len(Secrets(more)) <= mostCandidates { //nolint:gocritic // it is kept only if it fits
-			kept = more
-		}
-	}
-	return kept
+	return sure, guessed
+}
+
+// WantsPassword says whether the system needs a login, or the pod gets a password that its spec does not tell.
+func (h *Hints) WantsPassword(spec *corev1.PodSpec) bool {
+	return h.NeedsLogin || slices.ContainsFunc(containersOf(spec), func(c container) bool {
+		return slices.ContainsFunc(h.Logins, func(l Login) bool { return c.lookup(l.Password).unknown })
+	})
 }
 
 // Secrets are the names in the candidates, sorted.
@@ -101,43 +114,70 @@ func Uses(spec *corev1.PodSpec, secret string) bool {
 	return false
 }
 
-// login takes the user from the same envFrom as the password, unless the container names one.
-func (c container) login(l Login, password Value, from *corev1.EnvFromSource) Candidate {
+func (c container) login(l Login, password Value) Candidate {
 	prefix := ""
 	if l.Sentinel {
 		prefix = "sentinel-"
 	}
-	user, there := c.value(l.UserFrom)
-	if !there && from != nil {
-		user, _ = fromSecret(from, l.UserFrom)
-	}
+	user, unknown := c.user(l.UserFrom, password.Secret)
 	user.Text = cmp.Or(user.Text, l.User)
-	return Candidate{Main: prefix + "password", Items: map[string]Value{prefix + "password": password, prefix + "username": user}, List: l.List}
+	return Candidate{Main: prefix + "password", Items: map[string]Value{prefix + "password": password, prefix + "username": user}, List: l.List, UserUnknown: unknown}
 }
 
-func (c container) tls(t TLS) (Candidate, bool) {
-	on, _ := c.value(t.If)
-	ca, _ := c.value(t.CA)
-	if ca.Secret == "" || t.If != "" && !isOn(on.Text) {
+// user prefers the password's Secret among those of envFrom. Another one that is optional may be absent, which would fail the login.
+func (c container) user(s Source, passwordSecret string) (user Value, unknown bool) {
+	found, sources := c.lookup(s), 0
+	user, _ = found.known()
+	for _, from := range slices.Backward(c.EnvFrom) {
+		key, may := keyIn(&from, found.unset)
+		if !may {
+			continue
+		}
+		sources++
+		if ref := from.SecretRef; ref != nil && (ref.Name == passwordSecret || user.Secret == "" && (ref.Optional == nil || !*ref.Optional)) {
+			user = Value{Secret: ref.Name, Key: key}
+		}
+	}
+	return user, sources > 1 || user.Secret == "" && (found.unknown || sources > 0)
+}
+
+// tls looks for a CA's file in the whole pod: some charts mount the Secret only in an init container, which copies it.
+func (c container) tls(t TLS, pod []container) (Candidate, bool) {
+	if t.If != "" && !c.isOn(t.If) {
 		return Candidate{}, false
+	}
+	ca, _ := c.value(t.CA)
+	for _, other := range pod {
+		if ca.Secret == "" && strings.HasPrefix(string(t.CA), filePrefix) {
+			ca, _ = other.value(t.CA)
+		}
 	}
 	found := Candidate{Main: "ca.crt", Items: map[string]Value{"ca.crt": ca}}
 	cert, _ := c.value(t.Cert)
 	if key, _ := c.value(t.Key); cert.Secret != "" && key.Secret != "" {
 		found.Items["tls.crt"], found.Items["tls.key"] = cert, key
 	}
-	return found, true
+	return found, ca.Secret != ""
 }
 
-func isOn(text string) bool {
-	return slices.Contains([]string{"true", "yes", "on", "https"}, strings.ToLower(text))
-}
-
-// fromSecret is where a variable would be, if this envFrom gives it.
-func fromSecret(from *corev1.EnvFromSource, s Source) (Value, bool) {
-	key, fits := strings.CutPrefix(string(s), from.Prefix)
-	if from.SecretRef == nil || !fits || key == "" || strings.HasPrefix(key, filePrefix) || strings.HasPrefix(key, "--") {
-		return Value{}, false
+// isOn evaluates TLS.If. A helper's switch may be for its own port.
+func (c container) isOn(s Source) bool {
+	name, want, compares := strings.Cut(string(s), "=")
+	text, _, _ := strings.Cut(strings.ToLower(c.lookup(Source(name)).Text), "://")
+	switch {
+	case c.helps() && strings.HasPrefix(name, "--"):
+		return false
+	case compares:
+		return strings.EqualFold(text, want)
+	case strings.HasPrefix(name, "--"):
+		_, there := c.flag(name)
+		return there && !slices.Contains([]string{"false", "no", "off", "0"}, text)
 	}
-	return Value{Secret: from.SecretRef.Name, Key: key}, true
+	return slices.Contains([]string{"true", "yes", "on", "https"}, text)
+}
+
+// keyIn is the key that a variable would have, if this envFrom gives it.
+func keyIn(from *corev1.EnvFromSource, variable string) (string, bool) {
+	key, fits := strings.CutPrefix(variable, from.Prefix)
+	return key, fits && key != ""
 }

@@ -76,6 +76,54 @@ func TestFind(t *testing.T) {
 	}
 }
 
+func TestFindInArguments(t *testing.T) {
+	const env = `volumeMounts: [{name: all, mountPath: /s}], env: [{name: X, valueFrom: {secretKeyRef: {name: db, key: k}}}, {name: F, value: /s/f}]`
+	for script, want := range map[string]string{
+		`db --pass "$X"`:               "db/k",
+		`db --pass=${X}; wait`:         "db/k",
+		`db --pass "${X:?missing}"`:    "db/k",
+		`db --pass '$(X)'`:             "db/k",
+		`A+=("--pass" "${X}")`:         "db/k",
+		"db --pass \\\n  $X":           "db/k",
+		"# --pass no\ndb --pass $X":    "db/k",
+		`db --passive no --pass $X`:    "db/k",
+		`db --pass $(cat /s/pw)`:       "db/pw",
+		`db --pass "$(< "$F")"`:        "db/f",
+		`db --pass 'a $X'`:             "a $X",
+		`db --pass "a b" --more`:       "a b",
+		`db --pass ""`:                 "",
+		`db --pass $UNSET`:             "",
+		`db --pass a$X`:                "",
+		`db --pass $(cat $X)`:          "",
+		`db --pass $(cat /vault/pw)`:   "",
+		`db --pass $(cat /s/pw | rev)`: "",
+		"db --pass `pwgen`":            "",
+		`X=$(pwgen); db --pass $X`:     "",
+	} {
+		require.Equal(t, want, strings.TrimPrefix(found(t, fmt.Sprintf("%s, command: [sh, -c, %q]", env, script)), "password="), script)
+	}
+	require.Equal(t, "password=a $b", found(t, `args: [--pass, "a $b"]`))
+	require.Equal(t, "password=a", found(t, `env: [{name: DB_ARGS, value: "--pass=a --more"}]`))
+	require.Empty(t, found(t, env+`, args: [--pass, "a$(X)"]`))
+}
+
+func TestFindThroughEnvFrom(t *testing.T) {
+	const (
+		password = "env: [{name: PASSWORD, valueFrom: {secretKeyRef: {name: db, key: k}}}], envFrom: "
+		exporter = "}, {name: exporter, env: [{name: ROOT, value: weak}]"
+	)
+	for container, want := range map[string]string{
+		"args: [--pass, $(MY_X)], envFrom: [{secretRef: {name: e}, prefix: MY_}]": "password=e/X",
+		password + "[{secretRef: {name: e}}]":                                     "password=db/k username=e/USER",
+		password + "[{secretRef: {name: db}}, {secretRef: {name: e}}]":            "password=db/k username=db/USER",
+		password + "[{secretRef: {name: e, optional: true}}]":                     "password=db/k",
+		password + "[]" + exporter:                                                "password=db/k",
+		"envFrom: [{secretRef: {name: e}, prefix: PASS}]" + exporter:              "password=e/WORD password=weak username=root",
+	} {
+		require.Equal(t, want, found(t, container), container)
+	}
+}
+
 func TestAPodNamesFewSecrets(t *testing.T) {
 	c := corev1.Container{}
 	for i := range 100 {

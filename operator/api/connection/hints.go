@@ -29,6 +29,18 @@ type Hints struct {
 	TLS    []TLS   `json:"tls,omitempty"`
 	// ImageCA is for an image that encrypts with certificates of its own.
 	ImageCA *ImageCA `json:"image_ca,omitempty"`
+	// NeedsLogin: by default the system tells nothing without a password.
+	NeedsLogin bool `json:"needs_login,omitempty"`
+	// Caveats are what a pod's spec suggests and cannot settle. kubectl assent scan prints them.
+	Caveats []Caveat `json:"caveats,omitempty"`
+}
+
+// Caveat counts for a pod with If, as in TLS, or with one of Signs, and with none of Unless.
+type Caveat struct {
+	If     Source   `json:"if,omitempty"`
+	Signs  []string `json:"signs,omitempty"`
+	Unless []string `json:"unless,omitempty"`
+	Text   string   `json:"text"`
 }
 
 // ImageCA counts for a pod with one of Signs, and none of Unless.
@@ -48,7 +60,7 @@ type FileCA struct {
 // Source names a place in a container:
 //
 //	NAME            the variable NAME, else NAME_FILE. It has a text, a Secret's key, or a path in a Secret's volume
-//	--flag          the same, as an argument
+//	--flag          the same, as an argument of the container, in a variable *_FLAGS or *_ARGS, or in a probe
 //	file:DIR/NAME   the file of a Secret's volume whose path ends so
 //	file:NAME#KEY   another key of that file's Secret
 type Source string
@@ -67,7 +79,8 @@ type Login struct {
 
 // TLS is one way in which a pod has certificates.
 type TLS struct {
-	// If must be true, yes, on or https. Without it, the CA turns TLS on.
+	// If is a variable that is true, yes, on or an https URL, a flag that is not switched off, or SOURCE=VALUE.
+	// Without it, the CA turns TLS on.
 	If Source `json:"if,omitempty"`
 	CA Source `json:"ca"`
 	// Cert and Key are shown to servers that ask for a certificate.

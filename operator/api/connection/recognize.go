@@ -128,12 +128,23 @@ func shows(spec *corev1.PodSpec, signs []string) bool {
 	})
 }
 
+// CaveatsOf are the texts of the caveats that fit the pod.
+func (h *Hints) CaveatsOf(spec *corev1.PodSpec) (texts []string) {
+	for _, caveat := range h.Caveats {
+		on := slices.ContainsFunc(containersOf(spec), func(c container) bool { return c.isOn(caveat.If) })
+		if (on || shows(spec, caveat.Signs)) && !shows(spec, caveat.Unless) {
+			texts = append(texts, caveat.Text)
+		}
+	}
+	return texts
+}
+
 // ClusterOf is the value of the first of the variables in Cluster that the pod has, or the Secret and key that hold it; empty
 // without one.
 func (h *Hints) ClusterOf(spec *corev1.PodSpec) string {
 	for _, name := range h.Cluster {
 		for _, c := range containersOf(spec) {
-			if v, there := c.value(Source(name)); there {
+			if v := c.lookup(Source(name)); v.Value != (Value{}) {
 				return v.Text + path.Join(v.Secret, v.Key)
 			}
 		}
@@ -149,8 +160,11 @@ func (h *Hints) LooseCA(spec *corev1.PodSpec) *FileCA {
 	}
 	for _, t := range h.TLS {
 		for _, c := range containersOf(spec) {
-			on, _ := c.value(t.If)
-			if ca, named := c.value(t.CA); isOn(on.Text) || t.If == "" && t.Cert != "" && named {
+			_, serves := c.value(t.Cert)
+			ca, named := c.value(t.CA)
+			// A bare flag may stand in a branch of a script that is not taken, so it needs its CA.
+			bare := strings.HasPrefix(string(t.If), "--") && !strings.Contains(string(t.If), "=")
+			if c.isOn(t.If) && (named || !bare) || t.If == "" && t.Cert != "" && (named || serves && !c.helps()) {
 				return &FileCA{Path: ca.Text}
 			}
 		}
