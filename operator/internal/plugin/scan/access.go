@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -51,31 +52,65 @@ func (g *group) access(own *v1alpha1.Policy, withPolicy bool) (a Access) {
 			a.use(connection.Value{Secret: named[field]})
 		}
 	}
+	a.User = given.Username
 	for _, m := range g.members {
 		for _, c := range g.system.Find(m.spec()) {
 			if isCA := c.Main == "ca.crt"; isCA && given.TLS == nil || !isCA && given.SecretRef == nil {
-				a.take(c)
+				a.take(c, given)
 			}
 		}
-		g.reach(m, &a)
+		g.reach(m, given, &a)
 	}
+	g.caveats(given, &a)
 	if ca := g.looseCA(); ca != nil && withPolicy {
 		a.use(connection.Value{Secret: g.caSecret(), Key: "ca.crt"})
 		a.ToDo = append(a.ToDo, g.copyCA(ca))
 	} else if ca != nil && given.TLS == nil && given.SecretRef == nil {
-		a.ToDo = append(a.ToDo, ToDo{Text: "its CA is in no Secret; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef"})
+		a.ToDo = append(a.ToDo, ToDo{Text: "the pods' spec leads to no Secret with the CA; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef"})
 	}
 	return a
 }
 
-func (a *Access) take(c connection.Candidate) {
+// caveats says what the pods' spec does not settle. One set's password serves the whole application.
+func (g *group) caveats(given *v1alpha1.PolicyConnection, a *Access) {
+	found, wanted := false, false
+	for _, m := range g.members {
+		found = found || slices.ContainsFunc(g.system.Find(m.spec()), func(c connection.Candidate) bool { return c.Main == "password" })
+		wanted = wanted || g.system.WantsPassword(m.spec())
+		if given.SecretRef == nil && given.TLS == nil {
+			for _, text := range g.system.CaveatsOf(m.spec()) {
+				a.note(text)
+			}
+		}
+	}
+	if wanted && !found && given.SecretRef == nil {
+		a.note("the pods' spec leads to no password; put it into a Secret, and name that in a Policy's spec.connection.secretRef")
+	}
+}
+
+func (a *Access) note(text string) {
+	if todo := (ToDo{Text: text}); !slices.Contains(a.ToDo, todo) {
+		a.ToDo = append(a.ToDo, todo)
+	}
+}
+
+func (a *Access) take(c connection.Candidate, given *v1alpha1.PolicyConnection) {
 	a.use(c.Items[c.Main])
 	for _, item := range slices.Sorted(maps.Keys(c.Items)) {
 		a.use(c.Items[item])
 	}
-	if c.Main == "password" {
-		a.PasswordInSpec = a.PasswordInSpec || c.Items[c.Main].Secret == ""
-		a.User = cmp.Or(a.User, c.Items["username"].Text)
+	if c.Main != "password" {
+		return
+	}
+	user := c.Items["username"]
+	if user.Secret != "" {
+		user.Text = "from Secret " + user.Secret
+	} else if c.List {
+		user.Text, _, _ = strings.Cut(user.Text, ",")
+	}
+	a.User, a.PasswordInSpec = cmp.Or(a.User, user.Text), a.PasswordInSpec || c.Items[c.Main].Secret == ""
+	if c.UserUnknown && given.Username == "" {
+		a.note("the pods may get their user where the ACM does not read it, as from a ConfigMap; if so, write it in a Policy's spec.connection.username")
 	}
 }
 
@@ -107,7 +142,7 @@ func (g *group) looseCA() *connection.FileCA {
 func (g *group) caSecret() string { return g.name + "-assent-ca" }
 
 func (g *group) copyCA(ca *connection.FileCA) ToDo {
-	todo := ToDo{Text: fmt.Sprintf("its CA is in no Secret; put it into %s as ca.crt", g.caSecret())}
+	todo := ToDo{Text: fmt.Sprintf("the pods' spec leads to no Secret with the CA; put it into %s as ca.crt", g.caSecret())}
 	if m := g.members[0]; path.IsAbs(ca.Path) {
 		todo.Command = g.shell.Kubectl("", "exec", "-n", m.Namespace, "statefulset/"+m.Name) + " -- " + g.shell.Words("cat", ca.Path) + " | " +
 			g.kubectl("create", "secret", "generic", g.caSecret(), "--from-file=ca.crt=/dev/stdin")
@@ -116,26 +151,29 @@ func (g *group) copyCA(ca *connection.FileCA) ToDo {
 }
 
 // reach adds the member's ports, and the NetworkPolicies that close them.
-func (g *group) reach(m *member, a *Access) {
+func (g *group) reach(m *member, given *v1alpha1.PolicyConnection, a *Access) {
 	named := map[string]int{}
 	for _, c := range m.spec().Containers {
 		for _, p := range c.Ports {
 			named[cmp.Or(p.Name, strconv.Itoa(int(p.ContainerPort)))] = int(p.ContainerPort)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(g.system.Ports)) {
-		port := g.system.Port(key, named)
+	keys, known := slices.Sorted(maps.Keys(g.system.Ports)), false
+	for _, key := range keys {
+		chosen, annotated := given.Ports[key], intstr.FromString(m.Spec.Template.Annotations["assent.dev/"+key+"-port"])
+		port := cmp.Or(chosen.IntValue(), named[chosen.StrVal], annotated.IntValue(), g.system.Port(key, named))
 		if port == 0 || strings.HasSuffix(key, "-group") { // only the members connect to their group's port
 			continue
 		}
-		if !slices.Contains(a.Ports, port) {
+		if known = true; !slices.Contains(a.Ports, port) {
 			a.Ports = append(a.Ports, port)
 		}
 		if by := g.closes(m, port, named); by != "" {
-			if todo := (ToDo{Text: fmt.Sprintf("NetworkPolicy %s closes port %d; open it to the ACM", by, port)}); !slices.Contains(a.ToDo, todo) {
-				a.ToDo = append(a.ToDo, todo)
-			}
+			a.note(fmt.Sprintf("NetworkPolicy %s closes port %d; open it to the ACM", by, port))
 		}
+	}
+	if !known && len(named) > 0 && len(keys) > 0 {
+		a.note(fmt.Sprintf("%s declares none of the usual ports; if it listens on another, write that in a Policy's spec.connection.ports.%s", m.Name, keys[0]))
 	}
 }
 

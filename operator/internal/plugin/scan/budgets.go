@@ -51,7 +51,7 @@ func (g *group) budgetRisks(pods int, guarded bool) (all []string) {
 	case g.system != nil && g.system.votes && 2*atOnce >= pods:
 		all = append(all, lets+", which may cost the quorum")
 	case len(covered) > 1 && atOnce > 1:
-		all = append(all, lets+": each budget counts alone")
+		all = append(all, lets+": each PDB counts alone")
 	}
 	return all
 }

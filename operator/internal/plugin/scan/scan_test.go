@@ -169,6 +169,10 @@ func TestRisks(t *testing.T) {
 			"2 of 3 pods may be evicted at once, which may cost the quorum",
 		},
 		{objects{db, one, pod("db-0", "a", "True"), pod("db-1", "a", "False")}, "several members on one node: a has 2; not ready already: db-1"},
+		{
+			objects{set("db", "image: spilo", release), set("db-read", "image: spilo", release), one, budget("b", "db-read", "maxUnavailable: 1")},
+			"2 of 6 pods may be evicted at once: each PDB counts alone",
+		},
 		{objects{diskless, one}, "db has no persistent volume: an evicted pod loses its data"},
 		{objects{sized(1, db.DeepCopy())}, "a single instance: it is down while its pod moves"},
 		{objects{set("db", "image: postgres"), one}, "no failover that Assent knows of: writes pause while the primary is away"},
