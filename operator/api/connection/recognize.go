@@ -42,7 +42,7 @@ func among(words, list []string) bool {
 // Runs says whether the pod is a member of the system. A container behind the first counts only with a claim: else it is
 // somebody's cache or client.
 func (h *Hints) Runs(spec *corev1.PodSpec) bool {
-	if h == nil || shows(spec, h.Unless) {
+	if h == nil || shows(withoutAddresses(spec), h.Unless) {
 		return false
 	}
 	first := true
@@ -56,6 +56,15 @@ func (h *Hints) Runs(spec *corev1.PodSpec) bool {
 		first = false
 	}
 	return false
+}
+
+// withoutAddresses drops the variables that point to other pods: a shard with MONGODB_MONGOS_HOST is no mongos.
+func withoutAddresses(spec *corev1.PodSpec) *corev1.PodSpec {
+	spec = spec.DeepCopy()
+	for _, c := range containersOf(spec) {
+		c.Env = slices.DeleteFunc(c.Env, func(e corev1.EnvVar) bool { return among(wordsOf(e.Name), []string{"host", "port"}) })
+	}
+	return spec
 }
 
 // helps looks at the last word of the container's name only: charts put the release's name before it.

@@ -33,6 +33,8 @@ func TestRunsWantsAServer(t *testing.T) {
 		"{image: redis_exporter}, {image: redis}":                                          true,
 		"{image: shop}, {image: redis, volumeMounts: [{name: data, mountPath: /data}]}":    true,
 		"{image: shop}, {image: redis, volumeMounts: [{name: scratch, mountPath: /data}]}": false,
+		"{image: redis, env: [{name: WATCHER_HOST}, {name: WATCHER_PORT_NUMBER}]}":         true,
+		"{image: redis, env: [{name: WATCHER_MODE}]}":                                      false,
 		"{image: redis/shop}":                                             false,
 		"{image: 'shop:redis'}":                                           false,
 		"{image: redis-worker}":                                           false,
