@@ -73,3 +73,11 @@ func FuzzPod(f *testing.F) {
 		require.Contains(t, []string{address, "db-0"}, Replacement(pods, address))
 	})
 }
+
+func TestMixed(t *testing.T) {
+	m := Mixed{}
+	m.Observe(map[string]bool{"answers": true, "falls-silent": true, "is-deleted": true, "never-answers": false}, true)
+	require.Len(t, m, 3)
+	m.Observe(map[string]bool{"answers": true, "falls-silent": false, "never-answers": false}, false)
+	require.Equal(t, Mixed{"falls-silent": true}, m)
+}

@@ -21,6 +21,7 @@ import (
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/bound"
 	"assent.dev/assent/acm/internal/collect/election"
+	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
@@ -44,6 +45,7 @@ type Collector struct {
 	conns map[string]*grpc.ClientConn
 	// known remembers which member id a pod had last.
 	known    map[string]uint64
+	mixed    match.Mixed
 	election election.Tracker
 }
 
@@ -53,7 +55,7 @@ func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
 		return &Collector{
 			namespace: a.Namespace, secrets: collect.Credentials(dir, a, settings), port: collect.Port(settings, defaultPort),
-			conns: map[string]*grpc.ClientConn{}, known: map[string]uint64{},
+			conns: map[string]*grpc.ClientConn{}, known: map[string]uint64{}, mixed: match.Mixed{},
 		}
 	}
 }

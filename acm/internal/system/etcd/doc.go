@@ -6,7 +6,7 @@
 //   - role: leader, follower or learner. The leader calls itself so, at the highest term of all answers. Followers name
 //     a dead leader for one to two seconds; that counts as a running election.
 //   - voter: the member is registered and no learner. The leader's member list counts, or else the list of the member
-//     that has applied most.
+//     that has applied most. Unknown for a silent pod that was last seen in another cluster.
 //   - healthy: the member answers, follows the leader if there is one, and has no alarm CORRUPT. False when the pod
 //     does not run or refuses connections. A time-out is unknown. While members of different clusters answer, nothing
 //     is known of any of them.

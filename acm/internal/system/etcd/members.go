@@ -30,13 +30,16 @@ type cluster struct {
 
 // facts makes the normal form of the answers.
 func (c *Collector) facts(pods *facts.Table[facts.Pod], answers map[string]*answer, now time.Time) *facts.Facts {
-	dropMixedClusters(answers)
+	c.dropMixedClusters(answers)
 	k := &cluster{answers: answers, leader: leaderOf(answers), corrupt: corruptIn(answers)}
 	k.register()
 	k.match(c.known, pods)
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: k.raw()}
 	for pod, a := range answers {
 		f.Members[pod] = k.member(a)
+		if c.mixed[pod] && k.registered != nil && k.registered[k.idOf(pod)] == nil {
+			f.Members[pod].Voter, f.Members[pod].Unknown["voter"] = nil, match.OtherCluster
+		}
 	}
 	for id, m := range k.registered {
 		if k.podOf[id] == "" && !expected(m) {
@@ -50,13 +53,14 @@ func (c *Collector) facts(pods *facts.Table[facts.Pod], answers map[string]*answ
 // dropMixedClusters discards all answers when they come from different clusters. A member may have begun a new cluster,
 // or a foreign pod may have a deleted pod's address. Terms and indices cannot be compared then, and only a person can
 // say whose data counts.
-func dropMixedClusters(answers map[string]*answer) {
-	clusters := map[uint64]bool{}
-	for _, a := range answers {
-		if a.status != nil {
+func (c *Collector) dropMixedClusters(answers map[string]*answer) {
+	clusters, answered := map[uint64]bool{}, map[string]bool{}
+	for pod, a := range answers {
+		if answered[pod] = a.status != nil; answered[pod] {
 			clusters[a.status.GetHeader().GetClusterId()] = true
 		}
 	}
+	c.mixed.Observe(answered, len(clusters) > 1)
 	for _, a := range answers {
 		if len(clusters) > 1 && a.status != nil {
 			a.status, a.members, a.failure = nil, nil, "the members that answer are of different clusters"

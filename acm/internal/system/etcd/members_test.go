@@ -181,3 +181,13 @@ func TestTheMemberListIsHandedOnAsItIs(t *testing.T) {
 	require.Len(t, f.Members, 2, "a learner that was only announced is nobody who is down; a voter is")
 	require.NotContains(t, factsOf(collector(), 1, silent(0)).Raw, "registered", "unknown is absent")
 }
+
+func TestSecondCluster(t *testing.T) {
+	c, list, stranger := collector(), registered("a", "b"), says(2, 3, 6, 1, 1, nil)
+	stranger.status.Header.ClusterId = 7
+	factsOf(c, 1, says(0, 1, 5, 20, 20, list), says(1, 1, 5, 20, 20, list), stranger)
+	f := factsOf(c, 2, says(0, 1, 5, 20, 20, list), silent(1), silent(2))
+	require.Equal(t, new(true), f.Members["pod-1"].Voter)
+	require.Nil(t, f.Members["pod-2"].Voter, "it must not pass for removed")
+	require.Contains(t, f.Members["pod-2"].Unknown["voter"], "another cluster")
+}

@@ -150,7 +150,11 @@ func learner(t *testing.T, m *members) {
 	announced["started"], announced["name"], announced["pod"] = true, name(3), name(3)
 	require.Contains(t, listed(f), announced)
 	replay.Check(t, "learner", m.Pods(0, 1, 2, 3))
-	_, err := admin.MemberRemove(t.Context(), added.Member.ID)
+	// A learner cannot take over (etcd's documentation, "etcd learner design").
+	leader := m.until("a leader", func(f *facts.Facts) bool { return collecttest.Leader(f) != "" }).Election.Leader
+	_, err := m.client(m.Index(leader)).MoveLeader(t.Context(), added.Member.ID)
+	require.ErrorContains(t, err, "bad leader transferee")
+	_, err = admin.MemberRemove(t.Context(), added.Member.ID)
 	require.NoError(t, err)
 	m.Kill(3)
 	m.until("it is gone from the list", func(f *facts.Facts) bool { return len(f.Members) == 3 })
@@ -297,4 +301,48 @@ func TestWithAuthenticationOnMembersTellTheirUsers(t *testing.T) {
 	stop()
 	stop = start()
 	wait.For(t, "an answer of a member that has forgotten the token", tells(secrets))
+}
+
+func TestRealMembership(t *testing.T) {
+	m := startMembers(t)
+	counts := func(voters, healthy int) func(*facts.Facts) bool {
+		return func(f *facts.Facts) bool {
+			return collecttest.Leader(f) != "" && collecttest.Voters(f) == voters && collecttest.Healthy(f) == healthy
+		}
+	}
+	leader := m.Index(m.until("a leader", counts(3, 3)).Election.Leader)
+	second, third, admin := (leader+1)%3, (leader+2)%3, m.client(leader)
+
+	t.Run("members without a pod", func(t *testing.T) {
+		f := m.Until("a follower without a pod", m.Pods(leader, second), counts(3, 2))
+		require.Equal(t, new(false), f.Members[name(third)].Healthy, "no member reports another one's health")
+		f = m.Until("a leader without a pod", m.Pods(second, third), func(f *facts.Facts) bool { return collecttest.Voters(f) == 3 })
+		require.Empty(t, collecttest.Leader(f))
+	})
+
+	t.Run("two clusters", func(t *testing.T) {
+		pods := m.Pods(0, 1, 2, 4)
+		m.start(4, "new", []int{4})
+		f := m.Until("answers of both", pods, func(f *facts.Facts) bool {
+			return strings.Contains(f.Members[name(4)].Unknown["healthy"], "different clusters")
+		})
+		require.Nil(t, f.Election)
+		m.Freeze(4)
+		f = m.Until("the second one to be silent", pods, counts(3, 3))
+		require.Nil(t, f.Members[name(4)].Voter, "it must not pass for removed")
+		m.Kill(4)
+	})
+
+	// The quorum grows when a voter is added, not when it starts (etcd's documentation, "etcd learner design").
+	t.Run("a voter that has never started", func(t *testing.T) {
+		wait.NoError(t, "a new voter, which is refused in the first seconds after a start", func() error {
+			_, err := admin.MemberAdd(t.Context(), []string{"http://" + address(3) + ":2380"})
+			return err
+		})
+		require.True(t, slices.ContainsFunc(listed(m.until("four voters", counts(4, 3))), unstarted))
+		f := m.Until("its pod", m.Pods(0, 1, 2, 3), counts(4, 3))
+		require.Len(t, f.Members, 4, "the peer URL finds the pod")
+		m.Kill(third)
+		m.until("two of four to lose their leader", func(f *facts.Facts) bool { return collecttest.Healthy(f) == 2 && collecttest.Leader(f) == "" })
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/election"
+	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
@@ -41,6 +42,7 @@ type Collector struct {
 	groups map[string]map[string]float64
 	// known remembers which member a pod was.
 	known    map[string]string
+	mixed    match.Mixed
 	election election.Tracker
 }
 
@@ -51,6 +53,7 @@ func Kind(dir string) collect.Kind {
 		secrets := collect.Credentials(dir, a, settings)
 		return &Collector{
 			port: collect.Port(settings, defaultPort), words: words{secrets, a.Namespace}, web: web.New(secrets, a.Namespace), known: map[string]string{},
+			mixed: match.Mixed{},
 		}
 	}
 }

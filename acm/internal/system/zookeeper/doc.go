@@ -12,6 +12,7 @@
 //     voters in sync. A leader that was frozen still calls itself leader for a moment, but has no majority.
 //   - voter: by the ensemble's configuration; by the last known one while no member serves. The role does not tell,
 //     since a removed member goes on as a follower. Without any configuration, every follower counts as a voter.
+//     Unknown for a silent pod that was last seen in another ensemble.
 //   - healthy: the member serves. False when the pod does not run or refuses connections. A time-out is unknown. So is
 //     "not currently serving requests": members answer that during an election, without a majority and while joining.
 //   - lag: transactions of the current epoch that the leader has and the member lacks.

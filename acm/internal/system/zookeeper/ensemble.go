@@ -33,9 +33,14 @@ func (c *Collector) facts(answers map[string]ask.Answer[server], pods *facts.Tab
 	c.configure(e)
 	e.match(c.known, pods)
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: e.raw()}
+	serves, leads := map[string]bool{}, answers[e.leader].Value
 	for pod, a := range answers {
-		f.Members[pod] = e.member(pod, a)
+		f.Members[pod], serves[pod] = e.member(pod, a), a.Value != nil && a.Value.mode != ""
+		if votes, _ := e.voterOf(pod); c.mixed[pod] && !serves[pod] && !votes && len(e.voters) > 0 {
+			f.Members[pod].Voter, f.Members[pod].Unknown["voter"] = nil, match.OtherCluster
+		}
 	}
+	c.mixed.Observe(serves, leads != nil && e.split(leads))
 	for _, id := range e.withoutPod() {
 		f.Members["server-"+id] = &facts.Member{
 			Voter: new(true), Healthy: new(false), CaughtUp: new(false), Unknown: map[string]string{"role": noPod, "lag": noPod},
