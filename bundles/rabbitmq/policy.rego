@@ -110,12 +110,19 @@ deny contains r if {
 	r := {
 		"code": "rabbitmq.two_clusters",
 		"message": sprintf(
-			"%s has lost its data and runs a cluster of its own; on it: rabbitmqctl stop_app; on another: rabbitmqctl forget_cluster_node %s; on it: rabbitmqctl reset; then delete its pod",
-			[pod, node],
+			"%s has lost its data and runs a cluster of its own; on it: rabbitmqctl stop_app; on another: rabbitmqctl forget_cluster_node %s; on it: rabbitmqctl reset; then delete its pod%s",
+			[pod, node, caution(pod)],
 		),
 		"retry_after": 60,
 	}
 }
+
+# METADATA
+# title: A reset may cost data
+# description: A node that the others do not list may never have been one of them.
+caution(pod) := ". But if it belongs to a second cluster, a reset deletes its queues: give that cluster an application of its own" if {
+	data.facts.members[pod].voter == false
+} else := ""
 
 # METADATA
 # title: Copies of streams are given time

@@ -97,6 +97,15 @@ test_nl_01_a_node_with_a_cluster_of_its_own_is_a_persons_turn if {
 	not "rabbitmq.two_clusters" in on("apart", object.union(deploy("mq-1"), mq_1_down)).codes
 }
 
+second_cluster := {"members": {"mq-2": {"voter": false, "unknown": {"shards": "it was last seen in another cluster"}}}}
+
+test_a_node_of_a_second_cluster_keeps_its_queues if {
+	"drained.unknown" in on("apart", object.union(second_cluster, {"operation": {"type": "scale-in", "pod": "mq-2"}})).codes
+	some r in on("apart", object.union(second_cluster, deploy("mq-1"))).reasons
+	contains(r.message, "a reset deletes its queues")
+	every other in on("apart", deploy("mq-1")).reasons { not contains(other.message, "a reset deletes") }
+}
+
 # RabbitMQ calls a member of a stream online while it copies, and tells nobody else how far it is.
 test_a_node_with_streams_is_given_time_to_copy_them if {
 	swap := {"operation": {"type": "swap", "stage": "remove", "pod": "mq-1"}}

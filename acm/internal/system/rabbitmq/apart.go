@@ -4,6 +4,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"assent.dev/assent/acm/internal/collect/match"
 )
 
 var errTwoClusters = errors.New("the nodes are of different clusters, and it cannot be told which one counts")
@@ -45,6 +47,16 @@ func (k *cluster) part() error {
 		k.apart[pod] = true
 	}
 	return nil
+}
+
+// remember notes which pods have answered beside another cluster.
+func (k *cluster) remember(mixed match.Mixed, several bool) {
+	answered := map[string]bool{}
+	for pod, a := range k.answers {
+		answered[pod] = a.Value != nil
+	}
+	mixed.Observe(answered, several)
+	k.mixed = mixed
 }
 
 func (n *node) lists(name string) bool {

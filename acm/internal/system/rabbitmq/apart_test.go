@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 )
@@ -59,4 +61,19 @@ func TestTheQueuesAreThoseOfTheClusterThatCounts(t *testing.T) {
 	f, err := c.Collect(t.Context(), facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), time.Now())
 	require.NoError(t, err)
 	require.Equal(t, map[string]*facts.Shard{"//mail": {Leader: "mq-1", Replicas: []string{"mq-1"}, InSync: []string{"mq-1"}, MinInSync: 1}}, f.Shards)
+}
+
+func TestSecondCluster(t *testing.T) {
+	mixed := match.Mixed{}
+	unknown := func(sees []listed, third ask.Answer[node]) string {
+		k := clusterOf([]queue{}, reported(0, false, sees), reported(1, false, sees), third)
+		k.remember(mixed, len(k.apart) > 0)
+		f := k.facts()
+		require.Empty(t, f.Members[pod(0)].Unknown)
+		return f.Members[pod(2)].Unknown["shards"]
+	}
+	require.Empty(t, unknown(view()[:2], refused), "a node that was forgotten")
+	require.Equal(t, match.OtherCluster, unknown(view()[:2], reported(2, false, alone(2))))
+	require.Equal(t, match.OtherCluster, unknown(view()[:2], refused), "it has stopped")
+	require.Empty(t, unknown(view(2), reported(2, false, alone(2))), "a member that lost its data")
 }

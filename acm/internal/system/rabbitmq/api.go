@@ -55,7 +55,9 @@ type node struct {
 	name string
 	// sees are all nodes of the cluster.
 	sees []listed
-	// critical: queues would lose their majority without it; nil when it does not tell.
+	// critical: queues would lose their majority without it; nil when it does not tell. The list of queues calls members
+	// without a vote online. This check does not count them (rabbit_quorum_queue:filter_quorum_critical), and it covers
+	// Khepri (rabbit_upgrade_preparation:endangered_critical_components).
 	critical *bool
 	// entries are nil when it does not tell, for the reason untold.
 	entries *entries

@@ -27,6 +27,7 @@ type cluster struct {
 	podOf map[string]string
 	// apart are pods whose node is of another cluster.
 	apart map[string]bool
+	mixed match.Mixed
 	// required is what every copy of a quorum queue must have, and goalless says why that is not known of some.
 	required map[string]float64
 	goalless map[string]string
@@ -66,9 +67,13 @@ func (k *cluster) facts() *facts.Facts {
 	lost := slices.IndexFunc(k.queues, queue.anywhere)
 	for pod, a := range k.answers {
 		f.Members[pod] = k.member(a, running[pod], behind[pod], unsure[pod])
+		_, listed := running[pod]
 		if k.apart[pod] {
-			_, listed := running[pod]
 			f.Members[pod] = &facts.Member{Voter: &listed, Healthy: new(false), CaughtUp: new(false), Unknown: map[string]string{}}
+		}
+		// The list of queues is one cluster's. It says nothing of what a node of another cluster holds.
+		if k.mixed[pod] && !listed {
+			f.Members[pod].Unknown["shards"] = match.OtherCluster
 		}
 		if lost >= 0 {
 			f.Members[pod].Unknown["shards"] = "queue " + k.queues[lost].key() + " is listed without its members"

@@ -10,6 +10,7 @@ import (
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/bound"
+	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
@@ -28,6 +29,7 @@ type Collector struct {
 	api  api
 	// known remembers which node a pod runs.
 	known    map[string]string
+	mixed    match.Mixed
 	progress progress
 }
 
@@ -37,7 +39,7 @@ type Collector struct {
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
 		secrets := collect.Credentials(dir, a, settings)
-		return &Collector{port: collect.Port(settings, defaultPort), api: api{web.New(secrets, a.Namespace), secrets}, known: map[string]string{}}
+		return &Collector{port: collect.Port(settings, defaultPort), api: api{web.New(secrets, a.Namespace), secrets}, known: map[string]string{}, mixed: match.Mixed{}}
 	}
 }
 
@@ -50,7 +52,9 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	k := &cluster{answers: answers, apart: map[string]bool{}, goalless: map[string]string{}, failure: errors.New("no node answers")}
 	k.match(c.known, s.Pods())
 	k.required = c.progress.required(answers, now)
-	if err := k.part(); err != nil {
+	err := k.part()
+	k.remember(c.mixed, err != nil || len(k.apart) > 0)
+	if err != nil {
 		k.failure = err
 		return k.facts(), nil
 	}

@@ -22,14 +22,14 @@
 //     4 it may have mirrors, which are in sync once they have all messages.
 //   - All shards are unknown while the user has no access to some virtual host, because RabbitMQ hides its queues. A
 //     queue that is listed without members may be in any pod; each member's unknown.shards says so.
-//   - A known node without a pod has a row under its node name.
+//   - A known node without a pod has a row under its node name, and counts as down.
 //   - raw.rabbitmq.critical: whether queues would lose their majority without the node, by pod. Absent for a node that
 //     does not report it.
 //   - raw.rabbitmq.nodes: the node's name, by pod.
 //   - raw.rabbitmq.alarms: the pods that are short of memory or disk.
 //   - raw.rabbitmq.filling: one queue (vhost, queue) whose copy is online and behind, by pod.
 //   - raw.rabbitmq.apart: the pods whose node is in another cluster: it and the others do not list each other. Such a
-//     node is never healthy.
+//     node is never healthy. Its shards are unknown unless the others list it, also after it has stopped.
 //   - raw.rabbitmq.streams: how many streams have a copy in each pod. Their progress is not reported: a member that is
 //     online may still be copying.
 //

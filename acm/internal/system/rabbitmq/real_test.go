@@ -29,17 +29,10 @@ func startNodes(t *testing.T) (c *collecttest.Cluster, dir string) {
 	t.Helper()
 	require.FileExists(t, scripts+"rabbitmq-server", "as root: apt-get install --no-install-recommends rabbitmq-server")
 	c = &collecttest.Cluster{T: t, Set: "mq", Network: network, Collector: Kind("")(decision.ApplicationRef{}, nil)}
-	mapper := exec.Command(collecttest.Need(t, "epmd", "erlang-base"))
-	mapper.Env = append(os.Environ(), "ERL_EPMD_ADDRESS="+strings.Join([]string{c.Address(0), c.Address(1), c.Address(2)}, ","))
-	running, err := child.Start(mapper)
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		_ = mapper.Process.Kill() //nolint:errcheck // already gone is fine
-		<-running.Exited
-	})
+	startMapper(t, c)
 	dir = t.TempDir()
 	for i := range 3 {
-		configure(t, c, filepath.Join(dir, c.Pod(i)), i)
+		configure(t, c, filepath.Join(dir, c.Pod(i)), i, 3)
 	}
 	c.Command = func(i int) *exec.Cmd {
 		cmd := exec.Command(scripts + "rabbitmq-server")
@@ -50,11 +43,24 @@ func startNodes(t *testing.T) (c *collecttest.Cluster, dir string) {
 	return c, dir
 }
 
+func startMapper(t *testing.T, c *collecttest.Cluster) {
+	t.Helper()
+	mapper := exec.Command(collecttest.Need(t, "epmd", "erlang-base"))
+	mapper.Env = append(os.Environ(), "ERL_EPMD_ADDRESS="+strings.Join([]string{c.Address(0), c.Address(1), c.Address(2)}, ","))
+	running, err := child.Start(mapper)
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		_ = mapper.Process.Kill() //nolint:errcheck // already gone is fine
+		<-running.Exited
+	})
+}
+
 func nodeName(c *collecttest.Cluster, i int) string {
 	return fmt.Sprintf("rabbit%d@%s", i+1, c.Address(i))
 }
 
-func configure(t *testing.T, c *collecttest.Cluster, dir string, i int) {
+// configure writes the files of a node that looks for so many peers.
+func configure(t *testing.T, c *collecttest.Cluster, dir string, i, peers int) {
 	t.Helper()
 	lines := []string{
 		"listeners.tcp.1 = " + c.Address(i) + ":5672", "management.tcp.ip = " + c.Address(i), "management.tcp.port = 15672",
@@ -62,7 +68,7 @@ func configure(t *testing.T, c *collecttest.Cluster, dir string, i int) {
 		"cluster_formation.peer_discovery_backend = classic_config", "cluster_partition_handling = pause_minority", "net_ticktime = 10",
 		"vm_memory_high_watermark.absolute = 256MB", "disk_free_limit.absolute = 50MB",
 	}
-	for j := range 3 {
+	for j := range peers {
 		lines = append(lines, fmt.Sprintf("cluster_formation.classic_config.nodes.%d = %s", j+1, nodeName(c, j)))
 	}
 	require.NoError(t, os.Mkdir(dir, 0o755))
