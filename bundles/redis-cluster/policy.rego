@@ -143,6 +143,19 @@ defer contains r if {
 }
 
 # METADATA
+# title: A node whose slots are unknown is not scaled in
+# description: It may be of a second cluster, and have the only copy there.
+# custom:
+#   codes: [shards.unknown]
+# related_resources:
+#   - ref: https://redis.io/docs/latest/commands/cluster-nodes/
+defer contains r if {
+	input.operation.type == "scale-in"
+	why := input.target.member.unknown.shards
+	r := {"code": "shards.unknown", "message": sprintf("not known which slots %s holds: %s", [input.operation.pod, why])}
+}
+
+# METADATA
 # title: The others forget a node before it goes for good
 # description: >
 #   Otherwise the other nodes count it as down for ever. The policy asks for this when nothing else speaks against the

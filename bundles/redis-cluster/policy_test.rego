@@ -244,3 +244,10 @@ test_a_master_waits_if_no_replica_would_take_over if {
 	testing.expect(on("steady", object.union(deploy(1), barred)), "approve", set())
 	not "redis_cluster.no_candidate" in on("steady", object.union_n([deploy(0), barred, down(0)])).codes
 }
+
+test_a_stopped_node_of_a_second_cluster_is_not_scaled_in if {
+	stranger := object.union(down(6), {"members": {name(6): {"unknown": {"shards": "it was last seen in another cluster"}}}})
+	testing.expect(on("steady", object.union(down(6), scale_in(6))), "approve", set())
+	testing.expect(on("steady", object.union(stranger, scale_in(6))), "defer", {"shards.unknown"})
+	testing.expect(on("steady", object.union(stranger, deploy(6))), "approve", set())
+}

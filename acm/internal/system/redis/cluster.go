@@ -22,6 +22,8 @@ type cluster struct {
 	known map[string]string
 	// view is the one that is believed; nil when there is none.
 	view *client.View
+	// several says that nodes of different clusters answer.
+	several bool
 }
 
 // disagreement is why no view is believed.
@@ -48,10 +50,21 @@ func newCluster(targets []*node, known map[string]string) *cluster {
 	}
 	// Epochs of different clusters cannot be compared. And in one cluster's view, the other cluster's nodes have no
 	// data.
-	if slices.ContainsFunc(agreed, func(v *client.View) bool { return v.Node(g.view.Self.ID) == nil && g.view.Node(v.Self.ID) == nil }) {
+	g.several = slices.ContainsFunc(agreed, func(v *client.View) bool { return v.Node(g.view.Self.ID) == nil && g.view.Node(v.Self.ID) == nil }) ||
+		slices.ContainsFunc(targets, g.foreign)
+	if g.several {
 		g.view = nil
 	}
 	return g
+}
+
+// foreign says whether the pod's node is of another cluster than the view, even one whose masters have no majority
+// among the pods. A cluster has no ID, but a node keeps its own for good (the cluster specification, "Cluster node
+// attributes"). So two clusters have slots each, and no node in common.
+func (g *cluster) foreign(t *node) bool {
+	v := t.view()
+	return g.view != nil && v != nil && slices.ContainsFunc(v.Nodes, (*client.Node).Serves) &&
+		!slices.ContainsFunc(v.Nodes, func(n *client.Node) bool { return g.view.Node(n.ID) != nil })
 }
 
 // layout says who has which slots, so that views can be compared.

@@ -8,6 +8,7 @@ import (
 
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/match"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/system/redis/client"
@@ -18,6 +19,7 @@ type clusterCollector struct {
 	access
 	// known remembers which node a pod had last.
 	known map[string]string
+	mixed match.Mixed
 	// shards are as they were last believed.
 	shards map[string]*facts.Shard
 }
@@ -25,7 +27,7 @@ type clusterCollector struct {
 // ClusterKind makes collectors that find what the servers want to see beneath the directory: see client.Secrets.
 func ClusterKind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		return &clusterCollector{access: accessTo(dir, a, settings), known: map[string]string{}}
+		return &clusterCollector{access: accessTo(dir, a, settings), known: map[string]string{}, mixed: match.Mixed{}}
 	}
 }
 
@@ -51,8 +53,17 @@ func (c *clusterCollector) facts(targets []*node) *facts.Facts {
 	g := newCluster(targets, c.known)
 	c.shards = g.shards(c.shards)
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Shards: c.shards, Raw: g.raw(c.shards)}
+	answered := map[string]bool{}
 	for _, t := range targets {
-		f.Members[t.pod] = g.member(t)
+		f.Members[t.pod], answered[t.pod] = g.member(t), t.view() != nil
+	}
+	c.mixed.Observe(answered, g.several)
+	for pod := range c.mixed {
+		if g.several {
+			f.Members[pod].Unknown["shards"] = "the nodes that answer are of different clusters; give each an application of its own"
+		} else if g.view == nil || g.view.Node(c.known[pod]) == nil {
+			f.Members[pod].Unknown["shards"] = match.OtherCluster
+		}
 	}
 	return f
 }

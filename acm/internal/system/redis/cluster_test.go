@@ -121,6 +121,28 @@ func TestOfTwoClustersNoneIsBelieved(t *testing.T) {
 	require.Contains(t, raw(f), "disagree")
 }
 
+func TestSecondCluster(t *testing.T) {
+	c, targets := newClusterCollector(), replies(t, "steady")
+	view, err := client.ReadView("cluster_state:ok\ncluster_slots_assigned:16384\ncluster_current_epoch:2",
+		"ee 127.0.21.7:6379@16379 myself,master - 0 0 1 connected 0-99\nff 127.0.21.8:6379@16379 master - 0 0 2 connected 100-16383")
+	require.NoError(t, err)
+	stranger := &node{pod(6), ask.Answer[client.Member]{Value: &client.Member{Server: &client.Server{Master: true}, View: view}}}
+	targets = append(targets, stranger)
+
+	t.Run("no majority among the pods", func(t *testing.T) {
+		f := c.facts(targets)
+		require.Nil(t, f.Shards)
+		require.Nil(t, f.Members[pod(6)].Voter)
+	})
+	t.Run("stopped", func(t *testing.T) {
+		stranger.Answer = ask.Answer[client.Member]{Refused: ask.NotListening}
+		targets[5].Answer = stranger.Answer
+		f := c.facts(targets)
+		require.Contains(t, f.Members[pod(6)].Unknown["shards"], "another cluster")
+		require.Empty(t, f.Members[pod(5)].Unknown["shards"])
+	})
+}
+
 func TestSlotsThatMoveAreSeen(t *testing.T) {
 	f := newClusterCollector().facts(replies(t, "slots_move"))
 	require.Equal(t, []any{pod(0), pod(1)}, raw(f)["moving"])

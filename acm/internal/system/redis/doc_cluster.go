@@ -4,7 +4,9 @@
 // Each node has its own view of the slots. A node that was killed, frozen or cut off comes back with an old view. The
 // view of a majority of the masters counts; of two such views, the one with the higher epoch. Without that majority,
 // shards keep their last state and have no leader, and roles are unknown. The same holds while nodes of two clusters
-// answer.
+// answer. The shards of a silent pod that was last seen in another cluster are unknown.
+//
+// A replica without a pod is no copy. The shard of a master without a pod has no leader.
 //
 // Facts, and where they come from:
 //
