@@ -13,6 +13,8 @@
 // Sentinels may report a host name. The name must begin with the pod's name, as with a headless Service, or be the name
 // that the server announces.
 //
+// While Sentinels of two groups answer, the master and the voters are unknown. A replica without a pod is no copy.
+//
 // Facts, and where they come from:
 //
 //   - role: leader is the master, follower a replica, arbiter a pod with only a Sentinel. The role of a second master
@@ -31,7 +33,8 @@
 //     min-replicas-to-write + 1. Without a master the shard keeps its last state.
 //   - raw.redis.masters: the pods whose servers call themselves master.
 //   - raw.redis.volatile: the masters that write nothing to disk.
-//   - raw.redis.irreplaceable: the master, if all its replicas in sync have replica-priority 0; absent otherwise.
+//   - raw.redis.irreplaceable: the master, if all its replicas in sync have replica-priority 0, or if a Sentinel lists
+//     replicas and could promote none; absent otherwise.
 //   - raw.redis.servers: some fields of INFO, by pod.
 //   - raw.redis.quorum: how many Sentinels a failover needs. Present only when their "quorum" is more than a majority.
 //

@@ -21,6 +21,8 @@ type group struct {
 	// watches are the Sentinels that watch a master. best knows most: it has the highest epoch and the most others.
 	watches []*client.Watch
 	best    *client.Watch
+	// several says that Sentinels of different groups answer. None is best then.
+	several bool
 	// registered are the IDs of all Sentinels that best knows, itself included. podOf finds their pods.
 	registered []string
 	podOf      map[string]string
@@ -67,6 +69,9 @@ func newGroup(targets []*target, known map[string]string) *group {
 		}
 	}
 	g.podOf = match.ByAnswer(known, sentinels, func(w *client.Watch) string { return cmp.Or(w, &client.Watch{}).ID })
+	if g.several = slices.ContainsFunc(g.watches, g.foreign); g.several {
+		g.best = nil
+	}
 	if g.best == nil {
 		return g
 	}
@@ -77,6 +82,14 @@ func newGroup(targets []*target, known map[string]string) *group {
 		}
 	}
 	return g
+}
+
+// foreign says whether a Sentinel is of another group than best. Sentinels find each other through the servers that they
+// watch (the documentation of Sentinel, "Sentinels and replicas auto discovery"). So two groups name different masters,
+// and have no Sentinel in common. One that knows no other may only be new, or reset.
+func (g *group) foreign(w *client.Watch) bool {
+	shared := func(id string) bool { return id == g.best.ID || slices.Contains(g.best.Others, id) }
+	return w.Address != g.best.Address && len(w.Others) > 0 && !shared(w.ID) && !slices.ContainsFunc(w.Others, shared)
 }
 
 // names says whether a majority of all Sentinels names the pod's server as master; none does while any of them replaces
@@ -128,6 +141,9 @@ func (g *group) member(t *target) *facts.Member {
 func (g *group) vote(m *facts.Member, t *target) {
 	if g.best == nil && !t.sentinel.absent {
 		m.Unknown["voter"] = "no Sentinel tells which ones there are"
+		if g.several {
+			m.Unknown["voter"] = "the Sentinels that answer are of different groups; give each an application of its own"
+		}
 		return
 	}
 	m.Voter = new(slices.ContainsFunc(g.registered, func(id string) bool { return g.podOf[id] == t.pod }))
@@ -211,9 +227,13 @@ func (g *group) shard(last *facts.Shard) *facts.Shard {
 	return now
 }
 
-// irreplaceable says whether the master has copies in sync, and the Sentinels would promote none of them: they never
-// take a replica with replica-priority 0 (sentinel.c, sentinelSelectSlave).
+// irreplaceable says whether the master has replicas, and the Sentinels would promote none of them. The Sentinel that
+// leads a failover chooses from its own list, which includes replicas without a pod. It never takes one that is down or
+// has replica-priority 0 (sentinel.c, sentinelSelectSlave).
 func (g *group) irreplaceable() bool {
+	if slices.ContainsFunc(g.watches, func(w *client.Watch) bool { return w.Listed > 0 && len(w.Candidates) == 0 }) {
+		return true
+	}
 	barred := false
 	for _, t := range g.targets {
 		if s := t.server.Value; s != nil && t != g.master && s.InSync(g.master.server.Value) {

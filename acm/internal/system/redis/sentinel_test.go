@@ -369,3 +369,26 @@ func TestAReplicaWithPriorityZeroCannotTakeOver(t *testing.T) {
 	targets[2].server.Value.Linked = false
 	require.Equal(t, []any{name(0)}, raw(factsOf(targets))["irreplaceable"], "the other one is not in sync")
 }
+
+func TestSentinelMembership(t *testing.T) {
+	t.Run("the only replica is down and has no pod", func(t *testing.T) {
+		all := three()
+		all[1].server, all[2].server = process[client.Server]{absent: true}, process[client.Server]{absent: true}
+		require.NotContains(t, raw(factsOf(all)), "irreplaceable", "a single server")
+		all[1].sentinel.Value.Listed = 1
+		require.Equal(t, []any{name(0)}, raw(factsOf(all))["irreplaceable"])
+		all[1].sentinel.Value.Candidates = []string{at(7)}
+		require.NotContains(t, raw(factsOf(all)), "irreplaceable")
+	})
+	t.Run("a second group whose master has no pod", func(t *testing.T) {
+		with := func(others ...string) *facts.Facts {
+			fourth := &target{pod: name(3), server: process[client.Server]{absent: true}}
+			fourth.sentinel.Value = &client.Watch{ID: id(3), Name: "redis", Address: at(7), Flags: []string{"master"}, Others: others}
+			return factsOf(append(three(), fourth))
+		}
+		require.Nil(t, with(id(7)).Election)
+		require.Contains(t, with(id(7)).Members[name(3)].Unknown["voter"], "different groups")
+		require.Equal(t, name(0), with().Election.Leader, "a new Sentinel")
+		require.Equal(t, name(0), with(id(7), id(1)).Election.Leader, "a Sentinel that has missed a failover")
+	})
+}
