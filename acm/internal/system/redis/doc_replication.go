@@ -13,5 +13,5 @@
 //
 // Where CONFIG is turned off, a primary without appendonly counts as volatile, and needed is at most 1.
 //
-// Sources: the Redis documentation of replication, and runs against 7.0.15.
+// Sources: the Redis documentation of replication, and runs against Redis 7.0.15 and Valkey 9.1.
 package redis

@@ -15,10 +15,11 @@ import (
 	"assent.dev/assent/acm/internal/collect/replicas/replicastest"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/system/redis/client"
+	installed "assent.dev/assent/test/servers"
 )
 
-func realReplication(t *testing.T, appendonly string) (c *ct.Cluster, do func(index int, command ...any) any) {
-	program, dir := ct.Need(t, "redis-server", "redis-server"), t.TempDir()
+func realReplication(t *testing.T, program, appendonly string) (c *ct.Cluster, do func(index int, command ...any) any) {
+	dir := t.TempDir()
 	c = &ct.Cluster{T: t, Set: "db", Network: replication("").Network}
 	c.Command = func(i int) *exec.Cmd {
 		data := filepath.Join(dir, c.Pod(i))
@@ -42,10 +43,19 @@ func realReplication(t *testing.T, appendonly string) (c *ct.Cluster, do func(in
 }
 
 func TestRealReplicationAnswersAsRecorded(t *testing.T) {
-	c, do := realReplication(t, "yes")
+	t.Run("Redis", func(t *testing.T) { replicate(t, ct.Need(t, "redis-server", "redis-server"), replication) })
+	t.Run("Valkey", func(t *testing.T) {
+		home, err := installed.Dir("valkey")
+		require.NoError(t, err)
+		replicate(t, filepath.Join(home, "bin", "valkey-server"), valkey)
+	})
+}
+
+func replicate(t *testing.T, program string, replay func(secrets string) ct.Replay[client.Replication]) {
+	c, do := realReplication(t, program, "yes")
 	one := map[bool]int{true: 1}
 	replicastest.Real[client.Replication]{
-		Cluster: c, LoggedIn: replication,
+		Cluster: c, LoggedIn: replay,
 		Write:       func() { do(0, "SET", "text", strings.Repeat("x", 2_000_000)) },
 		Synchronous: func(on bool) { do(0, "CONFIG", "SET", "min-replicas-to-write", one[on]) },
 		// While it waits for a full copy, the replica only says that its link is down.
@@ -60,7 +70,7 @@ func TestRealReplicationAnswersAsRecorded(t *testing.T) {
 }
 
 func TestRealReplicasCopyTheEmptinessOfAPrimaryThatWritesNothing(t *testing.T) {
-	c, do := realReplication(t, "no")
+	c, do := realReplication(t, ct.Need(t, "redis-server", "redis-server"), "no")
 	secrets, _ := ct.Login(t, "", replicastest.Password)
 	recorder, pods := replication(secrets).Recorder(t), c.Pods(0, 1)
 	c.Collector = recorder

@@ -17,12 +17,19 @@ func replication(secrets string) ct.Replay[client.Replication] {
 	return ct.Replay[client.Replication]{Kind: ReplicationKind(secrets), Network: "127.0.143", Recordings: ct.Recordings{Folder: "replication"}}
 }
 
+func valkey(secrets string) ct.Replay[client.Replication] {
+	replay := replication(secrets)
+	replay.Folder = "valkey"
+	return replay
+}
+
 func TestTheFactsThatTheBundleForReplicationEvaluates(t *testing.T) {
 	replication("").ForBundle(t, "redis-replication", replicastest.Ready)
 }
 
 func TestRecordedReplication(t *testing.T) {
 	replicastest.Replayed(t, replication(""), "delayed")
+	replicastest.Replayed(t, valkey(""), "delayed")
 	require.Equal(t, false, ct.Raw(replication("").Facts(t, "steady", nil), "volatile"))
 	require.Equal(t, true, ct.Raw(replication("").Facts(t, "volatile", nil), "volatile"))
 }
