@@ -27,7 +27,7 @@ type cluster struct {
 }
 
 func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) *cluster {
-	answers = ofOneCluster(answers)
+	answers = ofOneCluster(pods, answers)
 	k := &cluster{answers: answers, members: ask.Values(answers), senders: map[string]string{}, waited: map[string]string{}, withoutPod: map[string]bool{}}
 	for _, pod := range slices.Sorted(maps.Keys(k.members)) {
 		m := k.members[pod]
@@ -54,17 +54,33 @@ func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[memb
 
 // ofOneCluster copies the answers, without what members say if they are of several clusters. The leader of one would
 // pass for a replica of the other.
-func ofOneCluster(answers map[string]ask.Answer[member]) map[string]ask.Answer[member] {
+func ofOneCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]ask.Answer[member] {
 	answers, scopes := maps.Clone(answers), map[string]bool{}
 	for _, m := range ask.Values(answers) {
 		scopes[m.Patroni.Scope] = true
 	}
-	if len(scopes) > 1 {
+	if len(scopes) > 1 || twoLocks(pods, ask.Values(answers)) {
 		for pod := range ask.Values(answers) {
 			answers[pod] = ask.Answer[member]{Failure: "the members that answer are of different clusters; give each an application of its own"}
 		}
 	}
 	return answers
+}
+
+// twoLocks says whether two members hold a lock each, and neither one's store lists the other. A scope is unique only
+// within one namespace of one store (dcs/__init__.py, _base_path), so a standby cluster may have that of its source.
+func twoLocks(pods *facts.Table[facts.Pod], members map[string]*member) bool {
+	lacks := func(holder *member, pod string) bool {
+		return len(holder.Registered) > 0 && !slices.ContainsFunc(holder.Registered, func(r registered) bool { return match.Pod(pods, r.Name) == pod })
+	}
+	for pod, m := range members {
+		for otherPod, other := range members {
+			if pod != otherPod && lacks(m, otherPod) && lacks(other, pod) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // addWithoutPod adds the members that only the store knows.

@@ -189,3 +189,17 @@ func TestTheStatusCodeTellsWhoHoldsTheLock(t *testing.T) {
 		require.Equal(t, c.code == 200, m.Settings != nil)
 	}
 }
+
+func TestTwoLocks(t *testing.T) {
+	with := func(first, second []registered) *facts.Facts {
+		return replay.Facts(t, "steady", func(a answers) {
+			standby := a["db-1"].Value
+			a["db-0"].Value.Registered, standby.Registered, standby.Role, standby.Settings = first, second, "standby_leader", &settings{}
+		})
+	}
+	both := []registered{{Name: "db-0"}, {Name: "db-1"}}
+	t.Run("two stores", func(t *testing.T) {
+		require.Contains(t, with(both[:1], both[1:]).Members["db-0"].Unknown["healthy"], "different clusters")
+	})
+	t.Run("a former leader whose entry has expired", func(t *testing.T) { require.Equal(t, "db-0", ct.Leader(with(both[:1], both))) })
+}

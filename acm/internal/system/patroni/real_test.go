@@ -233,3 +233,45 @@ func TestRealPatroniWithUnequalReplicas(t *testing.T) {
 	c.Stop(2)
 	c.Until("one that is down", two, func(f *facts.Facts) bool { return f.Members["db-2"] != nil && ct.IsNot(f.Members["db-2"].CaughtUp) })
 }
+
+// db-0 is a cluster by itself. db-1 and db-2 are its standby cluster, with the same scope in another namespace.
+func TestRealStandbyCluster(t *testing.T) {
+	c := realCluster(t)
+	c.Collector = replay.Recorder(t)
+	command := c.Command
+	c.Command = func(i int) *exec.Cmd {
+		cmd, file := command(i), c.configure(i, "", "0")
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		change := strings.NewReplacer("synchronous_mode: true", "synchronous_mode: false")
+		if i > 0 {
+			change = strings.NewReplacer("scope: db", "scope: db\nnamespace: standby", "dcs: {", "dcs: {standby_cluster: {host: "+c.Address(0)+", port: 5432}, ")
+		}
+		require.NoError(t, os.WriteFile(file, []byte(change.Replace(string(text))), 0o600))
+		return cmd
+	}
+	leads := func(i int) {
+		c.Until("a leader", c.Pods(i), func(f *facts.Facts) bool { return ct.Leader(f) == c.Pod(i) })
+	}
+	for i := range 2 {
+		c.start(i)
+		leads(i)
+	}
+	c.start(2)
+	f := c.Until("a standby cluster", c.Pods(1, 2), func(f *facts.Facts) bool { return ct.CaughtUp(f) == 2 })
+
+	t.Run("two clusters of one scope", func(t *testing.T) {
+		both := c.Until("both leaders", c.Pods(0, 1, 2), func(f *facts.Facts) bool {
+			return strings.Contains(f.Members["db-0"].Unknown["healthy"], "different clusters")
+		})
+		require.Nil(t, both.Election)
+	})
+
+	t.Run("a replica takes over without being synchronous", func(t *testing.T) {
+		require.Empty(t, ct.Raw(f, "synchronous"))
+		require.Equal(t, []any{"db-2"}, ct.Raw(f, "candidates"))
+		require.Equal(t, 1, f.Shards["data"].MinInSync)
+		c.Stop(1)
+		leads(2)
+	})
+}
