@@ -220,6 +220,9 @@ func TestRealKafkaKnowsVotersByNumberAndDirectory(t *testing.T) {
 
 	t.Log("a controller returns on a new disk")
 	c.Stop(1)
+	c.Until("a voter without a pod that is down", c.Pods(0, 2), func(f *facts.Facts) bool {
+		return ct.Voters(f) == 3 && f.Members["node-1"] != nil && ct.IsNot(f.Members["node-1"].Healthy)
+	})
 	c.Start(1)
 	f := c.Until("an observer", pods, func(f *facts.Facts) bool {
 		return f.Members["db-1"].Role == facts.RoleObserver && ct.CaughtUp(f) == 3 && ct.Healthy(f) == 3

@@ -194,3 +194,41 @@ func TestRealMongoDBStepsDownAndLosesAMemberWithoutAnAgent(t *testing.T) {
 		return len(hosts) == 2 && hosts[old] == nil
 	})
 }
+
+func TestRealMembership(t *testing.T) {
+	c, admin := realSet(t, nil), client.NewServers(credentials.Folder{}, "")
+	defer admin.Close()
+	c.Collector = replay.Recorder(t)
+	pods, at := c.Pods(0, 1, 2), func(i int) string { return c.Address(i) + ":27017" }
+	c.Start(0, 1, 2)
+	c.Until("three servers", pods, func(f *facts.Facts) bool { return ct.Healthy(f) == 3 })
+	members := bson.A{
+		bson.M{"_id": 0, "host": at(0)}, bson.M{"_id": 1, "host": at(1), "priority": 0},
+		bson.M{"_id": 2, "host": at(2), "priority": 0, "hidden": true, "secondaryDelaySecs": 3600},
+	}
+	require.NoError(t, admin.Run(t.Context(), at(0), command("replSetInitiate", bson.M{"_id": "db", "members": members}), nil))
+
+	// It acknowledges a write only after its delay (MongoDB's manual, "Delayed Replica Set Members").
+	t.Run("a delayed voter", func(t *testing.T) {
+		f := c.Until("a replica set", pods, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 && *f.Members["db-2"].Lag == 0 })
+		pair := []string{"db-0", "db-1"}
+		require.Equal(t, 3, ct.Voters(f))
+		require.Equal(t, &facts.Shard{Leader: "db-0", Replicas: pair, InSync: pair, MinInSync: 2}, f.Shards["data"])
+		c.Until("seconds of writes that it has not applied, and no lag", pods, func(f *facts.Facts) bool {
+			written := admin.Run(t.Context(), at(0), command("appendOplogNote", 1, bson.E{Key: "data", Value: bson.M{}}), nil)
+			var status client.Status
+			asked := admin.Run(t.Context(), at(0), command("replSetGetStatus", 1), &status)
+			return written == nil && asked == nil && status.Own().Applied.Sub(status.Sees(at(2)).Applied) > 3*time.Second &&
+				ct.CaughtUp(f) == 3 && *f.Members["db-2"].Lag == 0
+		})
+	})
+
+	t.Run("a member without a pod", func(t *testing.T) {
+		two := c.Pods(0, 2)
+		c.Until("three members", two, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 3 })
+		c.Kill(1)
+		f := c.Until("one that is down", two, func(f *facts.Facts) bool { return ct.Leader(f) != "" && ct.IsNot(f.Members[at(1)].Healthy) })
+		require.Equal(t, 3, ct.Voters(f))
+		require.Equal(t, []string{"db-0"}, f.Shards["data"].InSync)
+	})
+}

@@ -158,4 +158,12 @@ func TestRealMySQLAnswersAsRecorded(t *testing.T) {
 
 	ct.Tell(t, agents[0], agent.TransferLeader)
 	c.Until("another primary", pods, func(f *facts.Facts) bool { return steady(f) && ct.Leader(f) != "db-0" })
+
+	// A second bootstrap makes a second group of the same name (MySQL's manual, "Bootstrapping the Group").
+	t.Run("two groups", func(t *testing.T) {
+		stops[0]()
+		session(0, "STOP GROUP_REPLICATION", "SET GLOBAL group_replication_bootstrap_group = ON", "START GROUP_REPLICATION")
+		f := c.Until("two groups", pods, func(f *facts.Facts) bool { return ct.Raw(f, "split") == true })
+		require.Contains(t, ct.Raw(f, "group"), "db-0")
+	})
 }
