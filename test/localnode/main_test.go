@@ -35,11 +35,19 @@ func as(words ...string) []string {
 	return append([]string{self, "as"}, words...)
 }
 
+// forever waits for a signal that nobody sends. Without cgo, Go ends an empty select as a deadlock.
+func forever() int {
+	never := make(chan os.Signal, 1)
+	signal.Notify(never, syscall.SIGXFSZ)
+	<-never
+	return 98
+}
+
 func program(name string, args []string) int {
 	switch name {
 	case "waiting": // until a signal without a handler
 		fmt.Println("started")
-		select {}
+		return forever()
 	case "polite": // ends well on SIGTERM
 		term := make(chan os.Signal, 1)
 		signal.Notify(term, syscall.SIGTERM)
@@ -50,7 +58,7 @@ func program(name string, args []string) int {
 	case "stubborn": // does not hear SIGTERM
 		signal.Ignore(syscall.SIGTERM)
 		fmt.Println("started")
-		select {}
+		return forever()
 	case "failing": // ends at once with a code
 		code, err := strconv.Atoi(args[0])
 		if err != nil {
@@ -60,7 +68,7 @@ func program(name string, args []string) int {
 	case "env": // prints its environment and waits
 		fmt.Println(strings.Join(os.Environ(), "\n"))
 		fmt.Println("args:", strings.Join(args, " "))
-		select {}
+		return forever()
 	case "agent": // plays a node until it is killed
 		return playing(args[0], args[1], args[2])
 	case "naming": // answers each line with a name
