@@ -33,7 +33,7 @@ defer contains r if some r in acm.defer
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: only_restart_healthy_node_if_green_or_yellow
-defer contains r if {
+defer contains keeping_excluded(r) if {
 	input.target.goes_down == true
 	not no_data_is_missing
 	r := {"code": "elasticsearch.red", "message": "the cluster is red, or its health is not known; only what is down may go"}
@@ -50,7 +50,7 @@ defer contains r if {
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: if_yellow_only_restart_upgrading_nodes_with_unassigned_replicas
-defer contains r if {
+defer contains keeping_excluded(r) if {
 	input.target.goes_down == true
 	copies := health.initializing_shards + health.delayed_unassigned_shards
 	copies > 0
@@ -66,7 +66,7 @@ defer contains r if {
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: one_master_at_a_time
-defer contains r if {
+defer contains keeping_excluded(r) if {
 	input.target.goes_down == true
 	eligible(input.operation.pod)
 	spares := [pod | some pod in data.facts.raw.elasticsearch.spares]
@@ -97,7 +97,7 @@ stays(pod) if {
 #   codes: [elasticsearch.no_successor]
 # related_resources:
 #   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
-defer contains r if {
+defer contains keeping_excluded(r) if {
 	input.target.goes_down == true
 	input.target.is_leader == true
 	input.target.quorum.voters > 1
@@ -216,7 +216,7 @@ defer contains by_acm(r) if {
 	r := {
 		"code": "elasticsearch.not_excluded",
 		"message": sprintf("%s may still be given shards; by hand: PUT _cluster/settings {\"persistent\": {%q: %q}}", [input.operation.pod, setting, name]),
-		"need": {"action": "allocation.exclude", "subject": input.operation.pod, "parameters": {"setting": setting, "value": name}},
+		"need": exclusion,
 	}
 }
 
@@ -228,16 +228,29 @@ defer contains by_acm(r) if {
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
 defer contains by_acm(r) if {
-	input.operation.leaves == true
-	taken_back
-	excluded
+	must_stay_excluded
 	not acm.clear
 	r := {
 		"code": "elasticsearch.stays_excluded",
 		"message": sprintf("%s gets no shards while the step waits", [input.operation.pod]),
-		"need": {"action": "allocation.exclude", "subject": input.operation.pod, "parameters": {"setting": setting, "value": name}},
+		"need": exclusion,
 	}
 }
+
+# METADATA
+# title: A reason of this bundle keeps the exclusion, too
+# description: An empty node may wait for such a reason alone, while no check objects.
+keeping_excluded(r) := by_acm(object.union(r, {"need": exclusion})) if {
+	must_stay_excluded
+} else := r
+
+must_stay_excluded if {
+	input.operation.leaves == true
+	taken_back
+	excluded
+}
+
+exclusion := {"action": "allocation.exclude", "subject": input.operation.pod, "parameters": {"setting": setting, "value": name}}
 
 taken_back if input.target.custom.agent
 
