@@ -55,6 +55,7 @@ APP       ?= all
 SYSTEMS   ?=
 ONLY      ?=
 CHARTS    ?=
+QUARTER   ?=
 # Least part of the Rego lines, in per cent, that the policy tests must reach.
 POLICY_COVERAGE ?= 95
 
@@ -183,11 +184,10 @@ test-tagged: integration-tools controlplane ## The other tests with the build ta
 	$(call say,integration tests)
 	@$(GOTEST) -tier integration $(SLOWEST) ./... -- -skip '^TestRealNodes$$' $(SIDE_BY_SIDE) -timeout 40m $(TESTFLAGS)
 
-# The two packages that `make race` adds take nearly as long under the detector as all others together.
 .PHONY: test-race
-test-race: integration-tools controlplane ## The quick tests of the operator and the ACM under the race detector, but for the two slowest packages
+test-race: integration-tools controlplane ## The quick tests of the operator and the ACM under the race detector, but for the two slowest packages (QUARTER=1: every fourth package)
 	$(call say,the operator and the ACM under the race detector)
-	@$(GOTEST) $$(go list ./operator/... ./acm/... ./proto/... | grep -vE '/(operator/chain|acm/internal/cli)$$') -- -race -p 2 -timeout 30m $(TESTFLAGS)
+	@packages=$$(.ci/packages race '$(QUARTER)'); $(GOTEST) $$packages -- -race -p 2 -timeout 30m $(TESTFLAGS)
 
 .PHONY: test-unit
 test-unit: ## Unit and property tests, and the simulator: no API server

@@ -77,3 +77,13 @@ func TestSystemsOfACommit(t *testing.T) {
 	slices.Sort(picked)
 	require.ElementsMatch(t, known, slices.Compact(picked), "each system has its turn")
 }
+
+func TestRaceQuarters(t *testing.T) {
+	var turns []string
+	for _, quarter := range []string{"0", "1", "2", "3"} {
+		packages := strings.Fields(output(t, ".ci/packages", "race", quarter))
+		require.NotEmpty(t, packages)
+		turns = append(turns, packages...)
+	}
+	require.ElementsMatch(t, strings.Fields(output(t, ".ci/packages", "race")), turns, "each package has one turn")
+}
