@@ -27,7 +27,7 @@ test-race race soak: export CGO_ENABLED = 1
 demo tour test verify e2e soak-teams: export GOGC ?= 400
 test-%: export GOGC ?= 400
 
-# What a caller may set: make test-unit TESTFLAGS='-race -run TestOP01', make simulate SEED=17.
+# What a caller may set: make test-unit TESTFLAGS='-race -run TestHardCap', make simulate SEED=17.
 TESTFLAGS ?=
 SEEDS     ?= 200
 SEED      ?=

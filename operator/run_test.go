@@ -217,7 +217,7 @@ func TestBothReplicasAnswerTheAPIServerAndNobodyIsMissed(t *testing.T) {
 	require.NoError(t, c.Create(t.Context(), bad), "an operator that is away holds nothing up")
 }
 
-func TestCR02_ALeaderThatLosesItsLeaseEndsAtOnce(t *testing.T) {
+func TestALeaderThatLosesItsLeaseEndsAtOnce(t *testing.T) {
 	cp, c := cluster(t)
 	r := start(t, cp)
 	wait.For(t, "the replica to lead", r.leads(true))

@@ -344,8 +344,8 @@ func described(t *testing.T, at string, node any) {
 	}
 }
 
-// PO-08: a policy reaches no network, no environment, no clock and no dice.
-func TestPO08CapabilitiesAreAllDeterministicBuiltins(t *testing.T) {
+// A policy reaches no network, no environment, no clock and no dice.
+func TestCapabilitiesAreAllDeterministicBuiltins(t *testing.T) {
 	want := map[string]bool{}
 	for _, b := range ast.CapabilitiesForThisVersion().Builtins {
 		if !b.IsNondeterministic() {

@@ -34,7 +34,7 @@ func runTests(t *testing.T, modules map[string]*ast.Module, data map[string]any,
 	return ran
 }
 
-func TestPO05EveryTestPassesWithFailedBuiltinsRaised(t *testing.T) {
+func TestEveryTestPassesWithFailedBuiltinsRaised(t *testing.T) {
 	modules := library(t)
 	require.Greater(t, runTests(t, modules, withBundles(t, modules), ""), 200)
 }

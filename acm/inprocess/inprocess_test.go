@@ -168,7 +168,7 @@ func TestTheShippedEtcdBundleRollsOneMemberAtATimeWithTheLeaderLast(t *testing.T
 	require.Equal(t, []string{"etcd-2", "etcd-1", "etcd-0"}, order)
 }
 
-func TestOP14_ScaleInOfFiveToOneIsEvaluatedStepByStepAgainstTheVotersLeft(t *testing.T) {
+func TestScaleInOfFiveToOneIsEvaluatedStepByStepAgainstTheVotersLeft(t *testing.T) {
 	c := newCluster(t, 5)
 	c.collect()
 	var steps []string
@@ -191,7 +191,7 @@ func TestOP14_ScaleInOfFiveToOneIsEvaluatedStepByStepAgainstTheVotersLeft(t *tes
 	require.Equal(t, []string{"etcd-4", "etcd-3", "etcd-2"}, steps)
 }
 
-func TestOP14_AMemberThatWasNotRemovedHoldsUpTheNextScaleIn(t *testing.T) {
+func TestAMemberThatWasNotRemovedHoldsUpTheNextScaleIn(t *testing.T) {
 	c := newCluster(t, 5)
 	c.down[4] = true
 	c.collect()

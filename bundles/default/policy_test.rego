@@ -57,7 +57,7 @@ test_more_than_a_quarter_waits if testing.expect(
 	"defer", {"budget.set"},
 )
 
-test_op_01_a_pod_that_is_down_may_be_replaced if testing.expect(
+test_a_pod_that_is_down_may_be_replaced if testing.expect(
 	ask({"operation": {"type": "deployment", "pod": "web-3"}, "pods": {"web-3": {"ready": false}, "web-4": {"ready": false}}}),
 	"approve", set(),
 )

@@ -63,17 +63,17 @@ test_red_lets_only_what_is_down_go if {
 	testing.expect(on("red", deploy("es-2")), "approve", set())
 }
 
-test_po_06_unknown_health_is_red if testing.expect(on("green", object.union(deploy("es-0"), {"raw": {"elasticsearch": {"health": {"status": "unknown"}}}})), "defer", {"elasticsearch.red"})
+test_unknown_health_is_red if testing.expect(on("green", object.union(deploy("es-0"), {"raw": {"elasticsearch": {"health": {"status": "unknown"}}}})), "defer", {"elasticsearch.red"})
 
 lost(pod) := {"pods": {pod: {"ready": false, "available": false}}}
 
-test_di_01_whoever_is_down_waits_for_no_copies if testing.expect(on("yellow_recovering", object.union(deploy("es-1"), lost("es-1"))), "approve", set())
+test_whoever_is_down_waits_for_no_copies if testing.expect(on("yellow_recovering", object.union(deploy("es-1"), lost("es-1"))), "approve", set())
 
 # Which node goes first
 
-test_di_11_the_master_goes_last if testing.expect(on("green", object.union(deploy("es-0"), {"waiting": ["es-1"]})), "defer", {"leader.last"})
+test_the_master_goes_last if testing.expect(on("green", object.union(deploy("es-0"), {"waiting": ["es-1"]})), "defer", {"leader.last"})
 
-test_di_11_without_a_master_only_the_dead_may_go if {
+test_without_a_master_only_the_dead_may_go if {
 	patient := {"election": {"in_progress": false, "since": data.apps.elasticsearch_test.recorded.no_master.now - 61}}
 	testing.expect(on("no_master", object.union(deploy("es-1"), patient)), "approve", set())
 	on("no_master", object.union(deploy("es-0"), patient)).verdict == "defer"
@@ -116,7 +116,7 @@ test_colder_tiers_are_updated_first if {
 
 # The other two nodes have their majority, and the new node takes over the vote. Elasticsearch does not count on a node
 # that has been gone for a while.
-test_nl_02_a_node_that_is_lost_for_good_is_replaced if {
+test_a_node_that_is_lost_for_good_is_replaced if {
 	gone := object.union(lost("es-2"), {"members": {"es-2": {"healthy": false, "caught_up": false}}})
 	swap := {"operation": {"type": "swap", "stage": "add", "pod": "es-2-i1", "counterpart": "es-2", "cause": "node-lost"}}
 	testing.expect(on("green", object.union(swap, gone)), "approve", set())
@@ -202,7 +202,7 @@ test_no_node_of_two_clusters_goes if {
 
 test_a_node_that_a_copy_moves_to_is_not_empty if "drained.not_empty" in on("moving_to_es3", scale_in("es-3")).codes
 
-test_op_15_a_node_is_excluded_and_empty_before_it_leaves if {
+test_a_node_is_excluded_and_empty_before_it_leaves if {
 	d := on("green", scale_in("es-3"))
 	testing.expect(d, "defer", {"drained.not_empty", "elasticsearch.not_excluded"})
 	{r.need.action | some r in d.reasons} == {"shards.drain", "allocation.exclude"}
@@ -235,12 +235,12 @@ test_a_node_without_data_need_not_be_excluded if {
 	testing.expect(on("es3_drained", object.union(scale_in("es-3"), master)), "approve", set())
 }
 
-test_op_12_a_node_that_is_down_may_have_what_is_missing if {
+test_a_node_that_is_down_may_have_what_is_missing if {
 	gone := {"operation": {"type": "scale-in", "pod": "es-2"}}
 	"drained.leaderless" in on("red", gone).codes
 }
 
-test_op_24_a_node_that_stays_is_told_to_be_excluded if {
+test_a_node_that_stays_is_told_to_be_excluded if {
 	notes("es3_drained", deploy("es-3")) == {"elasticsearch.excluded"}
 	notes("es3_drained", scale_in("es-3")) == set()
 	notes("es3_drained", deploy("es-1")) == set()
@@ -251,7 +251,7 @@ test_op_24_a_node_that_stays_is_told_to_be_excluded if {
 
 told(spec) := parameters if parameters := policy.parameters with input as testing.world(spec).input
 
-test_di_22_only_the_first_nodes_begin_a_cluster if {
+test_only_the_first_nodes_begin_a_cluster if {
 	first := {"application": "es", "policy": "elasticsearch", "bootstrapping": true, "operation": {"type": "scale-out", "pod": "es-0"}}
 	many := {"sets": {"es": {"replicas": 5, "max_unavailable": 1}}}
 	told(object.union(first, many)) == {"initial-master-nodes": "es-0,es-1,es-2"}

@@ -14,13 +14,13 @@ test_an_index_with_one_copy_holds_up_no_restart_and_every_scale_in if {
 	testing.expect(on("green", {"type": "scale-in", "pod": "db-1"}), "defer", {"drained.not_empty", "elasticsearch.not_excluded"})
 }
 
-test_op_15_an_excluded_node_stays_while_nobody_takes_its_copy if {
+test_an_excluded_node_stays_while_nobody_takes_its_copy if {
 	testing.expect(on("excluded", {"type": "scale-in", "pod": "db-2"}), "defer", {"drained.not_empty"})
 }
 
 test_the_last_copy_of_a_yellow_cluster_stays if "shards.last_copy" in on("yellow", {"type": "deployment", "pod": "db-1"}).codes
 
-test_op_12_a_node_that_is_down_in_a_red_cluster_is_restarted_and_not_removed if {
+test_a_node_that_is_down_in_a_red_cluster_is_restarted_and_not_removed if {
 	testing.expect(on("red", {"type": "deployment", "pod": "db-1"}), "approve", set())
 	"drained.leaderless" in on("red", {"type": "scale-in", "pod": "db-1"}).codes
 }

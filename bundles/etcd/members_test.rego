@@ -112,7 +112,7 @@ test_members_come_one_at_a_time if {
 	)
 }
 
-test_di_02_nobody_goes_last_because_another_is_only_announced if {
+test_nobody_goes_last_because_another_is_only_announced if {
 	spec := object.union(leave("etcd-3"), listing(array.concat([row(pod) | some pod in names(4)], [announced("etcd-0-i1")])))
 	testing.expect(ask(4, spec), "defer", {"etcd.still_registered"})
 }
@@ -164,7 +164,7 @@ test_nobody_else_takes_a_member_out_whose_own_pod_has_no_agent if {
 	testing.expect(judge(testing.world(object.union_n([object.remove(cluster(3), ["pods"]), {"pods": pods}, leave("etcd-2")]))), "approve", set())
 }
 
-test_op_24_a_pod_whose_member_was_removed_comes_back_as_a_new_one if {
+test_a_pod_whose_member_was_removed_comes_back_as_a_new_one if {
 	removed := {
 		"pods": {"etcd-3": {"ready": false}}, "members": {"etcd-3": {"voter": false, "healthy": false, "caught_up": false}},
 		"operation": {"type": "disruption", "cause": "eviction", "pod": "etcd-3"},
@@ -262,7 +262,7 @@ test_a_first_member_with_a_bad_image_is_made_again_as_a_first_member if {
 
 # Going
 
-test_op_14_a_member_leaves_before_its_pod_is_stopped if {
+test_a_member_leaves_before_its_pod_is_stopped if {
 	d := ask(5, leave("etcd-4"))
 	testing.expect(d, "defer", {"etcd.still_registered"})
 	need(d) == {"action": "member.remove", "subject": "etcd-4", "parameters": {"id": "a4"}}
@@ -272,7 +272,7 @@ test_op_14_a_member_leaves_before_its_pod_is_stopped if {
 	testing.expect(ask(5, object.union_n([leave("etcd-4"), left, listing([row(pod) | some pod in names(4)])])), "approve", set())
 }
 
-test_op_14_nobody_leaves_below_the_majority_of_the_present_voters if {
+test_nobody_leaves_below_the_majority_of_the_present_voters if {
 	d := ask(3, object.union(leave("etcd-2"), {"members": {"etcd-1": {"healthy": false}}}))
 	testing.expect(d, "deny", {"quorum.scale_in"})
 	not need(d)
@@ -280,7 +280,7 @@ test_op_14_nobody_leaves_below_the_majority_of_the_present_voters if {
 	contains(r.message, "1 of 3 registered voters up, 2 needed")
 }
 
-test_op_14_one_of_two_leaves_the_cluster_while_both_can_agree if {
+test_one_of_two_leaves_the_cluster_while_both_can_agree if {
 	d := ask(2, leave("etcd-1"))
 	testing.expect(d, "defer", {"etcd.still_registered"})
 	need(d) == {"action": "member.remove", "subject": "etcd-1", "parameters": {"id": "a1"}}
@@ -290,13 +290,13 @@ test_op_14_one_of_two_leaves_the_cluster_while_both_can_agree if {
 	testing.expect(ask(2, object.union_n([leave("etcd-1"), left, listing([row("etcd-0")])])), "approve", set())
 }
 
-test_op_14_one_of_two_stays_while_the_other_is_down_or_nobody_can_remove_it if {
+test_one_of_two_stays_while_the_other_is_down_or_nobody_can_remove_it if {
 	sick := {"members": {"etcd-0": {"healthy": false}}}
 	testing.expect(ask(2, object.union(leave("etcd-1"), sick)), "deny", {"quorum.scale_in"})
 	testing.expect(ask(2, object.union(leave("etcd-1"), switched_off("member.remove"))), "deny", {"quorum.scale_in"})
 }
 
-test_op_14_one_of_two_stays_as_long_as_it_could_not_leave_the_cluster if {
+test_one_of_two_stays_as_long_as_it_could_not_leave_the_cluster if {
 	every stage in ["drain", "remove"] {
 		unlisted := object.union(object.remove(cluster(2), ["raw"]), {"operation": {"type": "scale-in", "stage": stage, "pod": "etcd-1"}})
 		testing.expect(judge(testing.world(unlisted)), "deny", {"quorum.scale_in"})
@@ -304,7 +304,7 @@ test_op_14_one_of_two_stays_as_long_as_it_could_not_leave_the_cluster if {
 }
 
 # With spec.trafficDrain a pod is out of service first, as a step of its own.
-test_op_14_one_of_two_is_taken_out_of_service_before_it_leaves_the_cluster if {
+test_one_of_two_is_taken_out_of_service_before_it_leaves_the_cluster if {
 	drained := {"operation": {"out_of_service": true}, "pods": {"etcd-1": {"ready": false}}}
 	testing.expect(ask(2, quiet("etcd-1")), "approve", set())
 	d := ask(2, object.union(leave("etcd-1"), drained))
@@ -314,7 +314,7 @@ test_op_14_one_of_two_is_taken_out_of_service_before_it_leaves_the_cluster if {
 	testing.expect(ask(2, object.union_n([leave("etcd-1"), drained, left, listing([row("etcd-0")])])), "approve", set())
 }
 
-test_op_14_one_of_two_stays_while_it_is_not_clear_who_else_is_a_member if testing.expect(
+test_one_of_two_stays_while_it_is_not_clear_who_else_is_a_member if testing.expect(
 	ask(2, object.union(leave("etcd-1"), listing([row("etcd-1")]))),
 	"defer", {"policy.no_approval"},
 )
@@ -345,36 +345,36 @@ test_one_of_two_that_comes_back_never_goes if {
 	testing.expect(ask(2, object.union(led, {"operation": {"type": "disruption", "pod": "etcd-1"}})), "defer", {"quorum.majority"})
 }
 
-test_op_14_one_of_two_stays_in_service_when_it_could_not_leave_afterwards if {
+test_one_of_two_stays_in_service_when_it_could_not_leave_afterwards if {
 	testing.expect(ask(2, object.union(quiet("etcd-1"), {"members": {"etcd-0": {"healthy": false}}})), "deny", {"quorum.scale_in"})
 	testing.expect(ask(2, object.union(quiet("etcd-1"), switched_off("member.remove"))), "deny", {"quorum.scale_in"})
 	testing.expect(ask(2, object.union(quiet("etcd-1"), {"election": {"in_progress": true}})), "defer", {"leader.election"})
 	testing.expect(ask(2, quiet("etcd-0")), "defer", {"leader.transfer_first"})
 }
 
-test_op_14_the_last_member_goes_without_leaving_the_cluster if {
+test_the_last_member_goes_without_leaving_the_cluster if {
 	allowed := {"options": object.union(options, {"quorum": {"single_member": "allow"}})}
 	testing.expect(ask(1, object.union(leave("etcd-0"), allowed)), "approve", set())
 	testing.expect(ask(1, object.union_n([leave("etcd-0"), allowed, switched_off("leader.transfer")])), "approve", set())
 }
 
-test_op_14_a_learner_leaves_the_cluster_also_when_a_single_member_votes if {
+test_a_learner_leaves_the_cluster_also_when_a_single_member_votes if {
 	learner := {"members": {"etcd-1": {"role": "learner", "voter": false}}, "pods": {"etcd-1": {"groups": {"agent": "etcd"}}}}
 	listed := listing([row("etcd-0"), object.union(row("etcd-1"), {"learner": true})])
 	testing.expect(ask(1, object.union_n([leave("etcd-1"), learner, listed])), "defer", {"etcd.still_registered"})
 }
 
-test_op_14_what_else_forbids_that_one_of_two_leaves_still_does if {
+test_what_else_forbids_that_one_of_two_leaves_still_does if {
 	zones := {"pods": {"etcd-0": {"zone": "a"}, "etcd-1": {"zone": "b"}}, "options": object.union(options, {"zones": {"min_left": 2}})}
 	testing.expect(ask(2, object.union(leave("etcd-1"), zones)), "deny", {"zones.left"})
 }
 
-test_op_14_one_of_two_waits_for_what_any_other_would if {
+test_one_of_two_waits_for_what_any_other_would if {
 	d := ask(2, object.union(leave("etcd-1"), {"election": {"in_progress": true}}))
 	testing.expect(d, "defer", {"leader.election"})
 }
 
-test_op_14_one_leaves_at_a_time_the_highest_first if {
+test_one_leaves_at_a_time_the_highest_first if {
 	testing.expect(ask(5, object.union(leave("etcd-3"), {"waiting": ["etcd-4"]})), "defer", {"etcd.one_at_a_time"})
 	testing.expect(ask(5, object.union(leave("etcd-4"), {"waiting": ["etcd-3"]})), "defer", {"etcd.still_registered"})
 	testing.expect(ask(5, object.union(leave("etcd-4"), {"in_flight": {"etcd-5": {"type": "scale-out"}}})), "defer", {"etcd.one_at_a_time"})
@@ -413,7 +413,7 @@ test_another_pods_member_is_never_removed if {
 
 # Leadership
 
-test_di_08_a_drain_that_hits_the_leader_waits_until_leadership_has_moved if {
+test_a_drain_that_hits_the_leader_waits_until_leadership_has_moved if {
 	d := ask(3, drain("etcd-0"))
 	testing.expect(d, "defer", {"leader.transfer_first"})
 	need(d) == {"action": "leader.transfer", "subject": "etcd-0"}
@@ -422,7 +422,7 @@ test_di_08_a_drain_that_hits_the_leader_waits_until_leadership_has_moved if {
 	testing.expect(ask(3, object.union(drain("etcd-0"), {"election": {"leader": "etcd-1"}})), "approve", set())
 }
 
-test_di_08_leadership_stays_while_something_else_speaks_against_the_step if {
+test_leadership_stays_while_something_else_speaks_against_the_step if {
 	d := ask(3, object.union(drain("etcd-0"), {"in_flight": {"etcd-2": {"type": "disruption"}}}))
 	testing.expect(d, "defer", {"budget.application", "quorum.majority", "leader.last"})
 	not need(d)
@@ -432,7 +432,7 @@ test_di_08_leadership_stays_while_something_else_speaks_against_the_step if {
 
 # Replacing
 
-test_nl_06_the_dead_member_is_removed_before_its_replacement_joins if {
+test_the_dead_member_is_removed_before_its_replacement_joins if {
 	swap := {"operation": {"type": "swap", "pod": "etcd-2-i1", "counterpart": "etcd-2", "cause": "node-lost"}}
 	dead := {"pods": {"etcd-2": {"ready": false}}, "members": {"etcd-2": {"healthy": false, "caught_up": false}}}
 	d := ask(3, object.union(swap, dead))
@@ -444,7 +444,7 @@ test_nl_06_the_dead_member_is_removed_before_its_replacement_joins if {
 	testing.expect(judge(testing.world(removed)), "defer", {"etcd.not_member"})
 }
 
-test_nl_06_a_replacement_at_the_same_address_waits_for_the_old_member if {
+test_a_replacement_at_the_same_address_waits_for_the_old_member if {
 	swap := {"operation": {"type": "swap", "pod": "etcd-2-i1", "counterpart": "etcd-2", "cause": "node-lost"}}
 	same := {"options": object.union(options, {"own": {"peer_url": "http://{set}-{index}.etcd.default.svc:2380"}})}
 	gone := {"pods": {"etcd-2": {"phase": "Missing"}}, "members": {"etcd-2": {"healthy": false, "caught_up": false}}}
@@ -455,7 +455,7 @@ test_nl_06_a_replacement_at_the_same_address_waits_for_the_old_member if {
 	need(judge(testing.world(free))).parameters == {"name": "etcd-2-i1", "peer_url": url("etcd-2")}
 }
 
-test_nl_06_only_a_replacement_waits_for_the_dead_member_and_only_if_somebody_can_remove_it if {
+test_only_a_replacement_waits_for_the_dead_member_and_only_if_somebody_can_remove_it if {
 	counterpart := {"operation": {"type": "swap", "pod": "etcd-2-i1", "counterpart": "etcd-2", "cause": "node-lost"}}
 	dead := {"pods": {"etcd-2": {"ready": false}}, "members": {"etcd-2": {"healthy": false, "caught_up": false}}}
 	not "etcd.old_member" in ask(3, object.union_n([counterpart, dead, switched_off("member.remove")])).codes

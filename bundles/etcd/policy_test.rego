@@ -56,7 +56,7 @@ test_a_steady_cluster_may_be_changed if {
 
 pod_for := {"scale-out": "3", "scale-in": "2", "deployment": "2", "disruption": "2", "swap": "2-i1"}
 
-test_di_02_the_second_step_waits if {
+test_the_second_step_waits if {
 	testing.expect(
 		ask({"operation": {"type": "disruption", "pod": "etcd-1"}, "in_flight": {"etcd-2": {"type": "deployment"}}}),
 		"defer", {"budget.application", "quorum.majority"},
@@ -72,7 +72,7 @@ test_five_members_still_go_one_by_one if testing.expect(
 	"defer", {"budget.application"},
 )
 
-test_op_01_a_pod_with_a_bad_image_may_be_replaced if testing.expect(
+test_a_pod_with_a_bad_image_may_be_replaced if testing.expect(
 	ask(object.union(deploy("etcd-2"), {
 		"pods": {"etcd-2": {"ready": false, "phase": "Pending", "since": testing.now - 5}},
 		"members": {"etcd-2": {"healthy": false, "caught_up": false}},
@@ -80,7 +80,7 @@ test_op_01_a_pod_with_a_bad_image_may_be_replaced if testing.expect(
 	"approve", set(),
 )
 
-test_op_01_the_others_wait_for_it if testing.expect(
+test_the_others_wait_for_it if testing.expect(
 	ask(object.union(deploy("etcd-1"), {
 		"pods": {"etcd-2": {"ready": false, "phase": "Pending", "since": testing.now - 5}},
 		"members": {"etcd-2": {"healthy": false, "caught_up": false}},
@@ -88,20 +88,20 @@ test_op_01_the_others_wait_for_it if testing.expect(
 	"defer", {"budget.application", "quorum.majority", "caught_up.lagging"},
 )
 
-# DI-12: Ready is not enough
+# Ready is not enough
 
-test_di_12_a_member_that_lags_stops_the_others if testing.expect(
+test_a_member_that_lags_stops_the_others if testing.expect(
 	ask(object.union(deploy("etcd-1"), {"members": {"etcd-2": {"caught_up": false, "lag": 9000}}})),
 	"defer", {"caught_up.lagging"},
 )
 
-test_di_12_a_frozen_member_stops_the_others if {
+test_a_frozen_member_stops_the_others if {
 	d := on(data.apps.etcd_test.follower_hung, deploy("etcd-0"))
 	testing.expect(d, "defer", {"quorum.majority", "caught_up.unknown"})
 	"not known whether caught up: etcd-2" in messages(d)
 }
 
-test_di_12_a_frozen_member_that_kubernetes_calls_ready_is_not_touched if testing.expect(
+test_a_frozen_member_that_kubernetes_calls_ready_is_not_touched if testing.expect(
 	on(data.apps.etcd_test.follower_hung, deploy("etcd-2")),
 	"defer", {"quorum.unknown"},
 )
@@ -116,14 +116,14 @@ test_a_killed_member_stops_the_others if {
 	}
 }
 
-# DI-01: a pod that serves nothing may go, unless it is on its way back
+# A pod that serves nothing may go, unless it is on its way back
 
-test_di_01_a_killed_member_may_be_replaced if testing.expect(
+test_a_killed_member_may_be_replaced if testing.expect(
 	on(data.apps.etcd_test.follower_down, {"operation": {"type": "disruption", "pod": "etcd-2"}}),
 	"approve", set(),
 )
 
-test_di_01_a_member_that_catches_up_is_left_alone if testing.expect(
+test_a_member_that_catches_up_is_left_alone if testing.expect(
 	on(data.apps.etcd_test.follower_down, {
 		"operation": {"type": "disruption", "pod": "etcd-2"},
 		"members": {"etcd-2": {"healthy": true, "caught_up": false, "lag": 9000}},
@@ -131,19 +131,19 @@ test_di_01_a_member_that_catches_up_is_left_alone if testing.expect(
 	"defer", {"caught_up.catching_up"},
 )
 
-# DI-11: no step without a stable leader
+# No step without a stable leader
 
-test_di_11_a_nothing_goes_while_a_leader_is_elected if testing.expect(
+test_a_nothing_goes_while_a_leader_is_elected if testing.expect(
 	on(data.apps.etcd_test.leader_gone, deploy("etcd-0")),
 	"defer", {"budget.application", "quorum.majority", "caught_up.lagging", "caught_up.unknown", "leader.election"},
 )
 
-test_di_11_a_the_dead_leader_waits_for_the_election if testing.expect(
+test_a_the_dead_leader_waits_for_the_election if testing.expect(
 	on(data.apps.etcd_test.leader_gone, deploy("etcd-2")),
 	"defer", {"leader.election"},
 )
 
-test_di_11_a_a_new_leader_settles if {
+test_a_a_new_leader_settles if {
 	testing.expect(
 		on(data.apps.etcd_test.leader_new, object.union(deploy("etcd-1"), {
 			"pods": {"etcd-2": {"ready": true, "available": true}},
@@ -153,12 +153,12 @@ test_di_11_a_a_new_leader_settles if {
 	)
 }
 
-test_di_11_a_the_dead_leader_may_be_repaired_under_the_new_one if testing.expect(
+test_a_the_dead_leader_may_be_repaired_under_the_new_one if testing.expect(
 	on(data.apps.etcd_test.leader_new, deploy("etcd-2")),
 	"approve", set(),
 )
 
-test_di_11_b_without_a_majority_only_the_dead_may_go if {
+test_b_without_a_majority_only_the_dead_may_go if {
 	testing.expect(on(data.apps.etcd_test.majority_lost, deploy("etcd-1")), "approve", set())
 	testing.expect(on(data.apps.etcd_test.majority_lost, deploy("etcd-2")), "approve", set())
 	d := on(data.apps.etcd_test.majority_lost, deploy("etcd-0"))
@@ -166,12 +166,12 @@ test_di_11_b_without_a_majority_only_the_dead_may_go if {
 	d.verdict == "defer"
 }
 
-test_di_11_b_not_before_the_grace if {
+test_b_not_before_the_grace if {
 	d := on(data.apps.etcd_test.majority_lost, object.union(deploy("etcd-1"), {"now": data.apps.etcd_test.majority_lost.now - 50}))
 	testing.expect(d, "defer", {"quorum.lost", "leader.none"})
 }
 
-test_di_11_c_the_leader_goes_last if {
+test_c_the_leader_goes_last if {
 	steady := data.apps.etcd_test.three_steady
 	leader := steady.facts.election.leader
 	followers := [name | some name in names; name != leader]
@@ -223,30 +223,30 @@ test_no_new_member_while_one_is_down if testing.expect(
 	"defer", {"quorum.join"},
 )
 
-# OP-14: scaling in, decided by the registered voters
+# Scaling in, decided by the registered voters
 
-test_op_14_three_to_two if testing.expect(on(data.apps.etcd_test.three_steady, scale_in("etcd-2")), "approve", set())
+test_three_to_two if testing.expect(on(data.apps.etcd_test.three_steady, scale_in("etcd-2")), "approve", set())
 
-test_op_14_three_to_two_is_denied_while_a_member_is_down if {
+test_three_to_two_is_denied_while_a_member_is_down if {
 	d := on(data.apps.etcd_test.follower_down, scale_in("etcd-1"))
 	testing.expect(d, "deny", {"quorum.scale_in"})
 	messages(d) == {"scaling in would leave 1 of 3 registered voters up, 2 needed; repair or remove members that are down first"}
 	d.retry_after == 30
 }
 
-test_op_14_the_member_that_is_down_costs_no_quorum_and_waits_for_its_removal if testing.expect(
+test_the_member_that_is_down_costs_no_quorum_and_waits_for_its_removal if testing.expect(
 	on(data.apps.etcd_test.follower_down, scale_in("etcd-2")),
 	"defer", {"etcd.absent_voter"},
 )
 
-test_op_14_five_to_one_stops_at_the_majority_of_five if {
+test_five_to_one_stops_at_the_majority_of_five if {
 	testing.expect(on(data.apps.etcd_test.five_steady, scale_in("etcd-4")), "approve", set())
 	d := on(data.apps.etcd_test.five_two_gone, scale_in("etcd-2"))
 	testing.expect(d, "deny", {"quorum.scale_in"})
 	messages(d) == {"scaling in would leave 2 of 5 registered voters up, 3 needed; repair or remove members that are down first"}
 }
 
-test_op_14_five_to_one_goes_on_once_the_members_are_removed if {
+test_five_to_one_goes_on_once_the_members_are_removed if {
 	removed := object.remove(data.apps.etcd_test.five_two_gone.facts.members, ["etcd-3", "etcd-4"])
 	spec := object.union(scale_in("etcd-2"), {
 		"application": "etcd",
@@ -256,7 +256,7 @@ test_op_14_five_to_one_goes_on_once_the_members_are_removed if {
 	testing.expect(judge(testing.world(spec)), "approve", set())
 }
 
-test_op_14_scaling_in_tells_that_the_member_stays_registered if {
+test_scaling_in_tells_that_the_member_stays_registered if {
 	notes(scale_in("etcd-2")) == {"etcd.stays_registered"}
 	notes(object.union(scale_in("etcd-2"), {"members": {"etcd-2": {"voter": false}}})) == set()
 	notes(object.union(scale_in("etcd-2"), {"operation": {"stage": "release"}})) == set()
@@ -270,20 +270,20 @@ test_notes_of_the_library_are_passed_on if {
 	})) == {"quorum.majority"}
 }
 
-# OP-23: claims go only on evidence
+# Claims go only on evidence
 
 release := {"operation": {"type": "scale-in", "stage": "release", "pod": "etcd-3", "deletes_data": true}}
 
-test_op_23_claims_of_a_removed_member_may_go if testing.expect(ask(release), "approve", set())
+test_claims_of_a_removed_member_may_go if testing.expect(ask(release), "approve", set())
 
-test_op_23_claims_of_a_registered_member_stay if {
+test_claims_of_a_registered_member_stay if {
 	d := ask(object.union(release, {"members": {"etcd-3": {"healthy": false, "caught_up": false}}}))
 	testing.expect(d, "defer", {"etcd.still_member"})
 	some r in d.reasons
 	r.need == {"action": "member.remove", "subject": "etcd-3"}
 }
 
-test_op_23_claims_stay_whatever_name_the_member_has if {
+test_claims_stay_whatever_name_the_member_has if {
 	registered := [{"id": "3", "name": "m3", "peer_urls": ["http://etcd-3.etcd.default.svc:2380"], "learner": false, "started": true}]
 	down := {"voter": true, "healthy": false, "caught_up": false}
 	options := object.union(testing.options_for("etcd", {}), {"own": {"peer_url": "http://{pod}.{set}.{namespace}.svc:2380"}})
@@ -291,7 +291,7 @@ test_op_23_claims_stay_whatever_name_the_member_has if {
 	testing.expect(ask(spec), "defer", {"etcd.still_member"})
 }
 
-test_op_23_claims_stay_while_nobody_can_tell if {
+test_claims_stay_while_nobody_can_tell if {
 	testing.expect(
 		judge(testing.world({"application": "etcd", "pods": base.pods, "operation": release.operation})),
 		"defer", {"etcd.membership_unknown"},
@@ -309,9 +309,9 @@ test_only_a_release_asks_for_evidence if testing.expect(
 	"approve", set(),
 )
 
-# PO-06
+# A fact that is absent
 
-test_po_06_a_dead_collector_stops_everything_but_repair if {
+test_a_dead_collector_stops_everything_but_repair if {
 	blind := {"application": "etcd", "pods": object.union(base.pods, {"etcd-2": {"ready": false}})}
 	testing.expect(
 		judge(testing.world(object.union(blind, deploy("etcd-1")))),

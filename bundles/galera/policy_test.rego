@@ -60,15 +60,15 @@ test_nothing_is_ordered_while_the_cluster_runs if {
 	told({"operation": {"type": "scale-out", "pod": "db-3"}}) == {}
 }
 
-# DI-17: a donor serves, and neither it nor the others may go
+# A donor serves, and neither it nor the others may go
 
-test_di_17_steps_wait_for_a_donor if {
+test_steps_wait_for_a_donor if {
 	testing.expect(on(seen("donor"), deploy("db-1")), "defer", {"caught_up.lagging"})
 	testing.expect(on(seen("donor"), deploy("db-2")), "defer", {"caught_up.catching_up"})
 }
 
 # With rsync a donor writes nothing meanwhile, and three that join would take three.
-test_di_17_members_join_one_after_another if {
+test_members_join_one_after_another if {
 	more := {"operation": {"type": "scale-out", "pod": "db-4"}}
 	testing.expect(ask(object.union(more, {"in_flight": {"db-3": {"type": "scale-out"}}})), "defer", {"galera.one_joins"})
 	testing.expect(ask(object.union(more, {"in_flight": {"db-2": {"type": "deployment"}}})), "defer", {"quorum.join"})
@@ -78,9 +78,9 @@ test_di_17_members_join_one_after_another if {
 	testing.expect(judge(testing.world(object.union(founding("db-1"), {"in_flight": {"db-0": {"type": "scale-out"}}}))), "approve", set())
 }
 
-# DI-20: what may be the data of another cluster
+# What may be the data of another cluster
 
-test_di_20_nothing_goes_while_there_are_two_clusters if {
+test_nothing_goes_while_there_are_two_clusters if {
 	d := on(seen("two_clusters"), deploy("db-1"))
 	testing.expect(d, "deny", {"galera.two_clusters"})
 	d.reasons[_].message == "there are two clusters among db-0, db-1, db-2; compare their rows and stop the wrong one"
@@ -121,7 +121,7 @@ order_on(facts, spec) := p if {
 	p := policy.parameters with input as w.input with data.facts as w.facts
 }
 
-test_di_20_the_most_advanced_member_begins if {
+test_the_most_advanced_member_begins if {
 	testing.expect(on(killed, evict("db-1")), "approve", set())
 	order_on(killed, evict("db-1")) == {"galera-bootstrap": sprintf("%s:148", [history])}
 }
@@ -132,7 +132,7 @@ test_the_most_advanced_member_begins_on_a_cordoned_node_too if {
 	testing.expect(on(cordoned, evict("db-1")), "approve", set())
 }
 
-test_di_20_the_others_join_it if {
+test_the_others_join_it if {
 	every pod in ["db-0", "db-2"] {
 		d := on(killed, evict(pod))
 		testing.expect(d, "defer", {"galera.not_most_advanced"})
@@ -147,14 +147,14 @@ test_of_equal_ones_the_first_begins if {
 	testing.expect(on(equal, evict("db-2")), "defer", {"galera.not_most_advanced"})
 }
 
-test_di_20_nobody_begins_before_all_have_told if {
+test_nobody_begins_before_all_have_told if {
 	d := on(seen("one_untold"), evict("db-1"))
 	testing.expect(d, "defer", {"galera.position_unknown"})
 	contains(d.reasons[_].message, "how far the data of db-2 is")
 	order_on(seen("one_untold"), evict("db-1")) == {}
 }
 
-test_di_20_nobody_is_made_anew_while_nobody_answers if {
+test_nobody_is_made_anew_while_nobody_answers if {
 	silent := object.union(object.remove(killed, ["raw"]), {"raw": {"galera": {"positions": {}, "untold": ["db-0", "db-1", "db-2"]}}})
 	testing.expect(on(silent, evict("db-1")), "defer", {"galera.unknown"})
 	testing.expect(on(silent, deploy("db-1")), "approve", set())
@@ -163,7 +163,7 @@ test_di_20_nobody_is_made_anew_while_nobody_answers if {
 	not "galera.unknown" in on(silent, object.union(evict("db-1"), up)).codes
 }
 
-test_di_20_nobody_begins_beside_a_cluster_that_runs if {
+test_nobody_begins_beside_a_cluster_that_runs if {
 	runs := object.union(outage({"db-0": at(148)}), {
 		"pods": {"db-1": {"ready": true}, "db-2": {"ready": true}},
 		"members": {"db-1": {"healthy": true, "caught_up": true}, "db-2": {"healthy": true, "caught_up": true}},
@@ -173,26 +173,26 @@ test_di_20_nobody_begins_beside_a_cluster_that_runs if {
 	order_on(runs, deploy("db-0")) == {}
 }
 
-test_di_19_a_member_without_data_never_begins if {
+test_a_member_without_data_never_begins if {
 	one := outage({"db-0": {"empty": true}, "db-1": {"empty": true}, "db-2": at(3)})
 	testing.expect(on(one, evict("db-0")), "defer", {"galera.not_most_advanced"})
 	testing.expect(on(one, evict("db-2")), "approve", set())
 	order_on(one, evict("db-2")) == {"galera-bootstrap": sprintf("%s:3", [history])}
 }
 
-test_di_19_when_all_data_are_gone_a_person_decides if {
+test_when_all_data_are_gone_a_person_decides if {
 	nothing := outage({name: {"empty": true} | some name in names})
 	testing.expect(on(nothing, evict("db-0")), "deny", {"galera.no_data"})
 	order_on(nothing, evict("db-0")) == {}
 	testing.expect(on(nothing, deploy("db-0")), "approve", set())
 }
 
-test_di_19_data_are_not_gone_before_all_have_told if {
+test_data_are_not_gone_before_all_have_told if {
 	silent := outage({"db-0": {"empty": true}, "db-1": {"empty": true}})
 	testing.expect(on(silent, evict("db-0")), "defer", {"galera.position_unknown"})
 }
 
-test_di_20_data_of_two_clusters_are_not_compared if {
+test_data_of_two_clusters_are_not_compared if {
 	other := outage({"db-0": at(132), "db-1": at(148), "db-2": object.union(at(900), {"uuid": "other"})})
 	testing.expect(on(other, evict("db-2")), "deny", {"galera.two_histories"})
 	order_on(other, evict("db-2")) == {}
@@ -209,7 +209,7 @@ test_a_repair_is_let_through_and_ordered_to_begin_only_when_that_is_right if {
 }
 
 # The others would begin without its rows, and once they are a majority its claims are deleted.
-test_di_20_nobody_takes_rows_along_that_the_others_lack if {
+test_nobody_takes_rows_along_that_the_others_lack if {
 	every type in ["scale-in", "swap"] {
 		leave := {"operation": {"type": type, "stage": "remove", "pod": "db-1"}}
 		testing.expect(on(killed, leave), "defer", {"galera.rows_needed", "guard.wide_fault"})
@@ -242,7 +242,7 @@ first_order(spec) := p if {
 	p := policy.parameters with input as w.input with data.facts as w.facts
 }
 
-test_di_22_the_first_pod_begins_once if {
+test_the_first_pod_begins_once if {
 	every pod in names { testing.expect(judge(testing.world(founding(pod))), "approve", set()) }
 	first_order(founding("db-0")) == {"galera-bootstrap": "new"}
 	first_order(founding("db-1")) == {}
@@ -279,7 +279,7 @@ test_a_member_comes_back_with_the_data_that_it_has if testing.expect(
 	"approve", set(),
 )
 
-test_d7_a_member_that_has_just_become_synced_is_waited_for if {
+test_a_member_that_has_just_become_synced_is_waited_for if {
 	testing.expect(on(seen("just_synced"), deploy("db-1")), "defer", {"galera.settling"})
 	testing.expect(on(seen("just_synced"), deploy("db-2")), "approve", set())
 	every spec in [{"pods": {"db-1": {"ready": false, "available": false}}}, {"members": {"db-1": {"healthy": false}}}] {
@@ -289,7 +289,7 @@ test_d7_a_member_that_has_just_become_synced_is_waited_for if {
 
 synced_for(seconds) := {"raw": {"galera": {"synced_since": {"db-2": data.apps.galera_test.recorded.steady.now - seconds}}}}
 
-test_d7_five_seconds_are_enough if {
+test_five_seconds_are_enough if {
 	testing.expect(ask(object.union(deploy("db-1"), synced_for(4))), "defer", {"galera.settling"})
 	testing.expect(ask(object.union(deploy("db-1"), synced_for(5))), "approve", set())
 }

@@ -40,13 +40,13 @@ test_a_steady_cluster_may_be_changed if {
 
 # In sync
 
-test_di_10_a_partition_keeps_the_copies_that_it_needs_for_writes if {
+test_a_partition_keeps_the_copies_that_it_needs_for_writes if {
 	d := on("copy_behind", deploy("kafka-0"))
 	testing.expect(d, "defer", {"shards.min_in_sync"})
 	messages(d) == {"shard orders-0 has 2 of 3 copies in sync, 1 after this step, 2 needed; and 1 more"}
 }
 
-test_di_10_the_broker_that_is_behind_is_left_alone_and_then_goes_first if {
+test_the_broker_that_is_behind_is_left_alone_and_then_goes_first if {
 	behind := {"pods": {"kafka-1": {"since": data.apps.kafka_test.recorded.copy_behind.now - 30}}}
 	testing.expect(on("copy_behind", object.union(deploy("kafka-1"), behind)), "defer", {"shards.catching_up"})
 	asked_long_ago := {"operation": {"type": "deployment", "pod": "kafka-1", "waiting_since": 1764540000}}
@@ -59,7 +59,7 @@ test_the_last_copy_in_sync_never_goes if {
 	testing.expect(on("one_copy_left", object.union(deploy("kafka-2"), down)), "defer", {"shards.last_copy"})
 }
 
-test_di_09_a_partition_that_can_never_keep_its_copies_is_named_and_then_denied if {
+test_a_partition_that_can_never_keep_its_copies_is_named_and_then_denied if {
 	shards := {"shards": {"pair-0": {"leader": "kafka-0", "replicas": ["kafka-0", "kafka-1"], "min_in_sync": 2}}}
 	testing.expect(on("steady", object.union(deploy("kafka-0"), shards)), "defer", {"shards.unsatisfiable"})
 	patient := {"operation": {"type": "deployment", "pod": "kafka-0", "waiting_since": 1764540000}}
@@ -92,16 +92,16 @@ test_two_brokers_of_one_partition_never_go_at_once if {
 
 # Controllers
 
-test_di_11_the_leading_controller_goes_last if {
+test_the_leading_controller_goes_last if {
 	testing.expect(on("steady", object.union(deploy("kafka-2"), {"waiting": ["kafka-0"]})), "defer", {"leader.last"})
 	testing.expect(on("steady", deploy("kafka-2")), "approve", set())
 }
 
-test_di_12_nobody_goes_while_a_controller_lags if {
+test_nobody_goes_while_a_controller_lags if {
 	testing.expect(on("controller_lags", deploy("kafka-0")), "defer", {"caught_up.lagging"})
 }
 
-test_di_01_a_broker_that_is_down_may_be_replaced_and_no_other_goes if {
+test_a_broker_that_is_down_may_be_replaced_and_no_other_goes if {
 	testing.expect(on("broker_down", deploy("kafka-0")), "approve", set())
 	testing.expect(
 		on("broker_down", deploy("kafka-1")),
@@ -109,7 +109,7 @@ test_di_01_a_broker_that_is_down_may_be_replaced_and_no_other_goes if {
 	)
 }
 
-test_di_11_without_a_majority_of_controllers_only_the_dead_may_go if {
+test_without_a_majority_of_controllers_only_the_dead_may_go if {
 	patient := {"election": {"in_progress": false, "since": data.apps.kafka_test.recorded.controllers_lost.now - 61}}
 	testing.expect(on("controllers_lost", object.union(deploy("kafka-1"), patient)), "approve", set())
 	on("controllers_lost", object.union(deploy("kafka-0"), patient)).verdict == "defer"
@@ -139,7 +139,7 @@ test_the_vote_of_an_old_disk_is_not_left_behind if {
 
 scale_in(pod) := {"operation": {"type": "scale-in", "pod": pod}}
 
-test_op_15_a_broker_is_drained_before_it_leaves if {
+test_a_broker_is_drained_before_it_leaves if {
 	holding := {"shards": {"more-0": {"leader": "kafka-3", "replicas": ["kafka-3", "kafka-0", "kafka-1"], "min_in_sync": 2}}}
 	d := on("steady", object.union_n([scale_in("kafka-3"), fourth, holding]))
 	testing.expect(d, "defer", {"drained.not_empty"})
@@ -147,7 +147,7 @@ test_op_15_a_broker_is_drained_before_it_leaves if {
 	r.need == {"action": "shards.drain", "subject": "kafka-3"}
 }
 
-test_op_14_a_controller_is_removed_before_it_leaves if {
+test_a_controller_is_removed_before_it_leaves if {
 	d := on("steady", scale_in("kafka-1"))
 	testing.expect(d, "defer", {"drained.not_empty", "kafka.still_controller"})
 	{r.need.action | some r in d.reasons} == {"shards.drain", "member.remove"}
@@ -160,14 +160,14 @@ fourth := {
 	"members": {"kafka-3": {"role": "observer", "voter": false}},
 }
 
-test_op_15_an_empty_broker_may_leave if testing.expect(on("steady", object.union(scale_in("kafka-3"), fourth)), "approve", set())
+test_an_empty_broker_may_leave if testing.expect(on("steady", object.union(scale_in("kafka-3"), fourth)), "approve", set())
 
-test_op_12_a_broker_whose_number_is_not_known_is_not_empty if {
+test_a_broker_whose_number_is_not_known_is_not_empty if {
 	unknown := {"members": {"kafka-3": {"unknown": {"shards": "not known which node runs here"}, "healthy": true, "voter": false, "caught_up": true}}}
 	testing.expect(on("steady", object.union_n([scale_in("kafka-3"), fourth, unknown])), "defer", {"drained.unknown"})
 }
 
-test_nl_02_a_broker_that_is_swapped_takes_its_copies_from_the_others if {
+test_a_broker_that_is_swapped_takes_its_copies_from_the_others if {
 	swap := {"operation": {"type": "swap", "stage": "remove", "pod": "kafka-1"}}
 	testing.expect(on("steady", swap), "approve", set())
 	testing.expect(
@@ -177,13 +177,13 @@ test_nl_02_a_broker_that_is_swapped_takes_its_copies_from_the_others if {
 	"shards.last_copy" in on("one_copy_left", {"operation": {"type": "swap", "stage": "remove", "pod": "kafka-2"}}).codes
 }
 
-test_nl_02_a_broker_with_the_only_copy_is_not_swapped if {
+test_a_broker_with_the_only_copy_is_not_swapped if {
 	data.apps.kafka_test.recorded.steady.facts.shards["logs-0"].replicas == ["kafka-0"]
 	testing.expect(on("steady", {"operation": {"type": "swap", "stage": "remove", "pod": "kafka-0"}}), "defer", {"shards.only_copy"})
 }
 
 # kafka-2 is down, and nobody else is in sync with orders-0.
-test_nl_02_the_last_complete_copy_is_not_left_behind if {
+test_the_last_complete_copy_is_not_left_behind if {
 	down := {"operation": {"type": "swap", "stage": "remove", "pod": "kafka-2"}}
 	testing.expect(on("eligible", down), "defer", {"kafka.complete_copy"})
 	testing.expect(on("eligible", deploy("kafka-2")), "approve", set())
@@ -194,13 +194,13 @@ test_nl_02_the_last_complete_copy_is_not_left_behind if {
 swap_options := testing.options_for("kafka", {"application": "kafka", "namespace": "default", "set": "kafka", "type": "swap", "stage": "remove", "pod": "kafka-2"})
 
 # With min.insync.replicas 1 as well: the first one that was swapped has nothing yet.
-test_nl_02_brokers_are_swapped_one_after_another_has_its_copies_again if {
+test_brokers_are_swapped_one_after_another_has_its_copies_again if {
 	filling := {"shards": {name: {"in_sync": ["kafka-1", "kafka-2"], "min_in_sync": 1} | some name in ["orders-0", "orders-1", "orders-2"]}}
 	testing.expect(on("steady", object.union(filling, {"operation": {"type": "swap", "stage": "remove", "pod": "kafka-1"}})), "defer", {"shards.others_behind"})
 	testing.expect(on("steady", object.union(filling, deploy("kafka-1"))), "approve", set())
 }
 
-test_nl_02_old_claims_stay_until_the_new_broker_has_its_copies if {
+test_old_claims_stay_until_the_new_broker_has_its_copies if {
 	release := {"operation": {"type": "swap", "stage": "release", "pod": "kafka-1-i0", "counterpart": "kafka-1"}}
 	testing.expect(on("steady", release), "approve", set())
 	testing.expect(on("copy_behind", release), "defer", {"kafka.copies_behind"})
@@ -208,7 +208,7 @@ test_nl_02_old_claims_stay_until_the_new_broker_has_its_copies if {
 	not "kafka.copies_behind" in on("copy_behind", leave).codes
 }
 
-test_po_06_a_dead_collector_stops_everything_but_repair if {
+test_a_dead_collector_stops_everything_but_repair if {
 	pods := {"kafka-0": {}, "kafka-1": {}, "kafka-2": {"ready": false}}
 	blind := {"application": "kafka", "pods": pods}
 	judge(testing.world(object.union(blind, deploy("kafka-1")))).verdict == "defer"

@@ -13,13 +13,13 @@ test_a_topic_with_one_replica_and_a_higher_minimum_holds_nobody_up if {
 	testing.expect(on("steady", {"type": "deployment", "pod": "db-2"}), "approve", set())
 }
 
-test_di_09_a_topic_that_needs_both_of_its_replicas_holds_up_both if {
+test_a_topic_that_needs_both_of_its_replicas_holds_up_both if {
 	testing.expect(on("steady", {"type": "deployment", "pod": "db-0"}), "defer", {"shards.unsatisfiable"})
 }
 
-test_nl_02_eligible_replicas_are_restarted_and_not_left_behind if {
+test_eligible_replicas_are_restarted_and_not_left_behind if {
 	testing.expect(on("eligible", {"type": "deployment", "pod": "db-0"}), "approve", set())
 	"kafka.complete_copy" in on("eligible", {"type": "swap", "stage": "remove", "pod": "db-0"}).codes
 }
 
-test_di_11_no_broker_goes_without_a_controller if on("no_controller", {"type": "deployment", "pod": "db-2"}).verdict == "defer"
+test_no_broker_goes_without_a_controller if on("no_controller", {"type": "deployment", "pod": "db-2"}).verdict == "defer"

@@ -48,7 +48,7 @@ test_a_steady_cluster_may_be_changed if {
 	testing.expect(on("steady", [{"operation": {"type": "scale-out", "pod": "db-3"}}]), "approve", set())
 }
 
-test_di_11_the_leader_goes_last_and_moves_first if {
+test_the_leader_goes_last_and_moves_first if {
 	testing.expect(on("steady", [deploy("db-0"), agent, {"waiting": ["db-1"]}]), "defer", {"leader.last"})
 	moves := on("steady", [deploy("db-0"), agent])
 	testing.expect(moves, "defer", {"leader.transfer_first"})
@@ -59,7 +59,7 @@ test_di_11_the_leader_goes_last_and_moves_first if {
 
 test_without_an_agent_the_leader_is_simply_stopped if testing.expect(on("steady", [deploy("db-0")]), "approve", set())
 
-test_di_17_nobody_else_goes_while_a_member_is_far_behind if {
+test_nobody_else_goes_while_a_member_is_far_behind if {
 	testing.expect(on("steady", [deploy("db-1"), lags("db-2", 10 + 1)]), "defer", {"mongodb.lagging"})
 	testing.expect(on("steady", [deploy("db-1"), lags("db-2", 10)]), "approve", set())
 	testing.expect(on("steady", [deploy("db-2"), lags("db-2", 10 + 1)]), "approve", set())
@@ -86,7 +86,7 @@ test_a_backup_is_not_cut_off_and_not_waited_for_for_ever if {
 	needs(on("steady", [deploy("db-0"), agent, raw({"backups": {"db-0": "fsyncLock"}})])) == set()
 }
 
-test_di_17_an_initial_sync_is_left_alone_and_waited_for if {
+test_an_initial_sync_is_left_alone_and_waited_for if {
 	"mongodb.initial_sync" in on("initial_sync", [deploy("db-1")]).codes
 	testing.expect(on("initial_sync", [deploy("db-3")]), "defer", {"caught_up.catching_up", "shards.catching_up"})
 	not "mongodb.initial_sync" in on("initial_sync", [deploy("db-1"), down("db-1")]).codes
@@ -95,7 +95,7 @@ test_di_17_an_initial_sync_is_left_alone_and_waited_for if {
 
 test_a_member_that_is_called_off_in_its_initial_sync_is_removed if needs(on("initial_sync", [scale_in("db-3")])) == {"member.remove"}
 
-test_di_12_a_primary_without_a_majority_does_not_go if "quorum.lost" in on("primary_alone", [deploy("db-0")]).codes
+test_a_primary_without_a_majority_does_not_go if "quorum.lost" in on("primary_alone", [deploy("db-0")]).codes
 
 # With an arbiter, two members have the data, and w: majority needs both.
 test_a_secondary_that_writes_need_does_not_go if {
@@ -103,7 +103,7 @@ test_a_secondary_that_writes_need_does_not_go if {
 	testing.expect(on("steady", [deploy("db-1"), pair]), "defer", {"shards.unsatisfiable"})
 }
 
-test_op_14_a_member_is_removed_before_its_pod_goes if {
+test_a_member_is_removed_before_its_pod_goes if {
 	d := on("steady", [scale_in("db-2")])
 	testing.expect(d, "defer", {"mongodb.still_member"})
 	{r.need | some r in d.reasons} == {{
@@ -115,13 +115,13 @@ test_op_14_a_member_is_removed_before_its_pod_goes if {
 	needs(on("steady", [scale_in("db-0"), agent])) == {"leader.transfer"}
 }
 
-test_po_06_an_unknown_configuration_lists_everybody if {
+test_an_unknown_configuration_lists_everybody if {
 	testing.expect(judge(json.remove(world_of("removed", [scale_in("db-3")]), ["facts/raw/mongodb/hosts"])), "defer", {"mongodb.still_member"})
 }
 
 told(w) := parameters if parameters := policy.parameters with input as w.input with data.facts as w.facts
 
-test_di_22_only_the_first_pod_of_all_begins if {
+test_only_the_first_pod_of_all_begins if {
 	first := {"application": "db", "policy": "mongodb", "bootstrapping": true, "operation": {"type": "scale-out", "pod": "db-0"}}
 	told(testing.world(first)) == {"mongodb-begins": "true"}
 	every other in [{"bootstrapping": false}, {"operation": {"pod": "db-1"}}] { told(testing.world(object.union(first, other))) == {} }

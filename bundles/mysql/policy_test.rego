@@ -48,7 +48,7 @@ test_a_steady_cluster_may_be_changed if {
 	testing.expect(on("steady", [{"operation": {"type": "scale-out", "pod": "db-3"}}]), "approve", set())
 }
 
-test_di_11_the_leader_goes_last_and_moves_first if {
+test_the_leader_goes_last_and_moves_first if {
 	testing.expect(on("steady", [deploy("db-0"), agent, {"waiting": ["db-1"]}]), "defer", {"leader.last"})
 	moves := on("steady", [deploy("db-0"), agent])
 	testing.expect(moves, "defer", {"leader.transfer_first"})
@@ -59,7 +59,7 @@ test_di_11_the_leader_goes_last_and_moves_first if {
 
 test_without_an_agent_the_leader_is_simply_stopped if testing.expect(on("steady", [deploy("db-0")]), "approve", set())
 
-test_di_17_nobody_else_goes_while_a_member_is_far_behind if {
+test_nobody_else_goes_while_a_member_is_far_behind if {
 	testing.expect(on("steady", [deploy("db-1"), lags("db-2", 1000 + 1)]), "defer", {"mysql.lagging"})
 	testing.expect(on("steady", [deploy("db-1"), lags("db-2", 1000)]), "approve", set())
 	testing.expect(on("steady", [deploy("db-2"), lags("db-2", 1000 + 1)]), "approve", set())
@@ -77,12 +77,12 @@ test_what_the_library_denies_is_denied if {
 	on("steady", [scale_in("db-2"), wiped]).verdict == "deny"
 }
 
-test_di_17_a_recovering_member_is_left_alone_and_waited_for if {
+test_a_recovering_member_is_left_alone_and_waited_for if {
 	testing.expect(on("recovering", [deploy("db-2")]), "defer", {"caught_up.catching_up"})
 	"caught_up.lagging" in on("recovering", [deploy("db-1")]).codes
 }
 
-test_di_12_a_primary_without_a_majority_does_not_go_while_it_is_ready if {
+test_a_primary_without_a_majority_does_not_go_while_it_is_ready if {
 	"quorum.lost" in on("no_majority", [deploy("db-0"), {"pods": {"db-0": {"ready": true, "available": true}}}]).codes
 }
 
@@ -102,14 +102,14 @@ asks(pod) := {"operation": {"type": "disruption", "cause": "eviction", "pod": po
 
 told(w) := parameters if parameters := policy.parameters with input as w.input with data.facts as w.facts
 
-test_di_20_the_most_advanced_member_begins if {
+test_the_most_advanced_member_begins if {
 	testing.expect(on("outage", [asks("db-0")]), "approve", set())
 	told(world_of("outage", [asks("db-0")])) == {"mysql-bootstrap": data.apps.mysql_test.recorded.outage.facts.raw.mysql.positions["db-0"]}
 	testing.expect(on("outage", [asks("db-2")]), "defer", {"mysql.not_most_advanced"})
 	told(world_of("outage", [asks("db-2")])) == {}
 }
 
-test_di_20_nobody_begins_before_all_have_told if {
+test_nobody_begins_before_all_have_told if {
 	testing.expect(on("one_untold", [asks("db-0")]), "defer", {"mysql.position_unknown"})
 	told(world_of("one_untold", [asks("db-0")])) == {}
 	testing.expect(on("one_untold", [asks("db-0"), empty]), "defer", {"mysql.position_unknown"})
@@ -132,19 +132,19 @@ test_nobody_leaves_with_rows_during_an_outage if {
 	on("outage", [{"operation": {"type": "swap", "stage": "remove", "pod": "db-0"}}]).verdict == "defer"
 }
 
-test_di_20_members_that_have_diverged_need_a_person if {
+test_members_that_have_diverged_need_a_person if {
 	w := world_of("outage", [asks("db-0")])
 	testing.expect(judge(json.remove(w, ["facts/raw/mysql/first"])), "deny", {"mysql.diverged"})
 }
 
 empty := raw({"positions": {"db-0": "new", "db-1": "new", "db-2": "new"}})
 
-test_di_20_an_empty_group_does_not_hide_a_loss if {
+test_an_empty_group_does_not_hide_a_loss if {
 	testing.expect(on("outage", [asks("db-0"), empty]), "deny", {"mysql.no_data"})
 	testing.expect(on("outage", [asks("db-0"), empty, {"bootstrapping": true}]), "approve", set())
 }
 
-test_di_22_only_the_first_pod_of_all_begins_unasked if {
+test_only_the_first_pod_of_all_begins_unasked if {
 	first := {"application": "db", "policy": "mysql", "bootstrapping": true, "operation": {"type": "scale-out", "pod": "db-0"}}
 	one := {"replicas": 3, "max_unavailable": 1}
 	told(testing.world(first)) == {"mysql-bootstrap": "new"}
@@ -153,7 +153,7 @@ test_di_22_only_the_first_pod_of_all_begins_unasked if {
 	}
 }
 
-test_d6_nobody_else_goes_while_a_member_without_a_pod_is_down if {
+test_nobody_else_goes_while_a_member_without_a_pod_is_down if {
 	up := {"voter": true, "healthy": true, "caught_up": true, "unknown": {}}
 	gone := object.union(up, {"healthy": false, "caught_up": false})
 	testing.expect(on("steady", [deploy("db-1"), {"members": {"member-a": up, "member-b": up}}]), "approve", set())

@@ -48,7 +48,7 @@ test_a_steady_cluster_may_be_changed if {
 	testing.expect(on("steady", [{"operation": {"type": "scale-out", "pod": "db-3"}}]), "approve", set())
 }
 
-test_di_11_the_leader_goes_last_and_moves_first if {
+test_the_leader_goes_last_and_moves_first if {
 	testing.expect(on("steady", [deploy("db-0"), agent, {"waiting": ["db-1"]}]), "defer", {"leader.last"})
 	moves := on("steady", [deploy("db-0"), agent])
 	testing.expect(moves, "defer", {"leader.transfer_first"})
@@ -59,7 +59,7 @@ test_di_11_the_leader_goes_last_and_moves_first if {
 
 test_without_an_agent_the_leader_is_simply_stopped if testing.expect(on("steady", [deploy("db-0")]), "approve", set())
 
-test_di_17_nobody_else_goes_while_a_member_is_far_behind if {
+test_nobody_else_goes_while_a_member_is_far_behind if {
 	testing.expect(on("steady", [deploy("db-1"), lags("db-2", 1048576 + 1)]), "defer", {"patroni.lagging"})
 	testing.expect(on("steady", [deploy("db-1"), lags("db-2", 1048576)]), "approve", set())
 	testing.expect(on("steady", [deploy("db-2"), lags("db-2", 1048576 + 1)]), "approve", set())
@@ -77,7 +77,7 @@ test_what_the_library_denies_is_denied if {
 	on("steady", [scale_in("db-2"), wiped]).verdict == "deny"
 }
 
-test_di_17_a_replica_that_does_not_replay_stops_the_others if "caught_up.lagging" in on("replay_paused", [deploy("db-1")]).codes
+test_a_replica_that_does_not_replay_stops_the_others if "caught_up.lagging" in on("replay_paused", [deploy("db-1")]).codes
 
 test_a_replica_on_the_wrong_timeline_stops_the_others_and_may_go_itself if {
 	"patroni.wrong_timeline" in on("wrong_timeline", [deploy("db-1")]).codes
@@ -85,7 +85,7 @@ test_a_replica_on_the_wrong_timeline_stops_the_others_and_may_go_itself if {
 	testing.expect(on("wrong_timeline", [deploy("db-1"), down("db-1")]), "approve", set())
 }
 
-test_di_21_nothing_goes_while_there_are_two_primaries if {
+test_nothing_goes_while_there_are_two_primaries if {
 	two := raw({"primaries": ["db-0", "db-2"]})
 	testing.expect(on("steady", [deploy("db-1"), two]), "defer", {"patroni.two_primaries"})
 	testing.expect(on("steady", [deploy("db-1"), down("db-1"), two]), "approve", set())
@@ -96,7 +96,7 @@ test_nothing_goes_while_patroni_is_paused if {
 	testing.expect(on("paused", [deploy("db-1"), down("db-1")]), "approve", set())
 }
 
-test_di_11_nothing_that_runs_goes_without_a_leader if "leader.election" in on("leader_gone", [deploy("db-1")]).codes
+test_nothing_that_runs_goes_without_a_leader if "leader.election" in on("leader_gone", [deploy("db-1")]).codes
 
 test_the_leader_waits_for_a_synchronous_standby if {
 	none := raw({"candidates": []})

@@ -38,9 +38,9 @@ test_a_steady_cluster_may_be_changed if {
 	testing.expect(ask({"operation": {"type": "scale-out", "pod": "mq-3"}}), "approve", set())
 }
 
-# DI-23: asked before the pod is stopped, not by a hook that waits in a terminating one
+# Asked before the pod is stopped, not by a hook that waits in a terminating one
 
-test_di_23_quorum_critical_nodes_stay if {
+test_quorum_critical_nodes_stay if {
 	every pod in ["mq-0", "mq-1"] {
 		testing.expect(on("drained", deploy(pod)), "defer", {
 			"rabbitmq.quorum_critical", "budget.application", "quorum.majority", "caught_up.lagging", "shards.min_in_sync",
@@ -79,7 +79,7 @@ test_quorum_queues_keep_their_majority_while_a_node_comes_back if {
 }
 
 # RabbitMQ calls it online in all queues and nobody critical. Were the others replaced like this, too, all messages would be lost.
-test_nl_01_a_node_that_lost_its_data_is_filled_before_another_goes if {
+test_a_node_that_lost_its_data_is_filled_before_another_goes if {
 	behind := {"rabbitmq.copy_behind", "shards.min_in_sync", "shards.others_behind", "caught_up.lagging"}
 	testing.expect(on("wiped", deploy("mq-1")), "defer", behind)
 	testing.expect(on("wiped", {"operation": {"type": "swap", "stage": "remove", "pod": "mq-0"}}), "defer", behind)
@@ -88,7 +88,7 @@ test_nl_01_a_node_that_lost_its_data_is_filled_before_another_goes if {
 }
 
 # mq-2 came back without its data, and says that it is well.
-test_nl_01_a_node_with_a_cluster_of_its_own_is_a_persons_turn if {
+test_a_node_with_a_cluster_of_its_own_is_a_persons_turn if {
 	d := on("apart", deploy("mq-1"))
 	d.verdict == "deny"
 	"rabbitmq.two_clusters" in d.codes
@@ -123,14 +123,14 @@ mq_1_down := {"pods": {"mq-1": {"ready": false, "available": false}}}
 
 back(seconds) := {"pods": {"mq-2": {"since": data.apps.rabbitmq_test.recorded.stream.now - seconds}}}
 
-test_nl_01_a_node_whose_machine_is_lost_is_replaced_with_the_copies_that_it_had if {
+test_a_node_whose_machine_is_lost_is_replaced_with_the_copies_that_it_had if {
 	lost := {"pods": {"mq-2": {"ready": false, "available": false}}, "members": {"mq-2": {"healthy": false}}}
 	swap := {"operation": {"type": "swap", "stage": "remove", "pod": "mq-2", "cause": "node-lost"}}
 	testing.expect(ask(object.union(swap, lost)), "approve", set())
 }
 
 # It would begin a cluster of its own, or vote in queues of which the two that are down have more than the one that is up.
-test_nl_01_nobody_is_replaced_without_a_majority if {
+test_nobody_is_replaced_without_a_majority if {
 	gone := {"mq-1", "mq-2"}
 	down := {
 		"pods": {pod: {"ready": false, "available": false} | some pod in gone},
@@ -155,7 +155,7 @@ test_the_only_mirror_with_all_messages_stays if {
 	testing.expect(ask(object.union(deploy("mq-1"), mail)), "defer", {"shards.last_copy", "shards.others_behind"})
 }
 
-test_nl_02_a_node_with_a_classic_queue_is_not_swapped if {
+test_a_node_with_a_classic_queue_is_not_swapped if {
 	classic := {"shards": {"//mail": {"leader": "mq-1", "replicas": ["mq-1"], "min_in_sync": 1}}}
 	testing.expect(ask(object.union(classic, {"operation": {"type": "swap", "stage": "remove", "pod": "mq-1"}})), "defer", {"shards.only_copy"})
 	testing.expect(ask(object.union(classic, deploy("mq-1"))), "approve", set())
@@ -171,7 +171,7 @@ test_a_node_leaves_only_when_it_holds_nothing if {
 	notes({"operation": {"type": "swap", "stage": "remove", "pod": "mq-2"}}) == set()
 }
 
-test_op_14_nobody_is_scaled_in_while_a_node_is_down if {
+test_nobody_is_scaled_in_while_a_node_is_down if {
 	testing.expect(on("node_lost", {"operation": {"type": "scale-in", "pod": "mq-1"}}), "deny", {"quorum.scale_in"})
 }
 

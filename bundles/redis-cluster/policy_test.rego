@@ -57,7 +57,7 @@ test_a_steady_cluster_may_be_changed if {
 	testing.expect(on("steady", {"operation": {"type": "scale-out", "pod": name(6)}}), "approve", set())
 }
 
-test_di_02_the_second_step_waits if {
+test_the_second_step_waits if {
 	other := on("steady", object.union(deploy(5), {"in_flight": {name(4): {"type": "deployment"}}}))
 	testing.expect(other, "defer", {"budget.application"})
 	same := on("steady", object.union(deploy(0), {"in_flight": {name(4): {"type": "deployment"}}}))
@@ -72,13 +72,13 @@ test_trouble_elsewhere_holds_up_pods_that_are_up if {
 	testing.expect(on("steady", object.union(deploy(4), {"raw": {"redis-cluster": {"not_ok": [name(4)]}}})), "approve", set())
 }
 
-test_di_11_c_a_master_goes_after_its_own_replicas if {
+test_c_a_master_goes_after_its_own_replicas if {
 	testing.expect(on("steady", object.union(deploy(0), {"waiting": [name(4)]})), "defer", {"shards.leader_last"})
 	testing.expect(on("steady", object.union(deploy(0), {"waiting": [name(1), name(5)]})), "approve", set())
 	testing.expect(on("steady", object.union(deploy(4), {"waiting": [name(0)]})), "approve", set())
 }
 
-test_op_15_a_master_hands_over_before_it_is_stopped if {
+test_a_master_hands_over_before_it_is_stopped if {
 	every type in ["deployment", "disruption", "swap"] {
 		op := {"type": type, "pod": name(0), "stage": "remove"}
 		d := on("steady", object.union(with_agent, {"operation": op}))
@@ -104,7 +104,7 @@ test_no_master_is_moved_for_a_step_that_must_wait_anyway if {
 
 # Nothing while the cluster is not whole
 
-test_di_11_a_nothing_goes_while_a_replica_takes_over if {
+test_a_nothing_goes_while_a_replica_takes_over if {
 	every i in [0, 2, 3, 4] { "redis_cluster.failover" in on("master_gone", deploy(i)).codes }
 	"shards.last_copy" in on("taken_over", deploy(5)).codes
 	testing.expect(on("taken_over", deploy(1)), "approve", set())
@@ -118,13 +118,13 @@ test_slots_that_move_stop_everything if {
 	testing.expect(on("slots_move", {"operation": {"type": "scale-out", "pod": name(6)}}), "defer", {"redis_cluster.slots_move"})
 }
 
-test_di_17_a_replica_in_full_copy_stops_the_others if {
+test_a_replica_in_full_copy_stops_the_others if {
 	testing.expect(on("full_copy", deploy(5)), "defer", {"caught_up.lagging"})
 	testing.expect(on("full_copy", deploy(2)), "defer", {"caught_up.lagging", "shards.last_copy"})
 	testing.expect(on("full_copy", deploy(3)), "defer", {"caught_up.catching_up", "shards.catching_up"})
 }
 
-test_co_06_an_old_master_that_does_not_know_stops_the_others if {
+test_an_old_master_that_does_not_know_stops_the_others if {
 	testing.expect(on("old_master_back", deploy(5)), "defer", {"caught_up.lagging"})
 	"shards.last_copy" in on("old_master_back", deploy(4)).codes
 }
@@ -161,7 +161,7 @@ test_the_only_copy_stays if {
 
 # Nodes that go for good
 
-test_op_14_a_node_goes_for_good_where_there_are_copies_to_spare if {
+test_a_node_goes_for_good_where_there_are_copies_to_spare if {
 	d := on("steady", scale_in(5))
 	testing.expect(d, "defer", {"redis_cluster.still_needed"})
 	needs(d) == {{"action": "shards.drain", "subject": name(5)}}
@@ -172,20 +172,20 @@ test_op_14_a_node_goes_for_good_where_there_are_copies_to_spare if {
 	testing.expect(later, "defer", {"budget.application"})
 }
 
-test_op_14_nor_does_a_node_that_is_down_go_where_its_copy_is_needed if {
+test_nor_does_a_node_that_is_down_go_where_its_copy_is_needed if {
 	testing.expect(on("steady", object.union(down(5), scale_in(5))), "defer", {"redis_cluster.still_needed"})
 	testing.expect(on("steady", object.union(down(5), deploy(5))), "approve", set())
 	testing.expect(on("steady", object.union_n([seventh, down(6), scale_in(6)])), "approve", set())
 }
 
-test_op_14_a_master_becomes_a_replica_before_it_goes_for_good if {
+test_a_master_becomes_a_replica_before_it_goes_for_good if {
 	led := object.union(seventh, {"shards": {"0-5460": {"leader": name(6)}}})
 	d := on("steady", object.union(led, scale_in(6)))
 	testing.expect(d, "defer", {"shards.transfer_first"})
 	needs(d) == {{"action": "leader.transfer", "subject": name(6)}}
 }
 
-test_op_14_a_node_that_all_have_forgotten_may_go if {
+test_a_node_that_all_have_forgotten_may_go if {
 	testing.expect(on("one_removed", scale_in(3)), "approve", set())
 	testing.expect(on("one_removed", {"operation": {"type": "scale-in", "stage": "release", "pod": name(3)}}), "approve", set())
 	still := on("steady", {"operation": {"type": "scale-in", "stage": "release", "pod": name(3)}})
@@ -193,7 +193,7 @@ test_op_14_a_node_that_all_have_forgotten_may_go if {
 	testing.expect(on("steady", object.union(scale_in(6), {"pods": {name(6): {}}})), "approve", set())
 }
 
-test_nl_02_claims_stay_while_some_slots_have_too_few_copies if {
+test_claims_stay_while_some_slots_have_too_few_copies if {
 	release := {"operation": {"type": "swap", "stage": "release", "pod": "redis-cluster-4-i0", "counterpart": name(4)}}
 	testing.expect(on("steady", release), "approve", set())
 	alone := {"raw": {"redis-cluster": {"copies": {"0-5460": 1}}}}

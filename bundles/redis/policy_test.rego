@@ -41,17 +41,17 @@ test_a_steady_group_may_be_changed if {
 	testing.expect(on(well, {"operation": {"type": "scale-out", "pod": "redis-3"}}), "approve", set())
 }
 
-test_di_02_the_second_step_waits if {
+test_the_second_step_waits if {
 	d := on(well, object.union(deploy("redis-2"), {"in_flight": {"redis-1": {"type": "deployment"}}}))
 	testing.expect(d, "defer", {"budget.application", "quorum.majority", "shards.min_in_sync"})
 }
 
-test_di_11_c_the_master_goes_last if {
+test_c_the_master_goes_last if {
 	testing.expect(on(well, object.union(deploy("redis-0"), {"waiting": ["redis-1", "redis-2"]})), "defer", {"leader.last"})
 	testing.expect(on(well, object.union(deploy("redis-1"), {"waiting": names})), "approve", set())
 }
 
-test_op_15_a_master_hands_over_before_it_is_stopped if {
+test_a_master_hands_over_before_it_is_stopped if {
 	every type in ["deployment", "disruption", "swap"] {
 		op := {"type": type, "pod": "redis-0", "stage": "remove"}
 		d := on(well, object.union(with_agent, {"operation": op}))
@@ -79,9 +79,9 @@ test_the_master_is_not_moved_for_a_step_that_must_wait_anyway if {
 	d.verdict == "defer"
 }
 
-# CO-05, CO-06, DI-21: nothing while a replica takes over, or while there are two masters
+# Nothing while a replica takes over, or while there are two masters
 
-test_di_11_a_nothing_goes_while_a_replica_takes_over if {
+test_a_nothing_goes_while_a_replica_takes_over if {
 	gone := data.apps.redis_test.recorded.master_gone
 	d := on(gone, deploy("redis-1"))
 	d.verdict == "defer"
@@ -89,7 +89,7 @@ test_di_11_a_nothing_goes_while_a_replica_takes_over if {
 	testing.expect(on(gone, deploy("redis-0")), "defer", {"leader.election"})
 }
 
-test_co_06_di_21_two_masters_stop_everything if {
+test_two_masters_stop_everything if {
 	two := data.apps.redis_test.recorded.two_masters
 	every pod in names {
 		d := on(two, deploy(pod))
@@ -101,13 +101,13 @@ test_co_06_di_21_two_masters_stop_everything if {
 	startswith(text, sprintf("%s take themselves for the master", [concat(" and ", two.facts.raw.redis.masters)]))
 }
 
-test_co_05_who_leads_is_what_the_sentinels_say if {
+test_who_leads_is_what_the_sentinels_say if {
 	two := data.apps.redis_test.recorded.two_masters
 	followed := object.union(deploy("redis-0"), {"election": {"in_progress": false, "leader": "redis-1"}, "waiting": ["redis-2"]})
 	not "leader.last" in on(two, followed).codes
 }
 
-# OP-13: the Sentinels' own quorum may be more than a majority
+# The Sentinels' own quorum may be more than a majority
 
 test_as_many_sentinels_stay_as_a_failover_needs if {
 	three := {"raw": {"redis": {"quorum": 3}}}
@@ -120,9 +120,9 @@ test_as_many_sentinels_stay_as_a_failover_needs if {
 	not "redis.quorum" in on(well, object.union_n([deploy("redis-2"), three, down])).codes
 }
 
-# DI-17: a replica that is Ready and not in sync
+# A replica that is Ready and not in sync
 
-test_di_17_a_replica_in_full_copy_stops_the_others if {
+test_a_replica_in_full_copy_stops_the_others if {
 	copying := data.apps.redis_test.recorded.full_copy
 	behind := {name | some name in copying.facts.shards.redis.replicas} - {name | some name in copying.facts.shards.redis.in_sync}
 	behind == {"redis-2"}
@@ -131,7 +131,7 @@ test_di_17_a_replica_in_full_copy_stops_the_others if {
 	testing.expect(on(copying, deploy("redis-2")), "defer", {"caught_up.catching_up", "shards.catching_up"})
 }
 
-test_di_17_the_only_copy_stays if {
+test_the_only_copy_stays if {
 	copying := data.apps.redis_test.recorded.full_copy
 	alone := object.union(deploy("redis-0"), {"pods": {"redis-1": {"ready": false, "available": false}}, "members": {"redis-1": {"healthy": false, "caught_up": false}}})
 	"shards.last_copy" in on(copying, alone).codes
@@ -139,9 +139,9 @@ test_di_17_the_only_copy_stays if {
 	"shards.last_copy" in on(copying, down).codes
 }
 
-# OP-13: a pod with two processes
+# A pod with two processes
 
-test_op_13_a_pod_without_its_sentinel_is_repaired_first if {
+test_a_pod_without_its_sentinel_is_repaired_first if {
 	lost := {"members": {"redis-2": {"healthy": false}}}
 	testing.expect(on(well, object.union(deploy("redis-1"), lost)), "defer", {"quorum.majority", "caught_up.lagging"})
 	testing.expect(on(well, object.union(deploy("redis-2"), lost)), "approve", set())
@@ -156,7 +156,7 @@ test_without_a_majority_of_the_sentinels_nothing_goes if {
 	{"quorum.lost", "leader.none"} - d.codes == set()
 }
 
-test_op_14_a_pod_whose_sentinel_votes_is_not_scaled_in if {
+test_a_pod_whose_sentinel_votes_is_not_scaled_in if {
 	d := on(well, {"operation": {"type": "scale-in", "pod": "redis-2"}})
 	testing.expect(d, "defer", {"quorum.majority"})
 	messages(d) == {"2 of 3 voters would be up, 3 needed"}
@@ -164,7 +164,7 @@ test_op_14_a_pod_whose_sentinel_votes_is_not_scaled_in if {
 	testing.expect(on(well, object.union(fourth, {"operation": {"type": "scale-in", "pod": "redis-3"}})), "approve", set())
 }
 
-test_nl_01_a_lost_pod_is_replaced_though_its_sentinel_is_missed if {
+test_a_lost_pod_is_replaced_though_its_sentinel_is_missed if {
 	lost := {name: m | some name, m in well.facts.members; name != "redis-2"}
 	testing.expect(
 		judge(testing.world({
@@ -179,9 +179,9 @@ test_nl_01_a_lost_pod_is_replaced_though_its_sentinel_is_missed if {
 	)
 }
 
-# OP-23: what a server had may be all that is left
+# What a server had may be all that is left
 
-test_op_23_claims_stay_while_there_is_no_master if {
+test_claims_stay_while_there_is_no_master if {
 	release := {"operation": {"type": "scale-in", "stage": "release", "pod": "redis-3", "deletes_data": true}}
 	testing.expect(on(well, release), "approve", set())
 	"drained.leaderless" in on(data.apps.redis_test.recorded.master_gone, release).codes

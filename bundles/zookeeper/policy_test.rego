@@ -46,35 +46,35 @@ test_a_steady_ensemble_may_be_changed_one_by_one if {
 	)
 }
 
-test_di_11_c_the_leader_goes_last if {
+test_c_the_leader_goes_last if {
 	data.apps.zookeeper_test.recorded.steady.facts.election.leader == "zk-2"
 	testing.expect(on("steady", object.union(deploy("zk-2"), {"waiting": ["zk-0", "zk-1"]})), "defer", {"leader.last"})
 	testing.expect(on("steady", object.union(deploy("zk-0"), {"waiting": names})), "approve", set())
 	testing.expect(on("steady", deploy("zk-2")), "approve", set())
 }
 
-test_op_14_nobody_is_scaled_in_while_a_member_is_down if testing.expect(
+test_nobody_is_scaled_in_while_a_member_is_down if testing.expect(
 	ask({"operation": {"type": "scale-in", "pod": "zk-2"}, "members": {"zk-1": {"healthy": false, "caught_up": false}}}),
 	"deny", {"quorum.scale_in"},
 )
 
-# DI-12: zk-0 is slow, behind or joining, and Kubernetes calls all three ready
+# zk-0 is slow, behind or joining, and Kubernetes calls all three ready
 
-test_di_12_a_slow_member_is_none_of_the_majority if {
+test_a_slow_member_is_none_of_the_majority if {
 	every pod in ["zk-1", "zk-2"] {
 		testing.expect(on("one_slow", deploy(pod)), "defer", {"quorum.majority", "caught_up.unknown"})
 	}
 	testing.expect(on("one_slow", deploy("zk-0")), "defer", {"quorum.unknown"})
 }
 
-test_di_12_nor_is_one_that_joins if {
+test_nor_is_one_that_joins if {
 	testing.expect(on("one_joins", deploy("zk-1")), "defer", {"quorum.majority", "caught_up.lagging"})
 	testing.expect(on("one_joins", deploy("zk-0")), "defer", {"quorum.unknown"})
 }
 
-test_di_12_steps_wait_for_a_member_that_is_behind if testing.expect(on("one_behind", deploy("zk-1")), "defer", {"caught_up.lagging"})
+test_steps_wait_for_a_member_that_is_behind if testing.expect(on("one_behind", deploy("zk-1")), "defer", {"caught_up.lagging"})
 
-test_di_11_a_nothing_goes_while_a_leader_is_elected if {
+test_a_nothing_goes_while_a_leader_is_elected if {
 	every pod in names {
 		d := on("election", deploy(pod))
 		d.verdict == "defer"
@@ -82,9 +82,9 @@ test_di_11_a_nothing_goes_while_a_leader_is_elected if {
 	}
 }
 
-# DI-11: zk-1 and zk-2 have been down for 90 seconds
+# zk-1 and zk-2 have been down for 90 seconds
 
-test_di_11_b_without_a_majority_only_the_dead_may_go if {
+test_b_without_a_majority_only_the_dead_may_go if {
 	testing.expect(on("majority_lost", deploy("zk-1")), "approve", set())
 	d := on("majority_lost", deploy("zk-0"))
 	d.verdict == "defer"
@@ -92,7 +92,7 @@ test_di_11_b_without_a_majority_only_the_dead_may_go if {
 }
 
 # With an empty member in its place there would be a majority that lacks what zk-1 and zk-2 had agreed on.
-test_di_11_b_without_a_majority_nobody_is_replaced if {
+test_b_without_a_majority_nobody_is_replaced if {
 	old := {"operation": {"type": "swap", "stage": "remove", "pod": "zk-1"}}
 	new := {
 		"operation": {"type": "swap", "stage": "add", "pod": "zk-1-i1", "counterpart": "zk-1", "cause": "node-lost"},
@@ -102,7 +102,7 @@ test_di_11_b_without_a_majority_nobody_is_replaced if {
 	testing.expect(on("majority_lost", new), "defer", {"leader.none"})
 }
 
-test_op_23_claims_stay_without_a_majority if {
+test_claims_stay_without_a_majority if {
 	release := {"operation": {"type": "scale-in", "stage": "release", "pod": "zk-3", "deletes_data": true}}
 	testing.expect(on("steady", release), "approve", set())
 	testing.expect(ask(object.union(release, {"members": {"zk-1": {"healthy": false}}})), "approve", set())

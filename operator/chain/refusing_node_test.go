@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-func TestA13_ANodeThatRefusesAPodEachTimeDoesNotGetOneEachSecond(t *testing.T) {
+func TestANodeThatRefusesAPodEachTimeDoesNotGetOneEachSecond(t *testing.T) {
 	w := newSmallWorld(t).threeUp()
 	others := []types.UID{w.pod("db-1").UID, w.pod("db-2").UID}
 	refused := map[types.UID]bool{}

@@ -91,7 +91,7 @@ func twiceUpdated(t *testing.T) *world {
 
 func nothingElse(*world) {}
 
-func TestA01PodsRunAgainOnTheClaimsOfABackup(t *testing.T) {
+func TestPodsRunAgainOnTheClaimsOfABackup(t *testing.T) {
 	w := twiceUpdated(t)
 	before := w.uids()
 	into := w.restore(w.backup(false), nothingElse)
@@ -118,7 +118,7 @@ func TestA01PodsRunAgainOnTheClaimsOfABackup(t *testing.T) {
 	require.Equal(t, claims, into.claims())
 }
 
-func TestA01ABackupMayComeBackWhileTheOperatorIsAtWork(t *testing.T) {
+func TestABackupMayComeBackWhileTheOperatorIsAtWork(t *testing.T) {
 	w := twiceUpdated(t)
 	into := w.restore(w.backup(false), func(into *world) { into.round() })
 	into.rest()
@@ -128,7 +128,7 @@ func TestA01ABackupMayComeBackWhileTheOperatorIsAtWork(t *testing.T) {
 }
 
 // Kubernetes collects what names an owner that is not there; nothing of it is taken over before.
-func TestA01WhatComesBackWithTheOldOwnersIsMadeAnew(t *testing.T) {
+func TestWhatComesBackWithTheOldOwnersIsMadeAnew(t *testing.T) {
 	w := twiceUpdated(t)
 	before := w.uids()
 	saved := w.backup(true)
@@ -148,7 +148,7 @@ func TestA01WhatComesBackWithTheOldOwnersIsMadeAnew(t *testing.T) {
 	require.Equal(t, before, w.uids(), "the set that was saved goes on")
 }
 
-func TestA01APodWaitsForItsClaimRatherThanBeginWithAnEmptyOne(t *testing.T) {
+func TestAPodWaitsForItsClaimRatherThanBeginWithAnEmptyOne(t *testing.T) {
 	w := twiceUpdated(t)
 	var saved []client.Object
 	var late *corev1.PersistentVolumeClaim

@@ -58,7 +58,7 @@ func TestAtRestNothingIsWrittenAndNothingIsAsked(t *testing.T) {
 	require.Len(t, w.acm.questions, asked)
 }
 
-func TestOP01_ABadImageIsRepairedByTheNextRevisionWithoutAnyHelp(t *testing.T) {
+func TestABadImageIsRepairedByTheNextRevisionWithoutAnyHelp(t *testing.T) {
 	w := three(t)
 	w.acm.evaluate = lastFirst
 	w.edit("db", image("app:bad"))
@@ -74,7 +74,7 @@ func TestOP01_ABadImageIsRepairedByTheNextRevisionWithoutAnyHelp(t *testing.T) {
 	require.Equal(t, 1, w.most)
 }
 
-func TestOP01_ABadImageThenRollBackTouchesOnlyTheBrokenPod(t *testing.T) {
+func TestABadImageThenRollBackTouchesOnlyTheBrokenPod(t *testing.T) {
 	w := three(t)
 	w.acm.evaluate = lastFirst
 	w.edit("db", image("app:bad"))
@@ -99,7 +99,7 @@ func lastFirst(q question.Question, i *acmv1.Instance) question.Decision {
 	return question.Decision{Verdict: question.Approve}
 }
 
-func TestOP02_AFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
+func TestAFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
 	w := newWorld(t, controlplane.Options{})
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Image("app:bad"))
 	w.until("three broken pods", func() bool {
@@ -110,7 +110,7 @@ func TestOP02_AFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
 	require.Equal(t, []string{"db-0=app:2", "db-1=app:2", "db-2=app:2"}, w.images())
 }
 
-func TestOP03_AtNoTimeAreTwoPodsDown(t *testing.T) {
+func TestAtNoTimeAreTwoPodsDown(t *testing.T) {
 	w := three(t)
 	w.crash("db-0")
 	w.edit("db", image("app:2"))
@@ -121,7 +121,7 @@ func TestOP03_AtNoTimeAreTwoPodsDown(t *testing.T) {
 	require.Len(t, w.deleted, 3)
 }
 
-func TestOP17_APodIsMadeOnceItsTerminatingClaimIsGone(t *testing.T) {
+func TestAPodIsMadeOnceItsTerminatingClaimIsGone(t *testing.T) {
 	w := newWorld(t, controlplane.Options{})
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(1).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{claimTemplate("data")}
@@ -148,7 +148,7 @@ func TestOP17_APodIsMadeOnceItsTerminatingClaimIsGone(t *testing.T) {
 	require.NotEqual(t, first, claim.UID)
 }
 
-func TestGR01_WithoutAnACMNothingIsDisruptedAndWhatIsMissingComesBack(t *testing.T) {
+func TestWithoutAnACMNothingIsDisruptedAndWhatIsMissingComesBack(t *testing.T) {
 	w := three(t)
 	w.acm.away = true
 	w.edit("db", image("app:2"))
@@ -165,7 +165,7 @@ func TestGR01_WithoutAnACMNothingIsDisruptedAndWhatIsMissingComesBack(t *testing
 	require.Equal(t, []string{"db-0=app:2", "db-1=app:2", "db-2=app:2"}, w.images())
 }
 
-func TestGR02_ASilentACMIsATimeoutAndItsLateAnswerIsDropped(t *testing.T) {
+func TestASilentACMIsATimeoutAndItsLateAnswerIsDropped(t *testing.T) {
 	w := three(t)
 	w.acm.silent = true
 	w.edit("db", image("app:2"))
@@ -190,7 +190,7 @@ func TestGR02_ASilentACMIsATimeoutAndItsLateAnswerIsDropped(t *testing.T) {
 	require.Equal(t, []string{"db-0=app:2", "db-1=app:2", "db-2=app:2"}, w.images())
 }
 
-func TestCR01_ACacheThatLagsMakesNothingTwice(t *testing.T) {
+func TestACacheThatLagsMakesNothingTwice(t *testing.T) {
 	w := newWorld(t, controlplane.Options{})
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2).Image("app:1"))
 	empty := wrap.NewEmpty(w.Client, &v1alpha1.OperationList{}, &v1alpha1.StatefulPodList{}, &corev1.PodList{})
@@ -246,7 +246,7 @@ func (w *world) ends() []string {
 	return append(w.images(), w.instances()...)
 }
 
-func TestOP29_TwoSetsOfOneApplicationShareTheApplicationsCap(t *testing.T) {
+func TestTwoSetsOfOneApplicationShareTheApplicationsCap(t *testing.T) {
 	w := newWorld(t, controlplane.Options{})
 	two := intstr.FromInt32(2)
 	for _, name := range []string{"a", "b"} {

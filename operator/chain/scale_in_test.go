@@ -18,7 +18,7 @@ import (
 	"assent.dev/assent/test/wrap"
 )
 
-func TestOP19_AScaleInIsNotGrantedOnAStaleCache(t *testing.T) {
+func TestAScaleInIsNotGrantedOnAStaleCache(t *testing.T) {
 	w := three(t)
 	w.edit("db", replicas(2))
 	w.until("the claim", func() bool { return w.openOperations() == 1 })
@@ -55,7 +55,7 @@ func TestOP19_AScaleInIsNotGrantedOnAStaleCache(t *testing.T) {
 	require.Equal(t, []string{"db-0=app:1", "db-1=app:1", "db-2=app:1"}, w.images())
 }
 
-func TestOP19_AScaleInWhoseIndexIsWantedAgainIsNotCarriedOut(t *testing.T) {
+func TestAScaleInWhoseIndexIsWantedAgainIsNotCarriedOut(t *testing.T) {
 	w := newSmallWorld(t).threeUp()
 	w.edit("db", replicas(2))
 	w.until("an answer", func() bool { return w.acm.answer != nil && len(w.acm.answer.Decisions) == 1 })

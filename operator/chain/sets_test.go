@@ -44,7 +44,7 @@ func (w *world) revisions() []string {
 	return names
 }
 
-func TestOP07_TwentyRestartsWithEmptyCachesMakeNoRevisionAndRestartNoPod(t *testing.T) {
+func TestTwentyRestartsWithEmptyCachesMakeNoRevisionAndRestartNoPod(t *testing.T) {
 	w := three(t)
 	revisions, pods := w.revisions(), w.uids()
 	require.Len(t, revisions, 1)
@@ -64,7 +64,7 @@ func TestOP07_TwentyRestartsWithEmptyCachesMakeNoRevisionAndRestartNoPod(t *test
 	require.Equal(t, 0, w.openOperations())
 }
 
-func TestOP08_TwoRevisionsOfEqualContentReplaceNoPod(t *testing.T) {
+func TestTwoRevisionsOfEqualContentReplaceNoPod(t *testing.T) {
 	w := three(t)
 	pods := w.uids()
 	mine := &v1alpha1.Revision{}
@@ -91,7 +91,7 @@ func TestOP08_TwoRevisionsOfEqualContentReplaceNoPod(t *testing.T) {
 	require.Equal(t, int32(3), w.status("db").UpdatedReplicas)
 }
 
-func TestOP09_GoingBackReusesTheRevisionAndTouchesNoPodThatNeverLeftIt(t *testing.T) {
+func TestGoingBackReusesTheRevisionAndTouchesNoPodThatNeverLeftIt(t *testing.T) {
 	w := three(t)
 	w.acm.evaluate = lastFirst
 	a, before := w.status("db").UpdateRevision, w.uids()
@@ -109,7 +109,7 @@ func TestOP09_GoingBackReusesTheRevisionAndTouchesNoPodThatNeverLeftIt(t *testin
 	require.Equal(t, a, s.CurrentRevision)
 }
 
-func TestOP20_ASmallerVolumeIsRefusedNothingIsDeletedAndTheRestGoesOn(t *testing.T) {
+func TestASmallerVolumeIsRefusedNothingIsDeletedAndTheRestGoesOn(t *testing.T) {
 	w := newWorld(t, controlplane.Options{})
 	volume := func(size string) func(*v1alpha1.LiStatefulSetSpec) {
 		return func(s *v1alpha1.LiStatefulSetSpec) {

@@ -174,7 +174,7 @@ func survives(t *testing.T, spec func(*v1alpha1.LiStatefulSetSpec), change func(
 	}
 }
 
-func TestOP21_AnUpdateInPlaceSurvivesACrashAtEveryWrite(t *testing.T) {
+func TestAnUpdateInPlaceSurvivesACrashAtEveryWrite(t *testing.T) {
 	larger := func(s *v1alpha1.LiStatefulSetSpec) {
 		s.Template = runtime.RawExtension{Raw: []byte(
 			`{"spec":{"containers":[{"name":"main","image":"app:2","resources":{"requests":{"cpu":"2"}}}]}}`)}
@@ -190,7 +190,7 @@ func TestOP21_AnUpdateInPlaceSurvivesACrashAtEveryWrite(t *testing.T) {
 	})
 }
 
-func TestOP21_AScaleInWithItsClaimsSurvivesACrashAtEveryWrite(t *testing.T) {
+func TestAScaleInWithItsClaimsSurvivesACrashAtEveryWrite(t *testing.T) {
 	spec := func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
 		s.Retention = &v1alpha1.Retention{WhenScaled: v1alpha1.RetentionDelete}

@@ -48,7 +48,7 @@ func TestIndicesBeginAtTheStartOfTheOrdinalsAndMoveWithIt(t *testing.T) {
 	require.Equal(t, []string{"db-255"}, w.deleted)
 }
 
-func TestA03_TheNamesInTheTemplateHoldButRenameNoMemberOfAnEarlierRelease(t *testing.T) {
+func TestTheNamesInTheTemplateHoldButRenameNoMemberOfAnEarlierRelease(t *testing.T) {
 	w := newWorld(t, controlplane.Options{}).startsWith(1, func(s *v1alpha1.LiStatefulSetSpec) {
 		s.Template.Raw = []byte(`{"spec":{"hostname":"hub","subdomain":"home","setHostnameAsFQDN":true,"containers":[{"name":"main","image":"a"}]}}`)
 	})
@@ -65,7 +65,7 @@ func TestA03_TheNamesInTheTemplateHoldButRenameNoMemberOfAnEarlierRelease(t *tes
 	require.Equal(t, "db-0.db", spec.Hostname+"."+spec.Subdomain)
 }
 
-func TestA04_ARunningPodGetsTheLabelsOfAStatefulSetWithoutARestart(t *testing.T) {
+func TestARunningPodGetsTheLabelsOfAStatefulSetWithoutARestart(t *testing.T) {
 	w := newWorld(t, controlplane.Options{}).startsWith(2, withVolumes)
 	before, pod := w.uids(), w.pod("db-1")
 	want := map[string]string{appsv1.PodIndexLabel: "1", appsv1.StatefulSetPodNameLabel: "db-1"}
@@ -101,7 +101,7 @@ func (w *world) injects() {
 	})
 }
 
-func TestA06_SidecarsMirrorsAndDefaultsOfAdmissionCostOneRollout(t *testing.T) {
+func TestSidecarsMirrorsAndDefaultsOfAdmissionCostOneRollout(t *testing.T) {
 	for mode, deleted := range map[v1alpha1.UpdateMode]int{v1alpha1.UpdateReplace: 2, v1alpha1.UpdateInPlaceIfPossible: 0} {
 		t.Run(string(mode), func(t *testing.T) {
 			w := newWorld(t, controlplane.Options{})

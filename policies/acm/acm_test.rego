@@ -42,26 +42,26 @@ test_pod_dead_also_when_nobody_answers if {
 	acm.pod.dead with input as input_of({"pods": {"db-1": {"ready": false}}, "members": {"db-1": {"unknown": {"healthy": "time-out"}}}})
 }
 
-test_po_13_a_disabled_code_does_not_count if {
+test_a_disabled_code_does_not_count if {
 	off := object.union(busy, {"disabled": {"quorum.majority": {}}})
 	testing.expect(ask(off), "defer", {"budget.application"})
 	testing.notes(object.union(base, off)) == {"quorum.majority (disabled)"}
 	codes(acm.defer) == {"budget.application"} with input as input_of(off)
 }
 
-test_po_13_a_disabled_check_does_not_count if {
+test_a_disabled_check_does_not_count if {
 	off := object.union(busy, {"disabled": {"quorum": {}, "budget": {}}})
 	testing.expect(ask(off), "approve", set())
 	testing.notes(object.union(base, off)) == {"quorum.majority (disabled)", "budget.application (disabled)"}
 	acm.defer == set() with input as input_of(off)
 }
 
-test_po_13_another_disabled_code_changes_nothing if testing.expect(
+test_another_disabled_code_changes_nothing if testing.expect(
 	ask(object.union(busy, {"disabled": {"quorum.lost": {}, "leader": {}}})),
 	"defer", {"budget.application", "quorum.majority"},
 )
 
-test_po_13_an_expired_one_changes_nothing if testing.expect(
+test_an_expired_one_changes_nothing if testing.expect(
 	ask(object.union(busy, {"disabled": {"quorum": {"until": testing.now}}})),
 	"defer", {"budget.application", "quorum.majority"},
 )
@@ -73,7 +73,7 @@ alone := {
 	"options": {"operations": testing.every_type, "quorum": {}},
 }
 
-test_po_13_a_disabled_denial_does_not_count if {
+test_a_disabled_denial_does_not_count if {
 	testing.expect(testing.library(alone), "deny", {"quorum.single"})
 	every name in ["quorum", "quorum.single"] {
 		off := object.union(alone, {"disabled": {name: {}}})
@@ -83,17 +83,17 @@ test_po_13_a_disabled_denial_does_not_count if {
 	}
 }
 
-test_po_13_only_what_is_disabled_is_called_so if {
+test_only_what_is_disabled_is_called_so if {
 	testing.notes(object.union(alone, {"disabled": {"leader": {}}})) == set()
 	testing.notes(object.union(base, object.union(busy, {"disabled": {"leader": {}}}))) == set()
 }
 
-test_po_13_disabling_a_check_gets_past_a_dead_collector if testing.expect(
+test_disabling_a_check_gets_past_a_dead_collector if testing.expect(
 	testing.library(object.union(object.remove(base, {"members"}), {"disabled": {"quorum": {}}})),
 	"approve", set(),
 )
 
-test_po_13_disabling_operations_gets_past_an_uncovered_type if testing.expect(
+test_disabling_operations_gets_past_an_uncovered_type if testing.expect(
 	testing.library({
 		"pods": {"db-0": {}},
 		"operation": {"type": "swap", "stage": "remove", "pod": "db-0"},
@@ -135,7 +135,7 @@ incomplete contains concat(".", path) if {
 	not acm.clear with input as spoken
 }
 
-test_po_06_clear_needs_a_complete_question if {
+test_clear_needs_a_complete_question if {
 	incomplete == {
 		"operation.takes_down", "operation.leaves", "operation.joins", "operation.stage",
 		"target.down", "target.goes_down", "application.bootstrapping",

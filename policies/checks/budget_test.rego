@@ -24,18 +24,18 @@ one_down := {"in_flight": {"db-1": {"type": "deployment"}}}
 
 test_nobody_down_is_within_budget if testing.expect(ask({"application": {"max_unavailable": 1}}, {}), "approve", set())
 
-test_di_02_a_promised_pod_counts if {
+test_a_promised_pod_counts if {
 	d := ask({"application": {"max_unavailable": 1}}, one_down)
 	testing.expect(d, "defer", {"budget.application"})
 	message(d) == "2 of 5 pods would be down, 1 allowed; down or promised: db-1"
 }
 
-test_di_02_an_approval_nobody_reported_counts if testing.expect(
+test_an_approval_nobody_reported_counts if testing.expect(
 	ask({"application": {"max_unavailable": 1}}, {"in_flight": {"db-1": {"type": "disruption", "state": "approved"}}}),
 	"defer", {"budget.application"},
 )
 
-test_di_02_an_expired_approval_does_not_count if testing.expect(
+test_an_expired_approval_does_not_count if testing.expect(
 	ask({"application": {"max_unavailable": 1}}, {"in_flight": {"db-1": {"type": "disruption", "state": "approved", "expires_at": testing.now}}}),
 	"approve", set(),
 )
@@ -50,7 +50,7 @@ test_a_pod_that_is_down_and_promised_counts_once if testing.expect(
 	"approve", set(),
 )
 
-test_di_01_a_pod_that_is_down_costs_nothing_more if testing.expect(
+test_a_pod_that_is_down_costs_nothing_more if testing.expect(
 	ask({"application": {"max_unavailable": 1}}, {"pods": {"db-0": {"ready": false}, "db-1": {"ready": false}}}),
 	"approve", set(),
 )
@@ -74,7 +74,7 @@ test_sets_have_budgets_of_their_own if {
 	testing.expect(ask({"set": {"max_unavailable": 1}}, one_down), "defer", {"budget.set"})
 }
 
-test_op_29_two_sets_of_one_application_share_its_budget if testing.expect(
+test_two_sets_of_one_application_share_its_budget if testing.expect(
 	ask({"application": {"max_unavailable": 1}}, {"in_flight": {"proxy-0": {"type": "deployment"}}}),
 	"defer", {"budget.application"},
 )
@@ -107,7 +107,7 @@ test_a_percentage_is_rounded_up if {
 	testing.expect(ask({"application": {"max_unavailable": "20%"}}, one_down), "defer", {"budget.application"})
 }
 
-test_op_04_a_percentage_is_at_least_one_pod if testing.expect(
+test_a_percentage_is_at_least_one_pod if testing.expect(
 	ask({"tier": {"max_unavailable": "1%"}}, {}),
 	"approve", set(),
 )
@@ -122,7 +122,7 @@ test_enough_pods_stay if {
 	message(d) == "3 of 5 pods would be available, 4 needed; down or promised: db-1"
 }
 
-test_op_14_scaling_in_leaves_what_must_stay if {
+test_scaling_in_leaves_what_must_stay if {
 	leave := {"operation": {"type": "scale-in", "pod": "db-3"}}
 	testing.expect(ask({"set": {"min_available": 3}}, leave), "approve", set())
 	d := ask({"set": {"min_available": 4}}, leave)

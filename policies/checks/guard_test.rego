@@ -66,24 +66,24 @@ test_nobody_joins_during_a_wide_fault if testing.expect(
 	"defer", {"guard.wide_fault"},
 )
 
-test_op_23_no_claims_are_deleted_during_a_wide_fault if testing.expect(
+test_no_claims_are_deleted_during_a_wide_fault if testing.expect(
 	ask(object.union(down([1, 2]), {"operation": {"type": "scale-in", "stage": "release", "pod": "db-10"}})),
 	"defer", {"guard.wide_fault"},
 )
 
 none := object.remove(base, {"pods"})
 
-test_di_04_no_pods_is_no_consent if {
+test_no_pods_is_no_consent if {
 	testing.expect(testing.library(none), "defer", {"guard.no_pods"})
 	message(testing.library(none)) == "no pod of the application is known"
 }
 
-test_di_04_looked_at_again_when_pods_appear if testing.expect(
+test_looked_at_again_when_pods_appear if testing.expect(
 	testing.library(object.union(none, {"pods": pods(1), "operation": {"pod": "db-0"}})),
 	"approve", set(),
 )
 
-test_di_04_nor_may_pods_be_added_to_an_application_that_has_run if testing.expect(
+test_nor_may_pods_be_added_to_an_application_that_has_run if testing.expect(
 	testing.library(object.union(none, {"operation": {"type": "scale-out", "pod": "db-0"}})),
 	"defer", {"guard.no_pods"},
 )
@@ -114,7 +114,7 @@ test_the_last_pod_may_be_scaled_in if testing.expect(
 	"approve", set(),
 )
 
-test_po_06_unknown_totals_wait if {
+test_unknown_totals_wait if {
 	w := testing.world(base)
 	every totals in [{"pods": 10}, {"unexpected": {"count": 0, "examples": []}}, {}] {
 		blind := object.union(object.remove(w.input, {"totals"}), {"totals": totals})
@@ -123,7 +123,7 @@ test_po_06_unknown_totals_wait if {
 	}
 }
 
-test_po_06_unknown_totals_do_not_stop_a_repair if {
+test_unknown_totals_do_not_stop_a_repair if {
 	w := testing.world(object.union(base, down([5])))
 	guard.defer == set() with input as object.remove(w.input, {"totals"})
 }

@@ -48,13 +48,13 @@ test_with_two_shards_leadership_moves_first if {
 	testing.expect(testing.library(object.union(few, {"operation": {"pod": "db-4"}})), "approve", set())
 }
 
-test_po_06_unknown_leaders_wait if {
+test_unknown_leaders_wait if {
 	blind := object.remove(base, {"shards"})
 	testing.expect(testing.library(blind), "defer", {"leaders.unknown"})
 	testing.expect(testing.library(object.union(blind, {"pods": {"db-1": {"ready": false}}})), "approve", set())
 }
 
-test_po_06_all_numbers_must_be_known if {
+test_all_numbers_must_be_known if {
 	w := testing.world(base)
 	every field in ["up", "up_after", "needed"] {
 		some r in leaders.defer with input as json.remove(w.input, [sprintf("target/leaders/%s", [field])])

@@ -86,7 +86,7 @@ test_only_who_is_added_is_asked_about if {
 	testing.expect(ask({"operation": {"type": "swap", "pod": "db-1-i1", "counterpart": "db-1"}}), "approve", set())
 }
 
-test_po_06_the_size_of_the_set_must_be_known if {
+test_the_size_of_the_set_must_be_known if {
 	w := testing.world(base)
 	some r in old_claims.deny with input as json.remove(w.input, ["target/groups/set"]) with data.facts as w.facts
 	r.code == "old_claims.outdated"

@@ -117,7 +117,7 @@ test_a_pod_that_joins_does_not_wait if testing.expect(
 	"approve", set(),
 )
 
-test_po_06_unknown_times_wait if {
+test_unknown_times_wait if {
 	w := testing.world({
 		"pods": {"db-1": {}},
 		"operation": {"type": "deployment", "pod": "db-1"},

@@ -47,7 +47,7 @@ test_only_a_pod_that_is_up_and_moves_is_held_back if {
 	testing.expect(ask(object.union(beside, {"operation": {"stage": "add", "pod": "db-1-i1", "counterpart": "db-1"}})), "approve", set())
 }
 
-test_po_06_an_unknown_place_is_no_good_one if {
+test_an_unknown_place_is_no_good_one if {
 	testing.expect(ask({"pods": {"db-1-i1": {"node": ""}}}), "defer", {"placement.unknown"})
 	blind := object.remove(base, ["shards"])
 	testing.expect(testing.library(blind), "defer", {"placement.unknown"})

@@ -101,7 +101,7 @@ test_a_healthy_voter_in_an_unready_pod_still_counts if testing.expect(
 	"defer", {"quorum.majority"},
 )
 
-test_di_01_a_dead_voter_may_be_replaced if testing.expect(
+test_a_dead_voter_may_be_replaced if testing.expect(
 	ask(three, {"pods": {"db-1": dead}, "members": {"db-1": sick}}),
 	"approve", set(),
 )
@@ -124,9 +124,9 @@ test_leaving_is_judged_by_the_voters_that_are_registered if testing.expect(
 
 scale_in := {"operation": {"type": "scale-in", "pod": "db-2"}}
 
-test_op_14_three_to_two_passes_while_all_are_up if testing.expect(ask(three, scale_in), "approve", set())
+test_three_to_two_passes_while_all_are_up if testing.expect(ask(three, scale_in), "approve", set())
 
-test_op_14_three_to_two_is_denied_while_one_is_down if {
+test_three_to_two_is_denied_while_one_is_down if {
 	d := ask(three, object.union(scale_in, {"members": {"db-0": sick}}))
 	testing.expect(d, "deny", {"quorum.scale_in"})
 	message(d) == "scaling in would leave 1 of 3 registered voters up, 2 needed; repair or remove members that are down first"
@@ -135,33 +135,33 @@ test_op_14_three_to_two_is_denied_while_one_is_down if {
 	r.details == {"voters": 3, "up_after": 1, "needed": 2}
 }
 
-test_op_14_one_reason_is_enough if {
+test_one_reason_is_enough if {
 	w := testing.world(of(three, object.union(scale_in, {"members": {"db-0": sick}})))
 	quorum.defer == set() with input as w.input
 }
 
-test_op_14_a_dead_voter_may_be_scaled_in_though_the_majority_is_lost if testing.expect(
+test_a_dead_voter_may_be_scaled_in_though_the_majority_is_lost if testing.expect(
 	ask(three, object.union(scale_in, lost)),
 	"approve", set(),
 )
 
-test_op_14_a_voter_that_is_down_may_be_scaled_in if testing.expect(
+test_a_voter_that_is_down_may_be_scaled_in if testing.expect(
 	ask(three, object.union(scale_in, {"members": {"db-2": sick}})),
 	"approve", set(),
 )
 
-test_op_14_two_to_one_is_denied_while_both_are_registered if {
+test_two_to_one_is_denied_while_both_are_registered if {
 	d := ask(["db-0", "db-1"], {"operation": {"type": "scale-in", "pod": "db-1"}})
 	testing.expect(d, "deny", {"quorum.scale_in"})
 	message(d) == "scaling in would leave 1 of 2 registered voters up, 2 needed; remove this member from the cluster first"
 }
 
-test_op_14_two_to_one_passes_once_the_member_is_removed if testing.expect(
+test_two_to_one_passes_once_the_member_is_removed if testing.expect(
 	ask(["db-0"], {"pods": {"db-1": {}}, "operation": {"type": "scale-in", "pod": "db-1"}}),
 	"approve", set(),
 )
 
-test_op_14_spare_voters_make_scaling_in_wait if testing.expect(
+test_spare_voters_make_scaling_in_wait if testing.expect(
 	ask(three, object.union(scale_in, {"options": {"quorum": {"spare": 1}}})),
 	"defer", {"quorum.majority"},
 )
@@ -197,32 +197,32 @@ test_the_first_voters_join_whatever_the_count if testing.expect(
 
 lost := {"pods": {"db-1": dead, "db-2": dead}, "members": {"db-1": sick, "db-2": sick}}
 
-test_di_11_b_without_a_majority_no_member_that_is_up_goes if {
+test_b_without_a_majority_no_member_that_is_up_goes if {
 	d := ask(three, object.union(lost, {"operation": {"pod": "db-0"}}))
 	testing.expect(d, "defer", {"quorum.lost", "quorum.majority"})
 	contains(message(d), "1 of 3 voters are up, 2 needed; only a member that is down may go")
 }
 
-test_di_11_b_without_a_majority_a_sick_member_that_kubernetes_calls_available_stays if testing.expect(
+test_b_without_a_majority_a_sick_member_that_kubernetes_calls_available_stays if testing.expect(
 	ask(three, {"members": {"db-1": sick, "db-2": sick}}),
 	"defer", {"quorum.lost"},
 )
 
-test_di_11_b_without_a_majority_a_healthy_member_in_an_unready_pod_stays if testing.expect(
+test_b_without_a_majority_a_healthy_member_in_an_unready_pod_stays if testing.expect(
 	ask(three, object.union(lost, {"pods": {"db-0": dead}, "operation": {"pod": "db-0"}})),
 	"defer", {"quorum.lost", "quorum.majority"},
 )
 
-test_di_11_b_without_a_majority_a_dead_member_may_be_replaced if testing.expect(ask(three, lost), "approve", set())
+test_b_without_a_majority_a_dead_member_may_be_replaced if testing.expect(ask(three, lost), "approve", set())
 
-test_di_11_b_a_dead_member_gets_time_to_return if {
+test_b_a_dead_member_gets_time_to_return if {
 	d := ask(three, object.union(lost, {"pods": {"db-1": {"since": testing.now - 45}}}))
 	testing.expect(d, "defer", {"quorum.lost"})
 	d.retry_after == 15
 	message(d) == "1 of 3 voters are up, 2 needed; this member may be replaced once it has been down for 60 seconds"
 }
 
-test_di_11_b_claims_wait_for_no_member_to_return if testing.expect(
+test_b_claims_wait_for_no_member_to_return if testing.expect(
 	ask(three, object.union(lost, {
 		"pods": {"db-1": {"since": testing.now - 45}},
 		"operation": {"type": "scale-in", "stage": "release"},
@@ -230,14 +230,14 @@ test_di_11_b_claims_wait_for_no_member_to_return if testing.expect(
 	"approve", set(),
 )
 
-test_di_11_b_a_member_that_is_up_has_no_grace_to_wait_for if {
+test_b_a_member_that_is_up_has_no_grace_to_wait_for if {
 	d := ask(three, object.union(lost, {"pods": {"db-0": {"since": testing.now - 45}}, "operation": {"pod": "db-0"}}))
 	testing.expect(d, "defer", {"quorum.lost", "quorum.majority"})
 	count(d.reasons) == 2
 	d.retry_after == 5
 }
 
-test_di_11_b_the_grace_ends if testing.expect(
+test_b_the_grace_ends if testing.expect(
 	ask(three, object.union(lost, {"pods": {"db-1": {"since": testing.now - 60}}})),
 	"approve", set(),
 )
@@ -269,44 +269,44 @@ test_a_missing_pod_of_a_lost_majority_may_come_back if testing.expect(
 
 alone := {"operation": {"pod": "db-0"}}
 
-test_di_15_the_only_voter_is_denied_with_a_reason if {
+test_the_only_voter_is_denied_with_a_reason if {
 	d := ask(["db-0"], alone)
 	testing.expect(d, "deny", {"quorum.single"})
 	contains(message(d), "set checks.quorum.single_member to \"allow\"")
 	testing.notes(of(["db-0"], alone)) == set()
 }
 
-test_di_15_the_only_voter_may_go_where_a_person_allows_it if {
+test_the_only_voter_may_go_where_a_person_allows_it if {
 	allowed := object.union(alone, {"options": {"quorum": {"single_member": "allow"}}})
 	testing.expect(ask(["db-0"], allowed), "approve", set())
 	testing.notes(of(["db-0"], allowed)) == {"quorum.single"}
 }
 
-test_di_15_one_of_three_is_worth_no_note if {
+test_one_of_three_is_worth_no_note if {
 	testing.notes(of(three, {"options": {"quorum": {"single_member": "allow"}}})) == set()
 }
 
-test_di_15_the_only_voter_may_be_scaled_in_where_a_person_allows_it if testing.expect(
+test_the_only_voter_may_be_scaled_in_where_a_person_allows_it if testing.expect(
 	ask(["db-0"], {"operation": {"type": "scale-in", "pod": "db-0"}, "sets": {"db": {"replicas": 0}}, "options": {"quorum": {"single_member": "allow"}}}),
 	"approve", set(),
 )
 
-test_di_15_the_only_voter_is_denied_when_scaled_in if testing.expect(
+test_the_only_voter_is_denied_when_scaled_in if testing.expect(
 	ask(["db-0"], {"operation": {"type": "scale-in", "pod": "db-0"}}),
 	"deny", {"quorum.single"},
 )
 
-test_di_15_the_only_voter_may_be_repaired if testing.expect(
+test_the_only_voter_may_be_repaired if testing.expect(
 	ask(["db-0"], object.union(alone, {"pods": {"db-0": dead}, "members": {"db-0": sick}})),
 	"approve", set(),
 )
 
-test_di_15_the_only_voter_of_several_pods_leaves_the_others_free if testing.expect(
+test_the_only_voter_of_several_pods_leaves_the_others_free if testing.expect(
 	ask(["db-0"], {"pods": {"db-1": {}}, "members": {"db-1": {"role": "learner", "voter": false}}}),
 	"approve", set(),
 )
 
-test_nl_01_the_replacement_of_a_lost_voter_joins_where_members_are_known_by_name if {
+test_the_replacement_of_a_lost_voter_joins_where_members_are_known_by_name if {
 	lost := {"operation": {"type": "swap", "stage": "add", "pod": "db-2-i1", "incarnation": 1, "counterpart": "db-2"}, "members": {"db-2": sick}}
 	testing.expect(ask(three, lost), "defer", {"quorum.join"})
 	by_name := {"options": {"quorum": {"swap": "replaces"}}}
@@ -331,40 +331,40 @@ test_a_voter_joins_where_no_voter_is_yet if testing.expect(
 
 unknown_members := object.remove(of(three, {}), {"members"})
 
-test_po_06_unknown_voters_wait if testing.expect(testing.library(unknown_members), "defer", {"quorum.unknown"})
+test_unknown_voters_wait if testing.expect(testing.library(unknown_members), "defer", {"quorum.unknown"})
 
-test_po_06_members_that_tell_nothing_of_votes_wait if testing.expect(
+test_members_that_tell_nothing_of_votes_wait if testing.expect(
 	testing.library(object.union(unknown_members, {"members": {name: {"unknown": {"healthy": "time-out"}} | some name in three}})),
 	"defer", {"quorum.unknown"},
 )
 
-test_po_06_unknown_voters_do_not_stop_a_repair if testing.expect(
+test_unknown_voters_do_not_stop_a_repair if testing.expect(
 	testing.library(object.union(unknown_members, {"pods": {"db-1": dead}})),
 	"approve", set(),
 )
 
-test_po_06_unknown_voters_do_not_stop_a_release if testing.expect(
+test_unknown_voters_do_not_stop_a_release if testing.expect(
 	testing.library(object.union(unknown_members, {"operation": {"type": "scale-in", "stage": "release", "pod": "db-3"}})),
 	"approve", set(),
 )
 
-test_po_06_nobody_joins_unknown_voters if testing.expect(
+test_nobody_joins_unknown_voters if testing.expect(
 	testing.library(object.union(unknown_members, {"operation": {"type": "scale-out", "pod": "db-3"}})),
 	"defer", {"quorum.unknown"},
 )
 
-test_po_06_the_first_pods_join_unknown_voters if testing.expect(
+test_the_first_pods_join_unknown_voters if testing.expect(
 	testing.library(object.union(unknown_members, {"bootstrapping": true, "operation": {"type": "scale-out", "pod": "db-3"}})),
 	"approve", set(),
 )
 
-test_po_06_a_missing_pod_returns_to_unknown_voters if testing.expect(
+test_a_missing_pod_returns_to_unknown_voters if testing.expect(
 	testing.library(object.union(unknown_members, {"pods": {"db-1": {"phase": "Missing"}}, "operation": {"type": "scale-out", "cause": "restore"}})),
 	"approve", set(),
 )
 
 # Not counted as up, so the numbers alone would let it go.
-test_po_06_a_voter_of_unknown_health_does_not_go if {
+test_a_voter_of_unknown_health_does_not_go if {
 	unsure := {"members": {"db-1": {"unknown": {"healthy": "time-out"}, "voter": true}}}
 	d := ask(three, unsure)
 	testing.expect(d, "defer", {"quorum.unknown"})
@@ -372,7 +372,7 @@ test_po_06_a_voter_of_unknown_health_does_not_go if {
 	testing.expect(ask(three, object.union(unsure, {"pods": {"db-1": dead}})), "approve", set())
 }
 
-test_po_06_a_member_of_unknown_vote_does_not_go if testing.expect(
+test_a_member_of_unknown_vote_does_not_go if testing.expect(
 	ask(three, {"members": {"db-1": {"unknown": {"voter": "time-out", "healthy": "time-out"}}}}),
 	"defer", {"quorum.unknown"},
 )
@@ -393,11 +393,11 @@ half_counted contains field if {
 	r.code == "quorum.unknown"
 }
 
-test_po_06_every_number_must_be_known if {
+test_every_number_must_be_known if {
 	half_counted == {"voters", "up", "up_seen", "needed", "voters_after", "up_after", "needed_after"}
 }
 
-test_po_06_an_effect_that_is_not_said_is_unknown if {
+test_an_effect_that_is_not_said_is_unknown if {
 	w := testing.world(of(three, {}))
 	some r in quorum.defer with input as object.remove(w.input, {"target"})
 	r.code == "quorum.unknown"

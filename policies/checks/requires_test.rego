@@ -60,7 +60,7 @@ test_the_first_pods_may_do_without if {
 	testing.expect(ask(object.union(empty, {"bootstrapping": true})), "defer", {"requires.missing"})
 }
 
-test_po_06_no_paths_are_no_consent if testing.expect(
+test_no_paths_are_no_consent if testing.expect(
 	testing.library(object.union(object.remove(base, {"options"}), {"options": {"operations": testing.every_type, "requires": {}}})),
 	"defer", {"requires.missing"},
 )

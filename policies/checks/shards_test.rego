@@ -29,7 +29,7 @@ test_other_shards_do_not_matter if testing.expect(
 	"approve", set(),
 )
 
-test_di_10_the_copy_in_sync_waits_and_the_broken_one_goes if {
+test_the_copy_in_sync_waits_and_the_broken_one_goes if {
 	behind := {"shards": {"orders": {"in_sync": ["db-0", "db-1"]}}, "members": {"db-2": {"healthy": false, "caught_up": false}}}
 	d := ask(behind)
 	testing.expect(d, "defer", {"shards.min_in_sync"})
@@ -73,7 +73,7 @@ test_a_shard_of_one_replica_does_not_stop_its_pod if testing.expect(
 )
 
 # What nobody else has is away during an update, and gone after a swap.
-test_nl_02_the_only_copy_is_not_swapped_away if {
+test_the_only_copy_is_not_swapped_away if {
 	swap := {"shards": {"orders": {"replicas": ["db-1"], "min_in_sync": 1}, "users": {"replicas": ["db-1", "db-2"]}}, "operation": {"type": "swap", "stage": "remove"}}
 	d := ask(swap)
 	testing.expect(d, "defer", {"shards.only_copy"})
@@ -89,7 +89,7 @@ test_nl_02_the_only_copy_is_not_swapped_away if {
 	testing.expect(ask(object.union(swap, {"options": {"shards": {"volumes_move": true}}})), "approve", set())
 }
 
-test_op_12_what_a_pod_has_must_be_known_before_it_is_swapped if {
+test_what_a_pod_has_must_be_known_before_it_is_swapped if {
 	swap := {"pods": {"db-1": {"ready": false}}, "operation": {"type": "swap", "stage": "remove"}}
 	blind := object.union(object.remove(base, {"shards"}), swap)
 	testing.expect(testing.library(blind), "defer", {"shards.unknown"})
@@ -103,7 +103,7 @@ test_op_12_what_a_pod_has_must_be_known_before_it_is_swapped if {
 	testing.expect(testing.library(object.union(blind, {"options": {"shards": {"volumes_move": true}}})), "approve", set())
 }
 
-test_nl_02_nobody_waits_for_what_is_lost_with_its_node if {
+test_nobody_waits_for_what_is_lost_with_its_node if {
 	alone := {"shards": {"orders": {"replicas": ["db-1"], "min_in_sync": 1}}, "pods": {"db-1": {"ready": false}}}
 	testing.expect(ask(object.union(alone, {"operation": {"type": "swap", "stage": "remove", "cause": "node-lost"}})), "approve", set())
 }
@@ -111,7 +111,7 @@ test_nl_02_nobody_waits_for_what_is_lost_with_its_node if {
 # db-0 leads all it holds, as in Redis Cluster.
 leader_last := {"options": {"shards": {"leader_last": true}}, "operation": {"pod": "db-0"}}
 
-test_di_11_c_a_leader_goes_after_its_replicas if {
+test_c_a_leader_goes_after_its_replicas if {
 	d := ask(object.union(leader_last, {"waiting": ["db-2", "db-3"]}))
 	testing.expect(d, "defer", {"shards.leader_last"})
 	message(d) == "db-0 leads and goes after its replicas; still to go: db-2"
@@ -122,29 +122,29 @@ test_di_11_c_a_leader_goes_after_its_replicas if {
 
 node_goes_in(seconds) := {"operation": {"type": "disruption", "pod": "db-0", "deadline": testing.now + seconds}, "waiting": ["db-1"]}
 
-test_di_08_a_leader_whose_node_is_about_to_go_waits_for_no_replica if {
+test_a_leader_whose_node_is_about_to_go_waits_for_no_replica if {
 	testing.expect(ask(object.union(leader_last, node_goes_in(601))), "defer", {"shards.leader_last"})
 	testing.expect(ask(object.union(leader_last, node_goes_in(600))), "approve", set())
 }
 
-test_di_11_c_only_if_it_is_wanted if testing.expect(
+test_c_only_if_it_is_wanted if testing.expect(
 	ask({"operation": {"pod": "db-0"}, "waiting": ["db-1"]}),
 	"approve", set(),
 )
 
-test_di_11_c_a_leader_that_is_down_does_not_wait if testing.expect(
+test_c_a_leader_that_is_down_does_not_wait if testing.expect(
 	ask(object.union(leader_last, {"waiting": ["db-1"], "pods": {"db-0": {"ready": false}}})),
 	"approve", set(),
 )
 
-test_di_11_c_two_that_lead_and_follow_each_other_do_not_wait_for_each_other if {
+test_c_two_that_lead_and_follow_each_other_do_not_wait_for_each_other if {
 	crossed := object.union(leader_last, {"shards": {"users": {"leader": "db-1", "replicas": ["db-0", "db-1"]}}, "waiting": ["db-1"]})
 	testing.expect(ask(crossed), "approve", set())
 }
 
 transfer := {"options": {"shards": {"transfer_first": true}}, "operation": {"pod": "db-0"}}
 
-test_di_08_leadership_of_shards_must_move_first if {
+test_leadership_of_shards_must_move_first if {
 	d := ask(transfer)
 	testing.expect(d, "defer", {"shards.transfer_first"})
 	message(d) == "db-0 leads shards (1); others must lead them first"
@@ -154,7 +154,7 @@ test_di_08_leadership_of_shards_must_move_first if {
 	testing.expect(ask(object.union(transfer, {"pods": {"db-0": {"ready": false}}})), "approve", set())
 }
 
-test_di_08_nothing_is_moved_before_the_replicas_have_gone if testing.expect(
+test_nothing_is_moved_before_the_replicas_have_gone if testing.expect(
 	ask(object.union_n([leader_last, transfer, {"waiting": ["db-1"]}])),
 	"defer", {"shards.leader_last"},
 )
@@ -176,7 +176,7 @@ test_a_pod_that_is_down_waits_for_no_other_copy if testing.expect(
 	"approve", set(),
 )
 
-test_di_10_two_that_are_behind_do_not_wait_for_each_other if testing.expect(
+test_two_that_are_behind_do_not_wait_for_each_other if testing.expect(
 	ask(object.union(strict, {
 		"shards": {"orders": {"in_sync": ["db-0"]}},
 		"members": {"db-1": {"healthy": false}, "db-2": {"healthy": false}},
@@ -197,12 +197,12 @@ test_a_copy_that_catches_up_is_left_alone if {
 	testing.expect(catching_up(object.union(asked(6000), started(599))), "defer", {"shards.catching_up"})
 }
 
-test_di_10_one_that_does_not_catch_up_may_go if {
+test_one_that_does_not_catch_up_may_go if {
 	testing.expect(catching_up(asked(600)), "approve", set())
 	testing.expect(catching_up(object.union(asked(6000), started(600))), "approve", set())
 }
 
-test_di_10_one_that_is_broken_may_go_at_once if {
+test_one_that_is_broken_may_go_at_once if {
 	testing.expect(catching_up({"members": {"db-1": {"healthy": false}}}), "approve", set())
 	testing.expect(catching_up({"pods": {"db-1": {"ready": false}}}), "approve", set())
 }
@@ -225,7 +225,7 @@ test_the_grace_of_catching_up_is_an_option if {
 
 never(spec) := ask(object.union({"shards": {"logs": {"replicas": ["db-1"], "min_in_sync": 2}}}, spec))
 
-test_di_09_a_shard_that_is_never_in_sync_enough_is_named if {
+test_a_shard_that_is_never_in_sync_enough_is_named if {
 	d := never(asked(599))
 	testing.expect(d, "defer", {"shards.unsatisfiable"})
 	message(d) == concat("", [
@@ -234,7 +234,7 @@ test_di_09_a_shard_that_is_never_in_sync_enough_is_named if {
 	])
 }
 
-test_di_09_after_a_while_it_is_denied if {
+test_after_a_while_it_is_denied if {
 	d := never(asked(600))
 	testing.expect(d, "deny", {"shards.unsatisfiable"})
 	d.retry_after == 60
@@ -244,16 +244,16 @@ test_di_09_after_a_while_it_is_denied if {
 	testing.expect(never(object.union(sooner, asked(10))), "deny", {"shards.unsatisfiable"})
 }
 
-test_di_09_as_many_replicas_as_must_be_in_sync_are_too_few if testing.expect(
+test_as_many_replicas_as_must_be_in_sync_are_too_few if testing.expect(
 	ask({"shards": {"logs": {"replicas": ["db-1", "db-3"], "min_in_sync": 2}}}),
 	"defer", {"shards.unsatisfiable"},
 )
 
-test_di_09_it_does_not_stop_a_repair if testing.expect(never(object.union(asked(600), {"pods": {"db-1": {"ready": false}}})), "approve", set())
+test_it_does_not_stop_a_repair if testing.expect(never(object.union(asked(600), {"pods": {"db-1": {"ready": false}}})), "approve", set())
 
 allowed := {"options": {"shards": {"unsatisfiable": "allow"}}}
 
-test_di_09_it_may_be_allowed if {
+test_it_may_be_allowed if {
 	testing.expect(never(object.union(asked(600), allowed)), "approve", set())
 	testing.expect(never(allowed), "approve", set())
 	spec := {"shards": {"logs": {"replicas": ["db-1"], "min_in_sync": 2}}}
@@ -263,7 +263,7 @@ test_di_09_it_may_be_allowed if {
 	testing.notes(object.union_n([base, spec, allowed, {"pods": {"db-1": {"ready": false}}}])) == set()
 }
 
-test_di_09_without_a_time_it_is_no_denial if {
+test_without_a_time_it_is_no_denial if {
 	w := testing.world(object.union(base, {"shards": {"logs": {"replicas": ["db-1"], "min_in_sync": 2}}}))
 	timeless := json.remove(w.input, ["operation/waiting_since"])
 	shards.deny == set() with input as timeless
@@ -271,14 +271,14 @@ test_di_09_without_a_time_it_is_no_denial if {
 	r.code == "shards.unsatisfiable"
 }
 
-test_po_06_unknown_shards_wait if {
+test_unknown_shards_wait if {
 	blind := object.remove(base, {"shards"})
 	testing.expect(testing.library(blind), "defer", {"shards.unknown"})
 	testing.expect(testing.library(object.union(blind, {"pods": {"db-1": {"ready": false}}})), "approve", set())
 	testing.expect(testing.library(object.union(blind, {"operation": {"type": "scale-out", "pod": "db-4"}})), "approve", set())
 }
 
-test_po_06_all_numbers_must_be_known if {
+test_all_numbers_must_be_known if {
 	w := testing.world(base)
 	every field in ["count", "leading", "peers", "behind", "below_min", "last_copy", "others_behind", "unsatisfiable"] {
 		some r in shards.defer with input as json.remove(w.input, [sprintf("target/shards/%s", [field])])

@@ -35,7 +35,7 @@ test_taking_it_out_of_service_makes_it_quiet if {
 
 test_a_pod_that_joins_takes_nothing_away if testing.expect(ask({"operation": {"type": "scale-out", "pod": "web-2"}}), "approve", set())
 
-test_po_06_unknown_traffic_waits if {
+test_unknown_traffic_waits if {
 	testing.expect(testing.library(object.remove(base, {"members"})), "defer", {"traffic.unknown"})
 	testing.expect(ask({"operation": {"pod": "web-0"}}), "defer", {"traffic.unknown"})
 	testing.expect(

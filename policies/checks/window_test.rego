@@ -142,7 +142,7 @@ test_pods_may_be_added_at_any_hour if testing.expect(
 	"approve", set(),
 )
 
-test_po_06_an_unknown_hour_is_in_no_window if {
+test_an_unknown_hour_is_in_no_window if {
 	w := testing.world({
 		"pods": {"db-1": {}},
 		"operation": {"type": "deployment", "pod": "db-1"},

@@ -20,7 +20,7 @@ test_enough_zones_are_left if {
 	testing.expect(ask(keep(3)), "approve", set())
 }
 
-test_op_14_too_few_are_seen_before_the_first_pod_goes if {
+test_too_few_are_seen_before_the_first_pod_goes if {
 	d := ask(keep(2))
 	testing.expect(d, "deny", {"zones.left"})
 	some r in d.reasons
@@ -75,7 +75,7 @@ test_claims_are_in_no_zone if testing.expect(
 	"approve", set(),
 )
 
-test_po_06_a_pod_without_a_zone_may_be_in_another_one if {
+test_a_pod_without_a_zone_may_be_in_another_one if {
 	testing.expect(ask(object.union(keep(2), {"pods": {"db-1": {"zone": ""}}})), "defer", {"zones.unknown"})
 	testing.expect(ask({"pods": {"db-1": {"zone": ""}}}), "approve", set())
 }
@@ -85,12 +85,12 @@ test_a_pod_whose_zone_keeps_others_goes_whatever_is_unknown if testing.expect(
 	"approve", set(),
 )
 
-test_po_06_the_pod_itself_has_no_known_zone if testing.expect(
+test_the_pod_itself_has_no_known_zone if testing.expect(
 	ask(object.union(keep(2), {"pods": {"db-5": {"zone": ""}}})),
 	"defer", {"zones.unknown"},
 )
 
-test_po_06_unknown_zones_wait if {
+test_unknown_zones_wait if {
 	w := testing.world(object.union(base, keep(2)))
 	every field in ["target/zones", "target/zones/left", "target/zones/unplaced", "target/zones/last", "options/zones/min_left"] {
 		some r in zones.defer with input as json.remove(w.input, [field])

@@ -71,7 +71,7 @@ test_when_to_ask_again if {
 	decide({object.union(no, {"retry_after": 30})}, {object.union(later, {"retry_after": 99})}, set()).retry_after == 30
 }
 
-test_po_13_disabled_reasons_do_not_count if {
+test_disabled_reasons_do_not_count if {
 	every name in ["a", "a.later"] {
 		d := decide(set(), {later}, {true}) with input.disabled as {name: {"until": 1, "by": "b", "why": "w"}}
 		testing.expect(d, "approve", set())
@@ -82,7 +82,7 @@ test_po_13_disabled_reasons_do_not_count if {
 	testing.expect(silent, "defer", {"policy.no_approval"})
 }
 
-test_po_13_the_machinery_cannot_be_disabled if {
+test_the_machinery_cannot_be_disabled if {
 	every name in ["policy", "policy.malformed", "policy.no_approval"] {
 		off := {name: {"until": 1, "by": "b", "why": "w"}}
 		first := decide(set(), {"later"}, {true}) with input.disabled as off

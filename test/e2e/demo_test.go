@@ -17,9 +17,9 @@ func TestALabeledStatefulSetOfEtcdUnderLoad(t *testing.T) {
 	live(t, scenario.PlainEtcd(), scenario.Nodes(), (*scenario.Run).GuardedLives)
 }
 
-// TestOP03_DI11_DI12_GR01_TheMainJobOnARealEtcdCluster is the second half, with its conditions as assertions. The parts
+// TestTheMainJobOnARealEtcdCluster is the second half, with its conditions as assertions. The parts
 // build on each other, as they do for a user.
-func TestOP03_DI11_DI12_GR01_TheMainJobOnARealEtcdCluster(t *testing.T) {
+func TestTheMainJobOnARealEtcdCluster(t *testing.T) {
 	t.Parallel()
 	ctx, r := start(t, scenario.Options{})
 	parts := []struct {

@@ -130,7 +130,7 @@ func TestPeopleEditSetsAndOnlyReadWhatTheOperatorMakesOfThem(t *testing.T) {
 			require.False(t, userMay(t, c, "admin", verb+" assent.dev/"+kind+" default"), "%s %s", verb, kind)
 		}
 	}
-	require.False(t, userMay(t, c, "admin", "override assent.dev/listatefulsets default"), "TestPO13: that is given on its own")
+	require.False(t, userMay(t, c, "admin", "override assent.dev/listatefulsets default"), "that is given on its own")
 	require.False(t, userMay(t, c, "view", "update assent.dev/listatefulsets default"))
 	require.False(t, userMay(t, c, "edit", "update assent.dev/listatefulsets/status default"))
 }
@@ -151,7 +151,7 @@ func userMay(t *testing.T, c client.Client, role, what string) bool {
 }
 
 // Only who may delete an object may change its owners, where the API server enforces that, as it does here.
-func TestA01TheOperatorMayTakeOverWhatHasNoOwner(t *testing.T) {
+func TestTheOperatorMayTakeOverWhatHasNoOwner(t *testing.T) {
 	cp, c := cluster(t)
 	operator := as(t, cp, "system:serviceaccount:"+namespace+":assent-operator")
 	set := wrap.LiStatefulSet("default", "back").Replicas(0).Obj()

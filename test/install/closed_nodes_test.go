@@ -22,7 +22,7 @@ import (
 )
 
 // Whoever evicts reads that there is no place.
-func TestA07_PodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.T) {
+func TestPodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.T) {
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
 	acm, operator := startPrograms(t, cp, "default")

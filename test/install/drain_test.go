@@ -17,7 +17,7 @@ import (
 )
 
 // The stock kubectl, the two programs under their own accounts, and a policy that is asked before the pod goes.
-func TestDI06_KubectlDrainEmptiesANodeThroughThePolicy(t *testing.T) {
+func TestKubectlDrainEmptiesANodeThroughThePolicy(t *testing.T) {
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
 	acm, operator := startPrograms(t, cp, "default")

@@ -155,10 +155,10 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 			return admin.Delete(ctx, o, client.DryRunAll, client.PropagationPolicy(metav1.DeletePropagationOrphan))
 		}, "propagationPolicy: Orphan would leave pods that nobody looks after; delete the set with its pods; " +
 			"its claims stay unless spec.retention.whenDeleted is Delete"},
-		"TestDE01 a kind": {dryDelete(admin, kind("statefulpods.assent.dev")),
+		"a kind": {dryDelete(admin, kind("statefulpods.assent.dev")),
 			"this kind goes with every object of it in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. " +
 				"To remove it for good: kubectl annotate crd statefulpods.assent.dev assent.dev/confirm-deletion=true"},
-		"TestDE01 a kind among many": {dryDeleteAll(admin, kind("statefulpods.assent.dev")),
+		"a kind among many": {dryDeleteAll(admin, kind("statefulpods.assent.dev")),
 			"this kind goes with every object of it in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. " +
 				"To remove it for good: kubectl annotate crd statefulpods.assent.dev assent.dev/confirm-deletion=true"},
 		"a protected set among many": {dryDeleteAll(admin, set),
@@ -167,7 +167,7 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 			"only the operator deletes revisions, and makes them again if they go; edit or delete the LiStatefulSet guarded instead"},
 		"what the operator makes, among many": {dryDeleteAll(admin, revision),
 			"only the operator deletes revisions, and makes them again if they go; edit or delete the LiStatefulSet guarded instead"},
-		"TestOP14 most pods in one edit": {dryEdit(admin, "guarded", replicas(2)),
+		"most pods in one edit": {dryEdit(admin, "guarded", replicas(2)),
 			"spec.replicas: from 5 to 2 removes more than 50% of the pods (spec.scaleIn.maxPercent) in one edit; go in smaller steps, " +
 				`or confirm it with the annotation assent.dev/confirm-replicas: "2@1", good for this edit`},
 		"a manifest without replicas": {dryEdit(admin, "guarded", func(s *v1alpha1.LiStatefulSet) { s.Spec.Replicas = nil }),
@@ -188,16 +188,16 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 			replicas(8)(s)
 		}), "spec.replicas: from 10 to 8 removes more than 10% of the pods (spec.scaleIn.maxPercent) in one edit; " +
 			`confirm it with the annotation assent.dev/confirm-replicas: "8@1", good for this edit`},
-		"TestOP14 most pods by kubectl scale": {dryScale(admin, "limited", 8),
+		"most pods by kubectl scale": {dryScale(admin, "limited", 8),
 			"spec.replicas: from 10 to 8 removes more than 10% of the pods (spec.scaleIn.maxPercent) in one edit; " +
 				"confirm it first: kubectl annotate --overwrite lss limited assent.dev/confirm-replicas=8@1"},
-		"TestPO13 an override of somebody who may only edit": {dryEdit(editor, "guarded",
+		"an override of somebody who may only edit": {dryEdit(editor, "guarded",
 			annotated(v1alpha1.AnnotationBreakGlass, override, v1alpha1.AnnotationBreakGlassBy, "person-with-edit")),
 			`metadata.annotations[assent.dev/break-glass]: user "person-with-edit" has no verb override on listatefulsets.assent.dev in namespace default; ` +
 				"ask somebody who has it, or for the ClusterRole assent-override"},
-		"TestPO13 an override that nobody answers for": {dryEdit(admin, "guarded", annotated(v1alpha1.AnnotationBreakGlass, override)),
+		"an override that nobody answers for": {dryEdit(admin, "guarded", annotated(v1alpha1.AnnotationBreakGlass, override)),
 			`metadata.annotations[assent.dev/break-glass-by]: names who answers for the order; write your own user name, "admin"`},
-		"TestPO13 an override in somebody else's name": {dryCreate(admin, fresh),
+		"an override in somebody else's name": {dryCreate(admin, fresh),
 			`metadata.annotations[assent.dev/break-glass-by]: names who answers for the order; write your own user name, "admin"`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -285,7 +285,7 @@ func letPass(t *testing.T, admin, editor client.Client) {
 	restored := &v1alpha1.Revision{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "restored-1"}}
 	restored.Spec.Set, restored.Spec.Template = "restored", wrap.Template("a")
 	require.NoError(t, admin.Create(t.Context(), restored))
-	require.NoError(t, admin.Delete(t.Context(), restored), "A01: what has no owner, anybody may delete")
+	require.NoError(t, admin.Delete(t.Context(), restored), "what has no owner, anybody may delete")
 	other := kind("others.example.org")
 	require.True(t, apierrors.IsNotFound(dryDelete(admin, other)(t.Context())), "a kind of somebody else")
 
@@ -297,7 +297,7 @@ func letPass(t *testing.T, admin, editor client.Client) {
 	require.NoError(t, admin.Create(t.Context(), binding))
 	key := client.ObjectKey{Namespace: "default", Name: "guarded"}
 	give := dryEdit(editor, "guarded", annotated(v1alpha1.AnnotationBreakGlass, override, v1alpha1.AnnotationBreakGlassBy, "person-with-edit"))
-	wait.For(t, "TestPO13: the verb is enough", func() bool { return give(t.Context()) == nil })
+	wait.For(t, "the verb is enough", func() bool { return give(t.Context()) == nil })
 	edit(t, editor, key, annotated(v1alpha1.AnnotationBreakGlass, override, v1alpha1.AnnotationBreakGlassBy, "person-with-edit"))
 	require.NoError(t, admin.Delete(t.Context(), binding))
 	require.NoError(t, dryEdit(admin, "guarded", replicas(6))(t.Context()), "an override of somebody else stays as it is")

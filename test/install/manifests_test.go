@@ -164,7 +164,7 @@ func TestEveryLayerBuildsFromItsOwnTree(t *testing.T) {
 	}
 }
 
-func TestDE01TheDefaultLayerHoldsNoCRDSoThatDeletingItDeletesNone(t *testing.T) {
+func TestTheDefaultLayerHoldsNoCRDSoThatDeletingItDeletesNone(t *testing.T) {
 	for _, layer := range []string{"default", "overlays/out-of-cluster", "overlays/namespaced"} {
 		for _, o := range build(t, layer) {
 			require.NotEqual(t, "CustomResourceDefinition", o.GetKind(), layer)
@@ -220,7 +220,7 @@ func TestTheTLSOverlayMountsWhatItsArgumentsName(t *testing.T) {
 	require.Fail(t, "the clients are nowhere")
 }
 
-func TestDE04BundlesKeepTheirNamesAndAreMountedSoThatEditsArrive(t *testing.T) {
+func TestBundlesKeepTheirNamesAndAreMountedSoThatEditsArrive(t *testing.T) {
 	objects := build(t, "default")
 	have := map[string]bool{}
 	for _, c := range each[corev1.ConfigMap](t, objects, "ConfigMap") {

@@ -84,7 +84,7 @@ func trustByHand(t *testing.T, c client.Client) {
 	}
 }
 
-func TestDE01RemovingAndReinstallingTheOperatorKeepsSetsPodsAndVolumes(t *testing.T) {
+func TestRemovingAndReinstallingTheOperatorKeepsSetsPodsAndVolumes(t *testing.T) {
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
 	key := client.ObjectKey{Namespace: "default", Name: "kept"}

@@ -144,13 +144,13 @@ func TestComingFromAStatefulSet(t *testing.T) {
 		r.T = t
 		r.starts("db", 3)
 		r.starts("strict", 1, "replicas: 3", "eviction: {pdb: DenyAll}")
-		t.Run("A02 A08 an autoscaler taints a node and is answered by the policy", func(t *testing.T) { newReader(t, cp, c).emptiesANode() })
+		t.Run("an autoscaler taints a node and is answered by the policy", func(t *testing.T) { newReader(t, cp, c).emptiesANode() })
 		for name, story := range map[string]func(reader){
-			"A03 A04 one Service for two sets and one for a single pod": reader.sharesAService,
-			"A03 a Service named as the set is used as it is":           reader.ownsTheService,
-			"A05 a new chart version reaches pods and claims":           reader.upgradesAChart,
-			"A10 what is in Git undoes a restart mark":                  reader.losesARestartMark,
-			"applying again changes nothing and leaves replicas alone":  reader.appliesAgain,
+			"one Service for two sets and one for a single pod":        reader.sharesAService,
+			"a Service named as the set is used as it is":              reader.ownsTheService,
+			"a new chart version reaches pods and claims":              reader.upgradesAChart,
+			"what is in Git undoes a restart mark":                     reader.losesARestartMark,
+			"applying again changes nothing and leaves replicas alone": reader.appliesAgain,
 			"sleep and wake": reader.sleepsAndWakes,
 		} {
 			t.Run(name, func(t *testing.T) {
@@ -159,7 +159,7 @@ func TestComingFromAStatefulSet(t *testing.T) {
 			})
 		}
 	})
-	t.Run("A02 nothing is evicted while the operator is away, or what the budget allows", func(t *testing.T) {
+	t.Run("nothing is evicted while the operator is away, or what the budget allows", func(t *testing.T) {
 		r := left
 		r.T = t
 		r.prints(`kubectl get pdb -o jsonpath='{.items[*].status.currentHealthy}'`, "3", "1")

@@ -38,7 +38,7 @@ func TestACanaryOfTenPercentWhileReplicasGoFrom10To20(t *testing.T) {
 		require.Equal(t, uid, w.podUIDs()[name], "%s is touched for nothing", name)
 	}
 
-	// OP-05: a pod that dies returns at the Revision that it had.
+	// A pod that dies returns at the Revision that it had.
 	for _, name := range []string{"db-9", "db-3"} {
 		require.NoError(t, w.user.Delete(ctx, w.pod(name)))
 	}

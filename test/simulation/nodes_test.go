@@ -99,7 +99,7 @@ func TestANodeWithTwoPodsOfAnApplicationIsClearedOneByOne(t *testing.T) {
 // kubectl drain closes a node and evicts its pods seconds apart, and an autoscaler taints it first. Those that would wait for the node
 // leave together or not at all.
 func TestADrainOfANodeWithTwoPodsOfASet(t *testing.T) {
-	for _, how := range []string{"cordon", "cordon, local disks", "A08 taint", "A08 taint, local disks"} {
+	for _, how := range []string{"cordon", "cordon, local disks", "taint", "taint, local disks"} {
 		local := strings.HasSuffix(how, "local disks")
 		t.Run(how, func(t *testing.T) {
 			ctx := t.Context()
@@ -166,8 +166,8 @@ func TestANodeIsClearedOfPodsThatCountAsOne(t *testing.T) {
 	}
 }
 
-// NL-01: nobody knows whether a process still runs on a node that gives no answer, though it is to be retired.
-func TestNL01_ASilentNodeIsNoProofThoughItIsMarked(t *testing.T) {
+// Nobody knows whether a process still runs on a node that gives no answer, though it is to be retired.
+func TestASilentNodeIsNoProofThoughItIsMarked(t *testing.T) {
 	for _, local := range []bool{false, true} {
 		ctx := t.Context()
 		w := begin(t, 193, "default")
@@ -186,8 +186,8 @@ func TestNL01_ASilentNodeIsNoProofThoughItIsMarked(t *testing.T) {
 	}
 }
 
-// NL-01: nobody knows whether a process still runs on a node that gives no answer.
-func TestNL01_AnUnreachableNodeIsNoProof(t *testing.T) {
+// Nobody knows whether a process still runs on a node that gives no answer.
+func TestAnUnreachableNodeIsNoProof(t *testing.T) {
 	for _, local := range []bool{false, true} {
 		ctx := t.Context()
 		w := begin(t, 191, "default")

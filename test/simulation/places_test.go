@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-func TestA07_AllNodesAreClosedAtOnceAndNobodyIsStoppedUntilThereIsANewOne(t *testing.T) {
+func TestAllNodesAreClosedAtOnceAndNobodyIsStoppedUntilThereIsANewOne(t *testing.T) {
 	ctx := t.Context()
 	w := atRest(t, 197, "default", 3)
 	before := w.podUIDs()

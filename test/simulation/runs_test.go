@@ -145,7 +145,7 @@ func TestAScaleInCalledOffTakesNothingMoreWhileThatIsNotInThePodIndex(t *testing
 	}
 }
 
-func TestOP01_ABadImageThenRollBackTouchesOnlyTheBrokenPod(t *testing.T) {
+func TestABadImageThenRollBackTouchesOnlyTheBrokenPod(t *testing.T) {
 	for seed := range uint64(5) {
 		ctx := t.Context()
 		w := atRest(t, 41+seed, "etcd", 3)
@@ -180,7 +180,7 @@ func TestOP01_ABadImageThenRollBackTouchesOnlyTheBrokenPod(t *testing.T) {
 	}
 }
 
-func TestOP02_AFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
+func TestAFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
 	ctx := t.Context()
 	w := begin(t, 51, "etcd")
 	w.create(ctx, 3, "broken")
@@ -191,7 +191,7 @@ func TestOP02_AFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
 	require.Equal(t, map[string]string{"db-0": "v1", "db-1": "v1", "db-2": "v1"}, w.images())
 }
 
-func TestOP03_ACrashLoopingPodIsUpdatedFirst(t *testing.T) {
+func TestACrashLoopingPodIsUpdatedFirst(t *testing.T) {
 	for _, name := range []string{"db-0", "db-1", "db-2"} {
 		ctx := t.Context()
 		w := atRest(t, 61, "etcd", 3)
@@ -266,7 +266,7 @@ func TestAnUpgradeOfTheOperatorWithUnchangedObjectsWritesNothing(t *testing.T) {
 	require.Equal(t, before, w.API.Version(), "%s", w.Tail(30))
 }
 
-func TestOP07_TwentyRestartsMakeNoRevision(t *testing.T) {
+func TestTwentyRestartsMakeNoRevision(t *testing.T) {
 	ctx := t.Context()
 	w := atRest(t, 111, "etcd", 3)
 	w.roll(ctx, "v2")
@@ -280,7 +280,7 @@ func TestOP07_TwentyRestartsMakeNoRevision(t *testing.T) {
 }
 
 // A cache that still shows one replica, after two, one and two were asked for.
-func TestOP19_AStaleCacheScalesNothingIn(t *testing.T) {
+func TestAStaleCacheScalesNothingIn(t *testing.T) {
 	for _, held := range []map[schema.GroupVersionKind]bool{
 		{setKind: true}, {setKind: true, indexKind: true}, {indexKind: true}, {setKind: true, indexKind: true, operationKind: true},
 	} {
@@ -302,7 +302,7 @@ func TestOP19_AStaleCacheScalesNothingIn(t *testing.T) {
 	}
 }
 
-func TestGR01_WithoutAnACMNothingIsTakenAndWhatIsMissingComesBack(t *testing.T) {
+func TestWithoutAnACMNothingIsTakenAndWhatIsMissingComesBack(t *testing.T) {
 	ctx := t.Context()
 	w := atRest(t, 131, "etcd", 3)
 	w.acmUp, w.acmAway = false, true

@@ -78,7 +78,7 @@ func comesToAnswer(t *testing.T, m *bundle.Manager, policy, want string) {
 	wait.Value(t, policy+" to answer "+want, func() string { return answer(m, policy) }, func(have string) bool { return have == want })
 }
 
-func TestBU01_ThreeSwapsOfAMountedVolumeInARowAllTakeEffect(t *testing.T) {
+func TestThreeSwapsOfAMountedVolumeInARowAllTakeEffect(t *testing.T) {
 	for name, below := range map[string]string{"a mount for each bundle": "redis", "one mount for the whole directory": ""} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -120,7 +120,7 @@ func mountDirectory(t *testing.T, dir, version string, files bundletest.Files) {
 	}
 }
 
-func TestBU01_ASwapThatIsToldAsAWriteOnlyTakesEffectThreeTimes(t *testing.T) {
+func TestASwapThatIsToldAsAWriteOnlyTakesEffectThreeTimes(t *testing.T) {
 	dir := t.TempDir()
 	at := filepath.Join(dir, "redis")
 	require.NoError(t, os.MkdirAll(at, 0o755))
@@ -216,7 +216,7 @@ func TestADirectoryThatAppearsBetweenTheWatchAndTheLookIsWatchedAllTheSame(t *te
 	comesToAnswer(t, m, "redis", "own.v1")
 }
 
-func TestBU03_ABadFirstBundleDefersItsApplicationAloneAndIsTold(t *testing.T) {
+func TestABadFirstBundleDefersItsApplicationAloneAndIsTold(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "redis", bundletest.Bundle("redis").With(bundletest.Files{"policy.rego": "package apps.redis\n\nx :=\n"}))
 	bundletest.Write(t, dir, "kafka", answering("kafka", "fine"))
@@ -230,7 +230,7 @@ func TestBU03_ABadFirstBundleDefersItsApplicationAloneAndIsTold(t *testing.T) {
 	require.Equal(t, decision.CodeBundleInvalid, answer(m, "redis"))
 }
 
-func TestPO10_AnUnknownBundleDefersWithTheNamesThatAreKnown(t *testing.T) {
+func TestAnUnknownBundleDefersWithTheNamesThatAreKnown(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
 	m, _ := manager(t, dir, clock.RealClock{})
@@ -341,7 +341,7 @@ func TestADirectoryThatCannotBeReadTakesNothingAway(t *testing.T) {
 	require.Equal(t, "own.v0", answer(m, "redis"))
 }
 
-func TestBU05_TwoFoldersOfOnePolicyAreRefusedWithBothNames(t *testing.T) {
+func TestTwoFoldersOfOnePolicyAreRefusedWithBothNames(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "one", answering("redis", "one"))
 	bundletest.Write(t, dir, "two", answering("redis", "two"))
@@ -354,7 +354,7 @@ func TestBU05_TwoFoldersOfOnePolicyAreRefusedWithBothNames(t *testing.T) {
 	require.Equal(t, "own.fine", answer(m, "kafka"))
 }
 
-func TestBU06_PoliciesWhoseNamesBeginAlikeDoNotOverlap(t *testing.T) {
+func TestPoliciesWhoseNamesBeginAlikeDoNotOverlap(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "cat", answering("cat", "one"))
 	bundletest.Write(t, dir, "c", answering("c", "two"))
@@ -374,7 +374,7 @@ func TestEditingAnEarlierConfigMapDoesNotMixVersions(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist, "the version that was resolved is gone: an error to retry, never an empty bundle")
 }
 
-func TestBU11_ADirectoryThatCannotBeReadIsToldAndForgottenOnceItCan(t *testing.T) {
+func TestADirectoryThatCannotBeReadIsToldAndForgottenOnceItCan(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "bundles")
 	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
 	c := clocktesting.NewFakeClock(time.Unix(1764547200, 0))
@@ -397,7 +397,7 @@ func TestBU11_ADirectoryThatCannotBeReadIsToldAndForgottenOnceItCan(t *testing.T
 	require.Zero(t, seen["assent_acm_bundle_good_age_seconds"])
 }
 
-func TestBU11_ALastGoodBundleThatIsTooOldDecidesNoMore(t *testing.T) {
+func TestALastGoodBundleThatIsTooOldDecidesNoMore(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
 	c := clocktesting.NewFakeClock(time.Unix(1764547200, 0))
@@ -415,7 +415,7 @@ func TestBU11_ALastGoodBundleThatIsTooOldDecidesNoMore(t *testing.T) {
 	require.Equal(t, "own.v1", answer(m, "redis"))
 }
 
-func TestBU13_ReplicasOverOneDirectoryLoadOnTheirOwnAndAgree(t *testing.T) {
+func TestReplicasOverOneDirectoryLoadOnTheirOwnAndAgree(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
 	var replicas []*bundle.Manager
@@ -440,7 +440,7 @@ func TestBU13_ReplicasOverOneDirectoryLoadOnTheirOwnAndAgree(t *testing.T) {
 	require.Len(t, after, len(before), "they leave no mark for each other")
 }
 
-func TestBU08_ABundleOfAnOlderRegoComesAndGoesWithOneClearError(t *testing.T) {
+func TestABundleOfAnOlderRegoComesAndGoesWithOneClearError(t *testing.T) {
 	dir := t.TempDir()
 	m, _ := manager(t, dir, clock.RealClock{})
 	old := bundletest.Bundle("redis").With(bundletest.Files{

@@ -191,7 +191,7 @@ func TestTheLastGoodTarballStaysWhileANewerOneIsBad(t *testing.T) {
 	}
 }
 
-func TestBU05_AFolderAndATarballOfOnePolicyAreRefusedWithBothNames(t *testing.T) {
+func TestAFolderAndATarballOfOnePolicyAreRefusedWithBothNames(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "redis", answering("redis", "one"))
 	bundletest.Tarball(t, dir, "other.tar.gz", answering("redis", "two"), unsigned)

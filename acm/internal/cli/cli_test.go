@@ -42,7 +42,7 @@ func TestTestPrintsEveryTestAndPassesAGoodBundle(t *testing.T) {
 	require.Contains(t, out, "redis: ok, 2 tests passed, 0 skipped, coverage ")
 }
 
-func TestBU09_TestFailsWithoutTestsAndWithTestsThatReachNoRule(t *testing.T) {
+func TestTestFailsWithoutTestsAndWithTestsThatReachNoRule(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "none", bundletest.Bundle("none").With(bundletest.Files{"policy_test.rego": ""}))
 	bundletest.Write(t, dir, "beside", bundletest.Bundle("beside").With(bundletest.Files{"policy_test.rego": "package apps.beside_test\n\ntest_x if true\n"}))

@@ -327,7 +327,7 @@ func TestOptionsReachTheQuestion(t *testing.T) {
 	require.Equal(t, true, p.Evaluate(t.Context(), q, facts.NewStore(nil).Snapshot()).Approve)
 }
 
-func TestPO09_ManyEvaluationsInParallelOverChangingFacts(t *testing.T) {
+func TestManyEvaluationsInParallelOverChangingFacts(t *testing.T) {
 	p, err := New(t.Context(), compiled(t, outputs+`approve if {
 	count(data.facts.index.unavailable) >= 0
 	some p, pod in data.facts.pods

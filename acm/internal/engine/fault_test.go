@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/acm/internal/memory"
 )
 
-func TestPO01_AnUndefinedOutputIsToldAsMissingOrPresent(t *testing.T) {
+func TestAnUndefinedOutputIsToldAsMissingOrPresent(t *testing.T) {
 	o := askUngated(t, "package apps.etcd\n\ndeny := set()\n\napprove if input.x\n")
 	require.Equal(t, decision.CodePolicyUndefined, o.Err.Code)
 	require.Equal(t, "data.apps.etcd.defer is missing in bundle etcd-1", o.Err.Message)
@@ -41,7 +41,7 @@ func ungated(t *testing.T, rules string, budget time.Duration) *Policy {
 	return p
 }
 
-func TestPO03_AConflictNamesEveryRuleOfTheDocument(t *testing.T) {
+func TestAConflictNamesEveryRuleOfTheDocument(t *testing.T) {
 	o := ask(t, outputs+`approve if size == 1
 
 size := 1 if input.operation.id == "op-1"
@@ -53,7 +53,7 @@ size := 2 if input.operation.pod == "etcd-1"
 	require.Equal(t, decision.Defer, decision.Combine(o, nil).Verdict)
 }
 
-func TestPO04_AnObjectKeyWithTwoValuesIsAConflict(t *testing.T) {
+func TestAnObjectKeyWithTwoValuesIsAConflict(t *testing.T) {
 	o := ask(t, outputs+`approve if sizes.a == 1
 
 sizes["a"] := 1 if input.operation.id == "op-1"
@@ -67,7 +67,7 @@ sizes[k] := 2 if {
 	require.Contains(t, o.Err.Message, "etcd/policy.rego:")
 }
 
-func TestPO05_AFailingBuiltInDefersAndIsNamedThoughItStandsInADenyRule(t *testing.T) {
+func TestAFailingBuiltInDefersAndIsNamedThoughItStandsInADenyRule(t *testing.T) {
 	o := ask(t, `package apps.etcd
 
 deny contains {"code": "own.a", "message": "a"} if {

@@ -13,7 +13,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-func TestDI02_OfTwoStepsThatAreSafeAloneOneIsApproved(t *testing.T) {
+func TestOfTwoStepsThatAreSafeAloneOneIsApproved(t *testing.T) {
 	c := newFixture(t)
 	drain := waits(1)
 	drain.Type, drain.Operation = decision.Disruption, "drain"
@@ -22,7 +22,7 @@ func TestDI02_OfTwoStepsThatAreSafeAloneOneIsApproved(t *testing.T) {
 }
 
 // A thousand times, two callers at once repeat one question while facts change: one approval.
-func TestDI02_AThousandParallelRepeatsReserveOneSlot(t *testing.T) {
+func TestAThousandParallelRepeatsReserveOneSlot(t *testing.T) {
 	for range 1000 {
 		c := newFixture(t)
 		c.settle(waits(1), waits(2))
@@ -46,7 +46,7 @@ func TestDI02_AThousandParallelRepeatsReserveOneSlot(t *testing.T) {
 		}
 		require.Equal(t, 1, approved)
 		for _, a := range answers[1:] {
-			require.Equal(t, verdicts(answers[0].Decisions), verdicts(a.Decisions), "GR-09: a repeated request takes no second slot")
+			require.Equal(t, verdicts(answers[0].Decisions), verdicts(a.Decisions), "a repeated request takes no second slot")
 		}
 		seen, err := c.evaluator.Inspect(context.Background())
 		require.NoError(t, err)
@@ -54,7 +54,7 @@ func TestDI02_AThousandParallelRepeatsReserveOneSlot(t *testing.T) {
 	}
 }
 
-func TestDI12_CaughtUpIsWhatCountsAndReachesThePolicyAsAFact(t *testing.T) {
+func TestCaughtUpIsWhatCountsAndReachesThePolicyAsAFact(t *testing.T) {
 	c := newFixture(t)
 	c.settle(waits(1))
 	yes, no := true, false
@@ -74,7 +74,7 @@ func TestDI12_CaughtUpIsWhatCountsAndReachesThePolicyAsAFact(t *testing.T) {
 	require.Equal(t, 5, q.Target.Quorum.Up, "Ready and healthy, all the same")
 }
 
-func TestDI11_TheElectionReachesThePolicyAsItStands(t *testing.T) {
+func TestTheElectionReachesThePolicyAsItStands(t *testing.T) {
 	c := newFixture(t)
 	c.settle(waits(1))
 	var q *decision.Question
@@ -154,7 +154,7 @@ func TestADenialIsParkedAlsoForAnOperatorThatKeepsNoTokens(t *testing.T) {
 	require.Equal(t, decision.Approve, one(t, c.evaluator.Evaluate(context.Background(), c.request(parked)).Decisions).Verdict, "a new bundle is a new answer")
 }
 
-func TestPO11_SystemAndSilenceHaveCodesOfTheirOwnAndNoneApproves(t *testing.T) {
+func TestSystemAndSilenceHaveCodesOfTheirOwnAndNoneApproves(t *testing.T) {
 	given := map[string]decision.Decision{}
 	take := func(ds []decision.Decision) {
 		for _, d := range ds {
@@ -177,7 +177,7 @@ func TestPO11_SystemAndSilenceHaveCodesOfTheirOwnAndNoneApproves(t *testing.T) {
 	}
 	for _, code := range []string{decision.CodeBundleMissing, decision.CodeBundleInvalid} {
 		c := newFixture(t)
-		c.evaluator.Policies = noPolicy{decision.SystemError{Code: code, Message: "PO-10"}}
+		c.evaluator.Policies = noPolicy{decision.SystemError{Code: code, Message: "no policy"}}
 		take(c.ask(waits(1)))
 	}
 	c := newFixture(t)
@@ -409,7 +409,7 @@ func TestNobodyIsNotifiedAboutWhatOnlyTimeOrABundleCanChange(t *testing.T) {
 
 // A bundle that denied everything is mended: whoever is evaluated first must still see the others as waiting, or a leader goes
 // before them.
-func TestDI11_DeniedPeersThatAreEvaluatedAnewCountAsWaiting(t *testing.T) {
+func TestDeniedPeersThatAreEvaluatedAnewCountAsWaiting(t *testing.T) {
 	c := newFixture(t)
 	c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome {
 		return decision.Outcome{Deny: []any{map[string]any{"code": "a.freeze", "message": "frozen"}}}

@@ -29,7 +29,7 @@ func (c *fixture) forcedEntries() []Entry {
 	return out
 }
 
-func TestPO13_AForcedStepIsLoggedOnceWithWhatWasSaidWithoutTheOrder(t *testing.T) {
+func TestAForcedStepIsLoggedOnceWithWhatWasSaidWithoutTheOrder(t *testing.T) {
 	c := newFixture(t)
 	c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome {
 		return decision.Outcome{Defer: []any{map[string]any{"code": "quorum.majority", "message": "1 of 3"}}}
@@ -51,7 +51,7 @@ func TestPO13_AForcedStepIsLoggedOnceWithWhatWasSaidWithoutTheOrder(t *testing.T
 	require.Equal(t, "granted without an approval by order of eve, valid until 2025-12-01T01:00:00Z: night", d.Reasons[0].Message)
 }
 
-func TestPO13_AForcedStepThatWasNeverAskedAboutIsLoggedAllTheSame(t *testing.T) {
+func TestAForcedStepThatWasNeverAskedAboutIsLoggedAllTheSame(t *testing.T) {
 	c := newFixture(t)
 	s := c.request()
 	s.Forced = []decision.Forced{order(t0.Add(time.Hour))}
@@ -63,7 +63,7 @@ func TestPO13_AForcedStepThatWasNeverAskedAboutIsLoggedAllTheSame(t *testing.T) 
 	require.Equal(t, "a-1", logged[0].Decision.Pod)
 }
 
-func TestPO13_AnOrderForSomeIndicesSwitchesTheCheckOffForThemAlone(t *testing.T) {
+func TestAnOrderForSomeIndicesSwitchesTheCheckOffForThemAlone(t *testing.T) {
 	c := newFixture(t)
 	c.cap = 5
 	c.policy.answer = func(q *decision.Question, _ *facts.Snapshot) decision.Outcome {

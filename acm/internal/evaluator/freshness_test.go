@@ -63,7 +63,7 @@ func TestAnApprovalNeedsFactsFromAfterTheLastStep(t *testing.T) {
 }
 
 // A node loses power while the set is paused and nothing is asked: what was seen before the question must not answer it.
-func TestDI13_AQuestionIsNotAnsweredByFactsFromBeforeItWasAsked(t *testing.T) {
+func TestAQuestionIsNotAnsweredByFactsFromBeforeItWasAsked(t *testing.T) {
 	c := newFixture(t)
 	c.settle()
 	first := one(t, c.evaluator.Evaluate(context.Background(), c.request(waits(1))).Decisions)
@@ -135,7 +135,7 @@ func TestAPodThatTheOperatorSeesDownMustBeKnownAsItIs(t *testing.T) {
 }
 
 // What keeps a verdict from being given, and with which code.
-func TestPO06_FactsThatAreMissingStaleOrFailingDeferBeforeThePolicyIsAsked(t *testing.T) {
+func TestFactsThatAreMissingStaleOrFailingDeferBeforeThePolicyIsAsked(t *testing.T) {
 	report := func(c *fixture, r facts.Report) { c.facts.Apply(facts.Changes{Reports: []facts.Report{r}}) }
 	for name, c := range map[string]struct {
 		spoil     func(*fixture)

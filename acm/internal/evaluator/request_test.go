@@ -55,7 +55,7 @@ func TestANewLeaderOnlyAddsPodsUntilEarlierApprovalsHaveRunOut(t *testing.T) {
 	}
 }
 
-func TestGR02_AnApprovalThatTheOperatorDoesNotHoldCountsForNothing(t *testing.T) {
+func TestAnApprovalThatTheOperatorDoesNotHoldCountsForNothing(t *testing.T) {
 	c := newFixture(t)
 	require.Equal(t, decision.Approve, one(t, c.ask(waits(1))).Verdict)
 	require.Equal(t, decision.Approve, one(t, c.ask(waits(2))).Verdict)

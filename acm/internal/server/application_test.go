@@ -38,7 +38,7 @@ func TestAnApplicationIsNotRetiredWhileARequestIsAnswered(t *testing.T) {
 	require.False(t, w.source("etcd").closed.Load())
 }
 
-func TestGR01_EveryReplicaDecidesAtOnce(t *testing.T) {
+func TestEveryReplicaDecidesAtOnce(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		w := acm(t, name, approving())
 		opened(t, w)

@@ -86,7 +86,7 @@ func TestReasonsNeedsAndRetryCrossTheWire(t *testing.T) {
 	require.Nil(t, d.GetExpiresAfter())
 }
 
-func TestGR09_TheSameRequestTwiceTakesOneSlotAndALostAnswerFreesIt(t *testing.T) {
+func TestTheSameRequestTwiceTakesOneSlotAndALostAnswerFreesIt(t *testing.T) {
 	w := acm(t, "a", approving())
 	opened(t, w)
 	two := request(2)
@@ -122,7 +122,7 @@ func (w *world) reservations() []*acmv1.Reservation {
 	return r.GetReservations()
 }
 
-func TestBU12_CallsBeforeEverythingIsLoadedAreUnavailableAndHealthSaysSo(t *testing.T) {
+func TestCallsBeforeEverythingIsLoadedAreUnavailableAndHealthSaysSo(t *testing.T) {
 	w := acm(t, "a", approving())
 	w.ready.Store(false)
 	_, err := w.acm.Evaluate(t.Context(), request(1))
@@ -149,7 +149,7 @@ func TestBU12_CallsBeforeEverythingIsLoadedAreUnavailableAndHealthSaysSo(t *test
 	w.evaluate(request(1))
 }
 
-func TestGR01_AfterStopNothingIsAnsweredAndCollectorsEnd(t *testing.T) {
+func TestAfterStopNothingIsAnsweredAndCollectorsEnd(t *testing.T) {
 	w := acm(t, "a", approving())
 	w.evaluate(request(1))
 	s := w.server
@@ -185,7 +185,7 @@ func TestWhatWasBegunIsAnsweredWhileNobodyElseIsLetIn(t *testing.T) {
 	require.Empty(t, notifications)
 }
 
-func TestPO11_EveryWayOfNotDecidingHasACodeOfItsOwnAndNeverApproves(t *testing.T) {
+func TestEveryWayOfNotDecidingHasACodeOfItsOwnAndNeverApproves(t *testing.T) {
 	yes := func() *policy { return approving() }
 	cases := map[string]struct {
 		policies evaluator.Policies

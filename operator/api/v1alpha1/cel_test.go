@@ -228,11 +228,11 @@ var refusals = map[string]refusal{
 		object: "set", edit: set("spec.reservedIndices", []any{int64(-1)}),
 		field: "spec.reservedIndices[0]", advice: "should be greater than or equal to 0",
 	},
-	"TestOP20 a smaller volume": {
+	"a smaller volume": {
 		object: "set", created: true, before: set("spec.volumeClaimTemplates", claimTemplates("15Gi")), edit: set("spec.volumeClaimTemplates", claimTemplates("10Gi")),
 		field: "spec.volumeClaimTemplates[0]", advice: "spec.resources.requests.storage: a volume never shrinks; write its old size or a larger one",
 	},
-	"TestOP30 another storage class": {
+	"another storage class": {
 		object: "set", created: true, edit: func(o object) {
 			templates := claimTemplates("2Gi")
 			set("spec.storageClassName", "fast")(templates[0].(map[string]any))
@@ -240,7 +240,7 @@ var refusals = map[string]refusal{
 		},
 		field: "spec.volumeClaimTemplates[0]", advice: "write the other fields as they were",
 	},
-	"TestOP30 a second volume": {
+	"a second volume": {
 		object: "set", created: true, edit: set("spec.volumeClaimTemplates", claimTemplates("1Gi", "1Gi")),
 		field: "spec.volumeClaimTemplates", advice: "keep the old templates",
 	},
@@ -256,7 +256,7 @@ var refusals = map[string]refusal{
 		object: "set", edit: set("spec.maxUnavailable", int64(0)),
 		field: "spec.maxUnavailable", advice: "want a number of at least 1, or 1% to 100%",
 	},
-	"TestOP04 a budget of no per cent": {
+	"a budget of no per cent": {
 		object: "set", edit: set("spec.maxUnavailable", "0%"),
 		field: "spec.maxUnavailable", advice: "want a number of at least 1, or 1% to 100%",
 	},
@@ -316,7 +316,7 @@ var accepted = map[string]struct {
 	"a budget in pods":                     {"set", set("spec.maxUnavailable", int64(2))},
 	"a budget in per cent":                 {"set", set("spec.maxUnavailable", "34%")},
 	"the same volumes":                     {"set", set("spec.volumeClaimTemplates", claimTemplates("1Gi"))},
-	"TestOP30 a larger volume":             {"set", set("spec.volumeClaimTemplates", claimTemplates("1.5Gi"))},
+	"a larger volume":                      {"set", set("spec.volumeClaimTemplates", claimTemplates("1.5Gi"))},
 	"a pause":                              {"set", set("spec.paused", "All")},
 	"an update in place":                   {"set", set("spec.update", "InPlaceIfPossible")},
 	"a restore that asks":                  {"set", set("spec.restore", "RequireApproval")},

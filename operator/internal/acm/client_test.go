@@ -156,13 +156,13 @@ func TestAnApprovalComesBackAsAsked(t *testing.T) {
 	require.Equal(t, acmv1.InstanceState_INSTANCE_STATE_WAITING, seen.GetInstances()[0].GetState())
 }
 
-func TestGR01_NoEndpointIsUnavailable(t *testing.T) {
+func TestNoEndpointIsUnavailable(t *testing.T) {
 	c := newClient(t, "127.0.0.1:1", clock.RealClock{})
 	c.Ask(ask(1))
 	require.Equal(t, question.CodeUnavailable, take(t, c).Failure)
 }
 
-func TestGR02_ALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
+func TestALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
 	asked, release := make(chan struct{}), make(chan struct{})
 	clk := clocktesting.NewFakeClock(time.Unix(0, 0))
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
@@ -179,7 +179,7 @@ func TestGR02_ALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
 	require.False(t, late)
 }
 
-func TestGR09_TheAnswerToAReplacedQuestionIsDropped(t *testing.T) {
+func TestTheAnswerToAReplacedQuestionIsDropped(t *testing.T) {
 	first := make(chan struct{})
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 		if r.GetRequestNumber() == 1 {

@@ -62,7 +62,7 @@ func TestTheOperatorShowsItsCertificateAndAsksNobodyElse(t *testing.T) {
 	require.Equal(t, question.CodeUnavailable, take(t, c).Failure, "an ACM without a certificate approves nothing")
 }
 
-func TestGR07_AQuestionThatIsTooLargeIsRefusedWithWhatToDo(t *testing.T) {
+func TestAQuestionThatIsTooLargeIsRefusedWithWhatToDo(t *testing.T) {
 	large := func(bytes int) question.Question {
 		q := ask(1)
 		q.State.Pods = []*acmv1.PodVersion{{Name: strings.Repeat("x", bytes)}}
@@ -185,7 +185,7 @@ func (w *wire) lose() {
 	w.cut = make(chan struct{})
 }
 
-func TestGR03_BothSidesFindAHalfOpenConnectionWithinHalfAMinute(t *testing.T) {
+func TestBothSidesFindAHalfOpenConnectionWithinHalfAMinute(t *testing.T) {
 	t.Parallel()
 	s := &scripted{evaluate: approving, notifications: make(chan *acmv1.WatchResponse)}
 	w := newWire(t, serve(t, s))
@@ -270,7 +270,7 @@ func (n *names) answer() {
 	}
 }
 
-func TestGR05_ReplacingTheReplicasOneAfterAnotherLosesNoDecision(t *testing.T) {
+func TestReplacingTheReplicasOneAfterAnotherLosesNoDecision(t *testing.T) {
 	t.Parallel()
 	_, port, err := net.SplitHostPort(serve(t, &scripted{}))
 	require.NoError(t, err)

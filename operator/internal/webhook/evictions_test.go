@@ -50,7 +50,7 @@ func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
 	require.True(t, apierrors.IsConflict(w.evict(ours, gone)), "who means another pod is told as by the API server")
 }
 
-func TestDI06_ASuccessorOnAnotherNodeIsNotEvictedInPlaceOfTheOneThatWas(t *testing.T) {
+func TestASuccessorOnAnotherNodeIsNotEvictedInPlaceOfTheOneThatWas(t *testing.T) {
 	w := newWorld(t)
 	spod := w.statefulPod("db-0")
 	n1, n2 := w.node("n1"), w.node("n2")

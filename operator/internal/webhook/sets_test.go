@@ -79,7 +79,7 @@ func override(check string) string {
 	return fmt.Sprintf(`{"checks":[%q],"reason":"r","until":%q}`, check, time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
 }
 
-func TestPO13_WhoOverridesIsWrittenByTheWebhookAndByNobodyElse(t *testing.T) {
+func TestWhoOverridesIsWrittenByTheWebhookAndByNobodyElse(t *testing.T) {
 	w := newWorld(t)
 	set := wrap.LiStatefulSet(w.ns, "db").Obj()
 	require.NoError(t, w.Create(t.Context(), set))
@@ -99,7 +99,7 @@ func TestPO13_WhoOverridesIsWrittenByTheWebhookAndByNobodyElse(t *testing.T) {
 	require.Equal(t, map[string]string{"a": "b"}, write(map[string]string{"a": "b", by: "kim"}), "no order, no name")
 }
 
-func TestPO13_AnOverrideForAnOperationThatDoesNotExistIsRefused(t *testing.T) {
+func TestAnOverrideForAnOperationThatDoesNotExistIsRefused(t *testing.T) {
 	w := newWorld(t)
 	set := wrap.LiStatefulSet(w.ns, "db").Obj()
 	require.NoError(t, w.Create(t.Context(), set))

@@ -17,7 +17,7 @@ import (
 )
 
 // A headless Service names a new replica only to who looks it up again, and nobody does while all connections last.
-func TestGR05_ANewReplicaIsAskedThoughNoneWentAway(t *testing.T) {
+func TestANewReplicaIsAskedThoughNoneWentAway(t *testing.T) {
 	replica := func() (string, *atomic.Int32) {
 		asked := &atomic.Int32{}
 		return serve(t, append(serverOptions(200*time.Millisecond), grpc.UnaryInterceptor(

@@ -47,12 +47,12 @@ func galeraConfig(root, _ string) ([]client.Object, error) {
 // GaleraLives are what a cluster goes through.
 func (r *Run) GaleraLives() []Life {
 	return []Life{
-		{"DI11 a rolling update takes one member at a time", r.RollingUpdate, 0},
-		{"DI12 a member lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 0},
-		{"DI08 kubectl drain empties a member's node, and uncordon brings it back", r.Drain, 0},
-		{"DI20 the most advanced member begins the cluster after a full outage", r.FullOutage, 0},
+		{"a rolling update takes one member at a time", r.RollingUpdate, 0},
+		{"a member lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 0},
+		{"kubectl drain empties a member's node, and uncordon brings it back", r.Drain, 0},
+		{"the most advanced member begins the cluster after a full outage", r.FullOutage, 0},
 		r.comesAndGoes(),
-		{"NL01 a node is lost for good and its member replaced", r.NodeLost, 0},
+		{"a node is lost for good and its member replaced", r.NodeLost, 0},
 	}
 }
 

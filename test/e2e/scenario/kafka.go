@@ -75,7 +75,7 @@ func kafkaChanges(root, subnet, brokers, controllers, controllerSubnet string) (
 // KafkaLives are what a cluster goes through. Kafka cannot hand over the controllers' leadership, so the leader is
 // stopped while it leads.
 func (r *Run) KafkaLives() []Life {
-	return r.leaderLives(Life{"OP15 a broker leaves only once its partitions are reassigned", r.reassigned, 0})
+	return r.leaderLives(Life{"a broker leaves only once its partitions are reassigned", r.reassigned, 0})
 }
 
 // KafkaApartLives update both sets.
@@ -91,7 +91,7 @@ func (r *Run) KafkaApartLives() []Life {
 		}
 		return nil
 	}
-	return []Life{{"DI11 controllers and brokers are updated at once, one pod at a time, the leader last", both, 0}}
+	return []Life{{"a rolling update takes controllers and brokers at once, one pod at a time, the leader last", both, 0}}
 }
 
 // reassigned gives a fourth broker a partition, and does what bundles/kafka/README.md tells people who scale in.

@@ -31,18 +31,18 @@ type Life struct {
 // Lives are all operations, in an order in which each finds the nodes that it needs.
 func (r *Run) Lives() []Life {
 	return []Life{
-		{"DI11 a rolling update takes one member at a time and the leader last", r.LeaderLast, 1},
-		{"OP05 two canaries at once, each at a Revision of its own", r.Canaries, 1},
-		{"OP09 a canary becomes the baseline and is not restarted for it", r.Promotion, 1},
+		{"a rolling update takes one member at a time and the leader last", r.LeaderLast, 1},
+		{"two canaries at once, each at a Revision of its own", r.Canaries, 1},
+		{"a canary becomes the baseline and is not restarted for it", r.Promotion, 1},
 		{"an update in place restarts the process and keeps the pod", r.InPlace, 1},
-		{"OP01 a broken image is rolled back in place", r.BrokenInPlace, 0},
-		{"OP01 a broken image is rolled back by editing the set", r.BrokenImage, 0},
-		{"DI08 kubectl drain empties a leader's node, and uncordon brings it back", r.Drain, 1},
+		{"a broken image is rolled back in place", r.BrokenInPlace, 0},
+		{"a broken image is rolled back by editing the set", r.BrokenImage, 0},
+		{"kubectl drain empties a leader's node, and uncordon brings it back", r.Drain, 1},
 		{"a node is marked for a reboot and answers", r.Reboot, 0},
 		{"a person forces what the policy denies, and answers for it", r.BreakGlass, 1},
-		{"NL01 NL02 NL06 a node is lost for good and its member replaced", r.NodeLost, 0},
+		{"a node is lost for good and its member replaced", r.NodeLost, 0},
 		{"a healthy node is retired: the new member comes first", r.Retirement, 1},
-		{"DI02 a whole zone is emptied, one member after another", r.ZoneEmptied, 1},
+		{"a whole zone is emptied, one member after another", r.ZoneEmptied, 1},
 	}
 }
 

@@ -48,7 +48,7 @@ func mysqlConfig(root, _ string) ([]client.Object, error) {
 
 // MySQLLives are what a group goes through.
 func (r *Run) MySQLLives() []Life {
-	return r.leaderLives(Life{"DI20 the most advanced member begins the group after a full outage", r.groupOutage, 0}, r.comesAndGoes(), r.stopsAndReturns())
+	return r.leaderLives(Life{"the most advanced member begins the group after a full outage", r.groupOutage, 0}, r.comesAndGoes(), r.stopsAndReturns())
 }
 
 // groupOutage takes the power from all nodes. mysql-0, which would win a tie, is lost first, while the others write on.

@@ -65,9 +65,9 @@ func opensearchManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 // OpenSearchLives are what a cluster goes through. It cannot hand over, so the cluster manager is stopped while it leads.
 func (r *Run) OpenSearchLives() []Life {
 	return r.leaderLives(
-		Life{"OP15 OP24 a node with the only copy of a shard stays, and its exclusion is taken back", r.onlyCopy, 0},
+		Life{"a node with the only copy of a shard stays, and its exclusion is taken back", r.onlyCopy, 0},
 		Life{"nothing that serves goes while the cluster is red", r.red, 0},
-		Life{"OP15 the shards move off a node before it leaves, and no filter is left", r.emptied, 0},
+		Life{"the shards move off a node before it leaves, and no filter is left", r.emptied, 0},
 	)
 }
 

@@ -90,11 +90,11 @@ func rabbitmqConfig(root, network string) ([]client.Object, error) {
 // RabbitMQLives are what a cluster with a quorum queue goes through.
 func (r *Run) RabbitMQLives() []Life {
 	return []Life{
-		{"DI11 a rolling update takes one node at a time", r.RollingUpdate, 0},
-		{"DI12 a node lost between two steps makes the others critical, and they stay", r.CriticalNodes, 0},
-		{"DI08 kubectl drain empties the node where the queue's leader is, and uncordon brings it back", r.Drain, 0},
-		{"OP14 a fourth node joins the cluster, gets copies, and leaves again", r.NodeComesAndGoes, 0},
-		{"NL01 a node is lost for good and its member replaced", r.NodeLost, 0},
+		{"a rolling update takes one node at a time", r.RollingUpdate, 0},
+		{"a node lost between two steps makes the others critical, and they stay", r.CriticalNodes, 0},
+		{"kubectl drain empties the node where the queue's leader is, and uncordon brings it back", r.Drain, 0},
+		{"a fourth node joins the cluster, gets copies, and leaves again", r.NodeComesAndGoes, 0},
+		{"a node is lost for good and its member replaced", r.NodeLost, 0},
 	}
 }
 

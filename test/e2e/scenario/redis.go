@@ -169,12 +169,12 @@ func (r *Run) RedisLives() []Life {
 		return r.Scale(ctx, 3)
 	}
 	return []Life{
-		{"DI11 a rolling update takes one server at a time and the master last", rollout, 1},
-		{"DI12 a server lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 1},
-		{"DI11 CO06 DI21 the master hangs in the middle of an update", r.MasterHangs, 1},
-		{"DI17 a replica that is Ready and has no copy stops the others", r.CopyTakesLong, 1},
-		{"DI08 kubectl drain empties the master's node, and uncordon brings it back", r.Drain, 1},
-		{"OP14 servers come and go", scaled, 1},
-		{"NL01 a node is lost for good and its server replaced", r.NodeLost, 0},
+		{"a rolling update takes one server at a time and the master last", rollout, 1},
+		{"a server lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 1},
+		{"the master hangs in the middle of an update", r.MasterHangs, 1},
+		{"a replica that is Ready and has no copy stops the others", r.CopyTakesLong, 1},
+		{"kubectl drain empties the master's node, and uncordon brings it back", r.Drain, 1},
+		{"servers come and go", scaled, 1},
+		{"a node is lost for good and its server replaced", r.NodeLost, 0},
 	}
 }

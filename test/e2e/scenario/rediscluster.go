@@ -71,10 +71,10 @@ func (r *Run) RedisClusterLives() []Life {
 		return r.Scale(ctx, 6)
 	}
 	return []Life{
-		{"DI11 a rolling update takes one node at a time and each master after its replica", updated(r.RollingUpdate), handovers},
-		{"DI12 a node lost between two steps stops the update until it is back", updated(r.MemberLostBetweenSteps), handovers},
-		{"DI08 kubectl drain empties a master's node, and uncordon brings it back", r.Drain, 1},
-		{"OP14 a seventh node comes and goes", scaled, 1},
-		{"NL01 a node is lost for good and its server replaced", r.NodeLost, 0},
+		{"a rolling update takes one node at a time and each master after its replica", updated(r.RollingUpdate), handovers},
+		{"a node lost between two steps stops the update until it is back", updated(r.MemberLostBetweenSteps), handovers},
+		{"kubectl drain empties a master's node, and uncordon brings it back", r.Drain, 1},
+		{"a seventh node comes and goes", scaled, 1},
+		{"a node is lost for good and its server replaced", r.NodeLost, 0},
 	}
 }

@@ -16,8 +16,8 @@ import (
 // Short picks the parts of a life that `make test-systems` runs: an update, the drain of the leader's node, and a lost node.
 func Short(lives []Life) []Life {
 	var short []Life
-	for _, id := range []string{"DI11 ", "DI08 ", "NL01 "} {
-		if i := slices.IndexFunc(lives, func(l Life) bool { return strings.HasPrefix(l.Name, id) }); i >= 0 {
+	for _, words := range []string{"a rolling update ", "kubectl drain ", " is lost for good "} {
+		if i := slices.IndexFunc(lives, func(l Life) bool { return strings.Contains(l.Name, words) }); i >= 0 {
 			short = append(short, lives[i])
 		}
 	}
@@ -28,15 +28,15 @@ func Short(lives []Life) []Life {
 // node for good.
 func (r *Run) leaderLives(own ...Life) []Life {
 	return slices.Concat([]Life{
-		{"DI11 a rolling update takes one member at a time and the leader last", r.LeaderLast, 1},
-		{"DI12 a member lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 1},
-		{"DI08 kubectl drain empties the leader's node, and uncordon brings it back", r.Drain, 1},
-	}, own, []Life{{"NL01 the leader's node is lost for good and its member replaced", r.LeaderLost, 0}})
+		{"a rolling update takes one member at a time and the leader last", r.LeaderLast, 1},
+		{"a member lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 1},
+		{"kubectl drain empties the leader's node, and uncordon brings it back", r.Drain, 1},
+	}, own, []Life{{"the leader's node is lost for good and its member replaced", r.LeaderLost, 0}})
 }
 
 // comesAndGoes is for systems whose members need nobody to join and to leave.
 func (r *Run) comesAndGoes() Life {
-	return Life{"OP14 a member joins and leaves again", func(ctx context.Context) error {
+	return Life{"a member joins and leaves again", func(ctx context.Context) error {
 		if err := r.Scale(ctx, 4); err != nil {
 			return err
 		}

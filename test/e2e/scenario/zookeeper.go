@@ -50,12 +50,12 @@ func zookeeperManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 // ZooKeeperLives are what an ensemble goes through. It cannot hand leadership over, so the leader is stopped while it leads, once an update.
 func (r *Run) ZooKeeperLives() []Life {
 	return []Life{
-		{"DI11 a rolling update takes one member at a time and the leader last", r.LeaderLast, 1},
-		{"DI12 a member lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 1},
-		{"DI12 a member that is slow and not down counts as none of the majority", r.SlowMember, 1},
-		{"DI08 kubectl drain empties the leader's node, and uncordon brings it back", r.Drain, 1},
-		{"OP14 two members join the ensemble, get votes, and leave again", r.EnsembleScaled, 1},
-		{"NL01 a node is lost for good and its member replaced", r.NodeLost, 1},
+		{"a rolling update takes one member at a time and the leader last", r.LeaderLast, 1},
+		{"a member lost between two steps stops the update until it is back", r.MemberLostBetweenSteps, 1},
+		{"a member that is slow and not down counts as none of the majority", r.SlowMember, 1},
+		{"kubectl drain empties the leader's node, and uncordon brings it back", r.Drain, 1},
+		{"two members join the ensemble, get votes, and leave again", r.EnsembleScaled, 1},
+		{"a node is lost for good and its member replaced", r.NodeLost, 1},
 	}
 }
 

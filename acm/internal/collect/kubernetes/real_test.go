@@ -195,7 +195,7 @@ func TestPodsAndNodesOfARealAPIServerBecomeFactsOfTheirApplication(t *testing.T)
 	require.Equal(t, before, store.Snapshot().Version(), "a closed view is told nothing")
 }
 
-func TestCO09_WithoutTheRightToListNothingIsKnownAndItIsSaid(t *testing.T) {
+func TestWithoutTheRightToListNothingIsKnownAndItIsSaid(t *testing.T) {
 	c := newCluster(t)
 	config, err := c.plane.ServiceAccountConfig(t.Context(), c.ns, "default")
 	require.NoError(t, err)

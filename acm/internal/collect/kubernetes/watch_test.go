@@ -148,7 +148,7 @@ func stand(t *testing.T, c *clocktesting.FakeClock, timers int) {
 	wait.For(t, "the timers", func() bool { return c.Waiters() == timers })
 }
 
-func TestCO08_AFirstListThatNeverEndsIsNamedAndAskedForInAnotherWay(t *testing.T) {
+func TestAFirstListThatNeverEndsIsNamedAndAskedForInAnotherWay(t *testing.T) {
 	s, c := behind(t, &proxy{noMark: true, version: "10"})
 	stand(t, c, 4)
 	require.Equal(t, "nodes: not listed yet", s.Problem())
@@ -175,7 +175,7 @@ func age(s *facts.Snapshot, c *clocktesting.FakeClock) time.Duration {
 	return c.Now().Sub(time.UnixMicro(int64(s.Collectors()[facts.Kubernetes].AsOf * 1e6)))
 }
 
-func TestCO08_FactsGrowOldWhileWatchesAreOpenAndTellNothing(t *testing.T) {
+func TestFactsGrowOldWhileWatchesAreOpenAndTellNothing(t *testing.T) {
 	p := &proxy{version: "10"}
 	s, c := behind(t, p)
 	wait.Receive(t, "the first list", s.Synced())

@@ -65,7 +65,7 @@ func TestACopyThatNoNodeCouldTakeIsNotMissed(t *testing.T) {
 	})
 }
 
-func TestDI21AMasterThatWasCutOffIsNotBelieved(t *testing.T) {
+func TestAMasterThatWasCutOffIsNotBelieved(t *testing.T) {
 	f := newFake(t, 3)
 	f.master = map[int]int{0: 0, 1: 1, 2: 1}
 	f.shard("logs/0", 0, 1)
@@ -80,7 +80,7 @@ func TestDI21AMasterThatWasCutOffIsNotBelieved(t *testing.T) {
 	require.Nil(t, found.Shards)
 }
 
-func TestDI21NorIsItBelievedWhileTheNextMasterIsSilent(t *testing.T) {
+func TestNorIsItBelievedWhileTheNextMasterIsSilent(t *testing.T) {
 	f := newFake(t, 4)
 	f.master = map[int]int{0: 0, 1: 2, 2: 2, 3: 2}
 	f.hangs[2] = true
@@ -90,7 +90,7 @@ func TestDI21NorIsItBelievedWhileTheNextMasterIsSilent(t *testing.T) {
 	require.Nil(t, found.Shards)
 }
 
-func TestDI21ANodeThatHasGivenTheMasterUpIsNotCaughtUp(t *testing.T) {
+func TestANodeThatHasGivenTheMasterUpIsNotCaughtUp(t *testing.T) {
 	k := newCluster(map[string]ask.Answer[node]{"es-0": {Value: &node{id: "a", master: "a"}}, "es-1": {Value: &node{id: "b"}}}, map[string]*node{})
 	k.state = &state{}
 	require.NoError(t, json.Unmarshal([]byte(`{"nodes": {"a": {"name": "es-0"}, "b": {"name": "es-1"}}}`), k.state))
@@ -99,7 +99,7 @@ func TestDI21ANodeThatHasGivenTheMasterUpIsNotCaughtUp(t *testing.T) {
 	require.False(t, *f.Members["es-1"].CaughtUp, "the master lists it still")
 }
 
-func TestDI11WithoutAMasterNobodyKnowsOfShards(t *testing.T) {
+func TestWithoutAMasterNobodyKnowsOfShards(t *testing.T) {
 	f := newFake(t, 3)
 	f.collect(pods(3))
 	f.master = map[int]int{0: -1, 1: -1, 2: 0}
@@ -128,7 +128,7 @@ func TestANodeThatHangsIsUnknownAndDelaysNobody(t *testing.T) {
 	require.False(t, *f.collect(pods(3, 2)).Members["es-2"].Healthy)
 }
 
-func TestOP12APodThatNeverToldItsNodeMayHoldWhatANodeWithoutAPodHolds(t *testing.T) {
+func TestAPodThatNeverToldItsNodeMayHoldWhatANodeWithoutAPodHolds(t *testing.T) {
 	f := newFake(t, 2)
 	f.shard("logs/0", 1)
 	silent := pods(2)

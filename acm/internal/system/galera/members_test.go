@@ -57,7 +57,7 @@ func TestAMemberIsWhatItSaysAndNotWhetherItAnswers(t *testing.T) {
 		why               string
 	}{
 		"synced": {answer: says(), healthy: yes, caughtUp: yes},
-		"DI-17: a donor serves and is behind": {
+		"a donor serves and is behind": {
 			answer: says("wsrep_local_state_comment", "Donor/Desynced", "wsrep_local_state", "2", "wsrep_local_recv_queue", "12"), healthy: yes, caughtUp: no,
 		},
 		"the majority is lost, and SQL still answers": {
@@ -125,7 +125,7 @@ func TestPositionsAreTheRecoveredOnes(t *testing.T) {
 	require.NotContains(t, raw(map[string]ask.Answer[member]{"db-0": {Failure: "x"}}), "primary", "unknown is absent")
 }
 
-func TestDI20_TwoClustersAreSeen(t *testing.T) {
+func TestTwoClustersAreSeen(t *testing.T) {
 	split := func(sizes ...string) any {
 		answers := map[string]ask.Answer[member]{}
 		for i, size := range sizes {
@@ -215,7 +215,7 @@ func byIndex(answers ...ask.Answer[member]) map[string]ask.Answer[member] {
 	return byPod
 }
 
-func TestD7_SyncedCountsFromTheLastInterruption(t *testing.T) {
+func TestSyncedCountsFromTheLastInterruption(t *testing.T) {
 	var p past
 	since := func(at float64, a ask.Answer[member]) any {
 		return collecttest.Raw(p.facts(byIndex(a), nil, at), "synced_since").(map[string]any)["db-0"]

@@ -193,12 +193,12 @@ func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	m.write(1, 10)
 	replay.Check(t, "steady", all)
 
-	t.Run("DI-17: a donor serves and is behind", func(t *testing.T) { donor(t, m, all) })
+	t.Run("a donor serves and is behind", func(t *testing.T) { donor(t, m, all) })
 	t.Run("members tell their weights", func(*testing.T) { weights(m, all) })
 	t.Run("a slow member is unknown and delays nobody", func(t *testing.T) { slowMember(t, m, all) })
 	t.Run("a killed member returns from its position", func(t *testing.T) { killedMember(t, m, all) })
 	t.Run("without a majority nobody serves, though SQL answers", func(t *testing.T) { lostQuorum(t, m, all) })
-	t.Run("DI-20: all killed at different positions, no row is lost", func(t *testing.T) { allKilled(t, m, all) })
+	t.Run("all killed at different positions, no row is lost", func(t *testing.T) { allKilled(t, m, all) })
 }
 
 func TestAServerThatWantsAPasswordAndCertificatesIsShownThem(t *testing.T) {
@@ -285,7 +285,7 @@ func killedMember(t *testing.T, m *members, all *facts.Snapshot) {
 	require.Equal(t, 15, m.rows(2))
 	partial.Until("nobody is missed", m.Pods(0, 1), voters(2))
 	f = m.Until("it is Synced", all, func(f *facts.Facts) bool { return inStep(f, "db-2") })
-	require.Greater(t, syncedSince(f, "db-2"), killed, "D7: Synced counts from its return")
+	require.Greater(t, syncedSince(f, "db-2"), killed, "Synced counts from its return")
 }
 
 func syncedSince(f *facts.Facts, pod string) any {

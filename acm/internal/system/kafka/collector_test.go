@@ -53,7 +53,7 @@ func TestOfAPartitionWithNobodyInSyncTheEligibleReplicasHaveTheCopies(t *testing
 	require.Empty(t, found.Shards["orders-0"].Leader)
 }
 
-func TestDI09ATopicCannotWantMoreCopiesInSyncThanItHas(t *testing.T) {
+func TestATopicCannotWantMoreCopiesInSyncThanItHas(t *testing.T) {
 	f := newFake(t)
 	c, err := kgo.NewClient(kgo.SeedBrokers(f.cluster.ListenAddrs()...))
 	require.NoError(t, err)
@@ -62,7 +62,7 @@ func TestDI09ATopicCannotWantMoreCopiesInSyncThanItHas(t *testing.T) {
 	require.Equal(t, 1, f.play().collect(pods()).Shards["small-0"].MinInSync)
 }
 
-func TestDI12AControllerThatAnswersAndLagsIsNotCaughtUp(t *testing.T) {
+func TestAControllerThatAnswersAndLagsIsNotCaughtUp(t *testing.T) {
 	f := newFake(t).play()
 	f.behind(1, 40, fetchTimeout+1)
 	lagging := f.collect(pods()).Members["kafka-1"]
@@ -135,7 +135,7 @@ func TestABrokerThatHangsIsUnknownAndDelaysNobody(t *testing.T) {
 	require.True(t, *f.collect(pods()).Members["kafka-0"].Healthy, "the next question does not wait behind the one that was given up")
 }
 
-func TestDI11AnElectionRunsWhileAMajorityOfTheControllersAnswersAndNobodyLeads(t *testing.T) {
+func TestAnElectionRunsWhileAMajorityOfTheControllersAnswersAndNobodyLeads(t *testing.T) {
 	f := newFake(t).play()
 	f.collect(pods())
 	f.mu.Lock()
@@ -151,7 +151,7 @@ func TestDI11AnElectionRunsWhileAMajorityOfTheControllersAnswersAndNobodyLeads(t
 	require.Len(t, found.Shards, 4, "brokers tell of partitions without a controller")
 }
 
-func TestOP12ADeadBrokerIsFoundByItsNumberOrNothingIsKnownOfItsPod(t *testing.T) {
+func TestADeadBrokerIsFoundByItsNumberOrNothingIsKnownOfItsPod(t *testing.T) {
 	f := newFake(t).play()
 	f.silent(2)
 	f.leads(1, 8)
@@ -280,7 +280,7 @@ func TestABrokerThatWasSilentIsAskedForItsDisksWhenItIsBack(t *testing.T) {
 	require.Contains(t, found.Members["kafka-0"].Unknown["shards"], "kafka-0 holds topic logs, which is not listed")
 }
 
-func TestDI11BrokersAnswerAlthoughNoControllerDoes(t *testing.T) {
+func TestBrokersAnswerAlthoughNoControllerDoes(t *testing.T) {
 	f := newFake(t).play()
 	f.collect(pods())
 	f.mu.Lock()

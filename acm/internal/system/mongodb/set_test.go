@@ -41,11 +41,11 @@ func TestAPrimaryWithoutAMajorityLeadsNothing(t *testing.T) {
 	require.True(t, ct.Is(f.Members["db-1"].Voter), "a member that is down is found by its address")
 }
 
-func TestDI21_APrimaryOfAnEarlierTermIsNotBelieved(t *testing.T) {
+func TestAPrimaryOfAnEarlierTermIsNotBelieved(t *testing.T) {
 	require.Empty(t, ct.Leader(replay.Facts(t, "steady", func(a answers) { a["db-1"].Value.Term++ })))
 }
 
-func TestDI17_ASecondaryMayBeFarBehind(t *testing.T) {
+func TestASecondaryMayBeFarBehind(t *testing.T) {
 	require.Greater(t, *replay.Facts(t, "behind", nil).Members["db-1"].Lag, 10.0)
 	delayed := replay.Facts(t, "behind", func(a answers) { configured(a, "db-1").Delay = 3600 })
 	require.Zero(t, *delayed.Members["db-1"].Lag)
@@ -53,7 +53,7 @@ func TestDI17_ASecondaryMayBeFarBehind(t *testing.T) {
 	require.Equal(t, []string{"db-0", "db-2"}, delayed.Shards["data"].Replicas, "or it would be left alone for a day, to catch up")
 }
 
-func TestDI17_AMemberInItsInitialSyncIsWellAndHasNothing(t *testing.T) {
+func TestAMemberInItsInitialSyncIsWellAndHasNothing(t *testing.T) {
 	m := replay.Facts(t, "initial_sync", nil).Members["db-3"]
 	require.True(t, ct.Is(m.Healthy) && ct.IsNot(m.CaughtUp) && m.Lag == nil, "%+v", m)
 }

@@ -29,11 +29,11 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	replay.ForBundle(t, "mysql", func(m *facts.Member) bool { return ct.Is(m.CaughtUp) })
 }
 
-func TestDI17_AnOnlineMemberMayHaveALongQueue(t *testing.T) {
+func TestAnOnlineMemberMayHaveALongQueue(t *testing.T) {
 	require.GreaterOrEqual(t, *replay.Facts(t, "queue", nil).Members["db-2"].Lag, 20.0)
 }
 
-func TestDI17_ARecoveringMemberVotesAndIsNotCaughtUp(t *testing.T) {
+func TestARecoveringMemberVotesAndIsNotCaughtUp(t *testing.T) {
 	m := replay.Facts(t, "recovering", nil).Members["db-2"]
 	require.True(t, ct.Is(m.Healthy) && ct.Is(m.Voter) && ct.IsNot(m.CaughtUp), "%+v", m)
 }
@@ -56,14 +56,14 @@ func alone(a answers, pods ...string) {
 	}
 }
 
-func TestDI21_AnExpelledPrimaryIsNotBelieved(t *testing.T) {
+func TestAnExpelledPrimaryIsNotBelieved(t *testing.T) {
 	f := replay.Facts(t, "steady", func(a answers) { alone(a, "db-1", "db-2") })
 	require.Equal(t, "db-1", ct.Leader(f))
 	require.True(t, ct.IsNot(f.Members["db-0"].Healthy))
 	require.Equal(t, false, ct.Raw(f, "split"))
 }
 
-func TestDI20_TwoGroupsAreSeen(t *testing.T) {
+func TestTwoGroupsAreSeen(t *testing.T) {
 	f := replay.Facts(t, "steady", func(a answers) {
 		alone(a, "db-0")
 		alone(a, "db-1", "db-2")
@@ -71,7 +71,7 @@ func TestDI20_TwoGroupsAreSeen(t *testing.T) {
 	require.Equal(t, true, ct.Raw(f, "split"))
 }
 
-func TestDI20_TheFirstMemberHasEveryTransactionAndNotOnlyTheMost(t *testing.T) {
+func TestTheFirstMemberHasEveryTransactionAndNotOnlyTheMost(t *testing.T) {
 	require.Equal(t, "db-0", ct.Raw(replay.Facts(t, "outage", nil), "first"), "of two equal ones the lower server_id")
 	const errant = ",bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb:1-1000"
 	require.Equal(t, "db-1", ct.Raw(replay.Facts(t, "outage", func(a answers) { a["db-1"].Value.Transactions += errant }), "first"))
@@ -108,7 +108,7 @@ func expelled(a answers) {
 
 func counts(f *facts.Facts) []int { return []int{ct.Voters(f), ct.Healthy(f), ct.CaughtUp(f)} }
 
-func TestD6_AMemberWithoutAPodCounts(t *testing.T) {
+func TestAMemberWithoutAPodCounts(t *testing.T) {
 	at := watch(t)
 	f := at(0, unlabeled(client.Online))
 	require.Equal(t, []int{3, 3, 3}, counts(f))
@@ -119,13 +119,13 @@ func TestD6_AMemberWithoutAPodCounts(t *testing.T) {
 	require.Equal(t, []int{2, 2, 2}, counts(at(2+missedSeconds, expelled)), "it was removed")
 }
 
-func TestD6_APrimaryWithoutAPodLeads(t *testing.T) {
+func TestAPrimaryWithoutAPodLeads(t *testing.T) {
 	f := replay.Facts(t, "steady", func(a answers) { delete(a, "db-0") })
 	require.Regexp(t, "^member-", ct.Leader(f))
 	require.Equal(t, facts.RoleLeader, f.Members[ct.Leader(f)].Role)
 }
 
-func TestD6_NobodyMissesAMemberThatWasScaledIn(t *testing.T) {
+func TestNobodyMissesAMemberThatWasScaledIn(t *testing.T) {
 	at := watch(t)
 	at(0, func(answers) {})
 	at(1, unlabeled(client.Online))
@@ -133,7 +133,7 @@ func TestD6_NobodyMissesAMemberThatWasScaledIn(t *testing.T) {
 	require.Equal(t, []int{2, 2, 2}, counts(at(3, expelled)))
 }
 
-func TestD6_AMemberOfAPodIsCountedOnce(t *testing.T) {
+func TestAMemberOfAPodIsCountedOnce(t *testing.T) {
 	silent := func(a answers) { a["db-2"] = ask.Answer[client.State]{Failure: "no answer"} }
 	at := watch(t)
 	require.Len(t, at(0, silent).Members, 3, "it has never answered")

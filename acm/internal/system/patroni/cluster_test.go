@@ -139,14 +139,14 @@ func TestARunningReplicaThatNobodySendsToIsNoCopy(t *testing.T) {
 	require.Equal(t, 3, ct.CaughtUp(cascading))
 }
 
-func TestDI21_APrimaryWithoutTheLockDoesNotLead(t *testing.T) {
+func TestAPrimaryWithoutTheLockDoesNotLead(t *testing.T) {
 	f := replay.Facts(t, "steady", func(a answers) { a["db-2"].Value.Role, a["db-2"].Value.Timeline = "primary", 2 })
 	require.Equal(t, "db-0", ct.Leader(f))
 	require.Equal(t, []any{"db-0", "db-2"}, ct.Raw(f, "primaries"))
 	require.Empty(t, ct.Leader(replay.Facts(t, "steady", func(a answers) { a["db-0"].Value.State = "crashed" })), "nor does the lock alone")
 }
 
-func TestDI11_WithoutALeaderNobodyIsCaughtUp(t *testing.T) {
+func TestWithoutALeaderNobodyIsCaughtUp(t *testing.T) {
 	f := replay.Facts(t, "leader_gone", nil)
 	require.True(t, f.Election.InProgress)
 	require.Zero(t, ct.CaughtUp(f))

@@ -223,7 +223,7 @@ func TestANodeThatNobodyForgotIsDown(t *testing.T) {
 }
 
 // A node answers 503 when queues need it. That is no failure.
-func TestDI23_WhetherANodeIsCriticalIsWhatItSaysAndNotWhetherItSucceeds(t *testing.T) {
+func TestWhetherANodeIsCriticalIsWhatItSaysAndNotWhetherItSucceeds(t *testing.T) {
 	for what, c := range map[string]struct {
 		status int
 		reply  string

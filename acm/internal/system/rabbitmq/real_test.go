@@ -128,7 +128,7 @@ func TestRealRabbitMQAnswersAsRecorded(t *testing.T) {
 	t.Run("a mirror is a copy once it has all messages", func(t *testing.T) { mirrored(t, c, all) })
 	t.Run("queues that are hidden from the user are not none", func(t *testing.T) { hidden(t, c, all) })
 	t.Run("a slow node is unknown and delays nobody", func(t *testing.T) { slowNode(t, c, all) })
-	t.Run("DI-23: when one is lost the others are quorum-critical", func(t *testing.T) { lostNode(t, c, all) })
+	t.Run("when one is lost the others are quorum-critical", func(t *testing.T) { lostNode(t, c, all) })
 	t.Run("one that returns without its data has no copy until the queue is written to", func(t *testing.T) { wipedNode(t, c, dir, all) })
 	t.Run("a stream has a leader", func(t *testing.T) { streamed(t, c, all) })
 	t.Run("without a majority nobody takes requests", func(t *testing.T) { lostQuorum(t, c, all) })

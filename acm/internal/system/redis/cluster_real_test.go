@@ -61,7 +61,7 @@ func TestSixRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 		c.Until("its end", pods, func(f *facts.Facts) bool { return wholeCluster(f) && raw(f)["irreplaceable"] == nil })
 	})
 
-	t.Run("DI11 a killed master leads nothing, and its replica takes over", func(t *testing.T) {
+	t.Run("a killed master leads nothing, and its replica takes over", func(t *testing.T) {
 		c.Kill(1)
 		f := c.Collect(pods)
 		require.Empty(t, f.Shards[id].Leader)
@@ -75,7 +75,7 @@ func TestSixRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 		require.Equal(t, facts.RoleFollower, f.Members["redis-1"].Role)
 	})
 
-	t.Run("CO06 a frozen master is nobody's, and never a second one for long", func(t *testing.T) {
+	t.Run("a frozen master is nobody's, and never a second one for long", func(t *testing.T) {
 		c.Freeze(c.Index(candidate))
 		f := c.Until("a master that says nothing", pods, func(f *facts.Facts) bool { return f.Shards[id].Leader == "" })
 		require.Nil(t, f.Members[candidate].Healthy, "a time-out is unknown, never false")
@@ -87,7 +87,7 @@ func TestSixRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 		})
 	})
 
-	t.Run("DI17 a replica that receives a full copy answers, and is not in sync", func(t *testing.T) {
+	t.Run("a replica that receives a full copy answers, and is not in sync", func(t *testing.T) {
 		master := client.Secrets{}.Server(net.JoinHostPort(c.Address(1), "6379"))
 		defer func() { _ = master.Close() }()
 		const fill = "for i = 1, 2000 do redis.call('SET', '{' .. KEYS[1] .. '}' .. i, i) end return 1"

@@ -93,7 +93,7 @@ func TestAllIsWellInACluster(t *testing.T) {
 	require.Equal(t, raw(f)["nodes"].(map[string]any)[pod(2)].(map[string]any)["id"], node["master"])
 }
 
-func TestDI17_AReplicaThatReceivesAFullCopyIsNotInSync(t *testing.T) {
+func TestAReplicaThatReceivesAFullCopyIsNotInSync(t *testing.T) {
 	f := newClusterCollector().facts(replies(t, "full_copy"))
 	require.Equal(t, shard(2, 1, pods(2), pods(2, 3)...), f.Shards[third])
 	require.True(t, *f.Members[pod(3)].Healthy)
@@ -149,7 +149,7 @@ func TestSlotsThatMoveAreSeen(t *testing.T) {
 	require.Equal(t, pod(0), f.Shards[first].Leader, "they are where they were until the last step")
 }
 
-func TestDI11_AMasterThatDiedLeadsNothingAndItsDataIsWhereItWas(t *testing.T) {
+func TestAMasterThatDiedLeadsNothingAndItsDataIsWhereItWas(t *testing.T) {
 	c := newClusterCollector()
 	c.facts(replies(t, "steady"))
 	f := c.facts(replies(t, "master_gone"))
@@ -165,7 +165,7 @@ func TestDI11_AMasterThatDiedLeadsNothingAndItsDataIsWhereItWas(t *testing.T) {
 	require.True(t, *f.Members[pod(5)].Voter)
 }
 
-func TestCO06_AnOldMasterThatIsBackIsNotBelieved(t *testing.T) {
+func TestAnOldMasterThatIsBackIsNotBelieved(t *testing.T) {
 	all := replies(t, "old_master_back")
 	require.True(t, all[0].view().Self.Serves())
 	require.True(t, all[4].view().Self.Serves())
@@ -195,7 +195,7 @@ func TestWithoutAMajorityOfTheMastersNothingNewIsBelieved(t *testing.T) {
 	require.Equal(t, shard(-1, 1, pods(4), pods(4)...), f.Shards[first], "nobody is remembered whose pod is gone")
 }
 
-func TestOP14_ANodeThatTheOthersForgotHoldsNothing(t *testing.T) {
+func TestANodeThatTheOthersForgotHoldsNothing(t *testing.T) {
 	f := newClusterCollector().facts(replies(t, "one_removed"))
 	for id, s := range f.Shards {
 		require.NotContains(t, s.Replicas, pod(3), id)

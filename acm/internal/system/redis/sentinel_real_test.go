@@ -100,9 +100,9 @@ func TestThreeRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 
 	t.Run("a master that writes nothing to disk is named", s.volatileMaster)
 	t.Run("replicas with priority 0 cannot take over", s.barredReplicas)
-	t.Run("CO06 DI21 a killed master that comes back takes itself for the master", s.killedMaster)
-	t.Run("CO06 a frozen master is nobody's, and a second one when it thaws", s.frozenMaster)
-	t.Run("DI17 a replica that receives a full copy answers, and is not in sync", s.fullCopy)
+	t.Run("a killed master that comes back takes itself for the master", s.killedMaster)
+	t.Run("a frozen master is nobody's, and a second one when it thaws", s.frozenMaster)
+	t.Run("a replica that receives a full copy answers, and is not in sync", s.fullCopy)
 	t.Run("a server that reads its data from disk is not in sync", s.loading)
 	t.Run("with one Sentinel left nobody leads", s.sentinelsLost)
 }

@@ -78,7 +78,7 @@ func TestAllIsWell(t *testing.T) {
 }
 
 // A failover has made redis-1 the master; redis-0 was dead meanwhile, is back, and takes itself for the master still.
-func TestCO06_DI21_TwoMastersAreBothReportedAndNoneLeads(t *testing.T) {
+func TestTwoMastersAreBothReportedAndNoneLeads(t *testing.T) {
 	all := three()
 	all[1].server.Value.Master, all[1].server.Value.History = true, "h2"
 	all[2].server.Value.History = "h2"
@@ -99,7 +99,7 @@ func TestCO06_DI21_TwoMastersAreBothReportedAndNoneLeads(t *testing.T) {
 	require.Empty(t, f.Members["redis-1"].Role, "whichever is back")
 }
 
-func TestCO05_ARoleIsWhatTheSentinelsSayNotWhatTheServerThinks(t *testing.T) {
+func TestARoleIsWhatTheSentinelsSayNotWhatTheServerThinks(t *testing.T) {
 	all := three()
 	for _, other := range all {
 		other.sentinel.Value.Address = at(2)
@@ -162,7 +162,7 @@ func TestAFailoverNeedsTheQuorumOfTheSentinelsWhereItIsMoreThanAMajority(t *test
 	}
 }
 
-func TestOP13_APodWithTwoProcessesIsWellWhenBothAre(t *testing.T) {
+func TestAPodWithTwoProcessesIsWellWhenBothAre(t *testing.T) {
 	for what, c := range map[string]struct {
 		change  func(*target)
 		healthy *bool
@@ -185,7 +185,7 @@ func TestOP13_APodWithTwoProcessesIsWellWhenBothAre(t *testing.T) {
 	}
 }
 
-func TestDI17_AReplicaIsInSyncOnlyWithTheMastersOwnData(t *testing.T) {
+func TestAReplicaIsInSyncOnlyWithTheMastersOwnData(t *testing.T) {
 	for what, change := range map[string]func(*client.Server){
 		"a full copy is under way, and it answers with old data": func(s *client.Server) { s.Linked = false },
 		"it follows the master of yesterday":                     func(s *client.Server) { s.History = "h0" },

@@ -109,7 +109,7 @@ func TestThreeRealMembersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	t.Run("a slow member is unknown and delays nobody", func(t *testing.T) { slowMember(t, c, all) })
 	t.Run("a killed leader is an election until somebody else leads", func(t *testing.T) { killedLeader(t, c, all) })
 	t.Run("a frozen leader that is back is not believed", func(t *testing.T) { frozenLeader(t, c, all) })
-	t.Run("CO-02: without a majority nobody serves", func(t *testing.T) { lostQuorum(t, c, all) })
+	t.Run("without a majority nobody serves", func(t *testing.T) { lostQuorum(t, c, all) })
 }
 
 func followerOf(c *collecttest.Cluster, f *facts.Facts) int {
@@ -227,7 +227,7 @@ func TestAMemberThatWantsCertificatesIsShownThem(t *testing.T) {
 	require.Nil(t, c.Collect(c.Pods(0)).Members["zk-0"].Healthy, "without them it says nothing")
 }
 
-func TestCO01_WithOnlySrvrAllowedTheAdminServerTellsTheRest(t *testing.T) {
+func TestWithOnlySrvrAllowedTheAdminServerTellsTheRest(t *testing.T) {
 	c := startEnsemble(t, "127.0.68", "leaderServes=no")
 	// An AdminServer's first answer may come too late for the collection that asked.
 	f := c.Until("a leader that takes no clients, with nothing unknown", c.Pods(0, 1, 2), func(f *facts.Facts) bool {
@@ -239,7 +239,7 @@ func TestCO01_WithOnlySrvrAllowedTheAdminServerTellsTheRest(t *testing.T) {
 	}
 }
 
-func TestCO01_WithoutMntrAndAdminServerTheModesHaveToDo(t *testing.T) {
+func TestWithoutMntrAndAdminServerTheModesHaveToDo(t *testing.T) {
 	c := startEnsemble(t, "127.0.69", "admin.enableServer=false")
 	f := c.Until("a leader", c.Pods(0, 1, 2), well)
 	for pod, m := range f.Members {

@@ -232,7 +232,7 @@ func TestAMemberThatDoesNotServeIsNeitherWellNorDown(t *testing.T) {
 	require.Equal(t, map[string]any{"serving": false}, f.Raw.(map[string]any)["members"].(map[string]any)["zk-1"])
 }
 
-func TestCO01_WhatIsNotAllowedIsUnknownAndTheSettingIsNamed(t *testing.T) {
+func TestWhatIsNotAllowedIsUnknownAndTheSettingIsNamed(t *testing.T) {
 	p := play(t)
 	p.members[0].say(map[string]string{"srvr": fmt.Sprintf(notAllowed, "srvr"), "mntr": fmt.Sprintf(notAllowed, "mntr"), "conf": fmt.Sprintf(notAllowed, "conf")})
 	m := p.collect(p.pods()).Members["zk-0"]
@@ -241,7 +241,7 @@ func TestCO01_WhatIsNotAllowedIsUnknownAndTheSettingIsNamed(t *testing.T) {
 	require.True(t, *m.Voter, "the others tell")
 }
 
-func TestCO01_TheAdminServerStandsInForWordsThatAreNotAllowed(t *testing.T) {
+func TestTheAdminServerStandsInForWordsThatAreNotAllowed(t *testing.T) {
 	p := play(t)
 	for i, m := range p.members {
 		m.mu.Lock()
@@ -260,7 +260,7 @@ func TestCO01_TheAdminServerStandsInForWordsThatAreNotAllowed(t *testing.T) {
 	require.Empty(t, f.Raw.(map[string]any)["unknown"])
 }
 
-func TestCO01_AReplyThatTellsNothingIsNoAnswer(t *testing.T) {
+func TestAReplyThatTellsNothingIsNoAnswer(t *testing.T) {
 	figures := `{"server_state": "leader", "quorum_size": 3, "synced_followers": 2, "synced_non_voting_followers": 0, "error": null}`
 	for what, c := range map[string]struct{ words, monitor, view, unknown string }{
 		"the connection is closed, and the AdminServer tells": {
@@ -363,7 +363,7 @@ func (p *played) edit(word string, change func(string) string) {
 	}
 }
 
-func TestD13_AMemberThatTellsNoConnectionsIsKnownInAllElse(t *testing.T) {
+func TestAMemberThatTellsNoConnectionsIsKnownInAllElse(t *testing.T) {
 	p := play(t)
 	p.edit("srvr", strings.NewReplacer("Connections: 3", "Connections: n/a").Replace)
 	m := p.collect(p.pods()).Members["zk-2"]

@@ -172,7 +172,7 @@ func TestAnUpgradeWithUnchangedObjectsWritesNothing(t *testing.T) {
 	require.Empty(t, w.told())
 }
 
-func TestOP07ARestartWithAnEmptyCacheMakesNoSecondRevision(t *testing.T) {
+func TestARestartWithAnEmptyCacheMakesNoSecondRevision(t *testing.T) {
 	w := newWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Obj())
 	w.settle("db")
@@ -187,7 +187,7 @@ func TestOP07ARestartWithAnEmptyCacheMakesNoSecondRevision(t *testing.T) {
 	require.Equal(t, desired.ResourceVersion, w.index("db-0").ResourceVersion)
 }
 
-func TestOP08TwoRevisionsOfEqualContentStageNothingNew(t *testing.T) {
+func TestTwoRevisionsOfEqualContentStageNothingNew(t *testing.T) {
 	w := newWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Obj())
 	w.settle("db")
@@ -205,7 +205,7 @@ func TestOP08TwoRevisionsOfEqualContentStageNothingNew(t *testing.T) {
 	require.Equal(t, desired.ResourceVersion, w.index("db-0").ResourceVersion)
 }
 
-func TestOP09GoingBackReusesTheRevision(t *testing.T) {
+func TestGoingBackReusesTheRevision(t *testing.T) {
 	w := newWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2).Image("a").Obj())
 	w.settle("db")
@@ -228,7 +228,7 @@ func TestOP09GoingBackReusesTheRevision(t *testing.T) {
 	}
 }
 
-func TestOP19ACacheThatStillShowsTheOldReplicasChangesNothing(t *testing.T) {
+func TestACacheThatStillShowsTheOldReplicasChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2).Obj())
 	w.settle("db")
@@ -250,7 +250,7 @@ func TestOP19ACacheThatStillShowsTheOldReplicasChangesNothing(t *testing.T) {
 	}
 }
 
-func TestOP20ASmallerVolumeIsRefusedAndTheRestGoesOn(t *testing.T) {
+func TestASmallerVolumeIsRefusedAndTheRestGoesOn(t *testing.T) {
 	w := newWorld(t)
 	volume := func(size string) []v1alpha1.VolumeClaimTemplate {
 		return []v1alpha1.VolumeClaimTemplate{{Name: "data", Spec: corev1.PersistentVolumeClaimSpec{

@@ -118,7 +118,7 @@ func TestTheRequestsAreTheMaintenanceControllersOwnFieldsAndSurviveEdits(t *test
 	require.Equal(t, int64(3), x.Spec.SetGeneration)
 }
 
-func TestNL01_OnlyProofLosesANodeAndOnlyALiveReadIsProof(t *testing.T) {
+func TestOnlyProofLosesANodeAndOnlyALiveReadIsProof(t *testing.T) {
 	w := three(t)
 	w.reports("n1", corev1.ConditionUnknown)
 	w.reconcile("n1")
@@ -144,7 +144,7 @@ func TestNL01_OnlyProofLosesANodeAndOnlyALiveReadIsProof(t *testing.T) {
 	require.Equal(t, []string{"0 permanent maintenance n1", "1 permanent maintenance n1"}, w.requests(0), "the proof is void")
 }
 
-func TestNL02_ADeletedNodeIsLostOnceALiveReadMissesItToo(t *testing.T) {
+func TestADeletedNodeIsLostOnceALiveReadMissesItToo(t *testing.T) {
 	w := three(t)
 	empty := wrap.NewEmpty(w.Client, &corev1.NodeList{})
 	w.restart(empty, Options{Nodes: true})
@@ -193,7 +193,7 @@ func TestAMarkThatCannotBeReadIsAnsweredAndDoesNothing(t *testing.T) {
 	require.Equal(t, []string{"Warning MaintenanceDenied"}, w.told())
 }
 
-func TestNL04_AMoveThatIsCancelledIsAnsweredAsReturned(t *testing.T) {
+func TestAMoveThatIsCancelledIsAnsweredAsReturned(t *testing.T) {
 	w := three(t)
 	w.mark("n2", plan.Permanent)
 	w.reconcile("n2")
@@ -232,7 +232,7 @@ func TestAnEvictionIsWantedForTwoMinutesAndThenForgotten(t *testing.T) {
 	require.Empty(t, w.answer("n1"), "nobody marked the node")
 }
 
-func TestDI06_AnEvictionIsOverWhenItsPodIsOnAnotherNode(t *testing.T) {
+func TestAnEvictionIsOverWhenItsPodIsOnAnotherNode(t *testing.T) {
 	w := three(t)
 	w.editNode("n1", func(n *corev1.Node) { n.Spec.Unschedulable = true })
 	w.evict(0)

@@ -42,7 +42,7 @@ func TestAnUpgradeWithUnchangedObjectsWritesNothing(t *testing.T) {
 	require.Empty(t, w.told())
 }
 
-func TestCR01ACacheThatDoesNotShowTheClaimOrTheOperationMakesNoSecondOne(t *testing.T) {
+func TestACacheThatDoesNotShowTheClaimOrTheOperationMakesNoSecondOne(t *testing.T) {
 	w := newWorld(t)
 	w.stage(0, entries("r2", []int32{0, 1, 2}))
 	w.pods("r1", 0, 1, 2)
@@ -62,7 +62,7 @@ func TestCR01ACacheThatDoesNotShowTheClaimOrTheOperationMakesNoSecondOne(t *test
 	}
 }
 
-func TestCR01TheProcessThatMadeAnOperationWaitsForItsCacheWithoutLiveReads(t *testing.T) {
+func TestTheProcessThatMadeAnOperationWaitsForItsCacheWithoutLiveReads(t *testing.T) {
 	w := newWorld(t)
 	w.stage(0, entries("r1", []int32{0}))
 	behind := w.freeze(&v1alpha1.OperationList{})
@@ -97,7 +97,7 @@ func (c *counting) List(ctx context.Context, list client.ObjectList, opts ...cli
 	return c.Reader.List(ctx, list, opts...)
 }
 
-func TestCR01ACrashBetweenReservationAndOperationIsRepairedAsReserved(t *testing.T) {
+func TestACrashBetweenReservationAndOperationIsRepairedAsReserved(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		w := newWorld(t)
 		w.stage(0, entries("r1", []int32{0, 1}))
@@ -114,7 +114,7 @@ func TestCR01ACrashBetweenReservationAndOperationIsRepairedAsReserved(t *testing
 	}
 }
 
-func TestCR01AnOperationOfAPredecessorIsNeverAdopted(t *testing.T) {
+func TestAnOperationOfAPredecessorIsNeverAdopted(t *testing.T) {
 	w := newWorld(t)
 	old := &v1alpha1.Operation{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: "db-0-out-1", OwnerReferences: []metav1.OwnerReference{
@@ -137,7 +137,7 @@ func TestCR01AnOperationOfAPredecessorIsNeverAdopted(t *testing.T) {
 	require.Equal(t, []string{"db-0-out-1 r1 [db-0]"}, w.operations())
 }
 
-func TestOP19ACacheThatStillShowsAnIndexAbsentRemovesNothing(t *testing.T) {
+func TestACacheThatStillShowsAnIndexAbsentRemovesNothing(t *testing.T) {
 	w := newWorld(t)
 	w.stage(0, entries("r1", []int32{0, 1}))
 	w.pods("r1", 0, 1)
@@ -153,7 +153,7 @@ func TestOP19ACacheThatStillShowsAnIndexAbsentRemovesNothing(t *testing.T) {
 	require.Empty(t, w.index(0).Status.Claims)
 }
 
-func TestOP09StatefulPodsThatNeverLeftTheRevisionGoneBackToAreInNoOperation(t *testing.T) {
+func TestStatefulPodsThatNeverLeftTheRevisionGoneBackToAreInNoOperation(t *testing.T) {
 	w := newWorld(t)
 	w.stage(0, entries("b", []int32{0, 1, 2}))
 	w.pods("a", 0, 1, 2)
@@ -168,7 +168,7 @@ func TestOP09StatefulPodsThatNeverLeftTheRevisionGoneBackToAreInNoOperation(t *t
 	require.Equal(t, []string{"db-0-dep-1 b [db-0 db-1 db-2]", "db-0-dep-2 a [db-2]"}, w.operations())
 }
 
-func TestOP14ShrinkingTakesOneIndexAtATimeAcrossBlocks(t *testing.T) {
+func TestShrinkingTakesOneIndexAtATimeAcrossBlocks(t *testing.T) {
 	w := newWorld(t)
 	w.stage(1, entries("r1", nil, 256))
 	w.stage(0, entries("r1", []int32{0}, 255))

@@ -160,7 +160,7 @@ func TestAnActOfUnknownOutcomeIsSettledByWhatIsSeen(t *testing.T) {
 	}
 }
 
-func TestNL01_APodOfANodeThatIsProvenGoneIsForcedAndNoOther(t *testing.T) {
+func TestAPodOfANodeThatIsProvenGoneIsForcedAndNoOther(t *testing.T) {
 	w := newWorld(t)
 	w.runs(plain)
 	require.NoError(t, w.Delete(t.Context(), w.pod()))
@@ -197,7 +197,7 @@ func (w *world) lost(node string) {
 	}))
 }
 
-func TestNL02_APodWhoseDataIsOnALostNodeWaitsForASwap(t *testing.T) {
+func TestAPodWhoseDataIsOnALostNodeWaitsForASwap(t *testing.T) {
 	w := newWorld(t)
 	w.exists("db-0", claims("1Gi"))
 	w.rest()
@@ -253,7 +253,7 @@ func TestAPodCarriesTheZoneThatItsEnvironmentTellsOf(t *testing.T) {
 	require.Fail(t, "no ASSENT_ZONE")
 }
 
-func TestCR01_APodThatACacheDoesNotShowYetIsNotMadeTwice(t *testing.T) {
+func TestAPodThatACacheDoesNotShowYetIsNotMadeTwice(t *testing.T) {
 	w := newWorld(t)
 	w.exists("db-0", nil)
 	stale, err := wrap.NewStale(t.Context(), w.Client, w.ns, &corev1.PodList{}, &corev1.PersistentVolumeClaimList{})

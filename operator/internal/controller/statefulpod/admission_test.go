@@ -10,7 +10,7 @@ import (
 	"assent.dev/assent/test/wrap/live"
 )
 
-func TestA06_EveryImageComesFromTheMirrorAlsoAfterAnUpdateInPlace(t *testing.T) {
+func TestEveryImageComesFromTheMirrorAlsoAfterAnUpdateInPlace(t *testing.T) {
 	w := newWorld(t)
 	live.MutatePods(t, w.Client, w.ns, func(p *corev1.Pod) { p.Spec.Containers[0].Image = "mirror.example.com/" + p.Spec.Containers[0].Image })
 	w.runs(plain)

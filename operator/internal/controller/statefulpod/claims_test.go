@@ -37,7 +37,7 @@ func (w *world) binds(claim, node string) {
 	require.NoError(w, w.Status().Update(w.Context(), c))
 }
 
-func TestOP30_AClaimGrowsAndAStorageClassThatCannotExpandStopsNothingElse(t *testing.T) {
+func TestAClaimGrowsAndAStorageClassThatCannotExpandStopsNothingElse(t *testing.T) {
 	w := newWorld(t)
 	class := &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: w.ns}, Provisioner: "example.com/disks"}
 	require.NoError(t, w.Create(t.Context(), class))
@@ -84,7 +84,7 @@ func TestOP30_AClaimGrowsAndAStorageClassThatCannotExpandStopsNothingElse(t *tes
 	wants("1Gi")(&s.Spec)
 	require.NoError(t, w.Update(t.Context(), s))
 	w.rest()
-	require.Equal(t, "2Gi", w.claim("data-db-0").Spec.Resources.Requests.Storage().String(), "OP-20: a smaller size touches nothing")
+	require.Equal(t, "2Gi", w.claim("data-db-0").Spec.Resources.Requests.Storage().String(), "a smaller size touches nothing")
 }
 
 func claimsReady(w *world) metav1.Condition {
@@ -127,7 +127,7 @@ func TestClaimsAreDeletedUnderTheirApprovalAndItEndsWhenTheyAreGone(t *testing.T
 	require.Equal(t, d, w.statefulPod().Status.Finished)
 }
 
-func TestOP18_ClaimsOfASetThatWasMadeAnewAreNotItsPredecessorsToDelete(t *testing.T) {
+func TestClaimsOfASetThatWasMadeAnewAreNotItsPredecessorsToDelete(t *testing.T) {
 	w := leaves(t)
 	w.grant(v1alpha1.ScaleIn, v1alpha1.StageRelease, stop)
 	old, err := wrap.NewStale(t.Context(), w.Client, w.ns, &v1alpha1.LiStatefulSetList{}, &v1alpha1.StatefulPodList{})
@@ -143,7 +143,7 @@ func TestOP18_ClaimsOfASetThatWasMadeAnewAreNotItsPredecessorsToDelete(t *testin
 	require.Empty(t, w.writes("PersistentVolumeClaim"))
 }
 
-func TestOP23_ClaimsStayWhenTheSetOrThePodIndexSaysSoMeanwhile(t *testing.T) {
+func TestClaimsStayWhenTheSetOrThePodIndexSaysSoMeanwhile(t *testing.T) {
 	w := leaves(t)
 	w.grant(v1alpha1.ScaleIn, v1alpha1.StageRelease, stop)
 	index := &v1alpha1.PodIndex{}
@@ -174,7 +174,7 @@ func TestAClaimDeletionOfAnEarlierTermIsMadeToFailAndTold(t *testing.T) {
 	require.Nil(t, w.claim("data-db-0").DeletionTimestamp)
 }
 
-func TestNL07_AStatefulPodStartsOnceTheOneBeforeHasLetGoOfTheClaims(t *testing.T) {
+func TestAStatefulPodStartsOnceTheOneBeforeHasLetGoOfTheClaims(t *testing.T) {
 	w := newWorld(t)
 	w.runs(claims("1Gi"))
 	w.exists("db-0-i1", func(s *v1alpha1.StatefulPodSpec) {
@@ -217,7 +217,7 @@ func TestAStatefulPodThatComesBackWaitsForTheOneThatWasToReplaceIt(t *testing.T)
 	require.Contains(t, w.statefulPod().Status.Message, "Pod db-0-i1 still has claim data-db-0")
 }
 
-func TestOP17_APodWaitsUntilATerminatingClaimIsGoneAndMadeAnew(t *testing.T) {
+func TestAPodWaitsUntilATerminatingClaimIsGoneAndMadeAnew(t *testing.T) {
 	w := newWorld(t)
 	w.exists("db-0", claims("1Gi"))
 	w.rest()

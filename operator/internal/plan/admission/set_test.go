@@ -97,12 +97,12 @@ var refused = map[string]struct {
 	"a port that no container has": {clients(v1alpha1.ClientService{Ports: []v1alpha1.ClientPort{{Port: 1, TargetPort: ptr.To(intstr.FromString("http"))}}}),
 		[]string{`spec.clientService.ports[1].targetPort: no container of spec.template has a port named "http"; write a port's name or its number`}},
 
-	"TestPO13 an override that cannot be read": {breakGlass("quorum"),
+	"an override that cannot be read": {breakGlass("quorum"),
 		[]string{"metadata.annotations[assent.dev/break-glass]: invalid character 'q' looking for beginning of value; " +
 			`want {"checks": ["quorum"], "reason": "...", "until": "2026-01-31T22:00:00Z"} or "force": "<Operation>" in place of checks`}},
-	"TestPO13 an override that has run out": {breakGlass(`{"checks":["quorum"],"reason":"x","until":"2026-01-05T12:00:00Z"}`),
+	"an override that has run out": {breakGlass(`{"checks":["quorum"],"reason":"x","until":"2026-01-05T12:00:00Z"}`),
 		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-05T12:00:00Z is past; write a time ahead, or remove the annotation"}},
-	"TestPO13 an override for ever": {breakGlass(`{"checks":["quorum"],"reason":"x","until":"2026-01-06T12:00:01Z"}`),
+	"an override for ever": {breakGlass(`{"checks":["quorum"],"reason":"x","until":"2026-01-06T12:00:01Z"}`),
 		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-06T12:00:01Z is more than 24 hours ahead; write a nearer time, " +
 			"and change the bundle for what is needed longer"}},
 	"an override for an Operation that does not exist": {breakGlass(`{"force":"db-0-dep-4","reason":"x","until":"2026-01-05T13:00:00Z"}`),
@@ -171,7 +171,7 @@ func TestWhatIsRightIsLetIn(t *testing.T) {
 	}
 }
 
-func TestOP04_APercentageIsToldAsANumberWhenItChangesItsMeaning(t *testing.T) {
+func TestAPercentageIsToldAsANumberWhenItChangesItsMeaning(t *testing.T) {
 	percent := func(text string) func(*set) {
 		return func(s *set) { s.Spec.MaxUnavailable = ptr.To(intstr.Parse(text)) }
 	}

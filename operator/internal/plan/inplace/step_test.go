@@ -162,7 +162,7 @@ func admittedAs(t *testing.T, template string) *corev1.Pod {
 	return pod
 }
 
-func TestA06_AChangedPodIsWhatAdmissionWouldMakeOfANewOne(t *testing.T) {
+func TestAChangedPodIsWhatAdmissionWouldMakeOfANewOne(t *testing.T) {
 	pod := admittedAs(t, small)
 	pod.Spec.Containers[2].Image = "proxy:1"
 	change := Change{Pod: pod, From: raw(small), To: raw(large), Admitted: admittedAs(t, large), Decision: "d1", Now: noon}
@@ -180,7 +180,7 @@ func TestA06_AChangedPodIsWhatAdmissionWouldMakeOfANewOne(t *testing.T) {
 	require.Equal(t, "proxy:1", change.Pod.Spec.Containers[2].Image, "what was injected is not ours to update")
 }
 
-func TestA06_WhereAdmissionCannotBeAskedNoImageGoesPastIt(t *testing.T) {
+func TestWhereAdmissionCannotBeAskedNoImageGoesPastIt(t *testing.T) {
 	s := next(t, admittedAs(t, small), newImage)
 	require.Equal(t, Refuse, s.Kind)
 	require.Equal(t, "admission has changed the image of container main, and cannot be asked about the new one", s.Why)

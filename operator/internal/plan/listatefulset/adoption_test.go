@@ -53,7 +53,7 @@ func claimOf(set string, index int32) corev1.PersistentVolumeClaim {
 	}}
 }
 
-func TestA01WhatComesBackWithoutOwnersIsTakenOver(t *testing.T) {
+func TestWhatComesBackWithoutOwnersIsTakenOver(t *testing.T) {
 	w := backedUp()
 	require.Greater(t, w.Found.Indexes[0].Spec.SetGeneration, w.Set.Generation, "generations begin anew")
 	p := Make(w.Input)

@@ -133,7 +133,7 @@ func TestACanaryKeepsItsMembersWhileTheSetGrowsAndShrinks(t *testing.T) {
 	require.Equal(t, map[string]string{"new": "4"}, w.members())
 }
 
-func TestOP05ADeadPodReturnsOnTheRevisionThatItsIndexHolds(t *testing.T) {
+func TestADeadPodReturnsOnTheRevisionThatItsIndexHolds(t *testing.T) {
 	w := set("db", 3, "a").canaries(byIndex("new", "b", 2)).settle()
 	require.Equal(t, "a a b", w.images())
 	for i := range w.StatefulPods { // each dies in turn, or loses its StatefulPod altogether

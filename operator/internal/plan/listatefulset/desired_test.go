@@ -68,7 +68,7 @@ func TestAStatefulPodBeyondWhatWasEverDesiredIsAbsent(t *testing.T) {
 	require.Equal(t, "[absent: 7 "+revisionOf("a")+": 0]", blockOf(&Make(w.Input).IndexChanges.Create[0]))
 }
 
-func TestOP19ASetSeenOlderThanWhatWasDesiredChangesNothing(t *testing.T) {
+func TestASetSeenOlderThanWhatWasDesiredChangesNothing(t *testing.T) {
 	w := set("db", 2, "a").settle()
 	old := w.Set.DeepCopy()
 	w.replicas(1).settle().replicas(2).settle()
@@ -109,7 +109,7 @@ func TestABrokenTemplateChangesNothingAndSaysWhy(t *testing.T) {
 	require.Equal(t, revisionOf("a"), p.Status.UpdateRevision)
 }
 
-func TestOP09GoingBackReusesTheRevisionAndLeavesPodsThatNeverLeftIt(t *testing.T) {
+func TestGoingBackReusesTheRevisionAndLeavesPodsThatNeverLeftIt(t *testing.T) {
 	w := set("db", 3, "a").settle().image("b")
 	p := Make(w.Input)
 	w.store(p)
@@ -124,7 +124,7 @@ func TestOP09GoingBackReusesTheRevisionAndLeavesPodsThatNeverLeftIt(t *testing.T
 	require.Len(t, w.Revisions, 2)
 }
 
-func TestOP08TwoRevisionsOfEqualContentRollNothing(t *testing.T) {
+func TestTwoRevisionsOfEqualContentRollNothing(t *testing.T) {
 	w := set("db", 3, "a").settle()
 	twin := *w.Revisions[0].DeepCopy()
 	twin.Name = "aaa"

@@ -199,7 +199,7 @@ func (w *world) lines() []string {
 	return list
 }
 
-func TestOP19AnOlderLookAtTheSetNeverStagesAnything(t *testing.T) {
+func TestAnOlderLookAtTheSetNeverStagesAnything(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		c := &course{set("db", 3, "a")}
 		t.Repeat(c.actions())

@@ -227,7 +227,7 @@ func TestClaimsOfEarlierVersionsAreMarkedOnceSoThatNobodyPrunesThem(t *testing.T
 	require.Empty(t, Make(w.Input).Claims, "who takes them off again is not fought")
 }
 
-func TestOP30ClaimsThatAreBehindAreNamed(t *testing.T) {
+func TestClaimsThatAreBehindAreNamed(t *testing.T) {
 	w := set("db", 2, "a").edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{volume("data", "1Gi")}
 	}).settle()

@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-func TestA02_TheBudgetAsksForAllPodsButOne(t *testing.T) {
+func TestTheBudgetAsksForAllPodsButOne(t *testing.T) {
 	swapping := set("db", 3, "a").settle()
 	replacement := statefulPod("db", 1, revisionOf("a"))
 	replacement.Name, replacement.Spec.Incarnation = "db-1-i1", 1
@@ -35,7 +35,7 @@ func TestA02_TheBudgetAsksForAllPodsButOne(t *testing.T) {
 	}
 }
 
-func TestA03_AServiceOfSomebodyElseIsNeverWrittenAndToldOfWhereItDoesNotFit(t *testing.T) {
+func TestAServiceOfSomebodyElseIsNeverWrittenAndToldOfWhereItDoesNotFit(t *testing.T) {
 	for name, c := range map[string]struct {
 		serviceName string
 		spec        corev1.ServiceSpec
@@ -61,7 +61,7 @@ func TestA03_AServiceOfSomebodyElseIsNeverWrittenAndToldOfWhereItDoesNotFit(t *t
 	}
 }
 
-func TestA05_AClaimFollowsEachEditOfItsTemplateOnce(t *testing.T) {
+func TestAClaimFollowsEachEditOfItsTemplateOnce(t *testing.T) {
 	type m = map[string]string
 	const options = "argocd.argoproj.io/sync-options"
 	first := claimMetadata{Labels: m{"chart": "1", "old": "x"}, Annotations: m{options: "A=b", corev1.BetaStorageClassAnnotation: "fast"}}
@@ -82,7 +82,7 @@ func TestA05_AClaimFollowsEachEditOfItsTemplateOnce(t *testing.T) {
 	require.Equal(t, m{"chart": "1", "old": "x", "theirs": "y", v1alpha1.LabelSet: "db"}, c.Labels)
 }
 
-func TestA10_OnlyALostRestartMarkRestartsNobody(t *testing.T) {
+func TestOnlyALostRestartMarkRestartsNobody(t *testing.T) {
 	const mark = `"kubectl.kubernetes.io/restartedAt":"monday"`
 	with := func(annotations, image string) func(*v1alpha1.LiStatefulSetSpec) {
 		return func(s *v1alpha1.LiStatefulSetSpec) {

@@ -139,7 +139,7 @@ func TestTheOrderInWhichStatefulPodsAreSeenChangesNoRequest(t *testing.T) {
 }
 
 // Unreachable alone, and cordoned alone, never make a maintenance request, whatever else is the case.
-func TestNL01_ANodeThatOnlyKeepsSilentWantsNothing(t *testing.T) {
+func TestANodeThatOnlyKeepsSilentWantsNothing(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		s := drawn(t)
 		s.Index.Spec.Maintenance = nil

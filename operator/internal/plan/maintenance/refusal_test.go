@@ -106,7 +106,7 @@ func TestTheRefusalSaysWhoWaitsForWhatSinceWhenAndWhereToLook(t *testing.T) {
 
 // kubectl drain evicts by name until nobody has it: the successor on another node must not follow. But whoever drains
 // that node as well means the successor.
-func TestDI06_WhoEvictedAPodIsNotGivenItsSuccessor(t *testing.T) {
+func TestWhoEvictedAPodIsNotGivenItsSuccessor(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*EvictionRequest)
 		gone   bool

@@ -23,9 +23,9 @@ func TestWhatANodeWantsOfAPodThatRunsThere(t *testing.T) {
 	}{
 		"nothing":                        {aNode("n1"), nil},
 		"cordoned only":                  {aNode("n1").cordoned(), nil},
-		"NL-01 silent":                   {aNode("n1").reports(corev1.ConditionUnknown), nil},
-		"NL-01 silent and tainted so":    {aNode("n1").reports(corev1.ConditionUnknown).tainted(corev1.TaintNodeUnreachable, "", corev1.TaintEffectNoExecute), nil},
-		"NL-01 not ready":                {aNode("n1").reports(corev1.ConditionFalse), nil},
+		"silent":                         {aNode("n1").reports(corev1.ConditionUnknown), nil},
+		"silent and tainted so":          {aNode("n1").reports(corev1.ConditionUnknown).tainted(corev1.TaintNodeUnreachable, "", corev1.TaintEffectNoExecute), nil},
+		"not ready":                      {aNode("n1").reports(corev1.ConditionFalse), nil},
 		"annotated temporary":            {aNode("n1").marked(Temporary), []string{"0 temporary maintenance n1 uid-db-0"}},
 		"tainted temporary":              {aNode("n1").tainted(v1alpha1.AnnotationMaintenance, Temporary, noSchedule), []string{"0 temporary maintenance n1 uid-db-0"}},
 		"annotated permanent":            {aNode("n1").marked(Permanent), []string{"0 permanent maintenance n1 uid-db-0"}},
@@ -33,7 +33,7 @@ func TestWhatANodeWantsOfAPodThatRunsThere(t *testing.T) {
 		"an unknown mark":                {aNode("n1").marked("forever"), nil},
 		"one of two marks is unknown":    {aNode("n1").marked("forever").tainted(v1alpha1.AnnotationMaintenance, Temporary, noSchedule), []string{"0 temporary maintenance n1 uid-db-0"}},
 		"temporary and silent":           {aNode("n1").marked(Temporary).reports(corev1.ConditionUnknown), []string{"0 temporary maintenance n1 uid-db-0"}},
-		"NL-01 permanent and silent":     {aNode("n1").marked(Permanent).reports(corev1.ConditionUnknown), []string{"0 permanent maintenance n1 uid-db-0"}},
+		"permanent and silent":           {aNode("n1").marked(Permanent).reports(corev1.ConditionUnknown), []string{"0 permanent maintenance n1 uid-db-0"}},
 		"permanent, its kubelet reports": {aNode("n1").marked(Permanent).reports(corev1.ConditionFalse), []string{"0 permanent maintenance n1 uid-db-0"}},
 		"out of service":                 {aNode("n1").reports(corev1.ConditionUnknown).tainted(outOfService, "nodeshutdown", corev1.TaintEffectNoExecute), []string{"0 permanent node-lost n1 uid-db-0 gone"}},
 		"out of service, yet ready":      {aNode("n1").tainted(outOfService, "nodeshutdown", corev1.TaintEffectNoExecute), nil},
@@ -47,7 +47,7 @@ func TestWhatANodeWantsOfAPodThatRunsThere(t *testing.T) {
 	}
 }
 
-func TestNL02_ANodeThatDoesNotExistIsLostWhateverBecameOfThePod(t *testing.T) {
+func TestANodeThatDoesNotExistIsLostWhateverBecameOfThePod(t *testing.T) {
 	s := newScene()
 	s.Nodes["n1"] = nil
 	there, gone := s.statefulPod(0, 0, "n1"), s.statefulPod(1, 0, "n1")
@@ -96,7 +96,7 @@ func TestAPodThatWasTakenIsWaitedForUntilItsNodeTakesItBack(t *testing.T) {
 	require.Empty(t, s.write().List)
 }
 
-func TestNL04_ARequestThatNobodyActedOnEndsWithItsMark(t *testing.T) {
+func TestARequestThatNobodyActedOnEndsWithItsMark(t *testing.T) {
 	for _, mode := range []string{Temporary, Permanent} {
 		n := aNode("n1").marked(mode)
 		s := newScene(n)
@@ -122,7 +122,7 @@ func TestAMarkThatCannotBeReadChangesNothing(t *testing.T) {
 	require.False(t, ToRequests(s.Block).Changed)
 }
 
-func TestDI06_ARequestEndsWhenItsPodIsElsewhere(t *testing.T) {
+func TestARequestEndsWhenItsPodIsElsewhere(t *testing.T) {
 	for name, move := range map[string]func(*scene, *v1alpha1.StatefulPod){
 		"made again on another node":             func(s *scene, i *v1alpha1.StatefulPod) { s.pod(i, "n2", "uid-new") },
 		"waits for a place that may be anywhere": func(s *scene, i *v1alpha1.StatefulPod) { s.pod(i, "", "uid-new") },
@@ -148,7 +148,7 @@ func TestDI06_ARequestEndsWhenItsPodIsElsewhere(t *testing.T) {
 	}
 }
 
-func TestDI06_AnotherPodInPlaceOfTheEvictedOneIsNotEvicted(t *testing.T) {
+func TestAnotherPodInPlaceOfTheEvictedOneIsNotEvicted(t *testing.T) {
 	s := newScene(aNode("n1"))
 	spod := s.statefulPod(0, 0, "n1")
 	s.evicted(spod, time.Second)
@@ -189,7 +189,7 @@ func TestARequestSaysWhetherAllPodsAreToLeaveItsNode(t *testing.T) {
 		"open":     {aNode("n1"), false},
 		"cordoned": {aNode("n1").cordoned(), true},
 		"marked":   {aNode("n1").marked(Temporary), true},
-		// A08: autoscalers do not cordon.
+		// Autoscalers do not cordon.
 		"tainted by an autoscaler":           {aNode("n1").tainted("karpenter.sh/disrupted", "", noSchedule), true},
 		"tainted so that pods go":            {aNode("n1").tainted("example.com/empty", "", corev1.TaintEffectNoExecute), true},
 		"better avoided":                     {aNode("n1").tainted("example.com/old", "", corev1.TaintEffectPreferNoSchedule), false},
@@ -212,7 +212,7 @@ func TestARequestSaysWhetherAllPodsAreToLeaveItsNode(t *testing.T) {
 }
 
 // Of a pod that was taken the Revision says what it tolerates, and so whether its node takes it back.
-func TestA08_APodThatWasTakenFromATaintedNodeWaitsUntilItMayComeBack(t *testing.T) {
+func TestAPodThatWasTakenFromATaintedNodeWaitsUntilItMayComeBack(t *testing.T) {
 	for taint, waits := range map[string]bool{"db": false, "web": true} {
 		n := aNode("n1").tainted("for", taint, noSchedule)
 		s := newScene(n)

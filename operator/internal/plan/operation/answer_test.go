@@ -101,8 +101,8 @@ func TestOneDecisionIDApprovesOnePod(t *testing.T) {
 	require.Equal(t, question.CodeMalformed, lastDecisions[Ref{op1, "db-1"}].Code())
 }
 
-// TestGR01_NoErrorPathApproves goes over every failure code.
-func TestGR01_NoErrorPathApproves(t *testing.T) {
+// TestNoErrorPathApproves goes over every failure code.
+func TestNoErrorPathApproves(t *testing.T) {
 	for _, code := range []string{
 		question.CodeUnavailable, question.CodeTimeout, question.CodeNotDeciding, question.CodeMalformed, question.CodeRefused,
 	} {
@@ -123,7 +123,7 @@ func answerTo(q question.Question) question.Answer {
 
 const answerTimeout = 2 * time.Second
 
-func TestGR02_ALateAnswerIsATimeoutWhateverItSays(t *testing.T) {
+func TestALateAnswerIsATimeoutWhateverItSays(t *testing.T) {
 	d, q := requestState()
 	require.Nil(t, d.GiveUp(noon.Add(answerTimeout), answerTimeout))
 	end := d.Receive(answerTo(q), noon.Add(answerTimeout+1), answerTimeout)
@@ -135,7 +135,7 @@ func TestGR02_ALateAnswerIsATimeoutWhateverItSays(t *testing.T) {
 	require.Nil(t, d.Receive(answerTo(q), noon.Add(30*time.Second), answerTimeout), "given up already")
 }
 
-func TestGR09_OnlyTheAnswerToTheLastQuestionCounts(t *testing.T) {
+func TestOnlyTheAnswerToTheLastQuestionCounts(t *testing.T) {
 	d, first := requestState()
 	require.NotNil(t, d.GiveUp(noon.Add(3*time.Second), answerTimeout))
 	second := d.Ask(asked().Question, asked().About, noon.Add(4*time.Second))
@@ -187,7 +187,7 @@ func TestAskingHappensOnChangeOnNotificationAndByHeartbeat(t *testing.T) {
 	require.False(t, d.Notified)
 }
 
-func TestGR07_WhatOnlyAPersonCanMendIsNotAskedEveryFewSeconds(t *testing.T) {
+func TestWhatOnlyAPersonCanMendIsNotAskedEveryFewSeconds(t *testing.T) {
 	d, q := requestState()
 	end := d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeRefused}, noon, answerTimeout)
 	require.Equal(t, question.CodeRefused, end.Failure)

@@ -107,7 +107,7 @@ func down(w *store) (bySet map[string]int, all int) {
 	return bySet, all
 }
 
-func TestOP31_WhateverTheACMApprovesNoHealthyPodIsTakenBeyondTheCap(t *testing.T) {
+func TestWhateverTheACMApprovesNoHealthyPodIsTakenBeyondTheCap(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		w := fleet(t)
 		for i := range w.Operations {

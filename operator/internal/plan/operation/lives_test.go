@@ -441,7 +441,7 @@ func TestADisruptionTakesOverFromADeploymentThatNeverBecomesAvailable(t *testing
 	require.Equal(t, "r2", w.pod("db-0").Labels[v1alpha1.LabelRevision])
 }
 
-func TestPO13_AnOverrideForcesOneOperationWithinTheCaps(t *testing.T) {
+func TestAnOverrideForcesOneOperationWithinTheCaps(t *testing.T) {
 	w := app().set("db", 3, "r1").running("db", "r1", 0, 1, 2).stage("db", "r2")
 	op := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0, 1, 2)
 	w.Sets[0].Annotations = map[string]string{

@@ -26,7 +26,7 @@ func (w *store) closeAll() {
 
 func (w *store) open(node int) { w.Nodes[node].Spec.Unschedulable = false }
 
-func TestA07_NobodyIsStoppedWhileNoNodeTakesHim(t *testing.T) {
+func TestNobodyIsStoppedWhileNoNodeTakesHim(t *testing.T) {
 	for name, c := range map[string]struct {
 		mode, kind string
 		change     []func(*v1alpha1.LiStatefulSetSpec)
@@ -134,7 +134,7 @@ func TestAForcedOperationGoesOnWithoutAPlace(t *testing.T) {
 }
 
 // Its node is closed: what comes back cannot come back there.
-func TestA07_ARolloutStopsNobodyWhoseNodeIsEmptiedWhileNoOtherTakesHim(t *testing.T) {
+func TestARolloutStopsNobodyWhoseNodeIsEmptiedWhileNoOtherTakesHim(t *testing.T) {
 	w := marked(maintenance.Temporary)
 	w.index("db").Spec.Maintenance[0].Emptied = true
 	w.stage("db", "r2")

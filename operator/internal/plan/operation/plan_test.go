@@ -19,7 +19,7 @@ import (
 	"assent.dev/assent/test/property"
 )
 
-func TestOP01_ABadRevisionNeverBlocksItsOwnRepair(t *testing.T) {
+func TestABadRevisionNeverBlocksItsOwnRepair(t *testing.T) {
 	w := app().set("db", 3, "r1").running("db", "r1", 0, 1, 2).stage("db", "bad")
 	op := w.addOperation("db", v1alpha1.Deployment, 1, "bad", 0, 1, 2)
 	w.approve("d1", op, "db-2")
@@ -47,7 +47,7 @@ func TestOP01_ABadRevisionNeverBlocksItsOwnRepair(t *testing.T) {
 	require.Equal(t, "db-2 Succeeded", states(w.step(), w, next)[2])
 }
 
-func TestOP01_GoingBackToTheOldRevisionRepairsTheBrokenPodOnly(t *testing.T) {
+func TestGoingBackToTheOldRevisionRepairsTheBrokenPodOnly(t *testing.T) {
 	w := app().set("db", 3, "r1").running("db", "r1", 0, 1, 2).stage("db", "bad")
 	op := w.addOperation("db", v1alpha1.Deployment, 1, "bad", 0, 1, 2)
 	w.approve("d1", op, "db-2").step()
@@ -61,7 +61,7 @@ func TestOP01_GoingBackToTheOldRevisionRepairsTheBrokenPodOnly(t *testing.T) {
 	require.Equal(t, "r1", w.statefulPod("db-0").Spec.Revision)
 }
 
-func TestOP02_AFirstRevisionThatNeverWorkedIsReplacedOnAllPods(t *testing.T) {
+func TestAFirstRevisionThatNeverWorkedIsReplacedOnAllPods(t *testing.T) {
 	w := app().set("db", 3, "bad").running("db", "bad", 0, 1, 2).fail("db-0", "db-1", "db-2")
 	for i := range w.StatefulPods {
 		w.StatefulPods[i].Status.EverAvailable = false
@@ -74,7 +74,7 @@ func TestOP02_AFirstRevisionThatNeverWorkedIsReplacedOnAllPods(t *testing.T) {
 	require.True(t, w.operation(op).Ended())
 }
 
-func TestOP03_ADownPodHasTheBudgetAndIsTheOneThatIsUpdated(t *testing.T) {
+func TestADownPodHasTheBudgetAndIsTheOneThatIsUpdated(t *testing.T) {
 	w := app().set("db", 3, "r1").running("db", "r1", 0, 1, 2).fail("db-0").stage("db", "r2")
 	op := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0, 1, 2)
 	w.approve("d2", op, "db-2").approve("d1", op, "db-1").approve("d0", op, "db-0")

@@ -70,7 +70,7 @@ func (w *store) published() []string {
 // four members of which the last is to leave, or to be joined by a fifth.
 func fourMembers() *store { return app().set("db", 5, "r1").running("db", "r1", 0, 1, 2, 3) }
 
-func TestOP25_OnlyTheChosenPodIsToldWhatItsStepNeeds(t *testing.T) {
+func TestOnlyTheChosenPodIsToldWhatItsStepNeeds(t *testing.T) {
 	w := fourMembers()
 	op := w.addOperation("db", v1alpha1.ScaleIn, 1, "", 3)
 	lastDecisions := map[Ref]LastDecision{{op, "db-3"}: needing("member.remove", "db-3")}
@@ -103,7 +103,7 @@ func needsToRejoin(change ...func(*v1alpha1.LiStatefulSetSpec)) *store {
 	return w
 }
 
-func TestOP24_APodThatWasAskedToDeregisterAndCrashesIsMadeAnewThoughNothingElseOfItChanges(t *testing.T) {
+func TestAPodThatWasAskedToDeregisterAndCrashesIsMadeAnewThoughNothingElseOfItChanges(t *testing.T) {
 	w := needsToRejoin(func(s *v1alpha1.LiStatefulSetSpec) { s.Update = v1alpha1.UpdateInPlaceIfPossible })
 	w.step()
 	old := w.pod("db-3").UID
@@ -149,7 +149,7 @@ func TestANeedOfAPodThatDoesNotExistIsToldToTheFirstThreeAvailableOnes(t *testin
 	require.Len(t, w.publish(lastDecisions), 4, "one that fails is made up for")
 }
 
-func TestOP24_WhatEndsOrIsNotNeededAnymoreIsCancelled(t *testing.T) {
+func TestWhatEndsOrIsNotNeededAnymoreIsCancelled(t *testing.T) {
 	for name, lastDecisions := range map[string]func(Ref) map[Ref]LastDecision{
 		"withdrawn, superseded or done":  func(Ref) map[Ref]LastDecision { return nil },
 		"the policy asks for it no more": func(r Ref) map[Ref]LastDecision { return map[Ref]LastDecision{r: said(question.Defer, "budget.set")} },

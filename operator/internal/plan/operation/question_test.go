@@ -41,7 +41,7 @@ func TestADenialParksUntilItIsLookedAtAgain(t *testing.T) {
 	require.Equal(t, []string{"db-1"}, granted(w.step()), "an approval lifts the denial")
 }
 
-func TestOP04_APercentageThatWouldBeNoPodAllowsOne(t *testing.T) {
+func TestAPercentageThatWouldBeNoPodAllowsOne(t *testing.T) {
 	for percent, want := range map[string]int{"1%": 1, "20%": 1, "34%": 2, "100%": 3} {
 		w := app().set("db", 3, "r1", maxUnavailable(percent)).running("db", "r1", 0, 1, 2).stage("db", "r2", 0, 1, 2)
 		op := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0, 1, 2)

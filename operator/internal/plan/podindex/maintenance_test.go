@@ -67,7 +67,7 @@ func TestANodeThatGoesForGoodMovesItsPods(t *testing.T) {
 	require.Contains(t, reserved(Make(w.Input)), "swap n1r2: db-2+5", "what is down may need the new revision to come up")
 }
 
-func TestNL02_ALostNodeMovesOnlyWhatIsLostWithIt(t *testing.T) {
+func TestALostNodeMovesOnlyWhatIsLostWithIt(t *testing.T) {
 	w := running().on("n1", "permanent", 0, 1)
 	for i := range w.Index.Spec.Maintenance {
 		w.Index.Spec.Maintenance[i].NodeGone = true
@@ -124,7 +124,7 @@ func TestClaimsAreNotUsedAgainWhereTheSetDoesNotWantThat(t *testing.T) {
 	require.Equal(t, []string{"scale-out r1: db-1-i1"}, reserved(Make(w.Input)))
 }
 
-func TestOP24_APodThatCrashesAfterItsLeavingWasCalledOffIsRestarted(t *testing.T) {
+func TestAPodThatCrashesAfterItsLeavingWasCalledOffIsRestarted(t *testing.T) {
 	crashed := func() *world {
 		w := running()
 		w.StatefulPods[2].Spec.AskedToLeave = "db-0-in-1"

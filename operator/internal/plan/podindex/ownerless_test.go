@@ -7,7 +7,7 @@ import (
 )
 
 // A backup brings back Operations without their status, and the ledger without its reservations.
-func TestA01OperationsThatNobodyOwnsAreRemovedAndNotTakenForOurs(t *testing.T) {
+func TestOperationsThatNobodyOwnsAreRemovedAndNotTakenForOurs(t *testing.T) {
 	old := block("db", 0).present("a", 0, 1)
 	restored := Make(old.Input).Reserved
 	require.Len(t, restored, 1)

@@ -134,7 +134,7 @@ func TestEachDifferenceBecomesOneOperationPerTypeAndTarget(t *testing.T) {
 	}
 }
 
-func TestOP14AShrinkingSetIsTakenDownOneIndexAtATimeFromTheTop(t *testing.T) {
+func TestAShrinkingSetIsTakenDownOneIndexAtATimeFromTheTop(t *testing.T) {
 	w := block("db", 0).present("r1", 0).absent(1, 2, 3, 4).pods("r1", 0, 1, 2, 3, 4)
 	var order []string
 	for range 4 {
@@ -153,7 +153,7 @@ func TestOP14AShrinkingSetIsTakenDownOneIndexAtATimeFromTheTop(t *testing.T) {
 	require.Empty(t, Make(w.Input).Reserved)
 }
 
-func TestDI10AnIndexThatIsDownIsRemovedBeforeAndBesideOneThatIsUp(t *testing.T) {
+func TestAnIndexThatIsDownIsRemovedBeforeAndBesideOneThatIsUp(t *testing.T) {
 	w := block("db", 0).present("r1", 0).absent(1, 2, 3).pods("r1", 0, 1, 2, 3)
 	up := func(yes bool, indices ...int32) {
 		for i := range w.StatefulPods {
@@ -206,7 +206,7 @@ func TestAHigherBlockShrinksFirstAndItsOpenScaleInIsWaitedFor(t *testing.T) {
 	require.Equal(t, []string{"db-0-in-1 edit  [db-255]"}, told(Make(low.Input).Reserved))
 }
 
-func TestCR01AnOperationThatTheCacheDoesNotShowIsCreatedAsWrittenNotAnew(t *testing.T) {
+func TestAnOperationThatTheCacheDoesNotShowIsCreatedAsWrittenNotAnew(t *testing.T) {
 	w := block("db", 0).present("r2", 0, 1, 2).pods("r1", 0, 1, 2)
 	first := Make(w.Input)
 	w.store(first)
@@ -217,7 +217,7 @@ func TestCR01AnOperationThatTheCacheDoesNotShowIsCreatedAsWrittenNotAnew(t *test
 	require.Equal(t, first.Status, again.Status)
 }
 
-func TestOP01ANewerTargetIsReservedAsSoonAsTheOldInstanceHasEnded(t *testing.T) {
+func TestANewerTargetIsReservedAsSoonAsTheOldInstanceHasEnded(t *testing.T) {
 	w := block("db", 0).present("bad", 0, 1, 2).pods("r1", 0, 1, 2)
 	w.store(Make(w.Input))
 	w.StatefulPods[2].Spec.Revision, w.StatefulPods[2].Status.Available = "bad", false // granted, and now in ImagePullBackOff
@@ -236,7 +236,7 @@ func TestOP01ANewerTargetIsReservedAsSoonAsTheOldInstanceHasEnded(t *testing.T) 
 	require.Equal(t, []string{"db-0-dep-2 rollout r1 [db-2]"}, told(Make(w.Input).Reserved))
 }
 
-func TestOP02APodThatNeverBecameAvailableIsReservedForTheGoodRevision(t *testing.T) {
+func TestAPodThatNeverBecameAvailableIsReservedForTheGoodRevision(t *testing.T) {
 	w := block("db", 0).present("bad", 0, 1, 2)
 	w.store(Make(w.Input)).pods("bad", 0, 1, 2)
 	for i := range w.StatefulPods {
@@ -247,7 +247,7 @@ func TestOP02APodThatNeverBecameAvailableIsReservedForTheGoodRevision(t *testing
 		"although the scale-out has not ended")
 }
 
-func TestOP10AScaleInIsReservedThoughADeploymentWaitsForTheSamePod(t *testing.T) {
+func TestAScaleInIsReservedThoughADeploymentWaitsForTheSamePod(t *testing.T) {
 	w := block("db", 0).present("r2", 0, 1).pods("r1", 0, 1)
 	w.store(Make(w.Input)).absent(1)
 	p := Make(w.Input)

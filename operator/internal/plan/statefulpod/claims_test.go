@@ -38,7 +38,7 @@ func sized(asked, has string) func(*corev1.PersistentVolumeClaim) {
 	}
 }
 
-func TestOP20_AClaimOnlyGrowsAndAStaleSmallerSizeTouchesNothing(t *testing.T) {
+func TestAClaimOnlyGrowsAndAStaleSmallerSizeTouchesNothing(t *testing.T) {
 	for name, c := range map[string]struct{ wanted, asked, grown string }{
 		"smaller": {"10Gi", "15Gi", ""}, "equal": {"15Gi", "15Gi", ""}, "equal in other words": {"15360Mi", "15Gi", ""}, "larger": {"20Gi", "15Gi", "20Gi"},
 	} {
@@ -56,7 +56,7 @@ func TestOP20_AClaimOnlyGrowsAndAStaleSmallerSizeTouchesNothing(t *testing.T) {
 	}
 }
 
-func TestOP30_AClaimThatGrowsSaysWhatItWaitsFor(t *testing.T) {
+func TestAClaimThatGrowsSaysWhatItWaitsFor(t *testing.T) {
 	with := func(kind corev1.PersistentVolumeClaimConditionType, text string) func(*corev1.PersistentVolumeClaim) {
 		return func(c *corev1.PersistentVolumeClaim) {
 			c.Status.Conditions = []corev1.PersistentVolumeClaimCondition{{Type: kind, Status: corev1.ConditionTrue, Message: text}}
@@ -103,7 +103,7 @@ func TestAClaimThatHasNotGrownCanBeCalledOff(t *testing.T) {
 	}
 }
 
-func TestOP30_AClaimThatCannotGrowIsToldAndTriedSeldom(t *testing.T) {
+func TestAClaimThatCannotGrowIsToldAndTriedSeldom(t *testing.T) {
 	l := statefulPod().wants("data", "20Gi").claim("data-db-0", sized("10Gi", "10Gi")).pod("u1", "r1")
 	l.Growth = Refusal{Text: "the storage class cannot expand", Until: noon.Add(time.Minute)}
 	p := Make(l.Input)
@@ -255,10 +255,10 @@ func TestClaimsAreDeletedOnlyAsApprovedAndWhileTheSetWantsIt(t *testing.T) {
 		verb   Verb
 		claims []string
 	}{
-		"approved":                     {leaves(), DeleteClaims, []string{"data-db-0", "log-db-0"}},
-		"OP-23 the set keeps them now": {retained(leaves()), Nothing, nil},
-		"expired":                      {leaves().approval(approval.Recorded, 0), Nothing, nil},
-		"revoked":                      {leaves().unapproved(), Nothing, nil},
+		"approved":               {leaves(), DeleteClaims, []string{"data-db-0", "log-db-0"}},
+		"the set keeps them now": {retained(leaves()), Nothing, nil},
+		"expired":                {leaves().approval(approval.Recorded, 0), Nothing, nil},
+		"revoked":                {leaves().unapproved(), Nothing, nil},
 		"another incarnation has taken them over": {sibling(leaves(), "db-0"), Nothing, nil},
 		"another incarnation has its own":         {sibling(leaves(), ""), DeleteClaims, []string{"data-db-0", "log-db-0"}},
 		"a Pod of the index uses one":             {mounts(leaves()), DeleteClaims, []string{"data-db-0"}},
@@ -348,7 +348,7 @@ func TestAClaimDeletionThatNobodyCanActOnAnymoreIsToldOnceItCannotLand(t *testin
 	require.Equal(t, "d1", p.Status.Impossible)
 }
 
-func TestOP12_ClaimsOfAPodThatNobodyCouldAskAreKeptUntilTheirOwnApproval(t *testing.T) {
+func TestClaimsOfAPodThatNobodyCouldAskAreKeptUntilTheirOwnApproval(t *testing.T) {
 	for name, change := range map[string]func(*corev1.Pod){"never scheduled": pendingPod, "failed": failed} {
 		l := statefulPod().claims("data").claim("data-db-0").granted(v1alpha1.ScaleIn, "u1").pod("u1", "r1", change)
 		p := Make(l.Input)

@@ -32,7 +32,7 @@ func TestANewClaimIsMarkedSoThatNobodyPrunesIt(t *testing.T) {
 }
 
 // A backup brings Pods back as well, and some tools restore volumes through them.
-func TestA01APodThatNobodyOwnsIsKeptIfItIsAsTheStatefulPodsWouldBe(t *testing.T) {
+func TestAPodThatNobodyOwnsIsKeptIfItIsAsTheStatefulPodsWouldBe(t *testing.T) {
 	restored := func(change func(*corev1.Pod)) Plan {
 		l := statefulPod().claims("data").claim("data-db-0")
 		l.StatefulPod.OwnerReferences = []metav1.OwnerReference{{UID: "set"}}

@@ -21,7 +21,7 @@ func (l *look) nodeGone(local bool) *look {
 	return l
 }
 
-func TestNL01_NothingIsForcedWithoutProofThatTheNodeIsGone(t *testing.T) {
+func TestNothingIsForcedWithoutProofThatTheNodeIsGone(t *testing.T) {
 	for name, c := range map[string]struct {
 		l    *look
 		verb Verb
@@ -32,9 +32,9 @@ func TestNL01_NothingIsForcedWithoutProofThatTheNodeIsGone(t *testing.T) {
 		"terminating, proof":                                {statefulPod().pod("u1", "r1", terminating).nodeGone(true), ForcePod},
 		"on its way as approved, proof":                     {statefulPod().granted(v1alpha1.ScaleIn, "u1").pod("u1", "r1", terminating).nodeGone(true), ForcePod},
 		"lost, its data can be used elsewhere":              {statefulPod().pod("u1", "r1").nodeGone(false), ForcePod},
-		"NL-02 lost, its data is there":                     {statefulPod().pod("u1", "r1", unready).nodeGone(true), Nothing},
+		"lost, its data is there":                           {statefulPod().pod("u1", "r1", unready).nodeGone(true), Nothing},
 		"gone, its data can be used elsewhere":              {statefulPod().nodeGone(false), CreatePod},
-		"NL-02 gone, its data was on the node":              {statefulPod().nodeGone(true), Nothing},
+		"gone, its data was on the node":                    {statefulPod().nodeGone(true), Nothing},
 		"lost, and wanted gone: that is asked about":        {statefulPod().granted(v1alpha1.ScaleIn, "u1").pod("u1", "r1").nodeGone(true), DeletePod},
 		"an update in place cannot be done there":           {updates().pod("u1", "r0", runs("a:1")).nodeGone(true), Nothing},
 		"a stopped StatefulPod's Pod that nobody evaluated": {statefulPod().stopped().pod("u1", "r1").nodeGone(false), Nothing},
@@ -52,7 +52,7 @@ func later(l *look, by time.Duration) *look {
 	return l
 }
 
-func TestDI23_APodPastItsGracePeriodSaysSinceWhenAndWhatHoldsIt(t *testing.T) {
+func TestAPodPastItsGracePeriodSaysSinceWhenAndWhatHoldsIt(t *testing.T) {
 	l := statefulPod().pod("u1", "r1", terminating)
 	p := Make(l.Input)
 	require.Nil(t, condition(p, v1alpha1.ConditionTerminating))
@@ -101,7 +101,7 @@ func TestALostPodComesBackOnlyAsApprovedWhereTheSetWantsThat(t *testing.T) {
 	require.Nil(t, condition(Make(asks(statefulPod().pod("u1", "r1")).Input), v1alpha1.ConditionPodLost))
 }
 
-func TestNL07_APodWaitsForTheOneThatStillHasItsClaimsOrItsHostname(t *testing.T) {
+func TestAPodWaitsForTheOneThatStillHasItsClaimsOrItsHostname(t *testing.T) {
 	l := statefulPod().claims("data").claim("data-db-0")
 	l.StatefulPod.Name, l.StatefulPod.Spec.ClaimsFrom, l.StatefulPod.Spec.Hostname = "db-0-i1", "db-0", "db-0"
 	l.SiblingPods = []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{Name: "db-0"}, Spec: corev1.PodSpec{Volumes: []corev1.Volume{{

@@ -52,8 +52,8 @@ func TestOneThingIsDoneAtATimeAndOnlyWhatIsApproved(t *testing.T) {
 		"the Revision is waited for":                                    {func() *look { l := statefulPod(); l.Revision = nil; return l }(), Nothing, ""},
 		"a StatefulPod that is being deleted does nothing":              {func() *look { l := statefulPod(); l.StatefulPod.DeletionTimestamp = &metav1.Time{Time: noon}; return l }(), Nothing, ""},
 		"a failed Pod whose removal is approved goes by that":           {statefulPod().granted(dep, "u1").pod("u1", "r0", failed), DeletePod, "d1"},
-		"OP-17 a Pod is not made while a claim is being deleted":        {statefulPod().claims("data").claim("data-db-0", deleting), Nothing, ""},
-		"OP-17 a Pod waits for no claim of another name":                {statefulPod().claims("data").claim("data-db-0").claim("other", deleting), CreatePod, ""},
+		"a Pod is not made while a claim is being deleted":              {statefulPod().claims("data").claim("data-db-0", deleting), Nothing, ""},
+		"a Pod waits for no claim of another name":                      {statefulPod().claims("data").claim("data-db-0").claim("other", deleting), CreatePod, ""},
 		"a failed Pod that the grant's judgment does not cover is left": {statefulPod().granted(dep, "u0").pod("u1", "r0", failed), Nothing, ""},
 	} {
 		p := Make(c.l.Input)
@@ -64,7 +64,7 @@ func TestOneThingIsDoneAtATimeAndOnlyWhatIsApproved(t *testing.T) {
 
 func deleting(c *corev1.PersistentVolumeClaim) { c.DeletionTimestamp = &metav1.Time{Time: noon} }
 
-func TestOP17_APendingPodWhoseClaimIsMissingGetsItMade(t *testing.T) {
+func TestAPendingPodWhoseClaimIsMissingGetsItMade(t *testing.T) {
 	p := Make(statefulPod().claims("data", "log").claim("log-db-0").pod("u1", "r1", pendingPod).Input)
 	require.Equal(t, Nothing, p.Verb)
 	require.Len(t, p.CreateClaims, 1)
@@ -75,7 +75,7 @@ func TestOP17_APendingPodWhoseClaimIsMissingGetsItMade(t *testing.T) {
 	require.Empty(t, running.CreateClaims, "a Pod that runs has its volume")
 }
 
-func TestOP17_TheWaitForAClaimSaysWhichAndWhatEndsIt(t *testing.T) {
+func TestTheWaitForAClaimSaysWhichAndWhatEndsIt(t *testing.T) {
 	p := Make(statefulPod().claims("data").claim("data-db-0", deleting).Input)
 	require.Equal(t, "claim data-db-0 is being deleted since 12:00:00 UTC; the Pod is made once it is gone and made anew", p.Wait)
 	require.Equal(t, p.Wait, p.Status.Message)
@@ -120,7 +120,7 @@ func TestThePodCarriesItsIdentity(t *testing.T) {
 	require.Equal(t, v1alpha1.AnnotationMaintenance, pod.Spec.Tolerations[2].Key, "a mark is asked about, not carried out by Kubernetes")
 }
 
-func TestDI22_WhatAPodWasToldForItsStartIsNeverToldAgain(t *testing.T) {
+func TestWhatAPodWasToldForItsStartIsNeverToldAgain(t *testing.T) {
 	const told = v1alpha1.AnnotationParameterPrefix + "bootstrap"
 	telling := func() *look {
 		l := statefulPod().granted(v1alpha1.ScaleOut, "")

@@ -39,14 +39,14 @@ func (l *look) madeIn(d time.Duration) (made int, pauses []time.Duration) {
 	return made, pauses
 }
 
-func TestA13_ANodeThatRefusesEachPodGetsTheNextOneLaterAndLater(t *testing.T) {
+func TestANodeThatRefusesEachPodGetsTheNextOneLaterAndLater(t *testing.T) {
 	made, pauses := statefulPod().madeIn(time.Hour)
 	require.Less(t, made, 25)
 	require.Equal(t, []time.Duration{0, 2 * time.Second, 4 * time.Second, 8 * time.Second}, pauses[:4], "the first one is made again at once")
 	require.Equal(t, 5*time.Minute, pauses[len(pauses)-1])
 }
 
-func TestA13_APodThatWaitsForItsNextTrySaysWhyItsNodeRefusedTheLast(t *testing.T) {
+func TestAPodThatWaitsForItsNextTrySaysWhyItsNodeRefusedTheLast(t *testing.T) {
 	l := statefulPod().refusedAt("u1")
 	p := Make(l.Input)
 	require.Equal(t, ClearPod, p.Verb)

@@ -84,7 +84,7 @@ func start(t *testing.T, c *cluster) func(leaves bool) {
 	}
 }
 
-func TestOP24_ALeavingNodeIsExcludedAndRegisteredUntilThatIsCalledOff(t *testing.T) {
+func TestALeavingNodeIsExcludedAndRegisteredUntilThatIsCalledOff(t *testing.T) {
 	c := &cluster{settings: settings{Persistent: map[string]any{filter: "old-*, cold-1"}}, members: []string{"own"}}
 	rounds := start(t, c)
 	rounds(true)

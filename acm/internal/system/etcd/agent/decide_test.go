@@ -86,7 +86,7 @@ func TestWhatANeedComesDownTo(t *testing.T) {
 	}
 }
 
-func TestOP14_NoRemovalLeavesFewerThanAMajority(t *testing.T) {
+func TestNoRemovalLeavesFewerThanAMajority(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		list := voters(rapid.IntRange(1, 7).Draw(t, "voters"))
 		for i := range list {

@@ -44,11 +44,11 @@ func TestHowAMemberStarts(t *testing.T) {
 		"it begins as ordered":                                        {own: at(148), bootstrap: history + ":148", peers: map[string]peer{"b": off(at(138)), "c": off(nil)}, want: begin},
 		"an order for another position is void":                       {own: at(148), bootstrap: history + ":147", peers: map[string]peer{"b": off(at(138))}, want: askToBegin},
 		"an order to begin without data is void where there are some": {own: at(148), bootstrap: First, want: askToBegin},
-		"DI-20: a member that cannot be reached may run": {
+		"a member that cannot be reached may run": {
 			own: at(148), bootstrap: history + ":148", peers: map[string]peer{"b": {}, "c": off(at(1))}, want: wait, why: "whether a member runs at b",
 		},
-		"the first member begins as ordered":                 {own: none(), bootstrap: First, peers: map[string]peer{"b": off(none())}, want: begin},
-		"DI-19: a member without data waits for any who has": {own: none(), bootstrap: First, peers: map[string]peer{"b": off(at(0))}, want: wait, why: "others go before"},
+		"the first member begins as ordered":          {own: none(), bootstrap: First, peers: map[string]peer{"b": off(none())}, want: begin},
+		"a member without data waits for any who has": {own: none(), bootstrap: First, peers: map[string]peer{"b": off(at(0))}, want: wait, why: "others go before"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -79,7 +79,7 @@ func TestTheFirstTablesAreMadeWithWhatTheImageHas(t *testing.T) {
 }
 
 // Two members that only try to join find each other, and would wait for ever.
-func TestDI20_AMemberThatTakesNoClientsNeitherRunsNorIsOff(t *testing.T) {
+func TestAMemberThatTakesNoClientsNeitherRunsNorIsOff(t *testing.T) {
 	const address = "127.0.71.21"
 	listen := func(port int) net.Listener {
 		l, err := net.Listen("tcp", net.JoinHostPort(address, strconv.Itoa(port)))
@@ -96,7 +96,7 @@ func TestDI20_AMemberThatTakesNoClientsNeitherRunsNorIsOff(t *testing.T) {
 }
 
 // Where it looks nobody listens, and a second cluster would begin beside the first one.
-func TestDI20_AMemberOnOtherPortsIsSeenToRun(t *testing.T) {
+func TestAMemberOnOtherPortsIsSeenToRun(t *testing.T) {
 	clients, err := net.Listen("tcp", "127.0.71.22:0")
 	require.NoError(t, err)
 	defer func() { _ = clients.Close() }()
@@ -138,7 +138,7 @@ func TestCommandsSayWhereToStartFrom(t *testing.T) {
 }
 
 // What MariaDB 10.11 leaves behind, and what it says when it is started with --wsrep-recover.
-func TestDI19_HowFarTheDataIsTheServerTellsUnlessGaleraHasGivenItUp(t *testing.T) {
+func TestHowFarTheDataIsTheServerTellsUnlessGaleraHasGivenItUp(t *testing.T) {
 	const recovered = `echo "[Note] WSREP: Recovered position: ` + history + `:148" >&2`
 	state := func(uuid, seqno string, safe int) string {
 		return fmt.Sprintf("# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %s\nsafe_to_bootstrap: %d\n", uuid, seqno, safe)

@@ -14,7 +14,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 )
 
-func TestDI20_MembersJoinOneAfterAnother(t *testing.T) {
+func TestMembersJoinOneAfterAnother(t *testing.T) {
 	runs, joins, silent := peer{runs: true}, peer{joins: true}, peer{off: true}
 	waits := func(pod string) peer { return peer{off: true, pod: pod} }
 	type look struct {
@@ -48,7 +48,7 @@ func TestDI20_MembersJoinOneAfterAnother(t *testing.T) {
 	}
 }
 
-func TestDI20_AnAgentStartsItsServerWhenTheOneBeforeItRuns(t *testing.T) {
+func TestAnAgentStartsItsServerWhenTheOneBeforeItRuns(t *testing.T) {
 	const running, first = "127.0.71.24", "127.0.71.25"
 	listen := func(address string) net.Listener {
 		l, err := net.Listen("tcp", address)

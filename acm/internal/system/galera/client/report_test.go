@@ -22,7 +22,7 @@ func TestThePositionIsFoundInWhatTheServerPrints(t *testing.T) {
 	require.ErrorContains(t, err, "Unable to lock")
 }
 
-func TestDI19_AHistoryWithoutANumberIsNoData(t *testing.T) {
+func TestAHistoryWithoutANumberIsNoData(t *testing.T) {
 	for _, p := range []Position{{}, {UUID: NoHistory, Seqno: -1}, {UUID: NoHistory, Seqno: 5}, {UUID: "6b1c6f2e-db2a-11f0-9a2e-0f5d1f4c1a11", Seqno: -1}} {
 		require.True(t, p.Empty(), p.String())
 	}

@@ -18,7 +18,7 @@ func server(id int64, transactions string, states ...string) *client.State {
 	return s
 }
 
-func TestDI20_OnlyTheApprovedAndMostAdvancedServerBeginsAGroup(t *testing.T) {
+func TestOnlyTheApprovedAndMostAdvancedServerBeginsAGroup(t *testing.T) {
 	own, empty := server(2, "a:1-9"), server(2, "")
 	approved := own.Position().Name()
 	for name, c := range map[string]struct {

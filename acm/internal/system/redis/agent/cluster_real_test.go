@@ -214,7 +214,7 @@ func TestAClusterFormsAndItsNodesComeAndGo(t *testing.T) {
 	}
 	lost := p.write()
 
-	t.Run("OP15 a master hands over before it is stopped", func(t *testing.T) {
+	t.Run("a master hands over before it is stopped", func(t *testing.T) {
 		p.tell(1, false, need(agent.TransferLeader, p.Pod(0)))
 		p.says(1, "left to the agent of that pod")
 		p.tell(0, false, need(agent.TransferLeader, p.Pod(0)))
@@ -226,7 +226,7 @@ func TestAClusterFormsAndItsNodesComeAndGo(t *testing.T) {
 		require.NotEmpty(t, p.sees(0).Self.Master)
 	})
 
-	t.Run("OP14 a node joins, and leaves before its pod goes for good", func(t *testing.T) {
+	t.Run("a node joins, and leaves before its pod goes for good", func(t *testing.T) {
 		p.tell(6, false)
 		p.run(6)
 		p.whole("a seventh node", []int{1, 1, 2}, append(slices.Clone(all), 6)...)
@@ -242,7 +242,7 @@ func TestAClusterFormsAndItsNodesComeAndGo(t *testing.T) {
 		p.Kill(6)
 	})
 
-	t.Run("DI22 a pod that lost its disk becomes a replica, whatever its index, and the dead node is forgotten", func(t *testing.T) {
+	t.Run("a pod that lost its disk becomes a replica, whatever its index, and the dead node is forgotten", func(t *testing.T) {
 		master := 0
 		for !p.sees(master).Self.Serves() {
 			master++

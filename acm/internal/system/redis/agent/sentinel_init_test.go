@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestDI22_WhomAServerFollowsWhenItStarts(t *testing.T) {
+func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
 	const own, first, other, another = "redis-1:6379", "redis-0:6379", "redis-2:6379", "redis-3:6379"
 	for what, c := range map[string]struct {
 		situation

@@ -18,7 +18,7 @@ const (
 	cutOff = "loading:0\r\naof_enabled:1\r\nrole:slave\r\nmaster_link_status:down\r\nmaster_sync_in_progress:1\r\nslave_repl_offset:99838\r\n" + history
 )
 
-func TestDI17_AServerThatAnswersIsNotAlwaysInSync(t *testing.T) {
+func TestAServerThatAnswersIsNotAlwaysInSync(t *testing.T) {
 	read := func(info string) *Server {
 		s, err := ReadServer(info)
 		require.NoError(t, err)
