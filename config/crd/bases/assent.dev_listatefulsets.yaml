@@ -1161,6 +1161,65 @@ spec:
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
+              cause:
+                description: Cause is what holds the set up, with the ways out. It
+                  is absent at rest, and while steps follow one another as usual.
+                properties:
+                  code:
+                    description: Code is a reason code such as node.unreachable, or
+                      the reason of one of the set's conditions.
+                    type: string
+                  endsWhen:
+                    description: EndsWhen completes the sentence "The wait ends when".
+                    type: string
+                  message:
+                    description: Message says what is wrong.
+                    type: string
+                  set:
+                    description: Set is the set that the cause strikes first. It may
+                      be another set of the application.
+                    type: string
+                  since:
+                    description: Since is when the cause was first seen.
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                    type: string
+                  stuck:
+                    description: Stuck is true when the wait is not expected to end
+                      by itself.
+                    type: boolean
+                  subject:
+                    description: 'Subject is where the cause lies: pod/db-1, node/n1
+                      or set/db.'
+                    type: string
+                  waysOut:
+                    description: WaysOut are commands that end the wait. Those without
+                      a risk come first.
+                    items:
+                      description: WayOut is a command that ends a wait.
+                      properties:
+                        command:
+                          description: Command is one line for a POSIX shell.
+                          type: string
+                        does:
+                          description: Does says what the command does.
+                          type: string
+                        risk:
+                          description: Risk says what the command may cost. It is
+                            absent when the command is safe.
+                          type: string
+                      required:
+                      - command
+                      - does
+                      type: object
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - code
+                - set
+                - subject
+                type: object
               conditions:
                 description: |-
                   Conditions: Ready, Reconciling, TemplateValid, Stalled, ApplicationAgreed, ClaimsAsWanted, EvictionGuarded,
@@ -1334,6 +1393,28 @@ spec:
               selector:
                 description: Selector of the set's pods, as text.
                 type: string
+              silentMembers:
+                description: SilentMembers are Ready pods that do not answer the ACM,
+                  while other pods of the set do.
+                items:
+                  description: PolicyMember says whether the ACM can see one member.
+                  properties:
+                    message:
+                      description: Message says why not.
+                      type: string
+                    pod:
+                      description: Pod is the member's pod.
+                      type: string
+                    visible:
+                      description: Visible says that the collectors got its answer.
+                      type: boolean
+                  required:
+                  - pod
+                  - visible
+                  type: object
+                maxItems: 8
+                type: array
+                x-kubernetes-list-type: atomic
               summary:
                 description: Summary for people.
                 properties:

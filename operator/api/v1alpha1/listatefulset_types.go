@@ -344,6 +344,14 @@ type LiStatefulSetStatus struct {
 	// Summary for people.
 	// +optional
 	Summary Summary `json:"summary,omitempty"`
+	// Cause is what holds the set up, with the ways out. It is absent at rest, and while steps follow one another as usual.
+	// +optional
+	Cause *RootCause `json:"cause,omitempty"`
+	// SilentMembers are Ready pods that do not answer the ACM, while other pods of the set do.
+	// +kubebuilder:validation:MaxItems=8
+	// +listType=atomic
+	// +optional
+	SilentMembers []PolicyMember `json:"silentMembers,omitempty"`
 	// Conditions: Ready, Reconciling, TemplateValid, Stalled, ApplicationAgreed, ClaimsAsWanted, EvictionGuarded,
 	// ServiceFits, OverrideActive, PolicyAccepted, MembersVisible.
 	// +optional
