@@ -75,7 +75,7 @@ func manual(t *testing.T) string {
 	t.Helper()
 	reference, err := os.ReadFile("docs/reference.md")
 	require.NoError(t, err)
-	operations, err := os.ReadFile("docs/operations.md")
+	operations, err := os.ReadFile("../docs/listatefulset.md")
 	require.NoError(t, err)
 	return string(reference) + string(operations)
 }
@@ -107,7 +107,7 @@ func TestLinksOfTheManualAndTheDecisionRecordsLeadSomewhere(t *testing.T) {
 	pages, err := filepath.Glob("*/*.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, pages)
-	for _, path := range append(pages, "README.md") {
+	for _, path := range append(pages, "../docs/listatefulset.md") {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		for _, part := range strings.Split(string(text), "](")[1:] {

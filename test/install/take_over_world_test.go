@@ -45,9 +45,12 @@ type mover struct {
 }
 
 func takeOverManual(t *testing.T, language string) (blocks []string) {
-	text, err := os.ReadFile(filepath.Join(repository, "operator/docs/take-over.md"))
+	text, err := os.ReadFile(filepath.Join(repository, "docs/listatefulset.md"))
 	require.NoError(t, err)
-	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+	_, section, found := strings.Cut(string(text), "\n## Taking over a StatefulSet\n")
+	require.True(t, found)
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		blocks = append(blocks, match[1])
 	}
 	return blocks

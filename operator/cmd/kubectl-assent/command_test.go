@@ -71,8 +71,8 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 
 func TestTheManualNamesEveryCommandAndFlag(t *testing.T) {
 	var manual string
-	for _, page := range []string{"kubectl.md", "take-over.md"} {
-		text, err := os.ReadFile("../../docs/" + page)
+	for _, page := range []string{"operator/docs/kubectl.md", "docs/listatefulset.md"} {
+		text, err := os.ReadFile("../../../" + page)
 		require.NoError(t, err)
 		manual += string(text)
 	}
