@@ -100,6 +100,9 @@ spec:
 `, podStart, time.RFC3339Nano)
 
 // One team does all that it can to the operator and the ACM, while another rolls and drains: make soak-teams.
+// Both binaries have the accounts, arguments and memory settings of their Deployments. The first team sends 20 requests a second.
+// The test fails if a binary ends, fails its liveness probe or exceeds its memory limit, or if the second team's median rollout
+// takes more than 1.2 times as long as alone.
 func TestTeams(t *testing.T) {
 	options := planeOptions()
 	options.KwokStages = soakStages

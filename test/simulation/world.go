@@ -1,7 +1,3 @@
-// Package simulation runs the whole chain in memory, one small step after another in an order that a seed decides: the
-// operator's controllers and the ACM's own decision code with the shipped bundles, over an API server, nodes and an
-// application that are models. Caches lag, answers are late or lost, writes are refused or their answers lost, processes
-// die after any write. After every step the invariants are checked; when the faults end, everything must settle.
 package simulation
 
 import (

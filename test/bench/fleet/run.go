@@ -1,5 +1,3 @@
-// Package fleet measures what many pods cost the operator and the ACM, in one large set and in many small ones, and how that
-// cost grows with their number.
 package fleet
 
 import (

@@ -1,4 +1,6 @@
 // Package rest counts an ACM's writes to a real API server while its applications are at rest.
+// It sends one request for each application of three unscheduled pods, then counts the ACM's calls in the audit log for a minute.
+// The released ACM, its peer, renews a Lease for each application. At 1,000 it loses most of them, so that row varies between runs.
 package rest
 
 import (

@@ -1,3 +1,4 @@
+// A module of its own, because buf requires a newer protobuf than the generated code uses.
 module assent.dev/assent/test/tools/buf
 
 go 1.26.7

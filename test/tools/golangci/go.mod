@@ -1,3 +1,4 @@
+// A module of its own, because the linters would decide the versions of the other tools' dependencies.
 module assent.dev/assent/test/tools/golangci
 
 go 1.26.0

@@ -1,0 +1,49 @@
+// Package simulation runs the whole chain in memory, one small step after another in an order that a seed decides: the
+// operator's controllers and the ACM's own decision code with the shipped bundles, over an API server, nodes and an
+// application that are models. Caches lag, answers are late or lost, writes are refused or their answers lost, processes
+// die after any write. After every step the invariants are checked; when the faults end, everything must settle.
+//
+// Everything runs in one goroutine, and nothing sleeps. A failure prints the broken invariant, the end of the log and the seed.
+// Add that seed to failedSeeds. testdata/*.golden are logs without faults, and -update rewrites them.
+//
+//	make simulate SEED=17 TESTFLAGS='-run TestGuardedSimulation'
+//
+// # Environment
+//
+//   - ASSENT_SEEDS (7) is the number of seeds, and ASSENT_FIRST_SEED (1) the first. ASSENT_SEED runs one seed alone.
+//   - ASSENT_LOG names a file for the whole log.
+//   - ASSENT_MISFORTUNES=all tries every fault after each write. Otherwise the faults take turns.
+//
+// # Faults
+//
+//   - Writes are refused, or succeed and lose their answer. Deletes land late, and watches stop for up to 40 s.
+//   - The operator crashes after any write, or hands over. A replaced leader runs on beside the new one.
+//   - The ACM restarts, and requests and answers are lost or doubled. The ACM in careless.go approves everything.
+//   - Pods are killed, crash, or take 20 s to end. Nodes are marked, lose power, or are deleted.
+//   - Users edit the set at any moment.
+//
+// # Invariants
+//
+//   - A Pod is deleted only under an unexpired grant of the deleter's leadership term, for exactly that Operation, pod, stage and UID.
+//   - One decision deletes at most one Pod, and never one that is already as desired.
+//   - No more pods are down than allowed, and a majority of voters stays up. Pods that fail after the approval do not count.
+//   - A grant replaces only one that has ended or was never acted on. A paused set gets no grant.
+//   - The ACM approves no removal of a healthy pod beyond the cap, and none on facts older than another pod's last change.
+//   - A StatefulPod outlives its Pod. A PVC is deleted only under an approval of its own.
+//   - No two Revisions of a set are equal. No index has two reservations of one type.
+//   - Every waiting step has a reason. No controller returns an error that the simulation did not cause.
+//
+// Random seeds rarely notice a broken rule that both the operator and the ACM enforce, or one that needs exact timing, such as
+// a delete that lands after its approval expired. Such rules need tests of their own.
+//
+// # Guarded StatefulSets
+//
+// The seed also chooses pod management, update strategy, retention and the Kubernetes release. Pods also end as Failed, clients
+// evict them, and the webhook's answer is lost. The webhook does not wait for an approval here, so a single eviction from an open
+// node is always refused. Further invariants hold:
+//
+//   - Neither the StatefulSet controller nor an eviction deletes a Pod that may run. The garbage collector deletes no PVC.
+//   - A pod that the operator deleted comes back at the approved revision, or as it was, unless an edit or a failure follows.
+//   - Once the faults end, every wanted pod comes back without an ACM. So does every member whose scale-in is not approved.
+//     OrderedReady may leave a pod out above one that never gets Ready, unless Assent updated that one out of order.
+package simulation
