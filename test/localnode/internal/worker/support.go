@@ -9,7 +9,7 @@ import (
 )
 
 // Unsupported lists what the pod asks for and a local node cannot give, one sentence each; nil when nothing is wrong.
-// What is merely ignored is listed in the package's README.
+// What is merely ignored is listed in the comment of package localnode.
 func Unsupported(pod *corev1.Pod) []string {
 	var out []string
 	if pod.Spec.HostNetwork {
