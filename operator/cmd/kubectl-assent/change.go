@@ -19,7 +19,7 @@ const dryRunUsage = "let the API server check the edit, but change nothing"
 
 // editor comes with the words that go before what it says.
 func (p *plugin) editor(cmd *cobra.Command, conn connection, dryRun bool) (e change.Editor, before string) {
-	e = change.Editor{Client: conn.Client, Warnings: p.warnings.all, Shell: p.shell(cmd), Now: p.clock.Now()}
+	e = change.Editor{Client: conn.Client, DryRun: dryRun, Warnings: p.warnings.all, Shell: p.shell(cmd), Now: p.clock.Now()}
 	if dryRun {
 		e.Client, before = client.NewDryRunClient(conn.Client), "Dry run, nothing is changed. Otherwise: "
 	}

@@ -19,7 +19,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
-	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plan/cause"
 )
 
 const systemNamespace = "assent-system"
@@ -107,8 +107,8 @@ func (c *cluster) openACM(conn connection) (*inspect.Client, error) {
 }
 
 // shell repeats the user's flags, so that a copied command cannot reach another cluster.
-func (c *cluster) shell(cmd *cobra.Command) report.Shell {
-	s := report.Shell{SystemNamespace: c.acm.Namespace}
+func (c *cluster) shell(cmd *cobra.Command) cause.Shell {
+	s := cause.Shell{SystemNamespace: c.acm.Namespace}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch flag := "--" + f.Name + "=" + f.Value.String(); f.Name {
 		case "kubeconfig", "context", "as":

@@ -49,7 +49,7 @@ func (p *plugin) reports(cmd *cobra.Command, run func(ctx context.Context, r *re
 		}
 		defer acm.Close()
 		r.reporter = func() *report.Reporter {
-			return &report.Reporter{Cluster: &look.Cluster{Client: r.conn}, ACM: acm, Namespace: r.conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
+			return &report.Reporter{Cluster: &look.Cluster{Client: r.conn}, Reviews: r.conn, ACM: acm, Namespace: r.conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
 		}
 		return run(cmd.Context(), r, args)
 	}

@@ -51,7 +51,7 @@ func (p *plugin) status() *cobra.Command {
 
 func (p *plugin) why() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "why POD|OPERATION|SET|NODE", Short: "Explain a wait: the decision, its rule and facts, and the way out",
+		Use: "why POD|OPERATION|SET|NODE", Short: "Explain a wait: its root cause, the facts that decided, and the way out",
 		Example: "  kubectl assent why db-1\n  kubectl assent why node/n1",
 		Args:    oneArgument("one pod, Operation, set or node"), ValidArgsFunction: firstArgument(p.subjects),
 	}

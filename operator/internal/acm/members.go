@@ -41,8 +41,9 @@ func (p Policies) See(ctx context.Context, set *v1alpha1.LiStatefulSet) policy.S
 	sight := policy.Sight{
 		Silent: err != nil, Asks: r.GetAsks(), Advice: acmv1.CutBundleError(r.GetAdvice()), Secrets: r.GetSecrets(), Forbidden: r.GetForbidden(), Outside: r.GetOutside(),
 	}
+	sight.SetOf = map[string]string{}
 	for _, m := range r.GetMembers() {
-		sight.Members = append(sight.Members, memberOf(m))
+		sight.Members, sight.SetOf[m.GetPod()] = append(sight.Members, memberOf(m)), m.GetSet()
 	}
 	return sight
 }

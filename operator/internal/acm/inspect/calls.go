@@ -66,6 +66,9 @@ func (c *Client) Members(ctx context.Context, set *v1alpha1.LiStatefulSet) (map[
 	return got.Members, err
 }
 
+// RoleUnhealthy stands in for the role of a member that is not healthy.
+const RoleUnhealthy = "unhealthy"
+
 func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 	members := map[string]Member{}
 	facts := response.GetFacts().GetFields() // as policies/FACTS.md has them
@@ -79,7 +82,7 @@ func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 		healthy, known := roles[name].GetStructValue().GetFields()["healthy"]
 		switch {
 		case known && !healthy.GetBoolValue(): // Kubernetes may still call the pod available
-			m.Role = "unhealthy"
+			m.Role = RoleUnhealthy
 		case name == leader:
 			m.Role = "leader"
 		}

@@ -13,6 +13,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/cause"
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
@@ -49,7 +50,22 @@ func (c *Controller) observe(
 	in.Pods = kube.List(ctx, reads, &corev1.PodList{}, ofSet).Items
 	reads.From = c.deps.Cached
 	in.Siblings = kube.SetsOf(ctx, reads, in.Set.ApplicationName())
+	if c.deps.Nodes {
+		reads.Namespace = ""
+		in.Nodes = nodes(ctx, reads, in.StatefulPods)
+	}
 	return in, look, true, reads.Err
+}
+
+// nodes are those of the pods that are down.
+func nodes(ctx context.Context, reads *kube.Reads, pods []v1alpha1.StatefulPod) map[string]cause.Node {
+	found := map[string]cause.Node{}
+	for _, name := range cause.NodesOf(pods) {
+		if node := (&corev1.Node{}); reads.Get(ctx, name, node) {
+			found[name] = cause.NodeOf(node)
+		}
+	}
+	return found
 }
 
 // services are the set's own, and somebody else's that have a name that it needs.

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -33,6 +34,8 @@ type Input struct {
 	Marked map[types.UID]bool
 	// Pods of the set. They may be stale: they feed the status, and no Pod is removed on their account.
 	Pods []corev1.Pod
+	// Nodes are those of the pods that are down. They feed the status.
+	Nodes map[string]cause.Node
 	// Resting are blocks as an earlier plan on the same Basis left them. The lists have nothing of those.
 	// Such a look is only good for the statuses.
 	Resting []*Block

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/hardcap"
 	"assent.dev/assent/operator/internal/plan/indexrange"
 	"assent.dev/assent/operator/internal/plan/override"
@@ -44,7 +45,7 @@ type view struct {
 	updated  int32
 	canaries []v1alpha1.CanaryStatus
 	open     []*v1alpha1.Operation
-	late     []failure
+	late     []cause.Failure
 	pending  bool
 	conflict string
 	override overrideStatus
@@ -73,6 +74,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		RemovedPods:        old.RemovedPods,                         // the operation controller writes it
 		DecidedBy:          cmp.Or(old.DecidedBy, in.Set.Decider()), // and changes this
 		WouldHold:          old.WouldHold,
+		SilentMembers:      old.SilentMembers,
 		Secrets:            old.Secrets,
 		Actions:            old.Actions,
 		Canaries:           v.canaries,
@@ -82,7 +84,27 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 	told := v.told(old.Conditions)
 	s.Summary = v.summary(old.Summary, told)
 	s.Conditions = v.conditions(old.Conditions, told, s.Summary.WaitingFor)
+	if s.Cause = v.rootCause(s); s.Cause != nil && len(in.Nodes) > 0 || len(v.open) > 0 && len(in.Siblings) > 1 {
+		again = earlier(again, in.Now.Add(causeRefresh))
+	}
 	return s, again
+}
+
+// causeRefresh is how old a cause may be that rests on a Node or on another set's status. Neither is watched.
+const causeRefresh = 15 * time.Second
+
+// rootCause is that of the set with its next status.
+func (v *view) rootCause(next v1alpha1.LiStatefulSetStatus) *v1alpha1.RootCause {
+	set := *v.in.Set
+	set.Status = next
+	in := cause.Input{Set: &set, Operations: v.open, StatefulPods: v.in.StatefulPods, Pods: v.in.Pods, Nodes: v.in.Nodes}
+	for i := range v.in.Siblings {
+		if o := &v.in.Siblings[i]; o.Name != set.Name && o.ApplicationName() == set.ApplicationName() {
+			in.Siblings = append(in.Siblings, cause.Input{Set: o})
+		}
+	}
+	slices.SortFunc(in.Siblings, func(a, b cause.Input) int { return strings.Compare(a.Set.Name, b.Set.Name) })
+	return cause.New(in).Status()
 }
 
 func look(in Input, f facts) *view {

@@ -17,6 +17,8 @@ import (
 const (
 	// maxSecrets of one set's pods are granted.
 	maxSecrets = 16
+	// maxSilent members of one set are named.
+	maxSilent = 8
 	// A pod that stops during a look is no news. A grant needs time to reach the API server's authorizer.
 	patience, grantPatience = 2 * time.Second, 30 * time.Second
 )
@@ -28,6 +30,8 @@ type Sight struct {
 	// Members are the Ready pods, and Advice is for the first that is not visible.
 	Members []v1alpha1.PolicyMember
 	Advice  string
+	// SetOf has each member's set, by pod.
+	SetOf map[string]string
 	// Secrets are those that the ACM wants to read. Forbidden: it may not yet.
 	Secrets   []string
 	Forbidden bool
@@ -86,6 +90,7 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 	switch open := l.doubts() || len(l.Members) == 0; {
 	case !l.Asks:
 		meta.RemoveStatusCondition(&s.Conditions, c.Type)
+		s.SilentMembers = nil
 		return s
 	case open && meta.FindStatusCondition(s.Conditions, c.Type) != nil:
 		return s
@@ -95,7 +100,20 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 		c.Status, c.Reason, c.Message = metav1.ConditionTrue, "Visible", "each Ready pod answers the ACM"
 	}
 	meta.SetStatusCondition(&s.Conditions, c)
+	if s.SilentMembers = nil; c.Status == metav1.ConditionFalse {
+		s.SilentMembers = l.silent(set.Name)
+	}
 	return s
+}
+
+// silent are the set's members that do not answer. If none answers, the login or the port is more likely at fault than the members.
+func (l Look) silent(set string) []v1alpha1.PolicyMember {
+	own := slices.DeleteFunc(slices.Clone(l.Members), func(m v1alpha1.PolicyMember) bool { return l.SetOf[m.Pod] != set })
+	unseen := slices.DeleteFunc(slices.Clone(own), func(m v1alpha1.PolicyMember) bool { return m.Visible })
+	if len(unseen) == 0 || len(unseen) == len(own) {
+		return nil
+	}
+	return unseen[:min(len(unseen), maxSilent)]
 }
 
 // granted takes the ACM's word only for Secrets that a pod gets anyway. A grant outlasts the restart of the only pod.

@@ -14,17 +14,18 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plugin/look"
-	"assent.dev/assent/operator/internal/plugin/report"
 )
 
 // Editor edits on behalf of a person. Its methods return what to tell that person.
 type Editor struct {
-	// Client may be one that makes dry runs.
+	// Client makes dry runs if DryRun is set.
 	Client client.Client
+	DryRun bool
 	// Warnings returns what the API server has warned of so far.
 	Warnings func() []string
-	Shell    report.Shell
+	Shell    cause.Shell
 	Now      time.Time
 }
 

@@ -51,12 +51,13 @@ func (s guardedSource) pause(ctx context.Context, mode any) error {
 }
 
 func (s guardedSource) restart(ctx context.Context, pods []string) error {
+	if len(pods) > 0 {
+		return s.evict(ctx, pods)
+	}
 	o, err := s.statefulSet(ctx)
 	switch {
 	case err != nil:
 		return err
-	case len(pods) > 0:
-		return fmt.Errorf("--pod: a StatefulSet restarts all its pods or none; leave --pod out, or run: %s", s.Shell.Kubectl(o.Namespace, "assent", "take-over", o.Name))
 	case o.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
 		return errors.New("spec.updateStrategy is OnDelete, so no pod would restart; write RollingUpdate there first")
 	}

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -38,7 +39,7 @@ func (e Editor) Undo(ctx context.Context, set *look.Set, to string) (string, err
 	problem := fmt.Sprintf("--to: %s has no revision %.80q", set.Name, to)
 	if status := set.Status; to == "" && status.CurrentRevision != status.UpdateRevision {
 		to, problem = status.CurrentRevision, set.Name+" has no revision left that all its pods had"
-	} else if to == "" && slices.ContainsFunc(set.Steps(), func(s look.Step) bool { return s.Operation.Spec.Cause == v1alpha1.CauseRestart }) {
+	} else if to == "" && slices.ContainsFunc(set.Steps(), func(s cause.Step) bool { return s.Operation.Spec.Cause == v1alpha1.CauseRestart }) {
 		return "", fmt.Errorf("%s restarts, and a restart has no revision to go back to; to hold it: %s", set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name))
 	} else if to == "" {
 		problem = "no rollout of " + set.Name + " is under way"

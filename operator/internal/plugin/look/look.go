@@ -66,7 +66,11 @@ func (c *Cluster) Set(ctx context.Context, namespace, name string) (*Set, error)
 	}
 	at := slices.IndexFunc(list, func(s v1alpha1.LiStatefulSet) bool { return s.Name == name })
 	if at < 0 {
-		return nil, fmt.Errorf("%w is called %s in namespace %s; %s", ErrNoSet, name, namespace, known(list))
+		hint := known(list)
+		if c.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &appsv1.StatefulSet{}) == nil {
+			hint = "the StatefulSet of that name is not guarded: see kubectl assent scan"
+		}
+		return nil, fmt.Errorf("%w is called %s in namespace %s; %s", ErrNoSet, name, namespace, hint)
 	}
 	application := list[at].ApplicationName()
 	list = slices.DeleteFunc(list, func(s v1alpha1.LiStatefulSet) bool { return s.ApplicationName() != application })
@@ -80,7 +84,7 @@ func (c *Cluster) Set(ctx context.Context, namespace, name string) (*Set, error)
 func known(sets []v1alpha1.LiStatefulSet) string {
 	const most = 10
 	if len(sets) == 0 {
-		return "it has none: check -n"
+		return "nothing is guarded there: check -n"
 	}
 	var names []string
 	for i := range sets[:min(len(sets), most)] {
@@ -154,6 +158,9 @@ func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, names
 	}
 	for _, s := range sets {
 		s.Application = byApplication[s.ApplicationKey()]
+		if err := c.readFaults(ctx, s); err != nil {
+			return nil, nil, err
+		}
 	}
 	return sets, unguarded, nil
 }

@@ -2,9 +2,11 @@ package look
 
 import (
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
@@ -21,6 +23,9 @@ type Set struct {
 	Policies guard.Policies
 	// Application has all sets that share this one's policy and cap, this one included.
 	Application []*Set
+
+	pods  []corev1.Pod
+	nodes map[string]cause.Node
 }
 
 // ApplicationKey names the set's application within the cluster.
@@ -36,15 +41,9 @@ func (s *Set) Behind() bool {
 	return s.Status.ObservedGeneration < s.Generation || s.Workload != nil && workload.FactsOf(s.LiStatefulSet).Generation < s.Workload.Generation
 }
 
-// Step is one pod's part of an Operation.
-type Step struct {
-	Operation *v1alpha1.Operation
-	*v1alpha1.InstanceStatus
-}
-
 // Steps are those that have not ended. A step without a status yet is Waiting.
-func (s *Set) Steps() []Step {
-	var steps []Step
+func (s *Set) Steps() []cause.Step {
+	var steps []cause.Step
 	for o := range s.Operations {
 		op := &s.Operations[o]
 		for i, wanted := range op.Spec.Instances {
@@ -53,7 +52,7 @@ func (s *Set) Steps() []Step {
 				status = &op.Status.Instances[i]
 			}
 			if !status.State.Ended() {
-				steps = append(steps, Step{op, status})
+				steps = append(steps, cause.Step{Operation: op, InstanceStatus: status})
 			}
 		}
 	}

@@ -1,26 +1,32 @@
 package report
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
-// Cause is one thing that waits: a pod, a set or a node.
+// Cause is one root cause, with the first pod, set or node that waits for it.
 type Cause struct {
 	// Subject is such as pod/db-1.
 	Subject   string  `json:"subject"`
 	Namespace string  `json:"namespace,omitempty"`
 	Outcome   Outcome `json:"outcome"`
 	State     string  `json:"state"`
+	// Root has no ways out of its own: WaysOut has those that the user may take.
+	Root *v1alpha1.RootCause `json:"root"`
+	// Rule is the root's rule and facts, if the policy gave it. Warnings are Kubernetes' events about the root.
+	Rule     *inspect.Reason `json:"rule,omitempty"`
+	Warnings []string        `json:"warnings,omitempty"`
 	// Operation, its type and cause, and the stage that the pod is at.
 	Operation string                 `json:"operation,omitempty"`
 	Type      v1alpha1.OperationType `json:"type,omitempty"`
@@ -35,169 +41,162 @@ type Cause struct {
 	Reasons   []inspect.Reason `json:"reasons,omitempty"`
 	InTheWay  []Obstacle       `json:"inTheWay,omitempty"`
 	EndsWhen  string           `json:"endsWhen"`
-	WaysOut   []Way            `json:"waysOut,omitempty"`
-	// Alike are further pods in the same state for the same reasons.
+	WaysOut   []cause.Way      `json:"waysOut,omitempty"`
+	Withheld  []Withheld       `json:"withheld,omitempty"`
+	// Details are commands that only show more.
+	Details []cause.Way `json:"details,omitempty"`
+	// Alike are further pods that wait for the same cause.
 	Alike []string `json:"alike,omitempty"`
+
+	root cause.Cause
+	set  *look.Set
 }
 
 // mostCauses are explained in one answer. Each may cost a call to the ACM.
 const mostCauses = 10
 
-// podCauses explains the chosen pods that are not at rest. Pods that wait alike share a cause.
+// podCauses adds a cause for the chosen pods that are not at rest. Pods with the same root share one.
 func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *look.Set, chosen func(*Pod) bool) {
+	causes := set.Causes(r.Shell)
+	pods := slices.DeleteFunc(podsOf(set, causes), func(p Pod) bool { return p.own.Subject == "" || !chosen(&p) })
+	if slices.ContainsFunc(pods, func(p Pod) bool { return p.own.Follows() }) {
+		causes = set.Causes(r.Shell, r.unhealthy(ctx, set)...)
+	}
 	first := map[string]int{}
-	pods := podsOf(set)
 	for i := range pods {
 		p := &pods[i]
-		if p.State == Available || !chosen(p) {
-			continue
-		}
+		root := causes.Root(p.Name, p.step)
 		answer.Outcome = worse(answer.Outcome, p.outcome())
-		switch at, known := first[p.likeness()]; {
-		case known:
+		key := root.Code
+		if !strings.HasPrefix(root.Subject, "pod/") {
+			key += " " + root.Subject
+		}
+		switch at, known := first[key]; {
+		case !known:
+			first[key] = len(answer.Causes)
+			answer.add(podCause(set, p, root))
+		case answer.Causes[at].Operation == "" && p.Operation != "": // a step can be called off, which is one more way out
+			alike := answer.Causes[at].Alike
+			answer.Causes[at] = podCause(set, p, root)
+			answer.Causes[at].Alike = alike
+		case "pod/"+p.Name != answer.Causes[at].Subject && (p.Operation != "" || root.Subject != answer.Causes[at].root.Subject):
 			answer.Causes[at].Alike = append(answer.Causes[at].Alike, p.Name)
-		case len(answer.Causes) >= mostCauses:
-			answer.More++
-		default:
-			first[p.likeness()] = len(answer.Causes)
-			answer.Causes = append(answer.Causes, r.podCause(ctx, set, p))
 		}
 	}
 }
 
-// likeness is the same for pods that one explanation fits.
-func (p *Pod) likeness() string {
-	key := []string{p.State, p.Reason, p.advice.endsWhen}
-	if op := p.step.Operation; op != nil {
-		key = append(key, string(op.Spec.Type), op.Spec.Target.Node)
-		for _, r := range p.step.Reasons {
-			key = append(key, r.Code)
+// unhealthy is newer than the set's status, which learns of a dead member within half a minute.
+func (r *Reporter) unhealthy(ctx context.Context, set *look.Set) (pods []string) {
+	members, _ := r.members(ctx, set)
+	for name, m := range members {
+		if m.Role == inspect.RoleUnhealthy {
+			pods = append(pods, name)
 		}
 	}
-	if p.Reason == "" {
-		key = append(key, p.unavailable)
-	}
-	return strings.Join(key, "\n")
+	return pods
 }
 
-func (r *Reporter) podCause(ctx context.Context, set *look.Set, p *Pod) Cause {
-	c := Cause{
-		Subject: "pod/" + p.Name, Namespace: set.Namespace, Outcome: p.outcome(), State: p.State, Since: p.Since, Verdict: p.Verdict,
-		EndsWhen: p.EndsWhen, Reasons: []inspect.Reason{{Code: p.Reason, Message: p.Message}},
+func podCause(set *look.Set, p *Pod, root cause.Cause) Cause {
+	c := causeOf(set, p.State, root)
+	c.Subject, c.Outcome, c.Since, c.Verdict = "pod/"+p.Name, worse(c.Outcome, p.outcome()), p.Since, p.Verdict
+	c.Reasons = []inspect.Reason{{Code: p.Reason, Message: p.Message}}
+	op := p.step.Operation
+	if op == nil {
+		return c
 	}
-	s := situation{Shell: r.Shell, set: set, op: p.step.Operation, pod: p.Name, node: p.Node}
-	if op := s.op; op != nil {
-		c.Operation, c.Type, c.Cause, c.Stage, c.Decision = op.Name, op.Spec.Type, op.Spec.Cause, p.step.Stage, p.step.DecisionID
-		s.node = cmp.Or(op.Spec.Target.Node, s.node)
-	}
-	if s.op != nil && !p.step.State.InFlight() {
+	c.Operation, c.Type, c.Cause, c.Stage, c.Decision = op.Name, op.Spec.Type, op.Spec.Cause, p.step.Stage, p.step.DecisionID
+	if !p.step.State.InFlight() {
 		for _, further := range p.step.Reasons[min(1, len(p.step.Reasons)):] {
 			c.Reasons = append(c.Reasons, inspect.Reason{Code: further.Code, Message: further.Message})
 		}
-		r.explain(ctx, set, p, &c)
-		r.collectorError(ctx, set, p, &c.Reasons[0])
-		if p.unavailable != "" {
-			c.Reasons = append(c.Reasons, inspect.Reason{Message: "the pod itself is down: " + p.unavailable})
-		}
 	}
-	if p.advice.others {
-		c.InTheWay = obstacles(set, p.Name)
-	}
-	if len(c.InTheWay) > 0 {
-		other := c.InTheWay[0].Pod
-		c.WaysOut = []Way{{"see what " + other + " waits for", r.Shell.Why(set.Namespace, "pod/"+other)}}
-	}
-	s.reasons = c.Reasons
-	c.WaysOut = append(c.WaysOut, s.ways(p.advice.ways)...)
 	return c
 }
 
-// collectorError takes the newest message of facts.missing. An Operation keeps the first message of a code, which is mostly from
-// before the collector's first try.
-func (r *Reporter) collectorError(ctx context.Context, set *look.Set, p *Pod, reason *inspect.Reason) {
-	if reason.Code != "facts.missing" {
-		return
+// causeOf is about the root's own subject. The set may be nil.
+func causeOf(set *look.Set, state string, root cause.Cause) Cause {
+	c := Cause{
+		Subject: root.Subject, Outcome: Waits, State: state, Since: root.Since, Root: root.Status(), EndsWhen: root.EndsWhen(),
+		Reasons: []inspect.Reason{{Code: root.Code, Message: root.Message}}, root: root, set: set,
 	}
-	r.ask(set, "the collector's newest error", func() error {
-		e, err := r.ACM.Explain(ctx, set.LiStatefulSet, p.Operation, p.Name)
-		if len(e.Reasons) > 0 && e.Reasons[0].Code == reason.Code {
-			reason.Message = e.Reasons[0].Message
+	if root.NeedsPerson() {
+		c.Outcome = NeedsPerson
+	}
+	if set != nil {
+		c.Namespace = set.Namespace
+	}
+	return c
+}
+
+// finish puts the gravest cause first, and adds what takes further requests.
+func (r *Reporter) finish(ctx context.Context, a *Why) {
+	slices.SortStableFunc(a.Causes, func(a, b Cause) int { return cause.Compare(a.root, b.root) })
+	for _, left := range a.Causes[min(len(a.Causes), mostCauses):] {
+		a.More += 1 + len(left.Alike)
+	}
+	a.Causes = a.Causes[:min(len(a.Causes), mostCauses)]
+	for i := range a.Causes {
+		c := &a.Causes[i]
+		c.WaysOut, c.Withheld = r.permitted(ctx, c.root.Ways())
+		c.Details, _ = r.permitted(ctx, c.root.Details())
+		if c.set == nil {
+			continue
 		}
-		return err
-	})
+		c.Warnings = r.warnings(ctx, c.set, c.root)
+		if state := v1alpha1.InstanceState(c.State); c.Operation != "" && !state.InFlight() {
+			c.InTheWay = obstacles(c.set, strings.TrimPrefix(c.Subject, "pod/"))
+			r.explain(ctx, c)
+		}
+	}
+	a.Lacks = r.Lacks
 }
 
 // explain adds the rules and facts behind a policy's reasons. The Operation says which reasons hold: the ACM may have decided again
 // since, or not at all because the operator holds the step back.
-func (r *Reporter) explain(ctx context.Context, set *look.Set, p *Pod, c *Cause) {
-	if !slices.ContainsFunc(c.Reasons, func(r inspect.Reason) bool { return fromPolicy(r.Code) }) {
+func (r *Reporter) explain(ctx context.Context, c *Cause) {
+	// An Operation keeps the first message of facts.missing, which is mostly from before the collector's first try.
+	const factsMissing = "facts.missing"
+	ofPolicy := c.root.OfPolicy() || slices.ContainsFunc(c.Reasons, func(r inspect.Reason) bool { return cause.FromPolicy(r.Code) })
+	if !ofPolicy && c.root.Code != factsMissing {
 		return
 	}
-	c.Policy = set.Spec.Policy
-	var e inspect.Explanation
-	answered, unknown := r.ask(set, "rules and facts", func() (err error) {
-		e, err = r.ACM.Explain(ctx, set.LiStatefulSet, p.Operation, p.Name)
-		return err
-	})
+	own := strings.TrimPrefix(c.Subject, "pod/")
+	e, asked := r.decision(ctx, c.set, c.Operation, own)
+	left := slices.Clone(e.Reasons)
 	for i := range c.Reasons {
-		if at := slices.IndexFunc(e.Reasons, func(r inspect.Reason) bool { return r.Code == c.Reasons[i].Code }); at >= 0 {
-			c.Reasons[i], c.Decision, c.DecidedAt = e.Reasons[at], e.ID, &metav1.Time{Time: e.Time}
-			e.Reasons = slices.Delete(e.Reasons, at, at+1)
+		if at := indexOf(left, c.Reasons[i].Code); at >= 0 {
+			c.Reasons[i], c.Decision, c.DecidedAt = left[at], e.ID, &metav1.Time{Time: e.Time}
+			left = slices.Delete(left, at, at+1)
 		}
 	}
-	if unknown || answered && c.DecidedAt == nil {
+	if pod, operation := c.root.Pod(); c.root.OfPolicy() && (pod != own || operation != c.Operation) {
+		e, asked = r.decision(ctx, c.set, operation, pod)
+	}
+	if ofPolicy {
+		c.Policy = c.set.Spec.Policy
+	}
+	switch at := indexOf(e.Reasons, c.root.Code); {
+	case at >= 0 && (c.root.OfPolicy() || c.root.Code == factsMissing):
+		c.Rule, c.Root.Message = &e.Reasons[at], e.Reasons[at].Message
+	case asked && c.root.OfPolicy():
 		r.Lack("rules and facts: the ACM no longer has that decision")
 	}
 }
 
-const behind = "the operator has not seen the newest edit yet"
-
-// setCauses are the conditions of a set that no pod's step explains.
-func (r *Reporter) setCauses(set *look.Set) []Cause {
-	s := situation{Shell: r.Shell, set: set}
-	if set.Behind() {
-		return []Cause{s.cause("set/"+set.Name, "Waiting", nil, inspect.Reason{Message: behind}, advice{endsWhen: "the operator has seen it", ways: []way{operatorPods}})}
-	}
-	var causes []Cause
-	for _, c := range set.Status.Conditions {
-		bad := metav1.ConditionFalse
-		if c.Type == v1alpha1.ConditionStalled {
-			bad = metav1.ConditionTrue
-		}
-		a, known := byCondition[c.Reason]
-		if c.Type == v1alpha1.ConditionMembersVisible {
-			a, known = unseen, true
-		}
-		told := slices.ContainsFunc(causes, func(other Cause) bool { return other.Reasons[0].Code == c.Reason })
-		if known && c.Status == bad && c.Type != v1alpha1.ConditionReady && !told {
-			causes = append(causes, s.cause("set/"+set.Name, set.Status.Summary.State, &c.LastTransitionTime, inspect.Reason{Code: c.Reason, Message: c.Message}, a))
-		}
-	}
-	return causes
+func indexOf(reasons []inspect.Reason, code string) int {
+	return slices.IndexFunc(reasons, func(r inspect.Reason) bool { return r.Code == code })
 }
 
-// topDown names the StatefulSet's update strategy where it keeps lower pods waiting behind a rollout's step.
-func (r *Reporter) topDown(a *Why, set *look.Set) []Cause {
-	w := set.Workload
-	if len(a.Causes) == 0 || w == nil || !guard.FromTheTop(w) || w.Status.CurrentReplicas < 2 || w.Status.CurrentRevision == w.Status.UpdateRevision {
-		return nil
-	}
-	anyOrder := func(s situation) Way {
-		return Way{"let the policy choose the order", s.patch(`{"updateStrategy":{"rollingUpdate":{"partition":0}}}`)}
-	}
-	s, until := situation{Shell: r.Shell, set: set}, advice{endsWhen: "the highest old pod is updated", ways: []way{anyOrder}}
-	return []Cause{s.cause("set/"+set.Name, "Waiting", nil, inspect.Reason{Message: guard.TopDown}, until)}
+// decision is the ACM's newest about a step. asked is false if the ACM could not be reached.
+func (r *Reporter) decision(ctx context.Context, set *look.Set, operation, pod string) (e inspect.Explanation, asked bool) {
+	answered, unknown := r.ask(set, "rules and facts", func() (err error) {
+		e, err = r.ACM.Explain(ctx, set.LiStatefulSet, operation, pod)
+		return err
+	})
+	return e, answered || unknown
 }
 
-// cause is one of a set or a node.
-func (s situation) cause(subject, state string, since *metav1.Time, reason inspect.Reason, a advice) Cause {
-	s.reasons = []inspect.Reason{reason}
-	c := Cause{Subject: subject, Outcome: Waits, State: state, Since: since, Reasons: s.reasons, EndsWhen: a.endsWhen, WaysOut: s.ways(a.ways)}
-	if a.person {
-		c.Outcome = NeedsPerson
-	}
-	if s.set != nil {
-		c.Namespace = s.set.Namespace
-	}
-	return c
+// topDown says whether the StatefulSet's update strategy keeps lower pods waiting behind a rollout's step.
+func topDown(w *appsv1.StatefulSet) bool {
+	return w != nil && guard.FromTheTop(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision
 }

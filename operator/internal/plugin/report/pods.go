@@ -5,13 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -38,9 +36,9 @@ type Pod struct {
 	Since    *metav1.Time `json:"since,omitempty"`
 	EndsWhen string       `json:"endsWhen,omitempty"`
 
-	index  int32
-	step   look.Step
-	advice advice
+	index int32
+	step  cause.Step
+	own   cause.Cause
 	// unavailable says why the pod does not serve; empty when it does, or does not exist yet.
 	unavailable string
 }
@@ -48,13 +46,13 @@ type Pod struct {
 // rank puts first what tells most about a wait.
 func (p *Pod) rank() int {
 	switch state := v1alpha1.InstanceState(p.State); {
-	case p.advice.person:
+	case p.own.NeedsPerson():
 		return 0
 	case state == v1alpha1.Holding: // the others wait for this pod, and it waits for its node
 		return 1
 	case state == v1alpha1.Waiting && !waitsInLine(p.Reason):
 		return 2
-	case state.InFlight(), p.unavailable != "":
+	case state.InFlight(), p.unavailable != "", p.own.OfPod():
 		return 3
 	case state == v1alpha1.Waiting:
 		return 4
@@ -64,16 +62,16 @@ func (p *Pod) rank() int {
 
 func (p *Pod) outcome() Outcome {
 	switch {
-	case p.advice.person:
+	case p.own.NeedsPerson():
 		return NeedsPerson
-	case p.State == Available:
+	case p.State == Available && p.Reason == "":
 		return Done
 	}
 	return Waits
 }
 
 // podsOf lists a set's pods, what waits first.
-func podsOf(set *look.Set) []Pod {
+func podsOf(set *look.Set, causes *cause.Finder) []Pod {
 	byName, stepped := make(map[string]*v1alpha1.StatefulPod, len(set.StatefulPods)), map[string]bool{}
 	for i := range set.StatefulPods {
 		byName[set.StatefulPods[i].Name] = &set.StatefulPods[i]
@@ -85,6 +83,13 @@ func podsOf(set *look.Set) []Pod {
 	for name, s := range byName {
 		if !stepped[name] {
 			pods = append(pods, atRest(s))
+		}
+	}
+	for i := range pods {
+		p := &pods[i]
+		p.own = causes.Own(p.Name, p.step)
+		if p.Message, p.EndsWhen = p.own.Message, p.own.EndsWhen(); p.own.Code != cause.CodeUnderWay {
+			p.Reason = p.own.Code
 		}
 	}
 	slices.SortFunc(pods, func(a, b Pod) int {
@@ -99,55 +104,25 @@ func atRest(s *v1alpha1.StatefulPod) Pod {
 		Name: s.Name, State: Available, Available: s.Status.Available, Node: s.Status.Node, Revision: cmp.Or(s.Status.PodRevision, s.Spec.Revision),
 		Since: s.Status.Since, index: s.Spec.Index,
 	}
-	if p.Available {
-		return p
+	if !p.Available {
+		p.State, p.unavailable = Unavailable, cmp.Or(s.Status.Message, "not available")
 	}
-	p.State, p.advice, p.unavailable = Unavailable, down, cmp.Or(s.Status.Message, "not available")
-	p.Message = p.unavailable
-	if statefulpod.TerminatingClaims(s) != "" {
-		p.advice = claimGoes
-	}
-	if c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionPodAccepted); c != nil && c.Status == metav1.ConditionFalse {
-		p.Reason, p.Message, p.advice = question.CodePodRefused, c.Message, byCode[question.CodePodRefused]
-	}
-	if c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionTerminating); c != nil && c.Status == metav1.ConditionTrue {
-		p.Message, p.advice = c.Message, advice{endsWhen: "the old Pod is gone", person: true, ways: []way{describePod}}
-	}
-	p.EndsWhen = p.advice.endsWhen
 	return p
 }
 
 // withStep is the pod as its step tells. s is nil for a pod that is yet to be added.
-func withStep(step look.Step, s *v1alpha1.StatefulPod) Pod {
+func withStep(step cause.Step, s *v1alpha1.StatefulPod) Pod {
 	p := Pod{Name: step.Pod, index: step.Index}
 	if s != nil {
 		p = atRest(s)
 	}
 	p.State, p.Operation, p.Verdict, p.Since, p.step = string(step.State), step.Operation.Name, step.Verdict, step.Since, step
-	switch {
-	case !step.State.InFlight():
-		p.Reason, p.Message = question.CodeNotAsked, ""
-		if len(step.Reasons) > 0 {
-			p.Reason, p.Message = step.Reasons[0].Code, step.Reasons[0].Message
-		}
-		p.advice = adviceFor(p.State, p.Reason)
-	case p.unavailable != "" && p.EndsWhen != down.endsWhen: // the StatefulPod knows what holds the approved step
-	default:
-		p.Message, p.advice = underWay(step, p.unavailable), adviceFor(p.State, "")
-	}
-	if p.EndsWhen = p.advice.endsWhen; len(step.Needs) > 0 && step.State == v1alpha1.Waiting {
-		p.EndsWhen = needsText(step.Needs)
-	}
 	return p
 }
 
-// underWay prefers the Operation's own message. While a grant is open, that is newer than the StatefulPod's.
-func underWay(step look.Step, unavailable string) string {
-	message, about := strings.CutPrefix(step.Operation.Status.Message, step.Pod+": ")
-	if about || step.Since == nil {
-		return message
-	}
-	return strings.TrimPrefix(explain.ForOperation(step.Operation, step.InstanceStatus, unavailable), step.Pod+": ")
+// waitsInLine says whether the code only says that other pods come first.
+func waitsInLine(code string) bool {
+	return code == question.CodeCapFull || code == question.CodeNotAsked
 }
 
 // Obstacle is a pod that uses up what the application can spare.
@@ -164,7 +139,7 @@ const mostObstacles = 5
 func obstacles(set *look.Set, but string) []Obstacle {
 	var all []Obstacle
 	for _, s := range set.Application {
-		for _, p := range podsOf(s) {
+		for _, p := range podsOf(s, s.Causes(cause.Shell{})) {
 			message := p.unavailable
 			if v1alpha1.InstanceState(p.State).InFlight() {
 				message = p.Message

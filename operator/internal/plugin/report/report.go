@@ -7,7 +7,10 @@ import (
 	"errors"
 	"time"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -41,8 +44,11 @@ type Reporter struct {
 	ACM *inspect.Client
 	// Namespace of the names that are asked about; empty for all.
 	Namespace string
-	Shell     Shell
+	Shell     cause.Shell
 	Now       time.Time
+	// Reviews creates SelfSubjectAccessReviews. If it is nil, every command is offered.
+	Reviews client.Writer
+	rights  map[cause.Right]bool
 	// silent are the ACMs that have failed, by name. Each further call would cost another timeout.
 	silent map[string]bool
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plugin/look"
@@ -45,16 +47,19 @@ type Set struct {
 	Outcome     Outcome `json:"outcome"`
 	// Summary is the set's own, as kubectl get shows it.
 	v1alpha1.Summary `json:",inline"`
-	Wanted           int32                   `json:"wanted"`
-	Available        int32                   `json:"available"`
-	Updated          int32                   `json:"updated"`
-	Paused           v1alpha1.PauseMode      `json:"paused,omitempty"`
-	Override         *v1alpha1.Override      `json:"override,omitempty"`
-	Progress         *Progress               `json:"progress,omitempty"`
-	Revisions        []Revision              `json:"revisions,omitempty"`
-	Canaries         []v1alpha1.CanaryStatus `json:"canaries,omitempty"`
-	Operations       []Operation             `json:"operations,omitempty"`
-	Pods             []Pod                   `json:"pods,omitempty"`
+	// Cause is as in the set's status. Leaving are the pods that a scale-in has yet to remove.
+	Cause      *v1alpha1.RootCause     `json:"cause,omitempty"`
+	Leaving    int32                   `json:"leaving,omitempty"`
+	Wanted     int32                   `json:"wanted"`
+	Available  int32                   `json:"available"`
+	Updated    int32                   `json:"updated"`
+	Paused     v1alpha1.PauseMode      `json:"paused,omitempty"`
+	Override   *v1alpha1.Override      `json:"override,omitempty"`
+	Progress   *Progress               `json:"progress,omitempty"`
+	Revisions  []Revision              `json:"revisions,omitempty"`
+	Canaries   []v1alpha1.CanaryStatus `json:"canaries,omitempty"`
+	Operations []Operation             `json:"operations,omitempty"`
+	Pods       []Pod                   `json:"pods,omitempty"`
 	// WouldHold is there while its Policy has mode Observe. Unheld: Kubernetes alone handles its pods, which are not listed.
 	WouldHold *v1alpha1.WouldHold `json:"wouldHold,omitempty"`
 	Unheld    bool                `json:"unheld,omitempty"`
@@ -94,6 +99,9 @@ func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
 	var err error
 	if name != "" {
 		sets[0], err = r.Set(ctx, r.Namespace, name)
+		if errors.Is(err, look.ErrNoSet) {
+			return r.unguarded(ctx, name, err)
+		}
 	} else {
 		sets, err = r.allSets(ctx, status)
 	}
@@ -114,6 +122,16 @@ func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
 	}
 	status.Lacks = r.Lacks
 	return status, nil
+}
+
+// unguarded is the status of a StatefulSet whose label has no effect. For any other name it returns noSet.
+func (r *Reporter) unguarded(ctx context.Context, name string, noSet error) (*Status, error) {
+	status := &Status{Sets: []Set{}}
+	_, err := r.allSets(ctx, status)
+	if status.Unguarded = slices.DeleteFunc(status.Unguarded, func(u Unguarded) bool { return u.Name != name }); len(status.Unguarded) == 0 {
+		return nil, cmp.Or(err, noSet)
+	}
+	return status, err
 }
 
 func (r *Reporter) allSets(ctx context.Context, status *Status) ([]*look.Set, error) {
@@ -150,26 +168,28 @@ func (r *Reporter) place(ctx context.Context, s *Set, zones map[string]string, a
 }
 
 func (r *Reporter) setOf(s *look.Set) Set {
+	causes := s.Causes(r.Shell)
 	set := Set{
 		Namespace: s.Namespace, Name: s.Name, Kind: s.WorkloadKind(), Application: s.ApplicationName(), Policy: s.Spec.Policy,
 		Summary: s.Status.Summary, Wanted: listatefulset.Replicas(s.LiStatefulSet), Available: s.Status.AvailableReplicas, Updated: s.Status.UpdatedReplicas,
 		Paused: s.Spec.Paused, Override: s.Status.Override, Canaries: s.Status.Canaries, Progress: progressOf(s, r.Now),
-		Revisions: revisionsOf(s), Operations: operationsOf(s), Pods: podsOf(s), source: s,
+		Revisions: revisionsOf(s), Operations: operationsOf(s), Pods: podsOf(s, causes), Cause: causes.Status(), source: s,
 	}
+	set.Leaving = max(0, s.Status.Replicas-set.Wanted)
 	if set.Unheld = guard.Observes(s.LiStatefulSet); s.Observed() {
 		set.WouldHold = cmp.Or(s.Status.WouldHold, &v1alpha1.WouldHold{})
 	}
 	if s.Behind() {
-		set.Summary = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: behind}
+		set.Summary, set.Cause = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: causes.Behind().Message}, nil
 	}
-	if set.Outcome = r.outcomeOf(s, set.Pods); set.Outcome != Done {
+	if set.Outcome = outcomeOf(s, set.Pods, causes); set.Outcome != Done {
 		set.Why = r.Shell.Why(s.Namespace, "set/"+s.Name)
 	}
 	return set
 }
 
 // outcomeOf is the same for status and why.
-func (r *Reporter) outcomeOf(s *look.Set, pods []Pod) Outcome {
+func outcomeOf(s *look.Set, pods []Pod, causes *cause.Finder) Outcome {
 	if s.Behind() { // all else is about an earlier edit
 		return Waits
 	}
@@ -177,8 +197,8 @@ func (r *Reporter) outcomeOf(s *look.Set, pods []Pod) Outcome {
 	for i := range pods {
 		outcome = worse(outcome, pods[i].outcome())
 	}
-	for _, c := range r.setCauses(s) {
-		outcome = worse(outcome, c.Outcome)
+	for _, c := range causes.OfSet() {
+		outcome = worse(outcome, causeOf(s, "", c).Outcome)
 	}
 	switch {
 	case meta.IsStatusConditionTrue(s.Status.Conditions, v1alpha1.ConditionStalled):

@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/suppose"
 	"assent.dev/assent/operator/internal/plugin/look"
@@ -89,7 +90,7 @@ func (s *Step) outcome() Outcome {
 	switch {
 	case len(s.Reasons) == 0:
 		return Done
-	case s.Verdict == string(question.Deny) || byCode[s.Reasons[0].Code].person:
+	case s.Verdict == string(question.Deny) || cause.NeedsPerson(s.Reasons[0].Code):
 		return NeedsPerson
 	}
 	return Waits

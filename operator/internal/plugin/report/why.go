@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
@@ -61,7 +61,7 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 		}
 		answer := &Why{Subject: try.kind + "/" + name, Outcome: Done, Causes: []Cause{}}
 		if found, err := try.why(ctx, answer, name); err != nil || found {
-			answer.Lacks = r.Lacks
+			r.finish(ctx, answer)
 			return answer, err
 		}
 	}
@@ -81,20 +81,23 @@ func (r *Reporter) get(ctx context.Context, namespace, name string, into client.
 	return true, nil
 }
 
-func (a *Why) add(causes ...Cause) {
-	for _, c := range causes {
-		a.Causes, a.Outcome = append(a.Causes, c), worse(a.Outcome, c.Outcome)
-	}
-}
+func (a *Why) add(c Cause) { a.Causes, a.Outcome = append(a.Causes, c), worse(a.Outcome, c.Outcome) }
 
 // addSet adds what is wrong with the set itself. Past the progress deadline, a pod's wait needs a person.
 func (r *Reporter) addSet(a *Why, set *look.Set) {
 	if len(a.Causes) > 0 && meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionStalled) {
 		a.Outcome = NeedsPerson
 	}
-	for _, c := range append(r.setCauses(set), r.topDown(a, set)...) {
-		if !slices.ContainsFunc(a.Causes, func(told Cause) bool { return told.EndsWhen == c.EndsWhen }) {
-			a.add(c)
+	causes := set.Causes(r.Shell)
+	all := causes.OfSet()
+	if set.Behind() {
+		all = []cause.Cause{causes.Behind()}
+	} else if len(a.Causes) > 0 && topDown(set.Workload) {
+		all = append(all, causes.TopDown())
+	}
+	for _, c := range all {
+		if !slices.ContainsFunc(a.Causes, func(told Cause) bool { return told.EndsWhen == c.EndsWhen() }) {
+			a.add(causeOf(set, set.Status.Summary.State, c))
 		}
 	}
 	if set.Behind() {
@@ -136,7 +139,7 @@ func (r *Reporter) setOfPod(ctx context.Context, name string) (*look.Set, error)
 		if found, err := r.get(ctx, r.Namespace, name, &corev1.Pod{}); !found {
 			return nil, err
 		}
-	case err != nil || !slices.ContainsFunc(set.Steps(), func(s look.Step) bool { return s.Pod == name }):
+	case err != nil || !slices.ContainsFunc(set.Steps(), func(s cause.Step) bool { return s.Pod == name }):
 		return nil, err
 	}
 	return set, nil
@@ -168,7 +171,7 @@ func (r *Reporter) whySet(ctx context.Context, a *Why, name string) (bool, error
 	}
 	r.podCauses(ctx, a, set, func(*Pod) bool { return true })
 	r.addSet(a, set)
-	if a.Outcome = r.outcomeOf(set, podsOf(set)); len(a.Causes) == 0 {
+	if a.Outcome = worse(a.Outcome, r.setOf(set).Outcome); len(a.Causes) == 0 {
 		a.Note = strings.TrimSuffix("is "+set.Status.Summary.State+": "+set.Status.Summary.WaitingFor, ": ")
 	}
 	return true, nil
@@ -186,19 +189,14 @@ func (r *Reporter) whyUnguarded(ctx context.Context, a *Why, name string) (bool,
 		if err := r.List(ctx, "events", events, client.InNamespace(r.Namespace), about); err != nil {
 			return false, err
 		}
-		reason := inspect.Reason{Message: "it has the label " + v1alpha1.LabelPolicy + ", and the operator has made no stand-in"}
+		reason := v1alpha1.Reason{Message: "it has the label " + v1alpha1.LabelPolicy + ", and the operator has made no stand-in"}
 		if _, labeled := unguarded[i].Labels[v1alpha1.LabelPolicy]; !labeled {
 			reason.Message = "a Policy selects it, and the operator has made no stand-in"
 		}
 		if len(events.Items) > 0 {
 			reason.Message = slices.MaxFunc(events.Items, func(a, b corev1.Event) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) }).Message
 		}
-		edit := func(s situation) Way {
-			return Way{"correct the StatefulSet", s.Kubectl(r.Namespace, "edit", "statefulset/"+name)}
-		}
-		a.add(situation{Shell: r.Shell}.cause("set/"+name, "NotGuarded", nil, reason, advice{
-			endsWhen: "the operator can guard it; until then Kubernetes deletes its pods without asking", person: true, ways: []way{edit, operatorPods},
-		}))
+		a.add(causeOf(nil, "NotGuarded", cause.NotGuarded(r.Shell, &unguarded[i], reason.Message)))
 		return true, nil
 	}
 	return false, err
@@ -250,7 +248,7 @@ func (r *Reporter) addAnswer(a *Why, node *corev1.Node) {
 	}
 	a.Outcome = worse(a.Outcome, Waits)
 	if code := answer.Code(); strings.HasPrefix(code, "maintenance.") || code == question.CodeNodeUnproven {
-		reason := inspect.Reason{Code: code, Message: strings.TrimPrefix(answer.Reason, code+": ")}
-		a.add(situation{Shell: r.Shell, node: node.Name}.cause(a.Subject, string(answer.State), &answer.Since, reason, byCode[code]))
+		reason := v1alpha1.Reason{Code: code, Message: strings.TrimPrefix(answer.Reason, code+": ")}
+		a.add(causeOf(nil, string(answer.State), cause.OfNode(r.Shell, node.Name, reason, &answer.Since)))
 	}
 }

@@ -14,8 +14,8 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/report"
 )
 
 // Input is what was read, by namespace.
@@ -99,7 +99,7 @@ func (w Wish) groups(all [][]*member) (groups [][]*member) {
 }
 
 // Make scans. Applications are sorted by namespace, and by the name of their first set.
-func Make(in Input, systems Systems, shell report.Shell, wish Wish) *Report {
+func Make(in Input, systems Systems, shell cause.Shell, wish Wish) *Report {
 	r := &Report{Applications: []Application{}, NotInstalled: in.NotInstalled, Lacks: in.Lacks}
 	for _, name := range slices.Sorted(maps.Keys(in.Namespaces)) {
 		n := in.Namespaces[name]
@@ -124,7 +124,7 @@ func Make(in Input, systems Systems, shell report.Shell, wish Wish) *Report {
 type group struct {
 	*Namespace
 	in      *Input
-	shell   report.Shell
+	shell   cause.Shell
 	members []*member
 	// system is nil when none is recognized.
 	system *System

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plan/cause"
 )
 
 const (
@@ -61,7 +61,7 @@ func scannedIn(t *testing.T, in Input, wish Wish, all ...client.Object) []Applic
 		o.SetNamespace("shop")
 		in.add(o)
 	}
-	return Make(in, systems, report.Shell{}, wish).Applications
+	return Make(in, systems, cause.Shell{}, wish).Applications
 }
 
 func TestSystems(t *testing.T) {

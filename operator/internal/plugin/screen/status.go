@@ -64,9 +64,13 @@ func (p *page) set(s *report.Set) {
 	if s.Application != s.Name {
 		about += ", application " + s.Application
 	}
-	p.line(span{s.Namespace + "/" + s.Name, bold}, text("  %s  ", about), state(s.State), text("%s, %d of %d available", p.since(s.Since), s.Available, s.Wanted))
+	p.line(span{s.Namespace + "/" + s.Name, bold}, text("  %s  ", about), state(s.State), text("%s, %s", p.since(s.Since), counts(s)))
 	stem := span{"│  ", faint}
 	told := slices.ContainsFunc(s.Pods, func(pod report.Pod) bool { return pod.Message != "" && strings.HasSuffix(s.WaitingFor, pod.Message) })
+	if c := s.Cause; c != nil {
+		p.prose(stem, stem.text, span{"cause: " + causeLine(c, "set/"+s.Name), bold})
+		told = told || s.WaitingFor == c.Message
+	}
 	if s.WaitingFor != "" && !told {
 		p.prose(stem, stem.text, span{text: s.WaitingFor})
 	}
@@ -90,6 +94,13 @@ func (p *page) set(s *report.Set) {
 	if s.Why != "" {
 		p.line(span{"why: ", faint}, span{text: s.Why})
 	}
+}
+
+func counts(s *report.Set) string {
+	if s.Leaving > 0 {
+		return fmt.Sprintf("%d of %d wanted pods available, %d more to be removed", s.Available, s.Wanted, s.Leaving)
+	}
+	return fmt.Sprintf("%d of %d available", s.Available, s.Wanted)
 }
 
 func bar(progress *report.Progress) []span {

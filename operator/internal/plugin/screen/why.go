@@ -3,39 +3,74 @@ package screen
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/plugin/report"
 )
 
-// How much of a rule's facts is printed without -o wide.
+// How much is printed without -o wide, so that an answer fits a screen of 24 lines.
 const (
-	mostFacts   = 12
+	mostFacts   = 4
+	mostOthers  = 2
 	longestFact = 80
+	longestLine = 240
 )
 
 const labelWidth = 13
 
-// Why is one paragraph for each cause.
+// Why is a paragraph for the gravest cause, and a line for each other one. With Wide, each has a paragraph with all its reasons.
 func Why(w *report.Why, style Style) string {
 	p := &page{Style: style}
 	if w.Note != "" {
 		p.prose(span{w.Subject + " ", bold}, "", span{text: w.Note})
 	}
+	more := w.More
 	for i := range w.Causes {
-		p.paragraph()
-		p.cause(&w.Causes[i])
+		switch c := &w.Causes[i]; {
+		case i == 0 || p.Wide:
+			p.paragraph()
+			p.cause(c)
+		case i <= mostOthers:
+			p.labeled(first(i-1, "Also"), shortened(c.Subject+in(c)+": "+causeLine(c.Root, c.Subject), longestLine/2))
+		default:
+			more += 1 + len(c.Alike)
+		}
 	}
-	if w.More > 0 {
-		p.paragraph()
-		p.line(text("%s with other reasons; kubectl assent status lists them", count(w.More, "more pod")))
+	if more > 0 {
+		p.labeled("", count(more, "more pod")+" with other causes; see -o wide, or kubectl assent status")
 	}
 	p.lacks(w.Lacks)
 	return p.String()
+}
+
+// causeLine leaves the subject out where it is the one that is spoken of.
+func causeLine(c *v1alpha1.RootCause, spokenOf string) string {
+	line := strings.Trim(c.Code+": "+c.Message, ": ")
+	if c.Subject != spokenOf {
+		line = c.Subject + ": " + line
+	}
+	return line
+}
+
+func in(c *report.Cause) string {
+	if c.Namespace == "" {
+		return ""
+	}
+	return " in " + c.Namespace
+}
+
+// short cuts what comes from outside and has no bound.
+func (p *page) short(sentence string) string {
+	if p.Wide {
+		return sentence
+	}
+	return shortened(sentence, longestLine)
 }
 
 func label(name string) span { return span{fmt.Sprintf("  %-*s", labelWidth-2, name), faint} }
@@ -47,11 +82,36 @@ func (p *page) labeled(name, sentence string) {
 }
 
 func (p *page) cause(c *report.Cause) {
-	where := ""
-	if c.Namespace != "" {
-		where = " in " + c.Namespace
+	p.line(span{c.Subject, bold}, text("%s: ", in(c)), state(c.State), span{text: p.since(c.Since)})
+	p.prose(label("Cause"), label("").text, span{causeLine(c.Root, c.Subject), bold})
+	if c.Rule != nil {
+		p.rule(*c.Rule)
 	}
-	p.line(span{c.Subject, bold}, text("%s: ", where), state(c.State), span{text: p.since(c.Since)})
+	for i, warning := range c.Warnings {
+		p.labeled(first(i, "Kubernetes"), p.short(warning))
+	}
+	p.heldUp(c)
+	p.labeled("Ends when", c.EndsWhen)
+	for i, way := range c.WaysOut {
+		p.labeled(first(i, "Way out"), way.Does+":")
+		p.line(label(""), text("  "), span{way.Command, cyan})
+		if way.Risk != "" {
+			p.prose(text("%s  ", label("").text), label("").text+"  ", span{"risk: " + way.Risk, red})
+		}
+	}
+	for i, w := range c.Withheld {
+		p.labeled(first(i, "Ask"), "someone who may "+w.Needs+": "+w.Does)
+	}
+	for i, way := range c.Details {
+		p.line(label(first(i, "Details")), span{way.Command, cyan})
+	}
+}
+
+// heldUp says what the cause holds up. Other reasons than the cause are folded into their codes.
+func (p *page) heldUp(c *report.Cause) {
+	if c.Operation != "" {
+		p.labeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s (%s), stage %s", c.Operation, c.Type, c.Cause, c.Stage), ", stage "))
+	}
 	if len(c.Alike) > 0 {
 		alike := strings.Join(c.Alike[:min(len(c.Alike), mostAlike)], ", ")
 		if more := len(c.Alike) - mostAlike; more > 0 {
@@ -59,22 +119,27 @@ func (p *page) cause(c *report.Cause) {
 		}
 		p.labeled("Likewise", alike)
 	}
-	if c.Operation != "" {
-		p.labeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s (%s), stage %s", c.Operation, c.Type, c.Cause, c.Stage), ", stage "))
-	}
-	if c.Verdict != "" {
+	if c.Verdict != "" && (c.Rule != nil || p.Wide) {
 		p.line(label("Decision"), state(c.Verdict), span{text: p.decided(c)})
 	}
+	var folded []string
 	for _, r := range c.Reasons {
-		p.reason(r)
+		switch {
+		case r.Code == "", r.Code == c.Root.Code && (r.Message == c.Root.Message || !p.Wide):
+		case p.Wide:
+			p.labeled("Reason", strings.Trim(r.Code+": "+r.Message, ": "))
+			p.rule(r)
+		case !slices.Contains(folded, r.Code):
+			folded = append(folded, r.Code)
+		}
 	}
-	for i, o := range c.InTheWay {
-		p.labeled(first(i, "In the way"), o.Pod+": "+o.Message)
+	if len(folded) > 0 {
+		p.labeled("Folded", strings.Join(folded, ", ")+" (-o wide)")
 	}
-	p.labeled("Ends when", c.EndsWhen)
-	for i, way := range c.WaysOut {
-		p.labeled(first(i, "Way out"), way.Does+":")
-		p.line(label(""), text("  "), span{way.Command, cyan})
+	if p.Wide {
+		for i, o := range c.InTheWay {
+			p.labeled(first(i, "In the way"), o.Pod+": "+o.Message)
+		}
 	}
 }
 
@@ -99,13 +164,12 @@ func (p *page) decided(c *report.Cause) (more string) {
 	return more
 }
 
-func (p *page) reason(r inspect.Reason) {
-	p.labeled("Reason", strings.Trim(r.Code+": "+r.Message, ": "))
+func (p *page) rule(r inspect.Reason) {
 	if r.Title != "" && r.Place != "" {
 		r.Title += " (" + r.Place + ")"
 	}
 	p.labeled("Rule", cmp.Or(r.Title, r.Place))
-	p.labeled("", r.Description)
+	p.labeled("", p.short(r.Description))
 	facts := r.Facts
 	if !p.Wide {
 		facts = facts[:min(len(facts), mostFacts)]

@@ -1,0 +1,158 @@
+package cause
+
+import (
+	"strings"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/plan/question"
+)
+
+// advice is what ends a wait. The message says what the wait is.
+type advice struct {
+	endsWhen      string
+	ways, details []way
+	// person: nothing helps but a person. stuck: it may pass, but seldom does.
+	person, stuck bool
+	// down: a pod does not serve. underWay: an approved step is carried out. inLine: other pods or the next request come first.
+	down, underWay, inLine bool
+	// follows: a pod that is down or in flight gives this reason to all others.
+	follows  bool
+	ofPolicy bool
+}
+
+const podAvailable = "its Pod is available"
+
+var (
+	askedAgain = advice{endsWhen: "the operator has asked again, by itself", inLine: true}
+	noAnswer   = advice{endsWhen: "an ACM answers in time", stuck: true, ways: []way{callOff, force}, details: []way{acmPods}}
+	noFacts    = advice{endsWhen: "the ACM gets fresh facts from the application", follows: true, ways: []way{callOff, force}, details: []way{acmLog}}
+	badPolicy  = advice{endsWhen: "the policy is corrected", person: true, ways: []way{editPolicy, callOff, force}}
+	pdbBlocks  = advice{endsWhen: "one PDB selects the pod, and allows a disruption", stuck: true, follows: true, ways: []way{callOff, loosenPDB}, details: []way{listPDBs}}
+	denied     = advice{endsWhen: "the change is called off, or the policy is edited", ofPolicy: true, person: true, ways: []way{callOff, skipChecks, relaxPolicy}}
+	deferred   = advice{
+		endsWhen: "the policy no longer objects; it is asked whenever the facts change", ofPolicy: true, ways: []way{callOff, skipChecks, relaxPolicy},
+	}
+)
+
+// byCode has the system's reason codes. Every other code is a policy's.
+var byCode = map[string]advice{
+	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", down: true, stuck: true, ways: []way{outOfService}, details: []way{describeNode}},
+	CodeNodeClosed:      {endsWhen: "its node is open again", down: true, ways: []way{openNode}},
+	CodeUnschedulable:   {endsWhen: "a node has room for the Pod", down: true, stuck: true, ways: []way{reopenLast, takeBack}, details: []way{describePod}},
+	CodeImage:           {endsWhen: "the image can be pulled", down: true, stuck: true, ways: []way{takeBack, editSet}, details: []way{describePod}},
+	CodeCrashes:         {endsWhen: "the container stays up", down: true, stuck: true, ways: []way{takeBack, editSet}, details: []way{podLog}},
+	CodeNotReady:        {endsWhen: podAvailable, down: true, ways: []way{restartPod}, details: []way{describePod}},
+	CodeMemberDown:      {endsWhen: "the member is healthy again", down: true, stuck: true, ways: []way{restartPod}, details: []way{podLog}},
+	CodeMissing:         {endsWhen: "the workload's controller has created the Pod", down: true, details: []way{describeSet}},
+	CodeFinalizer:       {endsWhen: "the finalizer's controller removes it", down: true, person: true, ways: []way{dropFinalizers}, details: []way{describePod}},
+	CodeTerminating:     {endsWhen: "the old Pod is gone", down: true, person: true, ways: []way{forceDelete}, details: []way{describePod}},
+	CodePVCUnusable:     {endsWhen: pvcGone, down: true, stuck: true, ways: []way{releasePVCs}, details: []way{describePVCs}},
+	CodeUnderWay:        {endsWhen: "Kubernetes has carried the step out", underWay: true, details: []way{describePod}},
+
+	question.CodeNotAsked:     {endsWhen: "the operator has asked, and an ACM has answered", inLine: true, details: []way{operatorPods}},
+	question.CodeUnavailable:  noAnswer,
+	question.CodeTimeout:      noAnswer,
+	question.CodeNotDeciding:  askedAgain,
+	question.CodeGrantExpired: askedAgain,
+	question.CodeStateChanged: askedAgain,
+	question.CodeForced:       {endsWhen: "the forced step is done", inLine: true},
+	question.CodeMalformed:    {endsWhen: "the versions of operator and ACM fit", person: true, ways: []way{callOff, force}, details: []way{acmLog}},
+	question.CodeRefused:      {endsWhen: "the ACM accepts the operator's request", person: true, ways: []way{callOff, force}, details: []way{acmLog}},
+	question.CodeCapFull:      {endsWhen: "one more pod may be down", inLine: true, follows: true, ways: []way{callOff}},
+	question.CodePodBusy:      {endsWhen: "what the message names has ended", inLine: true, follows: true},
+	question.CodeSwaps:        {endsWhen: "one of the open swaps ends", inLine: true, follows: true},
+	question.CodePreparing:    {endsWhen: "the pod that prepares is done", inLine: true, follows: true},
+	question.CodeFactsBehind:  {endsWhen: "the ACM has facts from after the last step, by itself", inLine: true, follows: true},
+	question.CodeActionFailed: {endsWhen: "the call succeeds; it is repeated", stuck: true, ways: []way{callOff, force}},
+	question.CodePaused:       {endsWhen: "the set is resumed", person: true, ways: []way{resume}},
+	question.CodeConflict:     {endsWhen: "all sets of the application name the same policy and ACM", person: true, ways: []way{agree}},
+	question.CodePodRefused:   {endsWhen: "the API server accepts the Pod", down: true, person: true, ways: []way{takeBack}, details: []way{quota}},
+	question.CodeNodeGroup:    {endsWhen: "that many pods may be down at once, or the drain is called off", person: true, ways: []way{callOff, together}},
+	question.CodeNodeDenied:   {endsWhen: "the denied pod may leave too, or the drain is called off", person: true, ways: []way{callOff}, details: []way{whyNode}},
+	question.CodeNoPlace:      {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{callOff, force}, details: []way{listNodes}},
+	question.CodeClaimDeleted: {endsWhen: "the data is safe: " + explain.ClaimDeletedAdvice, person: true, ways: []way{callOff}, details: []way{describePVCs}},
+
+	question.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}},
+	question.CodeMaintenanceUnderway:    {endsWhen: "the approved step is done", underWay: true},
+	question.CodeMaintenanceReturning:   {endsWhen: "the pods are available again", ways: []way{uncordon}},
+	question.CodeMaintenanceSchedulable: {endsWhen: "the node is cordoned", person: true, ways: []way{cordon}},
+	question.CodeNodeUnproven:           {endsWhen: "the node is back, or is declared lost", person: true, ways: []way{outOfService}},
+
+	"acm.starting":       askedAgain,
+	"session.superseded": askedAgain,
+	"session.new":        {endsWhen: "the approvals of the operator's last leader have expired, by itself"},
+	"facts.stale":        noFacts,
+	"facts.missing":      noFacts,
+	"bundle.missing":     {endsWhen: "the ACM has a policy of that name", person: true, ways: []way{editSet, force}},
+	"bundle.invalid":     badPolicy,
+	"policy.undefined":   badPolicy,
+	"policy.conflict":    badPolicy,
+	"policy.error":       badPolicy,
+	"policy.malformed":   badPolicy,
+	"policy.no_approval": {endsWhen: "a rule of the policy approves", ways: []way{editPolicy, callOff, force}},
+	"policy.timeout":     {endsWhen: "the policy answers within its time", ways: []way{editPolicy, callOff, force}, details: []way{acmLog}},
+}
+
+const pvcGone = "the PVC is gone; its finalizers say who holds it"
+
+// byCondition has the reasons of a set's conditions that no pod's step explains.
+var byCondition = map[string]advice{
+	"TemplateInvalid":     {endsWhen: "the template is corrected", person: true, ways: []way{editSet}},
+	"RevisionNotFound":    {endsWhen: "spec.revision names a Revision of the set, or is removed", person: true, ways: []way{cancelUndo}},
+	"ApplicationConflict": byCode[question.CodeConflict],
+	"GuardIncomplete":     {endsWhen: "what the message names is corrected", person: true, ways: []way{editSet}},
+	"ServiceTaken":        {endsWhen: "the set has a Service that fits, or accepts the one that is there", person: true, ways: []way{acceptService}, details: []way{listServices}},
+	"ServiceInvalid":      {endsWhen: "the set's Service is corrected", person: true, ways: []way{editSet}},
+	"ObjectRefused":       {endsWhen: "the API server accepts the object", person: true, details: []way{describeSet}},
+	"NameTaken":           {endsWhen: "the other object is gone, or fits the set", person: true, details: []way{describeSet}},
+	"Refused":             {endsWhen: "the policy is corrected; until then its last good version decides", person: true, ways: []way{editPolicy}, details: []way{acmLog}},
+	"Growing":             {endsWhen: "the PVCs have grown", details: []way{describePVCs}},
+	"Waiting":             {endsWhen: pvcGone, stuck: true, details: []way{describePVCs}},
+	"SecondBudget":        {endsWhen: "one PDB selects the pods", person: true, ways: []way{dropOwnPDB}, details: []way{listPDBs}},
+	"BudgetTaken":         {endsWhen: "the other PDB is gone", person: true, details: []way{listPDBs}},
+	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", person: true, ways: []way{endOverride}},
+	"MembersOutside":      {endsWhen: "all members are in one application", stuck: true, details: []way{scanSets}},
+	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", ways: []way{editPolicy, podsOnly}, details: []way{scanSets}},
+}
+
+// FromPolicy says whether a rule of the policy gave the code.
+func FromPolicy(code string) bool {
+	_, system := byCode[code]
+	return code != "" && !system
+}
+
+// NeedsPerson says whether only a person can end a wait for a system code.
+func NeedsPerson(code string) bool { return byCode[code].person }
+
+// healthRisks has the library's checks that judge the health of the other members, and what skipping each may cost.
+var healthRisks = map[string]string{
+	"quorum":    "the application may lose its quorum, and stop",
+	"leaders":   "the application may lose its quorum, and stop",
+	"shards":    "the last copy of a shard may go",
+	"primary":   "the only current copy of the data may go",
+	"caught_up": "the only current copy of the data may go",
+	"leader":    "writes may fail until a leader is elected",
+	"budget":    "more pods may be down than the application can spare",
+	"zones":     "more pods may be down than the application can spare",
+	"guard":     "more pods may be down than the application can spare",
+}
+
+// goesLast are the library's codes that only set the order.
+var goesLast = map[string]bool{"leader.last": true, "primary.last": true, "shards.leader_last": true}
+
+func riskOf(code string) string {
+	check, _, _ := strings.Cut(code, ".")
+	return healthRisks[check]
+}
+
+func aboutHealth(code string) bool { return riskOf(code) != "" }
+
+// needsText words a policy's preconditions.
+func needsText(needs []v1alpha1.Need) string {
+	var parts []string
+	for _, n := range needs {
+		parts = append(parts, strings.TrimSpace(n.Action+" "+n.Subject))
+	}
+	return "the application has done: " + strings.Join(parts, ", ")
+}

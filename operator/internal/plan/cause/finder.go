@@ -1,0 +1,211 @@
+package cause
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+)
+
+// Step is one pod's part of an Operation. The zero value is no step.
+type Step struct {
+	Operation *v1alpha1.Operation
+	*v1alpha1.InstanceStatus
+}
+
+// Finder traces the waits of one set. Its cost is linear in the set's open steps.
+type Finder struct {
+	in *Input
+	// faults has each pod that is down or in flight, by name. obstacles has them for the whole application, the gravest first.
+	faults    map[string]Cause
+	obstacles []Cause
+	// blind is set while the ACM sees none of the set's members.
+	blind Cause
+	// samples has one waiting step for each type of Operation and list of reasons.
+	samples []Step
+}
+
+// New reads the input once.
+func New(in Input) *Finder {
+	f := &Finder{in: &in, faults: map[string]Cause{}}
+	f.findFaults(f.readSteps())
+	for _, c := range f.conditions() {
+		if c.Code == reasonNotVisible {
+			f.blind = c
+		}
+	}
+	for _, c := range f.faults {
+		f.obstacles = append(f.obstacles, c)
+	}
+	for i := range in.Siblings {
+		f.obstacles = append(f.obstacles, obstaclesOf(&in.Siblings[i])...)
+	}
+	slices.SortFunc(f.obstacles, func(a, b Cause) int { return strings.Compare(a.at.pod+a.Subject, b.at.pod+b.Subject) })
+	slices.SortStableFunc(f.obstacles, Compare)
+	return f
+}
+
+// maxSamples bounds the work for a policy that gives each pod a code of its own.
+const maxSamples = 32
+
+// readSteps fills samples, and returns the steps in flight by pod.
+func (f *Finder) readSteps() map[string]Step {
+	inFlight := map[string]Step{}
+	for _, op := range f.in.Operations {
+		for i := range op.Status.Instances {
+			switch s := (Step{op, &op.Status.Instances[i]}); {
+			case s.State.InFlight():
+				inFlight[s.Pod] = s
+			case !s.State.Ended() && len(f.samples) < maxSamples && !slices.ContainsFunc(f.samples, s.alike):
+				f.samples = append(f.samples, s)
+			}
+		}
+	}
+	return inFlight
+}
+
+func (s Step) alike(o Step) bool {
+	return s.State == o.State && s.Operation.Spec.Type == o.Operation.Spec.Type &&
+		slices.EqualFunc(s.Reasons, o.Reasons, func(a, b v1alpha1.Reason) bool { return a.Code == b.Code })
+}
+
+func (f *Finder) findFaults(inFlight map[string]Step) {
+	for _, m := range f.in.Set.Status.SilentMembers {
+		f.faults[m.Pod] = f.about(m.Pod, Step{}).cause(CodeMemberDown, "the Pod is Ready, but its member does not answer: "+m.Message, nil)
+	}
+	if len(f.in.Unhealthy) < int(f.in.Set.Status.Replicas) { // if all are, no single member is the cause
+		for _, pod := range f.in.Unhealthy {
+			f.faults[pod] = graver(f.faults[pod], f.about(pod, Step{}).cause(CodeMemberDown, "the Pod is Ready, but its member is unhealthy", nil))
+		}
+	}
+	for pod, step := range inFlight {
+		f.faults[pod] = f.about(pod, step).underWay()
+	}
+	var pods map[string]*corev1.Pod
+	for i := range f.in.StatefulPods {
+		p := &f.in.StatefulPods[i]
+		if p.Status.Available || p.Spec.State == v1alpha1.Stopped && inFlight[p.Name].Operation == nil {
+			continue
+		}
+		if pods == nil {
+			pods = byName(f.in.Pods)
+		}
+		f.faults[p.Name] = f.about(p.Name, inFlight[p.Name]).fault(p, pods[p.Name])
+	}
+}
+
+func byName(pods []corev1.Pod) map[string]*corev1.Pod {
+	all := make(map[string]*corev1.Pod, len(pods))
+	for i := range pods {
+		all[pods[i].Name] = &pods[i]
+	}
+	return all
+}
+
+// obstaclesOf takes a status only where it is about that set's own pods. Else two sets would keep a cause alive between them.
+func obstaclesOf(sibling *Input) []Cause {
+	if len(sibling.StatefulPods) > 0 {
+		return New(*sibling).obstacles
+	}
+	told := sibling.Set.Status.Cause
+	if told == nil || told.Set != sibling.Set.Name || !byCode[told.Code].down {
+		return nil
+	}
+	c := situation{Input: sibling}.cause(told.Code, told.Message, told.Since)
+	c.Subject, c.advice.ways, c.advice.details = told.Subject, nil, nil
+	for _, w := range told.WaysOut {
+		c.advice.ways = append(c.advice.ways, func(situation) Way { return Way{WayOut: w} })
+	}
+	return []Cause{c}
+}
+
+// Own is what the pod itself says that it waits for: its step's first reason, or why it is down. It is none for a pod at rest.
+func (f *Finder) Own(pod string, step Step) Cause {
+	switch {
+	case step.Operation == nil, step.State.InFlight():
+		return f.faults[pod]
+	case len(step.Reasons) == 0:
+		return f.about(pod, step).reason(v1alpha1.Reason{Code: question.CodeNotAsked})
+	}
+	return f.about(pod, step).reason(step.Reasons[0])
+}
+
+// Root traces the pod's wait to what has to change first.
+func (f *Finder) Root(pod string, step Step) Cause {
+	if step.Operation == nil || step.State.InFlight() {
+		return f.faults[pod]
+	}
+	root := f.trace(step)
+	if root.rank() == rankInLine && root.Code != question.CodeNotAsked { // those before it in the line wait for something
+		for _, other := range f.samples {
+			root = graver(root, f.trace(other))
+		}
+	}
+	if root.at.step != step.InstanceStatus {
+		root.holds = new(f.about(pod, step))
+	}
+	return root
+}
+
+// trace picks the gravest among a waiting step's own reasons, and what these follow from.
+func (f *Finder) trace(step Step) Cause {
+	if len(step.Reasons) == 0 {
+		return f.Own(step.Pod, step)
+	}
+	var root Cause
+	for _, r := range step.Reasons {
+		c := f.about(step.Pod, step).reason(r)
+		if behind := f.behind(step.Pod); c.advice.follows && behind.Subject != "" && (!c.advice.person || behind.rank() == rankBlind) {
+			c = behind
+		}
+		root = graver(root, c)
+	}
+	return root
+}
+
+// behind is what makes the application unwell, as seen from one pod. The pod's own fault counts last: its step may be the repair.
+func (f *Finder) behind(pod string) Cause {
+	if f.blind.Subject != "" {
+		return f.blind
+	}
+	if i := slices.IndexFunc(f.obstacles, func(c Cause) bool { return c.at.pod != pod }); i >= 0 {
+		return f.obstacles[i]
+	}
+	if own := f.faults[pod]; own.rank() <= rankStuck && own.Code != CodeMemberDown {
+		return own
+	}
+	return Cause{}
+}
+
+// Status is status.cause. It is nil at rest and while steps follow one another as usual, so a smooth rollout never writes it.
+func (f *Finder) Status() *v1alpha1.RootCause {
+	var first Cause
+	for _, s := range f.samples {
+		first = graver(first, f.Root(s.Pod, s))
+	}
+	if i := slices.IndexFunc(f.obstacles, func(c Cause) bool { return c.at.Input == f.in }); i >= 0 {
+		first = graver(first, f.obstacles[i])
+	}
+	for _, c := range f.OfSet() {
+		first = graver(first, c)
+	}
+	if first.Subject == "" || first.rank() >= rankUnderWay && !stalled(f.in.Set) {
+		return nil
+	}
+	s := first.Status()
+	for _, w := range first.Ways()[:min(len(first.Ways()), maxWays)] {
+		s.WaysOut = append(s.WaysOut, w.WayOut)
+	}
+	return s
+}
+
+// maxWays is the CRD's limit.
+const maxWays = 8
+
+func stalled(set *v1alpha1.LiStatefulSet) bool {
+	return meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionStalled)
+}

@@ -1,0 +1,82 @@
+package cause
+
+import (
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/workload"
+)
+
+// situation is what a cause and its commands are about. A node's own wait has no set, and a set's has no pod.
+type situation struct {
+	*Input
+	op        *v1alpha1.Operation
+	step      *v1alpha1.InstanceStatus
+	pod, node string
+	// down and actual are set for a pod that is not available; actual only if its Pod exists.
+	down    *v1alpha1.StatefulPod
+	actual  *corev1.Pod
+	message string
+}
+
+func (f *Finder) about(pod string, step Step) situation {
+	s := situation{Input: f.in, pod: pod, op: step.Operation, step: step.InstanceStatus}
+	if s.op != nil {
+		s.node = s.op.Spec.Target.Node
+	}
+	return s
+}
+
+func (s situation) cause(code, message string, since *metav1.Time) Cause {
+	c := Cause{Code: code, Message: message, Since: since, advice: byCode[code], at: s}
+	switch {
+	case s.Set == nil, code == CodeNodeUnreachable, code == CodeNodeClosed:
+		c.Subject = "node/" + s.node
+	case s.pod != "":
+		c.Subject = "pod/" + s.pod
+	default:
+		c.Subject = "set/" + s.Set.Name
+	}
+	return c
+}
+
+// reason is one reason of a waiting step, taken at its word.
+func (s situation) reason(r v1alpha1.Reason) Cause {
+	c := s.cause(r.Code, r.Message, s.step.Since)
+	switch {
+	case r.Code == question.CodeCapFull && pdbIn.MatchString(r.Message):
+		c.advice = pdbBlocks
+	case !FromPolicy(r.Code):
+	case s.step.State == v1alpha1.Denied:
+		c.advice = denied
+		c.advice.follows = aboutHealth(r.Code)
+	default:
+		c.advice = deferred
+		c.advice.follows, c.advice.inLine = aboutHealth(r.Code), goesLast[r.Code]
+	}
+	if len(s.step.Needs) > 0 && s.step.State == v1alpha1.Waiting {
+		c.advice.endsWhen = needsText(s.step.Needs)
+	}
+	return c
+}
+
+func (s situation) kubectl(args ...string) string { return s.Shell.Kubectl(s.Set.Namespace, args...) }
+
+// workload names the object that users edit, as kubectl takes it.
+func (s situation) workload() string {
+	if s.Set.StandsIn() {
+		return strings.ToLower(workload.FactsOf(s.Set).Kind) + "/" + s.Set.Name
+	}
+	return "lss/" + s.Set.Name
+}
+
+// supported says whether the plugin's undo and restart know the workload's kind.
+func (s situation) supported() bool {
+	return !s.Set.StandsIn() || s.Set.Spec.Guards.Kind == "StatefulSet"
+}
+
+func (s situation) mentions(text string) bool { return strings.Contains(s.message, text) }

@@ -1,0 +1,207 @@
+package cause
+
+import (
+	"fmt"
+	"strings"
+
+	authorizationv1 "k8s.io/api/authorization/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/utils/ptr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/indexrange"
+)
+
+// Right is what RBAC must allow.
+type Right = authorizationv1.ResourceAttributes
+
+// Way is a command, and the rights that it takes.
+type Way struct {
+	v1alpha1.WayOut `json:",inline"`
+	Needs           []Right `json:"-"`
+}
+
+// way gives the zero Way where its command would not work. This file has the ways without a risk.
+type way func(situation) Way
+
+func offer(does, command string, needs ...Right) Way {
+	return Way{v1alpha1.WayOut{Does: does, Command: command}, needs}
+}
+
+// may is a right in the set's namespace. The resource is written as for kubectl: pods/log, policies.assent.dev.
+func (s situation) may(verb, resource, name string) Right {
+	resource, subresource, _ := strings.Cut(resource, "/")
+	resource, group, _ := strings.Cut(resource, ".")
+	return Right{Namespace: s.Set.Namespace, Verb: verb, Group: group, Resource: resource, Subresource: subresource, Name: name}
+}
+
+const setResource = "listatefulsets.assent.dev"
+
+func (s situation) onWorkload(verb string) Right {
+	owner := metav1.GetControllerOfNoCopy(s.Set)
+	if !s.Set.StandsIn() || owner == nil {
+		return s.may(verb, setResource, s.Set.Name)
+	}
+	resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+	return s.may(verb, resource.GroupResource().String(), s.Set.Name)
+}
+
+// edit is a command that changes the workload.
+func (s situation) edit(does string, args ...string) Way {
+	return offer(does, s.kubectl(args...), s.onWorkload("patch"))
+}
+
+func (s situation) patch(does, spec string) Way {
+	return s.edit(does, "patch", s.workload(), "--type=merge", "-p", `{"spec":`+spec+`}`)
+}
+
+// option sets a field of two levels, which a guarded workload takes as an annotation.
+func (s situation) option(does, outer, inner, value string) Way {
+	if s.Set.StandsIn() {
+		return s.edit(does, "annotate", "--overwrite", s.workload(), guard.Option(outer+"."+inner)+"="+value)
+	}
+	return s.patch(does, fmt.Sprintf(`{%q:{%q:%q}}`, outer, inner, value))
+}
+
+func (s situation) editNode(does string, args ...string) Way {
+	return offer(does, s.Shell.Kubectl("", args...), Right{Verb: "patch", Resource: "nodes", Name: s.node})
+}
+
+// callOff takes back what caused a step that waits. Once a rollout has updated pods, going back would wait for the same reason.
+func callOff(s situation) Way {
+	switch {
+	case s.op == nil, s.op.Spec.Cause == v1alpha1.CauseRollout && s.Set.Status.UpdatedReplicas > 0:
+		return Way{}
+	case s.op.Spec.Cause == v1alpha1.CauseMaintenance:
+		return endMaintenance(s)
+	case s.op.Spec.Cause == v1alpha1.CauseEviction:
+		return s.editNode("call the drain off: stop kubectl drain, then uncordon the node", "uncordon", s.node)
+	}
+	return takeBack(s)
+}
+
+// takeBack undoes the edit that caused the step.
+func takeBack(s situation) Way {
+	switch status := &s.Set.Status; {
+	case s.op == nil:
+	case s.op.Spec.Cause == v1alpha1.CauseEdit:
+		if served, err := indexrange.Parse(status.EverAvailable); err == nil {
+			return s.scaleTo(len(indexrange.Indices(served)))
+		}
+	case s.op.Spec.Cause == v1alpha1.CauseRollout && status.CurrentRevision != "" && status.CurrentRevision != status.UpdateRevision && s.supported():
+		return s.edit("call the rollout off, and go back to revision "+status.CurrentRevision, "assent", "undo", s.Set.Name)
+	case s.op.Spec.Cause == v1alpha1.CauseRollout, s.op.Spec.Cause == v1alpha1.CauseCanary:
+		return editSet(s)
+	}
+	return Way{}
+}
+
+// scaleTo patches the workload, since the role edit lacks the subresource scale of a LiStatefulSet.
+func (s situation) scaleTo(pods int) Way {
+	if pods == 0 || pods == int(ptr.Deref(s.Set.Spec.Replicas, 1)) || !s.supported() {
+		return editSet(s)
+	}
+	return s.patch(fmt.Sprintf("go back to %d pods", pods), fmt.Sprintf(`{"replicas":%d}`, pods))
+}
+
+func editSet(s situation) Way { return s.edit("correct the set", "edit", s.workload()) }
+
+func editPolicy(s situation) Way {
+	if !s.OwnPolicy {
+		return Way{}
+	}
+	const policies = "policies.assent.dev"
+	return offer("correct the Policy", s.kubectl("edit", policies, s.Set.Spec.Policy), s.may("patch", policies, s.Set.Spec.Policy))
+}
+
+func namePolicy(s situation) Way {
+	if !s.mentions("no bundle is called") {
+		return Way{}
+	}
+	w := s.edit("name a policy that exists (set POLICY first)", "assent", "guard", s.Set.Name)
+	w.Command += ` --policy "${POLICY:?}"`
+	return w
+}
+
+func resume(s situation) Way { return s.edit("resume the set", "assent", "resume", s.Set.Name) }
+
+func cancelUndo(s situation) Way {
+	return s.edit("go back to spec.template", "assent", "undo", s.Set.Name, "--cancel")
+}
+
+func endOverride(s situation) Way {
+	return offer("remove the override", s.kubectl("assent", "override", s.Set.Name, "--end"), s.may("patch", setResource, s.Set.Name))
+}
+
+func restartPod(s situation) Way {
+	w := s.edit("restart "+s.pod+"; the policy is asked first", "assent", "restart", s.Set.Name, "--pod="+s.pod)
+	if s.Set.StandsIn() {
+		w.Needs = []Right{s.may("create", "pods/eviction", s.pod)}
+	}
+	return w
+}
+
+func anyOrder(s situation) Way {
+	return s.patch("let the policy choose the order", `{"updateStrategy":{"rollingUpdate":{"partition":0}}}`)
+}
+
+func dropOwnPDB(s situation) Way {
+	return s.option("keep your PDB, and drop the set's", "eviction", "pdb", "None")
+}
+
+// agree lets the younger set follow the oldest that differs.
+func agree(s situation) Way {
+	var oldest *v1alpha1.LiStatefulSet
+	for i := range s.Siblings {
+		other := s.Siblings[i].Set
+		differs := other.Spec.Policy != s.Set.Spec.Policy || other.ACMName() != s.Set.ACMName()
+		if differs && (oldest == nil || other.CreationTimestamp.Before(&oldest.CreationTimestamp)) {
+			oldest = other
+		}
+	}
+	if oldest == nil || oldest.ACMName() != s.Set.ACMName() {
+		return editSet(s)
+	}
+	if s.Set.CreationTimestamp.Before(&oldest.CreationTimestamp) {
+		oldest, s.Input = s.Set, &Input{Set: oldest, Shell: s.Shell}
+	}
+	does := fmt.Sprintf("if set %s is right, give %s its policy", oldest.Name, s.Set.Name)
+	if s.Set.StandsIn() {
+		return s.edit(does, "label", "--overwrite", s.workload(), v1alpha1.LabelPolicy+"="+oldest.Spec.Policy)
+	}
+	return s.patch(does, fmt.Sprintf(`{"policy":%q}`, oldest.Spec.Policy))
+}
+
+func cordon(s situation) Way { return s.editNode("cordon the node", "cordon", s.node) }
+
+func uncordon(s situation) Way {
+	return s.editNode("uncordon node "+s.node+", if nobody works on it", "uncordon", s.node)
+}
+
+func unmark(s situation) Way {
+	return s.editNode("remove the mark", "annotate", "node", s.node, v1alpha1.AnnotationMaintenance+"-")
+}
+
+func endMaintenance(s situation) Way {
+	w := uncordon(s)
+	w.Does, w.Command = "end the maintenance of node "+s.node+", if nobody works on it", unmark(s).Command+" && "+w.Command
+	return w
+}
+
+func openNode(s situation) Way {
+	if s.Nodes[s.node].Marked || s.op != nil && s.op.Spec.Cause == v1alpha1.CauseMaintenance {
+		return endMaintenance(s)
+	}
+	return uncordon(s)
+}
+
+// reopenLast gives an unschedulable Pod the node back that it has left.
+func reopenLast(s situation) Way {
+	if s.node = s.down.Status.Node; !s.Nodes[s.node].Cordoned || s.Nodes[s.node].Dead {
+		return Way{}
+	}
+	return openNode(s)
+}

@@ -1,0 +1,118 @@
+package cause
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+func (w Way) risks(what string) Way {
+	w.Risk = what
+	return w
+}
+
+func (s situation) override(does string, args ...string) Way {
+	return offer(does+" (set WHY first)", s.Shell.override(s.Set.Namespace, s.Set.Name, append(args, "--pod="+s.pod)...),
+		s.may("override", setResource, s.Set.Name), s.may("patch", setResource, s.Set.Name))
+}
+
+// skipChecks is offered only if the step would go on then. No override skips a reason of the system, such as cap.full.
+func skipChecks(s situation) Way {
+	var args []string
+	risk := ""
+	for _, r := range s.step.Reasons {
+		if !FromPolicy(r.Code) {
+			return Way{}
+		}
+		if risk = cmp.Or(risk, riskOf(r.Code)); !slices.Contains(args, "--check="+r.Code) {
+			args = append(args, "--check="+r.Code)
+		}
+	}
+	return s.override("skip the rule for "+s.pod, args...).risks(cmp.Or(risk, "the pod goes although the rule objects, which may cost data"))
+}
+
+func force(s situation) Way {
+	if s.op == nil {
+		return Way{}
+	}
+	return s.override("go on without the policy for "+s.pod, "--force="+s.op.Name).risks("nothing checks quorum or copies, so the application may stop or lose data")
+}
+
+func relaxPolicy(s situation) Way {
+	w := editPolicy(s)
+	w.Does = "change the rule"
+	return w.risks("the change counts for all later steps")
+}
+
+// podsOnly needs the label, and an application of one set: two sets with different policies get no approval.
+func podsOnly(s situation) Way {
+	if !s.Set.StandsIn() || !s.supported() || guard.Targeted(s.Set) || len(s.Siblings) > 0 {
+		return Way{}
+	}
+	return s.edit("judge by Ready pods alone", "assent", "guard", s.Set.Name, "--policy=default").risks("nothing checks quorum or replication anymore")
+}
+
+func together(s situation) Way {
+	return s.option("let the pods of one node count as one", "disruption", "nodeGroup", "Together").risks("they may all be down at once")
+}
+
+func acceptService(s situation) Way {
+	if !s.mentions("write spec.serviceName") {
+		return Way{}
+	}
+	return s.patch("accept that Service", fmt.Sprintf(`{"serviceName":%q}`, s.Set.Name)).risks("the pods get no DNS names")
+}
+
+// pdbIn finds the PDB in a message of the operation planner, and a second one if two select the pod.
+var pdbIn = regexp.MustCompile(`^PodDisruptionBudgets? ([a-z0-9][a-z0-9.-]*)(?: and ([a-z0-9][a-z0-9.-]*))?`)
+
+func loosenPDB(s situation) Way {
+	const pdbs = "poddisruptionbudgets.policy"
+	names := pdbIn.FindStringSubmatch(s.message)
+	if second := names[2]; second != "" {
+		return offer("delete one of the PDBs", s.kubectl("delete", "pdb", second), s.may("delete", pdbs, second)).risks("other pods that it selects lose it too")
+	}
+	command := s.kubectl("patch", "pdb", names[1], "--type=merge", "-p", `{"spec":{"minAvailable":null,"maxUnavailable":1}}`)
+	return offer("let the PDB allow one disruption; the policy still decides", command, s.may("patch", pdbs, names[1])).risks("the PDB's author may have meant none")
+}
+
+// outOfService is Kubernetes' "Non-graceful node shutdown": the taint force-deletes the node's pods and detaches their volumes.
+func outOfService(s situation) Way {
+	risk := "if the machine still runs, two Pods may write to one volume"
+	if s.down == nil || s.down.Status.NodeLocal {
+		risk += "; data on its local disks is given up"
+	}
+	return s.editNode("once the machine is off, declare the node lost", "taint", "node", s.node, corev1.TaintNodeOutOfService+"=nodeshutdown:NoExecute").risks(risk)
+}
+
+const noFinalizers = `{"metadata":{"finalizers":null}}`
+
+func dropFinalizers(s situation) Way {
+	command := s.kubectl("patch", "pod", s.pod, "--type=merge", "-p", noFinalizers)
+	return offer("remove the finalizer", command, s.may("patch", "pods", s.pod)).risks("the clean-up that it stands for is skipped")
+}
+
+func forceDelete(s situation) Way {
+	command := s.kubectl("delete", "pod", s.pod, "--force", "--grace-period=0")
+	return offer("force-delete the Pod", command, s.may("delete", "pods", s.pod)).risks("if its process still runs, two Pods may write to one volume")
+}
+
+// releasePVCs is not offered while a Pod uses them: the data can still be saved then.
+func releasePVCs(s situation) Way {
+	var names []string
+	for i := range s.down.Spec.Claims {
+		if name := s.down.Spec.Claims[i].Name; s.actual == nil && s.mentions(" "+name+" is being deleted") {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return Way{}
+	}
+	command := s.kubectl(slices.Concat([]string{"patch", "pvc"}, names, []string{"--type=merge", "-p", noFinalizers})...)
+	return offer("remove the PVC's finalizers", command, s.may("patch", "persistentvolumeclaims", "")).risks("its data is lost, and " + s.pod + " starts empty")
+}

@@ -1,0 +1,54 @@
+package change
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// evictionPatience is how long the policy has to approve the restart of one pod.
+const evictionPatience = time.Minute
+
+// evict restarts single pods of a guarded workload, which has no field for that. An eviction asks the policy and the PDB.
+func (s guardedSource) evict(ctx context.Context, pods []string) error {
+	if _, err := indicesOf(s.set, pods); err != nil {
+		return err
+	}
+	for _, name := range pods {
+		pod := &corev1.Pod{}
+		if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.set.Namespace, Name: strings.TrimPrefix(name, "pod/")}, pod); err != nil {
+			return fmt.Errorf("--pod: %w", err)
+		}
+		if err := s.evictOne(ctx, pod); err != nil {
+			return fmt.Errorf("%s is not restarted so far: %w\nTo see why: %s", pod.Name, err, s.Shell.Why(pod.Namespace, "pod/"+pod.Name))
+		}
+	}
+	return nil
+}
+
+// evictOne retries after a 429, as kubectl drain does. The UID keeps a retry from reaching the Pod's successor.
+func (s guardedSource) evictOne(ctx context.Context, pod *corev1.Pod) error {
+	var last error
+	err := wait.PollUntilContextTimeout(ctx, time.Second, evictionPatience, true, func(context.Context) (bool, error) {
+		last = s.Client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{DeleteOptions: metav1.NewPreconditionDeleteOptions(string(pod.UID))})
+		switch {
+		case apierrors.IsTooManyRequests(last):
+			return s.DryRun, nil // a dry run asks no policy, so no retry would pass
+		case apierrors.IsNotFound(last), apierrors.IsConflict(last):
+			return true, nil
+		}
+		return true, last
+	})
+	if wait.Interrupted(err) && last != nil {
+		return last
+	}
+	return err
+}

@@ -1,0 +1,73 @@
+package look
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
+)
+
+// mostNodes of one set's unavailable pods are read, each by a request of its own.
+const mostNodes = 20
+
+// readFaults reads Pods and nodes, which matter only while a pod is down.
+func (c *Cluster) readFaults(ctx context.Context, s *Set) error {
+	if !slices.ContainsFunc(s.StatefulPods, func(p v1alpha1.StatefulPod) bool { return !p.Status.Available }) {
+		return nil
+	}
+	pods, names := &corev1.PodList{}, cause.NodesOf(s.StatefulPods)
+	if err := c.List(ctx, "pods", pods, client.InNamespace(s.Namespace), client.MatchingLabels{v1alpha1.LabelSet: s.Name}); err != nil {
+		return err
+	}
+	s.pods, s.nodes = pods.Items, map[string]cause.Node{}
+	if told := s.Status.Cause; told != nil { // the roles view and edit may not read nodes, and the operator may
+		if name, ok := strings.CutPrefix(told.Subject, "node/"); ok {
+			s.nodes[name] = cause.Node{Dead: told.Code == cause.CodeNodeUnreachable, Cordoned: told.Code == cause.CodeNodeClosed}
+		}
+	}
+	for _, name := range names[:min(len(names), mostNodes)] {
+		node := &corev1.Node{}
+		switch err := c.Client.Get(ctx, client.ObjectKey{Name: name}, node); {
+		case apierrors.IsForbidden(err):
+			return nil
+		case client.IgnoreNotFound(err) != nil:
+			return fmt.Errorf("reading node %s: %w", name, err)
+		}
+		s.nodes[name] = cause.NodeOf(node)
+	}
+	return nil
+}
+
+// Causes traces the set's waits. Unhealthy are the application's pods whose members report that.
+func (s *Set) Causes(shell cause.Shell, unhealthy ...string) *cause.Finder {
+	in := s.input(shell, unhealthy)
+	for _, other := range s.Application {
+		if other != s {
+			in.Siblings = append(in.Siblings, other.input(shell, unhealthy))
+		}
+	}
+	return cause.New(in)
+}
+
+func (s *Set) input(shell cause.Shell, unhealthy []string) cause.Input {
+	in := cause.Input{Set: s.LiStatefulSet, StatefulPods: s.StatefulPods, Pods: s.pods, Nodes: s.nodes, Shell: shell}
+	in.OwnPolicy = slices.ContainsFunc(s.Policies, func(p v1alpha1.Policy) bool { return p.Name == s.Spec.Policy })
+	for i := range s.Operations {
+		if !s.Operations[i].Ended() {
+			in.Operations = append(in.Operations, &s.Operations[i])
+		}
+	}
+	for i := range s.StatefulPods {
+		if name := s.StatefulPods[i].Name; slices.Contains(unhealthy, name) {
+			in.Unhealthy = append(in.Unhealthy, name)
+		}
+	}
+	return in
+}
