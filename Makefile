@@ -393,6 +393,13 @@ generate-shipped: ## Test the shipped bundles and note their revisions in the AC
 	@go run ./acm test --quiet bundles | tee $(SCRATCH)/shipped.txt
 	@awk '$$2 == "ok," {print $$NF, $$3}' $(SCRATCH)/shipped.txt > acm/internal/cli/shipped.txt
 
+generate: generate-library
+
+.PHONY: generate-library
+generate-library: ## Write the reference of the checks and of the test helpers from the library's METADATA
+	$(call say,generating the reference of the library)
+	@go run ./policies/reference/library
+
 .PHONY: lint
 lint: ## Lint the Go code of all tiers (import rules, clocks and randomness, errors, documentation), and the GitHub workflow
 	$(call say,linting Go (the first run builds the linter and takes minutes))

@@ -59,20 +59,21 @@ func blocks(t *testing.T, page string) []block {
 }
 
 func TestEveryCommandOfTheGuidesWorksInOrder(t *testing.T) {
-	environment := newcomer(t)
-	follow(t, "README.md", environment)
-	dir := follow(t, "RECIPES.md", environment)
+	home := t.TempDir()
+	environment := newcomer(t, home)
+	// The tutorial gets only what its first block builds and copies.
+	follow(t, "../docs/write-a-policy.md", filepath.Join(home, "my-policies"), environment)
+	follow(t, "../docs/recipes.md", t.TempDir(), environment)
+	dir := withSources(t)
+	follow(t, "../policies/testdata/examples.md", dir, environment)
 	requireConfigMap(t, dir, "assent-bundle-shop", filepath.Join(dir, "shop"))
-	follow(t, "SYSTEMS.md", environment)
-	follow(t, "../policies/README.md", environment)
-	follow(t, "../policies/checks/README.md", environment)
+	follow(t, "../docs/contributing/adding-a-system.md", withSources(t), environment)
 }
 
 // newcomer is the environment of somebody with an empty home folder, whose programs are in ~/bin. What Go has cached and is told
 // about the network stays.
-func newcomer(t *testing.T) []string {
+func newcomer(t *testing.T, home string) []string {
 	t.Helper()
-	home := t.TempDir()
 	environment := append(os.Environ(), "HOME="+home, "PATH="+filepath.Join(home, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
 	for _, name := range []string{"GOENV", "GOPATH", "GOCACHE"} {
 		value, err := exec.Command("go", "env", name).Output()
@@ -82,15 +83,21 @@ func newcomer(t *testing.T) []string {
 	return environment
 }
 
-// follow runs the commands of a page in a folder of its own, which it returns.
-func follow(t *testing.T, page string, environment []string) string {
+// withSources is a new folder with copies of the library and the shipped bundles.
+func withSources(t *testing.T) string {
 	t.Helper()
-	all := blocks(t, page)
-	require.NotEmpty(t, all, page)
 	dir := t.TempDir()
 	for _, tree := range []string{"policies", "bundles"} {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, tree), os.DirFS("../"+tree)))
 	}
+	return dir
+}
+
+// follow runs the commands of a page in dir.
+func follow(t *testing.T, page, dir string, environment []string) {
+	t.Helper()
+	all := blocks(t, page)
+	require.NotEmpty(t, all, page)
 	for _, b := range all {
 		t.Logf("%s:%d", page, b.line)
 		cmd := exec.Command("bash", "-euo", "pipefail", "-c", b.commands)
@@ -103,7 +110,6 @@ func follow(t *testing.T, page string, environment []string) string {
 		require.NoError(t, err, "%s:%d\n%s\n%s", page, b.line, b.commands, out)
 		requireInOrder(t, b, string(out))
 	}
-	return dir
 }
 
 // requireConfigMap builds the kustomization in dir, as `kubectl apply -k` does, and compares its ConfigMap with the bundle.

@@ -1,5 +1,28 @@
 // Package policies is the shared policy library as files: Rego, schemas and capabilities, built into the ACM.
-// README.md is for authors of policies, checks/README.md for people who change the library.
+// Authors of policies begin with docs/write-a-policy.md. The rest of this comment is for people who change the library.
+//
+// # Layout
+//
+//   - acm: the entry points, and helpers that checks share.
+//   - checks: one package for each check, with options, defer, and perhaps deny and warn. A new package is a new check.
+//   - testing: the helpers for tests.
+//   - schema, capabilities: the fields, and the built-ins that need no network, environment, clock or randomness.
+//   - apps.rego: one annotation that checks every bundle against the schemas.
+//
+// # Writing a rule
+//
+//  1. Begin with an equality on a boolean of input, such as input.target.goes_down == true. OPA indexes that line.
+//  2. Bind objects inside the body, which is faster than an alias in the package. Call sprintf last.
+//  3. Negate only a plain reference, an equality with a constant, or a helper. Other negations fail on a missing fact.
+//  4. Give unknown facts their own code, <check>.unknown.
+//  5. Give each rule that has reasons METADATA with title, description, codes and source.
+//  6. Write a test for each condition, which fails when the condition is dropped.
+//
+// # Testing a change
+//
+// Run "make test-policy policy-check generate". Unlike opa test, "go test ./policies" treats a failed built-in as an error.
+// "make mutate ONLY=policies/checks/budget" changes each condition of a file in turn. If no test notices a change, add a test,
+// or give the reason in test/mutation/explained.yaml.
 package policies
 
 import (

@@ -26,8 +26,8 @@ func holds(t *testing.T, condition string, input map[string]any) bool {
 	return found.Allowed()
 }
 
-func TestTheTableOfTheReadmeSaysWhatRegoMakesOfAMissingValue(t *testing.T) {
-	page, err := os.ReadFile("README.md")
+func TestManualOnMissingFacts(t *testing.T) {
+	page, err := os.ReadFile("../docs/write-a-policy.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "| expression | result |")
 	table, _, _ = strings.Cut(table, "\n\n")
@@ -76,7 +76,7 @@ func TestEveryThresholdOnThePagesIsOne(t *testing.T) {
 	pages, err := filepath.Glob("../bundles/*/README.md")
 	require.NoError(t, err)
 	found := 0
-	for _, page := range append(pages, "README.md", "../bundles/README.md", "../bundles/RECIPES.md") {
+	for _, page := range append(pages, "../docs/reference/checks.md", "../docs/write-a-policy.md", "../docs/recipes.md") {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		for _, s := range span.FindAllStringSubmatch(string(text), -1) {

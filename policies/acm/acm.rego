@@ -1,8 +1,17 @@
 # METADATA
 # title: The policy library
-# description: >
-#   What a bundle imports. It runs every check that has an entry in input.options and gathers what they say.
-#   An operation waits until its bundle approves it, and a bundle approves with `approve if acm.clear`.
+# description: |
+#   A check is on when it has an entry under `checks`, in a bundle's `data.json` or in a Policy. `true` means its defaults, and `false` turns it
+#   off. `acm.deny`, `acm.defer` and `acm.warn` gather the reasons of all checks. A bundle approves with `approve if acm.clear`.
+#
+#   - A bundle's `overrides` change checks for some steps: `{"match": {"type": "disruption"}, "checks": {"window": false}}`. They match on
+#     `application`, `namespace`, `set`, `type`, `stage`, `pod` and `cause`.
+#   - Matching overrides are merged deeply and in order; lists are replaced. Rules read the result as `input.options`.
+#     `acm.option_errors(config)` is the set of mistakes in the settings.
+#   - A pod is *promised* while a step that takes it down is approved or running. Checks count it as down.
+#   - Codes that end in `.unknown` apply to pods that are up, or that join a running application. The first pods pass, and so does the repair of
+#     a pod that is down.
+#   - A break-glass override lists checks and codes in `input.disabled`. Their reasons move to `acm.warn`, with `disabled: true`.
 # scope: subpackages
 # schemas:
 #   - input: schema.input.v1

@@ -1,8 +1,12 @@
 # METADATA
 # title: actions
-# description: >
-#   The ACM meets the needs of a shipped bundle itself, for pods without an agent. The check holds nothing back: the
-#   bundle's rules ask it.
+# description: |
+#   The ACM runs a shipped bundle's built-in actions for pods without an agent. The check itself holds no step.
+#
+#   - After `give_up_seconds` a handover is given up, and the system elects as it would without Assent. The handover of a Redis master that
+#     would come back empty is never given up.
+#   - The records are in the set's `status.actions`, and the events are on the set. An undo is given up after an hour of failures, or when the
+#     set is deleted.
 package acm.checks.actions
 
 # METADATA

@@ -1,8 +1,9 @@
 # METADATA
 # title: budget
-# description: >
-#   How many pods may be down at once in each group: the application, a set, a zone, a node, a shard or a group
-#   made from pod labels. Promised steps count as done. A pod that is down already costs nothing more.
+# description: |
+#   Limits how many pods of a group may be down at once, promised pods included. A pod that is already down costs nothing more.
+#
+#   For example, `"budget": {"zone": {"max_groups": 1}}` allows pods of only one zone to be down.
 package acm.checks.budget
 
 # METADATA

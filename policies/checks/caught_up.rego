@@ -1,8 +1,8 @@
 # METADATA
 # title: caught_up
-# description: >
-#   Ready is not safe: before a pod goes, all other members have what the leader has. A broken member goes before the
-#   healthy ones. A member that is catching up is left alone.
+# description: |
+#   Before a pod stops, all other members must have caught up with the leader. A broken member does not wait for the others. A member that is
+#   catching up is left alone for a while.
 package acm.checks.caught_up
 
 # METADATA

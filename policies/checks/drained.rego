@@ -1,9 +1,11 @@
 # METADATA
 # title: drained
-# description: >
-#   A pod leaves for good, and its claims are deleted, only when it is known to hold nothing. Unknown is not drained.
-#   Facts name pods, not processes: a pod with several of them holds whatever any of them holds, and a collector that
-#   could not ask all of them says so in the member's unknown.shards.
+# description: |
+#   A pod leaves for good, and its PVCs are deleted, only when it is known to hold nothing. After a swap, the new pod must also have caught up.
+#   Every shard needs a leader that is up.
+#
+#   A pod with several processes holds whatever any of them holds. A collector that could not ask them all says so in the member's
+#   `unknown.shards`.
 package acm.checks.drained
 
 # METADATA

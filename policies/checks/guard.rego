@@ -1,8 +1,11 @@
 # METADATA
 # title: guard
-# description: >
-#   When much of the application fails unexpectedly, something is wrong that no rollout mends. A pod that is down may be
-#   repaired. With hold_departures it may not leave, since it may hold the only copy of some data.
+# description: |
+#   While many pods fail unexpectedly, only pods that are down may be touched. Every bundle needs this check, since it also defers when nothing
+#   is known about the pods.
+#
+#   Turn `hold_departures` on. A pod that is down may hold the only copy of some data. It is then repaired, but not scaled in, swapped, or
+#   drained from a cordoned or tainted node.
 package acm.checks.guard
 
 # METADATA
@@ -17,12 +20,12 @@ options := {
 	"min_pods": {
 		"type": "positive count",
 		"default": 2,
-		"description": "so many pods must have failed in any case, however small the application is",
+		"description": "the fewest failed pods that count as a wide fault",
 	},
 	"hold_departures": {
 		"type": "boolean",
 		"default": false,
-		"description": "in a wide fault, pods that are down are not scaled in, drained or swapped either; no claim is deleted while nothing is up",
+		"description": "in a wide fault, pods that are down are not scaled in, drained or swapped either; no PVC is deleted while nothing is up",
 	},
 }
 

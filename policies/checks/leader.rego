@@ -1,8 +1,11 @@
 # METADATA
 # title: leader
-# description: >
-#   The leader goes last, so that a rollout costs one election; nothing goes while there is no stable leader, except
-#   a member that is down and whose return may be what the election waits for.
+# description: |
+#   The leader goes last, so that a rollout costs one election. No pod goes without a stable leader, except a member that is down and is not
+#   being swapped: the election may be waiting for its return.
+#
+#   The leader does not wait for peers whose step was denied. In the last ten minutes before the deadline of a node's maintenance, it waits for
+#   no peer.
 package acm.checks.leader
 
 import data.acm.pod

@@ -1,8 +1,7 @@
 # METADATA
 # title: leaders
-# description: >
-#   Most shards keep a leader. For systems whose shard leaders decide together who replaces one of them, such as Redis
-#   Cluster: without a majority of them nobody is promoted any more.
+# description: |
+#   A majority of the shards keeps a leader that is up. Redis Cluster, for example, needs that majority to promote a replica.
 package acm.checks.leaders
 
 # METADATA

@@ -1,9 +1,13 @@
 # METADATA
 # title: old_claims
-# description: >
-#   A pod that comes back after it was scaled in finds its old volume. Where members remember who they were, that is the
-#   data of somebody whom the others have left behind: it refuses to start, serves what was true then, or forms a
-#   majority of the old members with others like it.
+# description: |
+#   A pod that was scaled in may not return on its old PVCs. A member that remembers its identity would refuse to start, serve stale data, or
+#   form a majority with other former members. The reason says how to delete the PVCs, or how to reuse them on purpose. These pods pass:
+#
+#   - a pod that never left, since it is still a voter or some voter has no pod;
+#   - a lost pod;
+#   - the pods of a new application, or of a set that returns as a whole from zero replicas;
+#   - pods in the group that `agent` names.
 package acm.checks.old_claims
 
 # METADATA

@@ -1,6 +1,7 @@
 # METADATA
 # title: operations
-# description: Which types of operation this policy has an opinion on. A type nobody thought of waits.
+# description: |
+#   Lists the types of operation that the policy covers. Any other type waits.
 package acm.checks.operations
 
 # METADATA

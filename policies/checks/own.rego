@@ -1,8 +1,7 @@
 # METADATA
 # title: own
-# description: >
-#   Thresholds of a bundle's own rules. It says nothing by itself: what stands here is merged and overridden as for
-#   every check, and rules read it as input.options.own.
+# description: |
+#   Holds the thresholds of your own rules, which read them as `input.options.own`. They are merged and overridden like those of any check.
 package acm.checks.own
 
 # METADATA

@@ -1,8 +1,11 @@
 # METADATA
 # title: pace
-# description: >
-#   Not too fast: a pause after every change, a number of pods an hour, and time for canaries to show what a new
-#   Revision is worth. What is down does not wait, nor does a pod that an earlier stage has taken out of service.
+# description: |
+#   Slows steps down. A pod that is down or already out of service does not wait.
+#
+#   - `max_per_hour` counts from the operator's records, so it survives restarts. With an operator that sends no history, steps may wait with
+#     `pace.unknown` for an hour after the ACM starts.
+#   - `canary_bake_seconds` waits even in a set without canaries. Set it in an override for the sets that have them.
 package acm.checks.pace
 
 # METADATA

@@ -1,8 +1,8 @@
 # METADATA
 # title: placement
-# description: >
-#   A pod that is moved for good does not end up beside another copy of its data. Where a new pod may run is up to the
-#   scheduler, so spread the pods in their template; this check keeps the old copy when that did not help.
+# description: |
+#   A swapped pod stays while its successor runs beside another copy of its shards. The scheduler places the new pod, so spread the pods in
+#   their template. This check keeps the old copy when that did not help.
 package acm.checks.placement
 
 # METADATA

@@ -1,8 +1,11 @@
 # METADATA
 # title: primary
-# description: >
-#   Plain replication, where nothing fails over. The primary may restart, and writes pause meanwhile. It may not leave.
-#   Use it with the checks leader and caught_up, which take it last and keep a copy.
+# description: |
+#   Protects plain replication, where nothing fails over. Use it with the checks `leader` and `caught_up`.
+#
+#   - The primary may restart, and writes pause meanwhile. It is never scaled in or swapped, even when it is down or the only pod.
+#   - The primary waits `gather_seconds` for its replicas to ask, so it also goes last when they are another StatefulSet.
+#   - A replica that writes wait for may not leave. If no other replica could stand in, it may restart with a warning; see `needed_replica`.
 package acm.checks.primary
 
 import data.acm.pod

@@ -1,8 +1,15 @@
 # METADATA
 # title: quorum
-# description: >
-#   A majority of the voters stays up, promised steps counted as done. Works on voters as the application reports
-#   them, not on pods: a Ready pod may be no healthy voter.
+# description: |
+#   A majority of the voters stays up, with promised steps counted as done. The check counts the voters that the application reports, not pods.
+#   A healthy voter in an unready pod counts.
+#
+#   - When a pod leaves, the voters that are registered now must keep their majority. So a scale-in from 3 to 2 passes while all are up. A
+#     scale-in that would lose the majority is denied, and evaluated again after 30 s.
+#   - A new voter must not cost the majority. One voter may become two.
+#   - Once the majority is lost, only a member that is down may be replaced, after `lost_grace_seconds`.
+#   - A voter that is down may only be restarting. Bundles whose members stay registered hold its scale-in with the rule
+#     `quorum.absent_voter_leaves`.
 package acm.checks.quorum
 
 import data.acm.pod

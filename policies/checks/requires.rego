@@ -1,8 +1,8 @@
 # METADATA
 # title: requires
-# description: >
-#   Facts that a bundle's own rules read. A rule over a missing fact is silent, which looks like consent; this check is
-#   not.
+# description: |
+#   Defers while a raw fact is missing. List the facts that your own rules read, since a rule is silent without its fact: `"requires": {"raw":
+#   ["http.health.status", "http.{pod}.load"]}`.
 package acm.checks.requires
 
 # METADATA

@@ -1,8 +1,13 @@
 # METADATA
 # title: shards
-# description: >
-#   Every shard that the pod holds keeps enough copies in sync, promised steps counted as done. Whatever is down or
-#   broken goes first; what is still catching up is left alone for a while.
+# description: |
+#   Every shard of the pod keeps enough copies in sync, with promised steps counted as done. A pod that is down or broken goes first. A pod that
+#   is catching up is left alone for a while.
+#
+#   - A shard with `min_in_sync` replicas or fewer can spare none, and the step is denied after `give_up_seconds`. Add replicas, lower
+#     `min_in_sync`, or allow it with `unsatisfiable`. For shards that vote, `min_in_sync` is the majority.
+#   - `leader_last` is for systems whose pods either lead or follow. It ends ten minutes before the deadline of a node's maintenance.
+#   - To take down only one pod of a shard at a time, add `"budget": {"shard": {"max_unavailable": 1}}`.
 package acm.checks.shards
 
 import data.acm.pod
@@ -36,12 +41,12 @@ options := {
 	"give_up_seconds": {
 		"type": "seconds",
 		"default": 600,
-		"description": "how long to wait for such a shard to be mended before the step is denied",
+		"description": "how long to wait for such a shard to be fixed before the step is denied",
 	},
 	"catching_up_grace_seconds": {
 		"type": "seconds",
 		"default": 600,
-		"description": "how long a pod with a copy that is behind is left alone, from the first question or the last change of its availability",
+		"description": "how long a pod with a copy that is behind is left alone, from the first request or the last change of its availability",
 	},
 	"volumes_move": {
 		"type": "boolean",

@@ -1,9 +1,8 @@
 # METADATA
 # title: stop
-# description: >
-#   With replicas 0 for all its sets an application is stopped for a while: its members keep their claims and their
-#   places in the cluster, and come back with them. What keeps it serving, and what prepares a member's leaving, does
-#   not count then. What would lose data, or could not be carried through, is denied before the first pod goes.
+# description: |
+#   An application with `replicas: 0` in all its sets is stopped for a while. Its members keep their PVCs and their places in the cluster, so
+#   the checks in `ignores` do not apply. A stop that would delete data, or could not finish, is denied before the first pod goes.
 package acm.checks.stop
 
 # METADATA
@@ -12,7 +11,7 @@ package acm.checks.stop
 options := {"ignores": {
 	"type": "codes",
 	"default": [],
-	"description": "checks and reason codes that do not count while all sets of the application are scaled to 0 and keep their claims; a bundle's own codes by their first word",
+	"description": "checks and reason codes that do not count while all sets of the application are scaled to 0 and keep their PVCs; a bundle's own codes by their first word",
 }}
 
 # METADATA

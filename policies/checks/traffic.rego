@@ -1,8 +1,8 @@
 # METADATA
 # title: traffic
-# description: >
-#   A pod that serves many requests does not go now. Requests a second are a fact of the pod's member, from any
-#   collector: data.facts.members.<pod>.requests_per_second, the sum over all processes of the pod.
+# description: |
+#   A pod that serves many requests waits, except in the stage `drain`. Any collector may report `data.facts.members.<pod>.requests_per_second`,
+#   the sum over the pod's processes.
 package acm.checks.traffic
 
 # METADATA

@@ -1,9 +1,10 @@
 # METADATA
 # title: window
-# description: >
-#   Pods that are up go only in maintenance windows, and never during a freeze. What is down may be repaired at any
-#   hour, and a pod that was taken out of service in time does not wait there for the next window. The ACM carries the
-#   time zone database; a change of clocks moves a window with the clocks.
+# description: |
+#   Pods that are up go only in a maintenance window, and never during a freeze. A pod that is down or already out of service does not wait.
+#
+#   A window such as `{"days": ["fri"], "from": "22:00", "to": "06:00", "timezone": "Europe/Berlin"}` follows daylight saving time. The ACM has
+#   its own time zone database.
 package acm.checks.window
 
 # METADATA

@@ -1,6 +1,7 @@
 # METADATA
 # title: zones
-# description: Scaling in does not leave a set in fewer zones than it needs to outlive the loss of one.
+# description: |
+#   A scale-in may not leave the set in too few zones.
 package acm.checks.zones
 
 # METADATA

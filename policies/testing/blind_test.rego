@@ -2,9 +2,13 @@ package acm.testing
 
 # METADATA
 # title: Worlds in which nothing can be known
-# description: >
-#   There are 48 worlds: eight pairs of type and stage, each with missing, empty and half-empty input and facts. A
-#   policy may approve in none of them. Deleting claims is the same question after a swap and after a scale-in.
+# description: |
+#   Returns 48 results of `world` in which input or facts are missing, empty or partial. The verdict must never be approve. A bundle that
+#   approves one usually lacks the check `guard`, or negates a fact that may be absent.
+#
+#   They cover eight pairs of type and stage. The stage `drain` and a swap's `release` are left out, since they are evaluated like other pairs.
+# custom:
+#   usage: blind(policy)
 blind(policy) := [w |
 	some pair in [
 		["scale-out", "add"], ["scale-in", "remove"], ["scale-in", "release"], ["deployment", "remove"],

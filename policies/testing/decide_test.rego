@@ -2,15 +2,26 @@ package acm.testing
 
 # METADATA
 # title: A policy's answers
-# description: Approve is given as a set, `{x | x := policy.approve}`, so that an undefined one is an empty set.
+# description: |
+#   Gathers a policy's answers for `decide`. Give `approve` as a set, `{x | x := policy.approve}`, since it may be undefined.
+# custom:
+#   usage: outputs(deny, defer, approve)
 outputs(deny, defer, approve) := {"deny": deny, "defer": defer, "approve": approve}
 
 # METADATA
 # title: The verdict
-# description: >
-#   Combines as the application cluster manager does: malformed reasons become defers, disabled ones are dropped, deny
-#   goes before defer before approve, and nothing said is a defer. Codes and reasons are those of the verdict, and
-#   cap.full beside them where the world has a cap and it is spent.
+# description: |
+#   Returns `{verdict, codes, reasons, retry_after}`, as the ACM would. It reads `input`, so call it under the same `with input as` as the
+#   policy.
+#
+#   - Deny wins over defer, and defer over approve. No answer is the defer `policy.no_approval`. A deny lists no defers.
+#   - A malformed reason or output becomes the defer `policy.malformed`. A code must match `^[a-z][a-z0-9_]*(\.[a-z0-9_]+)+$`, and a message
+#     must not be empty.
+#   - Reasons in `input.disabled` are dropped, unless they begin with `policy`, `facts`, `bundle` or `acm`.
+#   - When the spec's `max_unavailable` is spent, a step that costs availability gets `cap.full`, and is not approved.
+#   - `retry_after` is the largest of the reasons. Its default is 5 for a defer, 600 for a deny, and 0 for an approval.
+# custom:
+#   usage: decide(outputs)
 decide(said) := {
 	"verdict": verdict,
 	"codes": {r.code | some r in reasons},
@@ -131,7 +142,10 @@ retry_after("approve", _) := 0
 
 # METADATA
 # title: The verdict is as wanted
-# description: Codes are the set of codes that the verdict must have. Says what was got when it is not.
+# description: |
+#   Holds when the decision has exactly this verdict and this set of codes. Otherwise it prints the difference and the messages.
+# custom:
+#   usage: expect(decision, verdict, codes)
 expect(d, verdict, codes) if {
 	d.verdict == verdict
 	d.codes == codes

@@ -1,23 +1,33 @@
 # METADATA
 # title: What tests of policies need
-# description: >
-#   world builds the two documents of a question from a few words, decide combines a policy's answers as the
-#   application cluster manager does. README.md tells every default and every rule.
+# description: |
+#   Import `data.acm.testing` in a `*_test.rego` file. A Policy's `tests` have it already. `world` builds the input and the facts from a short
+#   spec, `decide` combines the policy's answers, and `expect` compares the verdict. The helpers are never loaded when a policy decides.
 package acm.testing
 
 # METADATA
 # title: The clock of tests
-# description: A Monday, 00:00 UTC, in Unix seconds.
+# description: |
+#   Monday 2025-12-01, 00:00 UTC, in Unix seconds.
+# custom:
+#   usage: now
 now := 1764547200
 
 # METADATA
 # title: Members that vote
-# description: One healthy, caught-up voter for each pod. leader names the leading pod, or is "" for none.
+# description: |
+#   Returns `members` for a spec: a healthy, caught-up voter for each pod. `leader` names the leading pod, or is `""` for none.
+# custom:
+#   usage: voters(pods, leader)
 voters(pods, leader) := {pod: {"role": {true: "leader", false: "follower"}[pod == leader]} | some pod in pods}
 
 # METADATA
 # title: Recorded facts in a spec
-# description: What a collector's test has written down, as {now, facts}. The rest of the spec is the question.
+# description: |
+#   Turns recorded facts, `{now, facts}`, into a spec, to which you add the operation. A bundle's file `apps/<name>_test/<case>/data.json` is
+#   loaded as `data.apps.<name>_test.<case>`.
+# custom:
+#   usage: recorded(found)
 recorded(found) := object.union({"now": found.now}, object.filter(found.facts, ["pods", "members", "shards", "election", "raw"]))
 
 # METADATA

@@ -1,5 +1,83 @@
 package acm.testing
 
+# How input follows from the facts, here and in acm/internal/decision. A property test in acm/internal/engine compares the two.
+#
+# The *target* is the pod that the request is about.
+#
+# | a pod is | when |
+# |---|---|
+# | *joining* | it has a step in flight with `joins` |
+# | *promised* | it has a step in flight with `takes_down` |
+# | *counted* | it is in `facts.pods`, wanted and not joining |
+# | *up* | it is in `facts.pods` and available. A target that is `out_of_service` and not Missing is up too |
+# | *down* | it is in `facts.pods` and not up, or it is promised |
+#
+# Out of service. Stage `drain` takes a pod out of service before the pod is removed or updated. Kubernetes then calls
+# the pod unready, and in requests about other pods it is down. As the target it is up: `down` is false and `goes_down`
+# is true. So every rule sees the step that stops the pod.
+#
+# 1. `target.down`: the target is in `facts.pods` and not up. A Missing pod is down. A pod that is yet to be added, or was
+#    never seen, is not down. So removing an unseen pod has `goes_down`, and every rule applies.
+# 2. `target.exists`: the target is in `facts.pods` and not Missing. Only then does `target` have
+#    `set index incarnation revision node zone ready available terminating since`. An unknown `node` or `zone` is absent.
+# 3. `target.is_leader` is always present. It is false when the election is unknown.
+# 4. `target.groups` always has `application` and the operation's `set`. It has `zone` and `node` when `facts.pods` does.
+#    It has `shard` when shards are known; `[]` means that the target holds none. `custom.<g>` is present for each of the
+#    target's `groups`.
+# 5. A membership in a group is over counted pods. Its lists are sorted, with at most 10 entries.
+#    - `size` includes a target that is in `facts.pods`, even an unwanted one. `others_down` excludes the target. So
+#      `size - others_down - 1` pods stay up.
+#    - `other_groups_down` counts the grouping's other groups in which a counted pod is down, the target aside.
+#    - A pod without a node or zone is in no such group.
+# 6. A membership in a shard is over `replicas`, wanted or not, without joining pods.
+#    - A replica is down when it is unavailable, promised, or not in `facts.pods`.
+#    - `other_groups` are other shards with a replica down, the target aside.
+#    - Of more than 20 shards, the list keeps the 10 with the highest `others_down` and the 10 with the lowest
+#      `size - others_down`. Names break ties. The 10 to 20 entries are sorted by name.
+# 7. `totals.pods` are the counted pods. `totals.down` are the counted pods that are down, the target included.
+#    `totals.unexpected` are:
+#    - counted pods that are not up, not in flight and not out of service;
+#    - counted pods whose member has no `healthy`, in flight or not;
+#    - for a scale-in, unwanted pods that have been available and are not up, in flight or out of service. They may hold
+#      the only copy of some data.
+# 8. Voters are members with `voter: true` or with `unknown.voter`. Without the latter, a majority would be too small.
+#    - `up_seen` counts members whose `voter` and `healthy` are both true. `up` leaves out the promised ones.
+#    - A healthy voter is up even if its pod is unready, so stopping that pod costs a vote.
+#    - `quorum` is absent when no member has `voter` or `unknown.voter`.
+# 9. `voters_after` is one less if a voter `leaves`, and one more if a non-voter `joins`. Only the target's step
+#    counts. Steps in flight may lower `up`, but nobody has seen their voters leave or join. `up_after` is `up` without
+#    the target if the step `takes_down`.
+# 10. `totals.quorum` is `{voters, up, needed}`, without `up_seen`. `totals.leaders` is `{expected, up, needed}`.
+# 11. `others` is over all members but the target. A member is `lagging` if `healthy` or `caught_up` is false. Otherwise
+#     it is `unknown` unless both are true.
+# 12. `leaders` is over all shards. A shard is led when its leader is in `facts.pods`, up and not promised. The other
+#     shards are `leaderless`.
+# 13. `shards` is over the shards that have the target in `replicas`. `after` counts the in-sync copies whose pods are up
+#     and not promised, without the target unless it `joins`. Examples are the first 10 shards by name. Their `in_sync` is
+#     the reported number.
+#
+#     | a shard is in | when the target is | and |
+#     |---|---|---|
+#     | `behind` | not in sync | |
+#     | `last_copy` | in sync | `after` is 0, and there is more than one replica |
+#     | `below_min` | in sync | 0 < `after` < `min_in_sync` < replicas |
+#     | `unsatisfiable` | in sync | 0 < `after` < `min_in_sync` = replicas |
+#     | `unsatisfiable` | in sync or not | replicas < `min_in_sync` |
+#     | `others_behind` | in sync | another replica is not in sync |
+#
+#     `zones` is present for a scale-in only. It is over the set's other wanted pods, whatever is in flight. `left` counts
+#     their zones, and `unplaced` the pods without a zone. `last` says that none of these pods is in the target's zone. It
+#     is absent when the target has no zone.
+# 14. `peers` are other pods with a step of the same type that is in flight, or waits and is not denied. `shards.peers`
+#     are the peers that hold a replica of a shard that the target leads.
+# 15. `history.approved` has at most 1,000 approvals of the last 24 hours, newest first. If the list was cut, `since` is
+#     the time of its oldest entry.
+# 16. In options, `true` first becomes `{}`. Then checks and matching overrides are merged deeply, in order; lists are
+#     replaced. Checks that end as `false` are dropped. So `true` in an override switches a check on and keeps its
+#     thresholds.
+# 17. `facts.index` is over the wanted pods as seen, joining pods included. Its `groups` has `application set zone node`,
+#     and every label grouping of a wanted pod.
+
 # METADATA
 # title: input.target
 # description: The pod asked about and what the step does to those around it.

@@ -2,9 +2,49 @@ package acm.testing
 
 # METADATA
 # title: The two documents of a question
-# description: >
-#   input and data.facts of what the spec says. Every key of the spec is optional except operation, which needs type
-#   and pod. Evaluate with: `with input as w.input with data.facts as w.facts`.
+# description: |
+#   Returns `{input, facts}`, derived from the spec by the ACM's own rules. Evaluate a rule `with input as w.input with data.facts as w.facts`.
+#   Never override a part of `input`, since `target` and `totals` would not follow. Change the spec instead.
+#
+#   Only `operation.type` and `operation.pod` are required. An unknown key fails the test.
+#
+#   | key | default | meaning |
+#   |---|---|---|
+#   | `operation` | the type's first stage; waiting for a minute | fields of `input.operation`. `deletes_data` shows only in a step that leaves |
+#   | `application` `namespace` | `app`, `default` | |
+#   | `policy` | the application, with `_` for `-` | whose thresholds apply. In a Policy's tests, name the bundle that it extends |
+#   | `options` | from `options_for` | replaces all thresholds |
+#   | `pods` | none | by name; see below |
+#   | `sets` | from the pods, with `max_unavailable` 1 | replaces all sets |
+#   | `max_unavailable` | no cap | the cap of the application, and of each set that `sets` does not name |
+#   | `members` | unknown | by pod. `{}` is a healthy, caught-up, voting follower. A member with `unknown` has only the given fields |
+#   | `shards` | unknown | by name. `in_sync` defaults to `replicas`, and `min_in_sync` to 1 |
+#   | `election` | the only leader in `members`, for an hour | `{}` means unknown |
+#   | `nodes` `raw` `collectors` | empty | as in `data.facts` |
+#   | `in_flight` | none | other pods' steps by pod, each with a `type`, running for 20 s. With `state` "approved", a step expires in 10 s |
+#   | `waiting` | none | pod names, or `{pod, type, state}` with the state "waiting" or "denied" |
+#   | `history` | no approvals | `{since, approved}` |
+#   | `disabled` | none | `{until, by, why}` by check or code |
+#   | `bootstrapping` | false | no pod has ever been available |
+#   | `runs_actions` | absent | true if the ACM can run built-in actions |
+#   | `now` | `testing.now` | |
+#   | `last_change` | the pods' latest `since` | |
+#
+#   A pod's name, `<set>-<index>` or `<set>-<index>-i<n>`, gives its set, index and incarnation. By default a pod has been ready for an hour,
+#   with revision `r1`, on the node `node-<name>`, in no zone or group.
+#
+#   | in a pod | meaning |
+#   |---|---|
+#   | `ready: false` or `terminating: true` | the pod is down |
+#   | `node: ""` | the pod is not scheduled |
+#   | `wanted: false` | its index should no longer exist. This is the default during its scale-in |
+#   | `never_available: true` | an unwanted pod has no data to lose |
+#   | `phase: "Missing"` | the pod should exist and has been available, but has no Pod |
+#
+#   A target with `operation.out_of_service` counts as up, so that every rule sees the step that stops it. The comment in
+#   `policies/testing/target_test.rego` has all rules of the derivation.
+# custom:
+#   usage: world(spec)
 world(spec) := {"input": question(spec, facts), "facts": facts} if facts := facts_of(spec)
 
 # METADATA
@@ -176,9 +216,11 @@ ignored_of(application, op, options) := {name: entry |
 
 # METADATA
 # title: Thresholds in force
-# description: >
-#   The bundle's checks with the overrides that match the subject, merged in order: true is an empty object, false
-#   takes the check away. The subject has application, namespace, set, type, stage, pod and, if there is one, cause.
+# description: |
+#   Returns the checks of `data.apps.<policy>.config`, merged with the matching overrides. The subject has `application`, `namespace`, `set`,
+#   `type`, `stage`, `pod` and optionally `cause`.
+# custom:
+#   usage: options_for(policy, subject)
 options_for(policy, subject) := {check: given |
 	layers := array.concat(
 		[object.get(data.apps[policy].config, "checks", {})],

@@ -137,9 +137,9 @@ func (s *recipeServer) awaits(u *tenant, pattern string) {
 	}, regexp.MustCompile("^"+pattern+"$").MatchString)
 }
 
-// recipe is a Policy of docs/actions.md, with this server's addresses and short pauses.
+// recipe is a Policy of docs/recipes.md, with this server's addresses and short pauses.
 func (s *recipeServer) recipe(u *tenant, name string) string {
-	page, err := os.ReadFile(filepath.Join(repository, "docs", "actions.md"))
+	page, err := os.ReadFile(filepath.Join(repository, "docs", "recipes.md"))
 	require.NoError(u, err)
 	found := regexp.MustCompile("(?s)```yaml\n(apiVersion: \\S+\nkind: Policy\nmetadata: {name: " + name + "}.*?)```").FindSubmatch(page)
 	require.NotNil(u, found, name)

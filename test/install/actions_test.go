@@ -15,7 +15,7 @@ import (
 
 const vaultToken = "hvs.of-the-team"
 
-// The recipes of docs/actions.md. The ACM runs each one's Rego tests before it decides by it.
+// The recipes of docs/recipes.md. The ACM runs each one's Rego tests before it decides by it.
 func TestActions(t *testing.T) {
 	options := planeOptions()
 	options.KwokStages = membersOnLoopback

@@ -42,7 +42,7 @@ func (u *tenant) recordsAfter(step func(), line string) {
 }
 
 func observedByLabel(u *tenant, operator *program) {
-	u.apply(u.examplePolicy("targets.md", "gate")) // it selects nothing here
+	u.apply(u.examplePolicy("Targets", "gate")) // it selects nothing here
 	u.running("podManagementPolicy: Parallel", u.localVolumes(), deletesWhenScaled)
 	u.kubectl("label statefulset db assent.dev/policy=orders")
 	u.awaits("set db 3 Stable")
@@ -80,7 +80,7 @@ func observedByLabel(u *tenant, operator *program) {
 }
 
 func observedByTarget(u *tenant) {
-	u.apply(u.ownedSet("v1") + "---\n" + u.examplePolicy("observe.md", "keep"))
+	u.apply(u.ownedSet("v1") + "---\n" + u.examplePolicy("Try a policy in Observe mode", "keep"))
 	u.recordsAfter(func() {
 		u.kubectl("scale statefulset db --replicas=2")
 		u.awaits("2 pods", "set db 2 Observing")
@@ -107,7 +107,7 @@ func observedByTarget(u *tenant) {
 }
 
 func observedLiStatefulSet(u *tenant) {
-	u.apply(u.examplePolicy("observe.md", "keep"))
+	u.apply(u.examplePolicy("Try a policy in Observe mode", "keep"))
 	set := wrap.LiStatefulSet(u.ns, "db").Replicas(3).Obj()
 	set.Spec.Policy = "orders"
 	require.NoError(u, u.c.Create(u.Context(), set))

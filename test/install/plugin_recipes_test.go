@@ -16,9 +16,9 @@ import (
 // asAda makes the kubectl of a script that of a person who has only the role edit.
 const asAda = `kubectl() { command kubectl "$@" --as=ada; }; `
 
-// followsRecipe runs the first two blocks below a heading of bundles/RECIPES.md, which guard StatefulSet db. It returns the others.
+// followsRecipe runs the first two blocks below a heading of docs/recipes.md, which guard StatefulSet db. It returns the others.
 func (u *onCall) followsRecipe(heading string) (rest []string) {
-	text, err := os.ReadFile(filepath.Join(repository, "bundles", "RECIPES.md"))
+	text, err := os.ReadFile(filepath.Join(repository, "docs", "recipes.md"))
 	require.NoError(u, err)
 	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")

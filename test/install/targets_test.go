@@ -21,7 +21,7 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// The commands of operator/docs/targets.md and observe.md, with config/guards as it is shipped.
+// The commands of docs/policy.md, with config/guards as it is shipped.
 func TestTargetsAndObserve(t *testing.T) {
 	cp, err := controlplane.Start(t.Context(), planeOptions())
 	require.NoError(t, err)
@@ -47,11 +47,13 @@ func TestTargetsAndObserve(t *testing.T) {
 	t.Run("observed without the operator", func(t *testing.T) { observedWithoutOperator(observed.in(t)) })
 }
 
-// examplePolicy is the Policy of a page, on another bundle.
-func (u *tenant) examplePolicy(page, bundle string) string {
-	text, err := os.ReadFile(filepath.Join(repository, "operator", "docs", page))
+// examplePolicy is the Policy below a heading of docs/policy.md, on another bundle.
+func (u *tenant) examplePolicy(heading, bundle string) string {
+	text, err := os.ReadFile(filepath.Join(repository, "docs", "policy.md"))
 	require.NoError(u, err)
-	_, example, _ := strings.Cut(string(text), "```yaml\n")
+	_, section, found := strings.Cut(string(text), "\n### "+heading+"\n")
+	require.True(u, found, heading)
+	_, example, _ := strings.Cut(section, "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	return strings.Replace(example, "extends: default", "extends: "+bundle, 1)
 }
@@ -73,7 +75,7 @@ func (u *tenant) pluginPrints(command, text string) {
 }
 
 func targetedOwnerIsHeld(u *tenant, operator *program) {
-	u.apply(u.ownedSet("v1") + "---\n" + u.examplePolicy("targets.md", "gate"))
+	u.apply(u.ownedSet("v1") + "---\n" + u.examplePolicy("Targets", "gate"))
 	u.awaits("set db 3 Stable")
 	u.prints("get events --field-selector reason=Guarded", "policy orders decides")
 	require.NotContains(u, u.kubectl("get statefulset db -o yaml"), "assent.dev")
@@ -110,7 +112,7 @@ func targetedOwnerIsHeld(u *tenant, operator *program) {
 }
 
 func targetedDataStays(u *tenant) {
-	u.apply(u.ownedSet("v1", u.localVolumes(), deletesWhenScaled) + "---\n" + u.examplePolicy("targets.md", "keep"))
+	u.apply(u.ownedSet("v1", u.localVolumes(), deletesWhenScaled) + "---\n" + u.examplePolicy("Targets", "keep"))
 	u.awaits("set db 3 Stable")
 	claims, before := u.claims(), u.pods()
 	toZero := []string{"scale statefulset db --replicas=0 --dry-run=server", `patch statefulset db -p {"spec":{"replicas":0}} --dry-run=server`}

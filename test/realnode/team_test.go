@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,6 +37,16 @@ func (f *fixture) shipPolicy(t *testing.T) {
 	terminal := f.terminal(t)
 	terminal.Env = append(terminal.Env, "KUBECONFIG="+f.editor(t, terminal.Dir))
 	etcd := f.secureEtcd(t, terminal.Dir)
+	// The page begins with a bundle and a StatefulSet of the reader's own.
+	run(t, exec.Command("acm", "new", "ledger", "--dir", terminal.Dir))
+	create(t, `apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: ledger, namespace: `+teamNamespace+`}
+spec:
+  replicas: 0
+  serviceName: ledger
+  selector: {matchLabels: {app: ledger}}
+  template: {metadata: {labels: {app: ledger}}, spec: {containers: [{name: main, image: ledger}]}}`)
 	uids := func() string {
 		return kubectl(t, "get", "pods", "-n", teamNamespace, "-o", "jsonpath={.items[*].metadata.uid}") +
 			kubectl(t, "get", "pods", "-n", assentNamespace, "-l", "app.kubernetes.io/name=assent-acm", "-o", "jsonpath={..containerID}")

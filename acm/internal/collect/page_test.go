@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"path/filepath"
 	"reflect"
 	"strconv"
 	"strings"
@@ -25,10 +26,11 @@ import (
 )
 
 // page has the settings of the collectors that bundles fill in.
-const page = "../../../bundles/COLLECTORS.md"
+const page = "../../../docs/collectors.md"
 
 // example is one of the page: settings, what is answered to each question, and the facts that it becomes.
 type example struct {
+	file       string
 	line       int
 	collectors string
 	answers    []answer
@@ -41,9 +43,9 @@ type answer struct {
 }
 
 // examples reads fences that say "collectors", "answer", with an HTTP status unless it is 200, and "facts".
-func examples(t *testing.T) []*example {
+func examples(t *testing.T, file string) []*example {
 	t.Helper()
-	text, err := os.ReadFile(page)
+	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	var all []*example
 	for i, part := range strings.Split(string(text), "```")[1:] {
@@ -53,7 +55,7 @@ func examples(t *testing.T) []*example {
 		header, body, _ := strings.Cut(part, "\n")
 		switch words := strings.Fields(header); words[1] {
 		case "collectors":
-			all = append(all, &example{line: 1 + strings.Count(string(text[:strings.Index(string(text), part)]), "\n"), collectors: body})
+			all = append(all, &example{file: filepath.Base(file), line: 1 + strings.Count(string(text[:strings.Index(string(text), part)]), "\n"), collectors: body})
 		case "answer":
 			a := answer{http.StatusOK, body}
 			if len(words) > 2 {
@@ -73,8 +75,8 @@ func examples(t *testing.T) []*example {
 
 func TestEveryExampleOfThePageGivesTheFactsThatItShows(t *testing.T) {
 	kinds := map[string]collect.Kind{"http": httpjson.Kind(""), "prometheus": prometheus.Kind("")}
-	for _, e := range examples(t) {
-		t.Run(fmt.Sprintf("line %d", e.line), func(t *testing.T) {
+	for _, e := range append(examples(t, page), examples(t, "testdata/examples.md")...) {
+		t.Run(fmt.Sprintf("%s:%d", e.file, e.line), func(t *testing.T) {
 			var collectors map[string]struct {
 				Port     int
 				Settings map[string]any
