@@ -2,7 +2,7 @@
 # title: elasticsearch
 # description: >
 #   Nodes that share the copies of shards, under a master that some of them elect. For OpenSearch, too. Thresholds are
-#   in data.json; what the checks do is in policies/README.md.
+#   in data.json; what the checks do is in docs/reference/checks.md.
 package apps.elasticsearch
 
 import data.acm

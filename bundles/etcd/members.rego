@@ -137,7 +137,7 @@ defer contains r if {
 # custom:
 #   codes: [etcd.members_unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.joins == true
 	not beginning

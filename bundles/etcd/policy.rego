@@ -2,7 +2,7 @@
 # title: etcd
 # description: >
 #   A cluster of voters that agree by majority. Thresholds are in data.json; what the checks do is in
-#   policies/README.md.
+#   docs/reference/checks.md.
 package apps.etcd
 
 import data.acm

@@ -2,7 +2,7 @@
 # title: Galera
 # description: >
 #   Members that all take writes and agree by majority. Thresholds are in data.json; what the checks do is in
-#   policies/README.md. How a cluster begins, and begins again, is in recovery.rego.
+#   docs/reference/checks.md. How a cluster begins, and begins again, is in recovery.rego.
 package apps.galera
 
 import data.acm

@@ -2,7 +2,7 @@
 # title: kafka
 # description: >
 #   Brokers that share partitions, and the controllers that agree about them. Thresholds are in data.json; what the
-#   checks do is in policies/README.md.
+#   checks do is in docs/reference/checks.md.
 package apps.kafka
 
 import data.acm

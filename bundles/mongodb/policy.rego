@@ -2,7 +2,7 @@
 # title: MongoDB replica set
 # description: >
 #   A primary and its secondaries, which elect by majority. Thresholds are in data.json; what the checks do is in
-#   policies/README.md.
+#   docs/reference/checks.md.
 package apps.mongodb
 
 import data.acm

@@ -2,7 +2,7 @@
 # title: MySQL or MariaDB with plain replication
 # description: >
 #   A primary and its replicas, and nothing that fails over. Thresholds are in data.json; what the checks do is in
-#   policies/README.md.
+#   docs/reference/checks.md.
 package apps.mysql_replication
 
 import data.acm

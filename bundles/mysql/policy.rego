@@ -2,7 +2,7 @@
 # title: MySQL Group Replication
 # description: >
 #   One primary and its secondaries, which agree by majority. How a group begins is in recovery.rego. Thresholds are in
-#   data.json; what the checks do is in policies/README.md.
+#   data.json; what the checks do is in docs/reference/checks.md.
 package apps.mysql
 
 import data.acm

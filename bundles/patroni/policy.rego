@@ -2,7 +2,7 @@
 # title: PostgreSQL with Patroni
 # description: >
 #   A leader that holds a lock, and replicas that stream its log. Thresholds are in data.json; what the checks do is in
-#   policies/README.md.
+#   docs/reference/checks.md.
 package apps.patroni
 
 import data.acm

@@ -2,7 +2,7 @@
 # title: RabbitMQ
 # description: >
 #   Nodes whose quorum queues each need a majority of their copies. Thresholds are in data.json; what the checks do is
-#   in policies/README.md.
+#   in docs/reference/checks.md.
 package apps.rabbitmq
 
 import data.acm

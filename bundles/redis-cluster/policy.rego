@@ -2,7 +2,7 @@
 # title: redis-cluster
 # description: >
 #   Shards of a master and its replicas, whose masters decide together who takes over from one of them. Thresholds are
-#   in data.json; what the checks do is in policies/README.md.
+#   in data.json; what the checks do is in docs/reference/checks.md.
 package apps.redis_cluster
 
 import data.acm

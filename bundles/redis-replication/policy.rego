@@ -2,7 +2,7 @@
 # title: Redis or Valkey without Sentinels
 # description: >
 #   A primary and its replicas, and nothing that fails over. Thresholds are in data.json; what the checks do is in
-#   policies/README.md.
+#   docs/reference/checks.md.
 package apps.redis_replication
 
 import data.acm

@@ -2,7 +2,7 @@
 # title: redis
 # description: >
 #   A master and its replicas, watched by Sentinels that let a replica take over. Thresholds are in data.json; what the
-#   checks do is in policies/README.md.
+#   checks do is in docs/reference/checks.md.
 package apps.redis
 
 import data.acm

@@ -2,7 +2,7 @@
 # title: ZooKeeper
 # description: >
 #   An ensemble of voters that agree by majority. Thresholds are in data.json; what the checks do is in
-#   policies/README.md.
+#   docs/reference/checks.md.
 package apps.zookeeper
 
 import data.acm

@@ -24,7 +24,7 @@ package acm
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 deny contains r if {
 	some check, _ in input.options
 	some r in data.acm.checks[check].deny
@@ -37,7 +37,7 @@ deny contains r if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	some check, _ in input.options
 	some r in data.acm.checks[check].defer
@@ -52,7 +52,7 @@ defer contains r if {
 # custom:
 #   codes: [options.unknown_check]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	some check in unknown_checks
 	r := {
@@ -75,7 +75,7 @@ unknown_checks contains check if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains r if some r in notes
 
 # METADATA
@@ -93,7 +93,7 @@ notes contains r if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains object.union(r, {"disabled": true, "would": "deny"}) if {
 	input.disabled != {}
 	some check, _ in input.options
@@ -108,7 +108,7 @@ warn contains object.union(r, {"disabled": true, "would": "deny"}) if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains object.union(r, {"disabled": true, "would": "defer"}) if {
 	input.disabled != {}
 	some check, _ in input.options
@@ -122,7 +122,7 @@ warn contains object.union(r, {"disabled": true, "would": "defer"}) if {
 #   True when the question is complete, the operation's type is covered, and no check in force denies or defers.
 #   It looks for itself, so a bundle that forgets a line still never approves by mistake.
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 clear if {
 	is_object(input.options.operations)
 	complete

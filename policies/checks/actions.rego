@@ -31,7 +31,7 @@ options := {
 # custom:
 #   codes: [actions.given_up]
 # related_resources:
-#   - ref: docs/actions.md
+#   - ref: docs/policy.md
 warn contains r if {
 	given_up
 	true in {input.target.is_leader, object.get(input.target, ["member", "role"], "") == "leader"}

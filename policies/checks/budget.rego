@@ -98,7 +98,7 @@ defer contains r if {
 # custom:
 #   codes: [budget.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	some grouping, _ in input.options.budget
 	not memberships[grouping]

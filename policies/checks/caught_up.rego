@@ -38,7 +38,7 @@ defer contains r if {
 # custom:
 #   codes: [caught_up.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.target.others.unknown.count > 0
 	input.target.goes_down == true
@@ -54,7 +54,7 @@ defer contains r if {
 # custom:
 #   codes: [caught_up.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not others_known
 	not input.target.goes_down == false

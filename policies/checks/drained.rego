@@ -67,7 +67,7 @@ defer contains r if {
 # custom:
 #   codes: [drained.not_copied]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.stage == "release"
 	new := input.operation.counterpart
@@ -84,7 +84,7 @@ defer contains r if {
 # custom:
 #   codes: [drained.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	gives_up_data
 	not counted
@@ -97,7 +97,7 @@ defer contains r if {
 # custom:
 #   codes: [drained.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	gives_up_data
 	why := input.target.member.unknown.shards

@@ -65,7 +65,7 @@ defer contains r if {
 # custom:
 #   codes: [guard.wide_fault]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.stage == "release"
 	holds_departures
@@ -168,7 +168,7 @@ way_out := "; to have it repaired, scale out again; to give up what it holds, di
 # custom:
 #   codes: [guard.no_pods]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.totals.pods == 0
 	not first_pods
@@ -182,7 +182,7 @@ defer contains r if {
 # custom:
 #   codes: [guard.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not totals_known
 	not input.target.down == true

@@ -146,7 +146,7 @@ settled := input.election.since + object.get(input.options.leader, "settle_secon
 # custom:
 #   codes: [leader.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not election_known
 	concerned

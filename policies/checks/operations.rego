@@ -19,7 +19,7 @@ options := {"types": {
 # custom:
 #   codes: [operations.not_covered]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not covered
 	r := {

@@ -95,7 +95,7 @@ defer contains r if {
 # custom:
 #   codes: [pace.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	paced
 	input.options.pace.max_per_hour
@@ -135,7 +135,7 @@ defer contains r if {
 # custom:
 #   codes: [pace.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not input.target.goes_down == false
 	not timed

@@ -50,7 +50,7 @@ defer contains r if {
 # custom:
 #   codes: [placement.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	moves
 	not judged

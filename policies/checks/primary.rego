@@ -135,7 +135,7 @@ defer contains r if {
 # custom:
 #   codes: [primary.absent]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	gives_up
 	not input.election.leader
@@ -159,7 +159,7 @@ gives_up if input.operation.stage == "release"
 # custom:
 #   codes: [primary.not_copied]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.stage == "release"
 	new := input.operation.counterpart
@@ -198,7 +198,7 @@ defer contains r if {
 # custom:
 #   codes: [primary.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not input.target.goes_down == false
 	not told.primaries
@@ -240,7 +240,7 @@ warn contains r if {
 # custom:
 #   codes: [primary.no_copy]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains r if {
 	input.target.goes_down == true
 	copies := data.facts.shards.data.in_sync

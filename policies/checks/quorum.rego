@@ -252,7 +252,7 @@ lost if {
 # custom:
 #   codes: [quorum.single]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 deny contains r if {
 	only_voter
 	not input.options.quorum.single_member == "allow"
@@ -269,7 +269,7 @@ deny contains r if {
 # custom:
 #   codes: [quorum.single]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains r if {
 	only_voter
 	input.options.quorum.single_member == "allow"
@@ -291,7 +291,7 @@ only_voter if {
 # custom:
 #   codes: [quorum.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not counted
 	not input.target.goes_down == false
@@ -306,7 +306,7 @@ defer contains r if {
 # custom:
 #   codes: [quorum.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.joins == true
 	not input.application.bootstrapping == true
@@ -323,7 +323,7 @@ defer contains r if {
 # custom:
 #   codes: [quorum.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not health_known
 	input.target.goes_down == true

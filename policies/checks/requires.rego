@@ -22,7 +22,7 @@ options := {"raw": {
 # custom:
 #   codes: [requires.missing]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not excused
 	missing := [concat(".", keys_of(path)) | some path in input.options.requires.raw; not known(path); not of_nobody_yet(path)]
@@ -36,7 +36,7 @@ defer contains r if {
 # custom:
 #   codes: [requires.missing]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not input.options.requires.raw
 	r := {"code": "requires.missing", "message": "checks.requires.raw does not say which facts are needed"}

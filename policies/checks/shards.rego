@@ -225,7 +225,7 @@ deny contains r if {
 # custom:
 #   codes: [shards.unsatisfiable]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains r if {
 	input.target.goes_down == true
 	input.options.shards.unsatisfiable == "allow"
@@ -239,7 +239,7 @@ warn contains r if {
 # custom:
 #   codes: [shards.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not input.target.goes_down == false
 	not counted
@@ -252,7 +252,7 @@ defer contains r if {
 # custom:
 #   codes: [shards.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	leaves_copies_behind
 	not input.application.bootstrapping == true

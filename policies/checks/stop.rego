@@ -43,7 +43,7 @@ deny contains r if {
 # custom:
 #   codes: [stop.part]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 deny contains r if {
 	empties
 	count(staying) > 0

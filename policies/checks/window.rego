@@ -77,7 +77,7 @@ defer contains r if {
 # custom:
 #   codes: [window.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not input.target.goes_down == false
 	not judged

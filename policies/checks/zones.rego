@@ -46,7 +46,7 @@ deny contains r if {
 # custom:
 #   codes: [zones.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.type == "scale-in"
 	not input.operation.stage == "release"
