@@ -1,8 +1,17 @@
 # METADATA
 # title: The policy library
-# description: >
-#   What a bundle imports. It runs every check that has an entry in input.options and gathers what they say.
-#   An operation waits until its bundle approves it, and a bundle approves with `approve if acm.clear`.
+# description: |
+#   A check is on when it has an entry under `checks`, in a bundle's `data.json` or in a Policy. `true` means its defaults, and `false` turns it
+#   off. `acm.deny`, `acm.defer` and `acm.warn` gather the reasons of all checks. A bundle approves with `approve if acm.clear`.
+#
+#   - A bundle's `overrides` change checks for some steps: `{"match": {"type": "disruption"}, "checks": {"window": false}}`. They match on
+#     `application`, `namespace`, `set`, `type`, `stage`, `pod` and `cause`.
+#   - Matching overrides are merged deeply and in order; lists are replaced. Rules read the result as `input.options`.
+#     `acm.option_errors(config)` is the set of mistakes in the settings.
+#   - A pod is *promised* while a step that takes it down is approved or running. Checks count it as down.
+#   - Codes that end in `.unknown` apply to pods that are up, or that join a running application. The first pods pass, and so does the repair of
+#     a pod that is down.
+#   - A break-glass override lists checks and codes in `input.disabled`. Their reasons move to `acm.warn`, with `disabled: true`.
 # scope: subpackages
 # schemas:
 #   - input: schema.input.v1
@@ -15,7 +24,7 @@ package acm
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 deny contains r if {
 	some check, _ in input.options
 	some r in data.acm.checks[check].deny
@@ -28,7 +37,7 @@ deny contains r if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	some check, _ in input.options
 	some r in data.acm.checks[check].defer
@@ -43,7 +52,7 @@ defer contains r if {
 # custom:
 #   codes: [options.unknown_check]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	some check in unknown_checks
 	r := {
@@ -66,7 +75,7 @@ unknown_checks contains check if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains r if some r in notes
 
 # METADATA
@@ -84,7 +93,7 @@ notes contains r if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains object.union(r, {"disabled": true, "would": "deny"}) if {
 	input.disabled != {}
 	some check, _ in input.options
@@ -99,7 +108,7 @@ warn contains object.union(r, {"disabled": true, "would": "deny"}) if {
 # custom:
 #   codes: []
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains object.union(r, {"disabled": true, "would": "defer"}) if {
 	input.disabled != {}
 	some check, _ in input.options
@@ -113,7 +122,7 @@ warn contains object.union(r, {"disabled": true, "would": "defer"}) if {
 #   True when the question is complete, the operation's type is covered, and no check in force denies or defers.
 #   It looks for itself, so a bundle that forgets a line still never approves by mistake.
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 clear if {
 	is_object(input.options.operations)
 	complete

@@ -1,8 +1,7 @@
 # METADATA
 # title: leaders
-# description: >
-#   Most shards keep a leader. For systems whose shard leaders decide together who replaces one of them, such as Redis
-#   Cluster: without a majority of them nobody is promoted any more.
+# description: |
+#   A majority of the shards keeps a leader that is up. Redis Cluster, for example, needs that majority to promote a replica.
 package acm.checks.leaders
 
 # METADATA
@@ -40,7 +39,7 @@ defer contains r if {
 # custom:
 #   codes: [leaders.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not input.target.goes_down == false
 	not counted

@@ -1,6 +1,7 @@
 # METADATA
 # title: operations
-# description: Which types of operation this policy has an opinion on. A type nobody thought of waits.
+# description: |
+#   Lists the types of operation that the policy covers. Any other type waits.
 package acm.checks.operations
 
 # METADATA
@@ -18,7 +19,7 @@ options := {"types": {
 # custom:
 #   codes: [operations.not_covered]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not covered
 	r := {

@@ -1,8 +1,11 @@
 # METADATA
 # title: primary
-# description: >
-#   Plain replication, where nothing fails over. The primary may restart, and writes pause meanwhile. It may not leave.
-#   Use it with the checks leader and caught_up, which take it last and keep a copy.
+# description: |
+#   Protects plain replication, where nothing fails over. Use it with the checks `leader` and `caught_up`.
+#
+#   - The primary may restart, and writes pause meanwhile. It is never scaled in or swapped, even when it is down or the only pod.
+#   - The primary waits `gather_seconds` for its replicas to ask, so it also goes last when they are another StatefulSet.
+#   - A replica that writes wait for may not leave. If no other replica could stand in, it may restart with a warning; see `needed_replica`.
 package acm.checks.primary
 
 import data.acm.pod
@@ -132,7 +135,7 @@ defer contains r if {
 # custom:
 #   codes: [primary.absent]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	gives_up
 	not input.election.leader
@@ -156,7 +159,7 @@ gives_up if input.operation.stage == "release"
 # custom:
 #   codes: [primary.not_copied]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.stage == "release"
 	new := input.operation.counterpart
@@ -195,7 +198,7 @@ defer contains r if {
 # custom:
 #   codes: [primary.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not input.target.goes_down == false
 	not told.primaries
@@ -237,7 +240,7 @@ warn contains r if {
 # custom:
 #   codes: [primary.no_copy]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains r if {
 	input.target.goes_down == true
 	copies := data.facts.shards.data.in_sync

@@ -1,8 +1,15 @@
 # METADATA
 # title: quorum
-# description: >
-#   A majority of the voters stays up, promised steps counted as done. Works on voters as the application reports
-#   them, not on pods: a Ready pod may be no healthy voter.
+# description: |
+#   A majority of the voters stays up, with promised steps counted as done. The check counts the voters that the application reports, not pods.
+#   A healthy voter in an unready pod counts.
+#
+#   - When a pod leaves, the voters that are registered now must keep their majority. So a scale-in from 3 to 2 passes while all are up. A
+#     scale-in that would lose the majority is denied, and evaluated again after 30 s.
+#   - A new voter must not cost the majority. One voter may become two.
+#   - Once the majority is lost, only a member that is down may be replaced, after `lost_grace_seconds`.
+#   - A voter that is down may only be restarting. Bundles whose members stay registered hold its scale-in with the rule
+#     `quorum.absent_voter_leaves`.
 package acm.checks.quorum
 
 import data.acm.pod
@@ -245,7 +252,7 @@ lost if {
 # custom:
 #   codes: [quorum.single]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 deny contains r if {
 	only_voter
 	not input.options.quorum.single_member == "allow"
@@ -262,7 +269,7 @@ deny contains r if {
 # custom:
 #   codes: [quorum.single]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 warn contains r if {
 	only_voter
 	input.options.quorum.single_member == "allow"
@@ -284,7 +291,7 @@ only_voter if {
 # custom:
 #   codes: [quorum.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not counted
 	not input.target.goes_down == false
@@ -299,7 +306,7 @@ defer contains r if {
 # custom:
 #   codes: [quorum.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	input.operation.joins == true
 	not input.application.bootstrapping == true
@@ -316,7 +323,7 @@ defer contains r if {
 # custom:
 #   codes: [quorum.unknown]
 # related_resources:
-#   - ref: policies/README.md
+#   - ref: docs/reference/checks.md
 defer contains r if {
 	not health_known
 	input.target.goes_down == true
