@@ -23,6 +23,7 @@ spec:
         operations: [DELETE]
         resources: [pods]
       # By a dry run of this object the operator learns whether the rule holds, and whom.
+      # Impersonating the controller manager instead would open every Secret to the operator.
       - apiGroups: [assent.dev]
         apiVersions: ["*"]
         operations: [CREATE]

@@ -9,4 +9,7 @@
 // A bundle becomes active only after the whole gate: signature, manifest, roots, strict compilation with restricted
 // capabilities and schemas, the linter, thresholds, one probe decision, and the bundle's tests. If a bundle fails,
 // the last good bundle of that name stays in force.
+//
+// Thresholds come before tests, so that a misspelled one is reported by name and not as many failing tests. A bundle without tests
+// only gets a warning, because a ConfigMap often carries none. A repeated key is refused, because parsers silently drop one value.
 package bundle

@@ -73,6 +73,8 @@ func (f Files) read() (credentials.TransportCredentials, error) {
 }
 
 // rereading gives each handshake the credentials that the files hold at that moment.
+// Handshakes are rare, so no watcher is needed. controller-runtime's certwatcher does not reload the CA, and gRPC's pemfile
+// provider logs the private key when the pair does not match.
 type rereading struct {
 	credentials.TransportCredentials
 	files   Files

@@ -52,6 +52,7 @@ type ClusterQuestion struct {
 }
 
 // Mapping is a jq program. The zero value gives nothing.
+// Dotted paths would not do: a mapping has to translate roles, compare numbers and turn lists into objects.
 type Mapping struct {
 	query *gojq.Query
 	code  *gojq.Code

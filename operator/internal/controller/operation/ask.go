@@ -58,6 +58,8 @@ func (c *Controller) ask(name types.NamespacedName, app *application, p plan.Pla
 		c.asker.Unfollow(name)
 		return 0
 	}
+	// The stream stays open for an idle application too, so that a refused policy shows before the next rollout.
+	// Polling instead would make the ACM collect facts for every idle application.
 	c.asker.Follow(name, p.Question.Policy, p.Question.ACM)
 	if !p.Open && app.requestState.Told(p.Question) {
 		return 0

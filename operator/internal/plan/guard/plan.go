@@ -143,6 +143,7 @@ func keep(in Input, members []member) Plan {
 		p.StandIn = set
 		return p
 	}
+	// An observed stand-in gets no StatefulPods, so no controller of the chain can act on its pods.
 	if in.Workload.Observed() {
 		return onlyLabel(in, members)
 	}

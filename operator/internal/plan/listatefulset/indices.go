@@ -14,6 +14,8 @@ import (
 func Replicas(set *v1alpha1.LiStatefulSet) int32 { return ptr.Deref(set.Spec.Replicas, 1) }
 
 // layout is which indices are wanted and what each is for.
+// The wanted indices follow from the spec, without a record of earlier scale-ins. A crash between the writes of two blocks would
+// corrupt such a record, and leave permanent gaps. Canaries are remembered in the PodIndex, because moving one costs two restarts.
 type layout struct {
 	set *v1alpha1.LiStatefulSet
 	// wanted indices, ascending, without those at rest.

@@ -35,6 +35,7 @@ func (a Adoption) Empty() bool { return len(a.Revisions)+len(a.StatefulPods)+len
 
 // toAdoption takes over what has no owner and fits. What names an owner, whoever that is, is never taken: its set lives, is being deleted, or
 // is gone, and then Kubernetes collects it. unfit says what stays without an owner, why, and what to do about it.
+// Deleting restored objects and starting over would lose which volumes each pod has.
 func toAdoption(in Input) (a Adoption, unfit []string) {
 	for i := range in.Found.Revisions {
 		if r := &in.Found.Revisions[i]; ownerless(r) && r.Spec.Set == in.Set.Name {

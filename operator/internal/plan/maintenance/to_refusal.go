@@ -138,6 +138,9 @@ func (r *EvictionRequest) Served(set []v1alpha1.StatefulPod) bool {
 // chases says whether the user still means the evicted Pod and not its successor: kubectl drain retries by name. If the
 // successor's node is being emptied too, the user means the successor. The same is assumed if that node cannot be read:
 // one more move is safer than a false "gone".
+//
+// Without a UID, a retry and a new eviction look the same. So a client that gave up, and soon evicts the successor on an open node,
+// gets one false 404. A 429 instead would restart the pod for as long as a client retries.
 func (r *EvictionRequest) chases(last *Eviction) bool {
 	ago := r.Now.Sub(last.LastSeen)
 	switch {

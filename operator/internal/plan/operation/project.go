@@ -266,6 +266,8 @@ func atTarget(v *view) bool {
 }
 
 // acted is an instance past its act: it goes on to its end, or yields while its pod is down anyway.
+// It is Verifying once the old Pod is gone, even without a new one. Acting never yields, so a Revision whose Pods the API server
+// refuses would otherwise block its own repair.
 func acted(v view) status {
 	g := v.statefulPod.Spec.Grant
 	st := status{state: v1alpha1.Acting, stage: g.Stage}

@@ -14,6 +14,9 @@ import (
 //
 // Once the replacement has been available, the swap only goes forward. If it is called off earlier, the old pod stays
 // or comes back, and the replacement is removed. That removal needs an approval if the replacement has a Pod.
+//
+// A swap is one instance because each rule reads both StatefulPods. A scale-out plus a scale-in would need the same rules, and a
+// handover of the lock that survives a crash.
 func swap(v view) status {
 	g := v.own()
 	switch {

@@ -30,6 +30,9 @@ func LooksAtNodes(in Input) bool {
 
 // hasPlace keeps a serving pod while all nodes are closed at once, as at the start of a cluster's upgrade. Whether an open
 // node has room is the scheduler's business.
+//
+// A placeholder Pod could not test for room. With the pod's labels, Services and PDBs would select it; without them, anti-affinity
+// would miss it. It would also compete with the real Pod, and stay Pending where the only place is the pod's own.
 func (w *world) hasPlace(i *instance) v1alpha1.Reason {
 	if !w.moves(i) || w.forced(i) {
 		return v1alpha1.Reason{}

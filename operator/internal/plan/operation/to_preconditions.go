@@ -143,6 +143,9 @@ func readPreconditions(text string) []Precondition {
 
 // open lists the instance's preconditions: those of the last decision, plus the published ones while the policy has
 // said nothing newer.
+//
+// An approval can name preconditions too, in the policy's warnings. The published ones may have been canceled just before the
+// approval, and a new etcd learner must still be promoted.
 func (b *annotations) open(ref Ref) []Precondition {
 	last := b.lastDecisions[ref]
 	var list []Precondition
