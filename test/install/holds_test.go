@@ -11,7 +11,8 @@ import (
 	"k8s.io/client-go/discovery"
 )
 
-// The ways to hold a scale-in that ADR 30 did not choose, each in its smallest form against the real controllers. Assent does not run.
+// The ways to hold a scale-in that docs/contributing/decisions.md rejects, each in its smallest form against the real controllers.
+// Assent does not run.
 func TestNeighborsUnderOtherHolds(t *testing.T) {
 	cp := startWithQuickAutoscaler(t)
 	c := installed(t, cp, "crd") // a tenant's state lists them

@@ -30,7 +30,7 @@ const (
 	inspectionsOfAll       = 8
 )
 
-// inspections answers Inspections. The API server has authorized each for its namespace: see ADR 33.
+// inspections answers Inspections. The API server has authorized each for its namespace: see docs/contributing/decisions.md.
 type inspections struct {
 	Options
 	quota inspectionQuota
