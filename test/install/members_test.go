@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -23,7 +22,7 @@ const (
 	visibleIs   = `get lss db -o jsonpath={.status.conditions[?(@.type=="MembersVisible")].status}:{.status.conditions[?(@.type=="MembersVisible")].message}`
 )
 
-// What docs/connecting.md and the ACM's own actions promise, with real servers at the addresses of fake pods.
+// What docs/guard-a-database.md and the ACM's own actions promise, with real servers at the addresses of fake pods.
 func TestMembers(t *testing.T) {
 	options := planeOptions()
 	options.KwokStages = strings.Replace(membersOnLoopback, `trimPrefix "db-"`, `regexReplaceAll "^.*-"`, 1)
@@ -35,7 +34,9 @@ func TestMembers(t *testing.T) {
 	operator := startOperator(t, cp, "default", address)
 	t.Run("on", func(t *testing.T) {
 		acm := startACM(t, cp, address, bundles)
-		tell(t, cp, c, map[string]func(*tenant){"password": findsThePassword, "advice": saysWhatToWrite, "outside": namesOutsiders, "actions": actsWithoutAgents})
+		tell(t, cp, c, map[string]func(*tenant){
+			"password": findsThePassword, "advice": saysWhatToWrite, "outside": namesOutsiders, "actions": actsWithoutAgents, "page": followsGuardPage,
+		})
 		require.NotContains(t, operator.log.String()+acm.log.String(), podPassword)
 	})
 	t.Run("off", func(t *testing.T) {
@@ -94,11 +95,9 @@ func redisSet(name string, port int, portName string, more ...string) string {
 
 func findsThePassword(u *tenant) {
 	u.redisWithPassword(6391, "redis")
-	page, err := os.ReadFile(filepath.Join(repository, "docs", "connecting.md"))
-	require.NoError(u, err)
-	blocks := regexp.MustCompile("```(?:sh\nkubectl |text\n)(.*)\n```").FindAllStringSubmatch(string(page), -1)
-	require.Len(u, blocks, 3)
-	label, warning, describe := blocks[0][1]+" --as=editor", blocks[1][1], blocks[2][1]+" --as=editor"
+	asEditor := func(block string) string { return strings.TrimPrefix(block, "kubectl ") + " --as=editor" }
+	blocks := u.guardPage("Set the label yourself", 2)
+	label, warning, describe := asEditor(blocks[0]), blocks[1], asEditor(u.guardPage("Check that the ACM sees the members", 1)[0])
 	u.prints(label+" --dry-run=server", warning)
 	u.kubectl(label)
 	u.prints(describe, "each Ready pod answers")

@@ -149,12 +149,12 @@ func (w *world) operate(name, in, account string, env []string, args ...string) 
 	return stop
 }
 
-// page gives the commands below a heading of docs/operators.md. The caller says how many blocks it runs.
+// page gives the commands below a heading of docs/guard-a-database.md. The caller says how many blocks it runs.
 func (w *world) page(heading string, blocks int) (commands []string) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "operators.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "guard-a-database.md"))
 	require.NoError(w, err)
-	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	_, section, _ := strings.Cut(string(text), "\n### "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		commands = append(commands, block[1])
 	}

@@ -54,9 +54,9 @@ func TestHelmRendersWhatKubectlBuilds(t *testing.T) {
 	}
 }
 
-// patchOfControllers is the command in operator/docs/guard.md.
+// patchOfControllers is the command in docs/guard-a-database.md.
 func patchOfControllers(t *testing.T) string {
-	text, err := os.ReadFile(filepath.Join(root, "operator", "docs", "guard.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "guard-a-database.md"))
 	require.NoError(t, err)
 	command := regexp.MustCompile("kubectl patch validatingadmissionpolicy [^`]+").Find(text)
 	require.NotEmpty(t, command)

@@ -15,7 +15,7 @@ func TestOptionsComeBackAsTheyWereWritten(t *testing.T) {
 		"assent.dev/disruption.return": "SameNode", "assent.dev/eviction.pdb": "DenyAll", "assent.dev/eviction.unanswered": "PDB",
 	}
 	require.Len(t, all, len(options))
-	manual, err := os.ReadFile("../../../docs/guard.md")
+	manual, err := os.ReadFile("../../../../docs/guard-a-database.md")
 	require.NoError(t, err)
 	for name := range all {
 		require.Contains(t, string(manual), "`"+name+"`")
