@@ -15,6 +15,11 @@ judge(w) := d if {
 ask(spec) := judge(testing.world(object.union(base, spec)))
 
 # What the policy says on facts that the collector gives: acm/internal/collect/kubernetes has a test that records them.
+# There are eight pods. The cases besides steady:
+#   one_crashes: web-3 crashes.
+#   one_leaves: web-3 is deleted, and stays Ready until it ends.
+#   no_room: no node takes web-7.
+#   node_silent: the node of web-1 and web-5 does not report.
 on(name, spec) := judge(testing.world(object.union_n([
 	{"application": "web", "policy": "default"},
 	testing.recorded(data.apps.default_test.recorded[name]),

@@ -8,7 +8,15 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# What the policy says on recorded facts: see README.md.
+# What the policy says on facts of a fake server. `go test ./acm/internal/system/elasticsearch -record` writes them.
+#   yellow_recovering: es-3 receives a copy.
+#   yellow_for_good: no node takes the copy.
+#   red: es-2 had the only copy and is down.
+#   moving_to_es3: es-3 is excluded, and a copy moves to it.
+#   voter_gone: es-2 votes, is down and has no pod.
+#   voting_exclusion: es-2 is excluded from voting, so es-0 alone votes.
+#   two_clusters: es-3 is of another cluster.
+#   no_master: es-1 and es-2 are down.
 on(name, spec) := judge(world_of(name, spec))
 
 world_of(name, spec) := testing.world(object.union_n([

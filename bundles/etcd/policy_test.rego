@@ -14,7 +14,14 @@ judge(w) := d if {
 
 ask(spec) := judge(testing.world(object.union(base, spec)))
 
-# What the policy says on recorded facts: see apps/etcd_test/README.md.
+# What the policy says on facts of real etcd 3.7.3 clusters, half a second after they were collected.
+#   three_steady, five_steady: the cluster started twelve seconds ago.
+#   follower_hung: a follower is frozen. It accepts connections and says nothing.
+#   follower_down: that follower was killed, and its container is not back yet.
+#   leader_gone: the leader of three was killed 0.2 s ago.
+#   leader_new: the same cluster has just elected the next leader.
+#   majority_lost: two of three were killed 65 s ago.
+#   five_two_gone: two of five pods were scaled in, and nobody removed the members.
 on(recorded, spec) := judge(testing.world(object.union(
 	{
 		"application": "etcd",

@@ -8,7 +8,14 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# What the policy says on recorded facts: see README.md.
+# What the policy says on facts of a fake server. `go test ./acm/internal/system/kafka -record` writes them.
+#   copy_behind: kafka-1 is out of sync in two partitions.
+#   one_copy_left: only kafka-2 is in sync in one partition.
+#   controller_lags: kafka-1 is ten seconds behind.
+#   new_disk: kafka-1 has returned to a dynamic quorum on a new disk.
+#   broker_down: kafka-0 is down.
+#   eligible: kafka-2 is down and has the last complete copy of a partition.
+#   controllers_lost: kafka-1 and kafka-2 are down, so no controller leads.
 on(name, spec) := judge(world_of(name, spec))
 
 world_of(name, spec) := testing.world(object.union_n([

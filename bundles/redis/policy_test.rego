@@ -10,7 +10,13 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# What the policy says on recorded facts: see apps/redis_test/README.md. redis-0 was the first master in all of them.
+# What the policy says on facts of three real Redis 7.0.15 servers with a Sentinel each, half a second after they were
+# collected. redis-0 was the first master in all of them.
+#   steady: nothing has happened for twelve seconds.
+#   full_copy: redis-2 was killed, is back, and receives a full copy.
+#   master_gone: redis-0 was killed a moment ago.
+#   two_masters: a replica had taken over when redis-0 came back.
+#   sentinels_lost: the Sentinels of redis-1 and redis-2 were killed.
 on(recorded, spec) := judge(testing.world(object.union_n([{"application": "redis"}, testing.recorded(recorded), spec])))
 
 well := data.apps.redis_test.recorded.steady

@@ -23,3 +23,31 @@
 //
 // Sources: etcd's documentation of the maintenance API, and runs against 3.7.3.
 package etcd
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - A closed port looks to etcd's client like a member that is slow. In truth the process does not run.
+//     (collector_test.go "TestATargetThatNeverAnswersDelaysNobodyBeyondItsTimeout")
+//   - A member is well and at the leader's index. In truth it is cut off from the others, and nobody writes.
+//     (members_test.go "TestAMemberThatTheOthersDoNotReachIsNoneOfTheMajority")
+//   - The last member of three answers, member list included. In truth there is no majority and no leader.
+//     (real_test.go "without a majority there is no leader and no election")
+//   - The error is "user name is empty" or "invalid auth token". In truth the member is well; authentication is on, or
+//     it was restarted. (real_test.go "TestWithAuthenticationOnMembersTellTheirUsers")
+//   - A removed member answers for two seconds, and lists itself. In truth the leader's list counts.
+//     (members_test.go "TestAPodWhoseMemberWasRemovedDoesNotVote")
+//   - A member has the name of one that is dead. In truth both are registered, and the dead one is a voter that is
+//     down. (members_test.go "TestAReplacedMemberOfTheSameNameDoesNotHideTheOldOne")
+//   - A member reports an alarm, for want of space. In truth it votes and has all data.
+//     (members_test.go "TestACorruptMemberIsUnhealthyWhoeverReportsIt")
+//   - A registered member has an empty disk, and could start. In truth it would vote again on what it has forgotten.
+//     (agent/real_test.go "a member leaves, and comes back on the data of its former self")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: learner (real_test.go "a learner does not vote")
+//   - Who can take over: learner (real_test.go "a learner does not vote")
+//   - What is on its way: unstarted voter (real_test.go "a voter that has never started")
+//   - Members without a pod: follower, leader (real_test.go "members without a pod")
+//   - Two clusters: running, frozen (real_test.go "two clusters")
+//   - Who lags on purpose: does not apply

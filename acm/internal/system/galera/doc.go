@@ -30,3 +30,34 @@
 //
 // Sources: Galera's documentation of status variables, and runs against MariaDB 10.11 with Galera 26.4.
 package galera
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - SQL answers. In truth the member has no majority. (members_test.go "the majority is lost, and SQL still answers")
+//   - Three members say Primary, Synced and ready. In truth they formed a cluster without knowing how far their data
+//     is, and rows are missing. (members_test.go "all green, and formed without knowing any position")
+//   - Three members say Primary, Synced and ready. In truth wsrep_reject_queries refuses every client.
+//     (members_test.go "all green, and it refuses every client")
+//   - The group port is open. In truth no member runs: all only try to join.
+//     (agent/decide_test.go "TestAMemberThatTakesNoClientsNeitherRunsNorIsOff")
+//   - Members count differently, or too many for six seconds after a crash. In truth one joins or has died, which is no
+//     second cluster. (members_test.go "TestTwoClustersAreSeen")
+//   - grastate.dat has a number, as after a clean stop. In truth it was killed, and its data is further.
+//     (agent/decide_test.go "it was killed while a lock held it")
+//   - All members have safe_to_bootstrap: 0. In truth the one that is furthest may begin.
+//     (agent/decide_test.go "TestCommandsSayWhereToStartFrom")
+//   - The server recovers a position. In truth a full copy was cut off, and tables are missing.
+//     (agent/decide_test.go "a full copy was cut off")
+//   - A member says Synced. In truth it has been so for half a second.
+//     (members_test.go "TestSyncedCountsFromTheLastInterruption")
+//   - Three pods count three members each. In truth they are of two clusters.
+//     (members_test.go "TestTwoClustersAreSeenThoughMembersWithoutAPodFillThemUp")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: weights (real_test.go "members tell their weights")
+//   - Who can take over: does not apply
+//   - What is on its way: donor (real_test.go "TestThreeRealMembersLiveThroughEverythingThatIsCollected")
+//   - Members without a pod: killed (real_test.go "a killed member returns from its position")
+//   - Two clusters: second bootstrap (real_test.go "TestTwoRealClustersAreSeenThoughAMemberWithoutAPodFillsOneUp")
+//   - Who lags on purpose: does not apply

@@ -37,3 +37,20 @@
 //
 // Sources: Kafka's protocol guide, KIP-595, KIP-836, KIP-853 and KIP-966, and runs against Kafka 4.3.
 package kafka
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - Brokers answer as always. In truth no controller leads.
+//     (collector_test.go "TestBrokersAnswerAlthoughNoControllerDoes")
+//   - An observer is far behind. In truth that is the old disk of a node that is well.
+//     (collector_test.go "TestADirectoryThatIsNoLongerUsedHidesNoNode")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: new disk (real_test.go "TestRealKafkaKnowsVotersByNumberAndDirectory")
+//   - Who can take over: eligible replicas (real_test.go "TestRealKafkaAnswersAsRecorded")
+//   - What is on its way: new voter (real_test.go "TestRealKafkaKnowsVotersByNumberAndDirectory"); reassignment: not
+//     run
+//   - Members without a pod: voter (real_test.go "TestRealKafkaKnowsVotersByNumberAndDirectory")
+//   - Two clusters: controller (real_test.go "TestRealKafkaKnowsVotersByNumberAndDirectory")
+//   - Who lags on purpose: does not apply

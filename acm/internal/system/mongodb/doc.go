@@ -27,3 +27,27 @@
 // Sources: MongoDB's manual on replSetGetStatus, replSetGetConfig, currentOp and serverStatus, and runs against MongoDB
 // 8.3.
 package mongodb
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - MongoDB asks for a login that hashes for an hour. The driver never gets the packet.
+//     (client/bounds_test.go "iterations")
+//   - A member says PRIMARY for ten seconds after the others have died. In truth it has no majority.
+//     (set_test.go "TestAPrimaryWithoutAMajorityLeadsNothing")
+//   - A member says SECONDARY. In truth it is locked, and far behind. (set_test.go "TestASecondaryMayBeFarBehind")
+//   - A member's health is 1. In truth it has no data yet.
+//     (set_test.go "TestAMemberInItsInitialSyncIsWellAndHasNothing")
+//   - replSetGetStatus fails. In truth the server is well, and no member.
+//     (set_test.go "TestARemovedServerAnswersWithAnErrorAndIsWell")
+//   - No operation runs. In truth a dump is between two batches. (set_test.go "TestAnIdleDumpAndALockAreBackups")
+//   - The primary does not list a server. In truth it is a member of another replica set, perhaps of the same name.
+//     (set_test.go "TestEachOfTwoReplicaSetsOfOneNameIsJudgedByItself")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: removed (real_test.go "TestRealMongoDBAnswersAsRecorded")
+//   - Who can take over: priority 0 (real_test.go "TestRealMongoDBWithTwoReplicaSets")
+//   - What is on its way: initial sync (real_test.go "TestRealMongoDBAnswersAsRecorded")
+//   - Members without a pod: voter (real_test.go "a member without a pod")
+//   - Two clusters: one name (real_test.go "TestRealMongoDBWithTwoReplicaSets")
+//   - Who lags on purpose: voter (real_test.go "a delayed voter")

@@ -26,3 +26,26 @@
 //
 // Sources: MySQL's manual, chapter "Group Replication", and runs against MySQL 9.6.
 package mysql
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - MySQL declares a trillion columns, also over TLS. The driver never gets the packet.
+//     (client/bounds_test.go "declared columns")
+//   - A member says ONLINE and PRIMARY. In truth it has no majority, and every write hangs.
+//     (group_test.go "TestAPrimaryWithoutAMajorityLeadsNothing")
+//   - A primary says ONLINE and lists all members. In truth it was expelled, and does not know yet.
+//     (group_test.go "TestAnExpelledPrimaryIsNotBelieved")
+//   - A member says ONLINE. In truth it applies nothing. (group_test.go "TestAnOnlineMemberMayHaveALongQueue")
+//   - A member has the most transactions. In truth it may lack some of another member's.
+//     (group_test.go "TestTheFirstMemberHasEveryTransactionAndNotOnlyTheMost")
+//   - A group runs, and no member has a transaction. In truth nothing is lost: beginning a group writes none.
+//     (real_test.go "TestRealMySQLAnswersAsRecorded")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: no majority (real_test.go "TestRealMySQLAnswersAsRecorded")
+//   - Who can take over: any voter (real_test.go "TestRealMySQLAnswersAsRecorded")
+//   - What is on its way: recovering (real_test.go "TestRealMySQLAnswersAsRecorded")
+//   - Members without a pod: expelled, primary (real_test.go "TestRealMySQLAnswersAsRecorded")
+//   - Two clusters: second bootstrap (real_test.go "two groups")
+//   - Who lags on purpose: does not apply

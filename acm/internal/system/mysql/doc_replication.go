@@ -23,3 +23,23 @@
 //
 // Sources: the manuals of MySQL and MariaDB on replication, and runs against MySQL 9.6 and MariaDB 10.11.
 package mysql
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - Both threads of a replica run. In truth it waits for a lock, and applies nothing.
+//     (replication_real_test.go "TestRealMySQLReplicationAnswersAsRecorded")
+//   - A replica receives. In truth an error or a person has stopped it from applying.
+//     (replication_test.go "TestAReplicaThatReceivesAndAppliesNothingIsNoCopy")
+//   - A replica says that it is connected. In truth its source has lost it.
+//     (replication_test.go "TestAReplicaThatItsSourceDoesNotListIsNoCopy")
+//   - A server names a source. In truth it was promoted, and is the primary.
+//     (replication_test.go "TestAPromotedReplicaStillShowsItsOldSource")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: acknowledgments (replication_real_test.go "TestRealMySQLReplicationAnswersAsRecorded")
+//   - Who can take over: does not apply
+//   - What is on its way: behind (replication_real_test.go "TestRealMySQLReplicationAnswersAsRecorded")
+//   - Members without a pod: replica, primary (replication_real_test.go "TestRealMySQLReplicationAnswersAsRecorded")
+//   - Two clusters: two primaries (replication_real_test.go "TestRealMySQLReplicationAnswersAsRecorded")
+//   - Who lags on purpose: delay (replication_real_test.go "TestRealMySQLReplicationAnswersAsRecorded")

@@ -31,3 +31,31 @@
 //
 // Sources: api.py, ha.py and tags.py of Patroni 3.0 and 4.1, and runs against Patroni 3.0 with PostgreSQL 15.
 package patroni
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - The status code is 503. In truth the member is well, and does not hold the lock.
+//     (cluster_test.go "TestTheStatusCodeTellsWhoHoldsTheLock")
+//   - A replica is running, and names the leader's timeline. In truth it has gone on to another one, and gets no rows.
+//     (cluster_test.go "TestARunningReplicaOnAnotherTimelineIsNoCopy")
+//   - The leader lists a replica as streaming. In truth it replays nothing.
+//     (cluster_test.go "TestAReplicaThatStreamsMayReplayNothing")
+//   - synchronous_mode is off, or a second replica streams. In truth commits hang without one standby:
+//     synchronous_standby_names names it, or the other has nosync.
+//     (cluster_test.go "TestCommitsMayWaitForAStandbyWithoutSynchronousMode")
+//   - A member without a pod streams. In truth it is far behind.
+//     (cluster_test.go "TestTheLagOfAMemberWithoutAPodIsTheStores")
+//   - The store lists a member without a pod as running. In truth it was killed.
+//     (cluster_test.go "TestAMemberWithoutAPodCounts")
+//   - A member streams, and has the leader's scope. In truth it leads a standby cluster, and never takes over.
+//     (cluster_test.go "TestTwoLocks")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: synchronous standbys (real_test.go "TestRealPatroniWithUnequalReplicas")
+//   - Who can take over: tags (real_test.go "TestRealPatroniWithUnequalReplicas"), standby cluster
+//     (real_test.go "TestRealStandbyCluster")
+//   - What is on its way: paused replay (real_test.go "TestRealPatroniAnswersAsRecorded")
+//   - Members without a pod: replica (real_test.go "TestRealPatroniWithUnequalReplicas")
+//   - Two clusters: one scope (real_test.go "two clusters of one scope")
+//   - Who lags on purpose: delay (real_test.go "TestRealPatroniWithUnequalReplicas"); nostream: recordings only

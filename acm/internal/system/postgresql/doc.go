@@ -14,3 +14,19 @@
 //
 // Sources: PostgreSQL's manual, chapter "High Availability, Load Balancing, and Replication", and runs against 15.
 package postgresql
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - A standby streams, with the primary's system identifier. In truth it follows a promoted clone.
+//     (collector_test.go "TestAStandbyOfAPromotedCloneHasTheSameSystemIdentifier")
+//   - A standby's receiver has no status. In truth the user may not see it.
+//     (collector_test.go "TestAUserWhoSeesOnlyNullsIsToldWhatToGrant")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: acknowledgments (real_test.go "TestRealPostgreSQLAnswersAsRecorded")
+//   - Who can take over: does not apply
+//   - What is on its way: behind (real_test.go "TestRealPostgreSQLAnswersAsRecorded")
+//   - Members without a pod: replica, primary (real_test.go "TestRealPostgreSQLAnswersAsRecorded")
+//   - Two clusters: two primaries (real_test.go "TestRealPostgreSQLAnswersAsRecorded")
+//   - Who lags on purpose: delay (real_test.go "TestRealPostgreSQLAnswersAsRecorded")

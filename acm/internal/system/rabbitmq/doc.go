@@ -36,3 +36,26 @@
 // Sources: RabbitMQ's documentation of quorum queues and of the management API, and runs against 3.10.8, 4.1.3 and
 // 4.2.4.
 package rabbitmq
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - The process runs, and its ping succeeds. In truth it has paused for want of a majority.
+//     (real_test.go "without a majority nobody takes requests")
+//   - A queue has the key online twice, or members: as it is, and as it was. In truth a copy is in sync when both say
+//     so. (queues_test.go "TestAQueueThatIsListedTwiceIsWhereBothListsHaveIt")
+//   - A node is well and has no queues. In truth it lost its data, and has begun a cluster of its own (4.x).
+//     (apart_test.go "TestANodeWithAClusterOfItsOwnHasNothing")
+//   - Three members of a queue are online. In truth one has no vote, and the other two are critical (4.x).
+//     (membership_real_test.go "a member without a vote is online")
+//   - The status code is 503. In truth the node is well, and queues need it.
+//     (cluster_test.go "TestWhetherANodeIsCriticalIsWhatItSaysAndNotWhetherItSucceeds")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: non-voter, Khepri (membership_real_test.go "TestRealMembership")
+//   - Who can take over: any voter (real_test.go "TestRealRabbitMQAnswersAsRecorded")
+//   - What is on its way: empty copy, mirror (real_test.go "TestRealRabbitMQAnswersAsRecorded"); promotable: source
+//     only
+//   - Members without a pod: killed (membership_real_test.go "a node without a pod")
+//   - Two clusters: equal, unequal (membership_real_test.go "two clusters")
+//   - Who lags on purpose: does not apply

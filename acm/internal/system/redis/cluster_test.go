@@ -20,7 +20,17 @@ const first, second, third = "0-5460", "5461-10922", "10923-16383"
 
 func pod(i int) string { return fmt.Sprintf("redis-cluster-%d", i) }
 
-// The answers are those of real servers: see cluster_recording_test.go.
+// The answers are those of real servers: see cluster_recording_test.go. They are cut to the lines that the collector reads.
+// Pod N has the address 127.0.21.N+1. At first the pods 0, 1 and 2 are masters, and 4, 5 and 3 are their replicas.
+//
+//   - steady: nothing has happened.
+//   - full_copy: 3 was killed, is back, and receives a full copy.
+//   - slots_move: a slot moves from 0 to 1.
+//   - master_gone: 1 was killed, and nobody has given it up yet.
+//   - taken_over: its replica has taken over.
+//   - old_master_back: 0 was frozen until its replica took over, and says what it said before.
+//   - one_removed: 3 was forgotten by all others, and reset.
+//   - masters_lost: 3 is back. 4 and 5, two of three masters, were killed.
 var clusterRecordings = collecttest.Recordings{Folder: "cluster"}
 
 // clusterReplies are the lines of the replies, by pod and command. A pod that refuses connections is left out.

@@ -40,3 +40,43 @@
 //
 // Sources: the Redis documentation of replication and of Sentinel, and runs against 7.0.15.
 package redis
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - The Sentinels name a dead master for seconds. In truth nobody leads.
+//     (sentinel_test.go "TestNobodyLeadsWhileTheMasterIsReplaced")
+//   - Replicas of a frozen master say that their link is up. In truth nobody leads. (sentinel_test.go "it is frozen")
+//   - The last Sentinel of three calls everything well. In truth nobody could take over.
+//     (sentinel_test.go "TestWithoutAMajorityOfTheSentinelsNobodyLeadsAndNobodyIsElected")
+//   - A Sentinel counts replicas that are gone (num-slaves). In truth it may not know a new replica, and could not let
+//     it take over. (sentinel_real_test.go "a killed master that comes back takes itself for the master")
+//   - A Sentinel calls everything well. In truth it has not heard of a new replica yet.
+//     (sentinel_test.go "TestASentinelThatAloneSeesItOtherwiseStopsOnlyTheOthers")
+//   - After SENTINEL RESET a Sentinel knows no other Sentinel, and no replica. In truth the others do.
+//     (sentinel_test.go "TestASentinelThatWasResetKnowsNobodyAndTheOthersAreBelieved")
+//   - The only server in a pod is a master, and well. In truth its replica has no pod and is down, so nobody could take
+//     over. (sentinel_test.go "TestSentinelMembership")
+//   - The master's Sentinels do not know a pod's Sentinel. In truth it votes in another group.
+//     (sentinel_test.go "TestSentinelMembership")
+//   - A replica answers PONG and serves data, at its master's offset. In truth it is cut off, or receives a full copy.
+//     (client/server_test.go "TestAServerThatAnswersIsNotAlwaysInSync")
+//   - Offsets differ though nobody writes. In truth the replica is in sync.
+//     (client/server_test.go "a replica that has not heard the last ping")
+//   - A server that reads its log says aof_enabled:0. In truth it does write to disk.
+//     (client/server_test.go "TestAServerThatReadsItsLogHasOne")
+//   - A master that writes nothing to disk is back at once, empty, and all replicas are in sync with it. In truth the
+//     data is gone, so it must not be stopped while it leads.
+//     (sentinel_real_test.go "a master that writes nothing to disk is named")
+//   - SENTINEL FAILOVER answers OK. In truth it has only begun, and the old master goes on taking writes.
+//     (agent/sentinel_real_test.go "TestTheMasterMovesBeforeItIsStoppedAndNoWriteIsLost")
+//   - A Sentinel lists a replica that could take over. In truth it could, ten seconds ago.
+//     (agent/sentinel_real_test.go "TestTheMasterStaysWhileAReplicaIsNotInSync")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: no majority (sentinel_real_test.go "with one Sentinel left nobody leads")
+//   - Who can take over: priority 0 (sentinel_real_test.go "replicas with priority 0 cannot take over")
+//   - What is on its way: full copy (sentinel_real_test.go "TestThreeRealServersLiveThroughEverythingThatIsCollected")
+//   - Members without a pod: Sentinel, replica (membership_real_test.go "TestRealSentinelMembership")
+//   - Two clusters: one name (membership_real_test.go "two groups")
+//   - Who lags on purpose: does not apply

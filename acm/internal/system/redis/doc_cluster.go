@@ -32,3 +32,25 @@
 //
 // Sources: the Redis cluster specification, and runs against 7.0.15.
 package redis
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - All nodes say cluster_state:ok for seconds after a master has died. In truth its shard has no leader.
+//     (cluster_test.go "TestAMasterThatDiedLeadsNothingAndItsDataIsWhereItWas")
+//   - One node says ok and another one fail. In truth each speaks for itself.
+//     (cluster_test.go "TestANodeThatTheOthersForgotHoldsNothing")
+//   - A replica says cluster_state:ok. In truth it receives a full copy.
+//     (cluster_test.go "TestAReplicaThatReceivesAFullCopyIsNotInSync")
+//   - Most masters know no slots of a node. In truth it is a master of another cluster.
+//     (cluster_test.go "TestSecondCluster")
+//   - CLUSTER FAILOVER answers OK. In truth it has only begun.
+//     (agent/cluster_real_test.go "a master hands over before it is stopped")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: no majority (cluster_real_test.go "without most masters nobody can take over")
+//   - Who can take over: nofailover (cluster_real_test.go "a replica that is told not to does not take over")
+//   - What is on its way: slots, full copy (cluster_recording_test.go "TestRealRedisClusterAnswersAsRecorded")
+//   - Members without a pod: master, replica (membership_real_test.go "nodes without a pod")
+//   - Two clusters: whole, in part, killed (membership_real_test.go "two clusters")
+//   - Who lags on purpose: does not apply

@@ -15,3 +15,17 @@
 //
 // Sources: the Redis documentation of replication, and runs against Redis 7.0.15 and Valkey 9.1.
 package redis
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - A Redis primary is back, and its replicas are in sync. In truth all are empty.
+//     (replication_real_test.go "TestRealReplicasCopyTheEmptinessOfAPrimaryThatWritesNothing")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: acknowledgments (replication_real_test.go "TestRealReplicationAnswersAsRecorded")
+//   - Who can take over: does not apply
+//   - What is on its way: behind (replication_real_test.go "TestRealReplicationAnswersAsRecorded")
+//   - Members without a pod: replica, primary (replication_real_test.go "TestRealReplicationAnswersAsRecorded")
+//   - Two clusters: two primaries (replication_real_test.go "TestRealReplicationAnswersAsRecorded")
+//   - Who lags on purpose: does not apply

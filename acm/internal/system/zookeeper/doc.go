@@ -29,3 +29,32 @@
 //
 // Sources: ZooKeeper's administrator's guide, and runs against 3.8.0.
 package zookeeper
+
+// Misleading answers, besides those above. Each test fails if the answer is believed.
+//
+//   - ruok says imok, and zabstate says broadcast. In truth it does not serve: an election runs, the majority is lost,
+//     or it is still joining. (replies_test.go "TestAMemberThatDoesNotServeIsNeitherWellNorDown")
+//   - The connection is closed without a reply, or the AdminServer says 200 and has an error. In truth that is no
+//     answer. (replies_test.go "TestAReplyThatTellsNothingIsNoAnswer")
+//   - The AdminServer is on, and absent for want of a library. In truth the words have to do.
+//     (real_test.go "TestWithoutMntrAndAdminServerTheModesHaveToDo")
+//   - The leader "does not serve requests". In truth it leads, and takes no clients (leaderServes=no).
+//     (real_test.go "TestWithOnlySrvrAllowedTheAdminServerTellsTheRest")
+//   - Two members say leader; zk_synced_followers counts those without a vote. In truth the one with a majority in step
+//     leads. (replies_test.go "TestALeaderWithoutAMajorityIsNotBelieved")
+//   - The leader counts a frozen follower as in step for seconds. In truth nothing is known of it.
+//     (real_test.go "a slow member is unknown and delays nobody")
+//   - After an election a follower's zxid is of the epoch before. In truth it lacks nothing.
+//     (replies_test.go "TestLagIsWithinTheNewestEpoch")
+//   - Two of three voters are up. In truth the third outweighs them. (real_test.go "TestRealMembersTellTheirWeights")
+//   - A member is not in the leader's configuration. In truth it is of another ensemble.
+//     (replies_test.go "TestTwoEnsemblesAreSeen")
+
+// The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
+//
+//   - Who votes: weights (real_test.go "TestRealMembersTellTheirWeights")
+//   - Who can take over: any voter (real_test.go "a killed leader is an election until somebody else leads")
+//   - What is on its way: recordings only
+//   - Members without a pod: voter (real_test.go "TestARealLeaderCountsVotersWithoutAPodAndAnotherEnsembleIsSeen")
+//   - Two clusters: standalone (real_test.go "TestARealLeaderCountsVotersWithoutAPodAndAnotherEnsembleIsSeen")
+//   - Who lags on purpose: does not apply
