@@ -32,7 +32,7 @@ type Real[T any] struct {
 	Hold, Delay func(on bool)
 }
 
-// Run goes through the questions of bundles/SYSTEMS.md, and leaves no server running.
+// Run goes through the questions of docs/contributing/adding-a-system.md, and leaves no server running.
 func (r Real[T]) Run(t *testing.T) {
 	secrets, _ := ct.Login(t, r.User, Password)
 	replay := r.LoggedIn(secrets)
