@@ -247,8 +247,8 @@ func TestEveryDatabaseHasAPlainStatefulSetThatKnowsOnlyTheLabel(t *testing.T) {
 
 func TestTheIndexListsEverySampleAndTheLabeledOneFirst(t *testing.T) {
 	var listed []string
-	for line := range strings.Lines(read(t, "README.md")) {
-		for i, link := range regexp.MustCompile(`\]\(([\w/-]+\.yaml)\)`).FindAllStringSubmatch(line, -1) {
+	for line := range strings.Lines(read(t, "../../docs/install.md")) {
+		for i, link := range regexp.MustCompile(`\]\(\.\./config/samples/([\w/-]+\.yaml)\)`).FindAllStringSubmatch(line, -1) {
 			require.True(t, i > 0 || strings.HasPrefix(link[1], "labeled/") || link[1] == "default.yaml", line)
 			listed = append(listed, link[1])
 		}

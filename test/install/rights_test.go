@@ -11,7 +11,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 )
 
-func TestTheReadmesTableHasAllRightsOfTheACM(t *testing.T) {
+func TestTheManualsTableHasAllRightsOfTheACM(t *testing.T) {
 	objects := build(t, "all")
 	var bound, rows []string
 	for _, b := range append(each[rbacv1.RoleBinding](t, objects, "RoleBinding"), each[rbacv1.RoleBinding](t, objects, "ClusterRoleBinding")...) {
@@ -29,9 +29,9 @@ func TestTheReadmesTableHasAllRightsOfTheACM(t *testing.T) {
 			}
 		}
 	}
-	readme, err := os.ReadFile(configDir + "/README.md")
+	page, err := os.ReadFile(configDir + "/../docs/security.md")
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(readme), "The ACM's rights:\n")
+	_, section, _ := strings.Cut(string(page), "It has these cluster-wide rights:\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	require.Equal(t, len(rows), strings.Count(section, "\n| `"), section)
 	require.NotEmpty(t, rows)

@@ -46,8 +46,8 @@ func TestTheInstalledACMAnswersNoStrangerAndApprovesNothingForPeople(t *testing.
 		return shown
 	}
 
-	// As acm/README.md says, up to the port-forward.
-	manual, err := os.ReadFile(filepath.Join(repository, "acm", "README.md"))
+	// As docs/security.md says, up to the port-forward.
+	manual, err := os.ReadFile(filepath.Join(repository, "docs", "security.md"))
 	require.NoError(t, err)
 	kubectl, err := cp.Binary("kubectl")
 	require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,9 +32,7 @@ type fixture struct {
 
 // TestRealNodes has one site for all subtests. Each can run alone.
 func TestRealNodes(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "config", "TOUR.md"))
-	require.NoError(t, err)
-	steps, err := tour.Parse(string(page), "kustomize")
+	steps, err := tour.Read(root, "kustomize")
 	require.NoError(t, err)
 	f := &fixture{site: startSite(t), steps: steps}
 	defer func() { f.table.print(t) }()
@@ -87,15 +86,17 @@ func (f *fixture) terminal(t *testing.T) *tour.Terminal {
 	return &tour.Terminal{Dir: dir, Env: os.Environ(), Out: t.Output()}
 }
 
-// followTour runs the page's commands, under write load as soon as there is an etcd. The page holds the checks.
+// followTour runs the page's commands, under write load as soon as etcd is guarded. The page holds the checks.
 func (f *fixture) followTour(t *testing.T) {
 	terminal := f.terminal(t)
-	require.NoError(t, terminal.Play(t.Context(), f.steps[1:2]))
+	drain := slices.IndexFunc(f.steps, func(s tour.Step) bool { return s.Title == "Drain" })
+	require.Positive(t, drain, "the quick start has no section Drain")
+	require.NoError(t, terminal.Play(t.Context(), f.steps[1:drain]))
 	kubectl(t, "annotate", "statefulset", "etcd", "assent.dev/eviction.pdb=DenyAll", "assent.dev/eviction.unanswered=PDB")
 	f.awaitDenyAll(t, "default")
 	etcd := f.loadEtcd(t, "default")
 	f.installed = false
-	etcd.part(t, "tour", func() { require.NoError(t, terminal.Play(t.Context(), f.steps[2:])) })
+	etcd.part(t, "tour", func() { require.NoError(t, terminal.Play(t.Context(), f.steps[drain:])) })
 	kubectl(t, "delete", "statefulset", "etcd", "--cascade=foreground")
 }
 

@@ -42,7 +42,7 @@ func TestProgramsFromTheModulePathDoTheMainJob(t *testing.T) {
 
 func TestProgramsFromALocalGitAddressDoTheMainJob(t *testing.T) {
 	dir, bin := t.TempDir(), t.TempDir()
-	script := commands(t, "Install from a git address")
+	script := commands(t, "Install from a clone")
 	const example = "https://git.example.com/assent"
 	require.Contains(t, script, example)
 	shell(t, dir, strings.Replace(script, example, "file://"+repository(t)+" assent", 1), append([]string{"GOBIN=" + bin}, likeARelease...)...)
@@ -69,7 +69,7 @@ func mainJob(t *testing.T, bin, source string) {
 		return out
 	}
 
-	for line := range strings.Lines(commands(t, "Which version runs?")) {
+	for line := range strings.Lines(commands(t, "Check the version")) {
 		command, want, found := strings.Cut(strings.TrimSpace(line), "# ")
 		require.True(t, found, line)
 		require.Regexp(t, "^"+regexp.QuoteMeta(want)+"[,\n]", user(command))
@@ -104,12 +104,12 @@ func readyPods(ctx context.Context, t *testing.T, r *scenario.Run) sets.Set[type
 	return ready
 }
 
-// commands is the first block of commands below a heading of config/RELEASE.md.
+// commands is the first block of commands below a heading of docs/install.md.
 func commands(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(root, "config", "RELEASE.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "install.md"))
 	require.NoError(t, err)
 	found := regexp.MustCompile("(?s)## " + regexp.QuoteMeta(heading) + "\n\n```sh\n(.*?)```").FindSubmatch(page)
-	require.NotNil(t, found, "config/RELEASE.md has no commands below %q", heading)
+	require.NotNil(t, found, "docs/install.md has no commands below %q", heading)
 	return string(found[1])
 }

@@ -76,11 +76,11 @@ func copyOfTheTree(t *testing.T) string {
 	return dir
 }
 
-// commands is the first block of commands below a heading of config/RELEASE.md, for another repository.
+// commands is the first block of commands below a heading of docs/contributing/release.md, for another repository.
 func commands(t *testing.T, heading, repository string) string {
 	t.Helper()
-	found := regexp.MustCompile("(?s)## " + regexp.QuoteMeta(heading) + "\n\n```sh\n(.*?)```").FindSubmatch(read(t, root, "config", "RELEASE.md"))
-	require.NotNil(t, found, "config/RELEASE.md has no commands below %q", heading)
+	found := regexp.MustCompile("(?s)## " + regexp.QuoteMeta(heading) + "\n\n```sh\n(.*?)```").FindSubmatch(read(t, root, "docs", "contributing", "release.md"))
+	require.NotNil(t, found, "docs/contributing/release.md has no commands below %q", heading)
 	const example = "REPOSITORY=registry.example.com/assent"
 	require.Contains(t, string(found[1]), example)
 	return strings.ReplaceAll(string(found[1]), example, "REPOSITORY="+repository)

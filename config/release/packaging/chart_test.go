@@ -84,7 +84,7 @@ func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 	require.Equal(t, "registry.example.com/assent/acm:1.2.4 registry.example.com/assent/operator:1.2.4", c.must(images))
 	require.Equal(t, certificatesBefore, c.must(certificates))
 
-	c.must("cd '" + t.TempDir() + "'\n" + page(t, "Helm's values", 1)[0])
+	c.must("cd '" + t.TempDir() + "'\n" + page(t, "Helm values", 1)[0])
 	require.Contains(t, c.must("kubectl get deployment assent-acm -n assent-system -o yaml"), "--floor=freeze")
 	require.Contains(t, c.must("kubectl get configmap assent-own-bundle-freeze -n assent-system -o yaml"), "package apps.freeze")
 	require.Equal(t, patched, c.must(settings))

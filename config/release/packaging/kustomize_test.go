@@ -5,7 +5,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,14 +35,10 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	c.awaitRefused(deleteAll, "this kind goes with every object")
 	c.must("kubectl get lss prometheus")
 
-	readme, err := os.ReadFile(filepath.Join(root, "config", "README.md"))
-	require.NoError(t, err)
-	removal := regexp.MustCompile("(?s)To remove everything.*?```sh\n(.*?)```").FindSubmatch(readme)
-	require.NotNil(t, removal)
 	t.Log("removing everything")
 	c.dir = root
 	c.must("kubectl delete lss --all; kubectl wait namespace assent-system --for=delete --timeout=3m; kubectl apply --server-side -k config/all")
-	c.must(string(removal[1]))
+	c.must(page(t, "Remove the CRDs", 1)[0])
 	require.Empty(t, c.must("kubectl get crd,validatingadmissionpolicies,validatingadmissionpolicybindings -o name"))
 }
 
@@ -60,7 +55,7 @@ func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
 
 	const guards = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name | grep -v break-glass" // that one goes with its webhook
 	before := c.must(guards)
-	c.must(page(t, "Removing", 1)[0])
+	c.must(page(t, "Uninstall an overlay", 1)[0])
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
 	require.Equal(t, before, c.must(guards))
 	c.must("kubectl get lss prometheus")

@@ -12,12 +12,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// page gives the commands below a heading of config/PACKAGES.md. The caller says how many blocks it runs.
+// page gives the commands below a heading of docs/install.md. The caller says how many blocks it runs.
 func page(t *testing.T, heading string, blocks int) []string {
-	text, err := os.ReadFile(filepath.Join(root, "config", "PACKAGES.md"))
+	return commandsIn(t, "install.md", heading, blocks)
+}
+
+// commandsIn is page for any file in docs/. A section ends at the next heading of any level.
+func commandsIn(t *testing.T, file, heading string, blocks int) []string {
+	text, err := os.ReadFile(filepath.Join(root, "docs", file))
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	_, section, _ := strings.Cut(string(text), "## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
 	var commands []string
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		commands = append(commands, block[1])

@@ -1,4 +1,4 @@
-// Package tour runs the commands of config/TOUR.md on a local Kubernetes, checks what they print, and times them.
+// Package tour runs the commands of docs/quick-start.md on a local Kubernetes, checks what they print, and times them.
 package tour
 
 import (
@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,13 +28,26 @@ type Options struct {
 	Out      io.Writer
 }
 
+// Read returns the steps of the quick start. Before the last one, which removes Assent, it inserts those that try a team's own policy.
+func Read(root, install string) ([]Step, error) {
+	var steps []Step
+	for _, file := range []string{"docs/quick-start.md", "test/e2e/tour/testdata/own-policy.txt"} {
+		page, err := os.ReadFile(filepath.Join(root, file))
+		if err != nil {
+			return nil, fmt.Errorf("reading the script; run the tour in the root of the repository: %w", err)
+		}
+		more, err := Parse(string(page), install)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		steps = slices.Insert(steps, max(len(steps)-1, 0), more...)
+	}
+	return steps, nil
+}
+
 // Run plays the page and ends with a table of times.
 func Run(ctx context.Context, o Options) (err error) {
-	page, err := os.ReadFile(filepath.Join(o.Root, "config", "TOUR.md"))
-	if err != nil {
-		return fmt.Errorf("reading the script; run the tour in the root of the repository: %w", err)
-	}
-	steps, err := Parse(string(page), o.Install)
+	steps, err := Read(o.Root, o.Install)
 	if err != nil {
 		return err
 	}
