@@ -1,4 +1,4 @@
-# Which client may ask the ACM about what, by a name in its certificate: acm/README.md, "Who may ask".
+# Which client may ask the ACM about what, by a name in its certificate: docs/security.md, "Who may ask the ACM".
 clients:
   assent-operator:
     clusters: ["*"]
