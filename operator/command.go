@@ -47,8 +47,13 @@ func command() (*cobra.Command, *options) {
 	c := &cobra.Command{
 		Use:   "operator",
 		Short: "Run stateful applications on Kubernetes, and ask before touching a pod",
-		Long: `The operator turns LiStatefulSets into pods. Before it adds, replaces or removes one, it asks the Application Cluster
-Manager (ACM) that the set names; without an approval it does nothing but put back what is missing.
+		Long: `The operator guards StatefulSets and runs LiStatefulSets. Before it adds, replaces or removes a pod, it asks the
+Application Cluster Manager (ACM) that the set names. Without an approval it only recreates missing pods.
+
+With --acm name=dns:///host:port, each application uses one of the host's addresses, and the next if that one does not answer.
+A name that does not resolve is looked up again each second.
+
+OTEL_EXPORTER_OTLP_ENDPOINT or OTEL_EXPORTER_OTLP_TRACES_ENDPOINT says where to send traces. Without either, tracing is off.
 
 Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: keep them on one machine.`,
 		Version:      buildinfo.Version(),
@@ -61,32 +66,32 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 		},
 	}
 	f := c.Flags()
-	f.StringArrayVar(&o.acms, "acm", nil, `an ACM as name=address, repeatable; a set names one in spec.acm ("default" if it does not)`)
+	f.StringArrayVar(&o.acms, "acm", nil, `an ACM as name=address; required and repeatable. A set picks one with spec.acm, else "default"`)
 	f.StringVar(&o.acmSecret, "acm-secret", "", "keep a certificate in this Secret for the ACM behind the Service of the same name, and speak TLS with it (default: none)")
-	f.StringArrayVar(&o.acmHosts, "acm-host", nil, "a further name or IP address of that ACM, repeatable (default: only the Service)")
-	f.StringVar(&o.acmAccount, "acm-account", "assent-acm", "the ACM's ServiceAccount in the operator's namespace, which is allowed to read what Policies name")
-	f.StringVar(&o.askSecret, "ask-secret", "", "keep a certificate in this Secret with which people may read from that ACM (default: none)")
-	f.StringVar(&o.acmTLS.Certificate, "acm-tls-cert", "", "file with the certificate (PEM) to show to all ACMs, in place of --acm-secret; rotated files count from the next connection on")
-	f.StringVar(&o.acmTLS.Key, "acm-tls-key", "", "file with its key")
+	f.StringArrayVar(&o.acmHosts, "acm-host", nil, "a further name or IP address for the certificate in --acm-secret, repeatable (default: only the Service)")
+	f.StringVar(&o.acmAccount, "acm-account", "assent-acm", "the ACM's ServiceAccount, which may read what Policies name. It must be in the operator's namespace, and have assent-acm in its name")
+	f.StringVar(&o.askSecret, "ask-secret", "", "keep a client certificate in this Secret, with which people may read from the ACM of --acm-secret (default: none)")
+	f.StringVar(&o.acmTLS.Certificate, "acm-tls-cert", "", "file with the client certificate (PEM) for all ACMs, in place of --acm-secret. Rotated files apply within five minutes")
+	f.StringVar(&o.acmTLS.Key, "acm-tls-key", "", "file with the key of --acm-tls-cert")
 	f.StringVar(&o.acmTLS.CA, "acm-tls-ca", "", "file with the CAs that sign the ACMs' certificates")
 	c.MarkFlagsRequiredTogether("acm-tls-cert", "acm-tls-key", "acm-tls-ca")
 	f.StringVar(&o.cluster, "cluster", "default", "name of this cluster, as ACMs and policies know it")
-	f.StringVar(&o.namespace, "namespace", "", "only look at this namespace (default: all)")
+	f.StringVar(&o.namespace, "namespace", "", "watch only this namespace (default: all)")
 	f.StringArrayVar(&o.guardKinds, "guard-kind", nil, "a kind besides StatefulSet that the label assent.dev/policy guards, as Kind.group, repeatable")
-	f.BoolVar(&o.leaderElect, "leader-elect", false, "of several replicas, let one act")
-	f.StringVar(&o.leaderNamespace, "leader-election-namespace", "assent-system", "the operator's own namespace, of the leader's Lease and the Secrets with certificates")
+	f.BoolVar(&o.leaderElect, "leader-elect", false, "elect one of several replicas to act. Without it, steps wait with session.new after every start")
+	f.StringVar(&o.leaderNamespace, "leader-election-namespace", "assent-system", "the operator's own namespace, which has the Lease assent-operator and the Secrets with certificates")
 	f.StringVar(&o.metricsAddress, "metrics-bind-address", ":8080", `address for Prometheus metrics ("0": none)`)
-	f.StringVar(&o.healthAddress, "health-probe-bind-address", ":8081", `address for /healthz and /readyz ("0": none)`)
-	f.StringVar(&o.webhookAddress, "webhook-bind-address", "0", `address for the API server's questions, such as :9443 ("0": none)`)
-	f.StringArrayVar(&o.webhookHosts, "webhook-host", nil, "a further name or IP address under which the API server reaches them, repeatable (default: only the Service)")
+	f.StringVar(&o.healthAddress, "health-probe-bind-address", ":8081", `address for /healthz and /readyz ("0": none). The operator is ready once its caches are synced and its webhooks answer`)
+	f.StringVar(&o.webhookAddress, "webhook-bind-address", "0", `address for the admission webhooks, such as :9443 ("0": none)`)
+	f.StringArrayVar(&o.webhookHosts, "webhook-host", nil, "a further name or IP address under which the API server reaches the webhooks, repeatable (default: only the Service)")
 	f.StringVar(&o.webhookName, "webhook-name", certificate.Configuration, "the name that the webhooks' configurations, Service and Secret have in common")
 	f.StringVar(&o.webhookClientCA, "webhook-client-ca", "", "file with the CAs of the API server's client certificate, which calls then need beside their token (default: none)")
-	f.StringVar(&o.webhookClientName, "webhook-client-name", "", "the common name in that certificate")
+	f.StringVar(&o.webhookClientName, "webhook-client-name", "", "the common name in the API server's client certificate")
 	c.MarkFlagsRequiredTogether("webhook-client-ca", "webhook-client-name")
-	f.StringVar(&o.pprofAddress, "pprof-bind-address", "", "address for Go's profiles, which show memory: keep it private (default: none)")
-	f.DurationVar(&o.evaluateTimeout, "evaluate-timeout", 2*time.Second, "how long to wait for an ACM's answer")
+	f.StringVar(&o.pprofAddress, "pprof-bind-address", "", "address for /debug/pprof/. Profiles show what is in memory, so keep it private (default: none)")
+	f.DurationVar(&o.evaluateTimeout, "evaluate-timeout", 2*time.Second, "how long to wait for an ACM's answer: 100ms to 30s")
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig file (default: $KUBECONFIG, else the pod's service account)")
-	f.BoolVar(&o.developmentOutput, "log-for-people", false, "log lines for people, not JSON")
+	f.BoolVar(&o.developmentOutput, "log-for-people", false, "log text, not JSON")
 	return c, o
 }
 

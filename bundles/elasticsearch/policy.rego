@@ -29,7 +29,7 @@ defer contains r if some r in acm.defer
 #   Red means that some shard has no primary. The shard may recover from a node that is up, or wait for a node that is
 #   down. Unknown health counts as red.
 # custom:
-#   codes: [elasticsearch.red]
+#   codes: [elasticsearch.red] # The cluster's health is red or unknown. Only a pod that is down may go.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: only_restart_healthy_node_if_green_or_yellow
@@ -46,7 +46,7 @@ defer contains keeping_excluded(r) if {
 #   older nodes cannot take copies from newer ones. Then only another restart helps, and the shards check keeps the last
 #   copies.
 # custom:
-#   codes: [elasticsearch.recovering]
+#   codes: [elasticsearch.recovering] # Shards are recovering.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: if_yellow_only_restart_upgrading_nodes_with_unassigned_replicas
@@ -62,7 +62,7 @@ defer contains keeping_excluded(r) if {
 # description: >
 #   Whatever the budgets allow. A node without a vote counts, too: it is given the vote of one that goes.
 # custom:
-#   codes: [elasticsearch.one_master]
+#   codes: [elasticsearch.one_master] # Another master-eligible node is down. They go one at a time.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: one_master_at_a_time
@@ -94,7 +94,7 @@ stays(pod) if {
 #   Voting-only nodes make a majority, and none of them becomes master. The only voter is left to the check quorum, and
 #   its option single_member accepts this outage, too.
 # custom:
-#   codes: [elasticsearch.no_successor]
+#   codes: [elasticsearch.no_successor] # This node is the master, and no other node that is up could be elected.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
 defer contains keeping_excluded(r) if {
@@ -114,7 +114,7 @@ defer contains keeping_excluded(r) if {
 # title: Why the master is the only voter
 # description: An exclusion lasts until it is taken back. With one of three nodes excluded, one node votes.
 # custom:
-#   codes: [elasticsearch.voting_exclusion]
+#   codes: [elasticsearch.voting_exclusion] # A voting exclusion leaves the master as the only voter. Delete the exclusion.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
 deny contains r if {
@@ -133,7 +133,7 @@ deny contains r if {
 # title: A voter without a pod is down
 # description: The voting configuration does not shrink from three by itself, so waiting may not help.
 # custom:
-#   codes: [elasticsearch.absent_voter]
+#   codes: [elasticsearch.absent_voter] # A node in the voting configuration is down, and has no pod.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
 defer contains r if {
@@ -155,7 +155,7 @@ defer contains r if {
 #   Data moves from hot nodes to colder ones, and never to a node of an older version. The master goes last whatever its
 #   tier, so nobody waits for it. Only as many waiting pods are looked at as the question names, which are ten.
 # custom:
-#   codes: [elasticsearch.colder_first]
+#   codes: [elasticsearch.colder_first] # Nodes of a colder data tier must be updated first.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: data_tier_with_higher_priority_must_be_upgraded_first
@@ -175,7 +175,7 @@ defer contains r if {
 #   the master, which waits for all others anyway. It is another node only after an election. Nodes that wait for this
 #   node because of their tier are not waited for. Where more than ten nodes wait, the named ones decide.
 # custom:
-#   codes: [elasticsearch.last_master]
+#   codes: [elasticsearch.last_master] # The last master-eligible node is updated after the nodes that are not eligible.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: do_not_delete_last_master_if_all_master_ineligible_nodes_are_not_upgraded
@@ -205,7 +205,7 @@ hotter := {pod | some pod in input.target.peers.examples; tier(pod) > tier(input
 #   An empty node is given shards again at any time, unless it is excluded. Asked for as a need; what counts is what the
 #   cluster's settings say.
 # custom:
-#   codes: [elasticsearch.not_excluded]
+#   codes: [elasticsearch.not_excluded] # The leaving node must be excluded from shard allocation first.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
 defer contains by_acm(r) if {
@@ -224,7 +224,7 @@ defer contains by_acm(r) if {
 # title: An excluded node stays excluded while it waits
 # description: Its agent or the ACM takes the exclusion back once nobody asks for it, and the shards would return.
 # custom:
-#   codes: [elasticsearch.stays_excluded]
+#   codes: [elasticsearch.stays_excluded] # The node stays excluded from shard allocation while the step waits for another reason.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
 defer contains by_acm(r) if {
@@ -280,7 +280,7 @@ warn contains r if some r in acm.warn
 # title: A node that stays is kept free of shards
 # description: Left over from a scale-in that was called off, or from the last pod of this name.
 # custom:
-#   codes: [elasticsearch.excluded]
+#   codes: [elasticsearch.excluded] # A node that stays is still excluded from shard allocation.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/cluster-level-shard-allocation-routing-settings
 warn contains r if {

@@ -13,7 +13,7 @@ import data.acm.checks.actions
 #   Its pod could not join before. Asked for when nothing else speaks against the step, so that nobody is announced who
 #   may not come. A pod that is down because somebody removed its member is announced again before it is replaced.
 # custom:
-#   codes: [etcd.not_member]
+#   codes: [etcd.not_member] # The new pod must be added to the cluster as a learner first.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
 defer contains r if {
@@ -41,7 +41,7 @@ defer contains r if {
 #   something else stood against the step for a moment. Then nobody would make it a voter, and its pod would never be
 #   ready.
 # custom:
-#   codes: [etcd.joins]
+#   codes: [etcd.joins] # The new member is a learner, and is to be promoted once it has caught up.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/learning/design-learner/
 warn contains r if {
@@ -63,7 +63,7 @@ warn contains r if {
 #   Else it would count as a voter that is down. Asked for when nothing else speaks against the step: quorum has
 #   compared with the voters there are now. The last member stays registered: etcd never removes it.
 # custom:
-#   codes: [etcd.still_registered]
+#   codes: [etcd.still_registered] # The member must be removed from the cluster before its pod stops.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
 defer contains by_acm(r) if {
@@ -91,7 +91,7 @@ defer contains by_acm(r) if {
 #   The replacement may use the same address, which etcd refuses as long as the old member is registered, and one voter
 #   more beside a dead one could cost the majority.
 # custom:
-#   codes: [etcd.old_member]
+#   codes: [etcd.old_member] # The dead member must be removed before its replacement joins.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/faq/
 defer contains r if {
@@ -119,7 +119,7 @@ defer contains r if {
 #   etcd takes one learner at a time, and every change moves the majority. New members join by name, the lowest first.
 #   Members leave by name, the highest first. A member that is down or does not lead never waits for a leader.
 # custom:
-#   codes: [etcd.one_at_a_time]
+#   codes: [etcd.one_at_a_time] # Another member joins or leaves first.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/learning/design-learner/
 defer contains r if {
@@ -135,7 +135,7 @@ defer contains r if {
 # title: Nobody joins a cluster whose members are not known
 # description: No member gives a member list. A pod that only returns is let through, or nothing would ever be repaired.
 # custom:
-#   codes: [etcd.members_unknown]
+#   codes: [etcd.members_unknown] # No member returns the member list, so no new pod may join.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -151,7 +151,7 @@ defer contains r if {
 # title: The first members begin together
 # description: The first members are told of each other when they start. A pod that is added later joins their cluster.
 # custom:
-#   codes: [etcd.founding]
+#   codes: [etcd.founding] # The first members are still forming the cluster.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/clustering/
 defer contains r if {

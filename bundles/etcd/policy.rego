@@ -36,7 +36,7 @@ defer contains r if {
 #   As long as the cluster lists the member, its data may be wanted back. Somebody removes the member first, while
 #   the others have their majority.
 # custom:
-#   codes: [etcd.still_member]
+#   codes: [etcd.still_member] # The PVCs stay until the member is removed from the cluster.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
 defer contains by_acm(r) if {
@@ -53,7 +53,7 @@ defer contains by_acm(r) if {
 # title: Claims are kept while the member list is unknown
 # description: A member list counts only from a cluster that has its majority.
 # custom:
-#   codes: [etcd.membership_unknown]
+#   codes: [etcd.membership_unknown] # The PVCs stay, because no majority can confirm that the member is removed.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/faq/
 defer contains r if {
@@ -69,7 +69,7 @@ defer contains r if {
 # title: A member that is down gets time to return before it is scaled in
 # description: It may only be restarting, and would count as a voter that is down for ever.
 # custom:
-#   codes: [etcd.absent_voter]
+#   codes: [etcd.absent_voter] # The member is down and still registered. It gets time to return before it is scaled in.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
 defer contains r if {
@@ -107,7 +107,7 @@ warn contains r if some r in acm.warn
 #   Only where nobody removes it first. It counts as a voter that is down until somebody does, which the next scale-in
 #   will meet as quorum.scale_in.
 # custom:
-#   codes: [etcd.stays_registered]
+#   codes: [etcd.stays_registered] # The scaled-in member counts as a voter that is down, until you remove it.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
 warn contains r if {

@@ -30,7 +30,7 @@ defer contains r if some r in acm.defer
 #   Members count fewer in their component than there are in primary components. Whichever goes takes rows along that
 #   the others have not got, so a person has to say which one stays.
 # custom:
-#   codes: [galera.two_clusters]
+#   codes: [galera.two_clusters] # The members form two clusters. Compare their data, and stop the wrong one.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/split-brain.html
 deny contains r if {
@@ -49,7 +49,7 @@ deny contains r if {
 #   A member is Synced as soon as its queue is short. It has then hardly served, and may still fail or fall back. A pod
 #   that is unhealthy itself need not wait.
 # custom:
-#   codes: [galera.settling]
+#   codes: [galera.settling] # Another member became Synced too recently.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/node-states.html
 defer contains r if {
@@ -75,7 +75,7 @@ defer contains r if {
 #   Galera takes the weight of a member that leaves cleanly out of the count. If those that stay have none, they are no
 #   primary component, however many they are.
 # custom:
-#   codes: [galera.no_weight]
+#   codes: [galera.no_weight] # No member with a pc.weight above 0 would remain.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/weighted-quorum.html
 defer contains r if {
@@ -102,7 +102,7 @@ goes(pod) if data.facts.pods[pod].terminating == true
 #   Each new member takes all data from a donor, which may write nothing meanwhile. As many new members as old ones
 #   would stop the cluster. A member that returns, or replaces another, does not wait.
 # custom:
-#   codes: [galera.one_joins]
+#   codes: [galera.one_joins] # New members join one at a time, and another member is busy.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/sst.html
 defer contains r if {
@@ -122,7 +122,7 @@ donors := {pod | some pod, m in data.facts.raw.galera.members; startswith(m.stat
 # title: Claims are kept while the majority is not known to be up
 # description: What a member had may then be all that is left of the last rows.
 # custom:
-#   codes: [galera.claims_needed]
+#   codes: [galera.claims_needed] # The PVCs stay until a majority of the members is known to be up.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/quorum-reset.html
 defer contains r if {

@@ -20,7 +20,7 @@ parameters["galera-bootstrap"] := order if {
 #   A member that has not told its position may have the most rows. Only a pod that asks to begin waits for that member.
 #   A repair that restarts a pod without the bootstrap parameter does no harm.
 # custom:
-#   codes: [galera.position_unknown]
+#   codes: [galera.position_unknown] # No member runs, and not all have reported their position, so none may bootstrap.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/crash-recovery.html
 defer contains r if {
@@ -41,7 +41,7 @@ defer contains r if {
 #   A pod that is down asks to be restarted, and no member answers. It is unknown whether the cluster runs, and which
 #   member should begin it.
 # custom:
-#   codes: [galera.unknown]
+#   codes: [galera.unknown] # No member answers, so it is unknown whether the cluster runs.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/crash-recovery.html
 defer contains r if {
@@ -59,7 +59,7 @@ answered if is_array(data.facts.raw.galera.primary)
 #   While no member is known to run, a member that goes for good may be the most advanced one. The others would begin
 #   without its rows. Data that was lost with its node is not waited for.
 # custom:
-#   codes: [galera.rows_needed]
+#   codes: [galera.rows_needed] # The cluster is not known to run, and the leaving member may have rows that the others lack.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/crash-recovery.html
 defer contains r if {
@@ -79,7 +79,7 @@ runs if count(data.facts.raw.galera.primary) > 0
 # title: The most advanced member begins
 # description: A member that joins it gets the missing rows. The other way round, rows would be lost.
 # custom:
-#   codes: [galera.not_most_advanced]
+#   codes: [galera.not_most_advanced] # Another member, the most advanced one, bootstraps the cluster first.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/crash-recovery.html
 defer contains r if {
@@ -95,7 +95,7 @@ defer contains r if {
 # title: Members of different clusters
 # description: Their numbers cannot be compared. A person has to say whose rows count.
 # custom:
-#   codes: [galera.two_histories]
+#   codes: [galera.two_histories] # The members have data of different clusters. A person has to choose.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/crash-recovery.html
 deny contains r if {
@@ -112,7 +112,7 @@ deny contains r if {
 # title: All data are gone
 # description: There has been a cluster, and no member has any data. An empty one would hide the loss.
 # custom:
-#   codes: [galera.no_data]
+#   codes: [galera.no_data] # The cluster has existed, and no member has data. Restore a backup.
 # related_resources:
 #   - ref: https://galeracluster.com/library/documentation/crash-recovery.html
 deny contains r if {

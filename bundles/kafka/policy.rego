@@ -28,7 +28,7 @@ defer contains r if some r in acm.defer
 #   Otherwise the controllers count it as down for ever, and the next controller that goes costs the majority. Where the
 #   controllers are a fixed list (controller.quorum.voters), their pods stay.
 # custom:
-#   codes: [kafka.still_controller]
+#   codes: [kafka.still_controller] # The node must be removed from the controller quorum before it leaves for good.
 # related_resources:
 #   - ref: https://kafka.apache.org/documentation/#kraft_nodes
 defer contains r if {
@@ -50,7 +50,7 @@ defer contains r if {
 #   A dynamic quorum knows a voter by its number and its directory. Until the vote has moved, one voter is down, and the
 #   old claims are the only place that it could return from.
 # custom:
-#   codes: [kafka.replaced_controller]
+#   codes: [kafka.replaced_controller] # The controller has a new disk, and its old directory still has the vote.
 # related_resources:
 #   - ref: https://kafka.apache.org/documentation/#kraft_nodes
 defer contains r if {
@@ -83,7 +83,7 @@ waits_for_vote(pod) if {
 #   With eligible leader replicas (Kafka 4.1), a partition has no replica in sync once its last such broker is down.
 #   That broker has all that was written. Restarting it costs nothing.
 # custom:
-#   codes: [kafka.complete_copy]
+#   codes: [kafka.complete_copy] # The broker has a complete replica of a partition that has no leader.
 # related_resources:
 #   - ref: https://kafka.apache.org/41/operations/eligible-leader-replicas
 defer contains r if {
@@ -101,7 +101,7 @@ defer contains r if {
 # title: Old claims stay until the new broker has its copies
 # description: It begins with none, and fetches them from the others for hours.
 # custom:
-#   codes: [kafka.copies_behind]
+#   codes: [kafka.copies_behind] # The old broker's PVCs stay until its replacement is in sync.
 # related_resources:
 #   - ref: https://kafka.apache.org/documentation/#replication
 defer contains r if {

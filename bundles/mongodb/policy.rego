@@ -25,7 +25,7 @@ defer contains r if some r in acm.defer
 # title: A backup is not cut off
 # description: The step waits for own.backup_grace_seconds at most, since a lock may have been forgotten.
 # custom:
-#   codes: [mongodb.backup]
+#   codes: [mongodb.backup] # A backup of this member is running.
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/core/backups/
 defer contains r if {
@@ -42,7 +42,7 @@ backup := data.facts.raw.mongodb.backups[input.operation.pod] if {
 # title: An initial sync ends first
 # description: It begins again when its source is away for long, and a new member is no copy before its end.
 # custom:
-#   codes: [mongodb.initial_sync]
+#   codes: [mongodb.initial_sync] # A member is still in its initial sync.
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/core/replica-set-sync/
 defer contains r if {
@@ -62,7 +62,7 @@ syncing := {pod |
 # description: >
 #   SECONDARY says nothing of that. Writes with w: majority wait for a secondary that is behind.
 # custom:
-#   codes: [mongodb.lagging]
+#   codes: [mongodb.lagging] # A secondary lags too far behind.
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/tutorial/troubleshoot-replica-sets/
 defer contains r if {
@@ -84,7 +84,7 @@ behind := {pod |
 # title: The primary stays until somebody could take over
 # description: Members with priority 0 vote and have all data, and never lead.
 # custom:
-#   codes: [mongodb.no_candidate]
+#   codes: [mongodb.no_candidate] # No secondary is caught up and has a priority above 0, so none could become primary.
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/core/replica-set-priority-0-member/
 defer contains r if {
@@ -109,7 +109,7 @@ several if count(data.facts.raw.mongodb.sets) > 1
 # title: Each of several replica sets keeps its own majority
 # description: The check quorum counts the voters of all of them together.
 # custom:
-#   codes: [mongodb.majority]
+#   codes: [mongodb.majority] # The pod's replica set would lose its majority.
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/core/replica-set-elections/
 defer contains r if {
@@ -168,7 +168,7 @@ defer contains by_acm(r) if {
 #   Otherwise it counts as a voter that is down for ever. So data.json switches the checks of voters and copies off for
 #   a scale-in; the removal keeps a majority, and the primary. With replicas 0 all stay members.
 # custom:
-#   codes: [mongodb.still_member]
+#   codes: [mongodb.still_member] # The member must be removed from the replica set first.
 # related_resources:
 #   - ref: https://www.mongodb.com/docs/manual/tutorial/remove-replica-set-member/
 defer contains by_acm(object.union(r, removal)) if {

@@ -22,7 +22,7 @@ defer contains r if some r in acm.defer
 # title: There are two groups
 # description: Each has transactions that the other lacks, so a person has to say which one stays.
 # custom:
-#   codes: [mysql.two_groups]
+#   codes: [mysql.two_groups] # The members form two groups. Compare their data, and stop the wrong one.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-bootstrap.html
 deny contains r if {
@@ -39,7 +39,7 @@ deny contains r if {
 # title: This policy is for one primary
 # description: With several there is no leader, and every step would wait for one without saying why.
 # custom:
-#   codes: [mysql.multi_primary]
+#   codes: [mysql.multi_primary] # The group runs in multi-primary mode, which this bundle does not support.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-multi-primary-mode.html
 deny contains r if {
@@ -56,7 +56,7 @@ deny contains r if {
 # title: Secondaries apply their queues first
 # description: ONLINE says nothing of that. A new primary takes no writes until its queue is empty.
 # custom:
-#   codes: [mysql.lagging]
+#   codes: [mysql.lagging] # A secondary has too many transactions left to apply.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-configuring-consistency-guarantees.html
 defer contains r if {

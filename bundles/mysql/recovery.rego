@@ -29,7 +29,7 @@ parameters["mysql-bootstrap"] := "new" if {
 # title: All positions are compared first
 # description: A member that has not told its position may have the most transactions.
 # custom:
-#   codes: [mysql.position_unknown]
+#   codes: [mysql.position_unknown] # No group runs, and not all members have reported their position, so none may bootstrap.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
 defer contains r if {
@@ -48,7 +48,7 @@ defer contains r if {
 # title: The most advanced member begins
 # description: A member with transactions that the group lacks can never join it.
 # custom:
-#   codes: [mysql.not_most_advanced]
+#   codes: [mysql.not_most_advanced] # Another member, the most advanced one, bootstraps the group first.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
 defer contains r if {
@@ -64,7 +64,7 @@ defer contains r if {
 # title: No member has all transactions
 # description: Somebody wrote to a member outside the group. A person has to say whose rows count.
 # custom:
-#   codes: [mysql.diverged]
+#   codes: [mysql.diverged] # No member has all the others' transactions. A person has to choose.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
 deny contains r if {
@@ -81,7 +81,7 @@ deny contains r if {
 # title: All data is gone
 # description: There has been a group, and no member has a transaction. An empty group would hide the loss.
 # custom:
-#   codes: [mysql.no_data]
+#   codes: [mysql.no_data] # The group has existed, and no member has data. Restore a backup.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/group-replication-restarting-group.html
 deny contains r if {

@@ -25,7 +25,7 @@ defer contains r if some r in acm.defer
 # title: Two primaries
 # description: One of them has no lock, and Patroni is about to demote it. What it takes meanwhile is lost.
 # custom:
-#   codes: [patroni.two_primaries]
+#   codes: [patroni.two_primaries] # More than one member runs as a primary, until Patroni demotes the others.
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/watchdog.html
 defer contains r if {
@@ -39,7 +39,7 @@ defer contains r if {
 # title: Nothing goes while Patroni is paused
 # description: It would not fail over, and would not start PostgreSQL in the new pod.
 # custom:
-#   codes: [patroni.paused]
+#   codes: [patroni.paused] # Patroni is paused, so it would neither fail over nor restart PostgreSQL.
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/pause.html
 defer contains r if {
@@ -52,7 +52,7 @@ defer contains r if {
 # title: Nothing goes in failsafe mode
 # description: Without its store the leader demotes itself as soon as one member does not answer, and nobody can be elected.
 # custom:
-#   codes: [patroni.failsafe]
+#   codes: [patroni.failsafe] # Patroni cannot reach its DCS, and the leader would demote itself if a member went down.
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/dcs_failsafe_mode.html
 defer contains r if {
@@ -66,7 +66,7 @@ defer contains r if {
 # description: >
 #   It runs, is Ready, and may be at a higher position than the leader. But it has none of the leader's new rows.
 # custom:
-#   codes: [patroni.wrong_timeline]
+#   codes: [patroni.wrong_timeline] # A replica does not follow the leader's timeline.
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/rest_api.html#reinitialize-endpoint
 defer contains r if {
@@ -83,7 +83,7 @@ defer contains r if {
 # title: Replicas replay the log first
 # description: The default is that of Patroni's maximum_lag_on_failover. A replica that must never lead may be delayed on purpose, and only has to receive the log.
 # custom:
-#   codes: [patroni.lagging]
+#   codes: [patroni.lagging] # A replica lags too far behind.
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/dynamic_configuration.html
 defer contains r if {
@@ -106,7 +106,7 @@ behind := {pod |
 # description: >
 #   In synchronous mode only a synchronous standby can, and for a moment after each change there is none.
 # custom:
-#   codes: [patroni.no_candidate]
+#   codes: [patroni.no_candidate] # No replica could take over from the leader.
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/replication_modes.html
 defer contains r if {
@@ -153,7 +153,7 @@ warn contains r if some r in acm.warn
 #   Unless synchronous_mode_strict is on, Patroni lets the leader commit alone then. With it on, the check shards
 #   objects.
 # custom:
-#   codes: [patroni.unprotected]
+#   codes: [patroni.unprotected] # The last synchronous standby goes down, so commits are only on the leader meanwhile.
 # related_resources:
 #   - ref: https://patroni.readthedocs.io/en/latest/replication_modes.html
 warn contains r if {

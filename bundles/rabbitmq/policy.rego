@@ -27,7 +27,7 @@ defer contains r if some r in acm.defer
 #   The node itself says that queues would lose their majority without it. It knows more than the list of queues tells,
 #   such as copies that other nodes hold while they are drained.
 # custom:
-#   codes: [rabbitmq.quorum_critical]
+#   codes: [rabbitmq.quorum_critical] # Queues would lose their quorum without this node.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/upgrade#maintenance-mode
 defer contains r if {
@@ -43,7 +43,7 @@ defer contains r if {
 # title: A node that does not answer may be critical
 # description: The node is up and does not say whether it is quorum-critical.
 # custom:
-#   codes: [rabbitmq.critical_unknown]
+#   codes: [rabbitmq.critical_unknown] # The node does not say whether it is quorum-critical.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/upgrade#maintenance-mode
 defer contains r if {
@@ -60,7 +60,7 @@ defer contains r if {
 # description: >
 #   While one is short of memory or disk, no publisher is served anywhere. The step may be what gives it more.
 # custom:
-#   codes: [rabbitmq.alarm]
+#   codes: [rabbitmq.alarm] # Another node has a memory or disk alarm, and goes first.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/alarms
 defer contains r if {
@@ -77,7 +77,7 @@ defer contains r if {
 #   A node that came back without its data gets nothing of a queue before somebody writes to it. RabbitMQ calls nobody
 #   critical meanwhile, and the messages are on the others alone.
 # custom:
-#   codes: [rabbitmq.copy_behind]
+#   codes: [rabbitmq.copy_behind] # A replica of a queue is online, but lacks messages.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/quorum-queues#replica-management
 defer contains r if {
@@ -99,7 +99,7 @@ defer contains r if {
 #   Since RabbitMQ 4 a node that lost its data joins only once the others have forgotten it. Until then it begins a
 #   cluster of its own, without any data, and so would the next ones.
 # custom:
-#   codes: [rabbitmq.two_clusters]
+#   codes: [rabbitmq.two_clusters] # A node has lost its data, and runs a cluster of its own.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/clustering#removing-nodes
 deny contains r if {
@@ -130,7 +130,7 @@ caution(pod) := ". But if it belongs to a second cluster, a reset deletes its qu
 #   A member of a stream is online as soon as it begins to copy, and RabbitMQ tells how far it is to its command line
 #   alone. So nobody else with streams goes before the node has served for checks.own.stream_copy_seconds.
 # custom:
-#   codes: [rabbitmq.stream_copying]
+#   codes: [rabbitmq.stream_copying] # A node may still be copying streams, and gets time for that.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/streams#replication
 defer contains r if {
@@ -153,7 +153,7 @@ defer contains r if {
 #   An empty node that finds no other one begins a cluster of its own, and in quorum queues it votes without what the
 #   old one had.
 # custom:
-#   codes: [rabbitmq.majority_lost]
+#   codes: [rabbitmq.majority_lost] # A majority of the nodes must be up before one is replaced by an empty node.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/clustering#restarting
 defer contains r if {
@@ -171,7 +171,7 @@ defer contains r if {
 # title: A member that is down gets time to return before it is scaled in
 # description: It may only be restarting, and would count as a voter that is down for ever.
 # custom:
-#   codes: [rabbitmq.absent_voter]
+#   codes: [rabbitmq.absent_voter] # The member is down and still registered. It gets time to return before it is scaled in.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/clustering#removing-nodes
 defer contains r if {
@@ -196,7 +196,7 @@ warn contains r if some r in acm.warn
 # title: A node that is scaled in stays a member
 # description: Until somebody makes the cluster forget it, it counts as a node that is down.
 # custom:
-#   codes: [rabbitmq.stays_member]
+#   codes: [rabbitmq.stays_member] # The scaled-in node counts as a member that is down, until the cluster forgets it.
 # related_resources:
 #   - ref: https://www.rabbitmq.com/docs/clustering#removing-nodes
 warn contains r if {

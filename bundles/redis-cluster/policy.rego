@@ -28,7 +28,7 @@ defer contains r if some r in acm.defer
 #   A node that does not has lost slots or most masters, is starting, or is in no cluster yet. That node itself may be
 #   repaired meanwhile.
 # custom:
-#   codes: [redis_cluster.not_ok]
+#   codes: [redis_cluster.not_ok] # The cluster_state of another node is not ok.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-info/
 defer contains r if {
@@ -42,7 +42,7 @@ defer contains r if {
 # title: Slots stay while a node goes
 # description: A slot whose source or target is restarted half-way is left open, and a person has to mend it.
 # custom:
-#   codes: [redis_cluster.slots_move]
+#   codes: [redis_cluster.slots_move] # Slots are being migrated.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-setslot/
 defer contains r if {
@@ -59,7 +59,7 @@ defer contains r if {
 # title: Nothing while a replica takes over
 # description: A shard has no master that answers. A pod that goes now may take the missing vote or copy along.
 # custom:
-#   codes: [redis_cluster.failover]
+#   codes: [redis_cluster.failover] # Some slots have no master that answers.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/
 defer contains r if {
@@ -77,7 +77,7 @@ defer contains r if {
 #   No other node has these slots, so they would be away with this one, or gone. Nothing stops a pod that is down from
 #   being mended in place. Off where one copy is all that is wanted.
 # custom:
-#   codes: [redis_cluster.only_copy]
+#   codes: [redis_cluster.only_copy] # No other node has this node's slots.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-replicate/
 defer contains r if {
@@ -96,7 +96,7 @@ defer contains r if {
 # title: A master stays if no replica would take over
 # description: With cluster-replica-no-failover a replica does so only when it is told to. Where that is asked for, the next rule holds.
 # custom:
-#   codes: [redis_cluster.no_candidate]
+#   codes: [redis_cluster.no_candidate] # The master's replicas have cluster-replica-no-failover, so none would take over.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-nodes/
 defer contains r if {
@@ -127,7 +127,7 @@ defer contains by_acm(r) if {
 # title: A node goes for good only where its slots have copies to spare
 # description: Else there is one fault less between the data and its loss from then on.
 # custom:
-#   codes: [redis_cluster.still_needed]
+#   codes: [redis_cluster.still_needed] # Slots would have too few copies if this node left for good.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/scaling/
 defer contains r if {
@@ -161,7 +161,7 @@ defer contains r if {
 #   Otherwise the other nodes count it as down for ever. The policy asks for this when nothing else speaks against the
 #   step.
 # custom:
-#   codes: [redis_cluster.still_member]
+#   codes: [redis_cluster.still_member] # The other nodes must forget this node before its pod stops.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/commands/cluster-forget/
 defer contains by_acm(r) if {
@@ -181,7 +181,7 @@ defer contains by_acm(r) if {
 # title: Old claims stay while slots have too few copies
 # description: After a swap the new node may follow another master than the old node did, or no master yet.
 # custom:
-#   codes: [redis_cluster.copies_missing]
+#   codes: [redis_cluster.copies_missing] # The old node's PVCs stay while slots have too few copies.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/
 defer contains r if {

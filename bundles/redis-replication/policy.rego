@@ -16,7 +16,7 @@ deny contains r if some r in acm.deny
 # title: A primary that writes nothing to disk does not restart
 # description: It would come back empty, and its replicas would copy that. This holds while it is down, too.
 # custom:
-#   codes: [redis_replication.not_on_disk]
+#   codes: [redis_replication.not_on_disk] # The primary has no persistence. It would restart empty, and its replicas would copy that.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/replication/
 #     description: safety of replication when the master has persistence turned off

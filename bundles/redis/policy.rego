@@ -28,7 +28,7 @@ defer contains r if some r in acm.defer
 #   One of them was replaced while it was away and does not know yet. What it takes is lost when the Sentinels make it a
 #   replica, which takes them some ten seconds.
 # custom:
-#   codes: [redis.two_masters]
+#   codes: [redis.two_masters] # More than one server acts as the master, until the Sentinels demote the others.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
 defer contains r if {
@@ -47,7 +47,7 @@ defer contains r if {
 #   The check quorum sees to a majority of the Sentinels. Where their own quorum is more than that, a failover needs as
 #   many. The fact is there only then.
 # custom:
-#   codes: [redis.quorum]
+#   codes: [redis.quorum] # Too few Sentinels would stay up for their configured quorum.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
 defer contains r if {
@@ -65,7 +65,7 @@ defer contains r if {
 # title: The master stays until a replica could take over
 # description: The Sentinels never promote one with replica-priority 0, not even at SENTINEL FAILOVER.
 # custom:
-#   codes: [redis.no_candidate]
+#   codes: [redis.no_candidate] # No replica is in sync and has a replica-priority above 0, so none could take over.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/#replicas-priority
 defer contains r if {
@@ -118,7 +118,7 @@ moves_first if input.operation.type == "swap"
 # title: A member that is down gets time to return before it is scaled in
 # description: It may only be restarting, and would count as a voter that is down for ever.
 # custom:
-#   codes: [redis.absent_voter]
+#   codes: [redis.absent_voter] # The member is down and still registered. It gets time to return before it is scaled in.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
 defer contains r if {

@@ -26,7 +26,7 @@ defer contains r if some r in acm.defer
 # description: >
 #   What a member had may then be all that is left of the last transactions.
 # custom:
-#   codes: [zookeeper.claims_needed]
+#   codes: [zookeeper.claims_needed] # The PVCs stay until a majority of the voters is known to be up.
 # related_resources:
 #   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperAdmin.html#sc_zkMulitServerSetup
 defer contains r if {
@@ -42,7 +42,7 @@ defer contains r if {
 # title: A member that is down gets time to return before it is scaled in
 # description: It may only be restarting, and would count as a voter that is down for ever.
 # custom:
-#   codes: [zookeeper.absent_voter]
+#   codes: [zookeeper.absent_voter] # The member is down and still registered. It gets time to return before it is scaled in.
 # related_resources:
 #   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperReconfig.html
 defer contains r if {
@@ -59,7 +59,7 @@ defer contains r if {
 #   The facts are of one, and say nothing of the other's majority. Deferred, since it looks the same for a moment when a
 #   member has not yet noticed that it lost the others.
 # custom:
-#   codes: [zookeeper.two_ensembles]
+#   codes: [zookeeper.two_ensembles] # The members do not all have the same leader.
 # related_resources:
 #   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperAdmin.html#sc_zkMulitServerSetup
 defer contains r if {
@@ -77,7 +77,7 @@ defer contains r if {
 #   With groups, heads do not count: most groups must each keep more than half of their weight. A group without weight
 #   is left out. Only a member with weight can be elected, and a quorum always has one.
 # custom:
-#   codes: [zookeeper.weighted_quorum]
+#   codes: [zookeeper.weighted_quorum] # Too few groups of a hierarchical quorum would keep most of their weight.
 # related_resources:
 #   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperHierarchicalQuorums.html
 defer contains r if {
@@ -105,7 +105,7 @@ weight_left(weights) := sum([weight | some pod, weight in weights; serves(pod); 
 #   Without the configuration, the pods are taken for the voters. The leader's numbers also cover voters without a pod,
 #   and leave out followers without a vote.
 # custom:
-#   codes: [zookeeper.counted_majority]
+#   codes: [zookeeper.counted_majority] # By the leader's count, less than a majority of the voters might stay in sync.
 # related_resources:
 #   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperAdmin.html#sc_4lw
 defer contains r if {
@@ -158,7 +158,7 @@ warn contains r if some r in acm.warn
 #   Until somebody takes it out of the configuration it counts as a voter that is down, which the next scale-in will
 #   meet as quorum.scale_in.
 # custom:
-#   codes: [zookeeper.stays_voter]
+#   codes: [zookeeper.stays_voter] # The scaled-in member counts as a voter that is down, until you remove it from the configuration.
 # related_resources:
 #   - ref: https://zookeeper.apache.org/doc/r3.8.4/zookeeperReconfig.html
 warn contains r if {

@@ -3,6 +3,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses a ConfigMap with the label assent.dev/approval that is written in another user's name.
   name: assent-approvals
 spec:
   failurePolicy: Fail

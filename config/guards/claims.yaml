@@ -4,6 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses making a Pod the owner of a guarded PVC, which would be deleted with that Pod.
   name: assent-guarded-claims
 spec:
   failurePolicy: Ignore

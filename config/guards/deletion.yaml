@@ -6,6 +6,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses deleting a set that has spec.deletionProtection, and deleting a set with --cascade=orphan.
   name: assent-deletion-protection
 spec:
   failurePolicy: Fail
@@ -41,6 +42,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses deleting the namespace of a set that has spec.deletionProtection.
   name: assent-namespace-deletion-protection
 spec:
   # Namespaces are everybody's: without our kinds, or when they cannot be read, they are deleted as ever.

@@ -10,6 +10,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses evicting a pod of a labeled StatefulSet without the operator's answer.
   name: assent-guarded-evictions
 spec:
   failurePolicy: Ignore
@@ -79,6 +80,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses evicting a pod of a LiStatefulSet or another guarded workload without the operator's answer.
   name: assent-evictions
 spec:
   failurePolicy: Ignore

@@ -2,6 +2,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses an Inspection that is not a dry run.
   name: assent-inspections
 spec:
   failurePolicy: Fail

@@ -8,6 +8,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses deleting one of Assent's CRDs without the annotation assent.dev/confirm-deletion.
   name: assent-kinds
   finalizers: [assent.dev/guards-the-kinds]
 spec:

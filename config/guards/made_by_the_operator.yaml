@@ -7,6 +7,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses deleting an Operation, PodIndex, Revision or StatefulPod by hand, unless it has no owner.
   name: assent-made-by-the-operator
 spec:
   failurePolicy: Fail

@@ -2,6 +2,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses a switch to mode Observe that would let a held scale-in delete PVCs.
   name: assent-observe-keeps-data
 spec:
   # With Fail, no Policy could be written until the API server has listed the LiStatefulSets.
@@ -42,6 +43,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Lets the operator change only the annotation assent.dev/observed of a StatefulSet.
   name: assent-observe-annotation
 spec:
   # StatefulSets are everybody's: see pods.yaml.

@@ -4,6 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses a controller's deletion of a guarded pod.
   name: assent-guarded-pods
 spec:
   # Pods are everybody's. With Fail, an API server that has not yet listed the StatefulSets would refuse to delete any pod.

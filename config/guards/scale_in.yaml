@@ -8,6 +8,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses an unconfirmed edit that removes more than spec.scaleIn.maxPercent of the pods, or that scales to 0 and loses the data.
   name: assent-scale-in
 spec:
   failurePolicy: Fail
@@ -66,6 +67,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Applies assent-scale-in to kubectl scale and autoscalers.
   name: assent-scale-in-by-scale
 spec:
   failurePolicy: Fail

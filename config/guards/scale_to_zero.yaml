@@ -3,6 +3,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses an unconfirmed scale of a labeled StatefulSet to 0 that would delete its PVCs.
   name: assent-guarded-scale-to-zero
 spec:
   # StatefulSets are everybody's: see pods.yaml.

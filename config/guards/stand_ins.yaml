@@ -3,6 +3,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Lets only the operator edit the spec of a stand-in. Refuses a stand-in with spec.deletionProtection.
   name: assent-stand-ins
 spec:
   failurePolicy: Fail

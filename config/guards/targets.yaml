@@ -6,6 +6,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses anybody's deletion of a targeted pod without an approval or the annotation assent.dev/confirm-deletion.
   name: assent-targeted-pods
 spec:
   failurePolicy: Ignore
@@ -93,6 +94,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Applies assent-guarded-claims to the PVCs of a targeted StatefulSet.
   name: assent-targeted-claims
 spec:
   failurePolicy: Ignore
@@ -132,6 +134,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Applies assent-guarded-scale-to-zero to a targeted StatefulSet.
   name: assent-targeted-scale-to-zero
 spec:
   failurePolicy: Ignore

@@ -3,6 +3,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses removing the label from a StatefulSet whose held scale-in would then delete PVCs.
   name: assent-guarded-unlabel
 spec:
   # StatefulSets are everybody's: see pods.yaml.

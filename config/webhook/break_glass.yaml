@@ -4,6 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses an override from a user without the verb override, or in another user's name.
   name: assent-break-glass
 spec:
   failurePolicy: Fail

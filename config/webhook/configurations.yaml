@@ -55,7 +55,7 @@ webhooks:
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2
   # Answers kubectl drain and autoscalers for our pods, and lets all others pass. It marks what passes: config/guards/evictions.yaml
-  # refuses the rest.
+  # refuses the rest. A held eviction is recorded, and gets a 429 that says what it waits for.
   - name: evictions.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -101,7 +101,8 @@ metadata:
   labels:
     app.kubernetes.io/part-of: assent
 webhooks:
-  # Refuses what the rules of the kind cannot see, such as a template that is no pod template.
+  # Refuses a LiStatefulSet with a template, mount, canary, Service port, ACM or override that cannot work. A new template gets a
+  # dry run as a Pod. Without the webhook the set is stored, and its events and conditions report the mistake.
   - name: sets.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -116,7 +117,7 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 5
-  # Warns whoever ends a guard, perhaps without knowing. It refuses nothing.
+  # Warns whoever removes the label, or deletes a guarded StatefulSet without its pods. It refuses nothing.
   - name: guard-ends.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -137,7 +138,7 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 2
-  # Warns whoever labels a StatefulSet of what weakens its guard. It refuses nothing.
+  # Warns whoever labels a StatefulSet of an unknown policy or option, and of what weakens the guard. It refuses nothing.
   - name: guards.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:

@@ -5,6 +5,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Refuses a Policy whose author may not read a Secret or ConfigMap that it names.
   name: assent-policy-authors
   labels: {assent.dev/stays: "true"}
 spec:
@@ -55,6 +56,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Lets the operator grant only get on named Secrets, and only to the ACM's ServiceAccount.
   name: assent-grants
   labels: {assent.dev/stays: "true"}
 spec:

@@ -41,7 +41,7 @@ defer contains r if {
 #   A misspelled check protects nothing. Loading a bundle refuses it (option_errors). This rule is for programs that
 #   evaluate the library without loading a bundle.
 # custom:
-#   codes: [options.unknown_check]
+#   codes: [options.unknown_check] # The settings name a check that does not exist.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -25,7 +25,7 @@ options := {
 # title: The handover did not happen
 # description: The login may lack the right. The system elects a new leader when this one stops, which takes longer.
 # custom:
-#   codes: [actions.given_up]
+#   codes: [actions.given_up] # The leader handover did not succeed in time, so an election follows. See the event ActionFailed.
 # related_resources:
 #   - ref: docs/actions.md
 warn contains r if {

@@ -22,7 +22,7 @@ options := {"*": {
 # title: Not more pods down than the group may have
 # description: The pods of the group that are down or promised, and this one, are more than max_unavailable.
 # custom:
-#   codes: [budget.application, budget.set, budget.zone, budget.node, budget.shard, "budget.<group>"]
+#   codes: [budget.application, budget.set, budget.zone, budget.node, budget.shard, "budget.<group>"] # The step would exceed a limit that checks.budget sets for this grouping.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/workloads/pods/disruptions/
 defer contains r if {
@@ -95,7 +95,7 @@ defer contains r if {
 #   The question does not say in which group of a limited grouping the pod is: it has no zone, its label is
 #   missing, shards are not known.
 # custom:
-#   codes: [budget.unknown]
+#   codes: [budget.unknown] # The pod's group is unknown, for example because it has no zone or lacks a label.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

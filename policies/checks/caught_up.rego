@@ -19,7 +19,7 @@ options := {"catching_up_grace_seconds": {
 # description: >
 #   Another member is known to lag or to be unhealthy. A member that is itself unhealthy need not wait for it.
 # custom:
-#   codes: [caught_up.lagging]
+#   codes: [caught_up.lagging] # Another member lags or is unhealthy.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/monitoring/
 defer contains r if {
@@ -36,7 +36,7 @@ defer contains r if {
 # title: Unknown is not caught up
 # description: Of some other member it is not known whether it is healthy and caught up.
 # custom:
-#   codes: [caught_up.unknown]
+#   codes: [caught_up.unknown] # It is unknown whether the other members have caught up.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -67,7 +67,7 @@ defer contains r if {
 #   This holds also when its pod is not available, since the data received so far would be lost. A member that is known
 #   to be unhealthy is not catching up.
 # custom:
-#   codes: [caught_up.catching_up]
+#   codes: [caught_up.catching_up] # This member is still catching up, and a restart would lose its progress.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/learning/design-learner/
 #     description: what catching up by a snapshot costs

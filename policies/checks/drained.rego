@@ -20,7 +20,7 @@ options := {"of": {
 # title: The pod still holds data
 # description: It is asked for as a need, so that the application's agent can move the shards.
 # custom:
-#   codes: [drained.not_empty]
+#   codes: [drained.not_empty] # The pod still holds shards, which must move to other pods first.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/deploy-manage/deploy/cloud-on-k8s/nodes-orchestration
 #     description: shards are moved off a node before it is removed
@@ -42,7 +42,7 @@ defer contains r if {
 #   The pod seems empty, but some shard has no leader that is up. Its data may be on this very pod, under an address
 #   that nobody could tell to be its own.
 # custom:
-#   codes: [drained.leaderless]
+#   codes: [drained.leaderless] # The pod seems empty, but a shard without a leader may have its data there.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/
 #     description: every hash slot needs a master that is reachable
@@ -63,7 +63,7 @@ defer contains r if {
 # title: Old claims stay until the new pod has its copies
 # description: After a swap. What they hold may have to stand in for a copy that is still being made.
 # custom:
-#   codes: [drained.not_copied]
+#   codes: [drained.not_copied] # The old pod's PVCs stay until its replacement has caught up.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -80,7 +80,7 @@ defer contains r if {
 # title: Unknown is not drained
 # description: No collector tells of shards, or the question does not say whether the pod leaves.
 # custom:
-#   codes: [drained.unknown]
+#   codes: [drained.unknown] # It is unknown whether the pod still holds data.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

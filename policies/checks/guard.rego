@@ -32,7 +32,7 @@ options := {
 #   Too many pods are unavailable without being in flight, report that they are unhealthy, or are in an unknown state. A
 #   pod that is broken itself may be repaired.
 # custom:
-#   codes: [guard.wide_fault]
+#   codes: [guard.wide_fault] # Too many pods are unexpectedly down, unhealthy or unknown. A broken pod may still be repaired.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction
 #     description: the same thought for nodes, where evictions stop when most of a zone is unhealthy
@@ -163,7 +163,7 @@ way_out := "; to have it repaired, scale out again; to give up what it holds, di
 #   The sets should have pods and no pod is known, so there is nothing to decide by. The first pods of an application
 #   are let through. An application that is scaled to zero rightly has no pods.
 # custom:
-#   codes: [guard.no_pods]
+#   codes: [guard.no_pods] # The application should have pods, and none is known.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -177,7 +177,7 @@ defer contains r if {
 # title: Unknown totals
 # description: How many pods there are, or how many have failed, is not known.
 # custom:
-#   codes: [guard.unknown]
+#   codes: [guard.unknown] # It is unknown how many pods exist, or how many have failed.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -37,7 +37,7 @@ options := {
 # title: The leader goes last
 # description: Others wait for, or run, the same type of operation. Denied ones do not count, or it would wait for ever.
 # custom:
-#   codes: [leader.last]
+#   codes: [leader.last] # This pod is the leader, and goes after the others.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/failures/
 #     description: a leader's failure stops writes until a new one is elected
@@ -56,7 +56,7 @@ defer contains r if {
 #   The leader's pod may go once somebody else leads. Asked for as a need, when nobody else has to go before, and unless
 #   it is the only pod.
 # custom:
-#   codes: [leader.transfer_first]
+#   codes: [leader.transfer_first] # This pod is the leader, and leadership must move to another member first.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/maintenance/
 defer contains r if {
@@ -86,7 +86,7 @@ waits_for_peers if {
 # title: No step during an election
 # description: A pod that goes now may take the missing vote along.
 # custom:
-#   codes: [leader.election]
+#   codes: [leader.election] # An election is in progress.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/failures/
 defer contains r if {
@@ -100,7 +100,7 @@ defer contains r if {
 # title: No step without a leader
 # description: Without one nothing is written, and nobody can say whether the others are caught up.
 # custom:
-#   codes: [leader.none]
+#   codes: [leader.none] # The application has no leader.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/failures/
 defer contains r if {
@@ -115,7 +115,7 @@ defer contains r if {
 # title: A new leader settles first
 # description: Followers have just found it; the next step so soon would be the next election.
 # custom:
-#   codes: [leader.settling]
+#   codes: [leader.settling] # The leader was elected too recently.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/failures/
 defer contains r if {
@@ -141,7 +141,7 @@ settled := input.election.since + object.get(input.options.leader, "settle_secon
 #   No collector tells whether there is a leader. A pod that is down and comes back, and the first pods of an
 #   application, are let through: nobody could ever tell before they run.
 # custom:
-#   codes: [leader.unknown]
+#   codes: [leader.unknown] # It is unknown whether there is a leader.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

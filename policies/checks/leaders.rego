@@ -16,7 +16,7 @@ options := {}
 #   The pod leads, and with it and everything promised gone too few shards would have a leader. Where waiting for others
 #   cannot help, because there are so few shards, its leadership has to move first.
 # custom:
-#   codes: [leaders.majority]
+#   codes: [leaders.majority] # Too few shards would keep a leader that is up.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/
 #     description: a replica is promoted only with the votes of a majority of the masters
@@ -38,7 +38,7 @@ defer contains r if {
 # title: Unknown leaders are no majority
 # description: No collector tells of shards, or the question does not say what the step does.
 # custom:
-#   codes: [leaders.unknown]
+#   codes: [leaders.unknown] # It is unknown which shards have a leader.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

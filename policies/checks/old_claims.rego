@@ -28,7 +28,7 @@ options := {
 #   Denied, since a person has to say whether the data is wanted; looked at again soon. An application that begins, or a
 #   set that was scaled to zero and comes back as a whole, has nothing newer than its volumes.
 # custom:
-#   codes: [old_claims.outdated]
+#   codes: [old_claims.outdated] # The pod would start with outdated data, from PVCs that a scale-in left behind.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#persistentvolumeclaim-retention
 #     description: why the claims of a pod outlive it

@@ -16,7 +16,7 @@ options := {"types": {
 # title: Types without a policy wait
 # description: The operation's type is not in the list, so nobody has thought about what it may break.
 # custom:
-#   codes: [operations.not_covered]
+#   codes: [operations.not_covered] # The type of the operation is not in checks.operations.types.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -30,7 +30,7 @@ options := {
 # title: The last change soaks
 # description: No pod became available or unavailable, came or went, for soak_seconds.
 # custom:
-#   codes: [pace.soak]
+#   codes: [pace.soak] # The last change is in progress, or is less than soak_seconds ago.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#minimum-ready-seconds
 #     description: the same for one pod
@@ -72,7 +72,7 @@ defer contains r if {
 # title: So many an hour
 # description: Approvals come newest first, so one look tells whether the last max_per_hour of them are within the hour.
 # custom:
-#   codes: [pace.rate]
+#   codes: [pace.rate] # The last hour has had max_per_hour approvals already.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction
 defer contains r if {
@@ -90,7 +90,7 @@ defer contains r if {
 # description: >
 #   Approvals are known for less than an hour back, as with an operator that sends no history, and may have been as many as allowed.
 # custom:
-#   codes: [pace.unknown]
+#   codes: [pace.unknown] # The times of recent changes or approvals are unknown, or the check has no limit.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -110,7 +110,7 @@ defer contains r if {
 # title: Canaries go first
 # description: Not all canaries have been available at their Revision for canary_bake_seconds, or the set has none.
 # custom:
-#   codes: [pace.canary]
+#   codes: [pace.canary] # The canaries have not been available for canary_bake_seconds, or the set has none.
 # related_resources:
 #   - ref: https://sre.google/workbook/canarying-releases/
 defer contains r if {

@@ -19,7 +19,7 @@ options := {"apart": {
 # title: The new pod is beside another copy
 # description: One fault would take both. The old pod stays until the new one runs somewhere else.
 # custom:
-#   codes: [placement.together]
+#   codes: [placement.together] # The replacement pod shares a failure domain with another replica of its shards.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/scheduling-eviction/topology-spread-constraints/
 #     description: how the scheduler is told to keep pods apart
@@ -48,7 +48,7 @@ defer contains r if {
 # title: An unknown place is no good one
 # description: It is not known where the new pod runs, or which shards the old one holds.
 # custom:
-#   codes: [placement.unknown]
+#   codes: [placement.unknown] # It is unknown where the replacement pod runs, or which shards the old pod holds.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -33,7 +33,7 @@ options := {
 # title: The primary is not scaled in
 # description: No replica would take its place.
 # custom:
-#   codes: [primary.stays]
+#   codes: [primary.stays] # The primary would be removed for good, and nothing fails over. Promote a replica first.
 # related_resources:
 #   - ref: https://www.postgresql.org/docs/current/warm-standby-failover.html
 deny contains r if {
@@ -77,7 +77,7 @@ swapped := input.operation.pod if input.operation.takes_down == true
 # title: A replica that writes need is not scaled in
 # description: They would wait, or be refused, for ever.
 # custom:
-#   codes: [primary.needs_replica]
+#   codes: [primary.needs_replica] # The primary needs this replica to accept writes.
 # related_resources:
 #   - ref: https://www.postgresql.org/docs/current/warm-standby.html#SYNCHRONOUS-REPLICATION-HA
 deny contains r if {
@@ -114,7 +114,7 @@ waits_for_another if count(told.acknowledging) > told.needed
 # title: Two primaries
 # description: Two clusters are in one application, or a replica was promoted and the old primary still takes writes.
 # custom:
-#   codes: [primary.several]
+#   codes: [primary.several] # More than one server is a primary.
 # related_resources:
 #   - ref: https://www.postgresql.org/docs/current/warm-standby-failover.html
 defer contains r if {
@@ -130,7 +130,7 @@ defer contains r if {
 # title: Nothing is given up while the primary is away
 # description: A pod that is down may be the primary, and a replica may have the only data that is left.
 # custom:
-#   codes: [primary.absent]
+#   codes: [primary.absent] # No primary is up, so this pod may have data that no other has.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -154,7 +154,7 @@ gives_up if input.operation.stage == "release"
 # title: Old claims stay until the new pod has its copy
 # description: After a swap.
 # custom:
-#   codes: [primary.not_copied]
+#   codes: [primary.not_copied] # The old pod's PVCs stay until its replacement has caught up.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -170,7 +170,7 @@ defer contains r if {
 #   Helm updates one StatefulSet after the other, and a drain evicts in any order. The check leader can only wait for
 #   replicas that have asked.
 # custom:
-#   codes: [primary.last]
+#   codes: [primary.last] # The primary waits a moment, so that its replicas can go first.
 # related_resources:
 #   - ref: https://dev.mysql.com/doc/refman/8.4/en/replication-upgrade.html
 #     description: replicas are upgraded before their source
@@ -193,7 +193,7 @@ defer contains r if {
 # title: An unknown primary
 # description: The collector has said nothing.
 # custom:
-#   codes: [primary.unknown]
+#   codes: [primary.unknown] # It is unknown which server is the primary.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {
@@ -206,7 +206,7 @@ defer contains r if {
 # title: Writes pause while the primary is away
 # description: Nobody takes over.
 # custom:
-#   codes: [primary.writes_pause]
+#   codes: [primary.writes_pause] # Writes will pause when this pod goes down.
 # related_resources:
 #   - ref: https://www.postgresql.org/docs/current/warm-standby-failover.html
 warn contains r if {
@@ -235,7 +235,7 @@ warn contains r if {
 # title: One copy is left, or none
 # description: A delayed replica is no copy.
 # custom:
-#   codes: [primary.no_copy]
+#   codes: [primary.no_copy] # No caught-up replica stays up during the step.
 # related_resources:
 #   - ref: policies/README.md
 warn contains r if {

@@ -46,7 +46,7 @@ options := {
 #   The step takes a healthy voter away, and fewer than the majority, of the voters there are and of those there
 #   will be, and spare would be left.
 # custom:
-#   codes: [quorum.majority]
+#   codes: [quorum.majority] # Too few voters would stay up for a majority, plus checks.quorum.spare.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/faq/
 #     description: what a majority is and how many failures a cluster of n survives
@@ -88,7 +88,7 @@ way_out := "; all are up, so this takes one voter more" if {
 #   Until the application itself has removed the member, the pod that goes is still one of the voters and a
 #   majority of all of them must be up. Denied, so that the person who asked sees it; looked at again soon.
 # custom:
-#   codes: [quorum.scale_in]
+#   codes: [quorum.scale_in] # The scale-in would leave less than a majority of the registered voters up.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
 #     description: remove a member before its process goes, not after
@@ -160,7 +160,7 @@ scale_in_advice := "remove this member from the cluster" if {
 #   One voter more can raise the majority above the voters that are up. More than all present ones cannot be asked
 #   for, or one could never become three. The first pods of an application are let through.
 # custom:
-#   codes: [quorum.join]
+#   codes: [quorum.join] # A new voter would cost the majority. Repair or remove the voters that are down first.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/faq/
 #     description: why a member is not added to a cluster that has one down
@@ -195,7 +195,7 @@ takes_over_vote if {
 #   As seen, promises ignored, the majority is lost. Only the restart of a member that is down can help, and only
 #   after it had time to return by itself.
 # custom:
-#   codes: [quorum.lost]
+#   codes: [quorum.lost] # The majority is lost. Only a member that has been down for lost_grace_seconds may be replaced.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/recovery/
 defer contains r if {
@@ -243,7 +243,7 @@ lost if {
 # title: The only voter
 # description: Taking it down is an outage whatever anybody waits for, so a person must say that it is meant.
 # custom:
-#   codes: [quorum.single]
+#   codes: [quorum.single] # This is the only voter, so the step is an outage. checks.quorum.single_member can allow it.
 # related_resources:
 #   - ref: policies/README.md
 deny contains r if {
@@ -282,7 +282,7 @@ only_voter if {
 # title: Unknown voters are no majority
 # description: No collector tells of voters, and the pod is up or is to join a running application.
 # custom:
-#   codes: [quorum.unknown]
+#   codes: [quorum.unknown] # It is unknown which members vote, or whether they are healthy.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

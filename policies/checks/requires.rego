@@ -20,7 +20,7 @@ options := {"raw": {
 #   What is null counts as missing. A pod that is down and stays may be mended without its facts, and the first pods of
 #   an application may come: nobody could tell them before.
 # custom:
-#   codes: [requires.missing]
+#   codes: [requires.missing] # A fact that checks.requires.raw lists is missing, or that list is empty.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -54,7 +54,7 @@ options := {
 # title: Enough copies stay in sync
 # description: With this copy gone a shard would have fewer copies in sync than it needs to take writes.
 # custom:
-#   codes: [shards.min_in_sync]
+#   codes: [shards.min_in_sync] # A shard would have too few in-sync replicas to accept writes.
 # related_resources:
 #   - ref: https://kafka.apache.org/documentation/#topicconfigs_min.insync.replicas
 defer contains r if {
@@ -70,7 +70,7 @@ defer contains r if {
 #   No other copy of a shard would be in sync and up. This holds for a pod that is down, too: what it has is all there
 #   is, and only a person can tell whether it outlives the step.
 # custom:
-#   codes: [shards.last_copy]
+#   codes: [shards.last_copy] # No other in-sync replica of a shard is up.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 #     description: a node that holds the only started copy is not restarted
@@ -87,7 +87,7 @@ defer contains r if {
 #   A swapped pod begins with empty volumes, and a shard without other replicas with it. What was lost together with its
 #   node is not waited for.
 # custom:
-#   codes: [shards.only_copy]
+#   codes: [shards.only_copy] # The pod would leave for good with the only replica of a shard.
 # related_resources:
 #   - ref: https://kafka.apache.org/documentation/#basic_ops_increase_replication_factor
 defer contains r if {
@@ -107,7 +107,7 @@ defer contains r if {
 # title: Leaders go after their replicas
 # description: So that each shard changes its leader once. Only for a pod that leads everything it holds.
 # custom:
-#   codes: [shards.leader_last]
+#   codes: [shards.leader_last] # This pod leads its shards, and goes after their replicas.
 # related_resources:
 #   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/scaling/
 #     description: replicas are upgraded first, then a failover, then the old master
@@ -127,7 +127,7 @@ defer contains r if {
 # title: Leadership of shards moves first
 # description: Asked for as a need once the replicas have gone, so that a shard is without a leader for a moment only.
 # custom:
-#   codes: [shards.transfer_first]
+#   codes: [shards.transfer_first] # This pod leads shards, and their leadership must move first.
 # related_resources:
 #   - ref: https://learn.microsoft.com/en-us/rest/api/servicefabric/sfclient-model-safetycheckkind
 #     description: a node is upgraded once its primary replicas have been swapped out
@@ -157,7 +157,7 @@ waits_for_replicas if {
 # title: Other copies catch up first
 # description: This copy is in sync, and another copy of the shard is not. The copy that is behind may go meanwhile.
 # custom:
-#   codes: [shards.others_behind]
+#   codes: [shards.others_behind] # Another replica of one of this pod's shards is not in sync.
 # related_resources:
 #   - ref: https://www.elastic.co/docs/reference/cloud-on-k8s/upgrade-predicates
 defer contains r if {
@@ -174,7 +174,7 @@ defer contains r if {
 #   A shard may be waiting for this copy. A member that is known to be unhealthy is not catching up. A member that is
 #   still behind after the grace period may need the very step that is asked for.
 # custom:
-#   codes: [shards.catching_up]
+#   codes: [shards.catching_up] # This pod's replica of a shard is still catching up.
 # related_resources:
 #   - ref: https://strimzi.io/docs/operators/latest/deploying.html
 #     description: a broker with a replica of an under-replicated partition is not rolled
@@ -192,7 +192,7 @@ defer contains r if {
 # title: A shard that waiting does not help
 # description: It has too few replicas to keep min_in_sync. Somebody may be about to mend that.
 # custom:
-#   codes: [shards.unsatisfiable]
+#   codes: [shards.unsatisfiable] # A shard has too few replicas to ever spare one and keep min_in_sync.
 # related_resources:
 #   - ref: https://kafka.apache.org/documentation/#topicconfigs_min.insync.replicas
 defer contains r if {
@@ -232,7 +232,7 @@ warn contains r if {
 # title: Unknown shards are not in sync
 # description: No collector tells of shards, or the question does not say what the step does.
 # custom:
-#   codes: [shards.unknown]
+#   codes: [shards.unknown] # It is unknown which shards the pod holds, or which replicas are in sync.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -20,7 +20,7 @@ options := {"ignores": {
 # description: >
 #   Retention deletes the claims of every pod that is scaled in, so nothing would be left of the application's data.
 # custom:
-#   codes: [stop.deletes_data]
+#   codes: [stop.deletes_data] # Scaling to 0 would delete all the application's PVCs.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#persistentvolumeclaim-retention
 deny contains r if {
@@ -42,7 +42,7 @@ deny contains r if {
 #   The set has everybody who votes, or all copies of some data, and other sets are to go on. They could not, and the
 #   last members here would be held back for them.
 # custom:
-#   codes: [stop.part]
+#   codes: [stop.part] # The set cannot scale to 0 while other sets of the application need it.
 # related_resources:
 #   - ref: policies/README.md
 deny contains r if {

@@ -20,7 +20,7 @@ options := {"max_requests_per_second": {
 #   Taking a pod out of service makes it quiet, so that stage is never held up. The next stage waits until the requests
 #   have ceased.
 # custom:
-#   codes: [traffic.busy]
+#   codes: [traffic.busy] # The pod serves more requests a second than allowed.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/tutorials/services/pods-and-endpoint-termination-flow/
 #     description: connections drain once a pod has left its Service
@@ -42,7 +42,7 @@ defer contains r if {
 # title: Unknown is not quiet
 # description: No collector tells of the pod's requests, or no limit is given.
 # custom:
-#   codes: [traffic.unknown]
+#   codes: [traffic.unknown] # The pod's request rate is unknown, or the check has no limit.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

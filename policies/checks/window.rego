@@ -37,7 +37,7 @@ options := {
 # title: No window is open
 # description: Looked at again when the next one opens.
 # custom:
-#   codes: [window.closed]
+#   codes: [window.closed] # No maintenance window is open.
 # related_resources:
 #   - ref: https://cloud.google.com/kubernetes-engine/docs/concepts/maintenance-windows-and-exclusions
 #     description: the same for the upgrades of a cluster
@@ -53,7 +53,7 @@ defer contains r if {
 # title: Nothing goes during a freeze
 # description: Looked at again when it ends.
 # custom:
-#   codes: [window.freeze]
+#   codes: [window.freeze] # A change freeze is in force.
 # related_resources:
 #   - ref: https://cloud.google.com/kubernetes-engine/docs/concepts/maintenance-windows-and-exclusions
 defer contains r if {
@@ -74,7 +74,7 @@ defer contains r if {
 # title: An unknown hour is in no window
 # description: The question does not say what time it is, or the options name neither windows nor freezes.
 # custom:
-#   codes: [window.unknown]
+#   codes: [window.unknown] # The time is unknown, or the check has neither windows nor freezes.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -18,7 +18,7 @@ options := {"min_left": {
 #   The rule looks at the end of the scale-in, not at its next step, so a person learns of it before the first pod has
 #   gone. Only the last pods of a zone are denied. When its claims are deleted, a pod has gone and is in no zone.
 # custom:
-#   codes: [zones.left]
+#   codes: [zones.left] # The scale-in would leave pods in too few zones.
 # related_resources:
 #   - ref: https://kubernetes.io/docs/concepts/scheduling-eviction/topology-spread-constraints/
 #     description: spreading holds when pods are made, and scaling in may undo it
@@ -43,7 +43,7 @@ deny contains r if {
 #   It is not known in how many zones pods stay, since one of them is missing or not scheduled, or in which zone this
 #   pod is.
 # custom:
-#   codes: [zones.unknown]
+#   codes: [zones.unknown] # It is unknown in how many zones pods would remain.
 # related_resources:
 #   - ref: policies/README.md
 defer contains r if {

@@ -70,30 +70,44 @@ func (c Collector) Given() map[string]any {
 }
 
 type manifestFile struct {
-	Revision    string   `json:"revision"`
-	Roots       []string `json:"roots"`
-	RegoVersion *int     `json:"rego_version"`
+	// Revision is your own name for this version of the bundle. It may be empty.
+	Revision string `json:"revision"`
+	// Roots must begin with apps/<policy>, which names the bundle. Only apps/<policy>_test may follow. Required.
+	Roots []string `json:"roots"`
+	// RegoVersion must be 1, if it is given.
+	RegoVersion *int `json:"rego_version"`
 	// FileRegoVersions is what opa build writes for files that differ from the rest.
 	FileRegoVersions map[string]int `json:"file_rego_versions"`
-	Metadata         struct {
+	// Metadata is OPA's place for the keys of other tools.
+	Metadata struct {
+		// Assent has Assent's keys. Required.
 		Assent *assentMetadata `json:"assent"`
 	} `json:"metadata"`
 }
 
 type assentMetadata struct {
-	Contract   string                   `json:"contract"`
+	// Contract is the version of the input and facts that the rules are written for: v1. Required.
+	Contract string `json:"contract"`
+	// Collectors are the sources of facts, by name. The collector kubernetes always runs.
 	Collectors map[string]collectorFile `json:"collectors"`
-	Groups     map[string]groupFile     `json:"groups"`
-	Connection *connection.Hints        `json:"connection"`
+	// Groups are groupings of pods by name, which the check budget can limit. The names application, set, zone, node and shard are
+	// reserved.
+	Groups map[string]groupFile `json:"groups"`
+	// Connection says how to recognize the system in a pod's spec, and where to find its ports, logins and certificates.
+	Connection *connection.Hints `json:"connection"`
 }
 
 type collectorFile struct {
-	MaxAgeSeconds *float64       `json:"max_age_seconds"`
-	Port          int            `json:"port"`
-	Settings      map[string]any `json:"settings"`
+	// MaxAgeSeconds is how old the facts may be, at most 86400. Older facts defer a step with facts.stale. Required.
+	MaxAgeSeconds *float64 `json:"max_age_seconds"`
+	// Port is where the pods answer. Default: the collector's own.
+	Port int `json:"port"`
+	// Settings are passed to the collector.
+	Settings map[string]any `json:"settings"`
 }
 
 type groupFile struct {
+	// Labels are the pod labels whose values name a group. Several values are joined by "/".
 	Labels []string `json:"labels"`
 }
 

@@ -43,7 +43,9 @@ func etcdAgentCommand(env Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "etcd --endpoints URL",
 		Short: "Add and remove members and move leadership, as the pod's annotation assent.dev/needs says",
-		Args:  cobra.NoArgs,
+		Long: `Run beside each etcd member, and do what the pod's annotation assent.dev/needs asks for: member.add, member.remove and
+leader.transfer. The agent does nothing unasked, keeps a majority, and undoes what is canceled.`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(o.Endpoints) == 0 {
 				return errors.New("--endpoints is needed: the client URL of the member in this pod, such as http://127.0.0.1:2379")
@@ -66,7 +68,7 @@ func etcdInitCommand(env Env) *cobra.Command {
 	o := etcd.InitOptions{Clock: clock.RealClock{}, Log: agentLog(env)}
 	cmd := &cobra.Command{
 		Use:   "init --name NAME --data-dir DIR",
-		Short: "As an init container: see that the data a member would start on belongs to it",
+		Short: "As an init container: put a former member's data aside, and keep a member whose data is gone from starting",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilTold(cmd)
@@ -89,7 +91,7 @@ func agentLoop(env Env) agent.Loop {
 
 func addPodFlags(cmd *cobra.Command, file *string, tls *credentials.Files) {
 	addPodInfoFlag(cmd, file)
-	cmd.Flags().StringVar(&tls.CA, "cacert", "", "certificate authority of the members; empty: plain connections, or the system's")
+	cmd.Flags().StringVar(&tls.CA, "cacert", "", "CA of the members; empty: plain connections, or the system's")
 	cmd.Flags().StringVar(&tls.Cert, "cert", "", "client certificate")
 	cmd.Flags().StringVar(&tls.Key, "key", "", "key of the client certificate")
 }

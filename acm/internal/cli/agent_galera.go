@@ -20,8 +20,10 @@ func galeraAgentCommand(env Env) *cobra.Command {
 	account := ""
 	cmd := &cobra.Command{
 		Use:   "galera --pod NAME --data-dir DIR --address IP --peers HOST,... -- mariadbd ARGUMENTS",
-		Short: "Start a member of a Galera cluster rightly: from its own position, and never a second cluster",
-		Args:  cobra.MinimumNArgs(1),
+		Short: "Start a Galera member from the position that its data has, and never bootstrap a second cluster",
+		Long: `Start a Galera member from the position that its data has, and join the members that run. After a full outage the agent
+reports that position and waits. It bootstraps the cluster only when an approval says so.`,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, server []string) error {
 			ctx, stop := untilTold(cmd)
 			defer stop()

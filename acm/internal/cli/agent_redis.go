@@ -47,7 +47,7 @@ func redisInitCommand(env Env) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Host, "host", "", "name under which others reach this pod, also after it was replaced")
-	f.StringVar(&o.First, "first", "", "that of the pod which is the first master of all")
+	f.StringVar(&o.First, "first", "", "--host of the pod that is the master when the application first starts")
 	f.IntVar(&o.Index, "index", 0, "the pod's index")
 	f.IntVar(&o.Voters, "voters", 3, "how many pods, from index 0 on, have a Sentinel that votes; an odd number that stays")
 	f.StringVar(&o.Dir, "dir", "", "where the server keeps its data, and where both files are written")
@@ -63,7 +63,9 @@ func redisClusterAgentCommand(env Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "redis-cluster --pod NAME --index N --server HOST:PORT --peers HOST:PORT,...",
 		Short: "Keep a Redis server in its cluster, and prepare what the pod's annotation assent.dev/needs asks for",
-		Args:  cobra.NoArgs,
+		Long: `Run beside each server of a Redis Cluster, and form the cluster. The agent lets a replica take over before a master is
+stopped (leader.transfer), and has the others forget a node that leaves for good (member.remove).`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilTold(cmd)
 			defer stop()

@@ -45,6 +45,8 @@ With --pod, each named server counts as a pod that runs and is ready. A port is 
 second port of a system is an --annotation. Without --pod, the pods of --application are read from Kubernetes. Their IP
 addresses must be reachable from here; if they are not, forward their ports and use --pod.
 
+The command sees one moment. So a leader counts as new, and RabbitMQ's replicas may count as behind while clients write.
+
 -o json prints the facts as "acm eval --facts" reads them. The exit code is 1 when a collector fails as a whole.`,
 		Example: "  acm collect --bundle bundles/etcd --pod etcd-0=127.0.0.1:2379\n" +
 			"  acm collect --bundle ledger --namespace shop --application ledger -o json > facts.json",

@@ -54,7 +54,7 @@ func evalCommand() *cobra.Command {
 		Use:   "eval --bundle DIR --facts FILE --operation FILE",
 		Short: "Evaluate one operation offline, as a running ACM would",
 		Long: `Evaluate one operation with a bundle and recorded facts, on the same path as serve: load gate, order, freshness
-of the facts, derivation of the question, evaluation, combining.
+of the facts, derivation of the input, evaluation, combining.
 
 --facts is the facts document of the policy contract (data.facts), as acm inspect --facts or acm.testing.world write it. One
 written by hand may leave out "collectors": all that the bundle wants count as heard at the time that is evaluated at. --operation is YAML or JSON; only type and pod are needed:

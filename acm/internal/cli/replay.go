@@ -31,14 +31,14 @@ func replayCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replay --bundle DIR LOG...",
 		Short: "Ask another revision of a bundle what it would have decided",
-		Long: `Ask a bundle the questions of a decision log again, and print where its verdict, the codes of its reasons or the
+		Long: `Evaluate the inputs of a decision log with another bundle, and print where its verdict, the codes of its reasons or the
 parameters of an approval differ from what was decided. LOG is what acm serve --decision-log writes, plain or
 compressed with gzip; - is standard input.
 
 Only the policy is asked again. What the ACM decided without it (age of facts, caps) stays as it was, and each
-question stands for itself: a step approved now is not in flight in the next one. The result is not known where rules
+record stands for itself: a step approved now is not in flight in the next one. The result is not known where rules
 read facts that a record does not hold, where the bundle wants other collectors or groups than were in force, and where
-another version of the ACM left out a part of the question.
+another version of the ACM left out a part of the input.
 
 Lines that are no decisions are passed over. The exit code is 1 when a decision could not be read, for one because its line
 was cut, and when one was recorded under another policy contract; all others are replayed first.`,

@@ -80,7 +80,9 @@ func serveCommand(env Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve --bundles DIR",
 		Short: "Answer operators over gRPC",
-		Args:  cobra.NoArgs,
+		Long: `Answer operators over gRPC. With --tls-cert, --tls-key and --tls-ca, a client without a certificate is refused.
+Without them nothing is encrypted, which suits only a single machine.`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(); err != nil {
 				return err
@@ -99,26 +101,26 @@ func serveCommand(env Env) *cobra.Command {
 	f.StringVar(&o.floor, "floor", "", "name of a bundle whose denials and deferrals apply to every application; empty: none")
 	f.StringSliceVar(&o.reach, "reach", nil, "HOST:PORT or *.DOMAIN:PORT that the Policies of all teams may reach beyond their namespaces, such as Prometheus or a registry")
 	f.StringVar(&o.shadow, "shadow", "", "directory with candidate bundles: they are asked what was decided, and their differences are counted and logged; empty: none")
-	f.DurationVar(&o.bundleMaxAge, "bundle-max-age", 0, "how long the last good bundle may decide while a newer one is refused or cannot be read; 0: for ever")
+	f.DurationVar(&o.bundleMaxAge, "bundle-max-age", 0, "how long the last good bundle may decide while a newer one is refused or cannot be read. Then steps wait with bundle.invalid; 0: no limit")
 	keyFlags(f, &o.key)
-	f.StringVar(&o.listen, "listen", ":50051", "address of gRPC")
+	f.StringVar(&o.listen, "listen", ":50051", "address of the gRPC services acm.v1.ClusterManagerService, acm.v1.InspectService and grpc.health.v1.Health")
 	f.StringSliceVar(&o.peers, "peers", nil, "HOST:PORT of all replicas, for example the headless Service assent-acm.assent-system.svc:50051; previews, lists and streams then cover every replica")
 	tlsFlags(cmd, &o.tls)
-	f.StringVar(&o.clients, "clients", "", "file that says which client may ask about which clusters and namespaces, by its certificate; empty: all about all")
+	f.StringVar(&o.clients, "clients", "", "file that says which client certificate may ask about which clusters and namespaces; empty: every client may ask about all")
 	f.StringVar(&o.metrics, "metrics", ":8080", "address of /metrics; empty: none")
-	f.StringVar(&o.health, "health", ":8081", "address of /healthz and /readyz; empty: none")
-	f.StringVar(&o.pprof, "pprof", "", "address of Go's profiles, which show memory: keep it private; empty: none")
+	f.StringVar(&o.health, "health", ":8081", "address of /healthz and /readyz, which also say what is wrong with bundles and caches; empty: none")
+	f.StringVar(&o.pprof, "pprof", "", "address of /debug/pprof/. Profiles show what is in memory, so keep it private; empty: none")
 	f.StringVar(&o.console, "console", "", "loopback address of the console, a page that shows what waits and why, for example 127.0.0.1:8082; empty: none")
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig; empty: $KUBECONFIG, or the cluster it runs in")
 	f.String("namespace", "", "has no effect; accepted for manifests that set it")
-	f.StringVar(&o.decisionLog, "decision-log", "", "file that decisions are appended to as JSON lines; - is standard output, empty: none")
+	f.StringVar(&o.decisionLog, "decision-log", "", "file that decisions are appended to as JSON lines. It is recreated if it is moved or deleted; - is standard output, empty: none")
 	f.IntVar(&o.logSize, "decision-log-max-size", 100, "MiB after which the file is rotated; the old file gets the time in its name")
 	f.IntVar(&o.logKeep, "decision-log-keep", 5, "how many of the rotated files are kept")
-	f.StringSliceVar(&o.mask, "decision-log-mask", nil, "facts that the decision log leaves out, for example /raw/http or /raw/http/*/password; what they decided cannot be replayed. Reasons, and the pods and members in a question, are written all the same")
-	f.StringVar(&o.secrets, "secrets", "", "directory with a folder <namespace>/<application> for what the application's servers want to see, such as a mounted Secret with the key password")
+	f.StringSliceVar(&o.mask, "decision-log-mask", nil, "facts that the decision log, explanations and the console leave out, for example /raw/http or /raw/http/*/password. Decisions that read them cannot be replayed. Reasons and the policy's input are not masked")
+	f.StringVar(&o.secrets, "secrets", "", "directory with a folder <namespace>/<application>, such as a mounted Secret, with any of username, password, token, ca.crt, tls.crt and tls.key. The files are read for every connection")
 	f.BoolVar(&o.podSecrets, "pod-secrets", true, "log in with the password and the CA that a pod's own spec names, where no Policy and no folder of --secrets has any")
-	f.DurationVar(&o.expiresAfter, "expires-after", evaluator.DefaultExpiresAfter, "how long an approval may be acted on")
-	f.DurationVar(&o.budget, "evaluation-budget", engine.DefaultBudget, "processor time that one evaluation may use")
+	f.DurationVar(&o.expiresAfter, "expires-after", evaluator.DefaultExpiresAfter, "how long an approval may be acted on; give all replicas the same value")
+	f.DurationVar(&o.budget, "evaluation-budget", engine.DefaultBudget, "CPU time that one evaluation may use. On a busy machine it may take twenty times as long by the clock")
 	needFlags(cmd, "bundles")
 	return cmd
 }
@@ -326,7 +328,7 @@ func (p *process) registry() *prometheus.Registry {
 	}
 	if p.clients != nil {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "assent_acm_clients_invalid", Help: "1 while the file of clients is refused and the last good one stays in force."}, func() float64 {
+			Name: "assent_acm_clients_invalid", Help: "1 while the file of --clients is refused and the last good one stays in force."}, func() float64 {
 			if p.clients.Problem() != "" {
 				return 1
 			}

@@ -19,7 +19,7 @@ import (
 func tlsFlags(cmd *cobra.Command, files *transport.Files) {
 	f := cmd.Flags()
 	f.StringVar(&files.Certificate, "tls-cert", "", "file with the certificate (PEM) to show to the other side, for example /tls/tls.crt; empty: no TLS")
-	f.StringVar(&files.Key, "tls-key", "", "file with its key, for example /tls/tls.key")
+	f.StringVar(&files.Key, "tls-key", "", "file with the key of --tls-cert, for example /tls/tls.key")
 	f.StringVar(&files.CA, "tls-ca", "", "file with the CAs that sign the other side's certificates, for example /tls/ca.crt")
 	cmd.MarkFlagsRequiredTogether("tls-cert", "tls-key", "tls-ca")
 }

@@ -7,8 +7,10 @@ import (
 
 // Codes of the warning by which a Policy in mode Observe tells what it would have done.
 const (
+	// CodeWouldDefer: a warning beside an approval. The Policy has mode Observe, and would have deferred the step.
 	CodeWouldDefer = "observe.would_defer"
-	CodeWouldDeny  = "observe.would_deny"
+	// CodeWouldDeny: a warning beside an approval. The Policy has mode Observe, and would have denied the step.
+	CodeWouldDeny = "observe.would_deny"
 )
 
 // floorDetail marks a reason of the platform's floor. Its value is the floor's verdict.

@@ -19,10 +19,10 @@ type metrics struct {
 }
 
 var (
-	leaseDesc        = prometheus.NewDesc("assent_acm_lease_held", "Always 1: every replica decides.", []string{"cluster", "namespace", "application"}, nil)
-	leaseFailingDesc = prometheus.NewDesc("assent_acm_lease_failing", "Always 0: the ACM keeps no Leases.", []string{"cluster", "namespace", "application"}, nil)
-	epochDesc        = prometheus.NewDesc("assent_acm_lease_epoch", "Always 0: the ACM keeps no Leases.", []string{"cluster", "namespace", "application"}, nil)
-	askedDesc        = prometheus.NewDesc("assent_acm_last_evaluate_age_seconds", "Seconds since the operator last asked.", []string{"cluster", "namespace", "application"}, nil)
+	leaseDesc        = prometheus.NewDesc("assent_acm_lease_held", "Always 1: every replica decides. Kept for existing alerts.", []string{"cluster", "namespace", "application"}, nil)
+	leaseFailingDesc = prometheus.NewDesc("assent_acm_lease_failing", "Always 0: the ACM keeps no Leases. Kept for existing alerts.", []string{"cluster", "namespace", "application"}, nil)
+	epochDesc        = prometheus.NewDesc("assent_acm_lease_epoch", "Always 0: the ACM keeps no Leases. Kept for existing alerts.", []string{"cluster", "namespace", "application"}, nil)
+	askedDesc        = prometheus.NewDesc("assent_acm_last_evaluate_age_seconds", "Seconds since the operator last asked. Previews do not count.", []string{"cluster", "namespace", "application"}, nil)
 	factsDesc        = prometheus.NewDesc("assent_acm_facts_age_seconds", "Seconds since the collection of the newest facts began.", []string{"cluster", "namespace", "application", "collector"}, nil)
 	okDesc           = prometheus.NewDesc("assent_acm_collector_ok", "1 when the collector's last attempt succeeded.", []string{"cluster", "namespace", "application", "collector"}, nil)
 )
@@ -33,7 +33,7 @@ func newMetrics(s *Server) *metrics {
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "assent_acm_decisions_total", Help: "Decisions by policy, operation type and verdict."}, []string{"policy", "type", "verdict"}),
 		reasons: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "assent_acm_reasons_total", Help: "Reasons given for defers and denies by policy and code."}, []string{"policy", "code"}),
+			Name: "assent_acm_reasons_total", Help: "Reasons given for defers and denies. Policies and codes beyond a limit count as _other."}, []string{"policy", "code"}),
 		disabled: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "assent_acm_disabled_reasons_total", Help: "Reasons that would have stopped a step, had nobody disabled them, by policy and code."}, []string{"policy", "code"}),
 		evaluations: prometheus.NewHistogramVec(prometheus.HistogramOpts{

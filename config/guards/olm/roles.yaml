@@ -1,6 +1,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Only with OLM. Lets only the operator write Operations, PodIndexes, Revisions and StatefulPods.
   name: assent-olm-internal-kinds
 spec:
   failurePolicy: Fail
@@ -29,6 +30,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  # Only with OLM. Refuses an override from a user who has the role admin, but not assent-override.
   name: assent-olm-override
 spec:
   failurePolicy: Fail

@@ -12,7 +12,7 @@ import (
 
 // Hints are metadata.assent.connection of a manifest: what the charts and operators of one system call things.
 type Hints struct {
-	// Images are words of which the last part of an image's name has one.
+	// Images are words. The bundle fits an image if the last part of the image's name has one of them.
 	Images []string `json:"images,omitempty"`
 	// Signs tell apart the bundles for one image. One of them is a word in the name of an image, a container, a port or a variable,
 	// or in an argument. A number is a container's port, and NAME=VALUE a variable. Case does not count, nor does what is switched
@@ -24,9 +24,10 @@ type Hints struct {
 	Cluster []string `json:"cluster,omitempty"`
 	// Ports are numbers and names of container ports, by the key of a Policy's connection.ports. The first that a pod has counts.
 	Ports map[string][]intstr.IntOrString `json:"ports,omitempty"`
-	// Logins and TLS are tried in their order.
+	// Logins are the places where a pod may have a password. They are tried in order.
 	Logins []Login `json:"logins,omitempty"`
-	TLS    []TLS   `json:"tls,omitempty"`
+	// TLS lists the places where a pod may have certificates. They are tried in order.
+	TLS []TLS `json:"tls,omitempty"`
 	// ImageCA is for an image that encrypts with certificates of its own.
 	ImageCA *ImageCA `json:"image_ca,omitempty"`
 	// NeedsLogin: by default the system tells nothing without a password.
@@ -37,21 +38,28 @@ type Hints struct {
 
 // Caveat counts for a pod with If, as in TLS, or with one of Signs, and with none of Unless.
 type Caveat struct {
-	If     Source   `json:"if,omitempty"`
-	Signs  []string `json:"signs,omitempty"`
+	// If makes the caveat apply to a pod that has this switched on, as in tls.
+	If Source `json:"if,omitempty"`
+	// Signs make the caveat apply to a pod that has one of them.
+	Signs []string `json:"signs,omitempty"`
+	// Unless are signs that rule the caveat out.
 	Unless []string `json:"unless,omitempty"`
-	Text   string   `json:"text"`
+	// Text is what kubectl assent scan prints.
+	Text string `json:"text"`
 }
 
 // ImageCA counts for a pod with one of Signs, and none of Unless.
 type ImageCA struct {
-	Signs  []string `json:"signs"`
+	// Signs recognize a pod with such an image. One of them is enough.
+	Signs []string `json:"signs"`
+	// Unless are signs that rule a pod out.
 	Unless []string `json:"unless,omitempty"`
 	FileCA
 }
 
 // FileCA is a CA in a container's file, where the ACM cannot read it.
 type FileCA struct {
+	// Path is the CA's file in the container.
 	Path string `json:"path"`
 	// ServerName is the name in the members' certificates, if that is no Service's.
 	ServerName string `json:"server_name,omitempty"`
@@ -67,13 +75,15 @@ type Source string
 
 // Login is one way in which a pod has a password.
 type Login struct {
+	// Password says where the pod has the password. Required.
 	Password Source `json:"password"`
-	// UserFrom comes before User.
+	// UserFrom says where the pod has the username.
 	UserFrom Source `json:"user_from,omitempty"`
-	User     string `json:"user,omitempty"`
-	// List: both are lists with commas, whose first entries count.
+	// User is the username, unless user_from gives one.
+	User string `json:"user,omitempty"`
+	// List says that username and password are comma-separated lists, whose first entries count.
 	List bool `json:"list,omitempty"`
-	// Sentinel: it is the login of Redis' Sentinels.
+	// Sentinel says that this is the login of Redis' Sentinels.
 	Sentinel bool `json:"sentinel,omitempty"`
 }
 
@@ -82,10 +92,12 @@ type TLS struct {
 	// If is a variable that is true, yes, on or an https URL, a flag that is not switched off, or SOURCE=VALUE.
 	// Without it, the CA turns TLS on.
 	If Source `json:"if,omitempty"`
+	// CA says where the pod has the CA certificate. Required.
 	CA Source `json:"ca"`
-	// Cert and Key are shown to servers that ask for a certificate.
+	// Cert says where the pod has a client certificate, for servers that ask for one.
 	Cert Source `json:"cert,omitempty"`
-	Key  Source `json:"key,omitempty"`
+	// Key says where the pod has the key of cert.
+	Key Source `json:"key,omitempty"`
 }
 
 // Check finds a hint that could never fit. Nil hints are fine.

@@ -19,7 +19,8 @@ type Action struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z][a-z0-9_.-]*$`
 	Need string `json:"need"`
-	// Call is repeated while a waiting step has the need, so it must be idempotent.
+	// Call is an HTTP request that is repeated while a waiting step has the need, so it must be idempotent. Its url, path, header values
+	// and body may use {subject}, {application}, {namespace} and {parameters.NAME}.
 	Call Call `json:"call"`
 	// Undo is made after the step, or when the step is called off, until it succeeds. The call may never have arrived.
 	// +optional
@@ -38,7 +39,7 @@ type Call struct {
 	// +kubebuilder:validation:Enum=GET;POST;PUT;PATCH;DELETE
 	// +optional
 	Method string `json:"method,omitempty"`
-	// URL is that of a Service of the namespace, in place of port and path.
+	// URL of a Service in the namespace, in place of port and path.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	URL string `json:"url,omitempty"`
@@ -74,12 +75,16 @@ type Call struct {
 
 // ActionRecord is stored before the first call for a need, and is removed once the undo has succeeded.
 type ActionRecord struct {
-	// Application, Set, Operation, Pod and Index name the step.
+	// Application of the step.
 	Application string `json:"application"`
-	Set         string `json:"set"`
-	Operation   string `json:"operation"`
-	Pod         string `json:"pod"`
-	Index       int32  `json:"index"`
+	// Set of the step.
+	Set string `json:"set"`
+	// Operation of the step.
+	Operation string `json:"operation"`
+	// Pod of the step.
+	Pod string `json:"pod"`
+	// Index of that pod.
+	Index int32 `json:"index"`
 	// ACM makes the calls.
 	ACM string `json:"acm"`
 	// Need is as the rule gave it.

@@ -14,7 +14,7 @@ import (
 // plainClaim is a VolumeClaimTemplate without its methods.
 type plainClaim VolumeClaimTemplate
 
-// knownOfClaims numbers the fields of a claim's spec that k8s.io/api knows, by their JSON names.
+// knownOfClaims numbers the fields of a PVC's spec that k8s.io/api knows, by their JSON names.
 var knownOfClaims = func() map[string]int {
 	names := map[string]int{}
 	for at, f := range reflect.VisibleFields(reflect.TypeFor[corev1.PersistentVolumeClaimSpec]()) {

@@ -3,39 +3,56 @@ package v1alpha1
 // Condition types of a LiStatefulSet. They follow kstatus: Ready is positive, Reconciling and Stalled are abnormal and never
 // True together.
 const (
-	// ConditionReady is True when every wanted pod is available at its wanted revision and nothing is open.
+	// ConditionReady on a set: True (`Available`) when every desired pod is available at its desired revision, and no Operation is open.
+	// Else `Unavailable`, `OperationsOpen`, `Staging`, `TemplateInvalid` or `RevisionNotFound`.
 	ConditionReady = "Ready"
-	// ConditionReconciling is True while an operation is open and goes on by itself.
+	// ConditionReconciling on a set: True while a change proceeds by itself (`OperationsOpen`, `Staging`). Else `NothingOpen` or
+	// `NeedsHelp`. It is never True beside Stalled, for tools that use kstatus.
 	ConditionReconciling = "Reconciling"
-	// ConditionStalled is True when somebody has to look: denied, invalid template, progress deadline exceeded.
+	// ConditionStalled on a set: True when a person has to act: `Denied`, `TemplateInvalid`, `RevisionNotFound`, `ApplicationConflict`,
+	// `PodRefused`, `ObjectRefused`, `ProgressDeadlineExceeded`, `ServiceTaken`, `ServiceInvalid`, `NameTaken` or `GuardIncomplete`.
+	// Else `NotStalled`.
 	ConditionStalled = "Stalled"
-	// ConditionTemplateValid is False when spec.template cannot be used; the message names the field.
+	// ConditionTemplateValid on a set: False when a template cannot be used (`TemplateInvalid`, `RevisionNotFound`). The message names
+	// the field. Else `TemplateAccepted`.
 	ConditionTemplateValid = "TemplateValid"
-	// ConditionApplicationAgreed is False when the sets of one application name different policies or ACMs.
+	// ConditionApplicationAgreed on a set: False (`ApplicationConflict`) when the sets of one application name different policies or
+	// ACMs. Else `Agreed`.
 	ConditionApplicationAgreed = "ApplicationAgreed"
-	// ConditionClaimsAsWanted is False while existing claims are smaller than spec.volumeClaimTemplates want, or cannot follow.
+	// ConditionClaimsAsWanted on a set with PVCs: False while a PVC is smaller than its template (`Growing`), or is being deleted
+	// (`Waiting`). Else `AsWanted`.
 	ConditionClaimsAsWanted = "ClaimsAsWanted"
-	// ConditionEvictionGuarded is False when a second PodDisruptionBudget selects the set's pods, or the operator keeps none.
+	// ConditionEvictionGuarded on a set: False when the set wants no PDB (`OptedOut`), a second PDB selects its pods (`SecondBudget`),
+	// or another PDB has the name (`BudgetTaken`). Else `Guarded`.
 	ConditionEvictionGuarded = "EvictionGuarded"
-	// ConditionServiceFits is False while a Service that the set names gives its pods no DNS names; absent otherwise.
+	// ConditionServiceFits on a set: False (`NoPodNames`) while the Service in spec.serviceName gives the pods no DNS names. Else
+	// absent.
 	ConditionServiceFits = "ServiceFits"
-	// ConditionOverrideActive is True while an override is in force; absent when there never was one.
+	// ConditionOverrideActive on a set: True (`InForce`) during an override. Else `Expired`, `Removed` or `OverrideUnreadable`. It is
+	// absent if the set never had an override.
 	ConditionOverrideActive = "OverrideActive"
-	// ConditionTerminating is True on a StatefulPod whose Pod is past its grace period and still there.
+	// ConditionTerminating on a StatefulPod: True (`PastGracePeriod`) when the Pod outlasts its grace period. The message says since
+	// when, and what holds the Pod. Else absent.
 	ConditionTerminating = "Terminating"
-	// ConditionPolicyAccepted is False on a set whose ACM refuses the newest content of its policy; absent otherwise.
+	// ConditionPolicyAccepted on a set: False (`Refused`) while the ACM refuses the newest version of the policy. The message says where
+	// the mistake is. Else absent.
 	ConditionPolicyAccepted = "PolicyAccepted"
-	// ConditionMembersVisible is False while the ACM gets no answer from a Ready pod, or members belong to a StatefulSet outside the
-	// application. It is absent when the policy looks at pods only.
+	// ConditionMembersVisible on a set: False while a Ready pod does not answer the ACM (`NotVisible`), or members belong to a
+	// StatefulSet outside the application (`MembersOutside`). Else `Visible`, or Unknown (`Connecting`). It is absent if the policy
+	// reads only pods.
 	ConditionMembersVisible = "MembersVisible"
-	// ConditionComplete is True on an Operation whose instances have all ended.
+	// ConditionComplete on an Operation: True when all instances have ended. Else the reason is the Operation's state.
 	ConditionComplete = "Complete"
-	// ConditionAvailable is the availability of a StatefulPod.
+	// ConditionAvailable on a StatefulPod: True when the Pod is available. Else `Unavailable`, or `Crashes` when a container does not
+	// start.
 	ConditionAvailable = "Available"
-	// ConditionPodLost is True on a StatefulPod whose Pod was removed by somebody else; the message names the cause.
+	// ConditionPodLost on a StatefulPod: True when somebody else removed the Pod (`RemovedByOthers`, `AwaitsApproval`). The message
+	// names the cause. Else `PodExists`.
 	ConditionPodLost = "PodLost"
-	// ConditionPodAccepted is False on a StatefulPod whose Pod or claim the API server refuses; the message says why.
+	// ConditionPodAccepted on a StatefulPod: False (`Refused`) while the API server refuses the Pod or a PVC. The message says why. Else
+	// absent.
 	ConditionPodAccepted = "PodAccepted"
-	// ConditionClaimsReady is False while a claim is missing or terminating.
+	// ConditionClaimsReady on a StatefulPod: False while a PVC is missing or terminating (`Waiting`), or is being expanded (`Growing`).
+	// Else `AllExist`.
 	ConditionClaimsReady = "ClaimsReady"
 )

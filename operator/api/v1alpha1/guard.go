@@ -2,23 +2,25 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Labels and annotations of the guard, which protects pods that another controller makes.
+// Labels and annotations of the guard, which protects pods that another controller creates.
 const (
-	// LabelPolicy on a StatefulSet asks for the guard, and names the policy.
+	// LabelPolicy on a StatefulSet: this label turns the guard on, and names the policy.
 	LabelPolicy = "assent.dev/policy"
-	// LabelGuard is on the Pods and claims of a guarded workload. Its value is a Hold.
+	// LabelGuard on a Pod or PVC: this label marks it as guarded. The value is the stand-in's spec.guards.hold.
 	LabelGuard = "assent.dev/guard"
-	// LabelUnguarded frees a Pod or a claim although its StatefulSet has LabelPolicy. It carries that policy, so a
-	// corrected label holds at once.
+	// LabelUnguarded on a Pod or PVC: this label frees it, although its StatefulSet names a policy. The value is that policy, so a
+	// corrected name holds at once.
 	LabelUnguarded = "assent.dev/unguarded"
-	// AnnotationDeletionWish on a guarded StatefulPod is the UID of the last Pod that its controller was not allowed to delete.
+	// AnnotationDeletionWish on a StatefulPod: this annotation has the UID of the last Pod that its controller was not allowed to
+	// delete.
 	AnnotationDeletionWish = "assent.dev/deletion-wish"
-	// AnnotationDeletionWishAt is when that controller last tried (RFC 3339). A wish that is not repeated expires.
+	// AnnotationDeletionWishAt on a StatefulPod: this annotation says when that controller last tried (RFC 3339). A request that is not
+	// repeated expires.
 	AnnotationDeletionWishAt = "assent.dev/deletion-wish-at"
-	// AnnotationGuardedBy on a stand-in names its policy once rollouts, scale-ins and evictions of all its pods are held.
+	// AnnotationGuardedBy on a stand-in: this annotation names the policy, once rollouts, scale-ins and evictions of all pods are held.
 	AnnotationGuardedBy = "assent.dev/guarded-by"
-	// AnnotationObserved on a labeled StatefulSet names its Policy while that holds nothing. The operator writes it for the admission
-	// policies, which cannot read the Policy. It counts only while it equals the label.
+	// AnnotationObserved on a StatefulSet: this annotation names its Policy under mode Observe, since admission policies cannot read the
+	// Policy. It counts only while it equals the label.
 	AnnotationObserved = "assent.dev/observed"
 )
 
@@ -41,7 +43,7 @@ const (
 type Guards struct {
 	// Kind of the workload.
 	Kind string `json:"kind"`
-	// Generation of the workload that this was made from.
+	// Generation of the workload that the stand-in reflects.
 	Generation int64 `json:"generation"`
 	// Indices that the workload wants, as ranges such as "0-2".
 	// +optional
@@ -79,7 +81,7 @@ type Guards struct {
 	// Problem says what the workload asks for and does not get.
 	// +optional
 	Problem string `json:"problem,omitempty"`
-	// Refused is the API server's answer while it does not let a pod be labeled or made.
+	// Refused is the API server's answer while it refuses to label or create a pod.
 	// +optional
 	Refused string `json:"refused,omitempty"`
 }

@@ -1,65 +1,73 @@
 package v1alpha1
 
-// Labels and annotations that the operator sets on everything it makes.
+// Labels that the operator sets on what it creates.
 const (
-	// LabelApplication carries the application's name.
+	// LabelApplication: the name of the application. Set it yourself on guarded StatefulSets that form one application.
 	LabelApplication = "assent.dev/application"
-	// LabelSet carries the LiStatefulSet's name.
+	// LabelSet: the name of the set.
 	LabelSet = "assent.dev/set"
-	// LabelBlock carries the number of the block of indices.
+	// LabelBlock: the number of the block of 256 indices.
 	LabelBlock = "assent.dev/block"
-	// LabelIndex carries the pod's index.
+	// LabelIndex: the pod's index.
 	LabelIndex = "assent.dev/index"
-	// LabelIncarnation carries the pod's replacement number; 0 for an index's first pod.
+	// LabelIncarnation: the pod's replacement number. It is 0 for the first pod of an index.
 	LabelIncarnation = "assent.dev/incarnation"
-	// LabelRevision carries the name of the Revision a Pod was made from.
+	// LabelRevision: the Revision that a Pod was created from.
 	LabelRevision = "assent.dev/revision"
-	// LabelRestart carries the restart id a Pod was made for; absent while there was none.
+	// LabelRestart: the restart id that a Pod was created for. It is absent before the first restart.
 	LabelRestart = "assent.dev/restart"
-	// LabelOperationType carries an Operation's type.
+	// LabelOperationType: the type of an Operation.
 	LabelOperationType = "assent.dev/operation-type"
-	// LabelPlaceFor carries the application's name on a placeholder Pod of an earlier release. The operator deletes those.
+	// LabelPlaceFor: the application of a placeholder Pod that an earlier release created. The operator deletes such Pods.
 	LabelPlaceFor = "assent.dev/place-for"
+)
 
-	// AnnotationParameterPrefix precedes approval parameters on a Pod.
-	AnnotationParameterPrefix = "assent.dev/"
-	// AnnotationNeeds lists, as JSON, what would make a deferred step safe.
-	AnnotationNeeds = "assent.dev/needs"
-	// AnnotationInPlace records, as JSON, what a Pod's containers were before its last update in place.
-	AnnotationInPlace = "assent.dev/in-place"
-	// AnnotationBreakGlass on a LiStatefulSet holds, as JSON, an Override without its by.
+// Annotations that users set.
+const (
+	// AnnotationBreakGlass on a set: an override as JSON, with the fields of status.override except by. `kubectl assent override` writes
+	// it.
 	AnnotationBreakGlass = "assent.dev/break-glass"
-	// AnnotationBreakGlassBy names who wrote AnnotationBreakGlass; admission stamps it and lets nobody else write it.
+	// AnnotationBreakGlassBy on a set: the user who wrote the override. The webhook adds it. While the webhook is down, write your own
+	// name.
 	AnnotationBreakGlassBy = "assent.dev/break-glass-by"
-	// AnnotationConfirmReplicas confirms one large scale-in: "2@7" is to two replicas, from generation 7 of the set. It is
-	// void for any other number and after any edit of the spec.
+	// AnnotationConfirmReplicas on a set or guarded StatefulSet: confirms one large scale-in. `2@7` allows 2 replicas from generation 7,
+	// so it is void after any edit of the spec. The refusal tells you the value.
 	AnnotationConfirmReplicas = "assent.dev/confirm-replicas"
-	// AnnotationConfirmDeletion on one of our CustomResourceDefinitions, "true", lets it be deleted with all that is of it.
-	// On a Pod of a targeted StatefulSet, it lets that be deleted without an approval.
+	// AnnotationConfirmDeletion on a CRD or Pod: `true` allows deleting one of Assent's CRDs with all its objects, or a Pod of a
+	// targeted StatefulSet without an approval.
 	AnnotationConfirmDeletion = "assent.dev/confirm-deletion"
-	// AnnotationEvictionWish on a StatefulPod records, as JSON, an eviction that was asked for.
-	AnnotationEvictionWish = "assent.dev/eviction-wish"
-	// AnnotationAnswered on an Eviction says that the webhook has let it pass.
-	AnnotationAnswered = "assent.dev/answered"
-	// AnnotationMaintenance on a Node asks for it: "temporary" or "permanent". A taint of the same key and value does too.
+	// AnnotationMaintenance on a Node: requests a `temporary` or `permanent` maintenance. A taint with this key and value does too.
 	AnnotationMaintenance = "assent.dev/maintenance"
-	// AnnotationMaintenanceID on a Node is the requester's own name for the request; it is given back in the answer.
+	// AnnotationMaintenanceID on a Node: your own name for the request. The answer repeats it.
 	AnnotationMaintenanceID = "assent.dev/maintenance-id"
-	// AnnotationMaintenanceDeadline on a Node is when it will happen anyway (RFC 3339).
+	// AnnotationMaintenanceDeadline on a Node: when the maintenance will happen anyway (RFC 3339).
 	AnnotationMaintenanceDeadline = "assent.dev/maintenance-deadline"
-	// AnnotationMaintenanceStatus on a Node is the answer, as JSON.
+)
+
+// Annotations that the operator sets.
+const (
+	// AnnotationParameterPrefix on a Pod: the prefix of each parameter of the approval under which the Pod starts.
+	AnnotationParameterPrefix = "assent.dev/"
+	// AnnotationNeeds on a Pod: what would make a deferred step safe, as JSON. Agents act on it.
+	AnnotationNeeds = "assent.dev/needs"
+	// AnnotationInPlace on a Pod: the containers before the last in-place update, as JSON.
+	AnnotationInPlace = "assent.dev/in-place"
+	// AnnotationEvictionWish on a StatefulPod: an eviction that was requested, as JSON.
+	AnnotationEvictionWish = "assent.dev/eviction-wish"
+	// AnnotationAnswered on an Eviction: the webhook has let the eviction pass.
+	AnnotationAnswered = "assent.dev/answered"
+	// AnnotationMaintenanceStatus on a Node: the answer to a maintenance request, as JSON.
 	AnnotationMaintenanceStatus = "assent.dev/maintenance-status"
-	// GateInService is the readiness gate of a gated Pod.
+	// GateInService on a Pod: the readiness gate for spec.trafficDrain. It is a Pod condition, not an annotation.
 	GateInService = "assent.dev/in-service"
-	// AnnotationAbandoned is written on a Pod to make a late delete fail its resourceVersion precondition.
+	// AnnotationAbandoned on a Pod: changes the resourceVersion, so that a late delete fails its precondition.
 	AnnotationAbandoned = "assent.dev/abandoned"
-	// AnnotationEcho is written on a Pod of a large application. Once the operator's watch shows it, the watch is known to be current.
+	// AnnotationEcho on a Pod: a probe in a large application. Once the operator's watch shows it, the watch is known to be current.
 	AnnotationEcho = "assent.dev/echo"
-	// AnnotationReplicas is written on a Pod so that Kubernetes reads the spec.replicas of its StatefulPod again.
+	// AnnotationReplicas on a Pod: makes Kubernetes read spec.replicas of the StatefulPod again.
 	AnnotationReplicas = "assent.dev/replicas"
-	// AnnotationFromTemplate on a claim records, as JSON, the labels and annotations that it got from an edited template.
+	// AnnotationFromTemplate on a PVC: the labels and annotations that came from an edited template, as JSON.
 	AnnotationFromTemplate = "assent.dev/from-template"
-	// AnnotationFilling is on a claim of a pod that is to take another's place and has never been available: until then the index's
-	// data is in the claims that it had before.
+	// AnnotationFilling on a PVC: its pod replaces another, and has never been available. The data is still in the old PVCs.
 	AnnotationFilling = "assent.dev/filling"
 )

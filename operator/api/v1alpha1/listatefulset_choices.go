@@ -6,7 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// VolumeClaimTemplate is the template of one PersistentVolumeClaim a pod.
+// VolumeClaimTemplate is the template of one PVC for each pod.
 type VolumeClaimTemplate struct {
 	StatefulSetClaimFields `json:",inline"`
 
@@ -17,19 +17,19 @@ type VolumeClaimTemplate struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$`
 	Name string `json:"name"`
-	// Labels of the claim.
+	// Labels of the PVC.
 	// +optional
 	Labels map[string]string `json:"labels,omitempty"`
-	// Annotations of the claim.
+	// Annotations of the PVC.
 	// +optional
 	Annotations map[string]string `json:"annotations,omitempty"`
-	// Spec of the claim. A field directly under spec that the operator does not know is passed on to the API server.
+	// Spec of the PVC. A field directly under spec that the operator does not know is passed on to the API server.
 	// +kubebuilder:pruning:PreserveUnknownFields
 	Spec corev1.PersistentVolumeClaimSpec `json:"spec"`
 	// UnknownSpec holds those fields as a JSON object; empty when there are none.
 	UnknownSpec string `json:"-"`
-	// Smaller allows the storage request to become smaller than it was. Claims that have more keep it; those that were still to grow
-	// need not.
+	// Smaller allows lowering the storage request. PVCs that are larger keep their size. Those that were still to be expanded need not
+	// be.
 	// +optional
 	Smaller bool `json:"smaller,omitempty"`
 }
@@ -79,7 +79,7 @@ const (
 	RestoreRequireApproval RestoreMode = "RequireApproval"
 )
 
-// RetentionPolicy is what happens to claims.
+// RetentionPolicy is what happens to PVCs.
 type RetentionPolicy string
 
 // Retention policies.
@@ -99,14 +99,14 @@ type Canary struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name"`
-	// Indices that belong to it. One that the set does not want is left out.
+	// Indices of the canary's pods. Set exactly one of indices, count and percent. An index that the set does not use is ignored.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=256
 	// +kubebuilder:validation:items:Minimum=0
 	Indices []int32 `json:"indices,omitempty"`
-	// Count of pods.
+	// Count is the number of canary pods. At least one pod stays on the set's own template.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	Count *int32 `json:"count,omitempty"`
@@ -123,7 +123,7 @@ type Canary struct {
 
 // Restart asks for one restart of pods.
 type Restart struct {
-	// ID of this restart, such as a date; another one restarts again. It becomes a label of the pods.
+	// ID of this restart, such as a date. A new id restarts the pods again. It becomes a label of the pods.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`
@@ -136,18 +136,18 @@ type Restart struct {
 	Indices []int32 `json:"indices,omitempty"`
 }
 
-// Retention of claims.
+// Retention of PVCs.
 type Retention struct {
-	// WhenScaled: after a scale-in.
+	// WhenScaled says what happens to a pod's PVCs after a scale-in. Default Retain.
 	// +optional
 	// +kubebuilder:validation:Enum=Retain;Delete
 	WhenScaled RetentionPolicy `json:"whenScaled,omitempty"`
-	// WhenDeleted: after the set was deleted. Delete makes the set an owner of its claims, so that Kubernetes collects them after
-	// it. Before you delete a set that was changed back to Retain, see that its claims have no owner anymore.
+	// WhenDeleted says what happens to the PVCs when the set is deleted. Default Retain. With Delete the set owns them, so Kubernetes
+	// garbage-collects them. After changing back to Retain, check that the PVCs have no owner before you delete the set.
 	// +optional
 	// +kubebuilder:validation:Enum=Retain;Delete
 	WhenDeleted RetentionPolicy `json:"whenDeleted,omitempty"`
-	// Reuse an index's old claims when it comes back. Default true.
+	// Reuse an index's old PVCs when it comes back. Default true.
 	// +optional
 	Reuse *bool `json:"reuse,omitempty"`
 }
@@ -166,23 +166,25 @@ type SwapVolumes string
 
 // What becomes of volumes.
 const (
-	// Recreate gives the replacement claims of its own.
+	// Recreate gives the replacement PVCs of its own.
 	Recreate SwapVolumes = "Recreate"
-	// Reattach gives it the old one's claims.
+	// Reattach gives it the old one's PVCs.
 	Reattach SwapVolumes = "Reattach"
 )
 
 // Swap says how a pod moves to another node for good.
 type Swap struct {
-	// Order: AddFirst with identity Incarnation, RemoveFirst with identity Index; each is the default there and the only one.
+	// Order says whether the replacement starts before the old pod leaves. It follows from spec.identity: AddFirst for Incarnation,
+	// RemoveFirst for Index.
 	// +optional
 	// +kubebuilder:validation:Enum=AddFirst;RemoveFirst
 	Order SwapOrder `json:"order,omitempty"`
-	// Volumes: Recreate (default) or Reattach (identity Index only).
+	// Volumes says which PVCs the replacement gets. Recreate (default) creates new ones. Reattach reuses the old ones, and needs
+	// identity Index.
 	// +optional
 	// +kubebuilder:validation:Enum=Recreate;Reattach
 	Volumes SwapVolumes `json:"volumes,omitempty"`
-	// MaxOpen swaps of this set at once, from the approval of the first stage to the end. Default 1.
+	// MaxOpen is how many swaps of this set may run at once, from their first approval to their end. Default 1.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	MaxOpen *int32 `json:"maxOpen,omitempty"`
@@ -206,7 +208,7 @@ type ReturnMode string
 
 // Return modes.
 const (
-	// ReturnAuto waits for the node only with claims that are bound to it.
+	// ReturnAuto waits for the node only with PVCs that are bound to it.
 	ReturnAuto     ReturnMode = "Auto"
 	ReturnSameNode ReturnMode = "SameNode"
 	ReturnAnyNode  ReturnMode = "AnyNode"
@@ -214,11 +216,13 @@ const (
 
 // Disruption says how temporary node maintenance is handled.
 type Disruption struct {
-	// NodeGroup: Strict (default), Together or Swap.
+	// NodeGroup applies when more pods would wait for one node than may be down. Strict (default) lets none of them go. Together counts
+	// them as one. Swap first moves the surplus to other nodes for good.
 	// +optional
 	// +kubebuilder:validation:Enum=Strict;Together;Swap
 	NodeGroup NodeGroupMode `json:"nodeGroup,omitempty"`
-	// Return: Auto (default), SameNode or AnyNode.
+	// Return says where a pod comes back. SameNode waits for its node, and AnyNode does not. Auto (default) waits only if the pod's
+	// volumes are bound to the node.
 	// +optional
 	// +kubebuilder:validation:Enum=Auto;SameNode;AnyNode
 	Return ReturnMode `json:"return,omitempty"`
@@ -237,7 +241,7 @@ const (
 // Eviction says how the Eviction API is answered.
 type Eviction struct {
 	// PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
-	// DenyAll allows none, so node autoscalers do not even ask. None keeps no budget.
+	// DenyAll allows none, so node autoscalers do not even ask. None creates no PDB.
 	// +optional
 	// +kubebuilder:validation:Enum=Managed;DenyAll;None
 	PDB PDBMode `json:"pdb,omitempty"`
@@ -259,15 +263,15 @@ const (
 
 // ScaleInRules limit and confirm removals.
 type ScaleInRules struct {
-	// Indices that go first when replicas is lowered, before higher ones. They also come back first when it is raised: put an
-	// index into reservedIndices to keep it away. Leave them listed while they are gone: a set that names none wants its lowest
-	// indices, and would bring them back in place of its highest.
+	// Indices are removed first when replicas is lowered. They also come back first, unless they are in reservedIndices. Keep them
+	// listed while they are gone, or the set brings them back in place of its highest indices.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=256
 	// +kubebuilder:validation:items:Minimum=0
 	Indices []int32 `json:"indices,omitempty"`
-	// MaxPercent of the pods that one edit may remove without the annotation assent.dev/confirm-replicas. Default 50.
+	// MaxPercent of the pods that one edit may remove without the annotation assent.dev/confirm-replicas. Default 50. An autoscaler
+	// needs 100, or smaller steps.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=100
@@ -291,9 +295,11 @@ type ClientService struct {
 
 // ClientPort is one port of the client Service.
 type ClientPort struct {
+	// Name of the port.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Name string `json:"name,omitempty"`
+	// Port that the Service exposes.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	Port int32 `json:"port"`
@@ -306,7 +312,7 @@ type ClientPort struct {
 // TrafficDrain takes a pod out of its client Service before it is stopped.
 type TrafficDrain struct {
 	// TimeoutSeconds is how long a pod may be out of service and wait for the approval to stop it; then it goes back into
-	// service and waits anew. Default 300.
+	// service and waits again. Default 300.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	TimeoutSeconds *int32 `json:"timeoutSeconds,omitempty"`

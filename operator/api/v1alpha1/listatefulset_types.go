@@ -7,10 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// LiStatefulSet is the only object a user edits: how many pods of a stateful application should
-// exist, from which template, and which policy decides when one may be touched.
-//
-// Written by: the user (spec), the listatefulset controller (status).
+// LiStatefulSet runs the pods of a stateful application, like a StatefulSet. A policy decides when each pod may be added, updated,
+// moved or removed. The operator also creates one as the stand-in of each guarded workload.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -34,7 +32,9 @@ type LiStatefulSet struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   LiStatefulSetSpec   `json:"spec"`
+	// Spec is the desired state.
+	Spec LiStatefulSetSpec `json:"spec"`
+	// Status is the observed state.
 	Status LiStatefulSetStatus `json:"status,omitempty"`
 }
 
@@ -61,8 +61,8 @@ type LiStatefulSetList struct {
 type LiStatefulSetSpec struct {
 	StatefulSetFields `json:",inline"`
 
-	// Application that this set belongs to. All sets of one application share one decision stream and one
-	// budget. Default: the set's own name.
+	// Application that this set belongs to. The sets of one application are decided together, and share one cap. Default: the set's
+	// name.
 	//
 	// +optional
 	// +kubebuilder:validation:MinLength=1
@@ -70,8 +70,7 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Application string `json:"application,omitempty"`
 
-	// Policy names what decides: a Policy of the namespace, else a bundle (the last segment of its root, apps/<policy>).
-	// "default" looks at pods only. Required.
+	// Policy names a Policy of the namespace, or else a bundle of the cluster. The bundle "default" reads only pods. Required.
 	//
 	// +optional
 	// +kubebuilder:validation:MinLength=1
@@ -79,13 +78,13 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Pattern=`^[a-z]([a-z0-9_]*|[a-z0-9-]*[a-z0-9])$`
 	Policy string `json:"policy"`
 
-	// ACM names an entry of the operator's configuration. Default: "default".
+	// ACM is a name from the operator's --acm flags. Default: "default".
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	ACM string `json:"acm,omitempty"`
 
-	// Replicas is the number of pods wanted.
+	// Replicas is the desired number of pods.
 	//
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=100000
@@ -97,8 +96,8 @@ type LiStatefulSetSpec struct {
 	// +optional
 	Ordinals *Ordinals `json:"ordinals,omitempty"`
 
-	// ServiceName names a headless Service of your own, under which the pods get their DNS names. Several sets may share it.
-	// It cannot be changed. Default: the Service named as the set, which the operator makes unless it exists.
+	// ServiceName names a headless Service of your own, which gives the pods their DNS names. Several sets may share it. It is
+	// immutable. Default: a Service with the set's name, which the operator creates unless it exists.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
@@ -112,16 +111,15 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Enum=OrderedReady;Parallel
 	PodManagementPolicy appsv1.PodManagementPolicyType `json:"podManagementPolicy,omitempty"`
 
-	// Template of the pods, a PodTemplateSpec. It is stored as written: no defaults are added, so that an
-	// upgrade never changes its hash. A field under spec that the operator does not know is passed on to the API server.
+	// Template is the PodTemplateSpec of the pods. It is stored without defaults, so an upgrade never changes its hash. Its name,
+	// namespace and owners are ignored. A field under spec that the operator does not know is passed on to the API server.
 	//
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Type=object
 	Template runtime.RawExtension `json:"template"`
 
-	// VolumeClaimTemplates make one PersistentVolumeClaim a pod and template, named <template>-<pod>. Their storage request may
-	// grow and their labels and annotations may change; existing claims follow (condition ClaimsAsWanted). Nothing else of them
-	// changes. A smaller request needs smaller: true.
+	// VolumeClaimTemplates each give every pod a PVC named <template>-<pod>. You may raise the storage request, and change labels and
+	// annotations. Existing PVCs follow (condition ClaimsAsWanted). A smaller request needs smaller: true. The rest is immutable.
 	//
 	// +optional
 	// +listType=map
@@ -167,7 +165,8 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	ProgressDeadlineSeconds *int32 `json:"progressDeadlineSeconds,omitempty"`
 
-	// Paused stops new grants: Rollout those of deployments, All every one. Running steps finish; restoring goes on.
+	// Paused stops new steps. Rollout stops updates and restarts, and All stops every step. Running steps finish, and missing pods are
+	// still recreated.
 	//
 	// +optional
 	// +kubebuilder:validation:Enum=Rollout;All
@@ -179,16 +178,15 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Minimum=0
 	RevisionHistoryLimit *int32 `json:"revisionHistoryLimit,omitempty"`
 
-	// Revision names an existing Revision of this set to run instead of spec.template: an undo without copying text.
-	// Remove it to go back to the template. Canaries keep their own. A name that the set has no Revision of changes nothing,
-	// and the condition TemplateValid lists those that there are.
+	// Revision rolls back: it names a Revision of this set to run instead of spec.template. Canaries keep their own templates. An
+	// unknown name changes nothing, and the condition TemplateValid lists the known ones.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Revision string `json:"revision,omitempty"`
 
-	// Canaries run other Revisions on some of the indices. One whose template cannot be used leaves its pods as they are, and
-	// the condition TemplateValid names the field.
+	// Canaries run other templates on some indices. A canary with an invalid template leaves its pods as they are, and the condition
+	// TemplateValid names the field.
 	//
 	// +optional
 	// +listType=map
@@ -196,19 +194,20 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:MaxItems=8
 	Canaries []Canary `json:"canaries,omitempty"`
 
-	// Restart restarts pods once for every new id, as a deployment that is asked about.
+	// Restart restarts pods once for every new id, as the policy allows.
 	//
 	// +optional
 	Restart *Restart `json:"restart,omitempty"`
 
-	// Update: Replace pods, or change them InPlaceIfPossible. Default Replace.
+	// Update says how a pod gets a new revision. Replace (default) recreates the Pod. InPlaceIfPossible patches the Pod if only images
+	// and resources differ.
 	//
 	// +optional
 	// +kubebuilder:validation:Enum=Replace;InPlaceIfPossible
 	Update UpdateMode `json:"update,omitempty"`
 
-	// ReservedIndices are never used: the set wants the lowest indices that are not reserved, as many as replicas. Reserving
-	// one that is in use adds the index that takes its place first, and removes it once that has been available.
+	// ReservedIndices are skipped: the pods get the lowest indices that are not reserved. If you reserve an index that is in use, its
+	// pod is removed once the pod at the new index has been available.
 	//
 	// +optional
 	// +listType=set
@@ -228,7 +227,7 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Enum=Auto;RequireApproval
 	Restore RestoreMode `json:"restore,omitempty"`
 
-	// Retention of claims. Default: retain.
+	// Retention says when PVCs are deleted. By default they are retained.
 	//
 	// +optional
 	Retention *Retention `json:"retention,omitempty"`
@@ -259,19 +258,19 @@ type LiStatefulSetSpec struct {
 	// +optional
 	ClientService *ClientService `json:"clientService,omitempty"`
 
-	// TrafficDrain takes a pod out of its client Service before it is stopped, as a stage with an approval of its own. It
-	// works through the pod's readiness, so that a Service of your own is as good as spec.clientService.
+	// TrafficDrain takes a pod out of service before it is stopped, in a stage with an approval of its own. It uses a readiness gate, so
+	// it works with your own Services too.
 	//
 	// +optional
 	TrafficDrain *TrafficDrain `json:"trafficDrain,omitempty"`
 
-	// DeletionProtection refuses deleting the set.
+	// DeletionProtection refuses the deletion of the set and of its namespace.
 	//
 	// +optional
 	DeletionProtection bool `json:"deletionProtection,omitempty"`
 
-	// Guards makes this set the stand-in of a workload that is labeled or targeted. That workload's controller makes the pods.
-	// Only the operator writes a stand-in.
+	// Guards marks this set as the stand-in of a labeled or targeted workload, whose own controller creates the pods. Only the operator
+	// writes a stand-in.
 	//
 	// +optional
 	Guards *Guards `json:"guards,omitempty"`
@@ -295,13 +294,13 @@ type LiStatefulSetStatus struct {
 	// AvailableReplicas have been Ready for minReadySeconds on their approved revision.
 	// +optional
 	AvailableReplicas int32 `json:"availableReplicas"`
-	// UpdatedReplicas are available at the Revision that is wanted of them: updateRevision, or their canary's.
+	// UpdatedReplicas are available at their desired revision: updateRevision, or their canary's.
 	// +optional
 	UpdatedReplicas int32 `json:"updatedReplicas"`
-	// CurrentRevision: the one all pods last had in common.
+	// CurrentRevision is the last revision that all pods had in common.
 	// +optional
 	CurrentRevision string `json:"currentRevision,omitempty"`
-	// UpdateRevision: the one the spec asks for.
+	// UpdateRevision is the revision that the spec asks for.
 	// +optional
 	UpdateRevision string `json:"updateRevision,omitempty"`
 	// Selector of the set's pods, as text.
@@ -314,7 +313,7 @@ type LiStatefulSetStatus struct {
 	// +optional
 	// +listType=atomic
 	RemovedPods []RemovedPod `json:"removedPods,omitempty"`
-	// Canaries: one a canary of the spec.
+	// Canaries has the progress of each canary in the spec.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -325,7 +324,7 @@ type LiStatefulSetStatus struct {
 	// Override in force, read from the annotation assent.dev/break-glass.
 	// +optional
 	Override *Override `json:"override,omitempty"`
-	// DecidedBy is who was last asked about the pods. A change of it is the event GuardEnded.
+	// DecidedBy is the policy and the ACM that were last asked about the pods. A change emits the event GuardEnded.
 	// +optional
 	DecidedBy *Decider `json:"decidedBy,omitempty"`
 	// WouldHold is what the set's Policy has let pass under mode Observe.
@@ -336,12 +335,12 @@ type LiStatefulSetStatus struct {
 	// +listType=atomic
 	// +optional
 	Secrets []string `json:"secrets,omitempty"`
-	// Actions are the ACM's own, for steps that have not ended, and those that are not undone yet.
+	// Actions records the ACM's built-in actions, until their step has ended and they are undone.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
 	// +optional
 	Actions []ActionRecord `json:"actions,omitempty"`
-	// Summary for people.
+	// Summary says what the set is doing, and what it waits for.
 	// +optional
 	Summary Summary `json:"summary,omitempty"`
 	// Conditions: Ready, Reconciling, TemplateValid, Stalled, ApplicationAgreed, ClaimsAsWanted, EvictionGuarded,
@@ -354,8 +353,10 @@ type LiStatefulSetStatus struct {
 
 // Decider is a policy at an ACM.
 type Decider struct {
+	// Policy is the name of the Policy or bundle.
 	Policy string `json:"policy"`
-	ACM    string `json:"acm"`
+	// ACM is a name from the operator's --acm flags.
+	ACM string `json:"acm"`
 }
 
 // Decider is the one that the spec names.
@@ -363,6 +364,7 @@ func (s *LiStatefulSet) Decider() *Decider { return &Decider{Policy: s.Spec.Poli
 
 // CanaryStatus is how far one canary is.
 type CanaryStatus struct {
+	// Name of the canary.
 	Name string `json:"name"`
 	// Revision of its template; empty while the template cannot be used.
 	// +optional
@@ -370,13 +372,14 @@ type CanaryStatus struct {
 	// Indices that belong to it, as ranges such as "3,7-9".
 	// +optional
 	Indices string `json:"indices,omitempty"`
-	// Wanted pods of it, and how many are available at its revision.
-	Wanted    int32 `json:"wanted"`
+	// Wanted is the canary's desired number of pods.
+	Wanted int32 `json:"wanted"`
+	// Available counts the pods that are available at the canary's revision.
 	Available int32 `json:"available"`
 }
 
 // Override skips named checks, or forces one Operation, until it expires. It never skips UID checks, the pod's lock,
-// the application's cap or the rules for claims.
+// the application's cap or the rules for PVCs.
 type Override struct {
 	// Checks or reason codes to skip, such as "quorum" or "leader.last".
 	// +optional
@@ -391,7 +394,7 @@ type Override struct {
 	Indices []int32 `json:"indices,omitempty"`
 	// Reason given by the person.
 	Reason string `json:"reason"`
-	// Until when it holds.
+	// Until is when the override expires.
 	Until metav1.Time `json:"until"`
 	// By is the user who wrote the override. Admission fills it in.
 	By string `json:"by"`
@@ -405,7 +408,7 @@ type Summary struct {
 	// WaitingFor says who waits for what: "etcd-1: quorum.majority: 1 of 3 voters would be up, 2 needed".
 	// +optional
 	WaitingFor string `json:"waitingFor,omitempty"`
-	// Since when the state holds.
+	// Since is when the state began.
 	// +optional
 	Since *metav1.Time `json:"since,omitempty"`
 }

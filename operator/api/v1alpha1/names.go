@@ -48,7 +48,7 @@ func (s *LiStatefulSet) ApplicationName() string { return cmp.Or(s.Spec.Applicat
 // ACMName is the entry of the operator's configuration that decides: spec.acm, or "default".
 func (s *LiStatefulSet) ACMName() string { return cmp.Or(s.Spec.ACM, "default") }
 
-// ReusesClaims says whether an index that comes back gets its old claims: spec.retention.reuse, true by default.
+// ReusesClaims says whether an index that comes back gets its old PVCs: spec.retention.reuse, true by default.
 func (s *LiStatefulSet) ReusesClaims() bool {
 	r := s.Spec.Retention
 	return r == nil || r.Reuse == nil || *r.Reuse

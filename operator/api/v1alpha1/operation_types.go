@@ -12,24 +12,35 @@ type OperationType string
 
 // Operation types.
 const (
-	ScaleOut   OperationType = "scale-out"
-	ScaleIn    OperationType = "scale-in"
+	// ScaleOut: a desired index gets its StatefulPod, its PVCs and its Pod.
+	ScaleOut OperationType = "scale-out"
+	// ScaleIn: the pod of an index that is no longer desired is removed.
+	ScaleIn OperationType = "scale-in"
+	// Deployment: a pod is updated or restarted, and keeps its PVCs.
 	Deployment OperationType = "deployment"
-	Disrupt    OperationType = "disruption"
-	SwapPods   OperationType = "swap"
+	// Disrupt: a pod leaves its node for an eviction or a temporary maintenance, and keeps its PVCs.
+	Disrupt OperationType = "disruption"
+	// SwapPods: a pod is replaced by one on another node, because its node is retired or lost.
+	SwapPods OperationType = "swap"
 )
 
 // Causes of Operations.
 const (
+	// CauseRollout: the set's revision has changed.
 	CauseRollout = "rollout"
-	CauseCanary  = "canary"
+	// CauseCanary: a pod is to get a canary's revision.
+	CauseCanary = "canary"
+	// CauseRestart: a restart was requested.
 	CauseRestart = "restart"
 	// CauseEdit: the number or choice of indices was edited.
-	CauseEdit        = "edit"
+	CauseEdit = "edit"
+	// CauseMaintenance: the pod's Node is marked for maintenance.
 	CauseMaintenance = "maintenance"
-	CauseEviction    = "eviction"
-	CauseNodeLost    = "node-lost"
-	// CauseRestore brings back a Pod that was lost, of a set that wants that approved.
+	// CauseEviction: somebody has requested the pod's eviction.
+	CauseEviction = "eviction"
+	// CauseNodeLost: the pod's Node is deleted, or is tainted out-of-service.
+	CauseNodeLost = "node-lost"
+	// CauseRestore: a lost Pod needs an approval to be recreated.
 	CauseRestore = "restore"
 )
 
@@ -57,11 +68,15 @@ type Stage string
 
 // Stages.
 const (
+	// StageAdd: a pod is created.
 	StageAdd Stage = "add"
-	// StageDrain takes a pod out of service, before remove or update; only with spec.trafficDrain.
-	StageDrain   Stage = "drain"
-	StageUpdate  Stage = "update"
-	StageRemove  Stage = "remove"
+	// StageDrain: the pod is taken out of service, before remove or update. This stage runs only with spec.trafficDrain.
+	StageDrain Stage = "drain"
+	// StageUpdate: the Pod is updated in place.
+	StageUpdate Stage = "update"
+	// StageRemove: the Pod is deleted. In a deployment or a disruption it is then recreated.
+	StageRemove Stage = "remove"
+	// StageRelease: the PVCs are deleted. This stage runs only if the retention asks for it.
 	StageRelease Stage = "release"
 )
 
@@ -72,14 +87,23 @@ type InstanceState string
 
 // Instance states.
 const (
-	Waiting    InstanceState = "Waiting"
-	Denied     InstanceState = "Denied"
-	Granted    InstanceState = "Granted"
-	Acting     InstanceState = "Acting"
-	Holding    InstanceState = "Holding"
-	Verifying  InstanceState = "Verifying"
-	Succeeded  InstanceState = "Succeeded"
-	Withdrawn  InstanceState = "Withdrawn"
+	// Waiting: the stage has no approval yet. The reason code says why.
+	Waiting InstanceState = "Waiting"
+	// Denied: the ACM has denied the stage. It decides again when the desired state or the policy changes, or after retry_after.
+	Denied InstanceState = "Denied"
+	// Granted: the approval is stored, and nothing has been done yet.
+	Granted InstanceState = "Granted"
+	// Acting: the API server has accepted the change. The Pod terminates, leaves its Service, or loses its PVCs.
+	Acting InstanceState = "Acting"
+	// Holding: the Pod is gone, and waits for its node.
+	Holding InstanceState = "Holding"
+	// Verifying: the change is done, and the Pod is not available yet.
+	Verifying InstanceState = "Verifying"
+	// Succeeded: the pod is available as desired, or is removed. This state is final.
+	Succeeded InstanceState = "Succeeded"
+	// Withdrawn: the change was canceled before it began, and preparations are undone. This state is final.
+	Withdrawn InstanceState = "Withdrawn"
+	// Superseded: another Operation took over while the pod was unavailable. This state is final.
 	Superseded InstanceState = "Superseded"
 )
 
@@ -157,12 +181,17 @@ type Target struct {
 
 // OperationSpec is the change to make. It is immutable.
 type OperationSpec struct {
-	Set         string        `json:"set"`
-	Application string        `json:"application"`
-	PodIndex    string        `json:"podIndex"`
-	Type        OperationType `json:"type"`
+	// Set that the pods belong to.
+	Set string `json:"set"`
+	// Application of the set.
+	Application string `json:"application"`
+	// PodIndex that has the reservation for this Operation.
+	PodIndex string `json:"podIndex"`
+	// Type of the change.
+	Type OperationType `json:"type"`
 	// Cause: rollout, canary, restart, edit, maintenance, eviction, node-lost, restore.
 	Cause string `json:"cause"`
+	// Target is what the pods should become.
 	// +optional
 	Target Target `json:"target,omitempty"`
 	// Generation of the PodIndex that asked for it.
@@ -170,6 +199,7 @@ type OperationSpec struct {
 	// Deadline by which maintenance happens anyway.
 	// +optional
 	Deadline *metav1.Time `json:"deadline,omitempty"`
+	// Instances has one entry for each pod.
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=256
@@ -178,12 +208,16 @@ type OperationSpec struct {
 
 // OperationInstance names one pod of the Operation.
 type OperationInstance struct {
-	Index       int32 `json:"index"`
+	// Index of the pod.
+	Index int32 `json:"index"`
+	// Incarnation is the pod's replacement number.
 	Incarnation int32 `json:"incarnation"`
 	// Pod is the StatefulPod's and the Pod's name.
 	Pod string `json:"pod"`
+	// RevisionFrom is the pod's revision before the change.
 	// +optional
 	RevisionFrom string `json:"revisionFrom,omitempty"`
+	// Canary that the index belongs to.
 	// +optional
 	Canary string `json:"canary,omitempty"`
 	// Replacement is the new pod's replacement number (swap only). Pod names the old pod.
@@ -193,6 +227,7 @@ type OperationInstance struct {
 
 // OperationStatus is where each pod stands.
 type OperationStatus struct {
+	// ObservedGeneration is the generation that the status is about.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Progress for people, such as "1/3".
@@ -213,7 +248,7 @@ type OperationStatus struct {
 	// CompletedAt is when the last instance ended.
 	// +optional
 	CompletedAt *metav1.Time `json:"completedAt,omitempty"`
-	// Instances: one a pod, in the order of the spec.
+	// Instances has one entry for each pod, in the order of the spec.
 	// +optional
 	// +listType=atomic
 	Instances []InstanceStatus `json:"instances,omitempty"`
@@ -226,15 +261,19 @@ type OperationStatus struct {
 
 // InstanceStatus is the state of one pod in the Operation, and the last decision about it.
 type InstanceStatus struct {
-	Index int32  `json:"index"`
-	Pod   string `json:"pod"`
+	// Index of the pod.
+	Index int32 `json:"index"`
+	// Pod is the pod's name.
+	Pod string `json:"pod"`
+	// Stage that the pod is in, or waits for.
 	// +optional
-	Stage Stage         `json:"stage,omitempty"`
+	Stage Stage `json:"stage,omitempty"`
+	// State of that stage.
 	State InstanceState `json:"state"`
 	// Since when the state holds.
 	// +optional
 	Since *metav1.Time `json:"since,omitempty"`
-	// WaitingSince is when the first question about this instance was asked.
+	// WaitingSince is when the ACM was first asked about this instance.
 	// +optional
 	WaitingSince *metav1.Time `json:"waitingSince,omitempty"`
 	// Verdict of the last answer: approve, defer, deny.
@@ -249,7 +288,7 @@ type InstanceStatus struct {
 	// DenialToken came with a denial and goes back to the ACM, which tells by it whether the denial still stands.
 	// +optional
 	DenialToken string `json:"denialToken,omitempty"`
-	// RetryAt is when a denial is looked at again.
+	// RetryAt is when a denied step is evaluated again.
 	// +optional
 	RetryAt *metav1.Time `json:"retryAt,omitempty"`
 	// Reasons of the last answer; at most 8.
@@ -257,7 +296,7 @@ type InstanceStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
 	Reasons []Reason `json:"reasons,omitempty"`
-	// Needs: what would make it safe.
+	// Needs say what would make the step safe.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
@@ -275,16 +314,21 @@ type InstanceStatus struct {
 
 // Reason explains a decision. It comes from a policy, from the ACM or from the operator.
 type Reason struct {
+	// Code is the reason code, such as quorum.majority.
 	Code string `json:"code"`
+	// Message explains the reason to people.
 	// +optional
 	Message string `json:"message,omitempty"`
 }
 
 // Need names an action that would make a deferred step safe.
 type Need struct {
+	// Action that is needed, such as leader.transfer.
 	Action string `json:"action"`
+	// Subject is what the action is about, usually a pod.
 	// +optional
 	Subject string `json:"subject,omitempty"`
+	// Parameters of the action, as the rule gave them.
 	// +optional
 	// +kubebuilder:pruning:PreserveUnknownFields
 	Parameters *runtime.RawExtension `json:"parameters,omitempty"`

@@ -58,10 +58,10 @@ type PodIndexSpec struct {
 	// Block number: this object covers the indices 256*block to 256*block+255.
 	// +kubebuilder:validation:Minimum=0
 	Block int32 `json:"block"`
-	// SetGeneration is the generation of the LiStatefulSet that this spec was made from. It never goes back.
+	// SetGeneration is the generation of the LiStatefulSet that this spec reflects. It never decreases.
 	// +kubebuilder:validation:Minimum=0
 	SetGeneration int64 `json:"setGeneration"`
-	// Indices: one entry an index that is wanted, or was once and is absent now.
+	// Indices has one entry for each index that is desired, or once was.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=256
@@ -75,8 +75,10 @@ type PodIndexSpec struct {
 
 // StagedIndex is what is wanted of one index.
 type StagedIndex struct {
+	// Index of the pod.
 	// +kubebuilder:validation:Minimum=0
 	Index int32 `json:"index"`
+	// Presence says whether the pod should exist.
 	// +kubebuilder:validation:Enum=Present;Absent
 	Presence Presence `json:"presence"`
 	// Revision wanted; empty when absent, and for a guarded pod that may stay as it is.
@@ -92,16 +94,21 @@ type StagedIndex struct {
 
 // MaintenanceWish is a request to take a pod off its node.
 type MaintenanceWish struct {
+	// Index of the pod.
 	Index int32 `json:"index"`
+	// Mode says whether the pod leaves the node for a while or for good.
 	// +kubebuilder:validation:Enum=temporary;permanent
 	Mode string `json:"mode"`
 	// Cause: maintenance (a mark on the Node), eviction, node-lost (proof that the node is gone).
 	// +kubebuilder:validation:Enum=maintenance;eviction;node-lost
 	Cause string `json:"cause"`
+	// Node that the pod is to leave.
 	// +optional
 	Node string `json:"node,omitempty"`
+	// PodUID is the UID of the Pod that the request is about.
 	// +optional
 	PodUID string `json:"podUID,omitempty"`
+	// RequestID identifies the request.
 	// +optional
 	RequestID string `json:"requestID,omitempty"`
 	// Deadline after which it will happen anyway, as the Node's annotation says.
@@ -118,6 +125,7 @@ type MaintenanceWish struct {
 
 // PodIndexStatus is the podindex controller's ledger of reservations.
 type PodIndexStatus struct {
+	// ObservedGeneration is the generation that the status is about.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Sequence of the last Operation reserved; never goes back.
@@ -134,17 +142,19 @@ type PodIndexStatus struct {
 	// Wanted indices in this block.
 	// +optional
 	Wanted int32 `json:"wanted"`
-	// Settled indices are as wanted.
+	// Settled counts the indices that are as desired.
 	// +optional
 	Settled int32 `json:"settled"`
-	// Open Operations.
+	// Open counts the open Operations.
 	// +optional
 	Open int32 `json:"open"`
 }
 
 // IndexIncarnation is the highest replacement number of an index.
 type IndexIncarnation struct {
-	Index       int32 `json:"index"`
+	// Index of the pod.
+	Index int32 `json:"index"`
+	// Incarnation is the highest replacement number so far.
 	Incarnation int32 `json:"incarnation"`
 }
 
@@ -152,7 +162,8 @@ type IndexIncarnation struct {
 // is repaired by creating the Operation exactly as reserved.
 type Claim struct {
 	// Name of the Operation.
-	Name string        `json:"name"`
+	Name string `json:"name"`
+	// Type of the Operation.
 	Type OperationType `json:"type"`
 	// Cause of the Operation.
 	Cause string `json:"cause"`
@@ -172,7 +183,9 @@ type Claim struct {
 
 // ClaimedInstance is one index of a reservation.
 type ClaimedInstance struct {
-	Index       int32 `json:"index"`
+	// Index of the pod.
+	Index int32 `json:"index"`
+	// Incarnation is the pod's replacement number.
 	Incarnation int32 `json:"incarnation"`
 	// Pod is the name of a guarded pod, which need not follow from its index.
 	// +optional

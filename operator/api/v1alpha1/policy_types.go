@@ -69,12 +69,13 @@ type PolicySpec struct {
 	// Targets selects StatefulSets of the namespace by their labels. They are guarded without the label assent.dev/policy.
 	// +optional
 	Targets *metav1.LabelSelector `json:"targets,omitempty"`
-	// Application makes the StatefulSets that targets selects one application of this name. Without it, each is one of its own.
+	// Application groups the StatefulSets that targets selects into one application of this name. Without it, each is its own
+	// application.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	// +optional
 	Application string `json:"application,omitempty"`
-	// ACM is the name by which the operator knows the ACM that checks this Policy, as in a LiStatefulSet.
+	// ACM names the ACM that checks this Policy, from the operator's --acm flags.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	ACM string `json:"acm,omitempty"`
@@ -128,12 +129,12 @@ type BundleSource struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	OCI string `json:"oci,omitempty"`
-	// URL is that of a .tar.gz on a bundle server.
+	// URL of a .tar.gz on a bundle server.
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:Pattern=`^https?://`
 	// +optional
 	URL string `json:"url,omitempty"`
-	// Digest is what the file at url must have.
+	// Digest pins the content of the file at url.
 	// +kubebuilder:validation:Pattern=`^sha256:[0-9a-f]{64}$`
 	// +optional
 	Digest string `json:"digest,omitempty"`
@@ -179,11 +180,11 @@ type PolicyConnection struct {
 	// SecretRef names the Secret with the password or token.
 	// +optional
 	SecretRef *SecretKeys `json:"secretRef,omitempty"`
-	// Username comes before the Secret's.
+	// Username takes precedence over the username in the Secret.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Username string `json:"username,omitempty"`
-	// TLS is for members that encrypt.
+	// TLS turns on TLS to the members. Without a CA here or in secretRef, the public CAs are trusted.
 	// +optional
 	TLS *ConnectionTLS `json:"tls,omitempty"`
 	// Ports are numbers or names of container ports. The key etcd stands for the pod annotation assent.dev/etcd-port, and so on.
@@ -195,7 +196,7 @@ type PolicyConnection struct {
 // SecretKeys names a Secret of the Policy's namespace. Whoever writes the Policy must be allowed to read it.
 type SecretKeys struct {
 	NameReference `json:",inline"`
-	// Keys says under which key the Secret has an item, where that is not the item's own name: {password: root-password}.
+	// Keys maps an item to its key in the Secret, where the two differ: {password: root-password}.
 	// +kubebuilder:validation:MaxProperties=16
 	// +optional
 	Keys map[string]string `json:"keys,omitempty"`
@@ -217,9 +218,11 @@ type ConnectionTLS struct {
 
 // Conditions of a Policy.
 const (
-	// PolicyReady: the rules as they are written now decide.
+	// PolicyReady on a Policy: True (`InForce`) when the current rules decide. False when they are refused (`LastGoodDecides`,
+	// `NothingDecides`). Unknown until the ACM has checked them (`Loading`, `NoAnswer`).
 	PolicyReady = "Ready"
-	// PolicyMembersVisible: the ACM can see each member of each set.
+	// PolicyMembersVisible on a Policy: True (`Visible`) when the ACM sees every member of every set. Else False (`NotVisible`), or
+	// Unknown (`NoSets`, `NoneAsked`, `PodsMissing`, `Loading`, `NoAnswer`).
 	PolicyMembersVisible = "MembersVisible"
 )
 
@@ -234,7 +237,8 @@ type PolicyStatus struct {
 	// Revision decides now. It is the last good one while Ready is false.
 	// +optional
 	Revision string `json:"revision,omitempty"`
-	// LastGood names the ControllerRevision with the rules that decide. An ACM reads it if it starts while the newest cannot be had.
+	// LastGood names the ControllerRevision with the rules that decide. An ACM that starts falls back to it, if the newest rules cannot
+	// be loaded.
 	// +optional
 	LastGood string `json:"lastGood,omitempty"`
 	// Floor names the platform's bundle whose denials and deferrals apply too.
@@ -272,7 +276,7 @@ type PolicyMember struct {
 	Pod string `json:"pod"`
 	// Visible says that the collectors got its answer.
 	Visible bool `json:"visible"`
-	// Message says why not.
+	// Message says why the member is not visible.
 	// +optional
 	Message string `json:"message,omitempty"`
 }

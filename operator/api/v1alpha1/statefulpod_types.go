@@ -15,7 +15,7 @@ const (
 	Stopped ApprovedState = "Stopped"
 )
 
-// StatefulPod is what is approved for one pod, named by index and replacement number. The Pod and the claims follow it
+// StatefulPod is what is approved for one pod, named by index and replacement number. The Pod and the PVCs follow it
 // and nothing else. Its grant is write-ahead record, lock and instruction in one.
 //
 // Written by: the operation controller (spec), the statefulpod controller (status).
@@ -52,13 +52,17 @@ type StatefulPodList struct {
 //
 // +kubebuilder:validation:XValidation:rule="self.set == oldSelf.set && self.application == oldSelf.application && self.index == oldSelf.index && self.incarnation == oldSelf.incarnation",message="spec.set, spec.application, spec.index and spec.incarnation: an identity never changes"
 type StatefulPodSpec struct {
-	Set         string `json:"set"`
+	// Set that the pod belongs to.
+	Set string `json:"set"`
+	// Application of the set.
 	Application string `json:"application"`
+	// Index of the pod.
 	// +kubebuilder:validation:Minimum=0
 	Index int32 `json:"index"`
+	// Incarnation is the pod's replacement number.
 	// +kubebuilder:validation:Minimum=0
 	Incarnation int32 `json:"incarnation"`
-	// Guarded: another controller owns and makes the Pod and its claims. The operator only deletes the Pod, as approved.
+	// Guarded: another controller owns and creates the Pod and its PVCs. The operator only deletes the Pod, as approved.
 	// +optional
 	Guarded bool `json:"guarded,omitempty"`
 	// Replicas is how many pods a PodDisruptionBudget expects on account of this one. The set's first pod stands for all, and
@@ -81,7 +85,7 @@ type StatefulPodSpec struct {
 	// +optional
 	// +listType=atomic
 	TakenDownAt []metav1.MicroTime `json:"takenDownAt,omitempty"`
-	// Claims of this StatefulPod, fixed at its creation from the set's volumeClaimTemplates.
+	// Claims are the pod's PVCs, fixed at its creation from the set's volumeClaimTemplates.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -98,7 +102,7 @@ type StatefulPodSpec struct {
 	// The next approved start clears this field.
 	// +optional
 	AskedToLeave string `json:"askedToLeave,omitempty"`
-	// RestoreNeedsApproval: a lost Pod is only made again under a grant.
+	// RestoreNeedsApproval: a lost Pod is only recreated under a grant.
 	// +optional
 	RestoreNeedsApproval bool `json:"restoreNeedsApproval,omitempty"`
 	// Hostname of the Pod, fixed at the StatefulPod's creation. Default: the Pod's name.
@@ -108,11 +112,11 @@ type StatefulPodSpec struct {
 	// Empty: the set's name, and the template's hostname and subdomain are ignored.
 	// +optional
 	Subdomain string `json:"subdomain,omitempty"`
-	// ClaimsFrom is the pod name under which the claims are named, when they are an earlier StatefulPod's. Default: the
+	// ClaimsFrom is the pod name under which the PVCs are named, when they are an earlier StatefulPod's. Default: the
 	// own name.
 	// +optional
 	ClaimsFrom string `json:"claimsFrom,omitempty"`
-	// Gated: the Pod is made with the readiness gate assent.dev/in-service.
+	// Gated: the Pod is created with the readiness gate assent.dev/in-service.
 	// +optional
 	Gated bool `json:"gated,omitempty"`
 	// OutOfService: the gate of a gated Pod is to be down.
@@ -131,9 +135,11 @@ type StatefulPodSpec struct {
 // Grant is an approval's record.
 type Grant struct {
 	// Operation that it is for.
-	Operation string        `json:"operation"`
-	Type      OperationType `json:"type"`
-	Stage     Stage         `json:"stage"`
+	Operation string `json:"operation"`
+	// Type of the Operation.
+	Type OperationType `json:"type"`
+	// Stage that is approved.
+	Stage Stage `json:"stage"`
 	// Decision id of the approval.
 	Decision string `json:"decision"`
 	// Session of the operator that received it, the only one that may act on it.
@@ -155,29 +161,35 @@ type Grant struct {
 
 // Approved is what a pod was approved to be.
 type Approved struct {
+	// Revision before the grant.
 	Revision string `json:"revision"`
+	// Restart id before the grant.
 	// +optional
-	Restart string        `json:"restart,omitempty"`
-	State   ApprovedState `json:"state"`
+	Restart string `json:"restart,omitempty"`
+	// State before the grant.
+	State ApprovedState `json:"state"`
 	// Parameters of the approval before.
 	// +optional
 	Parameters map[string]string `json:"parameters,omitempty"`
-	// AskedToLeave before.
+	// AskedToLeave before the grant.
 	// +optional
 	AskedToLeave string `json:"askedToLeave,omitempty"`
-	// OutOfService, Node and AvoidNodes before.
+	// OutOfService before the grant.
 	// +optional
 	OutOfService bool `json:"outOfService,omitempty"`
+	// Node before the grant.
 	// +optional
 	Node string `json:"node,omitempty"`
+	// AvoidNodes before the grant.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=16
 	AvoidNodes []string `json:"avoidNodes,omitempty"`
 }
 
-// StatefulPodStatus is the observed state of the Pod and the claims.
+// StatefulPodStatus is the observed state of the Pod and the PVCs.
 type StatefulPodStatus struct {
+	// ObservedGeneration is the generation that the status is about.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Acted names the last decision whose act the API server accepted.
@@ -190,14 +202,14 @@ type StatefulPodStatus struct {
 	// +optional
 	Finished string `json:"finished,omitempty"`
 	// Impossible names the last decision that could not be carried out. Either the API server or the node refused an
-	// update in place; the pod is then replaced, under a new approval. Or an approval to delete claims can no longer be
+	// update in place; the pod is then replaced, under a new approval. Or an approval to delete PVCs can no longer be
 	// used.
 	// +optional
 	Impossible string `json:"impossible,omitempty"`
 	// PodUID of the pod that this status is about.
 	// +optional
 	PodUID string `json:"podUID,omitempty"`
-	// PodRevision that the pod was made from.
+	// PodRevision that the pod was created from.
 	// +optional
 	PodRevision string `json:"podRevision,omitempty"`
 	// Node that the pod is on, or was on last.
@@ -207,8 +219,8 @@ type StatefulPodStatus struct {
 	// volume counts as bound. For a pod that never had a node: no allowed Node can use the volumes.
 	// +optional
 	NodeBound bool `json:"nodeBound,omitempty"`
-	// NodeLocal: the data of all its claims is kept on the node itself and is lost with it. Only then does a pod whose node is proven
-	// to be gone begin anew with empty volumes.
+	// NodeLocal: the data of all its PVCs is kept on the node itself and is lost with it. Only then does a pod whose node is proven
+	// to be gone start again with empty volumes.
 	// +optional
 	NodeLocal bool `json:"nodeLocal,omitempty"`
 	// Available: recorded UID, not terminating, Ready for minReadySeconds, at the approved revision. While a grant is
@@ -225,7 +237,7 @@ type StatefulPodStatus struct {
 	// Message says what the pod waits for, or why it is not available.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// Ended tells of Pods that ended for good within minutes of their creation, one after the other: the next one is made after a
+	// Ended tells of Pods that ended for good within minutes of their creation, one after the other: the next one is created after a
 	// pause that doubles each time. Absent once one has lasted, and after an approved start.
 	// +optional
 	Ended *EndedPods `json:"ended,omitempty"`

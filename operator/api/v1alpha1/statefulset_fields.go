@@ -6,7 +6,7 @@ import "k8s.io/apimachinery/pkg/runtime"
 // refuses an unknown field before any rule or webhook sees it.
 //
 // It also skips all rules once a required field is missing (hasBlockingErr in apiextensions-apiserver). So what a
-// StatefulSet lacks, spec.policy and the name of a claim template, is demanded by a rule and not by the schema.
+// StatefulSet lacks, spec.policy and the name of a PVC template, is demanded by a rule and not by the schema.
 
 // StatefulSetFields are the fields of a StatefulSet's spec that have another name here.
 type StatefulSetFields struct {
@@ -24,7 +24,7 @@ type StatefulSetFields struct {
 	PersistentVolumeClaimRetentionPolicy *runtime.RawExtension `json:"persistentVolumeClaimRetentionPolicy,omitempty"`
 }
 
-// StatefulSetClaimFields are the fields that only a StatefulSet's claim template has.
+// StatefulSetClaimFields are the fields that only a StatefulSet's PVC template has.
 type StatefulSetClaimFields struct {
 	// APIVersion is refused.
 	// +optional

@@ -6,9 +6,9 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 type WouldHold struct {
 	// Deferred counts the steps that would have waited.
 	Deferred int64 `json:"deferred"`
-	// Denied counts those that would have been denied.
+	// Denied counts the steps that would have been denied.
 	Denied int64 `json:"denied"`
-	// Last are the ten newest, newest first.
+	// Last are the ten newest of those steps, newest first.
 	// +listType=atomic
 	// +optional
 	Last []ObservedStep `json:"last,omitempty"`
@@ -16,14 +16,17 @@ type WouldHold struct {
 
 // ObservedStep is one step that mode Enforce would have held.
 type ObservedStep struct {
+	// Time of the step.
 	Time metav1.Time `json:"time"`
-	Pod  string      `json:"pod"`
+	// Pod of the step.
+	Pod string `json:"pod"`
 	// PodUID tells a repeated try from a new step.
 	// +optional
-	PodUID string        `json:"podUID,omitempty"`
-	Type   OperationType `json:"type"`
+	PodUID string `json:"podUID,omitempty"`
+	// Type of the step.
+	Type OperationType `json:"type"`
 	// Verdict is defer or deny.
 	Verdict string `json:"verdict"`
-	// Reason is the first one.
+	// Reason is the first reason of the verdict.
 	Reason Reason `json:"reason"`
 }

@@ -18,48 +18,97 @@ type Recorder interface {
 
 // Reasons of events. Each has a function of the same name, or an entry in plain.
 const (
-	ReasonTemplateInvalid          = "TemplateInvalid"
-	ReasonSpecInvalid              = "SpecInvalid"
-	ReasonApplicationConflict      = "ApplicationConflict"
-	ReasonPolicyRefused            = "PolicyRefused"
-	ReasonMembersNotVisible        = "MembersNotVisible"
-	ReasonServiceTaken             = "ServiceTaken"
-	ReasonGuarded                  = "Guarded"
-	ReasonNotGuarded               = "NotGuarded"
-	ReasonGuardIncomplete          = "GuardIncomplete"
-	ReasonGuardEnded               = "GuardEnded"
-	ReasonObserving                = "Observing"
-	ReasonWouldHold                = "WouldHold"
-	ReasonNameTaken                = "NameTaken"
-	ReasonRevisionCreated          = "RevisionCreated"
-	ReasonRevisionRemoved          = "RevisionRemoved"
-	ReasonStaged                   = "Staged"
-	ReasonOperationCreated         = "OperationCreated"
-	ReasonOperationRemoved         = "OperationRemoved"
-	ReasonDecision                 = "Decision"
-	ReasonGranted                  = "Granted"
-	ReasonGrantReturned            = "GrantReturned"
-	ReasonAdjusted                 = "Adjusted"
-	ReasonForced                   = "Forced"
-	ReasonActed                    = "Acted"
-	ReasonActionSucceeded          = "ActionSucceeded"
-	ReasonActionFailed             = "ActionFailed"
-	ReasonUndoAbandoned            = "UndoAbandoned"
-	ReasonEnded                    = "Ended"
-	ReasonPodRestored              = "PodRestored"
-	ReasonPodForced                = "PodForced"
-	ReasonNotDone                  = "NotDone"
-	ReasonPodLost                  = "PodLost"
-	ReasonPodWaits                 = "PodWaits"
+	// ReasonTemplateInvalid on a set: warning. A template cannot be used. No Revision is created, and the pods stay.
+	ReasonTemplateInvalid = "TemplateInvalid"
+	// ReasonSpecInvalid on a set: warning. The spec was stored without the webhook, which would have refused it: for example a mount
+	// without a volume, canaries that overlap, or a client Service without ports.
+	ReasonSpecInvalid = "SpecInvalid"
+	// ReasonApplicationConflict on a set: warning. The application's sets name different policies or ACMs.
+	ReasonApplicationConflict = "ApplicationConflict"
+	// ReasonPolicyRefused on a set: warning. The ACM refuses the newest version of the policy. The last good version decides.
+	ReasonPolicyRefused = "PolicyRefused"
+	// ReasonMembersNotVisible on a set: warning. The condition MembersVisible has become False.
+	ReasonMembersNotVisible = "MembersNotVisible"
+	// ReasonServiceTaken on a set: warning. Another Service has a name that the set needs.
+	ReasonServiceTaken = "ServiceTaken"
+	// ReasonGuarded on a StatefulSet: rollouts, scale-ins and evictions of all its pods are now held, or another policy now decides.
+	ReasonGuarded = "Guarded"
+	// ReasonNotGuarded on a StatefulSet: warning. The label has no effect. The message says why.
+	ReasonNotGuarded = "NotGuarded"
+	// ReasonGuardIncomplete on a StatefulSet: warning. An option has no effect, a part of the installation is missing, or the API server
+	// refuses to label or create a pod.
+	ReasonGuardIncomplete = "GuardIncomplete"
+	// ReasonGuardEnded on a set or StatefulSet: warning. The policy, ACM or application has changed, or the label or the stand-in was
+	// removed. A new policy is asked only after this event. The message names the field manager; the audit log has the user.
+	ReasonGuardEnded = "GuardEnded"
+	// ReasonObserving on a StatefulSet: its Policy holds nothing, and records what it would hold.
+	ReasonObserving = "Observing"
+	// ReasonWouldHold on a set: warning. A step proceeded only because of mode Observe.
+	ReasonWouldHold = "WouldHold"
+	// ReasonNameTaken on a set or PodIndex: warning. Another object has a name that the set needs.
+	ReasonNameTaken = "NameTaken"
+	// ReasonRevisionCreated on a set: a new template got its Revision.
+	ReasonRevisionCreated = "RevisionCreated"
+	// ReasonRevisionRemoved on a set: an unused Revision was deleted.
+	ReasonRevisionRemoved = "RevisionRemoved"
+	// ReasonStaged on a set: the desired state in a PodIndex has changed.
+	ReasonStaged = "Staged"
+	// ReasonOperationCreated on a PodIndex: an Operation was created.
+	ReasonOperationCreated = "OperationCreated"
+	// ReasonOperationRemoved on a PodIndex: an Operation was deleted.
+	ReasonOperationRemoved = "OperationRemoved"
+	// ReasonDecision on an Operation: a pod's verdict or reason code has changed. A denial is a warning.
+	ReasonDecision = "Decision"
+	// ReasonGranted on an Operation: an approval was recorded.
+	ReasonGranted = "Granted"
+	// ReasonGrantReturned on a StatefulPod: an approval was taken back, because it can no longer be acted on.
+	ReasonGrantReturned = "GrantReturned"
+	// ReasonAdjusted on a StatefulPod, PodIndex or Revision: a change needed no approval. A pod may run again, serve again, use any node
+	// or get larger PVCs, or a set has adopted the object.
+	ReasonAdjusted = "Adjusted"
+	// ReasonForced on an Operation: warning. An override lets a step proceed without an approval.
+	ReasonForced = "Forced"
+	// ReasonActed on a StatefulPod: the API server accepted the approved change.
+	ReasonActed = "Acted"
+	// ReasonActionSucceeded on a Policy or set: an action's call or undo succeeded.
+	ReasonActionSucceeded = "ActionSucceeded"
+	// ReasonActionFailed on a Policy or set: warning. An action's call or undo failed.
+	ReasonActionFailed = "ActionFailed"
+	// ReasonUndoAbandoned on a Policy or set: warning. The operator has given up an action's undo.
+	ReasonUndoAbandoned = "UndoAbandoned"
+	// ReasonEnded on an Operation: one pod's part has ended.
+	ReasonEnded = "Ended"
+	// ReasonPodRestored on a StatefulPod or StatefulSet: a missing Pod was recreated.
+	ReasonPodRestored = "PodRestored"
+	// ReasonPodForced on a StatefulPod: warning. The Pod was force-deleted, because its node is lost.
+	ReasonPodForced = "PodForced"
+	// ReasonNotDone on a StatefulPod: warning. The approved step is impossible, such as an in-place update. The operator asks for
+	// another way.
+	ReasonNotDone = "NotDone"
+	// ReasonPodLost on a StatefulPod: warning. Somebody else removed the Pod.
+	ReasonPodLost = "PodLost"
+	// ReasonPodWaits on a StatefulPod or StatefulSet: warning. A Pod cannot be created yet.
+	ReasonPodWaits = "PodWaits"
+	// ReasonProgressDeadlineExceeded on a set: warning. A step takes too long. The message names the pod and who can help: application
+	// (crash, start, probe), platform (scheduling, image, volume, no ACM) or policy. Each new Operation for a pod restarts its deadline.
 	ReasonProgressDeadlineExceeded = "ProgressDeadlineExceeded"
-	ReasonRevisionNotFound         = "RevisionNotFound"
-	ReasonOverrideBegun            = "OverrideBegun"
-	ReasonOverrideEnded            = "OverrideEnded"
-	ReasonOverrideUnreadable       = "OverrideUnreadable"
-	ReasonMaintenanceWaiting       = "MaintenanceWaiting"
-	ReasonMaintenanceClear         = "MaintenanceClear"
-	ReasonMaintenanceDenied        = "MaintenanceDenied"
-	ReasonMaintenanceReturned      = "MaintenanceReturned"
+	// ReasonRevisionNotFound on a set: warning. The set has no Revision with the name in spec.revision.
+	ReasonRevisionNotFound = "RevisionNotFound"
+	// ReasonOverrideBegun on a set: warning. An override has begun.
+	ReasonOverrideBegun = "OverrideBegun"
+	// ReasonOverrideEnded on a set: an override has expired or was removed.
+	ReasonOverrideEnded = "OverrideEnded"
+	// ReasonOverrideUnreadable on a set: warning. An override has no effect: it is unreadable, ends more than 24 hours ahead, or forces
+	// an Operation that does not exist.
+	ReasonOverrideUnreadable = "OverrideUnreadable"
+	// ReasonMaintenanceWaiting on a Node: the maintenance has to wait.
+	ReasonMaintenanceWaiting = "MaintenanceWaiting"
+	// ReasonMaintenanceClear on a Node: the maintenance may begin.
+	ReasonMaintenanceClear = "MaintenanceClear"
+	// ReasonMaintenanceDenied on a Node: warning. A pod may not leave the node.
+	ReasonMaintenanceDenied = "MaintenanceDenied"
+	// ReasonMaintenanceReturned on a Node: the maintenance is over, and the pods are back.
+	ReasonMaintenanceReturned = "MaintenanceReturned"
 )
 
 // maxNote is what the events API accepts, in bytes.

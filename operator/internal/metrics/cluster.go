@@ -26,11 +26,11 @@ const readLimit = 5 * time.Second
 var (
 	stateDesc   = describe("set_state", "Always 1. The label says in which state the set is.", "namespace", "set", "state")
 	stalledDesc = describe("set_stalled_since_timestamp_seconds", "Unix time since which the set is Stalled.", "namespace", "set", "reason")
-	waitingDesc = describe("set_waiting_since_timestamp_seconds", "Unix time since which the set waits with no step in flight.", "namespace", "set", "reason")
-	claimsDesc  = describe("set_claims_pending_since_timestamp_seconds", "Unix time since which claims of the set are not as wanted.", "namespace", "set", "reason")
-	guardedDesc = describe("workload_guarded", "1 if the labeled or targeted workload's rollouts, scale-ins and evictions are all held, else 0.", "namespace", "set")
+	waitingDesc = describe("set_waiting_since_timestamp_seconds", "Unix time since which the set is Waiting, Denied, Paused or Invalid. The reason is a reason code or comes from a condition; beyond 200 reasons or 128 bytes it is other.", "namespace", "set", "reason")
+	claimsDesc  = describe("set_claims_pending_since_timestamp_seconds", "Unix time since which the condition ClaimsAsWanted is False. The reason is Growing or Waiting.", "namespace", "set", "reason")
+	guardedDesc = describe("workload_guarded", "1 if the labeled or targeted workload's rollouts, scale-ins and evictions are all held, else 0. Absent under mode Observe.", "namespace", "set")
 	wouldDesc   = describe("would_hold_total", "Steps of the set that went on only because its Policy has mode Observe.", "namespace", "set", "verdict")
-	drainDesc   = describe("node_drain_waiting_since_timestamp_seconds", "Unix time since which a pod waits to leave the node.", "node", "reason")
+	drainDesc   = describe("node_drain_waiting_since_timestamp_seconds", "Unix time since which a pod waits to leave the node, or a marked node is not Clear. The longest wait counts.", "node", "reason")
 )
 
 func describe(name, help string, labels ...string) *prometheus.Desc {

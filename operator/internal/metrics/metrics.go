@@ -37,19 +37,19 @@ type Metrics struct {
 // is taken.
 func New(reg prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
-		decisions:   counter("decisions_total", "Answers of ACMs that changed an instance's verdict or reason code.", "verdict", "code"),
+		decisions:   counter("decisions_total", "Answers of ACMs that changed an instance's verdict or reason code. After 200 distinct codes, further ones count as other.", "verdict", "code"),
 		instances:   gauge("instances", "Instances of live Operations.", "type", "state"),
 		grants:      counter("grants_total", "Approvals recorded in StatefulPods.", "type", "stage"),
-		acts:        counter("acts_total", "Calls that changed a Pod or claim.", "verb", "outcome"),
+		acts:        counter("acts_total", "API calls to change a Pod or PVC. The outcome is done, refused or unknown.", "verb", "outcome"),
 		writes:      counter("api_writes_total", "Writes sent to the API server.", "kind", "verb"),
-		requests:    histogram("acm_request_seconds", "Duration of Evaluate calls.", "acm", "outcome"),
+		requests:    histogram("acm_request_seconds", "Duration of Evaluate calls. The outcome is answered, timeout, unavailable, refused or malformed.", "acm", "outcome"),
 		up:          gauge("acm_up", "1 if the last Evaluate call to the ACM was answered.", "acm"),
-		unavailable: gauge("unavailable_pods", "Wanted pods of a set that are not available.", "namespace", "set"),
+		unavailable: gauge("unavailable_pods", "Desired pods of a set that are not available.", "namespace", "set"),
 		overrides:   gauge("override_active", "1 while a break-glass override for the set is in force.", "namespace", "set"),
 		leading: prometheus.NewGauge(prometheus.GaugeOpts{
-			Namespace: "assent", Subsystem: "operator", Name: "leading", Help: "1 while this process leads.",
+			Namespace: "assent", Subsystem: "operator", Name: "leading", Help: "1 while this replica is the leader.",
 		}),
-		guardsEnded:   counter("guards_ended_total", "Sets and workloads whose pods left their policy, for another or for none.", "cause"),
+		guardsEnded:   counter("guards_ended_total", "GuardEnded events. The cause is guard (no policy now), held (another policy or ACM while a step was held) or policy (while none was).", "cause"),
 		byApplication: map[string]map[InstanceKey]int{},
 	}
 	for _, cause := range []string{causeGuard, causeHeld, causePolicy} { // increase() misses a series' first value

@@ -16,18 +16,30 @@ import (
 
 // States of the summary.
 const (
-	stateStable     = "Stable"
+	// stateStable: everything is as desired. The summary still reminds you of canaries, an undo or an override.
+	stateStable = "Stable"
+	// stateScalingOut: a scale-out is in flight, or about to be created.
 	stateScalingOut = "ScalingOut"
-	stateScalingIn  = "ScalingIn"
-	stateUpdating   = "Updating"
-	stateDisrupted  = "Disrupted"
-	stateSwapping   = "Swapping"
-	stateRestoring  = "Restoring"
-	stateWaiting    = "Waiting"
-	stateDenied     = "Denied"
-	statePaused     = "Paused"
-	stateInvalid    = "Invalid"
-	stateObserving  = "Observing"
+	// stateScalingIn: a scale-in is in flight, or about to be created.
+	stateScalingIn = "ScalingIn"
+	// stateUpdating: a rollout or a restart is in flight, or about to be created.
+	stateUpdating = "Updating"
+	// stateDisrupted: a pod leaves its node for an eviction or a temporary maintenance.
+	stateDisrupted = "Disrupted"
+	// stateSwapping: a pod moves to another node for good.
+	stateSwapping = "Swapping"
+	// stateRestoring: no Operation is open, but a pod is unavailable, or several of its Pods ended in the last minutes.
+	stateRestoring = "Restoring"
+	// stateWaiting: nothing is in flight. The summary names the pod and the reason, the PVC that does not grow, or what to fix.
+	stateWaiting = "Waiting"
+	// stateDenied: a step is denied. A person has to act.
+	stateDenied = "Denied"
+	// statePaused: the set is paused. A person has to resume it.
+	statePaused = "Paused"
+	// stateInvalid: the spec cannot be used. A person has to fix it.
+	stateInvalid = "Invalid"
+	// stateObserving: the Policy has mode Observe, so Kubernetes alone handles the pods.
+	stateObserving = "Observing"
 )
 
 // Waits says whether a set has no step in flight, and is kept from what its spec wants.
