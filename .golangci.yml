@@ -307,7 +307,7 @@ linters:
         linters: [forbidigo]
         text: ask a workload\.Kind
       # Chance and time enter at the top.
-      - path: ^(operator|operator/cmd/kubectl-assent|acm|policies/reference|config/release/packaging)/main\.go$
+      - path: ^(operator|operator/cmd/kubectl-assent|acm|config/release/packaging)/main\.go$
         linters: [forbidigo]
         text: (inject a clock|inject randomness|only main exits)
       # The protocol's package comment is in the generated file.

@@ -363,7 +363,7 @@ bench-planning: ## What one changed pod costs the controllers at 10 to 10,000 po
 verify: generate lint policy-check clean-tree ## What a change must pass: generated files current, lint, strict policy check, clean tree
 
 .PHONY: generate
-generate: generate-proto generate-api generate-facts generate-shipped ## Write all generated files: protocol, deep copies, CRDs, roles, the table of facts, the tested bundles
+generate: generate-proto generate-api generate-shipped generate-reference ## Write all generated files: protocol, deep copies, CRDs, roles, the tested bundles, the reference
 
 .PHONY: generate-proto
 generate-proto: ## Lint the protocol and write its Go code
@@ -379,12 +379,12 @@ generate-api: ## Write deep copies, CRDs and the two roles from the Go types and
 	@$(TOOL) controller-gen rbac:roleName=assent-operator paths=./operator/... output:rbac:dir=config/rbac/operator
 	@$(TOOL) controller-gen rbac:roleName=assent-acm paths=./acm/... output:rbac:dir=config/rbac/acm
 
-.PHONY: generate-facts
-generate-facts: ## Write policies/FACTS.md from the schemas and the collectors' documentation
-	$(call say,generating the table of facts)
-	@mkdir -p $(SCRATCH)
-	@go run ./policies/reference > $(SCRATCH)/FACTS.md
-	@mv $(SCRATCH)/FACTS.md policies/FACTS.md
+.PHONY: generate-reference
+generate-reference: ## Write docs/reference from the CRDs, help texts, doc comments, schemas and Rego
+	$(call say,generating the reference)
+	@go build -ldflags=-w -o $(SCRATCH)/reference/ ./operator ./acm ./operator/cmd/kubectl-assent
+	@go run ./test/manual/cmd/reference $(SCRATCH)/reference
+	@go test ./acm/internal/whole -run '^TestNothingThatGoesWrongApproves$$' -update
 
 .PHONY: generate-shipped
 generate-shipped: ## Test the shipped bundles and note their revisions in the ACM, which then starts without testing them again

@@ -46,13 +46,13 @@ func constants(t *testing.T, path, prefix string) []string {
 func named(t *testing.T, pages, text string) {
 	t.Helper()
 	if !strings.Contains(pages, text) {
-		t.Errorf("docs/reference.md does not name %s", text)
+		t.Errorf("docs/reference does not name %s: describe it in the source, and run make generate-reference", text)
 	}
 }
 
 // What people look up when something waits has to be in the manual, each name as it appears in the cluster.
 func TestTheManualNamesEveryStateReasonCodeEventMetricAndFlag(t *testing.T) {
-	pages := manual(t)
+	pages := manual(t, "status.md") + manual(t, "reason-codes.md")
 	for _, list := range [][]string{
 		constants(t, "api/v1alpha1/operation_types.go", ""),
 		constants(t, "api/v1alpha1/conditions.go", "Condition"),
@@ -66,22 +66,21 @@ func TestTheManualNamesEveryStateReasonCodeEventMetricAndFlag(t *testing.T) {
 			named(t, pages, "`"+name+"`")
 		}
 	}
+	flags, _, _ := strings.Cut(manual(t, "flags.md"), "\n## acm\n")
 	cmd, _ := command()
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { named(t, pages, "`--"+f.Name) })
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { named(t, flags, "`--"+f.Name+"`") })
 }
 
-// manual is the text of the pages in which people look names up.
-func manual(t *testing.T) string {
+// manual is the text of a page of the reference.
+func manual(t *testing.T, page string) string {
 	t.Helper()
-	reference, err := os.ReadFile("docs/reference.md")
+	text, err := os.ReadFile(filepath.Join("../docs/reference", page))
 	require.NoError(t, err)
-	operations, err := os.ReadFile("docs/operations.md")
-	require.NoError(t, err)
-	return string(reference) + string(operations)
+	return string(text)
 }
 
 func TestTheManualNamesEveryMetric(t *testing.T) {
-	pages := manual(t)
+	pages := manual(t, "metrics.md")
 	reg := prometheus.NewPedanticRegistry()
 	m, err := metrics.New(reg)
 	require.NoError(t, err)
@@ -97,24 +96,7 @@ func TestTheManualNamesEveryMetric(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, families, 11)
 	for _, f := range families {
-		name, ours := strings.CutPrefix(f.GetName(), "assent_operator_")
-		require.True(t, ours, f.GetName())
-		named(t, pages, "| `"+name+"` |")
-	}
-}
-
-func TestLinksOfTheManualAndTheDecisionRecordsLeadSomewhere(t *testing.T) {
-	pages, err := filepath.Glob("*/*.md")
-	require.NoError(t, err)
-	require.NotEmpty(t, pages)
-	for _, path := range append(pages, "README.md") {
-		text, err := os.ReadFile(path)
-		require.NoError(t, err)
-		for _, part := range strings.Split(string(text), "](")[1:] {
-			target, _, _ := strings.Cut(part, ")")
-			target, _, _ = strings.Cut(target, "#")
-			_, err := os.Stat(filepath.Join(filepath.Dir(path), target))
-			require.NoError(t, err, "%s: %s", path, target)
-		}
+		require.Regexp(t, "^assent_operator_", f.GetName())
+		named(t, pages, "| `"+f.GetName()+"` |")
 	}
 }

@@ -193,9 +193,11 @@ func TestCodesAreWellFormedAndBeginWithTheirCheck(t *testing.T) {
 	}
 }
 
-// README.md has one line for each check, with all its options and exactly its codes.
-func TestTheREADMEHasEveryCheckWithItsOptionsAndCodes(t *testing.T) {
-	readme, err := os.ReadFile("README.md")
+// The reference has each check, with all its options and exactly its codes.
+func TestTheReferenceHasEveryCheckWithItsOptionsAndCodes(t *testing.T) {
+	checks, err := os.ReadFile("../docs/reference/checks.md")
+	require.NoError(t, err)
+	codes, err := os.ReadFile("../docs/reference/reason-codes.md")
 	require.NoError(t, err)
 	modules := library(t)
 	rs, err := rego.New(
@@ -203,22 +205,20 @@ func TestTheREADMEHasEveryCheckWithItsOptionsAndCodes(t *testing.T) {
 		rego.Compiler(compile(t, modules, allowed(t))), rego.StrictBuiltinErrors(true),
 	).Eval(context.Background())
 	require.NoError(t, err)
-	quoted := regexp.MustCompile("`([^`]+)`")
 	for check, names := range rs[0].Bindings["names"].(map[string]any) {
-		row := regexp.MustCompile("(?m)^\\| `" + check + "` \\|.*$").FindString(string(readme))
-		require.NotEmpty(t, row, "%s has no line", check)
-		columns := strings.Split(row, " | ")
-		require.Len(t, columns, 4, row)
+		_, section, found := strings.Cut(string(checks), "\n## "+check+"\n")
+		require.True(t, found, "%s has no section", check)
+		section, _, _ = strings.Cut(section, "\n## ")
 		for _, option := range names.([]any) {
 			if option != "*" {
-				require.Contains(t, columns[1], fmt.Sprintf("`%s`", option), row)
+				require.Contains(t, section, fmt.Sprintf("`%s`", option), check)
 			}
 		}
 		var told []string
-		for _, code := range quoted.FindAllStringSubmatch(columns[2], -1) {
-			told = append(told, check+strings.TrimPrefix(code[1], check))
+		for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\| \\[check "+check+"\\]").FindAllStringSubmatch(string(codes), -1) {
+			told = append(told, row[1])
 		}
-		require.ElementsMatch(t, codesOf(modules["checks/"+check+".rego"]), told, row)
+		require.ElementsMatch(t, codesOf(modules["checks/"+check+".rego"]), told, check)
 	}
 }
 
@@ -231,7 +231,9 @@ func codesOf(m *ast.Module) []string {
 		}
 	}
 	if m.Package.Path.String() == "data.acm.checks.budget" {
-		codes["budget.<grouping>"] = true
+		for _, grouping := range []string{"application", "set", "zone", "node", "shard", "<group>"} {
+			codes["budget."+grouping] = true
+		}
 	}
 	return slices.Collect(maps.Keys(codes))
 }

@@ -47,7 +47,7 @@ func cited(t *testing.T) map[string]string {
 func TestMakefile(t *testing.T) {
 	all := strings.Fields(output(t, "make", "--silent", "--eval", "print-all: ; @echo $(ALL)", "print-all"))
 	// These prove nothing by themselves, or run only tests that a target of test-all runs too.
-	others := strings.Fields(`help build images packages release pictures generate controlplane servers format lint policy-check
+	others := strings.Fields(`help build images packages release pictures generate generate-reference controlplane servers format lint policy-check
 		test-all test-unit test-rego test-policy test-controllers test-config test-e2e test-nodes test-tagged test-race`)
 	help, targets := output(t, "make", "help"), cited(t)
 	require.Contains(t, targets, "demo")

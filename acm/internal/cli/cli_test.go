@@ -280,17 +280,20 @@ func TestVersionNamesContractAndLibrary(t *testing.T) {
 	require.Regexp(t, `^acm \S+, policy contract v1, library [0-9a-f]{12}\n$`, out)
 }
 
-func TestTheREADMENamesEveryReasonCodeAndEveryFlag(t *testing.T) {
-	raw, err := os.ReadFile("../../REFERENCE.md")
+func TestTheReferenceNamesEveryReasonCodeAndEveryFlag(t *testing.T) {
+	codes, err := os.ReadFile("../../../docs/reference/reason-codes.md")
 	require.NoError(t, err)
-	text := string(raw)
+	flags, err := os.ReadFile("../../../docs/reference/flags.md")
+	require.NoError(t, err)
+	_, serve, _ := strings.Cut(string(flags), "### acm serve\n")
+	serve, _, _ = strings.Cut(serve, "\n#")
 	values := acmv1.ReasonCode(0).Descriptor().Values()
 	for i := 1; i < values.Len(); i++ {
-		require.Contains(t, text, "`"+acmv1.ReasonCode(values.Get(i).Number()).Code()+"`")
+		require.Contains(t, string(codes), "`"+acmv1.ReasonCode(values.Get(i).Number()).Code()+"`")
 	}
 	for _, sub := range command(Env{}).Commands() {
 		if sub.Name() == "serve" {
-			sub.Flags().VisitAll(func(f *pflag.Flag) { require.Contains(t, text, "`--"+f.Name+"` | ") })
+			sub.Flags().VisitAll(func(f *pflag.Flag) { require.Contains(t, serve, "`--"+f.Name+"` | ") })
 		}
 	}
 }

@@ -160,14 +160,14 @@ func TestACacheThatCannotBeReadFailsTheScrape(t *testing.T) {
 }
 
 func TestTheManualNamesEveryMetricOfSetsAndNodes(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/reference.md")
+	manual, err := os.ReadFile("../../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	families, err := scraping(t, true, node("n", "temporary", "Waiting", "cap.full"),
 		setIn("db", "Denied", condition("Stalled", "True", "Denied"), condition("ClaimsAsWanted", "False", "Growing"))).Gather()
 	require.NoError(t, err)
 	require.Len(t, families, 5)
 	for _, f := range families {
-		require.Contains(t, string(manual), "| `"+strings.TrimPrefix(f.GetName(), "assent_operator_")+"` |")
+		require.Contains(t, string(manual), "| `"+f.GetName()+"` |")
 	}
 }
 

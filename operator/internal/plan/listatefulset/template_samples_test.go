@@ -41,7 +41,7 @@ func TestATemplateMayHaveEveryAnnotationThatACollectorReadsAndNoOtherOfOurs(t *t
 		_, err := ReadTemplate(fmt.Appendf(nil, `{"metadata": {%q: {%q: "1"}}, "spec": {"containers": [{"name": "a"}]}}`, field, key))
 		return err
 	}
-	text, err := os.ReadFile(repository + "/policies/FACTS.md")
+	text, err := os.ReadFile(repository + "/docs/reference/facts.md")
 	require.NoError(t, err)
 	named := regexp.MustCompile(`assent\.dev/[a-z]+-[a-z-]+`).FindAllString(string(text[strings.Index(string(text), "## What each collector knows"):]), -1)
 	require.Contains(t, named, "assent.dev/kafka-first-id")

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"go/ast"
+	"go/token"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const api = "operator/api/v1alpha1/"
+
+// constant is a string constant whose doc comment reads "Name: meaning", or "Name on an object: meaning".
+type constant struct{ value, on, meaning string }
+
+var constantDoc = regexp.MustCompile(`(?s)^\w+(?: on (?:an? )?([^:]+))?: (.*)`)
+
+// constants reads the const block that declares the name.
+func (p *page) constants(file, name string) []constant {
+	declares := func(s ast.Spec) bool { return s.(*ast.ValueSpec).Names[0].Name == name }
+	for _, decl := range p.parse(file).Decls {
+		block, ok := decl.(*ast.GenDecl)
+		if !ok || block.Tok != token.CONST || !slices.ContainsFunc(block.Specs, declares) {
+			continue
+		}
+		var found []constant
+		for _, s := range block.Specs {
+			spec := s.(*ast.ValueSpec)
+			doc := constantDoc.FindStringSubmatch(spec.Doc.Text())
+			if doc == nil {
+				p.failf(`%s: write a doc comment "%s: meaning", or "%[2]s on a Pod: meaning"`, file, spec.Names[0])
+				continue
+			}
+			found = append(found, constant{strings.Join(literals(spec), ""), prose(doc[1]), capital(prose(doc[2]))})
+		}
+		return found
+	}
+	p.failf("%s has no constant %s", file, name)
+	return nil
+}
+
+func (p *page) list(column string, blocks ...[]constant) {
+	all := slices.Concat(blocks...)
+	if !slices.ContainsFunc(all, func(c constant) bool { return c.on != "" }) {
+		p.table(column, "meaning")
+		for _, c := range all {
+			p.row(code(c.value), c.meaning)
+		}
+		return
+	}
+	p.table(column, "on", "meaning")
+	for _, c := range all {
+		p.row(code(c.value), c.on, c.meaning)
+	}
+}
+
+func status(p *page) {
+	p.add("# States, conditions and events",
+		"A *set* is a LiStatefulSet, or the stand-in of a guarded workload. A step that waits also has a [reason code](reason-codes.md).",
+		"## States of a set", "The state is in `status.summary`. In every state, its `waitingFor` shows whatever needs a person.")
+	p.list("state", p.constants("operator/internal/plan/listatefulset/summary.go", "stateStable"))
+	p.add("## Conditions")
+	p.list("condition", p.constants(api+"conditions.go", "ConditionReady"), p.constants(api+"policy_types.go", "PolicyReady"))
+	p.add("## Events", "Normal events are rate-limited for each set and reason: twenty in a row, then one every five seconds.\n"+
+		"All sets together get 500 in a row, then five a second.")
+	p.list("reason", p.constants("operator/internal/event/event.go", "ReasonGuarded"))
+	const operation = api + "operation_types.go"
+	p.add("## Operations", "Every change to pods is an Operation, with a type and a cause.")
+	p.list("type", p.constants(operation, "ScaleOut"))
+	p.list("cause", p.constants(operation, "CauseRollout"))
+	p.add("### Stages", "Each stage needs an approval of its own.")
+	p.list("stage", p.constants(operation, "StageAdd"))
+	p.add("### States of an instance",
+		"An *instance* is one pod's part of an Operation. It counts against caps while it is `Granted`, `Acting`, `Holding` or `Verifying`.")
+	p.list("state", p.constants(operation, "Waiting"))
+}
+
+func labels(p *page) {
+	p.add("# Labels and annotations",
+		"Pod annotations for collectors, such as `assent.dev/etcd-port`, are listed [with each collector](facts.md#what-each-collector-knows).",
+		"## Options of a guarded workload",
+		"Each of these annotations on a guarded workload sets a [field](crds.md#listatefulset) of its stand-in.")
+	p.table("annotation", "field", "values")
+	for _, option := range guardOption.FindAllStringSubmatch(p.read("operator/internal/plan/guard/options.go"), -1) {
+		values := "as the field"
+		if option[2] != "" {
+			values = code(strings.Split(option[2], `", "`)...)
+		}
+		p.row(code("assent.dev/"+option[1]), code("spec."+option[1]), values)
+	}
+	p.add("## Labels and annotations of a guard", "You set `assent.dev/policy`. The operator writes the others.")
+	p.list("key", p.constants(api+"guard.go", "LabelPolicy"))
+	p.add("## Annotations that you set")
+	p.list("annotation", p.constants(api+"labels.go", "AnnotationMaintenance"))
+	p.add("## Labels that the operator sets")
+	p.list("label", p.constants(api+"labels.go", "LabelSet"))
+	p.add("## Annotations that the operator sets")
+	p.list("annotation", p.constants(api+"labels.go", "AnnotationNeeds"))
+}
+
+// guardOption matches a key of the map of options, and the values of a choice.
+var guardOption = regexp.MustCompile(`(?m)^\t"([\w.]+)": +(?:choice\(.*\}, "(.*)"\))?`)
