@@ -250,7 +250,7 @@ warn contains r if {
 
 # METADATA
 # title: What the collector says
-# description: Its keys are in FACTS.md, under mysql-replication.
+# description: Its keys are in docs/reference/facts.md, under mysql-replication.
 told := data.facts.raw[input.options.primary.collector]
 
 # METADATA

@@ -75,7 +75,7 @@ func pathOf(ref ast.Ref) []string {
 	return path
 }
 
-// readable writes a reference as FACTS.md does, with * for a computed key.
+// readable writes a reference as docs/reference/facts.md does, with * for a computed key.
 func readable(ref ast.Ref) string {
 	path := pathOf(ref)
 	for i := range path {

@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/acm/internal/recent"
 )
 
-// What the paths of a question and of the facts are derived from; see policies/FACTS.md. The first list that has a path
+// What the paths of a question and of the facts are derived from; see docs/reference/facts.md. The first list that has a path
 // or a path above it counts. All other paths are thresholds, or what the operator said.
 var (
 	fromOperator = []string{"input.target.pod", "input.target.peers"}

@@ -68,7 +68,7 @@ func (c *Client) Members(ctx context.Context, set *v1alpha1.LiStatefulSet) (map[
 
 func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 	members := map[string]Member{}
-	facts := response.GetFacts().GetFields() // as policies/FACTS.md has them
+	facts := response.GetFacts().GetFields() // as docs/reference/facts.md has them
 	roles := facts["members"].GetStructValue().GetFields()
 	leader := facts["election"].GetStructValue().GetFields()["leader"].GetStringValue()
 	for name, pod := range facts["pods"].GetStructValue().GetFields() {
