@@ -297,6 +297,12 @@ test-label-alone: servers controlplane ## Each database as a plain StatefulSet w
 	$(call say,the label alone: $(or $(SYSTEMS),all systems))
 	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 120m -run '^TestLabelAlone$$' $(TESTFLAGS)
 
+.PHONY: test-stuck
+test-stuck: controlplane ## Stuck situations, each ended by the first command that kubectl assent why offers: a line for each
+	@mkdir -p $(SCRATCH)
+	@go test -tags integration -count=1 -v -parallel 4 -run '^TestKubectlAssent$$/^stuck$$' ./test/install > $(SCRATCH)/stuck.log || { cat $(SCRATCH)/stuck.log; exit 1; }
+	@printf '| situation | lines | first command |\n|---|---|---|\n'; sed -n 's/.*_test.go:[0-9]*: |/|/p' $(SCRATCH)/stuck.log | sort
+
 .PHONY: test-twins
 test-twins: controlplane ## The same seeded histories for a plain StatefulSet and a labeled one, on the real controllers (SEEDS=200 FIRST_SEED=1)
 	$(call say,twins: $(SEEDS) histories)
@@ -384,6 +390,8 @@ generate-reference: ## Write docs/reference from the CRDs, help texts, doc comme
 	$(call say,generating the reference)
 	@go build -ldflags=-w -o $(SCRATCH)/reference/ ./operator ./acm ./operator/cmd/kubectl-assent
 	@go run ./test/manual/cmd/reference $(SCRATCH)/reference
+	@go run ./test/manual/cmd/library
+	@go test ./acm/conformance -run '^TestReferencePage$$' -update
 	@go test ./acm/internal/whole -run '^TestNothingThatGoesWrongApproves$$' -update
 
 .PHONY: generate-shipped
@@ -392,13 +400,6 @@ generate-shipped: ## Test the shipped bundles and note their revisions in the AC
 	@mkdir -p $(SCRATCH)
 	@go run ./acm test --quiet bundles | tee $(SCRATCH)/shipped.txt
 	@awk '$$2 == "ok," {print $$NF, $$3}' $(SCRATCH)/shipped.txt > acm/internal/cli/shipped.txt
-
-generate: generate-library
-
-.PHONY: generate-library
-generate-library: ## Write the reference of the checks and of the test helpers from the library's METADATA
-	$(call say,generating the reference of the library)
-	@go run ./policies/reference/library
 
 .PHONY: lint
 lint: ## Lint the Go code of all tiers (import rules, clocks and randomness, errors, documentation), and the GitHub workflow

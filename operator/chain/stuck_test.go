@@ -29,7 +29,7 @@ import (
 	"assent.dev/assent/test/wrap/live"
 )
 
-var updateTable = flag.Bool("update", false, "write the table of stuck situations in the troubleshooting page anew")
+var updateTable = flag.Bool("update", false, "write the table of stuck situations in the golden file anew")
 
 // situations in which nothing goes on by itself. Each ends when somebody can see it.
 var situations = []struct {
@@ -165,7 +165,7 @@ func says(verdict question.Verdict, code, message string) func(question.Question
 	}
 }
 
-// TestKubectlTellsWhoWaitsForWhat holds the troubleshooting page's table of stuck situations to what the stock kubectl prints.
+// TestKubectlTellsWhoWaitsForWhat holds the golden file's table of stuck situations to what the stock kubectl prints.
 func TestKubectlTellsWhoWaitsForWhat(t *testing.T) {
 	t.Parallel()
 	_, c := live.Cluster(t, kubernetesControllers)
@@ -245,15 +245,15 @@ func cells(head, line string) map[string]string {
 	return row
 }
 
-// requireTable compares with the troubleshooting page, or writes it.
+// requireTable compares with the golden file, or writes it.
 func requireTable(t *testing.T, table []string) {
 	t.Helper()
-	const path, first = "../docs/troubleshooting.md", "| what is the matter |"
+	const path, first = "testdata/stuck.txt", "| what is the matter |"
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	lines := strings.Split(string(text), "\n")
 	from := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, first) })
-	require.GreaterOrEqual(t, from, 0, "the troubleshooting page has no table that begins with %s", first)
+	require.GreaterOrEqual(t, from, 0, "the golden file has no table that begins with %s", first)
 	to := from
 	for strings.HasPrefix(lines[to], "|") {
 		to++

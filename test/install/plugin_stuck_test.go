@@ -19,7 +19,7 @@ const (
 
 const updated = `(pod db-\d v2 ready\n){3}`
 
-// stuckSituations each read the answer of why, and leave the situation by a command from that answer.
+// stuckSituations each read the answer of why, and leave the situation by the first command of that answer.
 var stuckSituations = map[string]func(*onCall){
 	"the policy says not now":                 policyDefers,
 	"the policy says not in this form":        policyDenies,
@@ -30,12 +30,20 @@ var stuckSituations = map[string]func(*onCall){
 	"the revision does not exist":             revisionIsMissing,
 	"the API server refuses the Pod":          quotaIsSpent,
 	"the API server would refuse the Pods":    podsWouldBeRefused,
-	"a claim is being deleted":                claimIsDeleted,
+	"a PVC is being deleted":                  claimIsDeleted,
 	"too many pods would wait for a node":     nodeHasTooMany,
 	"no other node has room":                  noNodeHasRoom,
 	"the Service is somebody else's":          serviceIsTaken,
 	"two sets of an application disagree":     setsDisagree,
 	"the label names no policy":               labelHasNoEffect,
+	"an etcd member is dead":                  memberIsDead,
+	"the ACM asks the wrong port":             portIsWrong,
+	"a node is dead":                          nodeIsDead,
+	"a finalizer keeps a Pod":                 finalizerKeepsPod,
+	"a PDB allows nothing":                    pdbAllowsNothing,
+	"the last drained node is still cordoned": earlierNodeIsCordoned,
+	"the StatefulSet may not create a Pod":    statefulSetMayNotCreate,
+	"a scale-in is denied":                    scaleInIsDenied,
 	"a rollout goes from the top down":        rolloutIsTopDown,
 }
 
@@ -44,12 +52,12 @@ func policyDefers(u *onCall) {
 	u.reportsThat(`{"backup": "nightly\u001b[2J"}`, waits, "ledger.backup")
 	u.newImage()
 	u.awaits("deployment db-2 Waiting ledger.backup")
-	answer := u.says("kubectl assent why db-2", waits, `pod/db-2 in \w+: Waiting for \d`, `Decision +defer by policy ledger, \w+ ago`,
-		`Reason +ledger.backup: backup nightly\\x1b\[2J runs`, `Rule +Not during a backup \(\S*policy.rego:\d+\)\n +A backup reads from all members.`,
+	answer := u.asksWhy("db-2", waits, "ledger.backup", `pod/db-2 in \w+: Waiting for \d`, `Decision +defer by policy ledger, \w+ ago`,
+		`Cause +ledger.backup: backup nightly\\x1b\[2J runs`, `Rule +Not during a backup \(\S*policy.rego:\d+\)\n +A backup reads from all members.`,
 		`data.facts.raw.http.backup = "nightly.*"  \(http, [\d.]+s old\)`, "Ends when +the policy no longer objects")
 	require.NotContains(u, answer, "\x1b")
 	require.NotContains(u, answer, "Lacking")
-	u.says("kubectl assent why db-0-dep-2", waits, "pod/db-1 in", "Likewise +db-2", "Not during a backup")
+	u.says("kubectl assent why db-0-dep-2", waits, "pod/db-0 in", "Likewise +db-1, db-2", "Not during a backup")
 
 	skip := u.command(answer, "override")
 	u.does(skip, failed, "--reason: say why")
@@ -58,6 +66,12 @@ func policyDefers(u *onCall) {
 	u.says("kubectl assent status db", waits, "override of ledger.backup by admin until .*: it is only a copy", "1 of 3 steps")
 	u.does("kubectl assent override db --end", done)
 	require.NotContains(u, u.kubectl("get lss db -o jsonpath={.metadata.annotations}"), "break-glass")
+
+	// Going back would restart db-2 during the backup.
+	answer = u.asksWhy("db-1", waits, "ledger.backup", "Way out +skip the rule", "risk: ")
+	require.NotContains(u, answer, "undo")
+	u.takesFirstWay(answer, "--check=ledger.backup", "WHY=urgent")
+	u.awaits("deployment db-1 Succeeded")
 }
 
 func policyDenies(u *onCall) {
@@ -65,9 +79,9 @@ func policyDenies(u *onCall) {
 	u.reportsThat(`{"audit": true}`, needsPerson, "deny +ledger.audit")
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits("deployment db-1 Denied ledger.audit")
-	answer := u.says("kubectl assent why db-1", needsPerson, "Decision +deny by policy ledger", "ledger.audit: ask the storage team",
+	answer := u.asksWhy("db-1"+u.editor(), needsPerson, "ledger.audit", "Decision +deny by policy ledger", "ledger.audit: ask the storage team",
 		"Not during an audit", "data.facts.raw.http.audit = true", "the change is called off, or the policy is edited")
-	u.does(u.command(answer, "undo"), done, "db goes back to db-")
+	require.Contains(u, u.takesFirstWay(answer, "undo db -n "+u.ns+" --as=editor"), "db goes back to db-")
 	u.awaits("deployment db-1 Withdrawn", "set db 3 Stable")
 	require.Equal(u, "v1", u.kubectl("get statefulset db -o jsonpath={.spec.template.spec.containers[0].image}"))
 }
@@ -77,21 +91,22 @@ func noACMAnswers(u *onCall) {
 	u.edits(`{"acm":"gone"}`)
 	u.newImage()
 	u.awaits("deployment db-1 Waiting acm.unavailable")
-	answer := u.says("kubectl assent why db-1", waits, "Reason +acm.unavailable", "Ends when +an ACM answers")
+	answer := u.asksWhy("db-1", waits, "acm.unavailable", "Ends when +an ACM answers")
 	u.says("kubectl assent status db", waits, "db-1 +Waiting", `Lacking roles: the operator asked the ACM: .*set db has the ACM "gone"; give its address with --acm`)
 	u.does(u.command(answer, "get pods"), done, "assent-acm-")
 	u.does("WHY=urgent; "+u.command(answer, "--force"), done, "admin forces db-0-dep-2 for db-1")
 	u.awaits("pod db-0 v1 ready\npod db-1 v2 ready\npod db-2 v1 ready")
+	u.takesFirstWay(u.asksWhy("db-2", waits, "acm.unavailable", "Way out +go on without", "risk: nothing checks"), "--force", "WHY=urgent")
+	u.awaits("deployment db-2 Succeeded")
 }
 
 func newPodDoesNotStart(u *onCall) {
 	u.runs("default")
 	u.edits(`{"template":{"spec":{"nodeSelector":{"broken":"yes"}}}}`)
 	u.awaits(`deployment db-\d Verifying`)
-	answer := u.says("kubectl assent why db", waits, `pod/db-\d in \w+: Verifying`, "waits until its Pod is available .*didn't match Pod's node affinity/selector",
-		"Ends when +its Pod is available")
+	answer := u.asksWhy("db"+u.editor(), waits, "pod.unschedulable", "didn't match Pod's node affinity/selector", "Ends when +a node has room")
 	u.does(u.command(answer, "describe pod"), done, "broken=yes")
-	u.does(u.command(answer, "undo"), done, "Edits of spec.template have no effect until")
+	require.Contains(u, u.takesFirstWay(answer, "undo"), "Edits of spec.template have no effect until")
 	u.says("kubectl assent why db", done, "set/db is Stable: spec.revision keeps the set at")
 }
 
@@ -102,14 +117,14 @@ func onePodIsDown(u *onCall) {
 	u.does("kubectl assent restart db --pod db-2", done)
 	u.awaits("deployment db-2 Waiting .*cap.full")
 	u.says("kubectl assent undo db --dry-run", failed, "a restart has no revision to go back to")
-	answer := u.says("kubectl assent why db-2", waits, "Reason +cap.full", "In the way +db-0: its Pod is not ready")
+	u.says("kubectl assent why db-2 -o wide", waits, "Reason +cap.full", "In the way +db-0: its Pod is not ready")
 	u.says("kubectl assent preview scale db --replicas 2", waits, "db-2 +scale-in +defer .*cap.full", "In the way +db-0: its Pod is not ready")
-	next := u.says(u.command(answer, "why pod/db-0"), waits, `pod/db-0 in \w+: Unavailable`, "Ends when +its Pod is available")
+	next := u.says("kubectl assent why db-0", waits, `pod/db-0 in \w+: Unavailable`, "Ends when +its Pod is available")
 	u.does(u.command(next, "describe pod db-0"), done)
 	before := u.pods()
-	u.setReady("db-0", corev1.ConditionTrue)
+	u.takesFirstWay(u.asksWhy("db-2"+u.editor(), waits, "pod.not_ready", "pod/db-0: ", "Folded .*cap.full"), "restart db --pod=db-0")
 	u.awaits("deployment db-2 Succeeded")
-	u.requireReplaced(before, "db-2")
+	u.requireReplaced(before, "db-0", "db-2")
 }
 
 func setIsPaused(u *onCall) {
@@ -119,8 +134,8 @@ func setIsPaused(u *onCall) {
 	before := u.pods()
 	u.does("kubectl assent restart db", done, "once it is resumed")
 	u.awaits("deployment db-0 Waiting set.paused")
-	answer := u.says("kubectl assent why db-0", needsPerson, "set.paused: set db is paused", "Ends when +the set is resumed")
-	u.does(u.command(answer, "resume"), done, "db is resumed")
+	answer := u.asksWhy("db-0"+u.editor(), needsPerson, "set.paused", "set.paused: set db is paused", "Ends when +the set is resumed")
+	require.Contains(u, u.takesFirstWay(answer, "resume"), "db is resumed")
 	u.awaits(`(deployment db-\d Succeeded\n){3}`)
 	u.requireReplaced(before, "db-0", "db-1", "db-2")
 }
@@ -129,9 +144,9 @@ func revisionIsMissing(u *onCall) {
 	u.runs("default")
 	u.edits(`{"revision":"db-typo"}`)
 	u.awaits("set db 3 Invalid")
-	answer := u.says("kubectl assent why db", needsPerson, `set/db in \w+: Invalid`, "RevisionNotFound: spec.revision: this set has no Revision db-typo")
+	answer := u.asksWhy("db"+u.editor(), needsPerson, "RevisionNotFound", `set/db in \w+: Invalid`, "RevisionNotFound: spec.revision: this set has no Revision db-typo")
 	u.says("kubectl assent why db-0", needsPerson, "pod/db-0 is available", "RevisionNotFound")
-	u.does(u.command(answer, "undo db --cancel"), done)
+	u.takesFirstWay(answer, "undo db --cancel")
 	u.awaits("set db 3 Stable")
 }
 
@@ -141,9 +156,9 @@ func quotaIsSpent(u *onCall) {
 	u.prints("get quota small", "pods: 3/3")
 	u.kubectl("scale lss db --replicas=4")
 	u.awaits("set db 3 .*pod.refused")
-	answer := u.says("kubectl assent why db-3", needsPerson, "pod.refused: .*exceeded quota: small", "Ends when +the API server accepts the Pod")
+	answer := u.asksWhy("db-3"+u.editor(), needsPerson, "pod.refused", "pod.refused: .*exceeded quota: small", "Ends when +the API server accepts the Pod")
 	u.does(u.command(answer, "resourcequota"), done, "small")
-	u.does(u.command(answer, "scale lss/db --replicas=3"), done)
+	u.takesFirstWay(answer, `"replicas":3`)
 	u.awaits("set db 3 Stable")
 }
 
@@ -154,8 +169,8 @@ func podsWouldBeRefused(u *onCall) {
 	before := u.pods()
 	u.edits(`{"template":{"spec":{"hostNetwork":true}}}`)
 	u.awaits("deployment db-0 Waiting pod.refused")
-	answer := u.says("kubectl assent why db-0", needsPerson, "pod.refused: no pod is taken down .*violates PodSecurity")
-	u.does(u.command(answer, "undo"), done)
+	answer := u.asksWhy("db-0"+u.editor(), needsPerson, "pod.refused", "pod.refused: no pod is taken down .*violates PodSecurity")
+	u.takesFirstWay(answer, "undo")
 	u.awaits("set db 3 Stable")
 	u.requireReplaced(before)
 }
@@ -170,7 +185,10 @@ func claimIsDeleted(u *onCall) {
 	u.kubectl("delete pod db-0")
 	answer := u.says("kubectl assent why db-0 -o json", waits, "claim data-db-0 is being deleted .*the Pod is made once it is gone")
 	require.Contains(u, answer, "describe pvc")
-	u.does(u.command(u.says("kubectl assent why db-0", waits, "describe pvc"), "describe pvc"), done, "example.com/backup")
+	answer = u.asksWhy("db-0"+u.editor(), waits, "pvc.unusable", "risk: its data is lost")
+	u.does(u.command(answer, "describe pvc"), done, "example.com/backup")
+	u.takesFirstWay(answer, "patch pvc data-db-0")
+	u.awaits("set db 3 Stable")
 }
 
 func nodeHasTooMany(u *onCall) {
@@ -182,20 +200,25 @@ func nodeHasTooMany(u *onCall) {
 	u.kubectl("cordon " + node)
 	u.kubectl("annotate node " + node + " assent.dev/maintenance=temporary")
 	u.awaits("disruption db-2 Waiting cap.node_group")
-	answer := u.says("kubectl assent why "+node, needsPerson, "is under maintenance: Waiting, with 3 of", "cap.node_group: 3 pods of set db", "Likewise +db-1, db-2")
+	answer := u.asksWhy(node, needsPerson, "cap.node_group", "is under maintenance: Waiting, with 3 of", "cap.node_group: 3 pods of set db", "Likewise +db-1, db-2")
 	u.does(u.command(answer, "Together")+" --dry-run=server", done)
-	u.does(u.command(answer, "uncordon"), done)
+	u.takesFirstWay(answer, "uncordon")
 	u.says("kubectl assent why "+node, done, "has 3 of Assent's pods, and none of them waits")
 }
 
 func noNodeHasRoom(u *onCall) {
 	u.runs("default")
 	u.kubectl("cordon -l tenant=" + u.ns)
-	node := u.pods()["db-1"].Spec.NodeName
-	drain := u.starts("kubectl drain " + node + " --pod-selector=app=db")
+	node, drain := u.drains("db-1")
 	u.awaits("disruption db-1 Waiting node.no_place")
-	answer := u.says("kubectl assent why node/"+node, waits, `disruption \(eviction\)`, "node.no_place: all other nodes are cordoned", "another node is open")
+	answer := u.asksWhy("node/"+node, waits, "node.no_place", `disruption \(eviction\)`, "node.no_place: all other nodes are cordoned", "another node is open")
 	u.does(u.command(answer, "get nodes"), done, "SchedulingDisabled")
+	drain.interrupt()
+	u.takesFirstWay(answer, "uncordon "+node)
+	u.awaits("disruption db-1 Withdrawn", "set db 3 Stable")
+
+	_, drain = u.drains("db-1")
+	u.awaits("disruption db-1 Waiting node.no_place")
 	u.kubectl("uncordon -l tenant=" + u.ns + ",kubernetes.io/hostname!=" + node)
 	require.Zero(u, drain.ends())
 }
@@ -204,8 +227,8 @@ func serviceIsTaken(u *onCall) {
 	u.kubectl("create service clusterip db --tcp=80")
 	u.apply(ownSet("db", "default"))
 	u.awaits("set db 3 Waiting Service db exists")
-	answer := u.says("kubectl assent why set/db", needsPerson, "ServiceTaken: Service db exists and is not this set's")
-	u.does(u.command(answer, "serviceName"), done)
+	answer := u.asksWhy("set/db"+u.editor(), needsPerson, "ServiceTaken", "ServiceTaken: Service db exists and is not this set's")
+	u.takesFirstWay(answer, "serviceName")
 	u.awaits("set db 3 Stable")
 }
 
@@ -213,8 +236,8 @@ func setsDisagree(u *onCall) {
 	u.runs("default")
 	u.apply(ownSet("log", "ledger", "application: db"))
 	u.awaits("scale-out log-0 Waiting application.conflict")
-	answer := u.says("kubectl assent why log-0", needsPerson, `application.conflict: .*different policies \(default, ledger\)`, "if set db is right, give log its policy")
-	u.does(u.command(answer, "patch lss/log"), done)
+	answer := u.asksWhy("log-0"+u.editor(), needsPerson, "application.conflict", `application.conflict: .*different policies \(default, ledger\)`, "if set db is right, give log its policy")
+	u.takesFirstWay(answer, "patch lss/log")
 	u.awaits("set log 3 Stable")
 }
 
@@ -223,7 +246,12 @@ func labelHasNoEffect(u *onCall) {
 	u.says("kubectl assent guard db --policy legder --dry-run", failed, `no bundle is called "legder"; known: default, ledger`, "db is not labeled")
 	u.kubectl("label statefulset db assent.dev/policy=legder")
 	u.says("kubectl assent status", needsPerson, "db +StatefulSet +NotGuarded", "kubectl assent why set/db")
-	u.says("kubectl assent why db", needsPerson, `no bundle is called "legder"`, "Kubernetes deletes its pods without asking")
+	u.says("kubectl assent status db", needsPerson, "db +StatefulSet +NotGuarded")
+	answer := u.asksWhy("db"+u.editor(), needsPerson, "NotGuarded", `no bundle is called "legder"`, "Kubernetes deletes its pods without asking")
+	u.takesFirstWay(answer, "guard db", "POLICY=default")
+	u.awaits("set db 3 Stable")
+	u.does("kubectl assent guard db --off", done)
+	u.says("kubectl assent status db", failed, "the StatefulSet of that name is not guarded")
 	u.does("kubectl assent guard db --policy default --application shop", done, "policy default decides")
 	u.says("kubectl assent status", done, "StatefulSet, policy default, application shop +Stable")
 	u.awaitsHold(statefulSetController, "db-0")
@@ -237,7 +265,6 @@ func rolloutIsTopDown(u *onCall) {
 	u.awaits("set db 2 ")
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits("deployment db-2 Waiting")
-	answer := u.says("kubectl assent why db", waits, "pods are updated from the highest down")
-	u.does(u.command(answer, `"partition":0`), done)
+	u.takesFirstWay(u.asksWhy("db"+u.editor(), waits, "pod.not_ready", "pods are updated from the highest down"), `"partition":0`)
 	u.awaits(updated, "set db 3 Stable")
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,7 +40,9 @@ func TestKubectlAssent(t *testing.T) {
 		"a read-only account":                  onlyReads,
 		"names are completed, and checked too": completesNames,
 	}
-	maps.Copy(stories, stuckSituations)
+	for name, story := range stuckSituations {
+		stories["stuck/"+name] = story
+	}
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -62,11 +63,10 @@ func followsThePluginsManuals(u *onCall) {
 	u.awaits("deployment db-1 Waiting ledger.backup")
 	here := strings.NewReplacer("n1", u.pods()["db-1"].Spec.NodeName, "zone=b", "zone="+u.ns+"-b", "db-0-dep-4", "db-0-dep-2", "db-55c631b23c", first,
 		"--policy etcd", "--policy default", "localhost:50051", u.acm, "~/assent-tls", u.certificate, "~/bin/", u.dir+"/", "2026-12-17T18:00:00Z", time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
-	for _, page := range []string{"operator/docs/kubectl.md", "operator/docs/troubleshooting.md", "operator/README.md"} {
-		text, err := os.ReadFile(filepath.Join(repository, page))
-		require.NoError(u, err)
+	for _, page := range []string{"../README.md#Use it", "kubectl.md", "runbook.md", "listatefulset.md#Working with a LiStatefulSet", "nodes.md#Node maintenance"} {
+		text := u.manualPart(page)
 		lines := 0
-		for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+		for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1) {
 			for _, line := range regexp.MustCompile(`(?m)^\S.*(\n +.*)*`).FindAllString(here.Replace(block[1]), -1) {
 				u.followsLine(line)
 				lines++
@@ -76,9 +76,21 @@ func followsThePluginsManuals(u *onCall) {
 	}
 }
 
+// manualPart is a page of the manual, or with "#Heading" one of its sections.
+func (u *onCall) manualPart(name string) string {
+	page, heading, inPart := strings.Cut(name, "#")
+	raw, err := os.ReadFile(filepath.Join(repository, "docs", page))
+	require.NoError(u, err)
+	text := string(raw)
+	if inPart {
+		_, text, _ = strings.Cut(text, "\n## "+heading+"\n")
+		text, _, _ = strings.Cut(text, "\n## ")
+	}
+	return text
+}
+
 func (u *onCall) followsLine(line string) {
 	switch {
-	case strings.HasPrefix(line, "go run ./operator"): // the operator of this test is that program
 	case strings.Contains(line, "--watch"), strings.Contains(line, "--until-done"):
 		watch := u.starts(line)
 		watch.shows("db-1")
@@ -206,7 +218,8 @@ func previewsGuardedSet(u *onCall) {
 
 	u.kubectl("label node -l tenant=" + u.ns + " --overwrite topology.kubernetes.io/zone=" + u.ns)
 	u.says("kubectl assent preview drain zone="+u.ns, waits, `1 +db-\d +disruption +approve +stays down until its node is back\n +- +db-\d +disruption +defer`)
-	u.does("kubectl assent restart db --pod db-1", failed, "restarts all its pods or none")
+	u.does("kubectl assent restart db --pod db-1 --dry-run", done, "nothing is changed")
+	u.does("kubectl assent restart db --pod db-7", failed, "has no pod")
 	u.requireReplaced(before)
 	require.Equal(u, "1", u.kubectl("get statefulset db -o jsonpath={.metadata.generation}"))
 }
@@ -219,7 +232,7 @@ func onlyReads(u *onCall) {
 	u.kubectl("create rolebinding reader --clusterrole=view --user=" + u.ns)
 	as, node := " --as "+u.ns, u.pods()["db-1"].Spec.NodeName
 	require.NotContains(u, u.says("kubectl assent status"+as, waits, `db-1 +Waiting +follower +\w+-[ab] +defer +ledger.backup`), "Lacking")
-	require.NotContains(u, u.says("kubectl assent why db-1"+as, waits, "Not during a backup", `raw.http.backup = "nightly" +\(http, `, "undo db -n "+u.ns+" --as="+u.ns), "Lacking")
+	require.NotContains(u, u.says("kubectl assent why db-1"+as, waits, "Not during a backup", `raw.http.backup = "nightly" +\(http, `, "someone who may patch listatefulsets: call the rollout off"), "Lacking")
 	u.says("kubectl assent preview drain "+node+as, waits, "db-1 +follower +disruption +defer +ledger.backup")
 	u.says("kubectl assent preview scale db --replicas 2"+as, waits, "db-2 +follower +scale-in +defer +ledger.backup")
 	write(u.T, u.dir, "ask.yaml", "apiVersion: assent.dev/v1alpha1\nkind: Inspection\nmetadata: {name: db}\nspec: {set: db, call: Members}")

@@ -78,6 +78,7 @@ func newOffice(t *testing.T) *office {
 	target := func(address string) string { return "{address: " + strings.Replace(address, ":", ", port: ", 1) + "}" }
 	options.KwokStages = fmt.Sprintf("---\napiVersion: kwok.x-k8s.io/v1alpha1\nkind: ClusterPortForward\nmetadata: {name: acm}\n"+
 		"spec: {forwards: [{ports: [50051], target: %s}, {ports: [50052], target: %s}]}\n", target(o.acm), target(o.acmWithTLS))
+	options.KwokStages += strings.Replace(membersOnLoopback, "matchExpressions:", "matchLabels: {loopback: here}\n    matchExpressions:", 1)
 	var err error
 	o.cp, err = controlplane.Start(t.Context(), options)
 	require.NoError(t, err)
@@ -104,14 +105,14 @@ func newOffice(t *testing.T) *office {
 	return o
 }
 
-// serveLedger runs the applications, whose leader is db-0, and an ACM with the policies ledger and default.
+// serveLedger runs the applications, whose leader is db-0, and an ACM with the policies ledger, etcd and default.
 func (o *office) serveLedger(t *testing.T) {
 	application := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		report, _ := o.reports.LoadOrStore(r.URL.Path[1:], "{}")
 		fmt.Fprintf(w, `{"roles": {"db-0": "leader", "db-1": "follower", "db-2": "follower"}, "report": %s}`, report)
 	}))
 	t.Cleanup(application.Close)
-	bundles := t.TempDir()
+	bundles := someBundles(t, "default", "etcd")
 	ledger := filepath.Join(bundles, "ledger")
 	write(t, ledger, "policy.rego", ledgerPolicy)
 	write(t, ledger, "data.json", `{"apps": {"ledger": {"config": {"checks": {"guard": true, "leader": {"settle_seconds": 0},
@@ -119,7 +120,6 @@ func (o *office) serveLedger(t *testing.T) {
 	write(t, ledger, ".manifest", `{"roots": ["apps/ledger"], "rego_version": 1, "metadata": {"assent": {"contract": "v1", "collectors": {
 		"kubernetes": {"max_age_seconds": 60}, "http": {"max_age_seconds": 10, "settings": {"cluster": {"url": "`+application.URL+`/{namespace}",
 		"members": ".roles | map_values({healthy: true, role: .})", "election": "{leader: \"db-0\"}", "raw": ".report"}}}}}}}`)
-	require.NoError(t, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
 	o.decisionLog = startACM(t, o.cp, o.acm, bundles).log.String
 }
 
@@ -217,7 +217,7 @@ func (u *onCall) says(script string, code int, patterns ...string) (out string) 
 // command is the line of an answer that a person would copy: the first one with the text.
 func (u *onCall) command(answer, text string) string {
 	u.Helper()
-	found := regexp.MustCompile(`(?m)^ +(kubectl .*` + regexp.QuoteMeta(text) + `.*)$`).FindStringSubmatch(answer)
+	found := regexp.MustCompile(`(?m)^ +(?:Details +)?(kubectl .*` + regexp.QuoteMeta(text) + `.*)$`).FindStringSubmatch(answer)
 	require.NotNil(u, found, "no command with %q in:\n%s", text, answer)
 	return found[1]
 }

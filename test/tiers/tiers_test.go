@@ -48,7 +48,7 @@ func TestMakefile(t *testing.T) {
 	all := strings.Fields(output(t, "make", "--silent", "--eval", "print-all: ; @echo $(ALL)", "print-all"))
 	// These prove nothing by themselves, or run only tests that a target of test-all runs too.
 	others := strings.Fields(`help build images packages release pictures generate generate-reference controlplane servers format lint policy-check
-		test-all test-unit test-rego test-policy test-controllers test-config test-e2e test-nodes test-tagged test-race`)
+		test-all test-unit test-rego test-policy test-controllers test-config test-e2e test-nodes test-tagged test-race test-stuck`)
 	help, targets := output(t, "make", "help"), cited(t)
 	require.Contains(t, targets, "demo")
 	for target, document := range targets {

@@ -71,7 +71,7 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 
 func TestTheManualNamesEveryCommandAndFlag(t *testing.T) {
 	var manual string
-	for _, page := range []string{"operator/docs/kubectl.md", "docs/listatefulset.md"} {
+	for _, page := range []string{"docs/kubectl.md", "docs/reference/flags.md", "docs/listatefulset.md"} {
 		text, err := os.ReadFile("../../../" + page)
 		require.NoError(t, err)
 		manual += string(text)

@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"slices"
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -146,7 +147,13 @@ func riskOf(code string) string {
 	return healthRisks[check]
 }
 
-func aboutHealth(code string) bool { return riskOf(code) != "" }
+// shipped are the prefixes of the shipped bundles' own codes. Their rules judge the members' health too.
+var shipped = strings.Fields("elasticsearch etcd galera kafka mongodb mysql patroni rabbitmq redis redis_cluster redis_replication zookeeper")
+
+func aboutHealth(code string) bool {
+	prefix, _, _ := strings.Cut(code, ".")
+	return healthRisks[prefix] != "" || slices.Contains(shipped, prefix)
+}
 
 // needsText words a policy's preconditions.
 func needsText(needs []v1alpha1.Need) string {

@@ -28,10 +28,11 @@ type Input struct {
 	Nodes map[string]Node
 	// Siblings are the application's other sets. Of one without StatefulPods, status.cause counts.
 	Siblings []Input
-	// Unhealthy are pods whose members say so themselves. OwnPolicy: a Policy of the namespace decides. Only the plugin knows these.
-	Unhealthy []string
-	OwnPolicy bool
-	Shell     Shell
+	// Unhealthy are pods whose members say so themselves. OwnPolicy: a Policy of the namespace decides.
+	// TopDown: the StatefulSet's update strategy keeps lower pods waiting behind the highest old one. Only the plugin knows these.
+	Unhealthy          []string
+	OwnPolicy, TopDown bool
+	Shell              Shell
 }
 
 // Cause is one reason for a wait. The zero value is none.
@@ -119,6 +120,9 @@ func (c Cause) OfPolicy() bool { return c.advice.ofPolicy }
 func (c Cause) Ways() []Way {
 	all := c.offer(c.advice.ways)
 	if c.holds != nil {
+		if c.holds.TopDown && c.at.op == nil && (c.Code == CodeNotReady || c.Code == CodeMemberDown) { // its update is the restart that it needs
+			all = slices.Insert(all, 0, anyOrder(*c.holds))
+		}
 		off := callOff(*c.holds)
 		if off.Command != "" && !slices.ContainsFunc(all, func(w Way) bool { return w.Command == off.Command }) {
 			all = append(all, off)

@@ -44,7 +44,7 @@ func listServices(s situation) Way {
 }
 
 func scanSets(s situation) Way {
-	if !s.Set.StandsIn() {
+	if !s.guarded() {
 		return Way{}
 	}
 	return offer("see the Secret, the ports and the sets that belong together", s.kubectl("assent", "scan", "-o", "wide"), s.may("list", "statefulsets.apps", ""))

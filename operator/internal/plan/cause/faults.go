@@ -57,7 +57,7 @@ func (s situation) fault(p *v1alpha1.StatefulPod, pod *corev1.Pod) Cause {
 		return s.cause(code, strings.TrimPrefix(failure.Text, p.Name+": "), p.Status.Since)
 	case s.step != nil:
 		return s.underWay()
-	case pod == nil && p.Spec.Guarded:
+	case pod == nil && s.guarded():
 		return s.cause(CodeMissing, message, p.Status.Since)
 	}
 	return s.cause(CodeNotReady, message, p.Status.Since)

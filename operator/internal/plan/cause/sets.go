@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // reasonNotVisible is that of the condition MembersVisible.
@@ -19,8 +20,8 @@ const reasonNotVisible = "NotVisible"
 func (f *Finder) OfSet() []Cause {
 	all, set := f.conditions(), f.in.Set
 	// A StatefulSet creates its pods in order, so a pod that is down explains those that are missing.
-	if wanted := ptr.Deref(set.Spec.Replicas, 1); set.StandsIn() && set.Status.Replicas < wanted && len(f.faults) == 0 {
-		message := fmt.Sprintf("%s %s has created %d of %d pods", set.Spec.Guards.Kind, set.Name, set.Status.Replicas, wanted)
+	if wanted := ptr.Deref(set.Spec.Replicas, 1); f.in.guarded() && set.Status.Replicas < wanted && len(f.faults) == 0 {
+		message := fmt.Sprintf("%s %s has created %d of %d pods", workload.FactsOf(set).Kind, set.Name, set.Status.Replicas, wanted)
 		c := situation{Input: f.in}.cause(CodeMissing, message, set.Status.Summary.Since)
 		c.advice.ways = []way{func(s situation) Way { return s.scaleTo(int(set.Status.Replicas)) }}
 		all = append(all, c)
@@ -57,8 +58,11 @@ func (f *Finder) Behind() Cause {
 	return c
 }
 
-// TopDown is for a StatefulSet whose update strategy keeps lower pods waiting behind the highest old one.
+// TopDown is for a StatefulSet whose update strategy keeps lower pods waiting behind the highest old one. Else it is none.
 func (f *Finder) TopDown() Cause {
+	if !f.in.TopDown {
+		return Cause{}
+	}
 	c := situation{Input: f.in}.cause("", guard.TopDown, nil)
 	c.advice = advice{endsWhen: "the highest old pod is updated", inLine: true, ways: []way{anyOrder}}
 	return c
@@ -67,7 +71,8 @@ func (f *Finder) TopDown() Cause {
 // NotGuarded is for a StatefulSet whose label has no effect.
 func NotGuarded(shell Shell, w *appsv1.StatefulSet, why string) Cause {
 	set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: w.Name}}
-	set.Spec.Guards, set.OwnerReferences = &v1alpha1.Guards{Kind: guard.StatefulSetKind.Kind}, []metav1.OwnerReference{*metav1.NewControllerRef(w, guard.StatefulSetKind)}
+	set.Spec.Guards = &v1alpha1.Guards{Kind: guard.StatefulSetKind.Kind} //nolint:forbidigo // in place of the stand-in that it lacks
+	set.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(w, guard.StatefulSetKind)}
 	c := situation{Input: &Input{Set: set, Shell: shell}}.cause("NotGuarded", why, nil)
 	c.advice = advice{
 		endsWhen: "the operator can guard it; until then Kubernetes deletes its pods without asking",

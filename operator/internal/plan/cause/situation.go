@@ -68,7 +68,7 @@ func (s situation) kubectl(args ...string) string { return s.Shell.Kubectl(s.Set
 
 // workload names the object that users edit, as kubectl takes it.
 func (s situation) workload() string {
-	if s.Set.StandsIn() {
+	if s.guarded() {
 		return strings.ToLower(workload.FactsOf(s.Set).Kind) + "/" + s.Set.Name
 	}
 	return "lss/" + s.Set.Name
@@ -76,7 +76,10 @@ func (s situation) workload() string {
 
 // supported says whether the plugin's undo and restart know the workload's kind.
 func (s situation) supported() bool {
-	return !s.Set.StandsIn() || s.Set.Spec.Guards.Kind == "StatefulSet"
+	return !s.guarded() || workload.FactsOf(s.Set).Kind == "StatefulSet"
 }
 
 func (s situation) mentions(text string) bool { return strings.Contains(s.message, text) }
+
+// guarded says whether the set stands in for a workload.
+func (in *Input) guarded() bool { return !workload.Of(in.Set).Creates() }

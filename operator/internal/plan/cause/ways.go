@@ -2,6 +2,7 @@ package cause
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -42,7 +43,7 @@ const setResource = "listatefulsets.assent.dev"
 
 func (s situation) onWorkload(verb string) Right {
 	owner := metav1.GetControllerOfNoCopy(s.Set)
-	if !s.Set.StandsIn() || owner == nil {
+	if !s.guarded() || owner == nil {
 		return s.may(verb, setResource, s.Set.Name)
 	}
 	resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
@@ -60,7 +61,7 @@ func (s situation) patch(does, spec string) Way {
 
 // option sets a field of two levels, which a guarded workload takes as an annotation.
 func (s situation) option(does, outer, inner, value string) Way {
-	if s.Set.StandsIn() {
+	if s.guarded() {
 		return s.edit(does, "annotate", "--overwrite", s.workload(), guard.Option(outer+"."+inner)+"="+value)
 	}
 	return s.patch(does, fmt.Sprintf(`{%q:{%q:%q}}`, outer, inner, value))
@@ -136,9 +137,15 @@ func endOverride(s situation) Way {
 	return offer("remove the override", s.kubectl("assent", "override", s.Set.Name, "--end"), s.may("patch", setResource, s.Set.Name))
 }
 
+// restartPod is not offered while a step of the pod waits: the restart would wait for the same reason.
 func restartPod(s situation) Way {
+	for _, op := range s.Operations {
+		if slices.ContainsFunc(op.Status.Instances, func(i v1alpha1.InstanceStatus) bool { return i.Pod == s.pod && !i.State.Ended() }) {
+			return Way{}
+		}
+	}
 	w := s.edit("restart "+s.pod+"; the policy is asked first", "assent", "restart", s.Set.Name, "--pod="+s.pod)
-	if s.Set.StandsIn() {
+	if s.guarded() {
 		w.Needs = []Right{s.may("create", "pods/eviction", s.pod)}
 	}
 	return w
@@ -169,7 +176,7 @@ func agree(s situation) Way {
 		oldest, s.Input = s.Set, &Input{Set: oldest, Shell: s.Shell}
 	}
 	does := fmt.Sprintf("if set %s is right, give %s its policy", oldest.Name, s.Set.Name)
-	if s.Set.StandsIn() {
+	if s.guarded() {
 		return s.edit(does, "label", "--overwrite", s.workload(), v1alpha1.LabelPolicy+"="+oldest.Spec.Policy)
 	}
 	return s.patch(does, fmt.Sprintf(`{"policy":%q}`, oldest.Spec.Policy))

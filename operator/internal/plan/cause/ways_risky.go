@@ -51,7 +51,7 @@ func relaxPolicy(s situation) Way {
 
 // podsOnly needs the label, and an application of one set: two sets with different policies get no approval.
 func podsOnly(s situation) Way {
-	if !s.Set.StandsIn() || !s.supported() || guard.Targeted(s.Set) || len(s.Siblings) > 0 {
+	if !s.guarded() || !s.supported() || guard.Targeted(s.Set) || len(s.Siblings) > 0 {
 		return Way{}
 	}
 	return s.edit("judge by Ready pods alone", "assent", "guard", s.Set.Name, "--policy=default").risks("nothing checks quorum or replication anymore")

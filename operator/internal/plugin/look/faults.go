@@ -12,6 +12,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/plan/guard"
 )
 
 // mostNodes of one set's unavailable pods are read, each by a request of its own.
@@ -58,6 +59,9 @@ func (s *Set) Causes(shell cause.Shell, unhealthy ...string) *cause.Finder {
 
 func (s *Set) input(shell cause.Shell, unhealthy []string) cause.Input {
 	in := cause.Input{Set: s.LiStatefulSet, StatefulPods: s.StatefulPods, Pods: s.pods, Nodes: s.nodes, Shell: shell}
+	if w := s.Workload; w != nil {
+		in.TopDown = guard.FromTheTop(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision
+	}
 	in.OwnPolicy = slices.ContainsFunc(s.Policies, func(p v1alpha1.Policy) bool { return p.Name == s.Spec.Policy })
 	for i := range s.Operations {
 		if !s.Operations[i].Ended() {

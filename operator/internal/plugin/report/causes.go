@@ -5,13 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -194,9 +192,4 @@ func (r *Reporter) decision(ctx context.Context, set *look.Set, operation, pod s
 		return err
 	})
 	return e, answered || unknown
-}
-
-// topDown says whether the StatefulSet's update strategy keeps lower pods waiting behind a rollout's step.
-func topDown(w *appsv1.StatefulSet) bool {
-	return w != nil && guard.FromTheTop(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision
 }

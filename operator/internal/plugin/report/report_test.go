@@ -1,7 +1,6 @@
 package report
 
 import (
-	"os/exec"
 	"testing"
 	"time"
 
@@ -9,28 +8,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plugin/look"
-	acmv1 "assent.dev/assent/proto/acm/v1"
 )
-
-// A system code without advice would be taken for a policy's, and the answer would offer an override that cannot skip it.
-func TestEverySystemCodeSaysWhatEndsIt(t *testing.T) {
-	for number := range acmv1.ReasonCode_name {
-		if code := acmv1.ReasonCode(number).Code(); code != "" {
-			require.NotEmpty(t, byCode[code].endsWhen, code)
-		}
-	}
-}
-
-func TestAShellReadsAQuotedWordAsItWas(t *testing.T) {
-	for _, word := range []string{"", "db-0", "--check=a.b", "it's", `$(echo x) "y" \z`, "a b;c", "*", "~", "=x", "`echo`", "{a,b}", "#"} {
-		out, err := exec.CommandContext(t.Context(), "bash", "-c", "printf '[%s]' "+quote(word)).Output()
-		require.NoError(t, err)
-		require.Equal(t, "["+word+"]", string(out))
-	}
-	shell := Shell{ClusterFlags: []string{"--context=my prod"}, ACMFlags: []string{"--acm=a:1"}}
-	require.Equal(t, "kubectl assent why pod/db-1 --acm=a:1 -n shop '--context=my prod'", shell.Why("shop", "pod/db-1"))
-}
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
 
@@ -85,6 +65,7 @@ func TestAPodThatWaitsForItsNodeComesBeforeThoseThatWaitForIt(t *testing.T) {
 		{Pod: "db-1", Index: 1, State: v1alpha1.Holding},
 	}
 	op.Spec.Instances = []v1alpha1.OperationInstance{{Pod: "db-0"}, {Pod: "db-1", Index: 1}}
-	pods := podsOf(&look.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{}, Operations: []v1alpha1.Operation{op}})
+	set := &look.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{}, Operations: []v1alpha1.Operation{op}}
+	pods := podsOf(set, set.Causes(cause.Shell{}))
 	require.Equal(t, []string{"db-1", "db-0"}, []string{pods[0].Name, pods[1].Name})
 }

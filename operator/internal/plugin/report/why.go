@@ -92,8 +92,8 @@ func (r *Reporter) addSet(a *Why, set *look.Set) {
 	all := causes.OfSet()
 	if set.Behind() {
 		all = []cause.Cause{causes.Behind()}
-	} else if len(a.Causes) > 0 && topDown(set.Workload) {
-		all = append(all, causes.TopDown())
+	} else if order := causes.TopDown(); len(a.Causes) > 0 && order.Subject != "" {
+		all = append(all, order)
 	}
 	for _, c := range all {
 		if !slices.ContainsFunc(a.Causes, func(told Cause) bool { return told.EndsWhen == c.EndsWhen() }) {

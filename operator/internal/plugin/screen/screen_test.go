@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 )
@@ -73,8 +74,9 @@ func TestTenThousandPodsFitOnAScreenWithWhatWaitsFirst(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, report.NeedsPerson, why.Outcome)
 	text = Why(why, Style{Now: noon})
-	require.Less(t, strings.Count(text, "\n"), 40, text)
-	require.Regexp(t, `(?s)pod/db-9000.*pod/db-7000.*pod/db-1000.*db-1005 and 8992 more.*In the way db-7000`, text)
+	require.Less(t, strings.Count(text, "\n"), 24, text)
+	require.Regexp(t, `(?s)pod/db-9000.*Cause +db.audit.*Also +pod/db-7000.*no such image`, text)
+	require.Regexp(t, `(?s)pod/db-7000.*Likewise +db-1000.*db-1004 and 8993 more`, Why(why, Style{Now: noon, Wide: true}))
 }
 
 const hostile = "a\x1b[2J\r\n\u009b\u202e\x7f\u2028\U000e0001é"
@@ -130,9 +132,9 @@ func TestSentencesWrapAndCommandsDoNot(t *testing.T) {
 	const command = "kubectl assent override db --check=quorum.majority --pod=db-1 -n shop"
 	why := &report.Why{Causes: []report.Cause{{
 		Subject: "pod/db-1", State: "Waiting", EndsWhen: "the policy no longer objects; it is asked whenever the facts change",
-		WaysOut: []report.Way{{Does: "skip it", Command: command}},
+		Root: &v1alpha1.RootCause{Subject: "pod/db-1", Code: "a.b"}, WaysOut: []cause.Way{{WayOut: v1alpha1.WayOut{Does: "skip it", Command: command}}},
 	}}}
-	require.Equal(t, "pod/db-1: Waiting\n  Ends when  the policy no longer objects; it is\n             asked whenever the facts change\n"+
+	require.Equal(t, "pod/db-1: Waiting\n  Cause      a.b\n  Ends when  the policy no longer objects; it is\n             asked whenever the facts change\n"+
 		"  Way out    skip it:\n               "+command+"\n", Why(why, Style{Width: 50}))
 }
 

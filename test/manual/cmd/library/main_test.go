@@ -19,9 +19,9 @@ func TestPages(t *testing.T) {
 
 	t.Run("current", func(t *testing.T) {
 		for name, want := range all {
-			written, err := os.ReadFile(filepath.Join("../../..", folder, name))
+			written, err := os.ReadFile(filepath.Join("../../../..", folder, name))
 			require.NoError(t, err)
-			require.Equal(t, want, string(written), "run make generate-library")
+			require.Equal(t, want, string(written), "run make generate-reference")
 		}
 	})
 	t.Run("every check and setting", func(t *testing.T) {

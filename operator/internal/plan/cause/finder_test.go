@@ -1,0 +1,106 @@
+package cause
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// rollout has three available pods. Each argument has the codes for which one of them waits, from db-0 up.
+func rollout(codes ...string) *Input {
+	set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}}
+	set.Status = v1alpha1.LiStatefulSetStatus{Replicas: 3, CurrentRevision: "old", UpdateRevision: "new"}
+	op := &v1alpha1.Operation{Spec: v1alpha1.OperationSpec{Type: v1alpha1.Deployment, Cause: v1alpha1.CauseRollout}}
+	in := &Input{Set: set, Operations: []*v1alpha1.Operation{op}, StatefulPods: make([]v1alpha1.StatefulPod, 3)}
+	for i := range in.StatefulPods {
+		in.StatefulPods[i].Name, in.StatefulPods[i].Status = fmt.Sprint("db-", i), v1alpha1.StatefulPodStatus{Available: true, Node: fmt.Sprint("n", i)}
+	}
+	for i, list := range codes {
+		step := v1alpha1.InstanceStatus{Pod: fmt.Sprint("db-", i), State: v1alpha1.Waiting}
+		for code := range strings.FieldsSeq(list) {
+			step.Reasons = append(step.Reasons, v1alpha1.Reason{Code: code})
+		}
+		op.Status.Instances = append(op.Status.Instances, step)
+	}
+	return in
+}
+
+func (in *Input) with(changes ...func(*Input)) *Input {
+	for _, change := range changes {
+		change(in)
+	}
+	return in
+}
+
+// down takes db-2 down. Its container waits for the reason, if there is one.
+func down(reason string) func(*Input) {
+	return func(in *Input) {
+		in.StatefulPods[2].Status.Available = false
+		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "db-2", OwnerReferences: []metav1.OwnerReference{{Controller: new(true)}}}}
+		if pod.Spec.NodeName = "n2"; reason != "" {
+			pod.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}}}
+		}
+		in.Pods = append(in.Pods, pod)
+	}
+}
+
+func verifying(in *Input) { in.Operations[0].Status.Instances[2].State = v1alpha1.Verifying }
+func deadNode(in *Input)  { in.Nodes = map[string]Node{"n2": {Dead: true}} }
+func halfDone(in *Input)  { in.Set.Status.UpdatedReplicas = 1 }
+func silent(in *Input)    { in.Set.Status.SilentMembers = []v1alpha1.PolicyMember{{Pod: "db-2"}} }
+
+func unseen(in *Input) {
+	in.Set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, Reason: reasonNotVisible}}
+}
+
+// sibling adds set log, whose status tells of a crash in the named set.
+func sibling(crashIn string) func(*Input) {
+	return func(in *Input) {
+		log := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Name: "log"}}
+		log.Status.Cause = &v1alpha1.RootCause{Code: CodeCrashes, Subject: "pod/" + crashIn + "-0", Set: crashIn, WaysOut: []v1alpha1.WayOut{{Command: "kubectl edit"}}}
+		in.Siblings = []Input{{Set: log}}
+	}
+}
+
+func TestStatus(t *testing.T) {
+	const short = "budget.application quorum.majority cap.full"
+	for name, c := range map[string]struct {
+		in *Input
+		// want is the subject, the code, and each command's verb; "!" marks a risk.
+		want string
+	}{
+		"at rest":                       {rollout(), ""},
+		"smooth rollout":                {rollout("leader.last", short, "").with(down(""), verifying), ""},
+		"smooth, with a bundle's code":  {rollout("leader.last", short+" redis.no_candidate", "").with(down(""), verifying), ""},
+		"bad image":                     {rollout(short, short, "").with(down("ErrImagePull"), verifying, halfDone), "pod/db-2 pod.image undo edit"},
+		"dead node":                     {rollout(short).with(down(""), deadNode), "node/n2 node.unreachable undo taint!"},
+		"dead node at rest":             {rollout().with(down(""), deadNode), "node/n2 node.unreachable taint!"},
+		"dead member":                   {rollout(short).with(unseen, silent), "pod/db-2 member.down restart undo"},
+		"dead member, a bundle's code":  {rollout("redis.no_candidate").with(unseen, silent), "pod/db-2 member.down restart undo"},
+		"dead member that may not go":   {rollout(short, short, "window.closed").with(unseen, silent), "pod/db-2 member.down undo"},
+		"no member is seen":             {rollout("quorum.lost leader.none").with(unseen), "set/db NotVisible undo"},
+		"the leader waits for another":  {rollout("leader.last", "shop.backup"), "pod/db-1 shop.backup undo override!"},
+		"no undo that would wait too":   {rollout("shop.backup").with(halfDone), "pod/db-0 shop.backup override!"},
+		"no override beside a full cap": {rollout("shop.backup cap.full"), "pod/db-0 shop.backup undo"},
+		"a pause is its own cause":      {rollout("set.paused").with(down("")), "pod/db-0 set.paused resume"},
+		"crash in another set":          {rollout(short).with(sibling("log")), "pod/log-0 pod.crashes edit undo"},
+		"no echo from another set":      {rollout("cap.full").with(sibling("db")), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var got []string
+			if s := New(*c.in).Status(); s != nil {
+				got = []string{s.Subject, s.Code}
+				for _, w := range s.WaysOut {
+					got = append(got, strings.Fields(strings.Replace(w.Command, " assent", "", 1))[1]+strings.Repeat("!", min(len(w.Risk), 1)))
+				}
+			}
+			require.Equal(t, c.want, strings.Join(got, " "))
+		})
+	}
+}

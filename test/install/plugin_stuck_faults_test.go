@@ -1,0 +1,120 @@
+//go:build integration
+
+package install_test
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/controlplane"
+)
+
+// The situations of this file have their cause outside Assent: in a member, a node or another object.
+
+// runsEtcd starts three real members as StatefulSet db. start runs a member again on its data.
+func (u *onCall) runsEtcd(port int) (members []*background, start func(int) *background) {
+	etcd, err := u.tenant.cp.Binary("etcd")
+	require.NoError(u, err)
+	at := func(i, port int) string { return fmt.Sprintf("http://%s%d:%d", memberNet, i, port) }
+	start = func(i int) *background {
+		return u.starts(fmt.Sprintf("%s --name=db-%d --listen-client-urls=%[3]s --advertise-client-urls=%[3]s --listen-peer-urls=%[4]s "+
+			"--initial-advertise-peer-urls=%[4]s --initial-cluster=db-0=%s,db-1=%s,db-2=%s", etcd, i, at(i, port), at(i, port+1), at(0, port+1), at(1, port+1), at(2, port+1)))
+	}
+	members = []*background{start(0), start(1), start(2)}
+	u.apply(strings.Replace(onLoopback(workload("StatefulSet", "db")), "image: v1", fmt.Sprintf("image: v1, ports: [{name: client, containerPort: %d}]", port), 1))
+	u.awaits(`(?m)(^pod db-\d v1 ready\n){3}`)
+	return members, start
+}
+
+func memberIsDead(u *onCall) {
+	members, start := u.runsEtcd(2397)
+	members[2].shows("ready to serve client requests")
+	members[2].interrupt()
+	u.kubectl("label statefulset db assent.dev/policy=etcd")
+	u.awaitsHold(statefulSetController, "db-0")
+	u.awaits("set db 3 ")
+	before := u.pods()
+	node, drain := u.drains("db-0")
+	require.NotContains(u, u.asksWhy("node/"+node, waits, "member.down", "pod/db-2: member.down", "Folded .*quorum.majority"), "override")
+	answer := u.asksWhy("db-0"+u.editor(), waits, "member.down", "Ask +someone who may patch nodes")
+	require.NotContains(u, answer, "kubectl uncordon")
+	u.takesFirstWay(answer, "restart db --pod=db-2")
+	u.requireReplaced(before, "db-2")
+	start(2) // as the new Pod's kubelet would
+	require.Zero(u, drain.ends())
+}
+
+func portIsWrong(u *onCall) {
+	u.runsEtcd(2399)
+	u.ships("extends: etcd, connection: {ports: {etcd: 2401}}")
+	u.kubectl("label statefulset db assent.dev/policy=orders")
+	u.awaitsHold(statefulSetController, "db-0")
+	u.asksWhy("db --as=editor", waits, "NotVisible")
+	u.kubectl("set image statefulset db main=v2")
+	answer := u.asksWhy("db-1 --as=editor", waits, "NotVisible", "cannot see 3 of 3 members", "the pod's ports are: client", "Folded ", "Way out +correct the Policy")
+	require.NotRegexp(u, "override|voters", answer)
+	u.takesFirstWay(answer, "edit policies.assent.dev orders", `export KUBE_EDITOR="sed -i /etcd:/s/2401/client/"`)
+	u.awaits(updated, "set db 3 Stable")
+}
+
+func nodeIsDead(u *onCall) {
+	u.runs("default")
+	node := u.pods()["db-0"].Spec.NodeName
+	u.kubectl("annotate node " + node + " " + controlplane.FakeNodeAnnotation + "-")
+	// The node controller would do this after its grace period.
+	u.says("kubectl patch node "+node+` --subresource=status -p '{"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}}'; kubectl get node `+node, done, "NotReady")
+	u.setReady("db-0", "False")
+	u.awaits("set db 2 ")
+	u.does("kubectl assent restart db --pod db-2", done)
+	require.NotContains(u, u.asksWhy("db-2"+u.editor(), waits, "node.unreachable", "Ask +someone who may patch nodes"), "kubectl taint")
+	u.takesFirstWay(u.asksWhy("db-2", waits, "node.unreachable", "node/"+node, "risk: if the machine still runs"), "out-of-service")
+	u.awaits("deployment db-2 Succeeded", "set db 3 Stable")
+}
+
+func finalizerKeepsPod(u *onCall) {
+	u.apply(strings.Replace(ownSet("db", "default"), "nodeSelector:", "terminationGracePeriodSeconds: 1\n      nodeSelector:", 1))
+	u.awaits("set db 3 Stable")
+	u.kubectl("patch pod db-1 -p", `{"metadata":{"finalizers":["example.com/backup"]}}`)
+	u.does("kubectl assent restart db", done)
+	u.takesFirstWay(u.asksWhy("db"+u.editor(), needsPerson, "pod.finalizer", "example.com/backup", "risk: the clean-up"), "patch pod db-1")
+	u.awaits(`(deployment db-\d Succeeded\n){3}`)
+}
+
+func pdbAllowsNothing(u *onCall) {
+	u.kubectl("create pdb strict --selector=app=db --min-available=3")
+	u.guardedBy("default")
+	_, drain := u.drains("db-1")
+	u.takesFirstWay(u.asksWhy("db-1"+u.editor(), waits, "cap.full", "strict allows no disruption"), "patch pdb strict")
+	require.Zero(u, drain.ends())
+}
+
+func earlierNodeIsCordoned(u *onCall) {
+	u.guardedBy("default", u.localVolumes())
+	first, drain := u.drains("db-0")
+	require.Zero(u, drain.ends())
+	second, drain := u.drains("db-1")
+	u.takesFirstWay(u.asksWhy("node/"+second, waits, "node.closed", "pod/db-1 in"), "uncordon "+first)
+	require.Zero(u, drain.ends())
+}
+
+func statefulSetMayNotCreate(u *onCall) {
+	u.guardedBy("default")
+	u.kubectl("create quota small --hard=pods=3")
+	u.prints("get quota small", "pods: 3/3")
+	u.kubectl("scale statefulset db --replicas=4")
+	u.takesFirstWay(u.asksWhy("db"+u.editor(), waits, "pod.missing", "Kubernetes +FailedCreate: .*exceeded quota: small"), `"replicas":3`)
+	u.says("kubectl assent why db", done, "is Stable")
+}
+
+func scaleInIsDenied(u *onCall) {
+	u.guardedBy("ledger")
+	u.reportsThat(`{"audit": true}`, needsPerson, "deny +ledger.audit")
+	u.kubectl("scale statefulset db --replicas=2")
+	answer := u.asksWhy("db"+u.editor(), needsPerson, "ledger.audit", "Ask +someone who may override listatefulsets")
+	require.NotContains(u, answer, "assent override")
+	u.says("kubectl assent status db", needsPerson, "2 of 2 wanted pods available, 1 more to be removed", "cause: pod/db-2: ledger.audit")
+	u.takesFirstWay(answer, `"replicas":3`)
+	u.awaits("set db 3 Stable")
+}

@@ -1,0 +1,54 @@
+//go:build integration
+
+package install_test
+
+import (
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+)
+
+const screenRows, screenColumns = 24, 100
+
+// editor gives a user the role edit in the namespace, and returns the flag to act as that user.
+func (u *onCall) editor() string {
+	u.kubectl("create rolebinding on-call --clusterrole=edit --user=editor")
+	u.prints("auth can-i patch lss --as=editor", "yes")
+	return " --as=editor"
+}
+
+// asksWhy waits until the answer starts with the cause, and until a set's status has that cause too.
+func (u *onCall) asksWhy(subject string, exit int, cause string, patterns ...string) string {
+	u.Helper()
+	if cause != "NotGuarded" { // no stand-in has a status then
+		u.prints("get lss -o jsonpath={..status.cause.code}", cause)
+	}
+	return u.says("kubectl assent why "+subject, exit, append(patterns, `(?m)^\S+.*\n  Cause +(\S+/\S+: )?`+regexp.QuoteMeta(cause)+`\b`)...)
+}
+
+// takesFirstWay runs the first command of an answer, which must fit one screen. Variables are for the shell.
+func (u *onCall) takesFirstWay(answer, want string, variables ...string) string {
+	u.Helper()
+	rows := -1 // the exit code
+	for line := range strings.Lines(answer) {
+		rows += 1 + max(0, len(line)-2)/screenColumns
+	}
+	require.LessOrEqual(u, rows, screenRows, answer)
+	command := u.command(answer, "")
+	require.Contains(u, command, want, answer)
+	u.Logf("| %s | %d | `%s` |", strings.ReplaceAll(path.Base(u.Name()), "_", " "), rows, strings.ReplaceAll(command, " -n "+u.ns, ""))
+	return u.does(strings.Join(append(variables, command), "; "), done)
+}
+
+// drains starts the drain of a pod's node.
+func (u *onCall) drains(pod string) (node string, drain *background) {
+	node = u.pods()[pod].Spec.NodeName
+	return node, u.starts("kubectl drain " + node + " --pod-selector=app=db")
+}
+
+// onLoopback gives a manifest's pods the addresses at which real servers listen.
+func onLoopback(manifest string) string {
+	return strings.Replace(manifest, "metadata: {labels: {", "metadata: {labels: {loopback: here, ", 1)
+}
