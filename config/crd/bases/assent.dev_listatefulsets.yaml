@@ -51,10 +51,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          LiStatefulSet is the only object a user edits: how many pods of a stateful application should
-          exist, from which template, and which policy decides when one may be touched.
-
-          Written by: the user (spec), the listatefulset controller (status).
+          LiStatefulSet runs the pods of a stateful application, like a StatefulSet. A policy decides when each pod may be added, updated,
+          moved or removed. The operator also creates one as the stand-in of each guarded workload.
         properties:
           apiVersion:
             description: |-
@@ -74,17 +72,17 @@ spec:
           metadata:
             type: object
           spec:
-            description: LiStatefulSetSpec is what the user wants.
+            description: Spec is the desired state.
             properties:
               acm:
-                description: 'ACM names an entry of the operator''s configuration.
-                  Default: "default".'
+                description: 'ACM is a name from the operator''s --acm flags. Default:
+                  "default".'
                 maxLength: 63
                 type: string
               application:
                 description: |-
-                  Application that this set belongs to. All sets of one application share one decision stream and one
-                  budget. Default: the set's own name.
+                  Application that this set belongs to. The sets of one application are decided together, and share one cap. Default: the set's
+                  name.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -98,8 +96,8 @@ spec:
                 type: integer
               canaries:
                 description: |-
-                  Canaries run other Revisions on some of the indices. One whose template cannot be used leaves its pods as they are, and
-                  the condition TemplateValid names the field.
+                  Canaries run other templates on some indices. A canary with an invalid template leaves its pods as they are, and the condition
+                  TemplateValid names the field.
                 items:
                   description: |-
                     Canary runs another Revision on some indices. Exactly one of indices, count and percent says on how many. A canary by
@@ -107,14 +105,16 @@ spec:
                     Such canaries always leave one pod to the baseline.
                   properties:
                     count:
-                      description: Count of pods.
+                      description: Count is the number of canary pods. At least one
+                        pod stays on the set's own template.
                       format: int32
                       maximum: 2147483647
                       minimum: 1
                       type: integer
                     indices:
-                      description: Indices that belong to it. One that the set does
-                        not want is left out.
+                      description: Indices of the canary's pods. Set exactly one of
+                        indices, count and percent. An index that the set does not
+                        use is ignored.
                       items:
                         format: int32
                         maximum: 2147483647
@@ -170,9 +170,11 @@ spec:
                       description: ClientPort is one port of the client Service.
                       properties:
                         name:
+                          description: Name of the port.
                           maxLength: 63
                           type: string
                         port:
+                          description: Port that the Service exposes.
                           format: int32
                           maximum: 65535
                           minimum: 1
@@ -196,20 +198,25 @@ spec:
                     x-kubernetes-list-type: map
                 type: object
               deletionProtection:
-                description: DeletionProtection refuses deleting the set.
+                description: DeletionProtection refuses the deletion of the set and
+                  of its namespace.
                 type: boolean
               disruption:
                 description: Disruption says how temporary node maintenance is handled.
                 properties:
                   nodeGroup:
-                    description: 'NodeGroup: Strict (default), Together or Swap.'
+                    description: |-
+                      NodeGroup applies when more pods would wait for one node than may be down. Strict (default) lets none of them go. Together counts
+                      them as one. Swap first moves the surplus to other nodes for good.
                     enum:
                     - Strict
                     - Together
                     - Swap
                     type: string
                   return:
-                    description: 'Return: Auto (default), SameNode or AnyNode.'
+                    description: |-
+                      Return says where a pod comes back. SameNode waits for its node, and AnyNode does not. Auto (default) waits only if the pod's
+                      volumes are bound to the node.
                     enum:
                     - Auto
                     - SameNode
@@ -222,7 +229,7 @@ spec:
                   pdb:
                     description: |-
                       PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
-                      DenyAll allows none, so node autoscalers do not even ask. None keeps no budget.
+                      DenyAll allows none, so node autoscalers do not even ask. None creates no PDB.
                     enum:
                     - Managed
                     - DenyAll
@@ -239,8 +246,8 @@ spec:
                 type: object
               guards:
                 description: |-
-                  Guards makes this set the stand-in of a workload that is labeled or targeted. That workload's controller makes the pods.
-                  Only the operator writes a stand-in.
+                  Guards marks this set as the stand-in of a labeled or targeted workload, whose own controller creates the pods. Only the operator
+                  writes a stand-in.
                 properties:
                   confirmReplicas:
                     description: ConfirmReplicas repeats such a workload's annotation
@@ -251,7 +258,7 @@ spec:
                       below the partition comes back.
                     type: string
                   generation:
-                    description: Generation of the workload that this was made from.
+                    description: Generation of the workload that the stand-in reflects.
                     format: int64
                     type: integer
                   hold:
@@ -289,8 +296,8 @@ spec:
                       not get.
                     type: string
                   refused:
-                    description: Refused is the API server's answer while it does
-                      not let a pod be labeled or made.
+                    description: Refused is the API server's answer while it refuses
+                      to label or create a pod.
                     type: string
                   revision:
                     description: Revision at which a deleted pod comes back.
@@ -397,8 +404,9 @@ spec:
                     type: integer
                 type: object
               paused:
-                description: 'Paused stops new grants: Rollout those of deployments,
-                  All every one. Running steps finish; restoring goes on.'
+                description: |-
+                  Paused stops new steps. Rollout stops updates and restarts, and All stops every step. Running steps finish, and missing pods are
+                  still recreated.
                 enum:
                 - Rollout
                 - All
@@ -421,9 +429,8 @@ spec:
                 - Parallel
                 type: string
               policy:
-                description: |-
-                  Policy names what decides: a Policy of the namespace, else a bundle (the last segment of its root, apps/<policy>).
-                  "default" looks at pods only. Required.
+                description: Policy names a Policy of the namespace, or else a bundle
+                  of the cluster. The bundle "default" reads only pods. Required.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z]([a-z0-9_]*|[a-z0-9-]*[a-z0-9])$
@@ -437,15 +444,15 @@ spec:
                 type: integer
               replicas:
                 default: 1
-                description: Replicas is the number of pods wanted.
+                description: Replicas is the desired number of pods.
                 format: int32
                 maximum: 100000
                 minimum: 0
                 type: integer
               reservedIndices:
                 description: |-
-                  ReservedIndices are never used: the set wants the lowest indices that are not reserved, as many as replicas. Reserving
-                  one that is in use adds the index that takes its place first, and removes it once that has been available.
+                  ReservedIndices are skipped: the pods get the lowest indices that are not reserved. If you reserve an index that is in use, its
+                  pod is removed once the pod at the new index has been available.
                 items:
                   format: int32
                   maximum: 2147483647
@@ -455,12 +462,12 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               restart:
-                description: Restart restarts pods once for every new id, as a deployment
-                  that is asked about.
+                description: Restart restarts pods once for every new id, as the policy
+                  allows.
                 properties:
                   id:
-                    description: ID of this restart, such as a date; another one restarts
-                      again. It becomes a label of the pods.
+                    description: ID of this restart, such as a date. A new id restarts
+                      the pods again. It becomes a label of the pods.
                     maxLength: 63
                     minLength: 1
                     pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
@@ -487,22 +494,24 @@ spec:
                 - RequireApproval
                 type: string
               retention:
-                description: 'Retention of claims. Default: retain.'
+                description: Retention says when PVCs are deleted. By default they
+                  are retained.
                 properties:
                   reuse:
-                    description: Reuse an index's old claims when it comes back. Default
+                    description: Reuse an index's old PVCs when it comes back. Default
                       true.
                     type: boolean
                   whenDeleted:
                     description: |-
-                      WhenDeleted: after the set was deleted. Delete makes the set an owner of its claims, so that Kubernetes collects them after
-                      it. Before you delete a set that was changed back to Retain, see that its claims have no owner anymore.
+                      WhenDeleted says what happens to the PVCs when the set is deleted. Default Retain. With Delete the set owns them, so Kubernetes
+                      garbage-collects them. After changing back to Retain, check that the PVCs have no owner before you delete the set.
                     enum:
                     - Retain
                     - Delete
                     type: string
                   whenScaled:
-                    description: 'WhenScaled: after a scale-in.'
+                    description: WhenScaled says what happens to a pod's PVCs after
+                      a scale-in. Default Retain.
                     enum:
                     - Retain
                     - Delete
@@ -510,9 +519,8 @@ spec:
                 type: object
               revision:
                 description: |-
-                  Revision names an existing Revision of this set to run instead of spec.template: an undo without copying text.
-                  Remove it to go back to the template. Canaries keep their own. A name that the set has no Revision of changes nothing,
-                  and the condition TemplateValid lists those that there are.
+                  Revision rolls back: it names a Revision of this set to run instead of spec.template. Canaries keep their own templates. An
+                  unknown name changes nothing, and the condition TemplateValid lists the known ones.
                 maxLength: 63
                 type: string
               revisionHistoryLimit:
@@ -527,9 +535,8 @@ spec:
                 properties:
                   indices:
                     description: |-
-                      Indices that go first when replicas is lowered, before higher ones. They also come back first when it is raised: put an
-                      index into reservedIndices to keep it away. Leave them listed while they are gone: a set that names none wants its lowest
-                      indices, and would bring them back in place of its highest.
+                      Indices are removed first when replicas is lowered. They also come back first, unless they are in reservedIndices. Keep them
+                      listed while they are gone, or the set brings them back in place of its highest indices.
                     items:
                       format: int32
                       maximum: 2147483647
@@ -539,8 +546,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   maxPercent:
-                    description: MaxPercent of the pods that one edit may remove without
-                      the annotation assent.dev/confirm-replicas. Default 50.
+                    description: |-
+                      MaxPercent of the pods that one edit may remove without the annotation assent.dev/confirm-replicas. Default 50. An autoscaler
+                      needs 100, or smaller steps.
                     format: int32
                     maximum: 100
                     minimum: 1
@@ -556,8 +564,8 @@ spec:
                   rule: "false"
               serviceName:
                 description: |-
-                  ServiceName names a headless Service of your own, under which the pods get their DNS names. Several sets may share it.
-                  It cannot be changed. Default: the Service named as the set, which the operator makes unless it exists.
+                  ServiceName names a headless Service of your own, which gives the pods their DNS names. Several sets may share it. It is
+                  immutable. Default: a Service with the set's name, which the operator creates unless it exists.
                 maxLength: 63
                 pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                 type: string
@@ -565,23 +573,24 @@ spec:
                 description: Swap says how a pod moves to another node for good.
                 properties:
                   maxOpen:
-                    description: MaxOpen swaps of this set at once, from the approval
-                      of the first stage to the end. Default 1.
+                    description: MaxOpen is how many swaps of this set may run at
+                      once, from their first approval to their end. Default 1.
                     format: int32
                     maximum: 2147483647
                     minimum: 1
                     type: integer
                   order:
-                    description: 'Order: AddFirst with identity Incarnation, RemoveFirst
-                      with identity Index; each is the default there and the only
-                      one.'
+                    description: |-
+                      Order says whether the replacement starts before the old pod leaves. It follows from spec.identity: AddFirst for Incarnation,
+                      RemoveFirst for Index.
                     enum:
                     - AddFirst
                     - RemoveFirst
                     type: string
                   volumes:
-                    description: 'Volumes: Recreate (default) or Reattach (identity
-                      Index only).'
+                    description: |-
+                      Volumes says which PVCs the replacement gets. Recreate (default) creates new ones. Reattach reuses the old ones, and needs
+                      identity Index.
                     enum:
                     - Recreate
                     - Reattach
@@ -589,27 +598,28 @@ spec:
                 type: object
               template:
                 description: |-
-                  Template of the pods, a PodTemplateSpec. It is stored as written: no defaults are added, so that an
-                  upgrade never changes its hash. A field under spec that the operator does not know is passed on to the API server.
+                  Template is the PodTemplateSpec of the pods. It is stored without defaults, so an upgrade never changes its hash. Its name,
+                  namespace and owners are ignored. A field under spec that the operator does not know is passed on to the API server.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               trafficDrain:
                 description: |-
-                  TrafficDrain takes a pod out of its client Service before it is stopped, as a stage with an approval of its own. It
-                  works through the pod's readiness, so that a Service of your own is as good as spec.clientService.
+                  TrafficDrain takes a pod out of service before it is stopped, in a stage with an approval of its own. It uses a readiness gate, so
+                  it works with your own Services too.
                 properties:
                   timeoutSeconds:
                     description: |-
                       TimeoutSeconds is how long a pod may be out of service and wait for the approval to stop it; then it goes back into
-                      service and waits anew. Default 300.
+                      service and waits again. Default 300.
                     format: int32
                     maximum: 2147483647
                     minimum: 1
                     type: integer
                 type: object
               update:
-                description: 'Update: Replace pods, or change them InPlaceIfPossible.
-                  Default Replace.'
+                description: |-
+                  Update says how a pod gets a new revision. Replace (default) recreates the Pod. InPlaceIfPossible patches the Pod if only images
+                  and resources differ.
                 enum:
                 - Replace
                 - InPlaceIfPossible
@@ -626,17 +636,16 @@ spec:
                   rule: "false"
               volumeClaimTemplates:
                 description: |-
-                  VolumeClaimTemplates make one PersistentVolumeClaim a pod and template, named <template>-<pod>. Their storage request may
-                  grow and their labels and annotations may change; existing claims follow (condition ClaimsAsWanted). Nothing else of them
-                  changes. A smaller request needs smaller: true.
+                  VolumeClaimTemplates each give every pod a PVC named <template>-<pod>. You may raise the storage request, and change labels and
+                  annotations. Existing PVCs follow (condition ClaimsAsWanted). A smaller request needs smaller: true. The rest is immutable.
                 items:
-                  description: VolumeClaimTemplate is the template of one PersistentVolumeClaim
-                    a pod.
+                  description: VolumeClaimTemplate is the template of one PVC for
+                    each pod.
                   properties:
                     annotations:
                       additionalProperties:
                         type: string
-                      description: Annotations of the claim.
+                      description: Annotations of the PVC.
                       type: object
                     apiVersion:
                       description: APIVersion is refused.
@@ -647,7 +656,7 @@ spec:
                     labels:
                       additionalProperties:
                         type: string
-                      description: Labels of the claim.
+                      description: Labels of the PVC.
                       type: object
                     metadata:
                       description: 'Metadata is refused: see name, labels and annotations.'
@@ -662,12 +671,12 @@ spec:
                       type: string
                     smaller:
                       description: |-
-                        Smaller allows the storage request to become smaller than it was. Claims that have more keep it; those that were still to grow
-                        need not.
+                        Smaller allows lowering the storage request. PVCs that are larger keep their size. Those that were still to be expanded need not
+                        be.
                       type: boolean
                     spec:
-                      description: Spec of the claim. A field directly under spec
-                        that the operator does not know is passed on to the API server.
+                      description: Spec of the PVC. A field directly under spec that
+                        the operator does not know is passed on to the API server.
                       properties:
                         accessModes:
                           description: |-
@@ -968,11 +977,11 @@ spec:
                 take-over, or kubectl assent give-back'
               rule: has(self.guards) == has(oldSelf.guards)
           status:
-            description: LiStatefulSetStatus is the observed state of the set.
+            description: Status is the observed state.
             properties:
               actions:
-                description: Actions are the ACM's own, for steps that have not ended,
-                  and those that are not undone yet.
+                description: Actions records the ACM's built-in actions, until their
+                  step has ended and they are undone.
                 items:
                   description: ActionRecord is stored before the first call for a
                     need, and is removed once the undo has succeeded.
@@ -981,8 +990,7 @@ spec:
                       description: ACM makes the calls.
                       type: string
                     application:
-                      description: Application, Set, Operation, Pod and Index name
-                        the step.
+                      description: Application of the step.
                       type: string
                     calledAt:
                       description: CalledAt is since when the call succeeds.
@@ -998,6 +1006,7 @@ spec:
                       description: Failure is why the last try failed.
                       type: string
                     index:
+                      description: Index of that pod.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -1006,15 +1015,20 @@ spec:
                       description: Need is as the rule gave it.
                       properties:
                         action:
+                          description: Action that is needed, such as leader.transfer.
                           type: string
                         byACM:
                           description: 'ByACM: the ACM has an action of its own for
                             it. A Policy''s action comes first.'
                           type: boolean
                         parameters:
+                          description: Parameters of the action, as the rule gave
+                            them.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         subject:
+                          description: Subject is what the action is about, usually
+                            a pod.
                           type: string
                         undo:
                           description: 'Undo: that action is undone after the step.'
@@ -1023,10 +1037,13 @@ spec:
                       - action
                       type: object
                     operation:
+                      description: Operation of the step.
                       type: string
                     pod:
+                      description: Pod of the step.
                       type: string
                     set:
+                      description: Set of the step.
                       type: string
                     since:
                       description: Since is when the rule first gave it.
@@ -1089,8 +1106,8 @@ spec:
                           minimum: 1
                           type: integer
                         url:
-                          description: URL is that of a Service of the namespace,
-                            in place of port and path.
+                          description: URL of a Service in the namespace, in place
+                            of port and path.
                           maxLength: 1024
                           type: string
                       type: object
@@ -1121,11 +1138,13 @@ spec:
                 minimum: -2147483648
                 type: integer
               canaries:
-                description: 'Canaries: one a canary of the spec.'
+                description: Canaries has the progress of each canary in the spec.
                 items:
                   description: CanaryStatus is how far one canary is.
                   properties:
                     available:
+                      description: Available counts the pods that are available at
+                        the canary's revision.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -1134,14 +1153,14 @@ spec:
                       description: Indices that belong to it, as ranges such as "3,7-9".
                       type: string
                     name:
+                      description: Name of the canary.
                       type: string
                     revision:
                       description: Revision of its template; empty while the template
                         cannot be used.
                       type: string
                     wanted:
-                      description: Wanted pods of it, and how many are available at
-                        its revision.
+                      description: Wanted is the canary's desired number of pods.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -1284,15 +1303,18 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               currentRevision:
-                description: 'CurrentRevision: the one all pods last had in common.'
+                description: CurrentRevision is the last revision that all pods had
+                  in common.
                 type: string
               decidedBy:
-                description: DecidedBy is who was last asked about the pods. A change
-                  of it is the event GuardEnded.
+                description: DecidedBy is the policy and the ACM that were last asked
+                  about the pods. A change emits the event GuardEnded.
                 properties:
                   acm:
+                    description: ACM is a name from the operator's --acm flags.
                     type: string
                   policy:
+                    description: Policy is the name of the Policy or bundle.
                     type: string
                 required:
                 - acm
@@ -1337,7 +1359,7 @@ spec:
                     description: Reason given by the person.
                     type: string
                   until:
-                    description: Until when it holds.
+                    description: Until is when the override expires.
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                     type: string
@@ -1400,7 +1422,7 @@ spec:
                   description: PolicyMember says whether the ACM can see one member.
                   properties:
                     message:
-                      description: Message says why not.
+                      description: Message says why the member is not visible.
                       type: string
                     pod:
                       description: Pod is the member's pod.
@@ -1416,10 +1438,11 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               summary:
-                description: Summary for people.
+                description: Summary says what the set is doing, and what it waits
+                  for.
                 properties:
                   since:
-                    description: Since when the state holds.
+                    description: Since is when the state began.
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                     type: string
@@ -1434,11 +1457,11 @@ spec:
                     type: string
                 type: object
               updateRevision:
-                description: 'UpdateRevision: the one the spec asks for.'
+                description: UpdateRevision is the revision that the spec asks for.
                 type: string
               updatedReplicas:
-                description: 'UpdatedReplicas are available at the Revision that is
-                  wanted of them: updateRevision, or their canary''s.'
+                description: 'UpdatedReplicas are available at their desired revision:
+                  updateRevision, or their canary''s.'
                 format: int32
                 maximum: 2147483647
                 minimum: -2147483648
@@ -1452,36 +1475,40 @@ spec:
                     format: int64
                     type: integer
                   denied:
-                    description: Denied counts those that would have been denied.
+                    description: Denied counts the steps that would have been denied.
                     format: int64
                     type: integer
                   last:
-                    description: Last are the ten newest, newest first.
+                    description: Last are the ten newest of those steps, newest first.
                     items:
                       description: ObservedStep is one step that mode Enforce would
                         have held.
                       properties:
                         pod:
+                          description: Pod of the step.
                           type: string
                         podUID:
                           description: PodUID tells a repeated try from a new step.
                           type: string
                         reason:
-                          description: Reason is the first one.
+                          description: Reason is the first reason of the verdict.
                           properties:
                             code:
+                              description: Code is the reason code, such as quorum.majority.
                               type: string
                             message:
+                              description: Message explains the reason to people.
                               type: string
                           required:
                           - code
                           type: object
                         time:
+                          description: Time of the step.
                           format: date-time
                           pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                           type: string
                         type:
-                          description: OperationType is what is to be done to pods.
+                          description: Type of the step.
                           enum:
                           - scale-out
                           - scale-in

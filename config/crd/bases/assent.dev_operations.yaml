@@ -74,6 +74,7 @@ spec:
             description: OperationSpec is the change to make. It is immutable.
             properties:
               application:
+                description: Application of the set.
                 type: string
               cause:
                 description: 'Cause: rollout, canary, restart, edit, maintenance,
@@ -89,17 +90,21 @@ spec:
                 format: int64
                 type: integer
               instances:
+                description: Instances has one entry for each pod.
                 items:
                   description: OperationInstance names one pod of the Operation.
                   properties:
                     canary:
+                      description: Canary that the index belongs to.
                       type: string
                     incarnation:
+                      description: Incarnation is the pod's replacement number.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
                       type: integer
                     index:
+                      description: Index of the pod.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -115,6 +120,7 @@ spec:
                       minimum: -2147483648
                       type: integer
                     revisionFrom:
+                      description: RevisionFrom is the pod's revision before the change.
                       type: string
                   required:
                   - incarnation
@@ -126,11 +132,13 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               podIndex:
+                description: PodIndex that has the reservation for this Operation.
                 type: string
               set:
+                description: Set that the pods belong to.
                 type: string
               target:
-                description: Target is what the pods of an Operation should become.
+                description: Target is what the pods should become.
                 properties:
                   node:
                     description: Node under maintenance (disruption, swap).
@@ -143,7 +151,7 @@ spec:
                     type: string
                 type: object
               type:
-                description: OperationType is what is to be done to pods.
+                description: Type of the change.
                 enum:
                 - scale-out
                 - scale-in
@@ -230,7 +238,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               instances:
-                description: 'Instances: one a pod, in the order of the spec.'
+                description: Instances has one entry for each pod, in the order of
+                  the spec.
                 items:
                   description: InstanceStatus is the state of one pod in the Operation,
                     and the last decision about it.
@@ -244,6 +253,7 @@ spec:
                         the ACM, which tells by it whether the denial still stands.
                       type: string
                     index:
+                      description: Index of the pod.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -259,21 +269,26 @@ spec:
                       minimum: -2147483648
                       type: integer
                     needs:
-                      description: 'Needs: what would make it safe.'
+                      description: Needs say what would make the step safe.
                       items:
                         description: Need names an action that would make a deferred
                           step safe.
                         properties:
                           action:
+                            description: Action that is needed, such as leader.transfer.
                             type: string
                           byACM:
                             description: 'ByACM: the ACM has an action of its own
                               for it. A Policy''s action comes first.'
                             type: boolean
                           parameters:
+                            description: Parameters of the action, as the rule gave
+                              them.
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           subject:
+                            description: Subject is what the action is about, usually
+                              a pod.
                             type: string
                           undo:
                             description: 'Undo: that action is undone after the step.'
@@ -294,6 +309,7 @@ spec:
                         stops preparing.
                       type: object
                     pod:
+                      description: Pod is the pod's name.
                       type: string
                     reasons:
                       description: Reasons of the last answer; at most 8.
@@ -302,8 +318,10 @@ spec:
                           from the ACM or from the operator.
                         properties:
                           code:
+                            description: Code is the reason code, such as quorum.majority.
                             type: string
                           message:
+                            description: Message explains the reason to people.
                             type: string
                         required:
                         - code
@@ -312,7 +330,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     retryAt:
-                      description: RetryAt is when a denial is looked at again.
+                      description: RetryAt is when a denied step is evaluated again.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
@@ -322,8 +340,7 @@ spec:
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     stage:
-                      description: Stage is one part of an operation that needs an
-                        approval of its own.
+                      description: Stage that the pod is in, or waits for.
                       enum:
                       - add
                       - drain
@@ -332,8 +349,7 @@ spec:
                       - release
                       type: string
                     state:
-                      description: InstanceState is where one pod of an Operation
-                        stands. Granted, Acting, Holding and Verifying are in flight.
+                      description: State of that stage.
                       enum:
                       - Waiting
                       - Denied
@@ -352,8 +368,8 @@ spec:
                       description: 'Verdict of the last answer: approve, defer, deny.'
                       type: string
                     waitingSince:
-                      description: WaitingSince is when the first question about this
-                        instance was asked.
+                      description: WaitingSince is when the ACM was first asked about
+                        this instance.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
@@ -368,6 +384,8 @@ spec:
                 description: 'Message: "etcd-1: 1 of 3 voters would be up, 2 needed".'
                 type: string
               observedGeneration:
+                description: ObservedGeneration is the generation that the status
+                  is about.
                 format: int64
                 type: integer
               progress:

@@ -78,8 +78,8 @@ spec:
                 minimum: 0
                 type: integer
               indices:
-                description: 'Indices: one entry an index that is wanted, or was once
-                  and is absent now.'
+                description: Indices has one entry for each index that is desired,
+                  or once was.
                 items:
                   description: StagedIndex is what is wanted of one index.
                   properties:
@@ -88,12 +88,13 @@ spec:
                         to.
                       type: string
                     index:
+                      description: Index of the pod.
                       format: int32
                       maximum: 2147483647
                       minimum: 0
                       type: integer
                     presence:
-                      description: Presence is whether an index should exist.
+                      description: Presence says whether the pod should exist.
                       enum:
                       - Present
                       - Absent
@@ -139,16 +140,20 @@ spec:
                         evict one pod after another.
                       type: boolean
                     index:
+                      description: Index of the pod.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
                       type: integer
                     mode:
+                      description: Mode says whether the pod leaves the node for a
+                        while or for good.
                       enum:
                       - temporary
                       - permanent
                       type: string
                     node:
+                      description: Node that the pod is to leave.
                       type: string
                     nodeGone:
                       description: 'NodeGone: there is proof that nothing runs on
@@ -156,8 +161,11 @@ spec:
                         out-of-service.'
                       type: boolean
                     podUID:
+                      description: PodUID is the UID of the Pod that the request is
+                        about.
                       type: string
                     requestID:
+                      description: RequestID identifies the request.
                       type: string
                   required:
                   - cause
@@ -172,7 +180,7 @@ spec:
                 type: string
               setGeneration:
                 description: SetGeneration is the generation of the LiStatefulSet
-                  that this spec was made from. It never goes back.
+                  that this spec reflects. It never decreases.
                 format: int64
                 minimum: 0
                 type: integer
@@ -215,11 +223,13 @@ spec:
                             description: Canary that the index belongs to.
                             type: string
                           incarnation:
+                            description: Incarnation is the pod's replacement number.
                             format: int32
                             maximum: 2147483647
                             minimum: -2147483648
                             type: integer
                           index:
+                            description: Index of the pod.
                             format: int32
                             maximum: 2147483647
                             minimum: -2147483648
@@ -267,7 +277,7 @@ spec:
                           type: string
                       type: object
                     type:
-                      description: OperationType is what is to be done to pods.
+                      description: Type of the Operation.
                       enum:
                       - scale-out
                       - scale-in
@@ -292,11 +302,14 @@ spec:
                     of an index.
                   properties:
                     incarnation:
+                      description: Incarnation is the highest replacement number so
+                        far.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
                       type: integer
                     index:
+                      description: Index of the pod.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -308,10 +321,12 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               observedGeneration:
+                description: ObservedGeneration is the generation that the status
+                  is about.
                 format: int64
                 type: integer
               open:
-                description: Open Operations.
+                description: Open counts the open Operations.
                 format: int32
                 maximum: 2147483647
                 minimum: -2147483648
@@ -321,7 +336,7 @@ spec:
                 format: int64
                 type: integer
               settled:
-                description: Settled indices are as wanted.
+                description: Settled counts the indices that are as desired.
                 format: int32
                 maximum: 2147483647
                 minimum: -2147483648

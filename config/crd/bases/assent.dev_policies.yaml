@@ -64,8 +64,8 @@ spec:
             description: PolicySpec is what the team wants.
             properties:
               acm:
-                description: ACM is the name by which the operator knows the ACM that
-                  checks this Policy, as in a LiStatefulSet.
+                description: ACM names the ACM that checks this Policy, from the operator's
+                  --acm flags.
                 maxLength: 63
                 type: string
               actions:
@@ -75,8 +75,9 @@ spec:
                   description: Action meets one need of a Policy's rules.
                   properties:
                     call:
-                      description: Call is repeated while a waiting step has the need,
-                        so it must be idempotent.
+                      description: |-
+                        Call is an HTTP request that is repeated while a waiting step has the need, so it must be idempotent. Its url, path, header values
+                        and body may use {subject}, {application}, {namespace} and {parameters.NAME}.
                       properties:
                         accept:
                           description: Accept lists the HTTP statuses that count as
@@ -130,8 +131,8 @@ spec:
                           minimum: 1
                           type: integer
                         url:
-                          description: URL is that of a Service of the namespace,
-                            in place of port and path.
+                          description: URL of a Service in the namespace, in place
+                            of port and path.
                           maxLength: 1024
                           type: string
                       type: object
@@ -204,8 +205,8 @@ spec:
                           minimum: 1
                           type: integer
                         url:
-                          description: URL is that of a Service of the namespace,
-                            in place of port and path.
+                          description: URL of a Service in the namespace, in place
+                            of port and path.
                           maxLength: 1024
                           type: string
                       type: object
@@ -219,8 +220,9 @@ spec:
                 - need
                 x-kubernetes-list-type: map
               application:
-                description: Application makes the StatefulSets that targets selects
-                  one application of this name. Without it, each is one of its own.
+                description: |-
+                  Application groups the StatefulSets that targets selects into one application of this name. Without it, each is its own
+                  application.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
@@ -241,7 +243,7 @@ spec:
                     - name
                     type: object
                   digest:
-                    description: Digest is what the file at url must have.
+                    description: Digest pins the content of the file at url.
                     pattern: ^sha256:[0-9a-f]{64}$
                     type: string
                   files:
@@ -277,7 +279,7 @@ spec:
                     - name
                     type: object
                   url:
-                    description: URL is that of a .tar.gz on a bundle server.
+                    description: URL of a .tar.gz on a bundle server.
                     maxLength: 1024
                     pattern: ^https?://
                     type: string
@@ -355,9 +357,8 @@ spec:
                       keys:
                         additionalProperties:
                           type: string
-                        description: 'Keys says under which key the Secret has an
-                          item, where that is not the item''s own name: {password:
-                          root-password}.'
+                        description: 'Keys maps an item to its key in the Secret,
+                          where the two differ: {password: root-password}.'
                         maxProperties: 16
                         type: object
                       name:
@@ -369,7 +370,8 @@ spec:
                     - name
                     type: object
                   tls:
-                    description: TLS is for members that encrypt.
+                    description: TLS turns on TLS to the members. Without a CA here
+                      or in secretRef, the public CAs are trusted.
                     properties:
                       caSecretRef:
                         description: CASecretRef names the Secret with ca.crt.
@@ -377,9 +379,8 @@ spec:
                           keys:
                             additionalProperties:
                               type: string
-                            description: 'Keys says under which key the Secret has
-                              an item, where that is not the item''s own name: {password:
-                              root-password}.'
+                            description: 'Keys maps an item to its key in the Secret,
+                              where the two differ: {password: root-password}.'
                             maxProperties: 16
                             type: object
                           name:
@@ -397,9 +398,8 @@ spec:
                           keys:
                             additionalProperties:
                               type: string
-                            description: 'Keys says under which key the Secret has
-                              an item, where that is not the item''s own name: {password:
-                              root-password}.'
+                            description: 'Keys maps an item to its key in the Secret,
+                              where the two differ: {password: root-password}.'
                             maxProperties: 16
                             type: object
                           name:
@@ -417,7 +417,8 @@ spec:
                         type: string
                     type: object
                   username:
-                    description: Username comes before the Secret's.
+                    description: Username takes precedence over the username in the
+                      Secret.
                     maxLength: 253
                     type: string
                 type: object
@@ -512,8 +513,7 @@ spec:
                       description: ACM makes the calls.
                       type: string
                     application:
-                      description: Application, Set, Operation, Pod and Index name
-                        the step.
+                      description: Application of the step.
                       type: string
                     calledAt:
                       description: CalledAt is since when the call succeeds.
@@ -529,6 +529,7 @@ spec:
                       description: Failure is why the last try failed.
                       type: string
                     index:
+                      description: Index of that pod.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -537,15 +538,20 @@ spec:
                       description: Need is as the rule gave it.
                       properties:
                         action:
+                          description: Action that is needed, such as leader.transfer.
                           type: string
                         byACM:
                           description: 'ByACM: the ACM has an action of its own for
                             it. A Policy''s action comes first.'
                           type: boolean
                         parameters:
+                          description: Parameters of the action, as the rule gave
+                            them.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         subject:
+                          description: Subject is what the action is about, usually
+                            a pod.
                           type: string
                         undo:
                           description: 'Undo: that action is undone after the step.'
@@ -554,10 +560,13 @@ spec:
                       - action
                       type: object
                     operation:
+                      description: Operation of the step.
                       type: string
                     pod:
+                      description: Pod of the step.
                       type: string
                     set:
+                      description: Set of the step.
                       type: string
                     since:
                       description: Since is when the rule first gave it.
@@ -620,8 +629,8 @@ spec:
                           minimum: 1
                           type: integer
                         url:
-                          description: URL is that of a Service of the namespace,
-                            in place of port and path.
+                          description: URL of a Service in the namespace, in place
+                            of port and path.
                           maxLength: 1024
                           type: string
                       type: object
@@ -710,9 +719,9 @@ spec:
                   apply too.
                 type: string
               lastGood:
-                description: LastGood names the ControllerRevision with the rules
-                  that decide. An ACM reads it if it starts while the newest cannot
-                  be had.
+                description: |-
+                  LastGood names the ControllerRevision with the rules that decide. An ACM that starts falls back to it, if the newest rules cannot
+                  be loaded.
                 type: string
               observedGeneration:
                 description: ObservedGeneration is the generation that the status
@@ -737,7 +746,7 @@ spec:
                           member.
                         properties:
                           message:
-                            description: Message says why not.
+                            description: Message says why the member is not visible.
                             type: string
                           pod:
                             description: Pod is the member's pod.

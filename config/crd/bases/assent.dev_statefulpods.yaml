@@ -44,7 +44,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          StatefulPod is what is approved for one pod, named by index and replacement number. The Pod and the claims follow it
+          StatefulPod is what is approved for one pod, named by index and replacement number. The Pod and the PVCs follow it
           and nothing else. Its grant is write-ahead record, lock and instruction in one.
 
           Written by: the operation controller (spec), the statefulpod controller (status).
@@ -70,6 +70,7 @@ spec:
             description: StatefulPodSpec is what is approved.
             properties:
               application:
+                description: Application of the set.
                 type: string
               askedToLeave:
                 description: |-
@@ -86,16 +87,16 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               claims:
-                description: Claims of this StatefulPod, fixed at its creation from
+                description: Claims are the pod's PVCs, fixed at its creation from
                   the set's volumeClaimTemplates.
                 items:
-                  description: VolumeClaimTemplate is the template of one PersistentVolumeClaim
-                    a pod.
+                  description: VolumeClaimTemplate is the template of one PVC for
+                    each pod.
                   properties:
                     annotations:
                       additionalProperties:
                         type: string
-                      description: Annotations of the claim.
+                      description: Annotations of the PVC.
                       type: object
                     apiVersion:
                       description: APIVersion is refused.
@@ -106,7 +107,7 @@ spec:
                     labels:
                       additionalProperties:
                         type: string
-                      description: Labels of the claim.
+                      description: Labels of the PVC.
                       type: object
                     metadata:
                       description: 'Metadata is refused: see name, labels and annotations.'
@@ -121,12 +122,12 @@ spec:
                       type: string
                     smaller:
                       description: |-
-                        Smaller allows the storage request to become smaller than it was. Claims that have more keep it; those that were still to grow
-                        need not.
+                        Smaller allows lowering the storage request. PVCs that are larger keep their size. Those that were still to be expanded need not
+                        be.
                       type: boolean
                     spec:
-                      description: Spec of the claim. A field directly under spec
-                        that the operator does not know is passed on to the API server.
+                      description: Spec of the PVC. A field directly under spec that
+                        the operator does not know is passed on to the API server.
                       properties:
                         accessModes:
                           description: |-
@@ -333,11 +334,11 @@ spec:
                 x-kubernetes-list-type: map
               claimsFrom:
                 description: |-
-                  ClaimsFrom is the pod name under which the claims are named, when they are an earlier StatefulPod's. Default: the
+                  ClaimsFrom is the pod name under which the PVCs are named, when they are an earlier StatefulPod's. Default: the
                   own name.
                 type: string
               gated:
-                description: 'Gated: the Pod is made with the readiness gate assent.dev/in-service.'
+                description: 'Gated: the Pod is created with the readiness gate assent.dev/in-service.'
                 type: boolean
               grant:
                 description: Grant is the last approval. It holds the pod's lock until
@@ -358,18 +359,20 @@ spec:
                       to if the grant is never acted on.
                     properties:
                       askedToLeave:
-                        description: AskedToLeave before.
+                        description: AskedToLeave before the grant.
                         type: string
                       avoidNodes:
+                        description: AvoidNodes before the grant.
                         items:
                           type: string
                         maxItems: 16
                         type: array
                         x-kubernetes-list-type: set
                       node:
+                        description: Node before the grant.
                         type: string
                       outOfService:
-                        description: OutOfService, Node and AvoidNodes before.
+                        description: OutOfService before the grant.
                         type: boolean
                       parameters:
                         additionalProperties:
@@ -377,12 +380,13 @@ spec:
                         description: Parameters of the approval before.
                         type: object
                       restart:
+                        description: Restart id before the grant.
                         type: string
                       revision:
+                        description: Revision before the grant.
                         type: string
                       state:
-                        description: ApprovedState is the state that a pod is approved
-                          to be in.
+                        description: State before the grant.
                         enum:
                         - Running
                         - Stopped
@@ -405,8 +409,7 @@ spec:
                       one that may act on it.
                     type: string
                   stage:
-                    description: Stage is one part of an operation that needs an approval
-                      of its own.
+                    description: Stage that is approved.
                     enum:
                     - add
                     - drain
@@ -415,7 +418,7 @@ spec:
                     - release
                     type: string
                   type:
-                    description: OperationType is what is to be done to pods.
+                    description: Type of the Operation.
                     enum:
                     - scale-out
                     - scale-in
@@ -431,19 +434,21 @@ spec:
                 - type
                 type: object
               guarded:
-                description: 'Guarded: another controller owns and makes the Pod and
-                  its claims. The operator only deletes the Pod, as approved.'
+                description: 'Guarded: another controller owns and creates the Pod
+                  and its PVCs. The operator only deletes the Pod, as approved.'
                 type: boolean
               hostname:
                 description: 'Hostname of the Pod, fixed at the StatefulPod''s creation.
                   Default: the Pod''s name.'
                 type: string
               incarnation:
+                description: Incarnation is the pod's replacement number.
                 format: int32
                 maximum: 2147483647
                 minimum: 0
                 type: integer
               index:
+                description: Index of the pod.
                 format: int32
                 maximum: 2147483647
                 minimum: 0
@@ -480,13 +485,14 @@ spec:
                 description: Restart id approved.
                 type: string
               restoreNeedsApproval:
-                description: 'RestoreNeedsApproval: a lost Pod is only made again
-                  under a grant.'
+                description: 'RestoreNeedsApproval: a lost Pod is only recreated under
+                  a grant.'
                 type: boolean
               revision:
                 description: Revision approved.
                 type: string
               set:
+                description: Set that the pod belongs to.
                 type: string
               state:
                 description: State approved.
@@ -523,7 +529,7 @@ spec:
                 && self.index == oldSelf.index && self.incarnation == oldSelf.incarnation
           status:
             description: StatefulPodStatus is the observed state of the Pod and the
-              claims.
+              PVCs.
             properties:
               acted:
                 description: Acted names the last decision whose act the API server
@@ -599,7 +605,7 @@ spec:
                 x-kubernetes-list-type: map
               ended:
                 description: |-
-                  Ended tells of Pods that ended for good within minutes of their creation, one after the other: the next one is made after a
+                  Ended tells of Pods that ended for good within minutes of their creation, one after the other: the next one is created after a
                   pause that doubles each time. Absent once one has lasted, and after an approved start.
                 properties:
                   lastUID:
@@ -629,7 +635,7 @@ spec:
               impossible:
                 description: |-
                   Impossible names the last decision that could not be carried out. Either the API server or the node refused an
-                  update in place; the pod is then replaced, under a new approval. Or an approval to delete claims can no longer be
+                  update in place; the pod is then replaced, under a new approval. Or an approval to delete PVCs can no longer be
                   used.
                 type: string
               message:
@@ -646,14 +652,16 @@ spec:
                 type: boolean
               nodeLocal:
                 description: |-
-                  NodeLocal: the data of all its claims is kept on the node itself and is lost with it. Only then does a pod whose node is proven
-                  to be gone begin anew with empty volumes.
+                  NodeLocal: the data of all its PVCs is kept on the node itself and is lost with it. Only then does a pod whose node is proven
+                  to be gone start again with empty volumes.
                 type: boolean
               observedGeneration:
+                description: ObservedGeneration is the generation that the status
+                  is about.
                 format: int64
                 type: integer
               podRevision:
-                description: PodRevision that the pod was made from.
+                description: PodRevision that the pod was created from.
                 type: string
               podUID:
                 description: PodUID of the pod that this status is about.

@@ -268,86 +268,137 @@ type ReasonCode int32
 
 const (
 	ReasonCode_REASON_CODE_UNSPECIFIED ReasonCode = 0
-	// The bundle's entry point is missing, or present but undefined.
+	// An output of the policy is missing or undefined. The message names it. Fix the policy.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_POLICY_UNDEFINED ReasonCode = 1
-	// Two complete rules gave different values.
+	// Two complete rules gave different values. The message has the file and line of both. Use `contains`.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_POLICY_CONFLICT ReasonCode = 2
-	// A built-in failed, or evaluation did.
+	// A built-in function or the evaluation failed. The message has the file and line.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_POLICY_ERROR ReasonCode = 3
-	// Evaluation ran out of its time budget.
+	// The evaluation exceeded its CPU time or the request's deadline. The next request continues where this one ended. Avoid
+	// rules that scan all facts, or give the ACM more CPU.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_POLICY_TIMEOUT ReasonCode = 4
-	// Nothing objected and nothing approved.
+	// No rule objected, and no rule approved. The usual rule is `approve if acm.clear`.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_POLICY_NO_APPROVAL ReasonCode = 5
-	// A reason, approve or parameters value has the wrong shape.
+	// A reason, `approve` or `parameters` has the wrong shape, or is too large. The message quotes it.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_POLICY_MALFORMED ReasonCode = 6
-	// A collector's facts are older than the bundle allows.
+	// A collector's facts are older than its `max_age_seconds`. Check for an overloaded application or a slow network.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_FACTS_STALE ReasonCode = 7
-	// A collector has delivered nothing, or fails.
+	// A collector has delivered nothing, or fails. The message has its error. Check that the ACM can reach the application.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_FACTS_MISSING ReasonCode = 8
-	// Facts were collected before the last change in flight.
+	// The facts are from before the last step. This is common, and ends with the next collection. If it lasts, check that the
+	// operator asks the ACM of its own cluster.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_FACTS_BEHIND ReasonCode = 9
-	// No bundle for this application.
+	// No Policy or bundle has that name. The message lists the known ones.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_BUNDLE_MISSING ReasonCode = 10
-	// The bundle does not load and there is no last good one.
+	// The bundle is refused or still loading, and no last good version can decide. `acm test` shows the mistake.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_BUNDLE_INVALID ReasonCode = 11
-	// No ACM could be reached.
+	// No ACM could be reached. The operator retries. Check its `--acm`, and that the ACM runs.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_ACM_UNAVAILABLE ReasonCode = 12
-	// The ACM did not answer in time; a late answer is dropped.
+	// The ACM did not answer in time. The operator drops a late answer, and retries.
+	// Given by: operator, ACM.
 	ReasonCode_REASON_CODE_ACM_TIMEOUT ReasonCode = 13
-	// The ACM has just started and does not know yet what an earlier one approved. Only from an ACM that keeps a ledger.
+	// An ACM that remembers approvals has restarted, and waits for its earlier approvals to expire.
+	// Given by: a third-party ACM.
 	ReasonCode_REASON_CODE_ACM_STARTING ReasonCode = 14
-	// This ACM replica does not hold the application's Lease: the operator asks the next. Only from an ACM with Leases.
+	// This replica does not hold the application's Lease. The operator asks the next replica.
+	// Given by: a third-party ACM.
 	ReasonCode_REASON_CODE_ACM_NOT_DECIDING ReasonCode = 15
-	// The answer was malformed, or for another question.
+	// The request or the answer cannot be used. Check that the versions of operator and ACM fit.
+	// Given by: operator, ACM.
 	ReasonCode_REASON_CODE_ACM_MALFORMED ReasonCode = 16
-	// The hard cap of the set or of the application is spent.
+	// The `maxUnavailable` of the set or application is used up, or a guarded pod's own PDB is. This ends when a pod is
+	// available again.
+	// Given by: operator, ACM.
 	ReasonCode_REASON_CODE_CAP_FULL ReasonCode = 17
-	// Another operation holds the pod's lock.
+	// The pod waits for what the message names: another Operation, a lower index under `OrderedReady`, or a foreign
+	// StatefulPod with its name. A guarded pod also waits while it is recreated, or if it needs an update to leave its node.
+	// Given by: operator, ACM.
 	ReasonCode_REASON_CODE_POD_BUSY ReasonCode = 18
-	// The sets of one application name different policies or ACMs.
+	// The sets of one application name different policies or ACMs. Make them agree.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_APPLICATION_CONFLICT ReasonCode = 19
-	// A newer session of the operator has spoken. Only from an ACM that keeps a ledger.
+	// An ACM that remembers approvals has seen a newer leader of the operator, or a newer request.
+	// Given by: a third-party ACM.
 	ReasonCode_REASON_CODE_SESSION_SUPERSEDED ReasonCode = 20
-	// The set is paused.
+	// The set is paused, by `spec.paused` or the annotation `assent.dev/paused`.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_SET_PAUSED ReasonCode = 21
-	// The approval ran out before it could be acted on.
+	// The approval expired before the operator could act on it. The operator asks again.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_GRANT_EXPIRED ReasonCode = 22
-	// Not asked yet.
+	// No ACM has answered about this step yet.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_NOT_ASKED ReasonCode = 23
-	// What was read live differs from what was decided on.
+	// The pod or its desired state changed after the request. The operator asks again.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_STATE_CHANGED ReasonCode = 24
-	// The API server refuses the Pod or a claim as it is: only a person can help.
+	// The API server refuses the Pod or a PVC, or would refuse the next Pod. Fix the template. The operator retries within a
+	// minute.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_POD_REFUSED ReasonCode = 25
-	// More pods of a set are on a node under maintenance than may be down at once.
+	// Draining the node would keep more pods of the set down than `maxUnavailable` allows. Change that or
+	// `disruption.nodeGroup`, or move pods first.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_CAP_NODE_GROUP ReasonCode = 26
-	// Another instance on the same node is denied: half a drain helps nobody.
+	// Another pod may not leave the same node, so the drain could not finish. The message names that pod.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_NODE_DENIED ReasonCode = 27
-	// As many swaps as allowed are open.
+	// `swap.maxOpen` pods of the set are being moved already.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_CAP_SWAPS ReasonCode = 28
-	// Nobody has proved that the node is lost, so its pods are not taken for gone. In a Node's answer only.
+	// The node is marked `permanent` and is unreachable, so its pods may still run. Only once the machine is off for good,
+	// delete the Node or taint it `node.kubernetes.io/out-of-service`.
+	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_NODE_UNPROVEN ReasonCode = 29
-	// A person's override forced it: stands beside a grant, never beside an ACM's approval.
+	// An override forced the step without an approval. The decision log has the user, the reason and the policy's own verdict.
+	// Given by: operator, ACM's decision log.
 	ReasonCode_REASON_CODE_OVERRIDE_FORCED ReasonCode = 30
-	// The ACM does not take the question: it is too large, or the operator may not ask about the application. A person has to
-	// change something; the text says what.
+	// The request is too large, or this operator may not ask about the namespace. Do what the message says. The operator
+	// retries every minute.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_ACM_REFUSED ReasonCode = 31
-	// Somebody has deleted a claim of the pod: its data would go with the pod, which is to come back.
+	// Somebody deleted a PVC of the pod, so its data is lost when the pod stops. Save the data. Then scale the pod in and out
+	// again, or retire its node.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_CLAIM_DELETED ReasonCode = 32
-	// No other node takes the pod that has to leave its own; the text is the scheduler's.
+	// The pod must leave its node, and all other nodes that it selects are cordoned, tainted or marked. After ten minutes it
+	// goes anyway, so that its Pending Pod makes an autoscaler add a node.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_NODE_NO_PLACE ReasonCode = 33
-	// The operator has a new leader, and the previous one may still act on an approval. See Session.exclusive_for.
+	// The operator has a new leader, and the previous one may still act on an approval (`Session.exclusive_for`). This ends
+	// after `--expires-after` plus 5 s. Adding and restoring pods does not wait.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_SESSION_NEW ReasonCode = 34
-	// The step has needs, and they are not asked for yet: as many pods as allowed are down or prepare.
+	// The step needs a preparation, and as many pods as allowed are preparing or down. Wait, or set `checks.preparation`.
+	// Given by: ACM.
 	ReasonCode_REASON_CODE_CAP_PREPARING ReasonCode = 50
-	// A call of the Policy's actions fails, or an undo that the step waits for.
+	// An action's call fails, or an undo that must come first. It is retried. Fix the server or the Policy.
+	// Given by: operator.
 	ReasonCode_REASON_CODE_ACTION_FAILED ReasonCode = 51
-	// What a Node's mark says cannot be read: the text says what to write. Stands in the Node's answer.
+	// The maintenance mark or its deadline is unreadable. The message says what to write.
+	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_INVALID ReasonCode = 40
-	// A step that clears the node, or brings its pods back, was approved and is under way. Stands in the Node's answer.
+	// An approved step is clearing the node, or bringing its pods back.
+	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_UNDERWAY ReasonCode = 41
-	// Nothing of ours runs on the node, but pods may still be put there: it is not cordoned. Stands in the Node's answer.
+	// No set has a pod on the node, but new pods could be scheduled there. Cordon the node, or use a `NoSchedule` taint as the
+	// mark.
+	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_SCHEDULABLE ReasonCode = 42
-	// The mark is gone and not all pods are back yet. Stands in the Node's answer.
+	// The maintenance mark is gone, and not all pods are available again.
+	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_RETURNING ReasonCode = 43
 )
 
