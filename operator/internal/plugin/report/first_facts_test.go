@@ -20,7 +20,7 @@ func reporterOf(t *testing.T, visible metav1.ConditionStatus) *Reporter {
 	require.NoError(t, errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)))
 	set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}}
 	set.Spec.Policy, set.Status.Secrets = "etcd", []string{"auth"}
-	set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: visible, Reason: "Any", Message: "write a password"}}
+	set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: visible, Reason: "NotVisible", Message: "write a password"}}
 	return &Reporter{Cluster: &look.Cluster{Client: fake.NewClientBuilder().WithScheme(scheme).WithObjects(set).Build()}, Namespace: "shop"}
 }
 
@@ -40,7 +40,7 @@ func TestWhyTellsWhatToWriteForMembersThatAreNotVisible(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, why.Causes, 1)
 	require.Equal(t, "write a password", why.Causes[0].Reasons[0].Message)
-	require.Equal(t, unseen.endsWhen, why.Causes[0].EndsWhen)
+	require.Equal(t, "the ACM sees the members; the cause says what to write", why.Causes[0].EndsWhen)
 
 	why, err = reporterOf(t, metav1.ConditionUnknown).Why(t.Context(), "set/db")
 	require.NoError(t, err)
