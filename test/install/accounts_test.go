@@ -99,12 +99,14 @@ func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
 		name: "assent-acm",
 		may: []string{
 			"list core/pods -", "watch core/pods -", "list core/nodes -", "watch core/nodes -",
+			"list assent.dev/listatefulsets -", "watch assent.dev/listatefulsets -",
 		},
 		not: []string{
 			// The ACM answers; it touches nothing.
 			"create core/pods default", "update core/pods default", "patch core/pods default", "delete core/pods default",
 			"create core/pods/exec default", "create core/pods/eviction default", "update core/nodes -", "get core/secrets default",
-			"get core/configmaps default", "update core/configmaps assent-system", "list assent.dev/listatefulsets -",
+			"get core/configmaps default", "update core/configmaps assent-system", "update assent.dev/listatefulsets default",
+			"update assent.dev/listatefulsets/status default",
 			"update assent.dev/operations/status default", "update assent.dev/statefulpods default",
 			"create coordination.k8s.io/leases assent-system", "update coordination.k8s.io/leases assent-system",
 			"get coordination.k8s.io/leases default", "update coordination.k8s.io/leases kube-system",

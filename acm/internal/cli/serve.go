@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc"
 	"gopkg.in/natefinch/lumberjack.v2"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -240,6 +241,8 @@ type process struct {
 	clients  *access.File
 	listener net.Listener
 	web      []page
+	// sets is nil without a console.
+	sets *console.Sets
 }
 
 func newProcess(o serveOptions, config *rest.Config, newID func() string, decisions io.Writer, log logr.Logger) (*process, error) {
@@ -291,14 +294,30 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 		Peers: p.peers, Access: allowed, Mask: decisionlog.MaskOf(o.mask), ExpiresAfter: o.expiresAfter,
 	})
 	p.grpc, p.health = server.GRPC(p.server, options...)
-	views := console.New(console.Options{Server: p.server, Bundles: p.teams, Gate: gate, Candidate: candidate, Peers: p.peers, Clock: system})
+	var views http.Handler
 	if o.console != "" {
-		views.Register(p.grpc)
+		if views, err = p.addConsole(config, console.Options{Gate: gate, Candidate: candidate, Clock: system}); err != nil {
+			return nil, err
+		}
 	}
-	if err := p.listen(o, views.Handler()); err != nil {
+	if err := p.listen(o, views); err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+// addConsole creates the console, and the caches that only the console needs.
+func (p *process) addConsole(config *rest.Config, o console.Options) (http.Handler, error) {
+	objects, err := dynamic.NewForConfig(config)
+	if err != nil {
+		return nil, fmt.Errorf("creating the console's Kubernetes client: %w", err)
+	}
+	p.sets = console.NewSets(objects)
+	p.pods.KeepImages()
+	o.Server, o.Bundles, o.Peers, o.Sets, o.Images = p.server, p.teams, p.peers, p.sets, p.pods.Images
+	views := console.New(o)
+	views.Register(p.grpc)
+	return views.Handler(), nil
 }
 
 // newPeers makes the set of other replicas. This replica shows them the certificate that it serves with.
@@ -389,6 +408,9 @@ func (p *process) run(ctx context.Context) error {
 	if p.shadow != nil {
 		part("the watch of candidates", func() error { return p.candidates.Run(inner) })
 		part("the shadow", func() error { return p.shadow.Run(inner) })
+	}
+	if p.sets != nil {
+		part("the watch of LiStatefulSets", func() error { return p.sets.Run(inner) })
 	}
 	part("the watch of Policies", func() error { return p.teams.Run(inner) })
 	part("the watch of pods", func() error { return p.pods.Run(inner) })

@@ -197,6 +197,8 @@ func TestServeDecidesFromARealClusterAndKeepsNoLease(t *testing.T) {
 	})
 	_, text = get(t, "http://"+two.out.address(t, "console")+"/api/views/pods?namespace=default&name=app")
 	require.Contains(t, text, `"name":"app-0"`, "and its console shows them")
+	_, text = get(t, "http://"+two.out.address(t, "console")+"/api/views/application?namespace=default&name=app")
+	require.Contains(t, text, `"image":"`, "with their images")
 	decided(two, acmv1.Verdict_VERDICT_APPROVE, "")
 	require.NoError(t, one.stop())
 	require.Contains(t, one.out.String(), `"verdict":"deny"`, "the decision log is written to its end")

@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/server"
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 const (
@@ -34,6 +35,8 @@ type summary struct {
 	Denied     int  `json:"denied"`
 	Waiting    int  `json:"waiting"`
 	Running    int  `json:"running"`
+	// Causes are from the sets' statuses. The stuck ones come first.
+	Causes []*v1alpha1.RootCause `json:"causes,omitempty"`
 	// First is the open step that says most.
 	First *step `json:"first,omitempty"`
 	// Problems are what is wrong with the bundle, the collectors or the operator.
@@ -85,19 +88,23 @@ func (c *Console) summaryOf(seen server.Seen, steps []step) summary {
 
 // urgency sorts the list; lower comes first.
 func (s *summary) urgency() int {
-	return slices.Index([]bool{s.Denied > 0, s.Waiting > 0 && s.Running == 0, s.Running > 0, len(s.Problems)+s.Down+s.Unhealthy > 0, true}, true)
+	stuck, waits := len(s.Causes) > 0 && s.Causes[0].Stuck, s.Waiting+len(s.Causes) > 0 && s.Running == 0
+	return slices.Index([]bool{stuck, s.Denied > 0, waits, s.Running > 0, len(s.Problems)+s.Down+s.Unhealthy > 0, true}, true)
 }
 
-// since is when the first open step began to wait; zero without one.
+// since is when the first cause, or else the first open step, began; zero without either.
 func (s *summary) since() time.Time {
+	if len(s.Causes) > 0 {
+		return sinceOf(s.Causes[0])
+	}
 	if s.First == nil {
 		return time.Time{}
 	}
 	return s.First.Since
 }
 
-// merged joins the replicas' lists. What is denied comes first, then what has waited longest.
-func merged(answers []answer, warnings []string) (json.RawMessage, error) {
+// merged joins the replicas' lists. What is stuck comes first, then what is denied, then what has waited longest.
+func (c *Console) merged(answers []answer, warnings []string) (json.RawMessage, error) {
 	newest := map[[3]string]summary{}
 	for _, a := range answers {
 		var theirs []summary
@@ -116,11 +123,12 @@ func merged(answers []answer, warnings []string) (json.RawMessage, error) {
 		s.Asked = time.Time{} // else every heartbeat would be a change to send
 		all = append(all, s)
 	}
+	all = c.withCauses(all)
 	slices.SortFunc(all, func(a, b summary) int {
 		return cmp.Or(a.urgency()-b.urgency(), a.since().Compare(b.since()),
 			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Cluster, b.Cluster))
 	})
-	return json.Marshal(map[string]any{"applications": all, "warnings": warnings})
+	return json.Marshal(map[string]any{"applications": all, "warnings": append(warnings, c.o.Sets.notes()...)})
 }
 
 type operation struct {
@@ -136,9 +144,18 @@ func (c *Console) application(_ context.Context, seen server.Seen, _ query) any 
 		summary
 		Operations []operation `json:"operations"`
 		Steps      []step      `json:"steps"`
+		Images     []imageRow  `json:"images,omitempty"`
+		Warnings   []string    `json:"warnings,omitempty"`
 		// Collected is when each collector's newest facts began to be collected, in Unix seconds.
 		Collected map[string]float64 `json:"collected"`
 	}{summary: c.summaryOf(seen, steps), Steps: steps[:min(len(steps), mostSteps)], Collected: map[string]float64{}}
+	out.Images, out.Warnings = c.images(seen), c.o.Sets.notes()
+	out.addCauses(c.setsOf(seen.Application))
+	for i := range out.Steps {
+		if s := &out.Steps[i]; s.State == stateRunning && isStuck(out.Causes, seen, s.Pod) {
+			s.State = stateStuck
+		}
+	}
 	if seen.State != nil {
 		for _, o := range seen.State.Operations {
 			out.Operations = append(out.Operations, operation{o.Name, o.Type, o.Progress})

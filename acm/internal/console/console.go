@@ -1,5 +1,8 @@
 // Package console serves a page that shows what an ACM sees and why it decides as it does. The console changes nothing.
 // It has no login, so it listens on loopback only: people reach it with kubectl port-forward.
+//
+// Causes and ways out are the sets' status.cause; the console derives none.
+// The folder page has plain JavaScript modules. The folder libraries pins and packs Preact, htm and CodeMirror for them.
 package console
 
 import (
@@ -22,7 +25,7 @@ import (
 //go:embed page
 var embedded embed.FS
 
-// Options of a Console. Candidate and Peers are optional.
+// Options of a Console. Candidate, Peers, Sets and Images are optional.
 type Options struct {
 	Server  *server.Server
 	Bundles Bundles
@@ -31,6 +34,10 @@ type Options struct {
 	Candidate func(decision.ApplicationRef) *acmv1.Candidate
 	Peers     *peers.Set
 	Clock     clock.WithTicker
+	// Sets is the only source of causes and ways out.
+	Sets *Sets
+	// Images gives an application's images by pod and container.
+	Images func(namespace, application string) map[string]map[string]string
 }
 
 // Console is the page and the views behind it. Safe for concurrent use.

@@ -42,10 +42,15 @@ func (c *Console) pods(_ context.Context, seen server.Seen, _ query) any {
 	for _, s := range slices.Backward(c.steps(seen)) {
 		open[s.Pod] = s.State
 	}
+	causes := causesOf(c.setsOf(seen.Application))
 	all := make([]pod, 0, seen.Facts.Pods().Len())
 	for name, row := range seen.Facts.Pods().All() {
 		member := cmp.Or(seen.Facts.Members().Get(name), &facts.Member{})
-		all = append(all, pod{Name: name, Role: member.Role, Revision: row.Revision, State: stateOf(row, member, open[name]), row: row})
+		state := stateOf(row, member, open[name])
+		if isStuck(causes, seen, name) {
+			state = stateStuck
+		}
+		all = append(all, pod{Name: name, Role: member.Role, Revision: row.Revision, State: state, row: row})
 	}
 	slices.SortFunc(all, func(x, y pod) int {
 		a, b := x.row, y.row

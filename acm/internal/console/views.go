@@ -68,6 +68,9 @@ func (c *Console) own(ctx context.Context, q query) (a answer, err error) {
 	}
 	i := slices.IndexFunc(all, func(s server.Seen) bool {
 		s.Application.Policy = ""
+		if q.Application.Cluster == "" { // a link from before an operator named the cluster
+			s.Application.Cluster = ""
+		}
 		return s.Application == q.Application
 	})
 	if i < 0 {
@@ -88,11 +91,18 @@ func (c *Console) view(ctx context.Context, q query) (json.RawMessage, error) {
 	}
 	others, warnings := c.askReplicas(ctx, q)
 	if q.View == listView {
-		return merged(append(others, best), warnings)
+		return c.merged(append(others, best), warnings)
 	}
 	for _, a := range others {
 		if a.Body != nil && (best.Body == nil || a.Asked.After(best.Asked)) {
 			best = a
+		}
+	}
+	if sets := c.setsOf(q.Application); best.Body == nil && len(sets) > 0 {
+		unasked := server.Seen{Application: q.Application}
+		unasked.Application.Policy = policyOf(sets)
+		if body := views[q.View](c, ctx, unasked, q); body != nil {
+			return json.Marshal(body)
 		}
 	}
 	switch {

@@ -2,6 +2,7 @@
 # binds the same ClusterRole there only. It has no right in the cluster: whoever installs it lets the API server trust its
 # webhooks, as config/README.md says, and those are asked about that namespace only.
 # The ACM still reads pods and nodes of the whole cluster, and writes nothing.
+# With --console it also reads all LiStatefulSets.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -16,6 +16,7 @@ rules:
 - apiGroups:
   - assent.dev
   resources:
+  - listatefulsets
   - policies
   verbs:
   - list

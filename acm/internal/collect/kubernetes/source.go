@@ -34,6 +34,8 @@ type Source struct {
 	nodes  cache.SharedIndexInformer
 	watch  *watchState
 	synced chan struct{}
+	// trimPod drops what the cache need not keep.
+	trimPod cache.TransformFunc
 
 	mu sync.Mutex
 	// seen is the highest resourceVersion of a pod event that was delivered.
@@ -53,7 +55,7 @@ type view struct {
 
 // New makes a source; Run delivers.
 func New(client kubernetes.Interface, clk clock.WithTicker, log logr.Logger) *Source {
-	s := &Source{clock: clk, log: log, watch: newWatchState(clk), synced: make(chan struct{}), views: map[string][]*view{}}
+	s := &Source{clock: clk, log: log, trimPod: trim, watch: newWatchState(clk), synced: make(chan struct{}), views: map[string][]*view{}}
 	s.pods = cache.NewSharedIndexInformer(s.watch.of("pods", client.CoreV1().RESTClient(), labelSet), &corev1.Pod{}, 0, cache.Indexers{
 		byApplication: func(o any) ([]string, error) { return keyOf(o.(*corev1.Pod)), nil },
 		byIP:          func(o any) ([]string, error) { return []string{o.(*corev1.Pod).Status.PodIP}, nil },
@@ -72,7 +74,7 @@ func keyOf(p *corev1.Pod) []string {
 
 // Run delivers until ctx ends.
 func (s *Source) Run(ctx context.Context) error {
-	if err := errors.Join(s.pods.SetTransform(trim), s.nodes.SetTransform(trim)); err != nil {
+	if err := errors.Join(s.pods.SetTransform(s.trimPod), s.nodes.SetTransform(trim)); err != nil {
 		return fmt.Errorf("preparing the caches: %w", err)
 	}
 	podEvents, err := s.pods.AddEventHandler(cache.ResourceEventHandlerFuncs{

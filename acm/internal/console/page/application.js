@@ -1,6 +1,7 @@
 // One application: its head, its tabs, and the overview.
 import { html, useState } from "./lib/preact.js";
 import { podWords, stateOf } from "./applications.js";
+import { Cause } from "./cause.js";
 import { PodMap } from "./map.js";
 import { Age, Badge, Loaded, Notice, Reasons, count, number, stepWords } from "./parts.js";
 import { Policy } from "./policy.js";
@@ -32,7 +33,7 @@ export function Application({ route, live }) {
     <nav class="tabs" aria-label="Views of the application">
       ${tabs.map((t) => html`<a href=${link(route, { tab: t.tab })} aria-current=${t === current ? "page" : undefined}>${t.title}</a>`)}
     </nav>
-    ${a?.problems?.map((problem) => html`<${Notice}>${problem}<//>`)}
+    ${[...(a?.warnings ?? []), ...(a?.problems ?? [])].map((problem) => html`<${Notice}>${problem}<//>`)}
     <${Loaded} view=${live.application}>${() => html`<${current.Body} route=${route} application=${a} view=${live[current.view]} />`}<//>`;
 }
 
@@ -45,17 +46,32 @@ function Operation({ o }) {
 }
 
 function Step({ route, s }) {
+  const approved = s.state === "running" || s.state === "stuck";
   return html`<li>
     <a class="row" href=${link(route, { tab: "decisions", pod: s.pod, decision: s.decision })}>
       <span class="who"><strong>${s.pod}</strong><small>${stepWords(s)}</small></span>
       <span class="what">
         <${Reasons} of=${s.reasons} />
-        ${!s.reasons && s.state === "running" && html`<span class="muted">Approved, and not done yet.</span>`}
-        ${!s.decision && s.state !== "running" && html`<small>The decision is not kept. The Operation's status has the reason.</small>`}
+        ${!s.reasons && approved && html`<span class="muted">Approved, and not done yet.</span>`}
+        ${!s.decision && !approved && html`<small>The decision is not kept. The Operation's status has the reason.</small>`}
       </span>
       <span class="state"><${Badge} of=${s.state} />${s.since && html`<small>for <${Age} of=${s.since} /></small>`}</span>
     </a>
   </li>`;
+}
+
+function Images({ rows }) {
+  return html`<section>
+    <h2>Images</h2>
+    <div class="card padded"><table class="images">
+      <thead><tr><th>Container</th><th>Image</th><th>Pods</th></tr></thead>
+      <tbody>${rows.map((r) => html`<tr>
+        <td>${r.container}</td>
+        <td><code>${r.image ?? "none"}${r.next && html` → <strong>${r.next}</strong>`}</code></td>
+        <td>${r.pods.join(", ")}${r.count > r.pods.length && ` and ${number(r.count - r.pods.length)} more`}</td>
+      </tr>`)}</tbody>
+    </table></div>
+  </section>`;
 }
 
 const fewSteps = 4;
@@ -69,7 +85,11 @@ function Overview({ route, application: a, view }) {
   const shown = all ? steps : steps.slice(0, few);
   const more = a.denied + a.waiting + a.running - shown.length;
   const collected = Object.entries(a.collected).filter(([, asOf]) => asOf);
-  return html`<section>
+  return html`${a.causes && html`<section>
+      <h2>${a.causes.length > 1 ? "Causes" : "Cause"}</h2>
+      ${a.causes.map((cause) => html`<${Cause} key=${`${cause.code} ${cause.subject} ${cause.set}`} cause=${cause} />`)}
+    </section>`}
+    <section>
       <h2>Open steps</h2>
       <ul class="card rows">
         ${a.operations?.map((o) => html`<${Operation} key=${o.name} o=${o} />`)}
@@ -81,6 +101,7 @@ function Overview({ route, application: a, view }) {
         </li>`}
       </ul>
     </section>
+    ${a.images && html`<${Images} rows=${a.images} />`}
     <${Loaded} view=${view}>${(zones) => html`<${PodMap} route=${route} zones=${zones} />`}<//>
     ${collected.length > 0 && html`<p class="muted foot">
       Age of the facts: ${collected.map(([name, asOf], i) => html`${i > 0 && ", "}${name} <${Age} of=${asOf * 1000} />`)}

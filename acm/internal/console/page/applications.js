@@ -1,12 +1,13 @@
-// The list of applications. The server sorts it, with what waits on top.
+// The list of applications. The server sorts it, with what is stuck on top.
 import { html, useState } from "./lib/preact.js";
 import { Age, Badge, Empty, Loaded, Notice, Reasons, Search, count, number, stepWords } from "./parts.js";
 import { link } from "./route.js";
 
 export function stateOf(a) {
+  if (a.causes?.[0].stuck) return "stuck";
   if (a.denied) return "denied";
   if (a.running) return "running";
-  if (a.waiting) return "waiting";
+  if (a.waiting || a.causes) return "waiting";
   return a.problems || a.down || a.unhealthy ? "problem" : "rest";
 }
 
@@ -16,6 +17,7 @@ export function podWords(a) {
 }
 
 const groups = [
+  ["Stuck", ["stuck"]],
   ["Waiting", ["denied", "waiting"]],
   ["Under way", ["running"]],
   ["Nothing open", ["problem", "rest"]],
@@ -23,23 +25,28 @@ const groups = [
 
 function Row({ a }) {
   const first = a.first;
+  const cause = a.causes?.[0];
+  const since = (cause ?? first)?.since;
   const others = a.denied + a.waiting + a.running - 1;
   return html`<li>
     <a class="row" href=${link(a)}>
       <span class="who"><strong>${a.name}</strong><small>${[a.namespace, podWords(a)].filter(Boolean).join(" · ")}</small></span>
       <span class="what">
-        ${first && html`<${Reasons} of=${first.state === "running" ? [] : first.reasons?.slice(0, 1)} />`}
+        ${cause && html`<${Reasons} of=${[cause]} />`}
+        ${!cause && first && html`<${Reasons} of=${first.state === "running" ? [] : first.reasons?.slice(0, 1)} />`}
         ${first && html`<small>${first.pod}${others > 0 && ` and ${number(others)} more`} · ${stepWords(first)}</small>`}
         ${a.problems?.map((problem) => html`<small class="problem">${problem}</small>`)}
       </span>
-      <span class="state"><${Badge} of=${stateOf(a)} />${first?.since && html`<small>for <${Age} of=${first.since} /></small>`}</span>
+      <span class="state"><${Badge} of=${stateOf(a)} />${since && html`<small>for <${Age} of=${since} /></small>`}</span>
     </a>
   </li>`;
 }
 
 function sentence(all) {
-  const held = all.filter((a) => groups[0][1].includes(stateOf(a))).length;
+  const held = all.filter((a) => ["denied", "waiting"].includes(stateOf(a))).length;
   const running = all.filter((a) => stateOf(a) === "running").length;
+  const stuck = all.filter((a) => stateOf(a) === "stuck").length;
+  if (stuck) return `${number(stuck)} of ${count(all.length, "application")} ${stuck === 1 ? "is" : "are"} stuck.`;
   if (held) return `${number(held)} of ${count(all.length, "application")} ${held === 1 ? "waits" : "wait"}.`;
   return running ? `${number(running)} of ${count(all.length, "application")} under way.` : `${count(all.length, "application")}. Nothing waits.`;
 }

@@ -32,6 +32,7 @@ export const looks = {
   defer: ["wait", "Deferred"],
   deny: ["bad", "Denied"],
   forced: ["other", "Forced"],
+  stuck: ["bad round solid", "Stuck"],
   denied: ["bad", "Denied"],
   down: ["bad hollow", "Down"],
   unhealthy: ["other hollow", "Unhealthy"],

@@ -36,6 +36,8 @@ const (
 	Policy = "store"
 	// FactsAge is how old the facts of Kubernetes are when they are published.
 	FactsAge = 2 * time.Second
+	// OldImage and NewImage are those of the container main in the revisions r1 and r2.
+	OldImage, NewImage = "example.com/store:1.4", "example.com/store:1.5"
 	// budget is generous, for a busy machine.
 	budget = 2 * time.Second
 )
@@ -199,6 +201,7 @@ func (a *ACM) Update(name string, pods int32, waiting ...int32) []*acmv1.Decisio
 	r := &acmv1.EvaluateRequest{
 		Application: Application(name), Session: &acmv1.Session{Id: "s", Term: 1, Age: durationpb.New(time.Hour)}, RequestNumber: ids.Add(1),
 		Sets: []*acmv1.PodSet{{Name: name, MaxUnavailable: 1, Revision: "r2", Wanted: all, EverAvailable: all}}, ApplicationMaxUnavailable: 1,
+		Images: map[string]*acmv1.Images{"r1": {ByContainer: map[string]string{"main": OldImage}}, "r2": {ByContainer: map[string]string{"main": NewImage}}},
 	}
 	operation, left := name+"-update", int32(len(waiting))
 	if left > 0 {

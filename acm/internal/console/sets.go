@@ -1,0 +1,126 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/tools/cache"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// +kubebuilder:rbac:groups=assent.dev,resources=listatefulsets,verbs=list;watch
+
+// Sets caches status.cause of the cluster's LiStatefulSets. No decision depends on it. Safe for concurrent use.
+type Sets struct {
+	informer cache.SharedInformer
+	// failure is nil while the watch works.
+	failure atomic.Pointer[error]
+}
+
+// set is what the cache keeps of a LiStatefulSet.
+type set struct {
+	metav1.ObjectMeta
+	application, policy string
+	cause               *v1alpha1.RootCause
+	stalled             bool
+}
+
+// paged has client-go list in pages: a proxy may hold a streamed list back.
+type paged struct{}
+
+// IsWatchListSemanticsUnSupported is what client-go asks.
+func (paged) IsWatchListSemanticsUnSupported() bool { return true }
+
+// NewSets creates an empty cache, which Run fills.
+func NewSets(client dynamic.Interface) *Sets {
+	s, all := &Sets{}, client.Resource(v1alpha1.GroupVersion.WithResource("listatefulsets"))
+	s.informer = cache.NewSharedInformer(cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
+		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return all.List(ctx, o) },
+		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
+			w, err := all.Watch(ctx, o)
+			if err != nil {
+				s.failure.Store(&err) // client-go retries a refused connection without calling the error handler
+				return nil, fmt.Errorf("watching LiStatefulSets: %w", err)
+			}
+			s.failure.Store(nil)
+			return w, nil
+		},
+	}, paged{}), &unstructured.Unstructured{}, 0)
+	return s
+}
+
+// Run watches until ctx ends. The console shows a failure, such as a missing right, and the watch is retried.
+func (s *Sets) Run(ctx context.Context) error {
+	failed := func(_ *cache.Reflector, err error) { s.failure.Store(&err) }
+	if err := errors.Join(s.informer.SetTransform(trimSet), s.informer.SetWatchErrorHandler(failed)); err != nil {
+		return fmt.Errorf("preparing the cache of LiStatefulSets: %w", err)
+	}
+	s.informer.RunWithContext(ctx)
+	return nil
+}
+
+// trimSet treats a status that cannot be decoded as empty: an error here would hide all sets.
+func trimSet(o any) (any, error) {
+	u, ok := o.(*unstructured.Unstructured)
+	if !ok {
+		return o, nil
+	}
+	var read struct {
+		Spec struct {
+			Application string `json:"application"`
+			Policy      string `json:"policy"`
+		} `json:"spec"`
+		Status v1alpha1.LiStatefulSetStatus `json:"status"`
+	}
+	if runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &read) != nil {
+		read.Status = v1alpha1.LiStatefulSetStatus{}
+	}
+	return &set{
+		ObjectMeta:  metav1.ObjectMeta{Namespace: u.GetNamespace(), Name: u.GetName(), ResourceVersion: u.GetResourceVersion()},
+		application: cmp.Or(read.Spec.Application, u.GetName()), policy: read.Spec.Policy,
+		cause: read.Status.Cause, stalled: meta.IsStatusConditionTrue(read.Status.Conditions, v1alpha1.ConditionStalled),
+	}, nil
+}
+
+// notes says why no causes are shown. It is empty when the cache is current.
+func (s *Sets) notes() []string {
+	if s == nil {
+		return nil
+	}
+	const begin = "The console cannot show what is stuck: "
+	switch err := s.failure.Load(); {
+	case err != nil && apierrors.IsForbidden(*err):
+		return []string{begin + "the ACM may not list and watch LiStatefulSets. Update the ClusterRole assent-acm."}
+	case err != nil:
+		return []string{begin + (*err).Error()}
+	case !s.informer.HasSynced():
+		return []string{begin + "the LiStatefulSets are not listed yet."}
+	}
+	return nil
+}
+
+// byApplication groups the sets. It is empty while the watch fails, because an outdated way out may do harm.
+// The key has no cluster: as for pods, an ACM reads one cluster, whatever name the operator gives it.
+func (s *Sets) byApplication() map[cache.ObjectName][]*set {
+	if s == nil || len(s.notes()) > 0 {
+		return nil
+	}
+	all := map[cache.ObjectName][]*set{}
+	for _, o := range s.informer.GetStore().List() {
+		one := o.(*set)
+		key := cache.NewObjectName(one.Namespace, one.application)
+		all[key] = append(all[key], one)
+	}
+	return all
+}
