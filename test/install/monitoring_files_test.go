@@ -3,11 +3,13 @@
 package install_test
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +20,7 @@ import (
 
 func monitoringPage(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(configDir, "monitoring", "README.md"))
+	text, err := os.ReadFile(filepath.Join(repository, "docs", "monitoring.md"))
 	require.NoError(t, err)
 	return string(text)
 }
@@ -42,7 +44,13 @@ func TestBothProgramsAreScrapedUnderTheSameJobsInTheManualsOverlayAndUnderOtherN
 	objects, err := install.Build(overlay)
 	require.NoError(t, err)
 	require.ElementsMatch(t, []scrapeTarget{{"assent-operator", "operator", true}, {"assent-acm", "acm", true}}, scrapeTargets(t, objects))
+	for _, g := range each[prometheusRule](t, objects, "PrometheusRule")[0].Spec.Groups {
+		for _, r := range g.Rules {
+			require.Equal(t, "https://git.example.com/assent/docs/runbook.md#"+strings.ToLower(r.Alert), r.Annotations["runbook_url"])
+		}
+	}
 	for _, o := range objects {
+		require.NotContains(t, o.GetName(), "runbook")
 		if o.GroupVersionKind().Group == "monitoring.coreos.com" {
 			require.Equal(t, "platform", o.GetNamespace(), o.GetName())
 			require.Contains(t, o.GetLabels(), "release", o.GetName())
@@ -65,11 +73,12 @@ func rulesTest(alert string, series map[string]string, firing map[int]int) map[s
 	return map[string]any{"name": alert, "interval": "1m", "input_series": input, "promql_expr_test": checks}
 }
 
-// The test with the running programs takes the waits out of the rules. Here they are as shipped, and as the manual's table says.
+// The test with the running programs takes the waits out of the rules. Here they are as shipped, and as the runbook says.
 func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 	const ever = "0x100" // a wait that began at minute 0
 	causes := map[string]map[string]string{
 		"AssentSetStalled":       {`assent_operator_set_stalled_since_timestamp_seconds{set="db"}`: ever},
+		"AssentSetStuck":         {causeMetric + `{set="db", stuck="true"}`: ever, causeMetric + `{set="waits", stuck="false"}`: ever},
 		"AssentSetWaiting":       {`assent_operator_set_waiting_since_timestamp_seconds{set="db"}`: ever},
 		"AssentDrainWaiting":     {`assent_operator_node_drain_waiting_since_timestamp_seconds{node="n1"}`: ever},
 		"AssentClaimNotGrowing":  {`assent_operator_set_claims_pending_since_timestamp_seconds{reason="Growing"}`: ever},
@@ -83,15 +92,17 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 		"AssentACMDown":          {`up{job="assent-acm"}`: "0x100", `up{job="assent-operator"}`: "1x100"},
 		"AssentACMNotAnswering":  {`assent_operator_acm_up`: "0x100", `assent_operator_acm_request_seconds_count{outcome="timeout"}`: "0+12x100"},
 	}
-	rules, page := shippedRules(t), monitoringPage(t)
+	rules, sections := shippedRules(t), runbookAlerts(t)
 	var tests []any
 	for _, g := range rules.Groups {
 		for _, r := range g.Rules {
-			row := regexp.MustCompile("(?m)^\\| `" + r.Alert + "` \\| " + r.Labels["severity"] + " \\| (\\d+) \\|.*`(.+)` \\|$").FindStringSubmatch(page)
-			require.NotNil(t, row, "the manual has no row for %s", r.Alert)
-			require.True(t, strings.HasPrefix(r.Annotations["command"], row[2]), "%s: %s", r.Alert, row[2])
+			row := regexp.MustCompile(`^(?i:` + r.Labels["severity"] + `) (?:at once|after (\d+) minutes?)\.`).FindStringSubmatch(sections[r.Alert])
+			require.NotNil(t, row, "the runbook's section %s does not begin with its severity and delay", r.Alert)
+			require.True(t, slices.ContainsFunc(regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(sections[r.Alert], -1), func(code []string) bool {
+				return strings.HasPrefix(r.Annotations["command"], code[1])
+			}), "the runbook's section %s lacks its command", r.Alert)
 			var minutes int
-			_, err := fmt.Sscan(row[1], &minutes)
+			_, err := fmt.Sscan(cmp.Or(row[1], "0"), &minutes)
 			require.NoError(t, err)
 			firing := map[int]int{minutes + 1: 1}
 			if minutes > 0 {
@@ -106,6 +117,10 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 			`assent_operator_node_drain_waiting_since_timestamp_seconds{node="n1", pod="a", reason="cap.full"}`:    "0x39 stale",
 			`assent_operator_node_drain_waiting_since_timestamp_seconds{node="n1", pod="b", reason="leader.last"}`: "_x41 0x9 stale",
 		}, map[int]int{39: 1, 40: 1, 41: 1, 55: 0}),
+		// The set stalls at minute 10. AssentSetStalled takes over at minute 16, without a gap.
+		rulesTest("AssentSetStuck", map[string]string{
+			causeMetric + `{set="db", stuck="true"}`: ever, `assent_operator_set_stalled_since_timestamp_seconds{set="db"}`: "_x10 600x90",
+		}, map[int]int{15: 1, 20: 0}),
 		// The last question failed, and nothing is left to ask.
 		rulesTest("AssentACMNotAnswering", map[string]string{
 			`assent_operator_acm_up`: "0x100", `assent_operator_acm_request_seconds_count{outcome="timeout"}`: "0 1x100",
@@ -114,6 +129,11 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 		rulesTest("AssentACMDown", map[string]string{`up{job="assent-acm", pod="a"}`: "0x100", `up{job="assent-acm", pod="b"}`: "1x100"}, map[int]int{60: 0}),
 		rulesTest("AssentOperatorDown", map[string]string{`assent_operator_leading{pod="a"}`: "0x100", `assent_operator_leading{pod="b"}`: "1x100"}, map[int]int{60: 0}),
 	)
+	promtool(t, rules, tests...)
+}
+
+func promtool(t *testing.T, rules ruleFile, tests ...any) {
+	t.Helper()
 	dir := t.TempDir()
 	writeYAML(t, dir, "rules.yaml", rules)
 	writeYAML(t, dir, "tests.yaml", map[string]any{"rule_files": []string{"rules.yaml"}, "evaluation_interval": "1m", "tests": tests})
@@ -121,9 +141,65 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 }
 
+const causeMetric = "assent_operator_set_cause_since_timestamp_seconds"
+
+// runbookAlerts gives the runbook's section of each alert.
+func runbookAlerts(t *testing.T) map[string]string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(repository, "docs", "runbook.md"))
+	require.NoError(t, err)
+	sections := map[string]string{}
+	for _, section := range regexp.MustCompile(`(?m)^#+ `).Split(string(text), -1) {
+		if heading, body, _ := strings.Cut(section, "\n"); regexp.MustCompile(`^Assent\w+$`).MatchString(heading) {
+			sections[heading] = strings.TrimSpace(body)
+		}
+	}
+	return sections
+}
+
+func TestAlertAnnotations(t *testing.T) {
+	const runbook = "https://assent.dev/docs/runbook.md#"
+	rules := shippedRules(t)
+	t.Run("runbook_url", func(t *testing.T) {
+		sections := runbookAlerts(t)
+		for _, g := range rules.Groups {
+			for _, r := range g.Rules {
+				require.Equal(t, runbook+strings.ToLower(r.Alert), r.Annotations["runbook_url"])
+				require.NotEmpty(t, sections[r.Alert], "docs/runbook.md has no heading %s", r.Alert)
+				delete(sections, r.Alert)
+			}
+		}
+		require.Empty(t, sections, "no such alerts exist")
+	})
+	t.Run("cause_changes_and_labels_stay", func(t *testing.T) {
+		const patch = `kubectl patch pod db-1 -p '{"a":"<{{ b }}>"}'`
+		at := func(minute int, cause, does, command, risk string) any {
+			return map[string]any{"eval_time": fmt.Sprint(minute, "m"), "alertname": "AssentSetStalled", "exp_alerts": []any{map[string]any{
+				"exp_labels": map[string]string{"namespace": "shop", "set": "db", "reason": "Denied", "severity": "warning"},
+				"exp_annotations": map[string]string{
+					"summary": "A set cannot go on without a person.", "description": fmt.Sprintf("shop/db has been stalled for %dm 0s: Denied.", minute),
+					"command": "kubectl assent status db -n shop", "runbook_url": runbook + "assentsetstalled",
+					"cause": cause, "way_out": does, "way_out_command": command, "risk": risk,
+				},
+			}}}
+		}
+		finalizer := fmt.Sprintf(`{namespace="shop", set="db", reason="pod.finalizer", subject="pod/db-1", does="remove it", command=%q, risk="a leak"}`, patch)
+		test := rulesTest("AssentSetStalled", map[string]string{
+			`assent_operator_set_stalled_since_timestamp_seconds{namespace="shop", set="db", reason="Denied"}`: "0x40",
+			causeMetric + `{namespace="other", set="db", reason="member.down"}`:                                "0x40",
+			causeMetric + finalizer: "_x10 0x9 stale",
+			causeMetric + `{namespace="shop", set="db", reason="node.unreachable", subject="node/n1"}`: "_x20 0x20",
+		}, nil)
+		test["alert_rule_test"] = []any{
+			at(8, "", "", "", ""), at(19, "pod.finalizer at pod/db-1", "remove it", patch, "a leak"), at(20, "node.unreachable at node/n1", "", "", ""),
+		}
+		promtool(t, rules, test)
+	})
+}
+
 func TestTheLinksOfTheMonitoringManualLeadSomewhere(t *testing.T) {
 	for _, link := range regexp.MustCompile(`\]\(([^)#]+)`).FindAllStringSubmatch(monitoringPage(t), -1) {
-		_, err := os.Stat(filepath.Join(configDir, "monitoring", link[1]))
+		_, err := os.Stat(filepath.Join(repository, "docs", link[1]))
 		require.NoError(t, err)
 	}
 }

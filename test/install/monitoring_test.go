@@ -70,6 +70,8 @@ func TestEachAlertFiresForItsCauseAndEachPanelShowsSomething(t *testing.T) {
 	w.mendThings(node)
 	w.alerts()
 
+	w.stickInFlight()
+
 	apply(t, w.cp, "guards", nowhere)
 	w.running()
 	w.kubectl("label statefulset db assent.dev/policy=misspelled")
@@ -236,6 +238,18 @@ func (w *watched) mendThings(node string) {
 	w.awaits("pod held-0 v2 ready", "set held 1 Stable", "set late 1 Stable", "set drained 1 Stable", "set forced 1 Stable")
 }
 
+// stickInFlight updates a set to a pod that fits no node, and deletes the set once it has alerted.
+func (w *watched) stickInFlight() {
+	w.kubectl("label --overwrite pod held-0 go=deployment")
+	w.patchLSS("held", `"template": {"spec": {"nodeSelector": {"tenant": "nobody"}}}`)
+	w.prometheus.awaitSeries(w.T, causeMetric+`{set="held", stuck="true", reason="pod.unschedulable"}`)
+	stuck := fmt.Sprintf(`AssentSetStuck{namespace=%q, set="held"}`, w.ns)
+	w.alerts(stuck)
+	require.EqualValues(w, "pod.unschedulable at pod/held-0", w.prometheus.awaitAlerts(w.T, stuck)[0].Annotations["cause"])
+	w.kubectl("delete lss held --wait=false")
+	w.alerts()
+}
+
 // explains is what each alert's command has to print while the cause lasts.
 var explains = map[model.LabelValue]string{
 	"AssentPolicyRefused":    `seeing/typo\.rego:\d+`,
@@ -268,7 +282,7 @@ func (w *watched) alerts(want ...string) {
 func (w *watched) explain(name model.LabelValue, a *promv1.Alert) {
 	command := string(a.Annotations["command"])
 	switch {
-	case name == "AssentNotGuarded":
+	case name == "AssentNotGuarded" || name == "AssentSetStuck":
 		require.Equal(w, fmt.Sprintf("kubectl assent why %s -n %s", a.Labels["set"], w.ns), command)
 	case a.Labels["set"] != "":
 		require.Equal(w, fmt.Sprintf("kubectl assent status %s -n %s", a.Labels["set"], w.ns), command)

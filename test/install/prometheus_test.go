@@ -176,7 +176,8 @@ func (p prometheusServer) awaitSeries(t *testing.T, query string) (found model.V
 }
 
 // awaitAlerts waits until all rules have been evaluated anew, and exactly the wanted alerts fire. An alert is written as its
-// name and its labels, without the severity.
+// name and its labels, without the severity. AssentSetStuck is not compared while other alerts are wanted, since their
+// causes turn stuck with time.
 func (p prometheusServer) awaitAlerts(t *testing.T, want ...string) (alerts []*promv1.Alert) {
 	t.Helper()
 	asked, wanted := time.Now(), strings.Join(slices.Sorted(slices.Values(want)), "\n")
@@ -193,6 +194,9 @@ func (p prometheusServer) awaitAlerts(t *testing.T, want ...string) (alerts []*p
 					lines = append(lines, rule.Name+" is not evaluated: "+rule.LastError)
 				}
 				for _, a := range rule.Alerts {
+					if rule.Name == "AssentSetStuck" && len(want) > 0 && !strings.Contains(wanted, rule.Name) {
+						continue
+					}
 					about := model.Metric(a.Labels.Clone())
 					delete(about, "severity")
 					delete(about, model.AlertNameLabel)

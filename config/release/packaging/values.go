@@ -33,6 +33,8 @@ podSecrets: true
 monitoring:
   enabled: false
   labels: {}
+  # Your copy of docs/runbook.md, for the alerts' runbook_url.
+  runbookURL: ""
 
 # The console has no login. It listens on 127.0.0.1:8082 in the ACM's pods, for kubectl port-forward.
 console:
@@ -90,8 +92,11 @@ func valuesSchema() (string, error) {
 		"bundles": fields{"type": "object", "propertyNames": matching(`^[a-z]([a-z0-9_]{0,50}[a-z0-9])?$`), "additionalProperties": source},
 		"floor":   fields{"type": "string"},
 		// No comma, which would begin another entry, and no $(VARIABLE), which the kubelet would expand.
-		"reach":      fields{"type": "array", "items": matching(`^((\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:.]+\]):[0-9]{1,5}$`)},
-		"monitoring": closed(fields{"enabled": flag, "labels": schemaOf(reflect.TypeFor[map[string]string]())}),
+		"reach": fields{"type": "array", "items": matching(`^((\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:.]+\]):[0-9]{1,5}$`)},
+		"monitoring": closed(fields{
+			"enabled": flag, "labels": schemaOf(reflect.TypeFor[map[string]string]()),
+			"runbookURL": fields{"type": "string", "pattern": `^(https?://[^\s#]+)?$`},
+		}),
 		"console":    closed(fields{"enabled": flag}),
 		"podSecrets": flag,
 	}), "", " ")

@@ -112,6 +112,16 @@ operator: {priorityClassName: "", topologySpreadConstraints: [], resources: {lim
 		require.NoError(t, err)
 		requireSame(t, without(want, "Namespace"), objects)
 	})
+	t.Run("runbookURL", func(t *testing.T) {
+		var all []byte
+		for _, o := range render(t, `{monitoring: {enabled: true, runbookURL: "https://example.com/runbook"}}`) {
+			text, err := o.MarshalJSON()
+			require.NoError(t, err)
+			all = append(all, text...)
+		}
+		require.Contains(t, string(all), `"https://example.com/runbook#assentsetstuck"`)
+		require.NotContains(t, string(all), "assent.dev/docs/runbook.md#")
+	})
 	t.Run("those of an older chart", func(t *testing.T) { // as --reuse-values gives them
 		s, flags := with(t, `{image: {repository: registry.example.com/assent, tag: 1.2.3}}`)
 		s.must("rm bin/packages/chart/values.yaml")

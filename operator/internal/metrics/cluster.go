@@ -56,7 +56,7 @@ func NewCluster(cache client.Reader, nodes bool, guarded ...schema.GroupVersionK
 
 // Describe lists the metrics.
 func (c *Cluster) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{stateDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, wouldDesc, drainDesc} {
+	for _, d := range []*prometheus.Desc{stateDesc, causeDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, wouldDesc, drainDesc} {
 		ch <- d
 	}
 }
@@ -80,6 +80,7 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 	steps := stepWaits(operations.Items)
 	for i := range sets.Items {
 		set := &sets.Items[i]
+		c.collectCause(ch, set)
 		c.collectSet(ch, set, steps[types.NamespacedName{Namespace: set.Namespace, Name: set.Name}])
 	}
 	for node, w := range drainWaits(operations.Items, nodes.Items) {
