@@ -1,4 +1,13 @@
 // Package traces makes the operator's spans of a pod's change. It keeps no state and writes nothing to the API server.
+//
+//	the root   is named as the Operation's type, and sent when the pod's part has ended; never, if the set is deleted before
+//	the cause  is edit, maintenance, eviction, node-lost or restore, at the Operation's creation
+//	question   is sent when the pod's verdict or reason code changes; it is an error when no ACM answered
+//	override   is sent when a person forces the step
+//	act VERB   is each call that changes the Pod or deletes its PVCs
+//	ready      is sent when the Pod is available as approved, after minReadySeconds
+//
+// Both pods of a swap are in one trace. A rollout begins with two spans for each pod.
 package traces
 
 import (

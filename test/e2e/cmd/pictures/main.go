@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	consolePicture = "acm/console.png"
-	statusPicture  = "operator/docs/status.svg"
+	consolePicture = "docs/images/console.png"
+	statusPicture  = "docs/images/status.svg"
 	// watch ends by itself once the update is done.
 	watch = "kubectl assent status etcd --watch --until-done"
 	limit = 15 * time.Minute
@@ -70,7 +70,7 @@ func run() error {
 
 func photograph(ctx context.Context, r *scenario.Run) error {
 	page := r.Stack().ConsoleURL() + "#cluster=default&namespace=default&name=etcd"
-	png, err := browser.Screenshot(ctx, page, ".pod", browser.Screen{Width: 1280, Height: 720})
+	png, err := browser.Screenshot(ctx, page, ".pod", browser.Screen{Width: 1280, Height: 1250})
 	if err != nil {
 		return err
 	}
