@@ -88,7 +88,7 @@ func (u *tenant) redisWithPassword(port int, portName string) {
 }
 
 func redisSet(name string, port int, portName string, more ...string) string {
-	return strings.Replace(workload("StatefulSet", name, more...), "image: v1}]", fmt.Sprintf(`image: v1, ports: [{name: %s, containerPort: %d}],
+	return strings.Replace(onLoopback(workload("StatefulSet", name, more...)), "image: v1}]", fmt.Sprintf(`image: v1, ports: [{name: %s, containerPort: %d}],
         env: [{name: REDIS_PASSWORD_FILE, value: /secrets/redis-password}], volumeMounts: [{name: s, mountPath: /secrets}]}]
       volumes: [{name: s, secret: {secretName: db}}]`, portName, port), 1)
 }

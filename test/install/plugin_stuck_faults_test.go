@@ -59,6 +59,19 @@ func portIsWrong(u *onCall) {
 	u.awaits(updated, "set db 3 Stable")
 }
 
+func passwordIsWrong(u *onCall) {
+	u.redisWithPassword(6399, "redis")
+	u.kubectl(`patch secret db -p {"stringData":{"redis-password":"outdated"}}`)
+	u.kubectl("label statefulset db assent.dev/policy=redis_replication")
+	u.awaitsHold(statefulSetController, "db-0")
+	u.kubectl("set image statefulset db main=v2")
+	answer := u.asksWhy("db-1 --as=editor", waits, "NotVisible", "the password is from key redis-password of Secret db", "Folded ")
+	require.NotContains(u, answer, "override")
+	u.kubectl("create secret generic right", "--from-literal=password="+podPassword)
+	u.takesFirstWay(answer, "kind: Policy", "CONNECTION='{secretRef: {name: right}}'")
+	u.awaits(updated, "set db 3 Stable")
+}
+
 func nodeIsDead(u *onCall) {
 	u.runs("default")
 	node := u.pods()["db-0"].Spec.NodeName

@@ -38,6 +38,7 @@ var stuckSituations = map[string]func(*onCall){
 	"the label names no policy":               labelHasNoEffect,
 	"an etcd member is dead":                  memberIsDead,
 	"the ACM asks the wrong port":             portIsWrong,
+	"the password is wrong":                   passwordIsWrong,
 	"a node is dead":                          nodeIsDead,
 	"a finalizer keeps a Pod":                 finalizerKeepsPod,
 	"a PDB allows nothing":                    pdbAllowsNothing,

@@ -105,14 +105,14 @@ func newOffice(t *testing.T) *office {
 	return o
 }
 
-// serveLedger runs the applications, whose leader is db-0, and an ACM with the policies ledger, etcd and default.
+// serveLedger runs the applications, whose leader is db-0, and an ACM with the policy ledger and three shipped ones.
 func (o *office) serveLedger(t *testing.T) {
 	application := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		report, _ := o.reports.LoadOrStore(r.URL.Path[1:], "{}")
 		fmt.Fprintf(w, `{"roles": {"db-0": "leader", "db-1": "follower", "db-2": "follower"}, "report": %s}`, report)
 	}))
 	t.Cleanup(application.Close)
-	bundles := someBundles(t, "default", "etcd")
+	bundles := someBundles(t, "default", "etcd", "redis-replication")
 	ledger := filepath.Join(bundles, "ledger")
 	write(t, ledger, "policy.rego", ledgerPolicy)
 	write(t, ledger, "data.json", `{"apps": {"ledger": {"config": {"checks": {"guard": true, "leader": {"settle_seconds": 0},
@@ -217,7 +217,7 @@ func (u *onCall) says(script string, code int, patterns ...string) (out string) 
 // command is the line of an answer that a person would copy: the first one with the text.
 func (u *onCall) command(answer, text string) string {
 	u.Helper()
-	found := regexp.MustCompile(`(?m)^ +(?:Details +)?(kubectl .*` + regexp.QuoteMeta(text) + `.*)$`).FindStringSubmatch(answer)
+	found := regexp.MustCompile(`(?m)^ +(?:Details +)?((?:kubectl|printf) .*` + regexp.QuoteMeta(text) + `.*)$`).FindStringSubmatch(answer)
 	require.NotNil(u, found, "no command with %q in:\n%s", text, answer)
 	return found[1]
 }

@@ -71,11 +71,9 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 
 // advice says what to write, by the kind of the problem.
 func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, problem string) string {
-	write := fmt.Sprintf("apply a Policy named %s with extends: %s and", strings.ReplaceAll(a.Policy, "_", "-"), a.Policy)
+	write := "apply a Policy with extends: " + a.Policy + ", name it in the label, and give it"
 	if c.limited {
 		write = "give Policy " + a.Policy
-	} else if strings.Contains(a.Policy, "_") {
-		write = "put its name into the label, and " + write
 	}
 	switch {
 	case problem == ask.NotListening:

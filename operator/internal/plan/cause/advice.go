@@ -114,7 +114,7 @@ var byCondition = map[string]advice{
 	"BudgetTaken":         {endsWhen: "the other PDB is gone", person: true, details: []way{listPDBs}},
 	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", person: true, ways: []way{endOverride}},
 	"MembersOutside":      {endsWhen: "all members are in one application", stuck: true, details: []way{scanSets}},
-	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", ways: []way{editPolicy, podsOnly}, details: []way{scanSets}},
+	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", ways: []way{editPolicy, createPolicy}, details: []way{scanSets}},
 }
 
 // FromPolicy says whether a rule of the policy gave the code.

@@ -70,11 +70,11 @@ func (s situation) faultOfNode() Cause {
 	s.node = p.Node
 	switch node := s.Nodes[p.Node]; {
 	case node.Dead && (there || unscheduled && p.NodeBound):
-		c := s.cause(CodeNodeUnreachable, fmt.Sprintf("the node is not Ready, so %s is down", s.pod), p.Since)
+		c := s.cause(CodeNodeUnreachable, fmt.Sprintf("%s is not Ready, so %s is down", s.node, s.pod), p.Since)
 		c.advice.person = meta.IsStatusConditionTrue(p.Conditions, v1alpha1.ConditionTerminating)
 		return c
 	case node.Cordoned && unscheduled && p.NodeBound:
-		return s.cause(CodeNodeClosed, fmt.Sprintf("the node is cordoned, and only it can use the volumes of %s", s.pod), p.Since)
+		return s.cause(CodeNodeClosed, fmt.Sprintf("%s is cordoned, and only it can use the volumes of %s", s.node, s.pod), p.Since)
 	}
 	return Cause{}
 }
@@ -84,7 +84,7 @@ func (s situation) faultOfStatus() Cause {
 	p := &s.down.Status
 	if c := meta.FindStatusCondition(p.Conditions, v1alpha1.ConditionTerminating); c != nil && c.Status == metav1.ConditionTrue {
 		if s.actual != nil && len(s.actual.Finalizers) > 0 {
-			return s.cause(CodeFinalizer, "the Pod is deleted, and kept by the finalizer "+strings.Join(s.actual.Finalizers, ", "), p.Since)
+			return s.cause(CodeFinalizer, s.pod+" is deleted, and kept by the finalizer "+strings.Join(s.actual.Finalizers, ", "), p.Since)
 		}
 		return s.cause(CodeTerminating, c.Message, p.Since)
 	}

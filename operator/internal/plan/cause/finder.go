@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
@@ -74,12 +75,16 @@ func (s Step) alike(o Step) bool {
 }
 
 func (f *Finder) findFaults(inFlight map[string]Step) {
+	var since *metav1.Time
+	if c := meta.FindStatusCondition(f.in.Set.Status.Conditions, v1alpha1.ConditionMembersVisible); c != nil {
+		since = &c.LastTransitionTime
+	}
 	for _, m := range f.in.Set.Status.SilentMembers {
-		f.faults[m.Pod] = f.about(m.Pod, Step{}).cause(CodeMemberDown, "the Pod is Ready, but its member does not answer: "+m.Message, nil)
+		f.faults[m.Pod] = f.about(m.Pod, Step{}).cause(CodeMemberDown, m.Pod+" is Ready, but its member does not answer: "+m.Message, since)
 	}
 	if len(f.in.Unhealthy) < int(f.in.Set.Status.Replicas) { // if all are, no single member is the cause
 		for _, pod := range f.in.Unhealthy {
-			f.faults[pod] = graver(f.faults[pod], f.about(pod, Step{}).cause(CodeMemberDown, "the Pod is Ready, but its member is unhealthy", nil))
+			f.faults[pod] = graver(f.faults[pod], f.about(pod, Step{}).cause(CodeMemberDown, pod+" is Ready, but its member is unhealthy", nil))
 		}
 	}
 	for pod, step := range inFlight {

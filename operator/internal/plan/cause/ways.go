@@ -39,7 +39,7 @@ func (s situation) may(verb, resource, name string) Right {
 	return Right{Namespace: s.Set.Namespace, Verb: verb, Group: group, Resource: resource, Subresource: subresource, Name: name}
 }
 
-const setResource = "listatefulsets.assent.dev"
+const setResource, policies = "listatefulsets.assent.dev", "policies.assent.dev"
 
 func (s situation) onWorkload(verb string) Right {
 	owner := metav1.GetControllerOfNoCopy(s.Set)
@@ -111,11 +111,33 @@ func (s situation) scaleTo(pods int) Way {
 func editSet(s situation) Way { return s.edit("correct the set", "edit", s.workload()) }
 
 func editPolicy(s situation) Way {
-	if !s.OwnPolicy {
+	if !s.OwnPolicy && !s.mentions("Policy "+s.Set.Spec.Policy) {
 		return Way{}
 	}
-	const policies = "policies.assent.dev"
 	return offer("correct the Policy", s.kubectl("edit", policies, s.Set.Spec.Policy), s.may("patch", policies, s.Set.Spec.Policy))
+}
+
+// createPolicy is for sets that name a bundle, whose members need a port, login or CA that only the user knows.
+func createPolicy(s situation) Way {
+	if !s.mentions("apply a Policy") {
+		return Way{}
+	}
+	name := s.Set.ApplicationName()
+	manifest := fmt.Sprintf(`apiVersion: %s\nkind: Policy\nmetadata: {name: %q}\nspec: {extends: %q, connection: %%s}`, v1alpha1.GroupVersion, name, s.Set.Spec.Policy)
+	w := offer("write that Policy (set CONNECTION to its {...} first)",
+		s.Shell.Words("printf", manifest)+` "${CONNECTION:?}" | `+s.kubectl("create", "-f", "-"), s.may("create", policies, ""))
+	for _, in := range append([]Input{*s.Input}, s.Siblings...) {
+		next := situation{Input: &in}.usePolicy("", name)
+		w.Command, w.Needs = w.Command+" && "+next.Command, append(w.Needs, next.Needs...)
+	}
+	return w
+}
+
+func (s situation) usePolicy(does, policy string) Way {
+	if s.guarded() {
+		return s.edit(does, "label", "--overwrite", s.workload(), v1alpha1.LabelPolicy+"="+policy)
+	}
+	return s.patch(does, fmt.Sprintf(`{"policy":%q}`, policy))
 }
 
 func namePolicy(s situation) Way {
@@ -175,11 +197,7 @@ func agree(s situation) Way {
 	if s.Set.CreationTimestamp.Before(&oldest.CreationTimestamp) {
 		oldest, s.Input = s.Set, &Input{Set: oldest, Shell: s.Shell}
 	}
-	does := fmt.Sprintf("if set %s is right, give %s its policy", oldest.Name, s.Set.Name)
-	if s.guarded() {
-		return s.edit(does, "label", "--overwrite", s.workload(), v1alpha1.LabelPolicy+"="+oldest.Spec.Policy)
-	}
-	return s.patch(does, fmt.Sprintf(`{"policy":%q}`, oldest.Spec.Policy))
+	return s.usePolicy(fmt.Sprintf("if set %s is right, give %s its policy", oldest.Name, s.Set.Name), oldest.Spec.Policy)
 }
 
 func cordon(s situation) Way { return s.editNode("cordon the node", "cordon", s.node) }

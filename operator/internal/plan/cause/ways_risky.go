@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"assent.dev/assent/operator/internal/plan/guard"
 )
 
 func (w Way) risks(what string) Way {
@@ -47,14 +45,6 @@ func relaxPolicy(s situation) Way {
 	w := editPolicy(s)
 	w.Does = "change the rule"
 	return w.risks("the change counts for all later steps")
-}
-
-// podsOnly needs the label, and an application of one set: two sets with different policies get no approval.
-func podsOnly(s situation) Way {
-	if !s.guarded() || !s.supported() || guard.Targeted(s.Set) || len(s.Siblings) > 0 {
-		return Way{}
-	}
-	return s.edit("judge by Ready pods alone", "assent", "guard", s.Set.Name, "--policy=default").risks("nothing checks quorum or replication anymore")
 }
 
 func together(s situation) Way {
