@@ -108,7 +108,7 @@ func earlierNodeIsCordoned(u *onCall) {
 	first, drain := u.drains("db-0")
 	require.Zero(u, drain.ends())
 	second, drain := u.drains("db-1")
-	u.takesFirstWay(u.asksWhy("node/"+second, waits, "node.closed", "pod/db-1 in"), "uncordon "+first)
+	u.takesFirstWay(u.asksWhy("node/"+second, waits, "node.closed", "pod/db-1 in", "Kubernetes +FailedScheduling"), "uncordon "+first)
 	require.Zero(u, drain.ends())
 }
 
@@ -117,7 +117,7 @@ func statefulSetMayNotCreate(u *onCall) {
 	u.kubectl("create quota small --hard=pods=3")
 	u.prints("get quota small", "pods: 3/3")
 	u.kubectl("scale statefulset db --replicas=4")
-	u.takesFirstWay(u.asksWhy("db"+u.editor(), waits, "pod.missing", "Kubernetes +FailedCreate: .*exceeded quota: small"), `"replicas":3`)
+	u.takesFirstWay(u.asksWhy("db"+u.editor(), needsPerson, "pod.refused", "Kubernetes +FailedCreate: .*exceeded quota: small"), `"replicas":3`)
 	u.says("kubectl assent why db", done, "is Stable")
 }
 

@@ -244,7 +244,7 @@ func setsDisagree(u *onCall) {
 
 func labelHasNoEffect(u *onCall) {
 	u.running()
-	u.says("kubectl assent guard db --policy legder --dry-run", failed, `no bundle is called "legder"; known: default, ledger`, "db is not labeled")
+	u.says("kubectl assent guard db --policy legder --dry-run", failed, `no bundle is called "legder"; known: default, etcd, ledger`, "db is not labeled")
 	u.kubectl("label statefulset db assent.dev/policy=legder")
 	u.says("kubectl assent status", needsPerson, "db +StatefulSet +NotGuarded", "kubectl assent why set/db")
 	u.says("kubectl assent status db", needsPerson, "db +StatefulSet +NotGuarded")

@@ -102,7 +102,7 @@ var byCondition = map[string]advice{
 	"TemplateInvalid":     {endsWhen: "the template is corrected", person: true, ways: []way{editSet}},
 	"RevisionNotFound":    {endsWhen: "spec.revision names a Revision of the set, or is removed", person: true, ways: []way{cancelUndo}},
 	"ApplicationConflict": byCode[question.CodeConflict],
-	"GuardIncomplete":     {endsWhen: "what the message names is corrected", person: true, ways: []way{editSet}},
+	"GuardIncomplete":     {endsWhen: "what the message names is corrected", person: true, ways: []way{editSet}, details: []way{quota}},
 	"ServiceTaken":        {endsWhen: "the set has a Service that fits, or accepts the one that is there", person: true, ways: []way{acceptService}, details: []way{listServices}},
 	"ServiceInvalid":      {endsWhen: "the set's Service is corrected", person: true, ways: []way{editSet}},
 	"ObjectRefused":       {endsWhen: "the API server accepts the object", person: true, details: []way{describeSet}},

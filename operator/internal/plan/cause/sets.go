@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -23,6 +24,10 @@ func (f *Finder) OfSet() []Cause {
 	if wanted := ptr.Deref(set.Spec.Replicas, 1); f.in.guarded() && set.Status.Replicas < wanted && len(f.faults) == 0 {
 		message := fmt.Sprintf("%s %s has created %d of %d pods", workload.FactsOf(set).Kind, set.Name, set.Status.Replicas, wanted)
 		c := situation{Input: f.in}.cause(CodeMissing, message, set.Status.Summary.Since)
+		if refused := workload.FactsOf(set).Refused; refused != "" { // the guard has tried the Pod in a dry run
+			c = c.at.cause(question.CodePodRefused, refused, c.Since)
+			all = slices.DeleteFunc(all, func(told Cause) bool { return told.Message == refused })
+		}
 		c.advice.ways = []way{func(s situation) Way { return s.scaleTo(int(set.Status.Replicas)) }}
 		all = append(all, c)
 	}

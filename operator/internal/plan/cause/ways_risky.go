@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 func (w Way) risks(what string) Way {
@@ -95,8 +97,8 @@ func forceDelete(s situation) Way {
 // releasePVCs is not offered while a Pod uses them: the data can still be saved then.
 func releasePVCs(s situation) Way {
 	var names []string
-	for i := range s.down.Spec.Claims {
-		if name := s.down.Spec.Claims[i].Name; s.actual == nil && s.mentions(" "+name+" is being deleted") {
+	for _, name := range statefulpod.ClaimNames(s.down) {
+		if s.actual == nil && s.mentions(" "+name+" is being deleted") {
 			names = append(names, name)
 		}
 	}
