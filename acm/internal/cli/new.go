@@ -35,20 +35,29 @@ var (
 	beforeLetter = regexp.MustCompile(`^[^a-z]+`)
 )
 
+// nextSteps takes the bundle's folder, its name as a Policy, and its name in the ACM.
+const nextSteps = `%[1]s: bundle created
+try it: acm test %[1]s
+write its name in the label assent.dev/policy, or in spec.policy:
+  shipped as a Policy (acm policy): %[2]s
+  loaded by the ACM (mounted or OCI): %[3]s
+`
+
 func newCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Write a bundle that passes its tests, to start from",
 		Long: `Write the folder of a new bundle: manifest, policy, thresholds, tests and a README. It passes acm test and opa test
-as it is. A hyphen in NAME becomes an underscore in the package, so that the policy of redis-cluster is redis_cluster.`,
+as it is. A hyphen in NAME becomes an underscore in the package. So the bundle session-cache is the policy session_cache
+when the ACM loads it, and session-cache when acm policy ships it as a Policy.`,
 		Example: "  acm new ledger\n  acm new session-cache --dir bundles",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runNew(cmd.OutOrStdout(), args[0], dir)
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", ".", "where to make the bundle's folder, for example bundles")
+	cmd.Flags().StringVar(&dir, "dir", ".", "where to create the bundle's folder, for example bundles")
 	return cmd
 }
 
@@ -62,13 +71,13 @@ func runNew(out io.Writer, name, parent string) error {
 	}
 	dir := filepath.Join(parent, name)
 	if err := os.MkdirAll(parent, 0o755); err != nil {
-		return fmt.Errorf("making the folder: %w", err)
+		return fmt.Errorf("creating the folder: %w", err)
 	}
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%s exists already and is left as it is; take another name, such as %s-2, or another --dir", dir, name)
 		}
-		return fmt.Errorf("making the folder: %w", err)
+		return fmt.Errorf("creating the folder: %w", err)
 	}
 	policy := strings.ReplaceAll(name, "-", "_")
 	names := strings.NewReplacer("NAME", name, "PACKAGE", policy)
@@ -81,7 +90,7 @@ func runNew(out io.Writer, name, parent string) error {
 			return fmt.Errorf("writing the bundle: %w", err)
 		}
 	}
-	fmt.Fprintf(out, "%s: a bundle for spec.policy: %s\ntry it: acm test %s\n", dir, policy, dir)
+	fmt.Fprintf(out, nextSteps, dir, strings.ReplaceAll(policy, "_", "-"), policy)
 	return nil
 }
 

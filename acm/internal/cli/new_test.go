@@ -13,11 +13,11 @@ func TestANewBundlePassesTheGateAtOnce(t *testing.T) {
 		dir  string
 		want string
 	}{
-		"plain":      {[]string{"ledger"}, "ledger", "ledger: a bundle for spec.policy: ledger\ntry it: acm test ledger\n"},
-		"hyphens":    {[]string{"redis-cluster-7"}, "redis-cluster-7", "redis-cluster-7: a bundle for spec.policy: redis_cluster_7\n"},
-		"a folder":   {[]string{"ledger", "--dir", "a/b"}, "a/b/ledger", "a/b/ledger: a bundle for spec.policy: ledger\n"},
-		"a keyword":  {[]string{"not"}, "not", "not: a bundle for spec.policy: not\n"},
-		"a constant": {[]string{"null"}, "null", "null: a bundle for spec.policy: null\n"},
+		"plain":      {[]string{"ledger"}, "ledger", "ledger: bundle created\ntry it: acm test ledger\n"},
+		"hyphens":    {[]string{"redis-cluster-7"}, "redis-cluster-7", "redis-cluster-7: bundle created\n"},
+		"a folder":   {[]string{"ledger", "--dir", "a/b"}, "a/b/ledger", "a/b/ledger: bundle created\n"},
+		"a keyword":  {[]string{"not"}, "not", "not: bundle created\n"},
+		"a constant": {[]string{"null"}, "null", "null: bundle created\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -55,4 +55,20 @@ func TestNewLeavesWhatExistsAlone(t *testing.T) {
 	entries, err := os.ReadDir("ledger")
 	require.NoError(t, err)
 	require.Empty(t, entries)
+}
+
+func TestNew(t *testing.T) {
+	for _, name := range []string{"a-b", "a_b"} {
+		t.Run("policy names of "+name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			code, out := acm("new", name)
+			require.Zero(t, code, out)
+			require.Contains(t, out, "(acm policy): a-b\n")
+			require.Contains(t, out, "(mounted or OCI): a_b\n")
+			code, out = acm("policy", name)
+			require.Zero(t, code, out)
+			require.Contains(t, out, "name: a-b\n")
+			require.Contains(t, out, "package apps.a_b")
+		})
+	}
 }
