@@ -159,7 +159,8 @@ func manifestProblem(file string, raw []byte, err error) Problem {
 	case strings.HasPrefix(p.Message, "unknown field "):
 		key := strings.TrimPrefix(p.Message, "unknown field ")
 		p.Line = lineAt(raw, int64(bytes.Index(raw, []byte(key))))
-		p.Message = "unknown key " + key + "; known: revision, roots, rego_version, metadata.assent.{contract, collectors.<name>.{max_age_seconds, port, settings}, groups.<name>.labels, connection.{images, signs, cluster, ports, logins, tls}}"
+		p.Message = "unknown key " + key + "; known: revision, roots, rego_version, metadata.assent.{contract, collectors.<name>.{max_age_seconds, port, settings}, " +
+			"groups.<name>.labels, connection.{images, signs, unless, cluster, ports, logins, tls, image_ca, needs_login, caveats}}"
 	}
 	return p
 }

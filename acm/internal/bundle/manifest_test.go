@@ -2,12 +2,15 @@ package bundle_test
 
 import (
 	"fmt"
+	"reflect"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/operator/api/connection"
 )
 
 func manifestWith(collectors string) []byte {
@@ -54,4 +57,16 @@ func TestFactsAboutPodsAlwaysHaveAnAgeLimit(t *testing.T) {
 	m, err := bundle.ParseManifest("db/.manifest", []byte(`{"roots": ["apps/db"], "metadata": {"assent": {"contract": "v1"}}}`))
 	require.NoError(t, err)
 	require.Equal(t, 10*time.Second, m.Collectors["kubernetes"].MaxAge)
+}
+
+func TestParseManifest(t *testing.T) {
+	t.Run("unknown key lists all connection keys", func(t *testing.T) {
+		var keys []string
+		for _, field := range reflect.VisibleFields(reflect.TypeFor[connection.Hints]()) {
+			key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			keys = append(keys, key)
+		}
+		_, err := bundle.ParseManifest("db/.manifest", []byte(`{"metadata": {"assent": {"connection": {"caveat": []}}}}`))
+		require.ErrorContains(t, err, "connection.{"+strings.Join(keys, ", ")+"}")
+	})
 }
