@@ -74,7 +74,7 @@ var Kinds = map[schema.GroupVersionKind]func() client.Object{
 
 // Of takes manifests of Kinds. Those without a namespace are in the given one.
 func Of(manifests []*unstructured.Unstructured, namespace string) (Input, error) {
-	in := Input{NoStandIns: true}
+	in := Input{NoStandIns: true, FromFiles: true}
 	for _, m := range manifests {
 		o := Kinds[m.GroupVersionKind()]()
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, o); err != nil {

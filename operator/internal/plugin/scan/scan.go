@@ -23,6 +23,8 @@ type Input struct {
 	Namespaces map[string]*Namespace
 	// NoBudgets and NoStandIns: they could not be read, so their absence says nothing.
 	NoBudgets, NoStandIns bool
+	// FromFiles: the objects are manifests, which may never have been applied.
+	FromFiles bool
 	// NotInstalled: the cluster lacks Assent's kinds.
 	NotInstalled bool
 	Lacks        []string
@@ -52,7 +54,7 @@ type Application struct {
 	// System is the name of its policy; empty when none is recognized.
 	System string `json:"system,omitempty"`
 	Sets   []Set  `json:"sets"`
-	// Guarded: nothing is left to do. Guard says how far it is guarded; empty for not at all.
+	// Guarded: nothing is left to do, except to apply scanned files. Guard says how far it is guarded; empty for not at all.
 	Guarded bool   `json:"guarded"`
 	Guard   string `json:"guard,omitempty"`
 	// Risks are what could go wrong in a drain today.

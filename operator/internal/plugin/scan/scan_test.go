@@ -211,3 +211,13 @@ func TestNamesInCommandsStayText(t *testing.T) {
 	require.Equal(t, "kubectl exec -n shop statefulset/db -- cat '/a;b' | kubectl create secret generic db-assent-ca --from-file=ca.crt=/dev/stdin -n shop",
 		a.ToDo[0].Command)
 }
+
+func TestOf(t *testing.T) {
+	t.Run("guarded only once applied", func(t *testing.T) {
+		in, err := Of(nil, "shop")
+		require.NoError(t, err)
+		a := scannedIn(t, in, Wish{}, set("db", "image: etcd", "labels: {assent.dev/policy: etcd}"))[0]
+		require.Equal(t, "once applied, by policy etcd", a.Guard)
+		require.Empty(t, a.Command, "the file needs no change")
+	})
+}

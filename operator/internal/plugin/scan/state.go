@@ -72,6 +72,8 @@ func (g *group) effect(policy string, own *v1alpha1.Policy) (holds bool, text st
 		return false, fmt.Sprintf("no: it asks for policy %s, and Assent is not installed", policy)
 	case unseen >= 0 && !g.in.NoStandIns:
 		return false, fmt.Sprintf("no: %s asks for policy %s, and that has no effect", g.members[unseen].Name, policy)
+	case g.in.FromFiles:
+		return true, "once applied, by policy " + policy
 	}
 	return true, "by policy " + policy
 }
