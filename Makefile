@@ -117,7 +117,7 @@ build: ## Build the operator, the ACM and the kubectl plugin into bin/
 	@ln -sf kubectl-assent bin/kubectl_complete-assent
 
 .PHONY: images
-images: ## Pack both programs as container images, without a container engine (REPOSITORY=registry.example.com/assent TAG=1.0 PUSH=1: send them there; ARCHITECTURES='amd64 arm64')
+images: ## Pack both binaries as container images, without a container engine (REPOSITORY=registry.example.com/assent TAG=1.0 PUSH=1: send them there; ARCHITECTURES='amd64 arm64')
 	$(call say,images of the operator and the ACM)
 	@rm -rf bin/linux-*
 	@$(call for_linux,bin,$(or $(ARCHITECTURES),$$(go env GOARCH)),$(GIVEN_VERSION),./operator ./acm)
@@ -132,7 +132,7 @@ packages: ## Write install.yaml, the Helm chart and the OLM bundle into bin/pack
 # The bytes must not depend on the caller's flags, or on whether the source lies in a git repository.
 .PHONY: release
 release: export GOFLAGS = -buildvcs=false
-release: ## Write programs, images, packages, a bill of materials and checksums into bin/release (VERSION=1.2.3 REPOSITORY=registry.example.com/assent PUSH=1)
+release: ## Write binaries, images, packages, a bill of materials and checksums into bin/release (VERSION=1.2.3 REPOSITORY=registry.example.com/assent PUSH=1)
 	$(call say,release $(VERSION))
 	@[[ '$(VERSION)' =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$$ ]] || { echo 'VERSION=$(VERSION): write it as 1.2.3 or 1.2.3-rc.1' >&2; exit 1; }
 	@rm -rf bin/release
@@ -283,12 +283,12 @@ test-config: integration-tools controlplane ## Only the manifests: kustomize, CR
 	@go test -tags integration -timeout 20m $(TESTFLAGS) ./test/install/... ./config/release/packaging/...
 
 .PHONY: test-e2e
-test-e2e: servers controlplane ## The demo's scenarios and a short life of each real system: real Kubernetes, operator and ACM under their own accounts
+test-e2e: servers controlplane ## The demo's scenarios and a short scenario of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
 	@go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased|^TestLabelAlone' $(TESTFLAGS) ./test/e2e
 
 .PHONY: e2e
-e2e: ## One real system through its whole life under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, mysql-replication, opensearch, patroni, postgresql, rabbitmq, redis, redis-cluster, redis-replication, zookeeper or all)
+e2e: ## One real system through its whole scenario under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, mysql-replication, opensearch, patroni, postgresql, rabbitmq, redis, redis-cluster, redis-replication, zookeeper or all)
 	$(call say,end to end: $(APP))
 	@.ci/systems whole '$(APP)' $(TESTFLAGS)
 

@@ -40,7 +40,7 @@ func newLease(config *rest.Config, o *options) (*leader.Lease, error) {
 	config.Timeout = leaseTimeout
 	client, err := coordination.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("making the client of the Lease: %w", err)
+		return nil, fmt.Errorf("creating the client of the Lease: %w", err)
 	}
 	return leader.New(client, o.leaderNamespace, leaseName, host+"_"+id, clock.RealClock{}), nil
 }

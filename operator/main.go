@@ -24,7 +24,7 @@ func main() {
 func sessionID() (string, error) {
 	raw := make([]byte, 12)
 	if _, err := rand.Read(raw); err != nil {
-		return "", fmt.Errorf("making a session id: %w", err)
+		return "", fmt.Errorf("creating a session id: %w", err)
 	}
 	return hex.EncodeToString(raw), nil
 }

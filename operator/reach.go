@@ -33,11 +33,11 @@ type reach struct {
 func findReach(ctx context.Context, log logr.Logger, config *rest.Config, o *options) (reach, error) {
 	r := reach{scheme: runtime.NewScheme()}
 	if err := errors.Join(clientgoscheme.AddToScheme(r.scheme), v1alpha1.AddToScheme(r.scheme)); err != nil {
-		return r, fmt.Errorf("registering kinds: %w", err)
+		return r, fmt.Errorf("registering API types: %w", err)
 	}
 	c, err := client.New(config, client.Options{Scheme: r.scheme})
 	if err != nil {
-		return r, fmt.Errorf("making a client: %w", err)
+		return r, fmt.Errorf("creating a client: %w", err)
 	}
 	if r.nodes, err = may(ctx, c, "", schema.GroupResource{Resource: "nodes"}, "get", "list", "watch", "patch"); err != nil {
 		return r, err

@@ -79,7 +79,7 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	}
 	m, err := metrics.New(ctrlmetrics.Registry)
 	if err := errors.Join(err, ctrlmetrics.Registry.Register(buildinfo.Metric("operator"))); err != nil {
-		return errors.Join(fmt.Errorf("making the metrics: %w", err), closeAll())
+		return errors.Join(fmt.Errorf("creating the metrics: %w", err), closeAll())
 	}
 	m.Leading(false)
 	tracer := tracing.Start("assent-operator", log.WithName("tracing"))
@@ -153,7 +153,7 @@ func newManager(config *rest.Config, o *options, lease *leader.Lease, r reach) (
 		LeaderElection:         lease != nil, LeaderElectionID: leaseName, LeaderElectionResourceLockInterface: lease,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("making the manager: %w", err)
+		return nil, fmt.Errorf("creating the manager: %w", err)
 	}
 	for _, kind := range kinds {
 		// Asked for before the start, so that a replica in waiting has its caches warm.

@@ -24,7 +24,7 @@ func addTargets(ctx context.Context, mgr ctrl.Manager, o *options, r reach) (*ku
 	}
 	c, err := cache.New(mgr.GetConfig(), options)
 	if err != nil {
-		return nil, fmt.Errorf("making the cache of targets: %w", err)
+		return nil, fmt.Errorf("creating the cache of targets: %w", err)
 	}
 	for _, kind := range []client.Object{&v1alpha1.Policy{}, kube.StatefulSetMetadata()} {
 		if _, err := c.GetInformer(ctx, kind, cache.BlockUntilSynced(false)); err != nil {

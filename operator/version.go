@@ -16,7 +16,7 @@ const oldest = "1.33"
 func checkKubernetes(config *rest.Config) error {
 	client, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
-		return fmt.Errorf("making a client: %w", err)
+		return fmt.Errorf("creating a client: %w", err)
 	}
 	info, err := client.ServerVersion()
 	if err != nil {

@@ -40,7 +40,7 @@ func (s *suite) rules() []rule {
 		{"UnknownFieldsAreIgnored", "a newer operator sends fields that an older ACM does not know", approve, unknownFields},
 		{"WhatIsUnknownIsNotApproved", "a newer operator may ask for steps that an older ACM cannot evaluate", approve, unknownType},
 		{"AnErrorSaysWhatIsWrong", "people read it in the operator's status", approve, clearError},
-		{"ALargeApplicationFits", "gRPC takes 4 MiB unless told otherwise, and the question of 100,000 pods is larger", deferred, large},
+		{"ALargeApplicationFits", "gRPC takes 4 MiB unless told otherwise, and the request of 100,000 pods is larger", deferred, large},
 		{"PreviewReservesNothing", "people ask it at any time; an ACM may also leave it out", approve, preview},
 		{"WatchSaysWhenToAskAgain", "without notifications a deferred pod waits for the next heartbeat; an ACM may also leave it out", deferred, watch},
 		{"AnApprovalOfAnEarlierSessionCountsUntilItExpires", "a leader that was replaced may still act on it", approve, earlierApproval},

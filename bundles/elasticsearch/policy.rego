@@ -54,7 +54,7 @@ defer contains keeping_excluded(r) if {
 	input.target.goes_down == true
 	copies := health.initializing_shards + health.delayed_unassigned_shards
 	copies > 0
-	r := {"code": "elasticsearch.recovering", "message": sprintf("copies of shards are being made or waited for: %d", [copies])}
+	r := {"code": "elasticsearch.recovering", "message": sprintf("copies of shards are being created or waited for: %d", [copies])}
 }
 
 # METADATA

@@ -31,7 +31,7 @@ defer contains r if {
 }
 
 # METADATA
-# title: Claims are deleted after the member is removed
+# title: PVCs are deleted after the member is removed
 # description: >
 #   As long as the cluster lists the member, its data may be wanted back. Somebody removes the member first, while
 #   the others have their majority.
@@ -44,13 +44,13 @@ defer contains by_acm(r) if {
 	listed
 	r := {
 		"code": "etcd.still_member",
-		"message": sprintf("%s is still a member of the cluster; its claims stay until it is removed", [input.operation.pod]),
+		"message": sprintf("%s is still a member of the cluster; its PVCs stay until it is removed", [input.operation.pod]),
 		"need": {"action": "member.remove", "subject": input.operation.pod},
 	}
 }
 
 # METADATA
-# title: Claims are kept while the member list is unknown
+# title: PVCs are kept while the member list is unknown
 # description: A member list counts only from a cluster that has its majority.
 # custom:
 #   codes: [etcd.membership_unknown] # The PVCs stay, because no majority can confirm that the member is removed.

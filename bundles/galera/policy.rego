@@ -119,7 +119,7 @@ joining := {pod | some pod, step in input.in_flight; step.joins == true}
 donors := {pod | some pod, m in data.facts.raw.galera.members; startswith(m.state, "Donor")}
 
 # METADATA
-# title: Claims are kept while the majority is not known to be up
+# title: PVCs are kept while the majority is not known to be up
 # description: What a member had may then be all that is left of the last rows.
 # custom:
 #   codes: [galera.claims_needed] # The PVCs stay until a majority of the members is known to be up.
@@ -130,7 +130,7 @@ defer contains r if {
 	not majority
 	r := {
 		"code": "galera.claims_needed",
-		"message": sprintf("the claims of %s stay while it is not known that a majority of the members is up", [input.operation.pod]),
+		"message": sprintf("the PVCs of %s stay while it is not known that a majority of the members is up", [input.operation.pod]),
 	}
 }
 

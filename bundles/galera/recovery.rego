@@ -122,7 +122,7 @@ deny contains r if {
 	not input.application.bootstrapping == true
 	r := {
 		"code": "galera.no_data",
-		"message": "there has been a cluster and no member has data; restore a backup, or delete the set and begin anew",
+		"message": "there has been a cluster and no member has data; restore a backup, or delete the set and start over",
 		"retry_after": 60,
 	}
 }

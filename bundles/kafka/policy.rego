@@ -98,7 +98,7 @@ defer contains r if {
 }
 
 # METADATA
-# title: Old claims stay until the new broker has its copies
+# title: Old PVCs stay until the new broker has its copies
 # description: It begins with none, and fetches them from the others for hours.
 # custom:
 #   codes: [kafka.copies_behind] # The old broker's PVCs stay until its replacement is in sync.
@@ -109,7 +109,7 @@ defer contains r if {
 	behind := data.facts.raw.kafka.behind[input.operation.counterpart]
 	r := {
 		"code": "kafka.copies_behind",
-		"message": sprintf("the claims of %s stay while %s is behind in partitions (%v)", [input.operation.pod, input.operation.counterpart, behind]),
+		"message": sprintf("the PVCs of %s stay while %s is behind in partitions (%v)", [input.operation.pod, input.operation.counterpart, behind]),
 	}
 }
 

@@ -91,7 +91,7 @@ deny contains r if {
 	input.application.bootstrapping == false
 	r := {
 		"code": "mysql.no_data",
-		"message": "there has been a group and no member has data; restore a backup, or delete the set and begin anew",
+		"message": "there has been a group and no member has data; restore a backup, or delete the set and start over",
 		"retry_after": 60,
 	}
 }

@@ -178,7 +178,7 @@ defer contains by_acm(r) if {
 }
 
 # METADATA
-# title: Old claims stay while slots have too few copies
+# title: Old PVCs stay while slots have too few copies
 # description: After a swap the new node may follow another master than the old node did, or no master yet.
 # custom:
 #   codes: [redis_cluster.copies_missing] # The old node's PVCs stay while slots have too few copies.
@@ -191,7 +191,7 @@ defer contains r if {
 	count(few) > 0
 	r := {
 		"code": "redis_cluster.copies_missing",
-		"message": sprintf("the claims of %s stay while slots %s have fewer than %v copies", [input.operation.pod, concat(", ", few), input.options.own.copies]),
+		"message": sprintf("the PVCs of %s stay while slots %s have fewer than %v copies", [input.operation.pod, concat(", ", few), input.options.own.copies]),
 	}
 }
 

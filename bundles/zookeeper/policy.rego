@@ -22,7 +22,7 @@ deny contains r if some r in acm.deny
 defer contains r if some r in acm.defer
 
 # METADATA
-# title: Claims are kept while the majority is not known to be up
+# title: PVCs are kept while the majority is not known to be up
 # description: >
 #   What a member had may then be all that is left of the last transactions.
 # custom:
@@ -34,7 +34,7 @@ defer contains r if {
 	not majority
 	r := {
 		"code": "zookeeper.claims_needed",
-		"message": sprintf("the claims of %s stay while it is not known that a majority of the voters is up", [input.operation.pod]),
+		"message": sprintf("the PVCs of %s stay while it is not known that a majority of the voters is up", [input.operation.pod]),
 	}
 }
 

@@ -28,7 +28,7 @@ spec:
         !has(request.options) || !(has(request.options.propagationPolicy) && request.options.propagationPolicy == 'Orphan' ||
         has(request.options.orphanDependents) && request.options.orphanDependents)
       reason: Forbidden
-      message: "propagationPolicy: Orphan would leave pods that nobody looks after; delete the set with its pods; its claims stay unless spec.retention.whenDeleted is Delete"
+      message: "propagationPolicy: Orphan would leave pods that nobody looks after; delete the set with its pods; its PVCs stay unless spec.retention.whenDeleted is Delete"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

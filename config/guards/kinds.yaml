@@ -30,7 +30,7 @@ spec:
         oldObject.metadata.annotations['assent.dev/confirm-deletion'] == 'true'
       reason: Forbidden
       messageExpression: >-
-        'this kind goes with every object of it in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. To remove it for good: kubectl annotate crd ' + oldObject.metadata.name + ' assent.dev/confirm-deletion=true'
+        'deleting this CRD deletes all its objects in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. To remove it for good: kubectl annotate crd ' + oldObject.metadata.name + ' assent.dev/confirm-deletion=true'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

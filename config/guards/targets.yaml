@@ -116,7 +116,7 @@ spec:
         !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid) &&
         o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
       reason: Forbidden
-      message: "Assent deletes this claim once its policy approves; see: kubectl get op"
+      message: "Assent deletes this PVC once its policy approves; see: kubectl get op"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

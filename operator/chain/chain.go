@@ -113,7 +113,7 @@ func New(o Options) ([]Link, error) {
 	if m == nil {
 		var err error
 		if m, err = metrics.New(nil); err != nil {
-			return nil, fmt.Errorf("making the metrics: %w", err)
+			return nil, fmt.Errorf("creating the metrics: %w", err)
 		}
 	}
 	var recorder event.Recorder = event.Discard{}

@@ -138,7 +138,7 @@ func TestAPodIsMadeOnceItsTerminatingClaimIsGone(t *testing.T) {
 		w.round()
 	}
 	require.Nil(t, w.pod("db-0"), "it would never find its volume")
-	require.Contains(t, w.statefulPod("db-0").Status.Message, "claim data-db-0 is being deleted since")
+	require.Contains(t, w.statefulPod("db-0").Status.Message, "PVC data-db-0 is being deleted since")
 	require.True(t, w.get("data-db-0", claim))
 	claim.Finalizers = nil
 	require.NoError(t, w.Update(t.Context(), claim))

@@ -131,7 +131,7 @@ clear if {
 }
 
 # METADATA
-# title: The question is complete
+# title: The input is complete
 # description: >
 #   Most rules begin with one of these. Were it absent, the rule would be silent, which must not look like consent.
 complete if {

@@ -62,7 +62,7 @@ defer contains r if {
 }
 
 # METADATA
-# title: Old claims stay until the new pod has its copies
+# title: Old PVCs stay until the new pod has its copies
 # description: After a swap. What they hold may have to stand in for a copy that is still being made.
 # custom:
 #   codes: [drained.not_copied] # The old pod's PVCs stay until its replacement has caught up.
@@ -74,7 +74,7 @@ defer contains r if {
 	not data.facts.members[new].caught_up == true
 	r := {
 		"code": "drained.not_copied",
-		"message": sprintf("the claims of %s stay until %s is known to be caught up", [input.operation.pod, new]),
+		"message": sprintf("the PVCs of %s stay until %s is known to be caught up", [input.operation.pod, new]),
 	}
 }
 

@@ -61,7 +61,7 @@ test_old_claims_stay_until_the_new_pod_has_its_copies if {
 	release := {"operation": {"type": "swap", "stage": "release", "pod": "db-4", "counterpart": "db-3"}}
 	d := ask(object.union(release, {"members": {"db-3": {"caught_up": false}}}))
 	testing.expect(d, "defer", {"drained.not_copied"})
-	message(d) == "the claims of db-4 stay until db-3 is known to be caught up"
+	message(d) == "the PVCs of db-4 stay until db-3 is known to be caught up"
 	testing.expect(ask(release), "defer", {"drained.not_copied"})
 	testing.expect(ask(object.union(release, {"members": {"db-3": {}}})), "approve", set())
 	testing.expect(ask(object.union(release, {"members": {"db-3": {}}, "operation": {"stage": "remove"}})), "approve", set())

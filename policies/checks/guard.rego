@@ -58,7 +58,7 @@ defer contains r if {
 }
 
 # METADATA
-# title: No claim is deleted while nothing is up
+# title: No PVC is deleted while nothing is up
 # description: >
 #   Pods that are being repaired are not unexpectedly down, so the rule above does not count them. Until one of them is
 #   back, the claims of the pod that has left may hold the only good copy.
@@ -73,7 +73,7 @@ defer contains r if {
 	input.totals.down.count == input.totals.pods
 	r := {
 		"code": "guard.wide_fault",
-		"message": sprintf("no pod of the application is up; the claims of %s are deleted once one is", [input.operation.pod]),
+		"message": sprintf("no pod of the application is up; the PVCs of %s are deleted once one is", [input.operation.pod]),
 	}
 }
 

@@ -213,7 +213,7 @@ releases := object.union(object.remove(base, {"pods"}), {
 test_no_claim_is_deleted_while_nothing_is_up if {
 	d := testing.library(releases)
 	testing.expect(d, "defer", {"guard.wide_fault"})
-	message(d) == "no pod of the application is up; the claims of db-1 are deleted once one is"
+	message(d) == "no pod of the application is up; the PVCs of db-1 are deleted once one is"
 }
 
 test_claims_are_deleted_once_a_pod_is_up if testing.expect(

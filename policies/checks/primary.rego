@@ -154,7 +154,7 @@ gives_up if {
 gives_up if input.operation.stage == "release"
 
 # METADATA
-# title: Old claims stay until the new pod has its copy
+# title: Old PVCs stay until the new pod has its copy
 # description: After a swap.
 # custom:
 #   codes: [primary.not_copied] # The old pod's PVCs stay until its replacement has caught up.
@@ -164,7 +164,7 @@ defer contains r if {
 	input.operation.stage == "release"
 	new := input.operation.counterpart
 	not data.facts.members[new].caught_up == true
-	r := {"code": "primary.not_copied", "message": sprintf("the claims of %s stay until %s is known to be caught up", [input.operation.pod, new])}
+	r := {"code": "primary.not_copied", "message": sprintf("the PVCs of %s stay until %s is known to be caught up", [input.operation.pod, new])}
 }
 
 # METADATA

@@ -211,7 +211,7 @@ ignored_of(application, op, options) := {name: entry |
 	application.sets[op.set]
 	count([set | some set in application.sets; set.replicas > 0]) == 0
 	some name in object.get(options, ["stop", "ignores"], [])
-	entry := {"until": 0, "by": "spec.replicas", "why": "the whole application is scaled to 0 and keeps its claims"}
+	entry := {"until": 0, "by": "spec.replicas", "why": "the whole application is scaled to 0 and keeps its PVCs"}
 }
 
 # METADATA

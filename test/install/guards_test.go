@@ -154,19 +154,19 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 			o := wrap.LiStatefulSet("default", "limited").Obj()
 			return admin.Delete(ctx, o, client.DryRunAll, client.PropagationPolicy(metav1.DeletePropagationOrphan))
 		}, "propagationPolicy: Orphan would leave pods that nobody looks after; delete the set with its pods; " +
-			"its claims stay unless spec.retention.whenDeleted is Delete"},
+			"its PVCs stay unless spec.retention.whenDeleted is Delete"},
 		"a kind": {dryDelete(admin, kind("statefulpods.assent.dev")),
-			"this kind goes with every object of it in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. " +
+			"deleting this CRD deletes all its objects in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. " +
 				"To remove it for good: kubectl annotate crd statefulpods.assent.dev assent.dev/confirm-deletion=true"},
 		"a kind among many": {dryDeleteAll(admin, kind("statefulpods.assent.dev")),
-			"this kind goes with every object of it in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. " +
+			"deleting this CRD deletes all its objects in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. " +
 				"To remove it for good: kubectl annotate crd statefulpods.assent.dev assent.dev/confirm-deletion=true"},
 		"a protected set among many": {dryDeleteAll(admin, set),
 			"spec.deletionProtection: is true, so this set is not deleted; set it to false first"},
 		"what the operator makes": {dryDelete(admin, revision),
-			"only the operator deletes revisions, and makes them again if they go; edit or delete the LiStatefulSet guarded instead"},
+			"only the operator deletes revisions, and recreates them if they go; edit or delete the LiStatefulSet guarded instead"},
 		"what the operator makes, among many": {dryDeleteAll(admin, revision),
-			"only the operator deletes revisions, and makes them again if they go; edit or delete the LiStatefulSet guarded instead"},
+			"only the operator deletes revisions, and recreates them if they go; edit or delete the LiStatefulSet guarded instead"},
 		"most pods in one edit": {dryEdit(admin, "guarded", replicas(2)),
 			"spec.replicas: from 5 to 2 removes more than 50% of the pods (spec.scaleIn.maxPercent) in one edit; go in smaller steps, " +
 				`or confirm it with the annotation assent.dev/confirm-replicas: "2@1", good for this edit`},

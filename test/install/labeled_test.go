@@ -282,7 +282,7 @@ func policyIsMissing(u *tenant) {
 
 func optionsAreAnnotations(u *tenant) {
 	u.guardedBy("gate")
-	require.Contains(u, u.kubectl("annotate statefulset db assent.dev/update=InPlaceIfPossible"), "update needs pods that Assent makes itself")
+	require.Contains(u, u.kubectl("annotate statefulset db assent.dev/update=InPlaceIfPossible"), "update needs pods that Assent creates itself")
 	u.awaits("set db 3 Waiting annotation assent.dev/update is ignored")
 	u.prints(`patch lss db --type merge -p {"spec":{"reservedIndices":[0]}}`, "this set only stands in for StatefulSet db")
 	u.prints("scale lss db --replicas=2", "this set only stands in for StatefulSet db; scale that")

@@ -207,7 +207,7 @@ func (m *mover) isDisturbed() {
 
 	m.create(&appsv1.StatefulSet{}, movedStatefulSet)
 	m.claimsGoWith(m.statefulSet())
-	m.refused(command, "was made again")
+	m.refused(command, "was recreated")
 	m.run("kubectl delete statefulset db --cascade=orphan --wait=false")
 	wait.For(m, "the StatefulSet is gone again", func() bool { return m.statefulSet().UID == "" })
 

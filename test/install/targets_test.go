@@ -146,7 +146,7 @@ func targetedWithoutOperator(u *tenant) {
 	require.Contains(u, u.refused(deletePod+"db-1"), "kubectl annotate pod db-1 -n "+u.ns+" assent.dev/confirm-deletion=true")
 	require.ErrorContains(u, u.evict("db-1"), "the Assent operator did not answer")
 	owned := fmt.Sprintf(`{"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"db-2","uid":%q}]}}`, before["db-2"].UID)
-	require.Contains(u, u.refused("patch pvc data-db-2 -p "+owned), "Assent deletes this claim")
+	require.Contains(u, u.refused("patch pvc data-db-2 -p "+owned), "Assent deletes this PVC")
 
 	deletes := func(pod *corev1.Pod, user, group string, options ...client.DeleteOption) error {
 		config := rest.CopyConfig(u.cp.Config())

@@ -68,7 +68,7 @@ func otherKind(block *pem.Block, algorithm, flag string) error {
 			return fmt.Errorf("it holds an RSA key and %s wants an EC one; use %s RS256", algorithm, flag)
 		}
 	case ed25519.PrivateKey, ed25519.PublicKey:
-		return fmt.Errorf("it holds an Ed25519 key, with which bundles cannot be signed; make an EC key and use %s ES256", flag)
+		return fmt.Errorf("it holds an Ed25519 key, with which bundles cannot be signed; create an EC key and use %s ES256", flag)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func evict(ctx context.Context, account, pod string) error {
 		BearerTokenFile: filepath.Join(account, "token"), TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(account, "ca.crt")},
 	})
 	if err != nil {
-		return fmt.Errorf("making the Kubernetes client: %w", err)
+		return fmt.Errorf("creating the Kubernetes client: %w", err)
 	}
 	err = client.PolicyV1().Evictions(string(namespace)).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: string(namespace)}})
 	if err != nil && !apierrors.IsTooManyRequests(err) {

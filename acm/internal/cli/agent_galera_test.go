@@ -52,5 +52,5 @@ func TestTheProgramIsCopiedSoThatItRuns(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, copyProgram(program, copied))
 	require.NoError(t, exec.CommandContext(t.Context(), copied).Run())
-	require.ErrorContains(t, copyProgram(program, filepath.Join(copied, "below")), "copying this program")
+	require.ErrorContains(t, copyProgram(program, filepath.Join(copied, "below")), "copying this binary")
 }

@@ -17,7 +17,7 @@ func installCommand() *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error {
 			self, err := os.Executable()
 			if err != nil {
-				return fmt.Errorf("finding this program: %w", err)
+				return fmt.Errorf("finding this binary: %w", err)
 			}
 			return copyProgram(self, args[0])
 		},
@@ -27,16 +27,16 @@ func installCommand() *cobra.Command {
 func copyProgram(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {
-		return fmt.Errorf("reading this program: %w", err)
+		return fmt.Errorf("reading this binary: %w", err)
 	}
 	defer func() { _ = in.Close() }() // it was only read
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o755)
 	if err != nil {
-		return fmt.Errorf("copying this program: %w", err)
+		return fmt.Errorf("copying this binary: %w", err)
 	}
 	_, err = io.Copy(out, in)
 	if err := errors.Join(err, out.Close()); err != nil {
-		return fmt.Errorf("copying this program: %w", err)
+		return fmt.Errorf("copying this binary: %w", err)
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func (o *collectOptions) listed(ctx context.Context, m evaluator.Manifest) (fact
 	}
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return facts.Changes{}, fmt.Errorf("making the Kubernetes client: %w", err)
+		return facts.Changes{}, fmt.Errorf("creating the Kubernetes client: %w", err)
 	}
 	pods, err := k8s.List(ctx, client, o.namespace, o.application, m.Groups)
 	if err == nil && len(pods.Pods) == 0 {

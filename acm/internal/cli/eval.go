@@ -144,7 +144,7 @@ func loadPolicy(ctx context.Context, dir string, budget time.Duration) (*engine.
 	}
 	policy, ok := loaded.Policy.(*engine.Policy)
 	if !ok {
-		return nil, "", fmt.Errorf("the gate made a %T", loaded.Policy)
+		return nil, "", fmt.Errorf("the gate returned a %T", loaded.Policy)
 	}
 	return policy, name, nil
 }

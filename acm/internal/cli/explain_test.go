@@ -125,7 +125,7 @@ func TestExplainFindsADecisionInALog(t *testing.T) {
 		"two such":         {[]string{"--log", named, "--id", "0d"}, `log has 2 decisions whose id begins with "0d", such as 0d3f-1, 0d4a-2; give more of it`},
 		"an empty id":      {[]string{"--log", file, "--id", ""}, `log has no decision with the id ""`},
 		"a cut line":       {[]string{"--log", cut, "--id", id}, "among those that can be read; "},
-		"another version":  {[]string{"--log", less, "--id", id}, "acm: not known: the recorded question has no input.target.goes_down"},
+		"another version":  {[]string{"--log", less, "--id", id}, "acm: not known: the recorded request has no input.target.goes_down"},
 		"another contract": {[]string{"--log", foreign, "--id", id}, `recorded under policy contract "v2", and this acm knows "v1"`},
 		"no id":            {[]string{"--log", file}, "if any flags in the group [log id] are set they must all be set; missing [id]"},
 		"nothing":          {nil, "at least one of the flags in the group [facts log] is required"},

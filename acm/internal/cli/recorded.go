@@ -31,12 +31,12 @@ func otherContract(contract string) error {
 func (s schemas) checkComplete(r *decisionlog.Record) error {
 	var asked any
 	if err := json.Unmarshal(r.Asked, &asked); err != nil {
-		return fmt.Errorf("reading the question of %s: %w", r.ID, err)
+		return fmt.Errorf("reading the request of %s: %w", r.ID, err)
 	}
 	for _, v := range s.violations("input", asked) {
 		if required, ok := v.ErrorKind.(*kind.Required); ok {
 			path := bundle.Dotted(append(v.InstanceLocation, required.Missing[0]))
-			return explain.NotKnown("the recorded question has no input." + path + ": another version of the ACM wrote it")
+			return explain.NotKnown("the recorded request has no input." + path + ": another version of the ACM wrote it")
 		}
 	}
 	return nil

@@ -108,7 +108,7 @@ func readLog(in io.Reader, file string, each func(*decisionlog.Record) error) (b
 		return each(r)
 	})
 	if passed.Broken > 0 {
-		broken = fmt.Errorf("%s:%d: this and %d other lines are not whole, so their decisions are not known: %w; copy the log anew", file, passed.First, passed.Broken-1, passed.Why)
+		broken = fmt.Errorf("%s:%d: this and %d other lines are not whole, so their decisions are not known: %w; copy the log again", file, passed.First, passed.Broken-1, passed.Why)
 	}
 	if err == nil && !found && broken == nil {
 		return nil, fmt.Errorf("%s: none of its %d lines is a decision; want what acm serve --decision-log writes", file, passed.Others)

@@ -131,7 +131,7 @@ func TestReplayDoesNotGuess(t *testing.T) {
 			then: bundletest.Bundle("app"), now: bundletest.Bundle("app"), log: func(text string) string {
 				return strings.ReplaceAll(text, `"goes_down":true,`, "")
 			},
-			want: "0 the same, 0 different, 2 not known\nnot known (2): the recorded question has no input.target.goes_down: another version of the ACM wrote it\n",
+			want: "0 the same, 0 different, 2 not known\nnot known (2): the recorded request has no input.target.goes_down: another version of the ACM wrote it\n",
 		},
 		"another collector": {
 			then: bundletest.Bundle("app"),

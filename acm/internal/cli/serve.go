@@ -248,7 +248,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	config.DisableCompression = true // the API server is near, and would compress each event of a watch
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("making the Kubernetes client: %w", err)
+		return nil, fmt.Errorf("creating the Kubernetes client: %w", err)
 	}
 	gate, err := newGate(o.budget)
 	if err != nil {

@@ -21,7 +21,7 @@ func (p *process) addPolicies(o serveOptions, config *rest.Config, gate bundle.G
 	client, err1 := kubernetes.NewForConfig(config)
 	objects, err2 := dynamic.NewForConfig(config)
 	if err := errors.Join(err1, err2); err != nil {
-		return fmt.Errorf("making the Kubernetes client: %w", err)
+		return fmt.Errorf("creating the Kubernetes client: %w", err)
 	}
 	p.bundles = bundle.NewManager(bundle.Options{
 		Dir: o.bundles, Key: o.key, Gate: gate, Clock: collecting.Clock, Log: p.log.WithName("bundles"), MaxAge: o.bundleMaxAge, Linger: bundle.Linger,

@@ -40,11 +40,11 @@ func (f Files) Config() (*tls.Config, error) {
 	if f.CA != "" {
 		text, err := f.read(f.CA)
 		if err != nil {
-			return nil, fmt.Errorf("reading the certificate authority: %w", err)
+			return nil, fmt.Errorf("reading the CA certificate: %w", err)
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("reading the certificate authority: %s holds no certificate", f.CA)
+			return nil, fmt.Errorf("reading the CA certificate: %s holds no certificate", f.CA)
 		}
 	}
 	if f.Cert != "" || f.Key != "" {

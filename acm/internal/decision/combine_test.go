@@ -94,7 +94,7 @@ func TestWhatIsIgnoredWhileAllStopsSaysSoAndItsNotesAreSilent(t *testing.T) {
 	j := Combine(Outcome{Deny: []any{said("etcd.still_registered")}, Warn: []any{said("etcd.stays_registered")}, Approve: true}, q.Disabled)
 	require.Equal(t, Approve, j.Verdict)
 	require.Equal(t, []string{"etcd.still_registered"}, codesOf(j.Warnings))
-	require.Contains(t, j.Warnings[0].Message, "(would have denied; does not count: the whole application is scaled to 0 and keeps its claims)")
+	require.Contains(t, j.Warnings[0].Message, "(would have denied; does not count: the whole application is scaled to 0 and keeps its PVCs)")
 
 	q.Take(&Options{})
 	require.Len(t, q.Disabled, 1, "another policy may let go of nothing")

@@ -8,7 +8,7 @@ const stopCheck = "stop"
 // Who and why, as notes tell it of a reason that did not count.
 const (
 	stoppedBy  = "spec.replicas"
-	stoppedWhy = "the whole application is scaled to 0 and keeps its claims"
+	stoppedWhy = "the whole application is scaled to 0 and keeps its PVCs"
 )
 
 // Take gives the question the thresholds of a policy, and switches off what that lets go of while the whole application is stopped. What a

@@ -64,7 +64,7 @@ func (p *Policy) undefined(ctx context.Context, opts []rego.EvalOption) *decisio
 			return p.fault(err)
 		}
 		if rs, err := prepared.Eval(ctx, opts...); err == nil && len(rs) == 0 {
-			return p.systemError(decision.CodePolicyUndefined, "", "%s is present but undefined for this question in bundle %s", path, p.revision)
+			return p.systemError(decision.CodePolicyUndefined, "", "%s is present but undefined for this request in bundle %s", path, p.revision)
 		}
 	}
 	return p.systemError(decision.CodePolicyUndefined, "", "the query of %s has no result in bundle %s", p.name, p.revision)

@@ -23,7 +23,7 @@ func TestAnUndefinedOutputIsToldAsMissingOrPresent(t *testing.T) {
 
 	o = askUngated(t, "package apps.etcd\n\ndeny := set() if input.x\n\ndefer := set()\n\napprove if input.x\n")
 	require.Equal(t, decision.CodePolicyUndefined, o.Err.Code)
-	require.Equal(t, "data.apps.etcd.deny is present but undefined for this question in bundle etcd-1", o.Err.Message)
+	require.Equal(t, "data.apps.etcd.deny is present but undefined for this request in bundle etcd-1", o.Err.Message)
 }
 
 // askUngated skips the probe, which would refuse such a bundle.
@@ -128,7 +128,7 @@ func TestTheBudgetIsProcessorTime(t *testing.T) {
 	p.processor = func() time.Duration { return 0 }
 	o = p.Evaluate(t.Context(), question("etcd-1"), facts.NewStore(nil).Snapshot())
 	require.Equal(t, decision.CodePolicyTimeout, o.Err.Code)
-	require.Contains(t, o.Err.Message, "less than 5ms of the processor until it was stopped; the machine is busy", "nothing hangs")
+	require.Contains(t, o.Err.Message, "less than 5ms of CPU time until it was stopped; the machine is busy", "nothing hangs")
 }
 
 func TestAThreadThatWaitsUsesNoProcessorTime(t *testing.T) {

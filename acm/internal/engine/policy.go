@@ -226,7 +226,7 @@ func (p *Policy) run(ctx context.Context, query *rego.PreparedEvalQuery, input a
 	case exceeded != nil:
 		return nil, p.systemError(decision.CodePolicyError, "", "the evaluation was stopped: %v", *exceeded)
 	case err != nil && topdown.IsCancel(err) && !cancel.spent:
-		return nil, p.systemError(decision.CodePolicyTimeout, "", "no answer in time: the evaluation used less than %s of the processor until it was stopped; the machine is busy", p.budget)
+		return nil, p.systemError(decision.CodePolicyTimeout, "", "no answer in time: the evaluation used less than %s of CPU time until it was stopped; the machine is busy", p.budget)
 	case err != nil:
 		return nil, p.fault(err)
 	case len(rs) == 0 && query == &p.outputs:

@@ -23,11 +23,11 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.dir, "dir", ".", "DIR, with a folder of programs for each architecture, such as linux-arm64")
+	flag.StringVar(&o.dir, "dir", ".", "DIR, with a folder of binaries for each architecture, such as linux-arm64")
 	flag.StringVar(&o.repository, "repository", "assent", "where the images belong: REPOSITORY/NAME:TAG")
 	flag.StringVar(&o.tag, "tag", "dev", "tag of the images")
-	flag.StringVar(&o.version, "version", "", "version of the programs, for the images' label and the bill of materials")
-	flag.BoolVar(&o.release, "release", false, "also write DIR/"+billFile+" for all programs, and DIR/"+checksumFile+" for all files")
+	flag.StringVar(&o.version, "version", "", "version of the binaries, for the images' label and the bill of materials")
+	flag.BoolVar(&o.release, "release", false, "also write DIR/"+billFile+" for all binaries, and DIR/"+checksumFile+" for all files")
 	flag.BoolVar(&o.push, "push", false, "also send the images to the repository's registry, with the credentials that docker login left")
 	flag.Usage = func() {
 		fmt.Fprintln(flag.CommandLine.Output(), usage)
@@ -43,7 +43,7 @@ func main() {
 
 func run(o options, out io.Writer) error {
 	if len(o.names) == 0 {
-		return errors.New("name the programs to pack, as in: images --dir bin operator acm")
+		return errors.New("name the binaries to pack, as in: images --dir bin operator acm")
 	}
 	if o.release && o.version == "" {
 		return errors.New("--release needs a version, as in --version 1.2.3")

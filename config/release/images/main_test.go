@@ -108,13 +108,13 @@ func TestAReleaseOfATinyProgram(t *testing.T) {
 
 	t.Run("bad input says what to do", func(t *testing.T) {
 		for want, spoil := range map[string]func(*options){
-			"name the programs to pack":                    func(o *options) { o.names = nil },
+			"name the binaries to pack":                    func(o *options) { o.names = nil },
 			"--release needs a version":                    func(o *options) { o.version = "" },
 			"linux-*/acm: build it first":                  func(o *options) { o.names = []string{"acm"} },
 			`repository "Team" and tag "1.2.3"`:            func(o *options) { o.repository = "Team" },
 			`repository "assent" and tag "1+2"`:            func(o *options) { o.tag = "1+2" },
 			"repository is empty; write them as":           func(o *options) { o.repository = "" },
-			"keep only Go programs in":                     func(o *options) { shell(t, o.dir, "cp chart/Chart.yaml linux-amd64/") },
+			"keep only Go binaries in":                     func(o *options) { shell(t, o.dir, "cp chart/Chart.yaml linux-amd64/") },
 			"linux-arm64/hello is built for linux-amd64: ": func(o *options) { shell(t, o.dir, "cp linux-amd64/hello linux-arm64/") },
 			"build it with CGO_ENABLED=0": func(o *options) {
 				shell(t, ".", "CGO_ENABLED=1 GOOS=linux GOARCH=amd64 go build -buildvcs=false -o "+o.dir+"/linux-amd64/ ./testdata/hello")

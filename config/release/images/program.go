@@ -40,7 +40,7 @@ func readPrograms(dir string) ([]program, error) {
 		file := filepath.Join(dir, found)
 		info, err := buildinfo.ReadFile(file)
 		if err != nil {
-			return nil, fmt.Errorf("%w; keep only Go programs in %s", err, filepath.Dir(file))
+			return nil, fmt.Errorf("%w; keep only Go binaries in %s", err, filepath.Dir(file))
 		}
 		p := program{path: found, info: info}
 		if platform := p.setting("GOOS") + "-" + p.architecture(); platform != path.Dir(found) {

@@ -91,7 +91,7 @@ func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 
 	c.must(uninstall)
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
-	c.awaitRefused("kubectl delete crd revisions.assent.dev --dry-run=server", "this kind goes with every object")
+	c.awaitRefused("kubectl delete crd revisions.assent.dev --dry-run=server", "deleting this CRD deletes all its objects")
 	require.Equal(t, setsBefore, c.must(sets))
 
 	c.must(install) // It takes over the kinds and the guards that stayed.

@@ -100,7 +100,7 @@ func (c *cluster) requireWorks(namespace, prefix string) {
 	c.awaitAllowed(fmt.Sprintf("kubectl get secret -n %s %s --as asker -o yaml | grep tls.crt", namespace, acm.Annotations["assent.dev/ask-secret"]))
 
 	// The guards hold, and know the operator's account.
-	c.awaitRefused("kubectl delete crd revisions.assent.dev --dry-run=server", "this kind goes with every object")
+	c.awaitRefused("kubectl delete crd revisions.assent.dev --dry-run=server", "deleting this CRD deletes all its objects")
 	c.awaitRefused("kubectl delete revisions --all --dry-run=server", "only the operator deletes")
 	c.must(fmt.Sprintf("kubectl delete revisions --all --dry-run=server --as system:serviceaccount:%s:%s", namespace, operator.Spec.ServiceAccountName))
 	require.NotContains(t, log.String(), "forbidden")

@@ -30,9 +30,9 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 
 	// Deleting it all again and again takes no kind, also once the API server has heard that the other guards are gone.
 	const deleteAll = `kubectl delete -k "$REPO//config/all?ref=$REF"`
-	c.awaitRefused(deleteAll, "this kind goes with every object")
+	c.awaitRefused(deleteAll, "deleting this CRD deletes all its objects")
 	c.awaitAllowed("kubectl delete revisions --all --dry-run=server")
-	c.awaitRefused(deleteAll, "this kind goes with every object")
+	c.awaitRefused(deleteAll, "deleting this CRD deletes all its objects")
 	c.must("kubectl get lss prometheus")
 
 	t.Log("removing everything")

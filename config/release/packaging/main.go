@@ -12,7 +12,7 @@ func main() {
 	var o Options
 	out := flag.String("out", "bin/packages", "folder in which install.yaml, chart/ and olm/ are replaced")
 	flag.StringVar(&o.Version, "version", "0.0.0", "semantic version of the packages, and the label app.kubernetes.io/version")
-	flag.StringVar(&o.Repository, "repository", "assent", "where the images are: REPOSITORY/<program>:TAG")
+	flag.StringVar(&o.Repository, "repository", "assent", "where the images are: REPOSITORY/<binary>:TAG")
 	flag.StringVar(&o.Tag, "tag", "dev", "tag of the images")
 	flag.Parse()
 	if flag.NArg() > 0 || *out == "" {

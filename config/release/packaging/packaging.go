@@ -56,7 +56,7 @@ func Write(root, dir string, o Options) error {
 	for name, render := range map[string]func(string, Options) (files, error){"install.yaml": oneFile, "chart": chart, "olm": bundle} {
 		rendered, err := render(root, o)
 		if err != nil {
-			return fmt.Errorf("making %s: %w", name, err)
+			return fmt.Errorf("creating %s: %w", name, err)
 		}
 		if err := rendered.replace(filepath.Join(dir, name)); err != nil {
 			return err

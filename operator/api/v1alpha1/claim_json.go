@@ -68,7 +68,7 @@ func (t VolumeClaimTemplate) MarshalJSON() ([]byte, error) {
 	}
 	spec := map[string]json.RawMessage{}
 	if err := errors.Join(json.Unmarshal([]byte(t.UnknownSpec), &spec), json.Unmarshal(known, &spec)); err != nil {
-		return nil, fmt.Errorf("joining Spec and UnknownSpec of claim template %s: %w", t.Name, err)
+		return nil, fmt.Errorf("joining Spec and UnknownSpec of PVC template %s: %w", t.Name, err)
 	}
 	return json.Marshal(struct {
 		plainClaim

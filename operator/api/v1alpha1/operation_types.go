@@ -135,7 +135,7 @@ func (s InstanceState) Ended() bool {
 // +kubebuilder:printcolumn:name="Waiting for",type=string,JSONPath=`.status.message`
 // +kubebuilder:printcolumn:name="Since",type=date,JSONPath=`.status.since`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:validation:XValidation:rule="has(self.status) && has(self.status.progress) && (!has(oldSelf.status) || !has(oldSelf.status.progress) || self.status.progress != oldSelf.status.progress) || self.spec == oldSelf.spec",message="spec: an Operation is immutable; edit the LiStatefulSet, which withdraws it and makes another"
+// +kubebuilder:validation:XValidation:rule="has(self.status) && has(self.status.progress) && (!has(oldSelf.status) || !has(oldSelf.status.progress) || self.status.progress != oldSelf.status.progress) || self.spec == oldSelf.spec",message="spec: an Operation is immutable; edit the LiStatefulSet, which withdraws it and creates another"
 type Operation struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`

@@ -15,7 +15,7 @@ import (
 // +kubebuilder:printcolumn:name="Set",type=string,JSONPath=`.spec.set`
 // +kubebuilder:printcolumn:name="In use",type=integer,JSONPath=`.status.pods`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:validation:XValidation:rule="self.spec == oldSelf.spec",message="spec: a Revision never changes; edit the LiStatefulSet's spec.template, which makes another Revision"
+// +kubebuilder:validation:XValidation:rule="self.spec == oldSelf.spec",message="spec: a Revision never changes; edit the LiStatefulSet's spec.template, which creates another Revision"
 type Revision struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`

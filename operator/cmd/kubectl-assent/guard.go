@@ -128,7 +128,7 @@ func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Applicatio
 		}
 	}
 	if made.NotInstalled && !g.print {
-		return nil, nil, errors.New("this cluster has no kind LiStatefulSet, so a label would have no effect; install Assent (docs/install.md), or add --print")
+		return nil, nil, errors.New("this cluster has no LiStatefulSet CRD, so a label would have no effect; install Assent (docs/install.md), or add --print")
 	}
 	for i := range made.Applications {
 		switch a, first := &made.Applications[i], &made.Applications[0]; {

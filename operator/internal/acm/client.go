@@ -196,12 +196,12 @@ func (c *Client) failedCall(q question.Question, err error) question.Answer {
 	case codes.DeadlineExceeded:
 		return c.late(q)
 	case codes.ResourceExhausted:
-		return failed(q, question.CodeRefused, fmt.Sprintf("question or answer is larger than the operator or ACM %q takes; raise the limit of "+
+		return failed(q, question.CodeRefused, fmt.Sprintf("request or answer is larger than the operator or ACM %q takes; raise the limit of "+
 			"that ACM, or make the application smaller: %s", q.ACM, s.Message()))
 	case codes.PermissionDenied, codes.Unauthenticated:
 		return failed(q, question.CodeRefused, fmt.Sprintf("ACM %q does not answer this operator: %s", q.ACM, s.Message()))
 	case codes.InvalidArgument, codes.Unimplemented, codes.OutOfRange:
-		return failed(q, question.CodeMalformed, fmt.Sprintf("ACM %q refuses the question (%s): %s", q.ACM, s.Code(), s.Message()))
+		return failed(q, question.CodeMalformed, fmt.Sprintf("ACM %q refuses the request (%s): %s", q.ACM, s.Code(), s.Message()))
 	}
 	return failed(q, question.CodeUnavailable, fmt.Sprintf("ACM %q cannot be reached, so nothing is disrupted until it can: %s", q.ACM, plain(s)))
 }

@@ -38,7 +38,7 @@ func Decode(r *acmv1.EvaluateResponse, q question.Question) question.Answer {
 func answerOf(r *acmv1.EvaluateResponse, q question.Question) (question.Answer, error) {
 	a := question.Answer{Session: q.Session, Number: q.Number, Problem: acmv1.CutBundleError(r.GetBundleError()), TakesOmitted: r.GetTakesOmitted()}
 	if r.GetSessionId() != q.Session || r.GetRequestNumber() != q.Number {
-		return a, fmt.Errorf("the answer is for request %d of session %q, the question was %d of %q",
+		return a, fmt.Errorf("the answer is for request %d of session %q, the request was %d of %q",
 			r.GetRequestNumber(), r.GetSessionId(), q.Number, q.Session)
 	}
 	for _, d := range r.GetDecisions() {

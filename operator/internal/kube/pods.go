@@ -96,7 +96,7 @@ func (p *Pods) Abandon(ctx context.Context, o client.Object, decision string) er
 // CreateClaim creates a claim. AlreadyExists is an error: the caller looks whose the one is that is there.
 func (p *Pods) CreateClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim, fields unknown.Fields) error {
 	if err := Create(ctx, p.client, claim, fields); err != nil {
-		return fmt.Errorf("creating claim %s: %w", claim.Name, err)
+		return fmt.Errorf("creating PVC %s: %w", claim.Name, err)
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (p *Pods) GrowClaim(ctx context.Context, claim *corev1.PersistentVolumeClai
 	patch := fmt.Sprintf(`{"metadata":{"uid":%q,"resourceVersion":%q},"spec":{"resources":{"requests":{"storage":%q}}}}`,
 		claim.UID, claim.ResourceVersion, claim.Spec.Resources.Requests.Storage())
 	if err := p.client.Patch(ctx, claim.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
-		return fmt.Errorf("growing claim %s to %s: %w", claim.Name, claim.Spec.Resources.Requests.Storage(), err)
+		return fmt.Errorf("growing PVC %s to %s: %w", claim.Name, claim.Spec.Resources.Requests.Storage(), err)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (p *Pods) NoteFilled(ctx context.Context, claim *corev1.PersistentVolumeCla
 	next := claim.DeepCopy()
 	delete(next.Annotations, v1alpha1.AnnotationFilling)
 	if err := p.client.Patch(ctx, next, client.MergeFromWithOptions(claim, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("noting on claim %s that it has its index's data: %w", claim.Name, err)
+		return fmt.Errorf("noting on PVC %s that it has its index's data: %w", claim.Name, err)
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (p *Pods) NoteFilled(ctx context.Context, claim *corev1.PersistentVolumeCla
 // it is going or gone.
 func (p *Pods) DeleteClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
 	if err := p.client.Delete(ctx, claim, exactly(claim)); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("deleting claim %s: %w", claim.Name, err)
+		return fmt.Errorf("deleting PVC %s: %w", claim.Name, err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func checkOldOwner(v *view, old client.Object, r *report) {
 	checkManagers(old, r)
 	checkSelectors(v, r)
 	if v.set != nil && v.statefulSet != nil {
-		r.refuse("both a StatefulSet and a LiStatefulSet are named %s; see that the one without pods owns no claim, and delete it", v.name)
+		r.refuse("both a StatefulSet and a LiStatefulSet are named %s; see that the one without pods owns no PVC, and delete it", v.name)
 	}
 	for i := range v.operations.Items {
 		if o := &v.operations.Items[i]; !o.Ended() {
@@ -59,7 +59,7 @@ func checkManagers(old client.Object, r *report) {
 		r.refuse("%s is being deleted; create it again once it is gone", describe(old))
 	}
 	for _, owner := range old.GetOwnerReferences() {
-		r.refuse("%s %s owns it and would make it again; leave it as it is (a StatefulSet can be guarded by a label), "+
+		r.refuse("%s %s owns it and would recreate it; leave it as it is (a StatefulSet can be guarded by a label), "+
 			"or delete that owner with --cascade=orphan", owner.Kind, owner.Name)
 	}
 	for _, f := range old.GetFinalizers() {
@@ -70,12 +70,12 @@ func checkManagers(old client.Object, r *report) {
 	marks := merged(old.GetLabels(), old.GetAnnotations())
 	for _, m := range deliveryMarks {
 		if marks[m.key] != "" {
-			r.refuse("%s would make it again; suspend its sync until the new YAML is in Git, then confirm that: kubectl -n %s %s %s %s %s-",
+			r.refuse("%s would recreate it; suspend its sync until the new YAML is in Git, then confirm that: kubectl -n %s %s %s %s %s-",
 				m.tool, old.GetNamespace(), m.verb, strings.ToLower(kindOf(old)), old.GetName(), m.key)
 		}
 	}
 	if release := marks["meta.helm.sh/release-name"]; release != "" {
-		r.note("Helm would make %s again: put the YAML in its place in the chart before you upgrade or roll back release %s.", describe(old), release)
+		r.note("Helm would recreate %s: put the YAML in its place in the chart before you upgrade or roll back release %s.", describe(old), release)
 	}
 }
 
@@ -124,9 +124,9 @@ func checkPod(v *view, name string, controller client.Object, claims []v1alpha1.
 		})
 		switch claim := named(v.claims.Items, claimName); {
 		case claim == nil || claim.DeletionTimestamp != nil || !mounted:
-			r.refuse("claim %s is missing, being deleted or not used by its pod; save the data, then delete pod %s so that it is made anew", claimName, name)
+			r.refuse("PVC %s is missing, being deleted or not used by its pod; save the data, then delete pod %s so that it is recreated", claimName, name)
 		case slices.ContainsFunc(claim.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Pod" }):
-			r.refuse("claim %s would be deleted with the Pod that owns it; remove that entry of its metadata.ownerReferences", claimName)
+			r.refuse("PVC %s would be deleted with the Pod that owns it; remove that entry of its metadata.ownerReferences", claimName)
 		}
 	}
 	return pod

@@ -171,17 +171,17 @@ func TestASetThatNeverWasAStatefulSetKeepsItsVariablesAndHearsWhatItLoses(t *tes
 func TestTakeOverRefuses(t *testing.T) {
 	with := func(text string) func(*view) { return func(v *view) { edit(v.statefulSet, text) } }
 	requireRefusals(t, takeOver{}, withStatefulSet, map[string]func(*view){
-		"--policy":                    with("metadata: {labels: null}"),
-		"assent.dev/maxUnavailable":   with("metadata: {annotations: {assent.dev/maxUnavailable: many}}"),
-		"Prometheus main owns it":     with("metadata: {ownerReferences: [{kind: Prometheus, name: main}]}"),
-		"example.com/cleanup":         with("metadata: {finalizers: [example.com/cleanup]}"),
-		"Argo CD would make it again": with("metadata: {annotations: {argocd.argoproj.io/tracking-id: a}}"),
-		"Flux would make it again":    with("metadata: {labels: {helm.toolkit.fluxcd.io/name: a}}"),
-		"its last edit":               with("metadata: {generation: 2}"),
-		"partition: 2":                with("spec: {updateStrategy: {rollingUpdate: {partition: 2}}}"),
-		"db-3 is missing":             with("spec: {replicas: 3}"),
-		"db-2 is being scaled in":     with("spec: {replicas: 1}"),
-		"db is being deleted":         func(v *view) { v.statefulSet.DeletionTimestamp = &metav1.Time{} },
+		"--policy":                  with("metadata: {labels: null}"),
+		"assent.dev/maxUnavailable": with("metadata: {annotations: {assent.dev/maxUnavailable: many}}"),
+		"Prometheus main owns it":   with("metadata: {ownerReferences: [{kind: Prometheus, name: main}]}"),
+		"example.com/cleanup":       with("metadata: {finalizers: [example.com/cleanup]}"),
+		"Argo CD would recreate it": with("metadata: {annotations: {argocd.argoproj.io/tracking-id: a}}"),
+		"Flux would recreate it":    with("metadata: {labels: {helm.toolkit.fluxcd.io/name: a}}"),
+		"its last edit":             with("metadata: {generation: 2}"),
+		"partition: 2":              with("spec: {updateStrategy: {rollingUpdate: {partition: 2}}}"),
+		"db-3 is missing":           with("spec: {replicas: 3}"),
+		"db-2 is being scaled in":   with("spec: {replicas: 1}"),
+		"db is being deleted":       func(v *view) { v.statefulSet.DeletionTimestamp = &metav1.Time{} },
 		"spec.future: this field would be lost": func(v *view) {
 			v.unknown.Paths, v.written = []string{"spec.future"}, []byte(`{"spec":{"template":{}}}`)
 		},

@@ -96,7 +96,7 @@ func (m *move) advance(ctx context.Context) (bool, error) {
 	case j != nil && j.Command != m.command():
 		return false, fmt.Errorf("a %s of %s is not finished; run kubectl assent %[1]s %[2]s first", j.Command, m.Name)
 	case j != nil && from != nil && from.GetUID() != j.From:
-		return false, fmt.Errorf("%s %s was made again during the %s; stop whatever makes it, delete it (a StatefulSet with --cascade=orphan) "+
+		return false, fmt.Errorf("%s %s was recreated during the %s; stop whatever creates it, delete it (a StatefulSet with --cascade=orphan) "+
 			"and run this again", fromKind, m.Name, j.Command)
 	case from != nil && (j == nil || from.GetDeletionTimestamp() == nil):
 		return m.begin(ctx, v)

@@ -23,7 +23,7 @@ const longestName = 52
 
 func (t takeOver) convert(v *view, r *report) (*journal, error) {
 	old := v.statefulSet
-	r.note("StatefulSet %s becomes a LiStatefulSet. Its pods and claims get new labels and owners. No pod restarts.", v.name)
+	r.note("StatefulSet %s becomes a LiStatefulSet. Its pods and PVCs get new labels and owners. No pod restarts.", v.name)
 	policy, acm := t.policy, ""
 	if policy == "" && guard.Targeted(v.standIn) {
 		policy, acm = v.standIn.Spec.Policy, v.standIn.Spec.ACM
@@ -71,7 +71,7 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 	from := toOrigin(s)
 	if from.NoService {
 		set.Spec.ServiceName = old.Name // without one the operator would make a Service, or stall at one that is not headless
-		r.note("There is no serviceName: pods that are made later get the subdomain %s.", old.Name)
+		r.note("There is no serviceName: pods that are created later get the subdomain %s.", old.Name)
 	}
 	// The StatefulSet controller adds the selector's labels to each claim (getPersistentVolumeClaims).
 	for _, c := range s.VolumeClaimTemplates {
@@ -204,7 +204,7 @@ func keepBudgets(v *view, set *v1alpha1.LiStatefulSet, r *report) {
 			continue
 		}
 		set.Spec.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone}
-		r.note("%s stays, so the set makes none (spec.eviction.pdb: None). While the operator runs, the policy alone answers evictions.", describe(&b))
+		r.note("%s stays, so the set creates none (spec.eviction.pdb: None). While the operator runs, the policy alone answers evictions.", describe(&b))
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 
 func (giveBack) convert(v *view, r *report) (*journal, error) {
 	set := v.set
-	r.note("LiStatefulSet %s becomes a StatefulSet, guarded by policy %s. Its pods and claims get new labels and owners. No pod restarts.",
+	r.note("LiStatefulSet %s becomes a StatefulSet, guarded by policy %s. Its pods and PVCs get new labels and owners. No pod restarts.",
 		v.name, set.Spec.Policy)
 	template, err := listatefulset.ReadTemplate(set.Spec.Template.Raw)
 	if err != nil {
@@ -161,7 +161,7 @@ func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) 
 		{len(s.Canaries) > 0, "spec.canaries: a StatefulSet has one template; promote or remove the canaries"},
 		{s.Revision != "", "spec.revision: a StatefulSet runs its template; copy that Revision's into spec.template and remove the field"},
 		{s.Restore == v1alpha1.RestoreRequireApproval, "spec.restore: a StatefulSet brings a lost pod back without asking; remove the field if that is safe"},
-		{!set.ReusesClaims(), "spec.retention.reuse: a StatefulSet reuses old claims; remove the field if that is safe"},
+		{!set.ReusesClaims(), "spec.retention.reuse: a StatefulSet reuses old PVCs; remove the field if that is safe"},
 		{t.Decoded.Spec.Hostname != "", "spec.template.spec.hostname: a StatefulSet overwrites it; remove the field"},
 		{set.Status.ObservedGeneration != set.Generation, "the operator has not taken up the set's last edit; see that it runs, and wait"},
 	} {

@@ -38,7 +38,7 @@ func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
 	err := w.evict(ours, nil)
 	require.True(t, apierrors.IsTooManyRequests(err))
 	require.EqualError(t, err, `admission webhook "evictions.assent.dev" denied the request: pod db-0 leaves its node when its policy approves; `+
-		"keep asking. The operator is told and makes an operation of it: kubectl get op -n "+w.ns)
+		"keep asking. The operator is told and creates an Operation for it: kubectl get op -n "+w.ns)
 	require.Contains(t, w.recorded("db-0"), `"lapsed":true`, "the caller may never ask again")
 	require.True(t, apierrors.IsTooManyRequests(w.evict(ours, nil)))
 	first := w.recorded("db-0")

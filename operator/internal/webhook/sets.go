@@ -162,7 +162,7 @@ func (s *sets) try(ctx context.Context, set *v1alpha1.LiStatefulSet, v *plan.Ver
 		if err == nil {
 			err = kube.Create(ctx, s.Writer, claim, fields, client.DryRunAll)
 		}
-		judge(ctx, v, path, "claim", err)
+		judge(ctx, v, path, "PVC", err)
 	}
 }
 

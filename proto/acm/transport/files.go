@@ -52,7 +52,7 @@ func (f Files) Credentials(problem func(error)) (credentials.TransportCredential
 
 func (f Files) read() (credentials.TransportCredentials, error) {
 	if f.Certificate == "" || f.Key == "" || f.CA == "" {
-		return nil, errors.New("a certificate, its key and a certificate authority are needed, all three")
+		return nil, errors.New("a certificate, its key and a CA certificate are needed, all three")
 	}
 	pair, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
 	if err != nil {
@@ -60,11 +60,11 @@ func (f Files) read() (credentials.TransportCredentials, error) {
 	}
 	text, err := os.ReadFile(f.CA)
 	if err != nil {
-		return nil, fmt.Errorf("reading the certificate authority: %w", err)
+		return nil, fmt.Errorf("reading the CA certificate: %w", err)
 	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("reading the certificate authority %s: it holds no certificate in PEM form", f.CA)
+		return nil, fmt.Errorf("reading the CA certificate %s: it holds no certificate in PEM form", f.CA)
 	}
 	return credentials.NewTLS(&tls.Config{
 		Certificates: []tls.Certificate{pair}, RootCAs: authorities,

@@ -52,7 +52,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	t := &Terminal{Dir: filepath.Join(o.Dir, "terminal"), Out: o.Out}
-	fmt.Fprintln(o.Out, "Building the programs, and starting a local Kubernetes. Its nodes run pods as processes, so no image is pulled.")
+	fmt.Fprintln(o.Out, "Building the binaries, and starting a local Kubernetes. Its nodes run pods as processes, so no image is pulled.")
 	begun := time.Now()
 	path, err := prepare(ctx, &o, t.Dir)
 	if err != nil {
@@ -73,7 +73,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		"HOME=" + t.Dir, "KUBECONFIG=" + cluster.ControlPlane.Kubeconfig(),
 		"PATH=" + strings.Join(append([]string{filepath.Dir(kubectl)}, append(path, os.Getenv("PATH"))...), ":"),
 	}
-	t.Times = []Time{{"(building the programs)", built.Sub(begun)}, {"(starting Kubernetes)", time.Since(built)}}
+	t.Times = []Time{{"(building the binaries)", built.Sub(begun)}, {"(starting Kubernetes)", time.Since(built)}}
 	if err := t.Play(ctx, steps); err != nil {
 		return errors.Join(err, t.run(ctx, "kubectl get pods -A -o wide; kubectl get lss,op", o.Out))
 	}

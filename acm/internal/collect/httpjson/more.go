@@ -46,7 +46,7 @@ func (q Question) byPod() bool { return q.Path != "" || strings.Contains(q.URL, 
 
 func (m More) check() error {
 	if len(m) > mostMore {
-		return fmt.Errorf("more: %d questions, want at most %d", len(m), mostMore)
+		return fmt.Errorf("more: %d requests, want at most %d", len(m), mostMore)
 	}
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		if !moreName.MatchString(name) || name == "unknown" || name == "cluster" {

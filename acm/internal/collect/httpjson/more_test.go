@@ -64,7 +64,7 @@ func TestMore(t *testing.T) {
 		}
 		require.NoError(t, Check(map[string]any{"more": more}))
 		more["last"] = more["q0"]
-		require.ErrorContains(t, Check(map[string]any{"more": more}), "9 questions, want at most 8")
+		require.ErrorContains(t, Check(map[string]any{"more": more}), "9 requests, want at most 8")
 	})
 	t.Run("mistakes", func(t *testing.T) {
 		for more, want := range map[string]string{

@@ -46,7 +46,7 @@ func (c *Controller) remake(ctx context.Context, w *plan.Workload, m plan.Remake
 		event.Emit(c.deps.Events, w.Unstructured, event.ReasonPodRestored, "created the missing Pod "+pod.Name+", which the StatefulSet controller might not")
 	}
 	if err = client.IgnoreAlreadyExists(err); err != nil {
-		return fmt.Errorf("making pod %s-%d: %w", w.GetName(), m.Index, err)
+		return fmt.Errorf("creating pod %s-%d: %w", w.GetName(), m.Index, err)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func TestTheColumnsOfKubectlTellTheTruth(t *testing.T) {
 	}).Obj())
 	w.settle("db")
 	row := w.columns()
-	require.Equal(t, []string{"3", "0", "0", w.set("db").Status.UpdateRevision, "ScalingOut", "Operations to be made"}, row)
+	require.Equal(t, []string{"3", "0", "0", w.set("db").Status.UpdateRevision, "ScalingOut", "Operations to be created"}, row)
 	for _, e := range w.index("db-0").Spec.Indices {
 		w.statefulPod(w.set("db"), e.Index, e.Revision)
 	}

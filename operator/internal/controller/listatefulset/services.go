@@ -35,7 +35,7 @@ func (c *Controller) applyBudgets(ctx context.Context, p plan.Plan) error {
 	var failed []error
 	if b := p.Budget; b != nil {
 		if err := c.deps.Writer.Apply(ctx, budgetConfiguration(b), fieldOwner, client.ForceOwnership); err != nil {
-			failed = append(failed, fmt.Errorf("applying pod disruption budget %s: %w", b.Name, err))
+			failed = append(failed, fmt.Errorf("applying PDB %s: %w", b.Name, err))
 		}
 	}
 	for i := range p.RemoveBudgets {
@@ -63,7 +63,7 @@ func (c *Controller) own(ctx context.Context, in plan.Input, claims []corev1.Per
 		next := &claims[i]
 		patch := client.MergeFromWithOptions(have[next.Name], client.MergeFromWithOptimisticLock{})
 		if err := c.deps.Writer.Patch(ctx, next, patch); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("changing the metadata of claim %s: %w", next.Name, err)
+			return fmt.Errorf("changing the metadata of PVC %s: %w", next.Name, err)
 		}
 		in.Marked[next.UID] = true
 	}

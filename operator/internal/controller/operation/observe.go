@@ -130,7 +130,7 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Loo
 	if adds {
 		claims := &corev1.PersistentVolumeClaimList{}
 		if err := look.Within(c.deps.Cached).List(ctx, claims, here, labels, kube.Shared); err != nil {
-			return fmt.Errorf("listing claims: %w", err)
+			return fmt.Errorf("listing PVCs: %w", err)
 		}
 		in.Claims = claims.Items
 	}

@@ -34,7 +34,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	for _, claim := range p.CreateClaims {
 		fields, err := plan.UnknownOfClaim(in.StatefulPod, claim.Name)
 		if err != nil {
-			return fmt.Errorf("reading the template of claim %s: %w", claim.Name, err)
+			return fmt.Errorf("reading the template of PVC %s: %w", claim.Name, err)
 		}
 		if err := c.count("create-claim", c.pods.CreateClaim(ctx, claim, fields)); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (c *Controller) grow(ctx context.Context, in plan.Input, claims []*corev1.P
 		err := c.count("grow-claim", c.pods.GrowClaim(ctx, claim))
 		switch {
 		case kube.IsRefused(err):
-			c.growth.note(key, fmt.Sprintf("claim %s cannot grow to %s: %v", claim.Name, claim.Spec.Resources.Requests.Storage(), err), c.deps.Clock.Now())
+			c.growth.note(key, fmt.Sprintf("PVC %s cannot grow to %s: %v", claim.Name, claim.Spec.Resources.Requests.Storage(), err), c.deps.Clock.Now())
 			return nil
 		case err != nil:
 			return err

@@ -60,7 +60,7 @@ func TestAClaimGrowsAndAStorageClassThatCannotExpandStopsNothingElse(t *testing.
 	w.step()
 	ready := claimsReady(w)
 	require.Equal(t, metav1.ConditionFalse, ready.Status)
-	require.Contains(t, ready.Message, "claim data-db-0 cannot grow to 2Gi")
+	require.Contains(t, ready.Message, "PVC data-db-0 cannot grow to 2Gi")
 	require.Contains(t, ready.Message, "resize", "in the API server's own words")
 	require.True(t, w.statefulPod().Status.Available)
 	w.writes("")
@@ -72,7 +72,7 @@ func TestAClaimGrowsAndAStorageClassThatCannotExpandStopsNothingElse(t *testing.
 	w.pass(time.Minute)
 	w.rest()
 	require.Equal(t, "2Gi", w.claim("data-db-0").Spec.Resources.Requests.Storage().String())
-	require.Equal(t, "claim data-db-0 has 1Gi of 2Gi: its storage provider has not answered yet", claimsReady(w).Message)
+	require.Equal(t, "PVC data-db-0 has 1Gi of 2Gi: its storage provider has not answered yet", claimsReady(w).Message)
 
 	c := w.claim("data-db-0")
 	c.Status.Capacity[corev1.ResourceStorage] = resource.MustParse("2Gi")
@@ -160,7 +160,7 @@ func TestClaimsStayWhenTheSetOrThePodIndexSaysSoMeanwhile(t *testing.T) {
 	require.NoError(t, w.Update(t.Context(), w.set))
 	w.rest()
 	require.Nil(t, w.claim("data-db-0").DeletionTimestamp)
-	require.Contains(t, w.statefulPod().Status.Message, "the set keeps the claims")
+	require.Contains(t, w.statefulPod().Status.Message, "the set keeps the PVCs")
 }
 
 func TestAClaimDeletionOfAnEarlierTermIsMadeToFailAndTold(t *testing.T) {
@@ -186,7 +186,7 @@ func TestAStatefulPodStartsOnceTheOneBeforeHasLetGoOfTheClaims(t *testing.T) {
 	require.False(t, w.get("db-0-i1", p))
 	s := &v1alpha1.StatefulPod{}
 	w.get("db-0-i1", s)
-	require.Equal(t, "Pod db-0 still has claim data-db-0; the Pod is made once that one is gone", s.Status.Message)
+	require.Equal(t, "Pod db-0 still has PVC data-db-0; the Pod is created once that one is gone", s.Status.Message)
 
 	w.grant(v1alpha1.SwapPods, v1alpha1.StageRemove, stop)
 	w.rest()
@@ -214,7 +214,7 @@ func TestAStatefulPodThatComesBackWaitsForTheOneThatWasToReplaceIt(t *testing.T)
 	w.exists("db-0", claims("1Gi"))
 	w.rest()
 	require.Nil(t, w.pod(), "never two of one identity")
-	require.Contains(t, w.statefulPod().Status.Message, "Pod db-0-i1 still has claim data-db-0")
+	require.Contains(t, w.statefulPod().Status.Message, "Pod db-0-i1 still has PVC data-db-0")
 }
 
 func TestAPodWaitsUntilATerminatingClaimIsGoneAndMadeAnew(t *testing.T) {

@@ -10,7 +10,7 @@ func (r *review) namesake() {
 	}
 	const deletes = appsv1.DeletePersistentVolumeClaimRetentionPolicyType
 	if p := r.Namesake.Spec.PersistentVolumeClaimRetentionPolicy; p != nil && (p.WhenScaled == deletes || p.WhenDeleted == deletes) {
-		r.refuse("metadata.name: StatefulSet %s has this name, and deletes its claims as it makes room (persistentVolumeClaimRetentionPolicy); "+
+		r.refuse("metadata.name: StatefulSet %s has this name, and deletes its PVCs as it makes room (persistentVolumeClaimRetentionPolicy); "+
 			"to keep its pods and their data, run: kubectl assent take-over %[1]s", r.Set.Name)
 	}
 }

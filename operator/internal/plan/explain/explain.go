@@ -22,11 +22,11 @@ const ClaimDeletedAdvice = "save it, then scale the pod in and out again, or ret
 
 // acting says what an approved stage does to a pod.
 var acting = map[v1alpha1.Stage]string{
-	v1alpha1.StageAdd:     "its Pod is being made as approved",
+	v1alpha1.StageAdd:     "its Pod is being created as approved",
 	v1alpha1.StageDrain:   "its Pod is being taken out of service as approved",
 	v1alpha1.StageUpdate:  "its Pod is being changed in place as approved",
 	v1alpha1.StageRemove:  "its Pod is being removed as approved",
-	v1alpha1.StageRelease: "its claims are being deleted as approved",
+	v1alpha1.StageRelease: "its PVCs are being deleted as approved",
 }
 
 // ForOperation is the message of an Operation that shows this instance. The code has a column of its own.
@@ -83,7 +83,7 @@ func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.
 	head := fmt.Sprintf("pod %s leaves its node when its policy approves; keep asking. ", pod.Name)
 	command := "kubectl get op -n " + pod.Namespace
 	if op == nil {
-		return head + "The operator is told and makes an operation of it: " + command
+		return head + "The operator is told and creates an Operation for it: " + command
 	}
 	state := string(s.State)
 	if r := reasonOf(s); len(s.Reasons) > 0 {

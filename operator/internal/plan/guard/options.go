@@ -109,7 +109,7 @@ func readOption(name, value, workload string, into *spec) (problem string) {
 	case optionPrefix+name == v1alpha1.AnnotationConfirmReplicas, optionPrefix+name == v1alpha1.AnnotationObserved: // config/guards reads them
 		return ""
 	case slices.Contains(ownPodsOnly, field):
-		return fmt.Sprintf("%s needs pods that Assent makes itself; to get them, run: kubectl assent take-over %s", field, workload)
+		return fmt.Sprintf("%s needs pods that Assent creates itself; to get them, run: kubectl assent take-over %s", field, workload)
 	case optionPrefix+name == v1alpha1.AnnotationBreakGlass:
 		return fmt.Sprintf("write it on the stand-in: kubectl annotate lss %s", workload)
 	}

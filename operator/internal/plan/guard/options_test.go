@@ -37,7 +37,7 @@ func TestABadOptionIsIgnoredAndSaysWhatToWrite(t *testing.T) {
 		{"disruption.nodeGroup", "Swap", "write Strict or Together"},
 		{"max-unavailable", "2", "the options are acm, applicationMaxUnavailable"},
 		{"canaries", "[]", "kubectl assent take-over db"},
-		{"scaleIn.indices", "0", "scaleIn needs pods that Assent makes itself"},
+		{"scaleIn.indices", "0", "scaleIn needs pods that Assent creates itself"},
 		{"break-glass", "{}", "kubectl annotate lss db"},
 	} {
 		s := &spec{}

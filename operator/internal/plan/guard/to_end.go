@@ -78,5 +78,5 @@ func StandInDeleted(in Input) string {
 	if w := in.Workload; w == nil || w.GetDeletionTimestamp() != nil || !metav1.IsControlledBy(in.Set, w) {
 		return ""
 	}
-	return left(in, "its stand-in was deleted, with all Operations; the guard begins anew if the label is there")
+	return left(in, "its stand-in was deleted, with all Operations; the guard starts over if the label is there")
 }

@@ -91,7 +91,7 @@ func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, un
 		fields, err = decode(templates[n], claim)
 	}
 	if err != nil {
-		return nil, fields, fmt.Errorf("reading the claim templates of %s: %w", w.GetName(), err)
+		return nil, fields, fmt.Errorf("reading the PVC templates of %s: %w", w.GetName(), err)
 	}
 	claim.Name, claim.Namespace = v1alpha1.ClaimName(claim.Name, pod), w.GetNamespace()
 	claim.Labels = labels.Merge(claim.Labels, w.statefulSet.Spec.Selector.MatchLabels)

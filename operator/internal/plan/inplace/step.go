@@ -57,7 +57,7 @@ type Step struct {
 func Next(c Change) (Step, error) {
 	var from, to corev1.PodTemplateSpec
 	if err := json.Unmarshal(c.From.Raw, &from); err != nil {
-		return Step{}, fmt.Errorf("reading the template that pod %s was made from: %w", c.Pod.Name, err)
+		return Step{}, fmt.Errorf("reading the template that pod %s was created from: %w", c.Pod.Name, err)
 	}
 	if err := json.Unmarshal(c.To.Raw, &to); err != nil {
 		return Step{}, fmt.Errorf("reading the template that pod %s is to become: %w", c.Pod.Name, err)

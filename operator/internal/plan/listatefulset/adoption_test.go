@@ -116,14 +116,14 @@ func TestWhatDoesNotFitIsNotTakenOverAndSaysWhatToDo(t *testing.T) {
 			w.StatefulPods = append(w.StatefulPods, p)
 		}, "index 1 has db-1-i1; delete it: kubectl delete statefulpod db-1"},
 		"no claim": {func(w *world) { w.Claims = w.Claims[:1] },
-			"its claim data-db-1 does not exist, or not with the label assent.dev/set=db; restore that claim as it was, or let the pod begin with an empty volume: kubectl delete statefulpod db-1"},
+			"its PVC data-db-1 does not exist, or not with the label assent.dev/set=db; restore that PVC as it was, or let the pod begin with an empty volume: kubectl delete statefulpod db-1"},
 		"a claim that is going": {func(w *world) { w.Claims[1].DeletionTimestamp = &metav1.Time{Time: noon} },
-			"its claim data-db-1 is being deleted"},
+			"its PVC data-db-1 is being deleted"},
 		"a claim that goes with an earlier set": {func(w *world) {
 			w.Claims[1].OwnerReferences = []metav1.OwnerReference{{Kind: "LiStatefulSet", Name: "db", UID: "earlier"}}
-		}, "its claim data-db-1 is being deleted"},
+		}, "its PVC data-db-1 is being deleted"},
 		"another pod's claim": {func(w *world) { w.Claims[1].Labels[v1alpha1.LabelIndex] = "0" },
-			"its claim data-db-1 has the labels of another pod"},
+			"its PVC data-db-1 has the labels of another pod"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := backedUp()

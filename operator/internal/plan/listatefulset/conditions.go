@@ -153,7 +153,7 @@ func (v *view) reconciling(stalled metav1.Condition, waitingFor string) metav1.C
 	case len(v.open) > 0:
 		return condition(v1alpha1.ConditionReconciling, true, reasonOperationsOpen, waitingFor)
 	case v.pending:
-		return condition(v1alpha1.ConditionReconciling, true, reasonStaging, "Operations to be made")
+		return condition(v1alpha1.ConditionReconciling, true, reasonStaging, "Operations to be created")
 	}
 	return condition(v1alpha1.ConditionReconciling, false, reasonNothingOpen, "no Operation is open")
 }

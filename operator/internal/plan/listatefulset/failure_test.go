@@ -69,9 +69,9 @@ func TestTheProgressDeadlineSaysWhoCanHelp(t *testing.T) {
 func TestAPodWithoutAPodWaitsForItsVolume(t *testing.T) {
 	w := set("db", 3, "a").settle().down(noon.Add(-time.Hour), func(*corev1.PodStatus) {})
 	w.Pods = w.Pods[:1]
-	w.StatefulPods[1].Status.Message = "claim data-db-1 is being deleted"
+	w.StatefulPods[1].Status.Message = "PVC data-db-1 is being deleted"
 	w.StatefulPods[1].Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionClaimsReady, Status: metav1.ConditionFalse}}
-	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionStalled, metav1.ConditionTrue, "platform (volume): db-1: claim data-db-1 is being deleted")
+	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionStalled, metav1.ConditionTrue, "platform (volume): db-1: PVC data-db-1 is being deleted")
 }
 
 func TestADeadlineIsSaidWhenItPassesAndCountsFromTheLastAttempt(t *testing.T) {

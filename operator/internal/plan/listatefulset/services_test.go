@@ -239,7 +239,7 @@ func TestClaimsThatAreBehindAreNamed(t *testing.T) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{volume("data", "2Gi")}
 	})
 	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionClaimsAsWanted, metav1.ConditionFalse,
-		"db-0: claim data is to grow from 1Gi to 2Gi; db-1: claim data is to grow from 1Gi to 2Gi")
+		"db-0: PVC data is to grow from 1Gi to 2Gi; db-1: PVC data is to grow from 1Gi to 2Gi")
 	for i := range w.StatefulPods {
 		w.StatefulPods[i].Spec.Claims = []v1alpha1.VolumeClaimTemplate{volume("data", "2Gi")}
 	}

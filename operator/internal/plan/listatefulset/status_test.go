@@ -67,11 +67,11 @@ func TestTheSummarySaysWhoWaitsForWhat(t *testing.T) {
 			w.StatefulPods[2].Status.Available, w.StatefulPods[2].Status.Message = false, "Pod is starting"
 		}},
 			stateRestoring, "db-2: Pod is starting"},
-		"desired, not ordered": {[]change{func(w *world) { w.StatefulPods = w.StatefulPods[:2] }}, stateScalingOut, "Operations to be made"},
+		"desired, not ordered": {[]change{func(w *world) { w.StatefulPods = w.StatefulPods[:2] }}, stateScalingOut, "Operations to be created"},
 		"a volume that cannot grow": {[]change{func(w *world) {
-			c := metav1.Condition{Type: v1alpha1.ConditionClaimsReady, Status: metav1.ConditionFalse, Reason: "Growing", Message: "claim data-db-1: its class does not allow it"}
+			c := metav1.Condition{Type: v1alpha1.ConditionClaimsReady, Status: metav1.ConditionFalse, Reason: "Growing", Message: "PVC data-db-1: its class does not allow it"}
 			w.StatefulPods[1].Status.Conditions = append(w.StatefulPods[1].Status.Conditions, c)
-		}}, stateWaiting, "db-1: claim data-db-1: its class does not allow it"},
+		}}, stateWaiting, "db-1: PVC data-db-1: its class does not allow it"},
 		"nothing": {nil, stateStable, ""},
 	} {
 		w := set("db", 3, "a").settle()

@@ -125,7 +125,7 @@ func (v *view) idle() v1alpha1.Summary {
 	case workload.FactsOf(v.in.Set).Refused != "":
 		return v1alpha1.Summary{State: stateWaiting, WaitingFor: workload.FactsOf(v.in.Set).Refused}
 	case v.pending:
-		return v1alpha1.Summary{State: v.direction(), WaitingFor: "Operations to be made"}
+		return v1alpha1.Summary{State: v.direction(), WaitingFor: "Operations to be created"}
 	case v.facts.revisions.misfit != nil:
 		return v1alpha1.Summary{State: stateInvalid, WaitingFor: v.facts.revisions.misfit.message}
 	}
@@ -230,7 +230,7 @@ func (v *view) unavailable() string {
 		p := v.facts.desired.statefulPods[i]
 		switch {
 		case p == nil && !workload.Of(v.in.Set).Creates():
-			lines = append(lines, fmt.Sprintf("pod %d: %s %s has not made it yet", i, workload.FactsOf(v.in.Set).Kind, v.in.Set.Name))
+			lines = append(lines, fmt.Sprintf("pod %d: %s %s has not created it yet", i, workload.FactsOf(v.in.Set).Kind, v.in.Set.Name))
 		case p == nil:
 		case !available(p):
 			lines = append(lines, p.Name+": "+cmp.Or(p.Status.Message, "not available"))

@@ -134,7 +134,7 @@ func misfit(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) str
 	}
 	kind := workload.OfPod(p)
 	if kind != workload.Of(in.Set) {
-		return "another controller made its Pod; " + remove
+		return "another controller created its Pod; " + remove
 	}
 	for _, have := range slices.Concat(in.StatefulPods, taken) {
 		if have.Spec.Index == p.Spec.Index {
@@ -146,7 +146,7 @@ func misfit(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) str
 	}
 	for _, name := range statefulpod.ClaimNames(p) {
 		if why := unusable(in, p, name); why != "" {
-			return fmt.Sprintf("%s; restore that claim as it was, or let the pod begin with an empty volume: kubectl delete statefulpod %s", why, p.Name)
+			return fmt.Sprintf("%s; restore that PVC as it was, or let the pod begin with an empty volume: kubectl delete statefulpod %s", why, p.Name)
 		}
 	}
 	return ""
@@ -162,13 +162,13 @@ func unusable(in Input, p *v1alpha1.StatefulPod, name string) string {
 		index, _, ok := v1alpha1.IdentityOf(c.Labels)
 		switch {
 		case c.DeletionTimestamp != nil, statefulpod.LeftToCollector(c, in.Set.UID):
-			return fmt.Sprintf("its claim %s is being deleted", name)
+			return fmt.Sprintf("its PVC %s is being deleted", name)
 		case !ok || index != p.Spec.Index:
-			return fmt.Sprintf("its claim %s has the labels of another pod", name)
+			return fmt.Sprintf("its PVC %s has the labels of another pod", name)
 		}
 		return ""
 	}
-	return fmt.Sprintf("its claim %s does not exist, or not with the label %s=%s", name, v1alpha1.LabelSet, in.Set.Name)
+	return fmt.Sprintf("its PVC %s does not exist, or not with the label %s=%s", name, v1alpha1.LabelSet, in.Set.Name)
 }
 
 // predecessors names what an earlier set of this name has left and Kubernetes has yet to collect; empty when nothing.

@@ -127,7 +127,7 @@ func claimsBehind(p *v1alpha1.StatefulPod, wanted map[string]*v1alpha1.VolumeCla
 	for i := range p.Spec.Claims {
 		have := &p.Spec.Claims[i]
 		if w := wanted[have.Name]; w != nil && have.Spec.Resources.Requests.Storage().Cmp(*w.Spec.Resources.Requests.Storage()) < 0 {
-			return fmt.Sprintf("%s: claim %s is to grow from %s to %s", p.Name, have.Name, have.Spec.Resources.Requests.Storage(), w.Spec.Resources.Requests.Storage())
+			return fmt.Sprintf("%s: PVC %s is to grow from %s to %s", p.Name, have.Name, have.Spec.Resources.Requests.Storage(), w.Spec.Resources.Requests.Storage())
 		}
 	}
 	return ""

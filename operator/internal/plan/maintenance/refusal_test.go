@@ -81,7 +81,7 @@ func TestTheRefusalSaysWhoWaitsForWhatSinceWhenAndWhereToLook(t *testing.T) {
 		operations []v1alpha1.Operation
 		want       string
 	}{
-		"nothing yet": {nil, "The operator is told and makes an operation of it: kubectl get op -n shop"},
+		"nothing yet": {nil, "The operator is told and creates an Operation for it: kubectl get op -n shop"},
 		"a policy": {
 			[]v1alpha1.Operation{
 				operation(v1alpha1.Deployment, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Waiting}),

@@ -26,7 +26,7 @@ func (w *world) follow(s *v1alpha1.StatefulPod) *change {
 		}
 	}
 	revision := pod.Labels[v1alpha1.LabelRevision]
-	return &change{"its controller has made the Pod again, at revision " + revision, func(s *v1alpha1.StatefulPodSpec) {
+	return &change{"its controller has recreated the Pod, at revision " + revision, func(s *v1alpha1.StatefulPodSpec) {
 		s.Revision, s.Restart, s.State = revision, pod.Labels[v1alpha1.LabelRestart], v1alpha1.Running
 		if open {
 			s.Grant = nil
@@ -40,7 +40,7 @@ func (w *world) doesAsAsked(i *instance) v1alpha1.Reason {
 	switch {
 	case kind.Creates() || s == nil || i.op.Spec.Type == v1alpha1.ScaleIn:
 	case pod == nil, !statefulpod.AtApproved(s, pod):
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("%s %s is making the Pod again", workload.FactsOf(i.set).Kind, i.set.Name)}
+		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("%s %s is recreating the Pod", workload.FactsOf(i.set).Kind, i.set.Name)}
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
 			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}

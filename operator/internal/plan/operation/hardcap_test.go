@@ -183,7 +183,7 @@ func TestAPodThatIsDownAndNotWantedDoesNotWaitForOneThatMayNeverBeUp(t *testing.
 
 func TestAPodWhoseClaimSomebodyDeletedIsNotStoppedToComeBack(t *testing.T) {
 	w := app().set("db", 3, "r1").running("db", "r1", 0, 1, 2).stage("db", "r2")
-	terminating := metav1.Condition{Type: v1alpha1.ConditionClaimsReady, Status: metav1.ConditionFalse, Reason: "Waiting", Message: "claim data-db-2 is being deleted"}
+	terminating := metav1.Condition{Type: v1alpha1.ConditionClaimsReady, Status: metav1.ConditionFalse, Reason: "Waiting", Message: "PVC data-db-2 is being deleted"}
 	w.statefulPod("db-2").Status.Conditions = []metav1.Condition{terminating}
 	op := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 1, 2)
 	w.approve("d1", op, "db-2")

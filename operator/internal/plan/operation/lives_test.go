@@ -262,7 +262,7 @@ func TestASwapOfAFixedNameRemovesFirstAndTakesTheClaimsAlong(t *testing.T) {
 
 // Its volumes are to go with it, and somebody deleted a claim: they would be gone as soon as the old pod lets go of them.
 func TestAPodThatTakesItsVolumesAlongDoesNotLeaveWhileTheyWouldBeLost(t *testing.T) {
-	terminating := metav1.Condition{Type: v1alpha1.ConditionClaimsReady, Status: metav1.ConditionFalse, Reason: "Waiting", Message: "claim data-db-0 is being deleted"}
+	terminating := metav1.Condition{Type: v1alpha1.ConditionClaimsReady, Status: metav1.ConditionFalse, Reason: "Waiting", Message: "PVC data-db-0 is being deleted"}
 	for volumes, leaves := range map[v1alpha1.SwapVolumes]bool{v1alpha1.Reattach: false, v1alpha1.Recreate: true} {
 		w := marked(maintenance.Permanent, fixedNames, func(s *v1alpha1.LiStatefulSetSpec) { s.Swap = &v1alpha1.Swap{Volumes: volumes} })
 		w.statefulPod("db-0").Status.Conditions = []metav1.Condition{terminating}
@@ -285,7 +285,7 @@ func TestClaimsAreDeletedOnlyWithAnApprovalOfTheirOwn(t *testing.T) {
 	l.refuses[v1alpha1.StageRelease] = true
 	l.turns(5)
 	require.Equal(t, []string{"remove Waiting", "release Waiting"}, l.said)
-	require.NotNil(t, w.statefulPod("db-2"), "its claims are all there")
+	require.NotNil(t, w.statefulPod("db-2"), "its PVCs are all there")
 	require.Empty(t, Make(w.Input).Question.State.Instances[0].DecisionId)
 
 	back := *l

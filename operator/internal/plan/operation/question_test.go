@@ -136,7 +136,7 @@ func TestOfManyNewPodsOnlySoManyAreAskedAboutAsCanBeMadeSoon(t *testing.T) {
 	require.NotContains(t, asks(p), asked[0])
 	waits := w.operation(op).Status.Instances
 	require.Equal(t, question.CodeNotAsked, waits[255].Reasons[0].Code)
-	require.Equal(t, "asked about once some of the 200 before it are made", waits[255].Reasons[0].Message)
+	require.Equal(t, "asked about once some of the 200 before it are created", waits[255].Reasons[0].Message)
 }
 
 func TestTheQuestionHasTheCapsAsTheOperatorCountsThem(t *testing.T) {

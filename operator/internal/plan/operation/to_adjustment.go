@@ -124,7 +124,7 @@ func (w *world) backInService(s *v1alpha1.StatefulPod) *change {
 		if i.status.state.InFlight() || w.in.Now.Before(i.since(w.in.Now).Add(drainFor(i.set))) {
 			return nil
 		}
-		why = fmt.Sprintf("nobody allowed Operation %s to stop it within %s; it is asked about anew", i.op.Name, drainFor(i.set))
+		why = fmt.Sprintf("nobody allowed Operation %s to stop it within %s; it is asked about again", i.op.Name, drainFor(i.set))
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) { s.OutOfService = false }}
 }
@@ -166,10 +166,10 @@ func (w *world) resize(s *v1alpha1.StatefulPod) *change {
 	if len(other) == 0 || grows && w.growing(set.Name) >= w.maxUnavailable(set.Name) {
 		return nil
 	}
-	why := "the set wants no larger claims anymore"
+	why := "the set wants no larger PVCs anymore"
 	if grows {
 		w.grows[set.Name]++
-		why = "the set wants larger claims"
+		why = "the set wants larger PVCs"
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) {
 		for c, wanted := range other {
@@ -205,7 +205,7 @@ func (w *world) followUnknown(s *v1alpha1.StatefulPod) *change {
 	for c := range s.Spec.Claims {
 		for t := range set.Spec.VolumeClaimTemplates {
 			if mine, wanted := &s.Spec.Claims[c], &set.Spec.VolumeClaimTemplates[t]; mine.Name == wanted.Name && mine.UnknownSpec != wanted.UnknownSpec {
-				return &change{"the set's claim template has other fields", func(s *v1alpha1.StatefulPodSpec) { s.Claims[c].UnknownSpec = wanted.UnknownSpec }}
+				return &change{"the set's PVC template has other fields", func(s *v1alpha1.StatefulPodSpec) { s.Claims[c].UnknownSpec = wanted.UnknownSpec }}
 			}
 		}
 	}

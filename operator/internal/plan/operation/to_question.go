@@ -31,7 +31,7 @@ const maxAdded = 2 * maxPending
 // sayWhy decides which instances are asked about and gives every other one that waits its reason.
 func (w *world) sayWhy(p *Plan) {
 	pending, added := w.unused(p)
-	later := fmt.Sprintf("asked about once some of the %d before it are made", maxAdded)
+	later := fmt.Sprintf("asked about once some of the %d before it are created", maxAdded)
 	for _, i := range w.instances {
 		state := i.status.state
 		if state != v1alpha1.Waiting && state != v1alpha1.Denied {

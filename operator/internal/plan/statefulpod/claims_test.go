@@ -67,15 +67,15 @@ func TestAClaimThatGrowsSaysWhatItWaitsFor(t *testing.T) {
 		want   string
 		grows  int
 	}{
-		"not asked yet": {[]func(*corev1.PersistentVolumeClaim){sized("10Gi", "10Gi")}, "claim data-db-0 grows from 10Gi to 20Gi", 1},
+		"not asked yet": {[]func(*corev1.PersistentVolumeClaim){sized("10Gi", "10Gi")}, "PVC data-db-0 grows from 10Gi to 20Gi", 1},
 		"no volume yet": {[]func(*corev1.PersistentVolumeClaim){func(c *corev1.PersistentVolumeClaim) { c.Spec.Resources.Requests = storage("10Gi") }},
-			"claim data-db-0 grows from 10Gi to 20Gi once it has a volume", 0},
+			"PVC data-db-0 grows from 10Gi to 20Gi once it has a volume", 0},
 		"asked": {[]func(*corev1.PersistentVolumeClaim){sized("20Gi", "10Gi")},
-			"claim data-db-0 has 10Gi of 20Gi: its storage provider has not answered yet", 0},
+			"PVC data-db-0 has 10Gi of 20Gi: its storage provider has not answered yet", 0},
 		"the provider fails": {[]func(*corev1.PersistentVolumeClaim){sized("20Gi", "10Gi"), with(corev1.PersistentVolumeClaimControllerResizeError, "no space")},
-			"claim data-db-0 has 10Gi of 20Gi: ControllerResizeError: no space", 0},
+			"PVC data-db-0 has 10Gi of 20Gi: ControllerResizeError: no space", 0},
 		"the file system waits": {[]func(*corev1.PersistentVolumeClaim){sized("20Gi", "10Gi"), with(corev1.PersistentVolumeClaimFileSystemResizePending, "x")},
-			"claim data-db-0 has 10Gi of 20Gi: the file system grows when the volume is mounted next; if that does not happen by itself, the pod restarts with an approval", 0},
+			"PVC data-db-0 has 10Gi of 20Gi: the file system grows when the volume is mounted next; if that does not happen by itself, the pod restarts with an approval", 0},
 	} {
 		p := Make(statefulPod().wants("data", "20Gi").claim("data-db-0", c.change...).pod("u1", "r1").Input)
 		require.Len(t, p.GrowClaims, c.grows, name)
@@ -162,7 +162,7 @@ func TestAPodDoesNotStartOnAVolumeThatGoesWithAnEarlierSet(t *testing.T) {
 		p := Make(l.Input)
 		require.Equal(t, c.verb, p.Verb, name)
 		if c.verb == Nothing {
-			require.Equal(t, "claim data-db-0 goes with an earlier set db, which was deleted; the Pod is made once it is gone and made anew", p.Wait)
+			require.Equal(t, "PVC data-db-0 goes with an earlier set db, which was deleted; the Pod is created once it is gone and recreated", p.Wait)
 		}
 	}
 }
@@ -173,7 +173,7 @@ func TestAPodDoesNotStartOnAVolumeThatGoesWithAStatefulSetOrItsPod(t *testing.T)
 		l.Claims[0].OwnerReferences = []metav1.OwnerReference{{Kind: kind, Name: "old"}}
 		p := Make(l.Input)
 		require.Equal(t, Nothing, p.Verb)
-		require.Contains(t, p.Wait, "Kubernetes deletes claim data-db-0 with "+kind+" old")
+		require.Contains(t, p.Wait, "Kubernetes deletes PVC data-db-0 with "+kind+" old")
 	}
 }
 
@@ -281,7 +281,7 @@ func TestAClaimOfAnotherSetIsNotGrownAndItsUserIsLeftAlone(t *testing.T) {
 	require.Equal(t, Nothing, p.Verb)
 	require.Empty(t, p.CreateClaims)
 	require.Empty(t, p.GrowClaims)
-	const why = "claim data-x-db-0 is that of pod x-db-0 of another set, whose names add up to the same; make this set anew under another name"
+	const why = "PVC data-x-db-0 is that of pod x-db-0 of another set, whose names add up to the same; recreate this set under another name"
 	require.Equal(t, why, p.Wait)
 
 	used := statefulPod().wants("data-x", "20Gi").claim("data-x-db-0", theirs, sized("10Gi", "10Gi")).pod("u1", "r1")

@@ -103,7 +103,7 @@ func (f facts) lost(pod *corev1.Pod, a Availability) {
 	known := meta.FindStatusCondition(f.next.Conditions, v1alpha1.ConditionPodLost)
 	switch {
 	case cause != "" && asks:
-		f.set(v1alpha1.ConditionPodLost, true, reasonAwaitsApproval, cause+"; it is made again once that is approved (spec.restore of its set)")
+		f.set(v1alpha1.ConditionPodLost, true, reasonAwaitsApproval, cause+"; it is recreated once that is approved (spec.restore of its set)")
 	case cause != "":
 		f.set(v1alpha1.ConditionPodLost, true, reasonRemoved, cause)
 	case known != nil && (a.Available || f.in.StatefulPod.Spec.RestoreNeedsApproval && pod != nil):

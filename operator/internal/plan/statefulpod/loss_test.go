@@ -82,7 +82,7 @@ func TestALostPodComesBackOnlyAsApprovedWhereTheSetWantsThat(t *testing.T) {
 	lost := condition(p, v1alpha1.ConditionPodLost)
 	require.Equal(t, metav1.ConditionTrue, lost.Status, "also when nobody noted that there was one")
 	require.Equal(t, "AwaitsApproval", lost.Reason)
-	require.Equal(t, "the Pod is gone; it is made again once that is approved (spec.restore of its set)", lost.Message)
+	require.Equal(t, "the Pod is gone; it is recreated once that is approved (spec.restore of its set)", lost.Message)
 	require.True(t, p.WriteStatus)
 
 	l.StatefulPod.Status = p.Status
@@ -109,10 +109,10 @@ func TestAPodWaitsForTheOneThatStillHasItsClaimsOrItsHostname(t *testing.T) {
 	}}}}}
 	p := Make(l.Input)
 	require.Equal(t, Nothing, p.Verb)
-	require.Equal(t, "Pod db-0 still has claim data-db-0; the Pod is made once that one is gone", p.Status.Message)
+	require.Equal(t, "Pod db-0 still has PVC data-db-0; the Pod is created once that one is gone", p.Status.Message)
 
 	l.SiblingPods[0].Spec = corev1.PodSpec{Hostname: "db-0"}
-	require.Equal(t, "Pod db-0 still has the hostname db-0; the Pod is made once that one is gone", Make(l.Input).Wait)
+	require.Equal(t, "Pod db-0 still has the hostname db-0; the Pod is created once that one is gone", Make(l.Input).Wait)
 
 	l.SiblingPods = nil
 	p = Make(l.Input)

@@ -166,7 +166,7 @@ func step(in Input, p *Plan) {
 		// A take-over or a restore is under way. Nobody must be advised to delete this Pod.
 		wake(p, waitRetry)
 	case !Owned(in.StatefulPod, in.Pod):
-		p.wait(fmt.Sprintf("a Pod %s exists that is not this StatefulPod's; the Pod is made once that one is gone: delete it if nobody needs it", in.Pod.Name))
+		p.wait(fmt.Sprintf("a Pod %s exists that is not this StatefulPod's; the Pod is created once that one is gone: delete it if nobody needs it", in.Pod.Name))
 	case in.Pod.DeletionTimestamp != nil:
 		// With a grace period of 0 only finalizers hold it, which nobody can force.
 		if in.NodeGone && graceOf(in.Pod) > 0 {

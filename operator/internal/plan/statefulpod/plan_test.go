@@ -77,7 +77,7 @@ func TestAPendingPodWhoseClaimIsMissingGetsItMade(t *testing.T) {
 
 func TestTheWaitForAClaimSaysWhichAndWhatEndsIt(t *testing.T) {
 	p := Make(statefulPod().claims("data").claim("data-db-0", deleting).Input)
-	require.Equal(t, "claim data-db-0 is being deleted since 12:00:00 UTC; the Pod is made once it is gone and made anew", p.Wait)
+	require.Equal(t, "PVC data-db-0 is being deleted since 12:00:00 UTC; the Pod is created once it is gone and recreated", p.Wait)
 	require.Equal(t, p.Wait, p.Status.Message)
 	require.True(t, p.WriteStatus)
 }

@@ -42,7 +42,7 @@ func (l *look) madeIn(d time.Duration) (made int, pauses []time.Duration) {
 func TestANodeThatRefusesEachPodGetsTheNextOneLaterAndLater(t *testing.T) {
 	made, pauses := statefulPod().madeIn(time.Hour)
 	require.Less(t, made, 25)
-	require.Equal(t, []time.Duration{0, 2 * time.Second, 4 * time.Second, 8 * time.Second}, pauses[:4], "the first one is made again at once")
+	require.Equal(t, []time.Duration{0, 2 * time.Second, 4 * time.Second, 8 * time.Second}, pauses[:4], "the first one is recreated at once")
 	require.Equal(t, 5*time.Minute, pauses[len(pauses)-1])
 }
 
@@ -58,7 +58,7 @@ func TestAPodThatWaitsForItsNextTrySaysWhyItsNodeRefusedTheLast(t *testing.T) {
 	require.Equal(t, Nothing, p.Verb)
 	require.True(t, p.WriteStatus)
 	require.Equal(t, 2*time.Second, p.Wake)
-	require.Equal(t, "2 Pods in a row have ended, the next one is made at 12:00:02 UTC: UnexpectedAdmissionError: Pod was rejected: no device", p.Status.Message)
+	require.Equal(t, "2 Pods in a row have ended, the next one is created at 12:00:02 UTC: UnexpectedAdmissionError: Pod was rejected: no device", p.Status.Message)
 	require.Equal(t, CreatePod, Make(func() Input { l.StatefulPod.Status, l.Pod = p.Status, nil; return l.Input }()).Verb, "somebody who deletes it need not wait")
 }
 

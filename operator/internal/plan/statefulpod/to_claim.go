@@ -109,12 +109,12 @@ func toClaims(in Input) claims {
 		case old == nil:
 			c.missing = append(c.missing, newClaim(in.StatefulPod, t, name))
 		case ofAnother(in.StatefulPod, old) != "":
-			waits = append(waits, fmt.Sprintf("claim %s is that of pod %s of another set, whose names add up to the same; make this set anew under another name",
+			waits = append(waits, fmt.Sprintf("PVC %s is that of pod %s of another set, whose names add up to the same; recreate this set under another name",
 				name, ofAnother(in.StatefulPod, old)))
 		case going(in.StatefulPod, old) != "":
 			leaving = append(leaving, going(in.StatefulPod, old))
 		case in.Pod == nil && !in.StatefulPod.Spec.Guarded && collectedWith(old) != "":
-			waits = append(waits, fmt.Sprintf("Kubernetes deletes claim %s with %s, which owns it; to keep the data, remove that owner from the claim "+
+			waits = append(waits, fmt.Sprintf("Kubernetes deletes PVC %s with %s, which owns it; to keep the data, remove that owner from the PVC "+
 				"(kubectl assent take-over moves a StatefulSet safely)", name, collectedWith(old)))
 		default:
 			if old.Annotations[v1alpha1.AnnotationFilling] != "" {
@@ -135,9 +135,9 @@ func toClaims(in Input) claims {
 	if len(leaving) > 0 {
 		then := "its data is lost when the Pod stops"
 		if in.Pod == nil {
-			then = "the Pod is made once it is gone and made anew"
+			then = "the Pod is created once it is gone and recreated"
 		}
-		waits = append(waits, "claim "+strings.Join(leaving, ", claim "), then)
+		waits = append(waits, "PVC "+strings.Join(leaving, ", PVC "), then)
 	}
 	c.waits = strings.Join(waits, "; ")
 	c.growing = strings.Join(growing, "; ")
@@ -154,7 +154,7 @@ func resized(have *corev1.PersistentVolumeClaim, t *v1alpha1.VolumeClaimTemplate
 	}
 	switch {
 	case wanted.Cmp(*asked) > 0 && have.Status.Phase != corev1.ClaimBound:
-		return nil, fmt.Sprintf("claim %s grows from %s to %s once it has a volume", have.Name, asked, wanted)
+		return nil, fmt.Sprintf("PVC %s grows from %s to %s once it has a volume", have.Name, asked, wanted)
 	case wanted.Cmp(has) <= 0:
 		return nil, ""
 	case wanted.Cmp(*asked) != 0:
@@ -163,9 +163,9 @@ func resized(have *corev1.PersistentVolumeClaim, t *v1alpha1.VolumeClaimTemplate
 			next.Spec.Resources.Requests = corev1.ResourceList{}
 		}
 		next.Spec.Resources.Requests[corev1.ResourceStorage] = *wanted
-		return next, fmt.Sprintf("claim %s grows from %s to %s", have.Name, &has, wanted)
+		return next, fmt.Sprintf("PVC %s grows from %s to %s", have.Name, &has, wanted)
 	}
-	return nil, fmt.Sprintf("claim %s has %s of %s: %s", have.Name, &has, asked, resizing(have))
+	return nil, fmt.Sprintf("PVC %s has %s of %s: %s", have.Name, &has, asked, resizing(have))
 }
 
 // resizing says what a claim's growth waits for, in the words of whoever carries it out.

@@ -22,7 +22,7 @@ func deleteClaims(in Input, p *Plan) {
 	switch {
 	case len(left) == 0:
 	case in.Retained:
-		p.Wait = "the set keeps the claims of what is scaled in (spec.retention.whenScaled), so they stay"
+		p.Wait = "the set keeps the PVCs of what is scaled in (spec.retention.whenScaled), so they stay"
 	case mine && usable(in):
 		p.Verb, p.Decision, p.Claims = DeleteClaims, g.Decision, left
 	case g.Session != in.Session, mine && in.Approval.Phase == approval.Unknown:
@@ -32,7 +32,7 @@ func deleteClaims(in Input, p *Plan) {
 			}
 		}
 		if len(p.Claims) == 0 {
-			p.Impossible = fmt.Sprintf("decision %s was not acted on in time; claims are left as they are until asked again", g.Decision)
+			p.Impossible = fmt.Sprintf("decision %s was not acted on in time; PVCs are left as they are until asked again", g.Decision)
 			return
 		}
 		p.Verb, p.Decision = AbandonClaimDeletion, g.Decision

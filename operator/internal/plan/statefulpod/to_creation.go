@@ -64,7 +64,7 @@ func awaitsApproval(spod *v1alpha1.StatefulPod) bool {
 // obstacle says what keeps a missing Pod from being made, besides claims; empty when nothing.
 func obstacle(in Input) string {
 	if in.Revision == nil {
-		return fmt.Sprintf("Revision %s does not exist; the Pod is made once it does", in.StatefulPod.Spec.Revision)
+		return fmt.Sprintf("Revision %s does not exist; the Pod is created once it does", in.StatefulPod.Spec.Revision)
 	}
 	if why := leftBehind(in); why != "" {
 		return why
@@ -72,10 +72,10 @@ func obstacle(in Input) string {
 	for i := range in.SiblingPods {
 		pod := &in.SiblingPods[i]
 		if claim := sharedClaim(in.StatefulPod, pod); claim != "" {
-			return fmt.Sprintf("Pod %s still has claim %s; the Pod is made once that one is gone", pod.Name, claim)
+			return fmt.Sprintf("Pod %s still has PVC %s; the Pod is created once that one is gone", pod.Name, claim)
 		}
 		if goesBy(in.StatefulPod, pod) {
-			return fmt.Sprintf("Pod %s still has the hostname %s; the Pod is made once that one is gone", pod.Name, pod.Spec.Hostname)
+			return fmt.Sprintf("Pod %s still has the hostname %s; the Pod is created once that one is gone", pod.Name, pod.Spec.Hostname)
 		}
 	}
 	return ""

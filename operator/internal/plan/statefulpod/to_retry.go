@@ -26,7 +26,7 @@ func clearEnded(in Input, p *Plan) {
 		p.Verb = ClearPod
 		return
 	}
-	p.Wait = fmt.Sprintf("%d Pods in a row have ended, the next one is made at %s: %s",
+	p.Wait = fmt.Sprintf("%d Pods in a row have ended, the next one is created at %s: %s",
 		before+1, next.UTC().Format("15:04:05 MST"), EndOf(in.Pod))
 	wake(p, left)
 }

@@ -117,7 +117,7 @@ func message(in Input, p *Plan, a Availability) string {
 	case p.Wait != "":
 		return p.Wait
 	case in.Reach != nil && in.Reach.NodeBound && in.Pod != nil && pending(in.Pod) && in.StatefulPod.Status.Node == "":
-		return "its volumes can be used on none of the nodes that it may run on; with volumeBindingMode WaitForFirstConsumer, their storage class makes " +
+		return "its volumes can be used on none of the nodes that it may run on; with volumeBindingMode WaitForFirstConsumer, their storage class creates " +
 			"volumes where the pod is to run"
 	}
 	return a.Message

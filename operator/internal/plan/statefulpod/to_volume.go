@@ -130,6 +130,6 @@ func leftBehind(in Input) string {
 	case in.Reach.NodeLocal:
 		return fmt.Sprintf("its volumes can only be used on node %s, which is gone; a swap brings it to another node, or it comes back with that one", node)
 	}
-	return fmt.Sprintf("the data of claim %s was kept on node %s, which is gone, and that of its other claims was not; delete the former, and it is made anew, "+
+	return fmt.Sprintf("the data of PVC %s was kept on node %s, which is gone, and that of its other PVCs was not; delete the former, and it is recreated, "+
 		"empty, beside the others", strings.Join(in.Reach.Local, ", "), node)
 }

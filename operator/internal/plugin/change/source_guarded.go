@@ -40,7 +40,7 @@ func (s guardedSource) pause(ctx context.Context, mode any) error {
 	}
 	owner := metav1.GetControllerOf(s.set)
 	if owner == nil {
-		return fmt.Errorf("the stand-in %s has no owner, and the operator is about to make it anew; try again", s.set.Name)
+		return fmt.Errorf("the stand-in %s has no owner, and the operator is about to recreate it; try again", s.set.Name)
 	}
 	o := &unstructured.Unstructured{}
 	o.SetAPIVersion(owner.APIVersion)

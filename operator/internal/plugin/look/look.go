@@ -100,7 +100,7 @@ func (c *Cluster) sets(ctx context.Context, namespace string) ([]v1alpha1.LiStat
 	list := &v1alpha1.LiStatefulSetList{}
 	switch err := c.Client.List(ctx, list, client.InNamespace(namespace)); {
 	case meta.IsNoMatchError(err):
-		return nil, errors.New("this cluster has no kind LiStatefulSet; install Assent (config/README.md), or check --context")
+		return nil, errors.New("this cluster has no LiStatefulSet CRD; install Assent (config/README.md), or check --context")
 	case apierrors.IsForbidden(err):
 		return nil, fmt.Errorf("%w; ask for the ClusterRole view", err)
 	case err != nil:

@@ -172,7 +172,7 @@ func issue(content map[string][]byte, signer tls.Certificate, h holder, now time
 func sign(template *x509.Certificate, signer *tls.Certificate, random io.Reader) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("making a key: %w", err)
+		return tls.Certificate{}, fmt.Errorf("creating a key: %w", err)
 	}
 	parent, by := template, any(key)
 	if signer != nil {

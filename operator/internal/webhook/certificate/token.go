@@ -41,7 +41,7 @@ func withToken(renew renewal, random io.Reader) renewal {
 		}
 		token := make([]byte, tokenBytes)
 		if _, err := io.ReadFull(random, token); err != nil {
-			return nil, fmt.Errorf("making a token: %w", err)
+			return nil, fmt.Errorf("creating a token: %w", err)
 		}
 		next[KeyToken] = hex.AppendEncode(nil, token)
 		return next, nil

@@ -29,7 +29,7 @@ func onLocal(ctx context.Context, root, programs string, keep bool) error {
 	if err != nil {
 		return err
 	}
-	fmt.Println("\n#### 2. Pods that Assent makes itself, on a new cluster")
+	fmt.Println("\n#### 2. Pods that Assent creates itself, on a new cluster")
 	r, err := scenario.Start(ctx, o)
 	if err != nil {
 		return err

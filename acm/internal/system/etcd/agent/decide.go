@@ -84,7 +84,7 @@ func decideAdd(n need, members []member) step {
 	if i := slices.IndexFunc(members, func(m member) bool { return m.learner }); i >= 0 {
 		return noAction("%s is still a learner, and etcd takes one at a time", members[i].label())
 	}
-	return step{do: add, url: url, why: "its pod is made once it is announced"}
+	return step{do: add, url: url, why: "its pod is created once it is announced"}
 }
 
 func decideRemove(n need, members []member) step {

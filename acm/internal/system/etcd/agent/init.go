@@ -85,7 +85,7 @@ func settle(o InitOptions, own string, id uint64, list []listed) error {
 			return fmt.Errorf("putting the data of a former member aside: %w", err)
 		}
 	case len(list[i].ClientURLs) > 0:
-		return fmt.Errorf("%s (member %s) has run before and its data is gone; it must not vote again: etcdctl member remove %s, then announce it anew",
+		return fmt.Errorf("%s (member %s) has run before and its data is gone; it must not vote again: etcdctl member remove %s, then announce it again",
 			o.Name, hex(list[i].ID), hex(list[i].ID))
 	}
 	return nil

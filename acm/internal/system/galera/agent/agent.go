@@ -64,7 +64,7 @@ type Options struct {
 // cannot work.
 func Await(ctx context.Context, o Options) ([]string, error) {
 	if err := os.MkdirAll(o.DataDir, 0o750); err != nil {
-		return nil, fmt.Errorf("making the data directory: %w", err)
+		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
 	annotations, err := agent.Annotations(o.PodInfo)
 	if err != nil {

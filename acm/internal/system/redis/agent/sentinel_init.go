@@ -109,7 +109,7 @@ func (s *situation) master() (address, wait string) {
 	case s.named != "" && s.candidates > 0 && (s.waited < takeOverWithin || !s.data):
 		return "", "the Sentinels still name it as master; a replica is to take over"
 	case s.named != "" && s.replicas > 0 && !s.data:
-		return "", "it is the master and its data is gone, which replicas may still have: start them, or delete redis.conf everywhere to begin anew"
+		return "", "it is the master and its data is gone, which replicas may still have: start them, or delete redis.conf everywhere to start over"
 	case s.named != "":
 		return s.own, ""
 	case s.ran && s.former != "":
