@@ -30,8 +30,8 @@ func Manifests(file io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured
 	text := transform.NewReader(limited, unicode.BOMOverride(transform.Nop))
 	var found []*unstructured.Unstructured
 	for d, n := yaml.NewYAMLOrJSONDecoder(text, 4096), 1; ; n++ {
-		o := &unstructured.Unstructured{}
-		switch err := d.Decode(&o.Object); {
+		var document any
+		switch err := d.Decode(&document); {
 		case limited.N == 0:
 			return nil, fmt.Errorf("larger than %d MiB; give the set's own manifest", LargestFile>>20)
 		case errors.Is(err, io.EOF):
@@ -39,7 +39,15 @@ func Manifests(file io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured
 		case err != nil:
 			return nil, fmt.Errorf("document %d: %w", n, err)
 		}
-		found = append(found, objectsIn(o, kinds)...)
+		switch fields := document.(type) {
+		case nil: // only comments
+		case map[string]any:
+			found = append(found, objectsIn(&unstructured.Unstructured{Object: fields}, kinds)...)
+		case []any:
+			return nil, fmt.Errorf("document %d is a list, not a Kubernetes object; separate objects with ---, or put them under items of a kind: List", n)
+		default:
+			return nil, fmt.Errorf("document %d is not a Kubernetes object; a manifest has apiVersion and kind", n)
+		}
 	}
 }
 
