@@ -48,8 +48,8 @@ defer contains r if {
 	r := {
 		"code": "guard.wide_fault",
 		"message": sprintf(
-			"%d of %d pods are unexpectedly down, unhealthy or unknown, which is a wide fault from %d on: %s%s",
-			[input.totals.unexpected.count, all, most, concat(", ", input.totals.unexpected.examples), way_out],
+			"%d%s pods are unexpectedly down, unhealthy or unknown, which is a wide fault from %d on: %s%s",
+			[input.totals.unexpected.count, of_all, most, concat(", ", input.totals.unexpected.examples), way_out],
 		),
 	}
 }
@@ -146,6 +146,14 @@ leaving := input.operation.progress.total - input.operation.progress.done if {
 	input.operation.type == "scale-in"
 	input.operation.takes_down == true
 }
+
+# METADATA
+# title: Of how many pods
+# description: >
+#   A scale-in names no total. It counts failed pods that no set wants anymore, and its Operation may hold only some of them.
+default of_all := ""
+
+of_all := sprintf(" of %d", [input.totals.pods]) if input.operation.type != "scale-in"
 
 # METADATA
 # title: What helps a pod that is to go and is down

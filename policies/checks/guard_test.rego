@@ -173,9 +173,17 @@ test_who_is_not_wanted_anymore_may_have_what_nobody_else_has if {
 	d := testing.library(shrinks({"ready": false, "wanted": false}))
 	testing.expect(d, "defer", {"guard.wide_fault"})
 	message(d) == concat("", [
-		"3 of 5 pods are unexpectedly down, unhealthy or unknown, which is a wide fault from 2 on: db-2, db-3, db-4",
+		"3 pods are unexpectedly down, unhealthy or unknown, which is a wide fault from 2 on: db-2, db-3, db-4",
 		"; to have it repaired, scale out again; to give up what it holds, disable this check",
 	])
+}
+
+test_no_more_pods_are_down_than_there_are if {
+	d := testing.library(object.union(shrinks({"ready": false, "wanted": false}), {
+		"pods": {"db-1": {"ready": false}},
+		"operation": {"progress": {"total": 1, "waiting": 1}},
+	}))
+	startswith(message(d), "4 pods are unexpectedly down")
 }
 
 test_who_never_was_available_has_nothing if testing.expect(
