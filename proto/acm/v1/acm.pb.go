@@ -2576,10 +2576,12 @@ func (x *Need) GetUndo() bool {
 }
 
 type WatchRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Application   *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Application *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
+	// The operator answers the cause "preview" with an EvaluateRequest, also while no operation is open.
+	ReportsForPreview bool `protobuf:"varint,2,opt,name=reports_for_preview,json=reportsForPreview,proto3" json:"reports_for_preview,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *WatchRequest) Reset() {
@@ -2619,10 +2621,18 @@ func (x *WatchRequest) GetApplication() *Application {
 	return nil
 }
 
+func (x *WatchRequest) GetReportsForPreview() bool {
+	if x != nil {
+		return x.ReportsForPreview
+	}
+	return false
+}
+
 // WatchResponse is a notification to ask again, unless it has bundle_error and no cause.
 type WatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What changed: facts, bundle or lease. For people and metrics; the operator just asks again.
+	// Or preview: a preview waits for the current state; see WatchRequest.
 	Cause string `protobuf:"bytes,1,opt,name=cause,proto3" json:"cause,omitempty"`
 	Epoch int64  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// As in EvaluateResponse, but absent when nothing is said about it. While no operation is open the operator asks nothing and hears
@@ -3848,7 +3858,7 @@ type ExplainedReason struct {
 	// Of the rule's METADATA; may be empty.
 	Title       string `protobuf:"bytes,4,opt,name=title,proto3" json:"title,omitempty"`
 	Description string `protobuf:"bytes,5,opt,name=description,proto3" json:"description,omitempty"`
-	// What the rule and its helpers read, sorted by path.
+	// What the rule and its helpers read. The values that decided come first.
 	Read          []*FactRead `protobuf:"bytes,6,rep,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3936,7 +3946,9 @@ type FactRead struct {
 	// The collector that the value comes from; of several, the one with the oldest facts. Empty for thresholds and for what the operator said.
 	Collector string `protobuf:"bytes,3,opt,name=collector,proto3" json:"collector,omitempty"`
 	// Of the collector's facts, at the decision.
-	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	// Why the value is absent: the error of the collector or of the member. Empty when there is a value, or no cause is known.
+	Absent        string `protobuf:"bytes,5,opt,name=absent,proto3" json:"absent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3997,6 +4009,13 @@ func (x *FactRead) GetAge() *durationpb.Duration {
 		return x.Age
 	}
 	return nil
+}
+
+func (x *FactRead) GetAbsent() string {
+	if x != nil {
+		return x.Absent
+	}
+	return ""
 }
 
 var file_acm_v1_acm_proto_extTypes = []protoimpl.ExtensionInfo{
@@ -4231,9 +4250,10 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"parameters\x18\x03 \x01(\v2\x17.google.protobuf.StructR\n" +
 	"parameters\x12\x15\n" +
 	"\x06by_acm\x18\x04 \x01(\bR\x05byAcm\x12\x12\n" +
-	"\x04undo\x18\x05 \x01(\bR\x04undo\"E\n" +
+	"\x04undo\x18\x05 \x01(\bR\x04undo\"u\n" +
 	"\fWatchRequest\x125\n" +
-	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\"t\n" +
+	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12.\n" +
+	"\x13reports_for_preview\x18\x02 \x01(\bR\x11reportsForPreview\"t\n" +
 	"\rWatchResponse\x12\x14\n" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12&\n" +
@@ -4341,12 +4361,13 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05place\x18\x03 \x01(\tR\x05place\x12\x14\n" +
 	"\x05title\x18\x04 \x01(\tR\x05title\x12 \n" +
 	"\vdescription\x18\x05 \x01(\tR\vdescription\x12$\n" +
-	"\x04read\x18\x06 \x03(\v2\x10.acm.v1.FactReadR\x04read\"\x7f\n" +
+	"\x04read\x18\x06 \x03(\v2\x10.acm.v1.FactReadR\x04read\"\x97\x01\n" +
 	"\bFactRead\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x1c\n" +
 	"\tcollector\x18\x03 \x01(\tR\tcollector\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age*\x88\x02\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x16\n" +
+	"\x06absent\x18\x05 \x01(\tR\x06absent*\x88\x02\n" +
 	"\rOperationType\x12\x1e\n" +
 	"\x1aOPERATION_TYPE_UNSPECIFIED\x10\x00\x12+\n" +
 	"\x18OPERATION_TYPE_SCALE_OUT\x10\x01\x1a\r\xf2\x81\x19\tscale-out\x12)\n" +

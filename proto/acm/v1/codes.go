@@ -83,3 +83,6 @@ func InstanceStateOf(code string) InstanceState { return InstanceState(instanceS
 
 // VerdictOf is the verdict with that code; unspecified when there is none.
 func VerdictOf(code string) Verdict { return Verdict(verdicts().numbers[code]) }
+
+// CausePreview is the WatchResponse.cause with which an ACM asks for the current state of an idle application.
+const CausePreview = "preview"
