@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"assent.dev/assent/acm/internal/decision"
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // hub passes the notifications of one application to its watchers. A slow watcher gets only the newest notification:
@@ -21,7 +22,9 @@ type hub struct {
 type watcher struct {
 	policy string
 	// operator: the watcher may have steps approved, so its policy is the application's.
-	operator      bool
+	operator bool
+	// reports: the operator at the end of this stream sends its state when a preview needs it.
+	reports       bool
 	notifications chan string
 }
 
@@ -59,11 +62,23 @@ func (h *hub) operator() (policy string, watches bool) {
 	return "", false
 }
 
-// join adds a watcher until leave is called.
-func (s *Server) join(ref decision.ApplicationRef, operator bool) (notifications <-chan string, leave func()) {
+// requestState asks the application's operator for a request. It is false when no operator would send one.
+func (s *Server) requestState(k key) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	k, w := keyOf(ref), &watcher{policy: ref.Policy, operator: operator, notifications: make(chan string, 1)}
+	h := s.hubs[k]
+	if h == nil || !slices.ContainsFunc(h.watchers, func(w *watcher) bool { return w.reports }) {
+		return false
+	}
+	h.send(acmv1.CausePreview)
+	return true
+}
+
+// join adds a watcher until leave is called.
+func (s *Server) join(ref decision.ApplicationRef, operator, reports bool) (notifications <-chan string, leave func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k, w := keyOf(ref), &watcher{policy: ref.Policy, operator: operator, reports: reports, notifications: make(chan string, 1)}
 	if a := s.applications[k]; a != nil && operator {
 		a.named(ref)
 	}

@@ -3,9 +3,11 @@ package server
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
@@ -13,6 +15,14 @@ import (
 	"assent.dev/assent/acm/internal/peers"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+const (
+	// stateMaxAge is the longest pause between the requests of an operator that has work.
+	stateMaxAge = 5 * time.Second
+	// stateWait bounds the wait for the state of an idle application, and statePoll is how often the replicas are asked for it.
+	stateWait = 2 * time.Second
+	statePoll = 100 * time.Millisecond
 )
 
 // Preview answers for steps that nobody has asked for yet, and reserves nothing. It builds on the operator's last request.
@@ -34,7 +44,7 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 		}
 		return &acmv1.PreviewResponse{}, nil
 	}
-	all := s.locate(ctx)
+	all := s.locateCurrent(ctx, ref)
 	at := all[keyOf(ref)]
 	if at.peer != nil {
 		return acmv1.NewClusterManagerServiceClient(at.peer).Preview(peers.Forward(ctx), r)
@@ -58,6 +68,26 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 		return nil, unanswered(fault)
 	}
 	return &acmv1.PreviewResponse{Decisions: decisionsOf(answer.Decisions)}, nil
+}
+
+// locateCurrent is locate, after the operator has reported the caps, sets and overrides of an idle application. Its last request
+// may be from before a restart of either side. Any replica may get the new one. If none does in time, the last request counts.
+func (s *Server) locateCurrent(ctx context.Context, ref decision.ApplicationRef) map[key]location {
+	all, k := s.locate(ctx), keyOf(ref)
+	last := all[k].status.GetLastEvaluate().AsTime()
+	own := ref.Policy == "" || ref.Policy == all[k].status.GetApplication().GetPolicy()
+	if !own || peers.Forwarded(ctx) || s.o.Clock.Since(last) < stateMaxAge || !s.requestState(k) {
+		return all
+	}
+	limit := stateWait
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, deadline.Sub(s.o.Clock.Now())/2)
+	}
+	_ = wait.PollUntilContextTimeout(ctx, statePoll, limit, false, func(context.Context) (bool, error) { //nolint:errcheck // the last request counts
+		all = s.locate(ctx)
+		return all[k].status.GetLastEvaluate().AsTime().After(last), nil
+	})
+	return all
 }
 
 func updatesOf(all []*acmv1.PreviewUpdate) map[string]evaluator.Update {

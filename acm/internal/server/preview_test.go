@@ -122,3 +122,51 @@ func TestANameThatCouldLeaveItsPathOrQueryIsRefused(t *testing.T) {
 	}
 	require.Empty(t, w.server.all())
 }
+
+func TestPreviewAsksForTheState(t *testing.T) {
+	watch := func(t *testing.T, client acmv1.ClusterManagerServiceClient, reports bool) acmv1.ClusterManagerService_WatchClient {
+		t.Helper()
+		stream, err := client.Watch(t.Context(), &acmv1.WatchRequest{Application: request(1).GetApplication(), ReportsForPreview: reports})
+		require.NoError(t, err)
+		_, err = stream.Recv()
+		require.NoError(t, err)
+		return stream
+	}
+	t.Run("a cap that was raised at rest", func(t *testing.T) {
+		caps, p := make(chan int, 1), approving()
+		p.hear = func(q *decision.Question) { caps <- q.Application.MaxUnavailable }
+		w := acm(t, "a", p)
+		opened(t, w)
+		w.clock.Step(stateMaxAge)
+		stream, ended := watch(t, w.acm, true), make(chan error, 1)
+		go func() {
+			_, err := w.acm.Preview(t.Context(), previewOf("etcd-2"))
+			ended <- err
+		}()
+		for cause := ""; cause != acmv1.CausePreview; {
+			told, err := stream.Recv()
+			require.NoError(t, err)
+			cause = told.GetCause()
+		}
+		idle := request(2)
+		idle.Instances, idle.Operations, idle.ApplicationMaxUnavailable = nil, nil, 2
+		w.evaluate(idle)
+		require.NoError(t, wait.Receive(t, "the preview", ended))
+		require.Equal(t, 2, wait.Receive(t, "a question", caps))
+	})
+	t.Run("not from a reader or an older operator", func(t *testing.T) {
+		f := newFleet(t, clientsOfAFleet())
+		reader, _ := f.connect(f.a, service)
+		watch(t, reader, true)
+		watch(t, f.a.acm, false)
+		require.False(t, f.a.server.requestState(key{namespace: "default", name: "etcd"}))
+	})
+	t.Run("through another replica", func(t *testing.T) {
+		f := newFleet(t, clientsOfAFleet())
+		stream := watch(t, f.a.acm, true)
+		wait.For(t, "the forwarded stream", func() bool { return f.b.server.requestState(key{namespace: "default", name: "etcd"}) })
+		told, err := stream.Recv()
+		require.NoError(t, err)
+		require.Equal(t, acmv1.CausePreview, told.GetCause())
+	})
+}

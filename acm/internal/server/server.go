@@ -189,7 +189,9 @@ func (s *Server) Watch(r *acmv1.WatchRequest, stream acmv1.ClusterManagerService
 	ref := applicationOf(r.GetApplication())
 	// A peer passes on the streams of readers too.
 	operator := !peers.Forwarded(stream.Context()) && s.allow(namesOf(stream.Context()), ref.Cluster, ref.Namespace, true) == nil
-	notifications, leave := s.join(ref, operator)
+	// A reader must not make previews wait, here or at the peers.
+	r.ReportsForPreview = r.GetReportsForPreview() && (operator || peers.Forwarded(stream.Context()))
+	notifications, leave := s.join(ref, operator, r.GetReportsForPreview())
 	defer leave()
 	tell := func(cause string) error {
 		_, problem := s.bundleStatus(ref)

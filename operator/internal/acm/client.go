@@ -57,6 +57,8 @@ type application struct {
 	followed follow
 	unfollow context.CancelFunc
 	notified bool
+	// stateWanted: a preview waits for a request.
+	stateWanted bool
 	// policyStatus is what the stream last said of the policy; told is set until somebody takes it.
 	policyStatus question.PolicyStatus
 	told         bool

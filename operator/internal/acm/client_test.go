@@ -294,6 +294,11 @@ func TestNotificationsArriveAndABrokenStreamIsOpenedAgain(t *testing.T) {
 	<-c.Changed()
 	require.True(t, c.Notified(etcd))
 	require.False(t, c.Notified(etcd), "a notification is taken once")
+	require.False(t, c.StateWanted(etcd))
+	s.notifications <- &acmv1.WatchResponse{Cause: acmv1.CausePreview}
+	<-c.Changed()
+	require.True(t, c.StateWanted(etcd))
+	require.False(t, c.StateWanted(etcd))
 	close(s.notifications)
 	wait.For(t, "the stream to be opened twice more", func() bool { return s.watches.Load() >= 3 })
 	c.Unfollow(etcd)

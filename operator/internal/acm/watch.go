@@ -41,7 +41,7 @@ func (c *Client) Follow(application types.NamespacedName, policy, acm string) {
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
 	a.followed, a.unfollow = follow{policy, acm}, cancel
-	request := &acmv1.WatchRequest{Application: &acmv1.Application{
+	request := &acmv1.WatchRequest{ReportsForPreview: true, Application: &acmv1.Application{
 		Cluster: c.o.Cluster, Namespace: application.Namespace, Name: application.Name, Policy: policy,
 	}}
 	go c.follow(ctx, application, acmv1.NewClusterManagerServiceClient(conn), request)
@@ -73,6 +73,18 @@ func (c *Client) Notified(application types.NamespacedName) bool {
 		return false
 	}
 	a.notified = false
+	return true
+}
+
+// StateWanted takes whether the ACM has asked for the state, for a preview, since it was last taken.
+func (c *Client) StateWanted(application types.NamespacedName) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	a := c.applications[application]
+	if a == nil || !a.stateWanted {
+		return false
+	}
+	a.stateWanted = false
 	return true
 }
 
@@ -142,6 +154,7 @@ func (c *Client) hear(application types.NamespacedName, policy string, r *acmv1.
 	if r.BundleError != nil {
 		a.policyStatus, a.told = question.PolicyStatus{Policy: policy, Problem: acmv1.CutBundleError(r.GetBundleError())}, true
 	}
+	a.stateWanted = a.stateWanted || r.GetCause() == acmv1.CausePreview
 	a.notified = a.notified || a.unreachable || r.GetCause() != "" || r.BundleError == nil
 	c.mu.Unlock()
 	c.signal(application)

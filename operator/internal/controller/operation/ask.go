@@ -53,12 +53,16 @@ func (c *Controller) listen(name types.NamespacedName, app *application) bool {
 
 // ask asks if it is time to, and returns when it will be. While nothing is open it asks once more, so that the ACM sees
 // the last end, and then only listens: people want to know of a policy that is refused before it is needed.
+// A preview makes it ask once more.
 func (c *Controller) ask(name types.NamespacedName, app *application, p plan.Plan) time.Duration {
 	if p.Question.Policy == "" {
 		c.asker.Unfollow(name)
 		return 0
 	}
 	c.asker.Follow(name, p.Question.Policy, p.Question.ACM)
+	if a, ok := c.asker.(previewAsker); ok && a.StateWanted(name) {
+		app.requestState.Wanted = true
+	}
 	if !p.Open && app.requestState.Told(p.Question) {
 		return 0
 	}

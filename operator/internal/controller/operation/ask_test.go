@@ -293,3 +293,26 @@ func TestAnAnswerIsLateByWhenItArrivedNotByWhenItIsTaken(t *testing.T) {
 		require.Equal(t, c.granted, b.statefulPodNamed("db-2").Spec.Grant != nil, name)
 	}
 }
+
+// previewing is an ACM at which a preview waits.
+type previewing struct{ *ear }
+
+func (previewing) StateWanted(types.NamespacedName) bool { return true }
+
+func TestAnIdleApplicationIsReportedForAPreview(t *testing.T) {
+	b := newBench(t)
+	acm := b.fleet(3)
+	b.c.deps.Approvals.Forget("d1")
+	require.NoError(t, b.Delete(t.Context(), &v1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "op"}}))
+	set := &v1alpha1.LiStatefulSet{}
+	require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "db"}, set))
+	set.Spec.MaxUnavailable = ptr.To(intstr.FromInt32(2))
+	require.NoError(t, b.Update(t.Context(), set))
+	b.reconcile()
+	require.Empty(t, acm.asked)
+
+	b.c.asker = previewing{acm}
+	b.reconcile()
+	require.Len(t, acm.asked, 1)
+	require.EqualValues(t, 2, acm.asked[0].State.GetSets()[0].GetMaxUnavailable())
+}

@@ -27,3 +27,9 @@ type Asker interface {
 	// Changed names applications for which Answer, Notified or PolicyStatus has something.
 	Changed() <-chan event.TypedGenericEvent[types.NamespacedName]
 }
+
+// previewAsker is an Asker whose ACM gives previews. It is apart because users of package chain implement Asker.
+type previewAsker interface {
+	// StateWanted takes whether the ACM has asked for the state since it was last taken.
+	StateWanted(application types.NamespacedName) bool
+}

@@ -230,7 +230,7 @@ func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *a
 	}
 	p := plan.Make(in)
 	app.lastDecisions, app.newestPod = p.LastDecisions, look.NewestPod
-	if !app.takesOmitted && (p.Open || app.requestState.Number > 0) { // the next question has to be whole
+	if !app.takesOmitted && (p.Open || app.requestState.Wanted || app.requestState.Number > 0) { // the next question has to be whole
 		p.Resting = nil
 	}
 	app.blocks.Keep(look, p.Resting)

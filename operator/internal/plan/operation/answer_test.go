@@ -238,6 +238,8 @@ func TestTheEndIsToldOnce(t *testing.T) {
 	ended = d.Ask(ended, nil, noon)
 	d.Receive(answerTo(ended), noon, answerTimeout)
 	require.True(t, d.Told(ended))
+	ended.State = &acmv1.EvaluateRequest{Disabled: []*acmv1.DisabledCheck{{Set: "db", Name: "quorum"}}}
+	require.False(t, d.Told(ended), "a preview needs an override that is set at rest")
 }
 
 func TestNoAnswerIsEverUsedTwiceOrLate(t *testing.T) {

@@ -39,6 +39,8 @@ type RequestState struct {
 	Fingerprint uint64
 	// Notified: the ACM wants to be asked.
 	Notified bool
+	// Wanted: the ACM wants to be asked even if nothing is open, for a preview.
+	Wanted bool
 }
 
 // Receive takes the end of a question. It is nil if the answer is for another question, or came later than timeout after
@@ -99,7 +101,7 @@ func (d *RequestState) Due(q question.Question, now time.Time, timeout time.Dura
 		return true, time.Time{}
 	}
 	next := d.Asked.SentAt.Add(Heartbeat)
-	if d.Notified {
+	if d.Notified || d.Wanted {
 		next = d.Asked.SentAt.Add(notificationGap)
 	}
 	return !now.Before(next), next
@@ -108,6 +110,9 @@ func (d *RequestState) Due(q question.Question, now time.Time, timeout time.Dura
 // Told says, for an application of which nothing is open anymore, whether the ACM knows: the same was said last, or it
 // cannot be reached and will forget by itself.
 func (d *RequestState) Told(q question.Question) bool {
+	if d.Wanted {
+		return false
+	}
 	return d.Number == 0 || !d.Outstanding && (d.Fails > 0 || d.Fingerprint == fingerprintOf(q))
 }
 
@@ -116,7 +121,7 @@ func (d *RequestState) Ask(q question.Question, about map[Ref]About, now time.Ti
 	d.Number++
 	d.Fingerprint = fingerprintOf(q)
 	q.Number = d.Number
-	d.Outstanding, d.Notified, d.Unreachable = true, false, false
+	d.Outstanding, d.Notified, d.Wanted, d.Unreachable = true, false, false, false
 	d.Asked = Asked{Question: q, About: about, SentAt: now}
 	return q
 }
@@ -129,6 +134,12 @@ func fingerprintOf(q question.Question) uint64 {
 	for _, s := range q.State.GetSets() {
 		fmt.Fprintln(h, s.Name, s.MaxUnavailable, s.Revision, s.CanariesDoneAt.GetSeconds(), len(s.Wanted))
 		for _, r := range slices.Concat(s.Wanted, s.EverAvailable) {
+			fmt.Fprintln(h, r.First, r.Last)
+		}
+	}
+	for _, x := range q.State.GetDisabled() {
+		fmt.Fprintln(h, x.Set, x.Name, x.Until.GetSeconds())
+		for _, r := range x.Indices {
 			fmt.Fprintln(h, r.First, r.Last)
 		}
 	}
