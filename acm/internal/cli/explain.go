@@ -29,7 +29,8 @@ func explainCommand() *cobra.Command {
 		Use:   "explain --bundle DIR (--facts FILE --operation FILE | --log FILE --id DECISION)",
 		Short: "Show which rule gave each reason of a decision, and what it looked at",
 		Long: `Show for each reason of one decision the rule that gave it, with file, line and title, and everything that the rule
-and its helpers looked at. For an approval show the checks and rules that could have objected and did not.
+and its helpers looked at. The facts that decided come first, and an absent fact comes with its cause.
+For an approval show the checks and rules that could have objected and did not.
 
 The decision is made offline from --facts and --operation, as eval makes it, or taken from a decision log.`,
 		Example: "  acm explain --bundle ledger --facts facts.json --operation operation.yaml\n  acm explain --bundle ledger --log decisions.jsonl --id 0d3f",
@@ -190,15 +191,17 @@ func (e explanation) reason(kind string, r decisionlog.Reason) {
 		return
 	}
 	fmt.Fprintf(e.out, "  by %s\n", described(rule))
-	for _, look := range rule.Read {
+	for _, look := range e.policy.Reads(rule) {
 		fmt.Fprintf(e.out, "  %s\n", looked(look))
 	}
 }
 
 // looked is one line; a large value is cut.
-func looked(l engine.Look) string {
+func looked(l explain.Read) string {
 	const most = 160
 	switch {
+	case l.Absent != "":
+		return l.Path + " is absent: " + l.Absent
 	case l.Value == "":
 		return l.Path + " is absent"
 	case len(l.Value) > most:

@@ -53,10 +53,10 @@ func TestExplainNamesTheRuleAndWhatItLookedAt(t *testing.T) {
 
 own.node: a busy node
   by app/policy.rego:13 Busy nodes keep their pods
-  data.apps.app.busy = ["n-1"]
   data.facts.pods["app-1"].node = "n-1"
-  input.operation.pod = "app-1"
+  data.apps.app.busy = ["n-1"]
   input.target.goes_down = true
+  input.operation.pod = "app-1"
 `},
 		"an approval": {fmt.Sprintf(operations, 0), `approve app-0 deployment/remove
 
@@ -85,6 +85,15 @@ operations.not_covered: this policy does not cover scale-in; checks.operations.t
 	}
 	_, out := explain("type: deployment\npod: app-0\nin_flight: [{type: deployment, pod: app-1}]\n")
 	require.Regexp(t, `cap\.full: .*\n  by the ACM itself\n`, out)
+}
+
+func TestExplainSaysWhyAFactIsAbsent(t *testing.T) {
+	dir := bundletest.Write(t, t.TempDir(), "app", bundletest.Bundle("app").With(bundletest.Files{
+		"own.rego": "package apps.app\n\n" + `defer contains {"code": "own.sick", "message": "m"} if not input.target.member.healthy`,
+	}))
+	refused := strings.Replace(appFacts, "{", `{"members": {"app-1": {"unknown": {"healthy": "401 Unauthorized"}}},`, 1)
+	_, out := acm("explain", "--bundle", dir, "--facts", write(t, "facts.json", refused), "--operation", write(t, "op.yaml", fmt.Sprintf(operations, 1)))
+	require.Contains(t, out, "  input.target.member.healthy is absent: 401 Unauthorized\n")
 }
 
 func TestExplainKnowsAllOfAFactsFileHoweverLargeItIs(t *testing.T) {

@@ -2,6 +2,7 @@ package decisionlog
 
 import (
 	"encoding/json"
+	"slices"
 
 	"assent.dev/assent/acm/internal/evaluator"
 )
@@ -26,10 +27,11 @@ const (
 )
 
 // FactsOf writes what a policy read, each path once, without what the mask covers and with about left bytes of the rest.
-func FactsOf(reads *evaluator.Reads, mask Mask, left int) []Fact {
+// The causes of absent facts follow, for the explanation.
+func FactsOf(e evaluator.Entry, mask Mask, left int) []Fact {
 	var all []Fact
 	known := map[string]bool{}
-	for _, read := range reads.List {
+	for _, read := range append(slices.Clip(e.Reads.List), causes(e, mask)...) {
 		f := Fact{Path: evaluator.Pointer(read.Path)}
 		if known[f.Path] {
 			continue
@@ -49,4 +51,41 @@ func FactsOf(reads *evaluator.Reads, mask Mask, left int) []Fact {
 		all = append(all, f)
 	}
 	return all
+}
+
+// causes are what collectors said about the facts that the policy missed, or that its input lacks.
+// A cause may quote a value, so a masked fact has none.
+func causes(e evaluator.Entry, mask Mask) []evaluator.Read {
+	if e.Facts == nil || len(e.Decision.Reasons)+len(e.Decision.Warnings) == 0 {
+		return nil
+	}
+	var all []evaluator.Read
+	add := func(path ...string) {
+		if c := e.Facts.CauseOf(path); c.Value != nil && !mask.covers(path) {
+			all = append(all, evaluator.Read{Path: c.Path, Value: decoded{c.Value}})
+		}
+	}
+	for _, read := range e.Reads.List {
+		if read.Value == nil {
+			add(read.Path...)
+		}
+	}
+	add("members")
+	add("shards")
+	add("election")
+	if q := e.Question; q != nil && q.Target.Others != nil {
+		for _, pod := range q.Target.Others.Unknown.Examples {
+			add("members", pod, "healthy")
+			add("members", pod, "caught_up")
+		}
+	}
+	return all
+}
+
+type decoded struct{ value any }
+
+// JSON gives the value unless it is too large.
+func (d decoded) JSON(most int) ([]byte, bool) {
+	text, err := json.Marshal(d.value)
+	return text, err == nil && len(text) <= most
 }

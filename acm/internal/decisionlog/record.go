@@ -36,7 +36,7 @@ type Record struct {
 	Asked json.RawMessage `json:"-"`
 	// Collected is what the bundle's manifest had collected; absent without a question, and before Facts were recorded.
 	Collected *Collected `json:"collected,omitempty"`
-	// Facts is what the policy looked at below data.facts, each path once.
+	// Facts is what the policy looked at below data.facts, each path once, and the causes of absent facts.
 	Facts []Fact `json:"facts,omitempty"`
 	// FactsLost counts what it looked at beyond evaluator.MostReads.
 	FactsLost int `json:"facts_lost,omitempty"`
@@ -156,7 +156,7 @@ func RecordOf(e evaluator.Entry, mask Mask, most int) Record {
 	}
 	if e.Question != nil && e.Reads != nil {
 		r.Collected = &Collected{Collectors: slices.Sorted(maps.Keys(e.Manifest.Collectors)), Groups: e.Manifest.Groups}
-		r.Facts, r.FactsLost = FactsOf(e.Reads, mask, most), e.Reads.Lost
+		r.Facts, r.FactsLost = FactsOf(e, mask, most), e.Reads.Lost
 	}
 	return r
 }

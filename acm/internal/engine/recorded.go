@@ -86,6 +86,16 @@ func (r *Recorded) Parameters(ctx context.Context, q *decision.Question, _ *fact
 // is missing, the policy's answer is meaningless.
 func (r *Recorded) Missing() []string { return slices.Sorted(maps.Keys(r.facts.missing)) }
 
+// Fact is the decoded value at a path below data.facts; nil when it was absent or is not recorded.
+func (r *Recorded) Fact(path ...string) any {
+	if found, _ := r.facts.find(path); found != nil {
+		if value, err := ast.JSON(found.Value); err == nil {
+			return value
+		}
+	}
+	return nil
+}
+
 // recording is a source of facts that knows some paths. The keys of its maps are JSON pointers.
 type recording struct {
 	// known is nil for a path at which nothing was.

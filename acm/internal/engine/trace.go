@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -16,7 +15,7 @@ import (
 type Rule struct {
 	// Place is file:line. Title and Description are those of its METADATA, often empty.
 	Place, Title, Description string
-	// Read is what the rule and its helpers looked at, sorted by path.
+	// Read is what the rule and its helpers looked at. The values that decided come first.
 	Read []Look
 }
 
@@ -24,6 +23,8 @@ type Rule struct {
 type Look struct {
 	// Path is as in Rego: "input.target.down".
 	Path string
+	// Keys are those of Path, after input or data.
+	Keys []string
 	// Value is JSON; empty when nothing was there. It may also be NotRecorded or TooLarge.
 	Value string
 }
@@ -45,29 +46,31 @@ const (
 type trace struct {
 	policy *Policy
 	facts  *recording
-	// frames are the rules in which queries run.
-	frames map[uint64]*ast.Rule
-	rules  map[*ast.Rule]*looks
-	given  []given
+	input  *ast.Term
+	// frames are by the id of their query.
+	frames map[uint64]*frame
+	rules  map[*ast.Rule]*ruleLooks
+	given  []*given
+	// feeding are the earlier expressions that share variables with one that has failed.
+	feeding map[*ast.Expr][]*ast.Expr
 	// approved are the bundle's rules that approve.
 	approved []*ast.Rule
-	// described are the rules that describe has seen, and shown is how many bytes of values they took.
-	described map[*ast.Rule]Rule
-	shown     int
+	// shown is how many bytes of values describe has given.
+	shown int
 }
 
 // Follow makes the evaluations after it tell where their answers come from.
 func (r *Recorded) Follow() {
-	r.trace = &trace{policy: r.Policy, facts: r.facts, frames: map[uint64]*ast.Rule{}, rules: map[*ast.Rule]*looks{}, described: map[*ast.Rule]Rule{}}
+	r.trace = &trace{policy: r.Policy, facts: r.facts, frames: map[uint64]*frame{}, rules: map[*ast.Rule]*ruleLooks{}, feeding: map[*ast.Expr][]*ast.Expr{}}
 }
 
 // Origin is the rule that gave a reason; false for reasons of the ACM itself. Only after Follow.
 func (r *Recorded) Origin(code, message string) (Rule, bool) {
-	rule := r.trace.origin(code, message)
-	if rule == nil {
+	g := r.trace.origin(code, message)
+	if g == nil {
 		return Rule{}, false
 	}
-	return r.trace.describe(rule), true
+	return r.trace.describe(g), true
 }
 
 // Approving are the bundle's rules that approved, without what they looked at: that would be everything. Only after Follow.
@@ -117,22 +120,24 @@ func ruleOf(rule *ast.Rule) Rule {
 	return r
 }
 
-// looks are what one rule looked at itself, and the rules that it used.
-type looks struct {
-	paths map[string]look
-	uses  map[*ast.Rule]bool
-}
-
-// look is a value that a rule read. With part set, the value is a collection that the rule iterated over.
-type look struct {
-	value *ast.Term
-	part  bool
+// frame is a query that runs in a rule: the rule's body, or one nested in it.
+type frame struct {
+	seen *ruleLooks
+	body ast.Body
+	// current is the expression that was begun last.
+	current *ast.Expr
+	// negated and collects: the query is within a `not`, or a comprehension. Its failure is not the rule's.
+	negated, collects bool
 }
 
 // given is a reason as a rule gave it.
 type given struct {
 	code, message string
 	rule          *ast.Rule
+	// held is what the rule's body read for this reason.
+	held looks
+	// described is nil until describe has run.
+	described *Rule
 }
 
 // Enabled is true.
@@ -143,24 +148,60 @@ func (t *trace) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
 
 // TraceEvent takes one event.
 func (t *trace) TraceEvent(e topdown.Event) {
-	rule, isRule := e.Node.(*ast.Rule)
-	switch e.Op {
-	case topdown.EnterOp:
-		if !isRule {
-			rule = t.frames[e.ParentID]
+	if e.Op == topdown.EnterOp {
+		t.begin(&e)
+		return
+	}
+	f := t.frames[e.QueryID]
+	if f == nil {
+		return
+	}
+	switch node := e.Node.(type) {
+	case *ast.Expr:
+		if e.Op == topdown.EvalOp {
+			f.current = node
+			t.look(bindingsOf(&e), f.seen.all, node, f.body, true)
 		}
-		t.frames[e.QueryID] = rule
-	case topdown.EvalOp:
-		t.look(&e, e.Node, false)
-	case topdown.ExitOp:
-		if body, ok := e.Node.(ast.Body); ok {
-			t.look(&e, body, true)
+		if e.Op == topdown.FailOp && !f.negated && !f.collects {
+			f.seen.hasFailed = true
+			t.lookAtFailure(bindingsOf(&e), f.seen.failed, node, f.body)
 		}
-		if isRule {
-			t.look(&e, rule.Body, true)
-			t.gave(&e, rule)
+	case ast.Body:
+		if e.Op == topdown.ExitOp {
+			t.lookAtBody(bindingsOf(&e), node, f.seen.all)
+		}
+		if e.Op == topdown.ExitOp && f.collects && !f.negated {
+			t.lookAtBody(bindingsOf(&e), node, f.seen.collected)
+		}
+	case *ast.Rule:
+		if e.Op == topdown.ExitOp {
+			f.seen.hasHeld = true
+			t.lookAtBody(bindingsOf(&e), node.Body, f.seen.all, f.seen.held)
+			t.gave(&e, node)
 		}
 	}
+}
+
+// begin notes in which rule a query runs.
+func (t *trace) begin(e *topdown.Event) {
+	if t.input == nil {
+		t.input = e.Input()
+	}
+	if rule, ok := e.Node.(*ast.Rule); ok {
+		t.frames[e.QueryID] = &frame{seen: t.enter(rule), body: rule.Body}
+		return
+	}
+	parent := t.frames[e.ParentID]
+	if parent == nil {
+		return
+	}
+	f := *parent
+	f.body, _ = e.Node.(ast.Body)
+	if in := parent.current; in != nil {
+		f.negated = f.negated || negates(in)
+		f.collects = f.collects || !in.IsEvery() && ast.ContainsComprehensions(in)
+	}
+	t.frames[e.QueryID] = &f
 }
 
 // gave keeps the rule that first gave a reason: others pass it on.
@@ -177,7 +218,9 @@ func (t *trace) gave(e *topdown.Event, rule *ast.Rule) {
 	}
 	code, message := textAt(reason, "code"), acmv1.CutText(textAt(reason, "message"), acmv1.MaxReasonMessage) // as in the decision
 	if code != "" && t.origin(code, message) == nil {
-		t.given = append(t.given, given{code: code, message: message, rule: rule})
+		g := &given{code: code, message: message, rule: rule, held: newLooks()}
+		t.lookAtBody(bindingsOf(e), rule.Body, g.held)
+		t.given = append(t.given, g)
 	}
 }
 
@@ -190,129 +233,17 @@ func textAt(o ast.Object, key string) string {
 	return ""
 }
 
-func (t *trace) origin(code, message string) *ast.Rule {
+func (t *trace) origin(code, message string) *given {
 	for _, g := range t.given {
 		if g.code == code && g.message == message {
-			return g.rule
+			return g
 		}
 	}
 	return nil
 }
 
-// look records the documents that a node refers to. Before an expression runs, only the collection is known.
-// Afterwards the single values are known.
-func (t *trace) look(e *topdown.Event, node ast.Node, after bool) {
-	rule := t.frames[e.QueryID]
-	if rule == nil {
-		return
-	}
-	seen := t.rules[rule]
-	if seen == nil {
-		seen = &looks{paths: map[string]look{}, uses: map[*ast.Rule]bool{}}
-		t.rules[rule] = seen
-	}
-	ast.WalkTerms(node, func(term *ast.Term) bool {
-		switch term.Value.(type) {
-		case *ast.ArrayComprehension, *ast.SetComprehension, *ast.ObjectComprehension:
-			return true // they run as queries of their own
-		case ast.Ref:
-			if ref, ok := e.Plug(term).Value.(ast.Ref); ok {
-				t.note(e, seen, ref, after)
-			}
-		}
-		return false
-	})
-}
-
-func (t *trace) note(e *topdown.Event, seen *looks, ref ast.Ref, after bool) {
-	isInput := ref[0].Equal(ast.InputRootDocument)
-	if !isInput && !ref[0].Equal(ast.DefaultRootDocument) {
-		return
-	}
-	if rules := t.policy.compiler.GetRulesForVirtualDocument(ref); len(rules) > 0 {
-		for _, r := range rules {
-			seen.uses[r] = true
-		}
-		return
-	}
-	part := !ref.IsGround()
-	if part && after {
-		return
-	}
-	ref = ref.GroundPrefix()
-	if len(ref) < 2 || !isInput && len(t.policy.compiler.GetRulesWithPrefix(ref)) > 0 {
-		return
-	}
-	path := ref.String()
-	if _, known := seen.paths[path]; known && part {
-		return
-	}
-	seen.paths[path] = look{value: t.find(e, ref, isInput), part: part}
-}
-
 // notRecorded stands for a fact that the record does not cover, which is not the same as an absent fact.
 var notRecorded = ast.StringTerm(strings.Trim(NotRecorded, `"`))
-
-func (t *trace) find(e *topdown.Event, ref ast.Ref, isInput bool) *ast.Term {
-	if isInput {
-		if e.Input() == nil {
-			return nil
-		}
-		if v, err := e.Input().Value.Find(ref[1:]); err == nil {
-			return ast.NewTerm(v)
-		}
-		return nil
-	}
-	var path []string
-	for _, key := range ref[1:] {
-		if s, ok := key.Value.(ast.String); ok {
-			path = append(path, string(s))
-		} else {
-			path = append(path, key.Value.String())
-		}
-	}
-	if path[0] == factsRoot {
-		if found, known := t.facts.find(path[1:]); known {
-			return found
-		}
-		return notRecorded
-	}
-	return find(t.policy.store.data, path)
-}
-
-// describe tells of a rule with everything that it and its helpers looked at.
-func (t *trace) describe(rule *ast.Rule) Rule {
-	if r, known := t.described[rule]; known {
-		return r
-	}
-	r := ruleOf(rule)
-	all := map[string]look{}
-	t.gather(rule, all, map[*ast.Rule]bool{})
-	paths := slices.Sorted(maps.Keys(all))
-	for i, path := range paths {
-		if all[path].part && i+1 < len(paths) && within(paths[i+1], path) {
-			continue
-		}
-		r.Read = append(r.Read, Look{Path: path, Value: t.textOf(all[path].value)})
-	}
-	t.described[rule] = r
-	return r
-}
-
-func within(path, above string) bool {
-	return strings.HasPrefix(path, above+".") || strings.HasPrefix(path, above+"[")
-}
-
-func (t *trace) gather(rule *ast.Rule, into map[string]look, visited map[*ast.Rule]bool) {
-	if visited[rule] || t.rules[rule] == nil {
-		return
-	}
-	visited[rule] = true
-	maps.Copy(into, t.rules[rule].paths)
-	for used := range t.rules[rule].uses {
-		t.gather(used, into, visited)
-	}
-}
 
 func (t *trace) textOf(value *ast.Term) string {
 	if value == nil {

@@ -44,6 +44,8 @@ type Read struct {
 	Path string `json:"path"`
 	// Value is JSON; empty when nothing was there.
 	Value string `json:"value"`
+	// Absent is why nothing was there, if a collector has said so.
+	Absent string `json:"absent,omitempty"`
 	// Collector is empty, and Age is 0, for a value that no collector gave.
 	Collector string        `json:"collector"`
 	Age       time.Duration `json:"age_ns"`
@@ -150,13 +152,17 @@ func (e *explainer) reason(r decisionlog.Reason) Reason {
 		return out
 	}
 	out.Place, out.Title, out.Description = rule.Place, rule.Title, rule.Description
-	for _, look := range rule.Read {
-		if e.left -= len(look.Path) + len(look.Value); e.left < 0 {
-			out.Read = append(out.Read, Read{Path: look.Path, Value: engine.TooLarge})
+	if !found {
+		return out
+	}
+	for _, read := range e.replay.Reads(rule) {
+		if e.left -= len(read.Path) + len(read.Value) + len(read.Absent); e.left < 0 {
+			out.Read = append(out.Read, Read{Path: read.Path, Value: engine.TooLarge})
 			break
 		}
-		from := sourceOf(look.Path, e.ages)
-		out.Read = append(out.Read, Read{Path: look.Path, Value: look.Value, Collector: from.Collector, Age: from.Age})
+		from := sourceOf(read.Path, e.ages)
+		read.Collector, read.Age = from.Collector, from.Age
+		out.Read = append(out.Read, read)
 	}
 	return out
 }

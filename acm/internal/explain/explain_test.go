@@ -2,6 +2,9 @@ package explain_test
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,4 +91,109 @@ defer contains {"code": "own.backup", "message": "a backup runs"} if {
 
 	acm.Edit(bundletest.Files{"own.rego": "package apps.store\n"})
 	require.Contains(t, byCode()["own.backup"].GetDescription(), "the bundle has changed since")
+}
+
+const helpers = `package apps.store
+
+import data.acm
+
+raw := data.facts.raw.etcd
+
+idle if {
+	data.facts.raw.etcd.a == 1
+	data.facts.raw.etcd.busy == false
+}
+
+calm if {
+	data.facts.raw.etcd.a > 0
+	idle
+}
+
+default quiet := false
+
+quiet if data.facts.raw.etcd.busy == false
+
+low(pod) if {
+	data.facts.raw.etcd.a > 0
+	lag := data.facts.raw.etcd.lag[pod]
+	lag < 5
+}
+
+level := 0 if {
+	input.operation.joins
+} else := data.facts.raw.etcd.a
+
+all_low if {
+	data.facts.raw.etcd.a > 0
+	every pod in ["x", "y"] { data.facts.raw.etcd.lag[pod] < 5 }
+}
+
+done if data.facts.raw.etcd.backup == "done"
+`
+
+func TestReads(t *testing.T) {
+	const busy, lag = "data.facts.raw.etcd.busy = true", "data.facts.raw.etcd.lag.y = 9"
+	cases := map[string]struct{ body, first string }{
+		"not_helper":     {"input.target.goes_down; not idle", busy},
+		"nested_helper":  {"not calm", busy},
+		"default":        {"quiet == false", busy},
+		"function":       {`some pod in ["x", "y"]; not low(pod)`, lag},
+		"comprehension":  {`count([pod | some pod in ["x", "y"]; not low(pod)]) > 0`, lag},
+		"every":          {"not all_low", lag},
+		"else":           {"level == 1", "data.facts.raw.etcd.a = 1"},
+		"alias":          {"raw.busy", busy},
+		"library":        {"not acm.clear; count(acm.defer) > 0; not idle", busy},
+		"absent":         {"not done", "data.facts.raw.etcd.backup = (401 for backup)"},
+		"object_get":     {`object.get(data.facts.raw, ["etcd", "backup"], "") == ""`, "data.facts.raw.etcd.backup = (401 for backup)"},
+		"absent_by_pod":  {"not data.facts.raw.etcd[input.target.pod].idle", `data.facts.raw.etcd["ledger-1"].idle = (401 for the pod)`},
+		"absent_member":  {`not data.facts.members["ledger-2"].healthy`, `data.facts.members["ledger-2"].healthy = (401 for the member)`},
+		"absent_section": {"not input.election.leader", "input.election.leader = (no leader field)"},
+		"no_cause":       {"not data.facts.raw.etcd.other", "data.facts.raw.etcd.other = "},
+	}
+	acm := servertest.Start(t, servertest.Options{})
+	cluster := servertest.Cluster{Pods: 3, Unknown: map[int]string{2: "401 for the member"}, Raw: map[string]any{
+		"a": 1.0, "busy": true, "lag": map[string]any{"x": 1.0, "y": 9.0},
+		"unknown": map[string]any{"needed": "401", "backup": "401 for backup", "ledger-1": "401 for the pod", "election": "no leader field"},
+	}}
+	// Each decision runs one case, so that the record holds only what that case read.
+	rules := []string{helpers}
+	for name, c := range cases {
+		rules = append(rules, fmt.Sprintf(`defer contains {"code": "own.case", "message": "m"} if { startswith(data.facts.raw.etcd.case, "%s."); %s }`, name, c.body))
+	}
+	acm.Edit(bundletest.Files{
+		"own.rego":  strings.Join(rules, "\n"),
+		"data.json": strings.Replace(servertest.Bundle()["data.json"], `"quorum"`, `"requires": {"raw": ["etcd.lag", "etcd.needed"]}, "quorum"`, 1),
+	})
+	_, problem := acm.Bundles.StatusOf(servertest.Policy)
+	require.Empty(t, problem)
+	shown := func(t *testing.T, name, code string) (lines []string) {
+		t.Helper()
+		raw := maps.Clone(cluster.Raw.(map[string]any))
+		raw["case"] = name + "."
+		cluster.Raw = raw
+		acm.Publish("ledger", cluster)
+		acm.Update("ledger", 3, 1)
+		for _, r := range explained(t, acm, "ledger-1").GetReasons() {
+			for _, read := range r.GetRead() {
+				if r.GetCode() == code && read.GetPath() != "data.facts.raw.etcd.case" {
+					lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s = %s(%s)", read.GetPath(), read.GetValue(), read.GetAbsent()), "()"))
+				}
+			}
+		}
+		require.NotEmpty(t, lines)
+		return lines
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			lines := shown(t, name, "own.case")
+			require.Equal(t, c.first, lines[0])
+			require.NotContains(t, strings.Join(lines, " "), "input.options")
+		})
+	}
+	t.Run("requires", func(t *testing.T) {
+		require.Equal(t, "data.facts.raw.etcd.needed = (401)", shown(t, "", "requires.missing")[0])
+	})
+	t.Run("member_behind_a_count", func(t *testing.T) {
+		require.Equal(t, `data.facts.members["ledger-2"].healthy = (401 for the member)`, shown(t, "", "quorum.majority")[1])
+	})
 }

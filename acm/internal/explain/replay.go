@@ -29,6 +29,8 @@ type Replay struct {
 	// Decision is the new answer. It means nothing unless Known is nil.
 	Decision decisionlog.Decision
 	record   *decisionlog.Record
+	// collectors have raw facts in the record; nil until they are needed.
+	collectors []string
 }
 
 // Again asks a policy the record's question, with the policy's own thresholds. The ACM's own recorded reasons still apply.

@@ -22,12 +22,7 @@ var (
 
 // sourceOf finds the collector of a path; of several, the one with the oldest facts. The result is zero for none.
 func sourceOf(path string, ages []recent.Age) recent.Age {
-	below := func(paths ...string) bool {
-		return slices.ContainsFunc(paths, func(above string) bool {
-			rest, found := strings.CutPrefix(path, above)
-			return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
-		})
-	}
+	below := func(paths ...string) bool { return isBelow(path, paths...) }
 	gives := func(c recent.Age) bool {
 		switch {
 		case below(fromOperator...):
@@ -48,4 +43,12 @@ func sourceOf(path string, ages []recent.Age) recent.Age {
 		}
 	}
 	return oldest
+}
+
+// isBelow says whether a path is one of the others, or below one.
+func isBelow(path string, others ...string) bool {
+	return slices.ContainsFunc(others, func(above string) bool {
+		rest, found := strings.CutPrefix(path, above)
+		return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
+	})
 }

@@ -43,7 +43,7 @@ func decisionOf(e evaluator.Entry, mask decisionlog.Mask) *Decision {
 		Forced: e.Forced != nil, Question: e.Question,
 	}
 	if e.Reads != nil {
-		d.Facts = decisionlog.FactsOf(e.Reads, mask, decisionlog.MostFacts)
+		d.Facts = decisionlog.FactsOf(e, mask, decisionlog.MostFacts)
 	}
 	if e.Facts == nil {
 		return d

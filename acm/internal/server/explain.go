@@ -54,7 +54,7 @@ func (s *Server) explainKept(ctx context.Context, r *acmv1.ExplainRequest) *acmv
 			Code: reason.Code, Message: reason.Message, Place: sendable(reason.Place), Title: sendable(reason.Title), Description: sendable(reason.Description),
 		}
 		for _, read := range reason.Read {
-			fact := &acmv1.FactRead{Path: sendable(read.Path), Value: sendable(read.Value), Collector: read.Collector}
+			fact := &acmv1.FactRead{Path: sendable(read.Path), Value: sendable(read.Value), Absent: sendable(read.Absent), Collector: read.Collector}
 			if read.Collector != "" {
 				fact.Age = durationpb.New(read.Age)
 			}

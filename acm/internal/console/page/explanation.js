@@ -8,17 +8,15 @@ const age = (nanoseconds) => (nanoseconds < 1e10 ? `${(nanoseconds / 1e9).toFixe
 const spaced = (json) => json.replace(/"(?:[^"\\]|\\.)*"|[,:]/g, (token) => (token.length === 1 ? `${token} ` : token));
 
 function Read({ of, open }) {
-  // What collectors reported comes first: it is what can change by itself.
-  const reads = of.toSorted((a, b) => !a.collector - !b.collector);
   return html`<details class="read" open=${open}>
     <summary>What the rule read</summary>
     <table>
       <thead class="unseen"><tr><th>Path</th><th>Value</th><th>Source and age</th></tr></thead>
       <tbody>
-        ${reads.map(
+        ${of.map(
           (read) => html`<tr>
             <th scope="row"><code>${read.path}</code></th>
-            <td>${read.value ? html`<code>${spaced(read.value)}</code>` : html`<small>absent</small>`}</td>
+            <td>${read.value ? html`<code>${spaced(read.value)}</code>` : html`<small>absent${read.absent && `: ${read.absent}`}</small>`}</td>
             <td><small>${read.collector && `${read.collector}, ${age(read.age_ns)} old`}</small></td>
           </tr>`,
         )}

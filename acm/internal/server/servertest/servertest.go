@@ -158,6 +158,8 @@ type Cluster struct {
 	Pods int
 	// Unhealthy are Ready pods whose members are not well. Updated have revision r2, and all others r1.
 	Unhealthy, Updated []int
+	// Unknown has the error of each member that does not answer.
+	Unknown map[int]string
 	// Raw are the raw facts of the collector etcd.
 	Raw any
 }
@@ -178,6 +180,9 @@ func (a *ACM) Publish(name string, c Cluster) {
 		}
 		well := !slices.Contains(c.Unhealthy, i)
 		members[pod] = &facts.Member{Role: facts.RoleFollower, Voter: new(true), Healthy: &well, CaughtUp: &well, Unknown: map[string]string{}}
+	}
+	for i, why := range c.Unknown {
+		members[fmt.Sprintf("%s-%d", name, i)] = &facts.Member{Voter: new(true), Unknown: map[string]string{"healthy": why, "caught_up": why}}
 	}
 	members[name+"-0"].Role = facts.RoleLeader
 	changes.Reports = []facts.Report{

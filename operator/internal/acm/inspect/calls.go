@@ -135,14 +135,17 @@ type Reason struct {
 	Place       string `json:"place,omitempty"`
 	Title       string `json:"title,omitempty"`
 	Description string `json:"description,omitempty"`
-	Facts       []Fact `json:"facts,omitempty"`
+	// Facts that decided come first.
+	Facts []Fact `json:"facts,omitempty"`
 }
 
 // Fact is a value that a rule has read.
 type Fact struct {
 	Path string `json:"path"`
 	// Value is JSON; empty when the fact was absent.
-	Value     string `json:"value,omitempty"`
+	Value string `json:"value,omitempty"`
+	// Absent is why the fact was absent: the error of its collector or member. It is empty when no cause is known.
+	Absent    string `json:"absent,omitempty"`
 	Collector string `json:"collector,omitempty"`
 	// Age at the time of the decision.
 	Age *metav1.Duration `json:"age,omitempty"`
@@ -160,7 +163,7 @@ func explanationOf(response *acmv1.ExplainResponse) Explanation {
 	for _, r := range response.GetReasons() {
 		reason := Reason{Code: r.GetCode(), Message: r.GetMessage(), Place: r.GetPlace(), Title: r.GetTitle(), Description: r.GetDescription()}
 		for _, f := range r.GetRead() {
-			fact := Fact{Path: f.GetPath(), Value: f.GetValue(), Collector: f.GetCollector()}
+			fact := Fact{Path: f.GetPath(), Value: f.GetValue(), Absent: f.GetAbsent(), Collector: f.GetCollector()}
 			if f.GetAge() != nil {
 				fact.Age = &metav1.Duration{Duration: f.GetAge().AsDuration()}
 			}

@@ -143,3 +143,8 @@ func TestThroughOperator(t *testing.T) {
 		})
 	}
 }
+
+func TestExplanationHasTheCauseOfAnAbsentFact(t *testing.T) {
+	got := explanationOf(&acmv1.ExplainResponse{Reasons: []*acmv1.ExplainedReason{{Read: []*acmv1.FactRead{{Path: "p", Absent: "401"}}}}})
+	require.Equal(t, []Fact{{Path: "p", Absent: "401"}}, got.Reasons[0].Facts)
+}
