@@ -53,6 +53,7 @@ func (c *Controller) listen(name types.NamespacedName, app *application) bool {
 
 // ask asks if it is time to, and returns when it will be. While nothing is open it asks once more, so that the ACM sees
 // the last end, and then only listens: people want to know of a policy that is refused before it is needed.
+// A preview makes it ask once more.
 func (c *Controller) ask(name types.NamespacedName, app *application, p plan.Plan) time.Duration {
 	if p.Question.Policy == "" {
 		c.asker.Unfollow(name)
@@ -61,6 +62,9 @@ func (c *Controller) ask(name types.NamespacedName, app *application, p plan.Pla
 	// The stream stays open for an idle application too, so that a refused policy shows before the next rollout.
 	// Polling instead would make the ACM collect facts for every idle application.
 	c.asker.Follow(name, p.Question.Policy, p.Question.ACM)
+	if a, ok := c.asker.(previewAsker); ok && a.StateWanted(name) {
+		app.requestState.Wanted = true
+	}
 	if !p.Open && app.requestState.Told(p.Question) {
 		return 0
 	}
