@@ -55,7 +55,7 @@ spec:
             way_out_command: *way_out_command
             risk: *risk
 
-        # A person wants a pause. Stalled sets, claims and refused policies have alerts of their own.
+        # A person wants a pause. Stalled sets, PVCs and refused policies have alerts of their own.
         - alert: AssentSetWaiting
           expr: |
             time() - max by (namespace, set, reason) (
@@ -91,7 +91,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: A volume does not get the size that its set asks for.
-            description: A claim of {{ $labels.namespace }}/{{ $labels.set }} has been too small for {{ $value | humanizeDuration }}.
+            description: A PVC of {{ $labels.namespace }}/{{ $labels.set }} has been too small for {{ $value | humanizeDuration }}.
             command: kubectl assent status {{ $labels.set }} -n {{ $labels.namespace }}
             runbook_url: https://assent.dev/docs/runbook.md#assentclaimnotgrowing
             cause: *cause
@@ -104,10 +104,10 @@ spec:
           keep_firing_for: 2m
           labels: {severity: critical}
           annotations:
-            summary: A pod's claim is being deleted, or belongs to somebody else.
+            summary: A pod's PVC is being deleted, or belongs to somebody else.
             description: >-
-              {{ $labels.namespace }}/{{ $labels.set }} cannot keep or use a claim.
-              The data of a deleted claim is lost when its pod stops.
+              {{ $labels.namespace }}/{{ $labels.set }} cannot keep or use a PVC.
+              The data of a deleted PVC is lost when its pod stops.
             command: kubectl assent status {{ $labels.set }} -n {{ $labels.namespace }}
             runbook_url: https://assent.dev/docs/runbook.md#assentclaimunusable
             cause: *cause

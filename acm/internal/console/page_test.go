@@ -90,7 +90,7 @@ func TestATrialShowsTheRulesThatFireAndGivesATestThatPasses(t *testing.T) {
 	p := s.browse()
 	p.open(ledger + "&tab=decisions&pod=ledger-1")
 	p.press("button.row", "quorum.majority")
-	p.press("a", "Try this question")
+	p.press("a", "Try this input")
 	p.sees(".outcome .title", "Deferred")
 
 	p.write("own.rego", "package apps.store\n\nx := ]\n")

@@ -111,7 +111,7 @@ func (c *Console) view(ctx context.Context, q query) (json.RawMessage, error) {
 	case len(warnings) > 0:
 		return nil, refuse(http.StatusNotFound, "This replica does not have it, and %s", warnings[0])
 	case q.View == "question":
-		return nil, refuse(http.StatusNotFound, "No such question is kept. Questions come when a step waits for the policy.")
+		return nil, refuse(http.StatusNotFound, "No such input is kept. Inputs come when a step waits for the policy.")
 	case q.View == "decision":
 		return nil, refuse(http.StatusNotFound, "This decision is no longer kept. The decision log has it.")
 	}

@@ -880,8 +880,7 @@ spec:
                   x-kubernetes-validations:
                   - message: 'spec.resources.requests.storage: a volume never shrinks;
                       write its old size or a larger one, or also smaller: true if
-                      it is meant for new claims only, or for claims that did not
-                      grow'
+                      it is meant for new PVCs only, or for PVCs that did not grow'
                     rule: 'has(self.smaller) && self.smaller || !(has(oldSelf.spec.resources)
                       && has(oldSelf.spec.resources.requests) && ''storage'' in oldSelf.spec.resources.requests)
                       || has(self.spec.resources) && has(self.spec.resources.requests)
@@ -932,8 +931,8 @@ spec:
                   - message: write name, and any labels and annotations, beside spec
                       and not under metadata
                     rule: self.name != '' && !has(self.metadata)
-                  - message: 'remove apiVersion, kind and status: a claim template
-                      has none'
+                  - message: 'remove apiVersion, kind and status: a PVC template has
+                      none'
                     rule: '!has(self.apiVersion) && !has(self.kind) && !has(self.status)'
                 maxItems: 15
                 type: array

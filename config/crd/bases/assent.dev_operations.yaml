@@ -409,7 +409,7 @@ spec:
         type: object
         x-kubernetes-validations:
         - message: 'spec: an Operation is immutable; edit the LiStatefulSet, which
-            withdraws it and makes another'
+            withdraws it and creates another'
           rule: has(self.status) && has(self.status.progress) && (!has(oldSelf.status)
             || !has(oldSelf.status.progress) || self.status.progress != oldSelf.status.progress)
             || self.spec == oldSelf.spec

@@ -90,7 +90,7 @@ spec:
         type: object
         x-kubernetes-validations:
         - message: 'spec: a Revision never changes; edit the LiStatefulSet''s spec.template,
-            which makes another Revision'
+            which creates another Revision'
           rule: self.spec == oldSelf.spec
     served: true
     storage: true

@@ -11,7 +11,7 @@ function Detail({ route, d }) {
     ${v.needs?.map((need) => html`<p>Asks for <code>${need.action}</code> of ${need.subject}.</p>`)}
     <div class="bar">
       <small>${d.operation} · decision ${v.id} at <${Time} of=${v.time} />${v.revision && ` · bundle ${v.revision}`}</small>
-      ${d.triable && html`<a class="button" href=${link(route, { tab: "try", decision: d.id })}>Try this question</a>`}
+      ${d.triable && html`<a class="button" href=${link(route, { tab: "try", decision: d.id })}>Try this input</a>`}
     </div>`;
   return html`<div class="detail"><${Loaded} view=${view}>${body}<//></div>`;
 }

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
@@ -147,4 +148,10 @@ func TestAFrameNeverScrolls(t *testing.T) {
 	frame := Frame(strings.Repeat("line\n", 30), 10)
 	require.Equal(t, 9, strings.Count(frame, "\n"))
 	require.Contains(t, frame, "22 more lines")
+}
+
+func TestAbsentFacts(t *testing.T) {
+	rule := &inspect.Reason{Facts: []inspect.Fact{{Path: "idle", Absent: "status 401"}, {Path: "load", Absent: "status 401"}}}
+	text := Why(&report.Why{Causes: []report.Cause{{Root: &v1alpha1.RootCause{}, Rule: rule}}}, Style{})
+	require.Regexp(t, `Facts +idle is absent\n +because: status 401\n +load is absent\n$`, text)
 }

@@ -183,6 +183,9 @@ func (p *page) rule(r inspect.Reason) {
 			value = shortened(value, longestFact)
 		}
 		p.line(label(first(i, "Facts")), text("%s %s", f.Path, value), span{source(f), faint})
+		if f.Absent != "" && (i == 0 || f.Absent != facts[i-1].Absent) {
+			p.labeled("", "because: "+p.short(f.Absent))
+		}
 	}
 	if more := len(r.Facts) - len(facts); more > 0 {
 		p.labeled("", fmt.Sprintf("%d more with -o wide", more))
