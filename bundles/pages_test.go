@@ -37,7 +37,7 @@ func TestPages(t *testing.T) {
 			require.NotNil(t, label, "the page must start with a title and the label")
 			require.Equal(t, manifest.Roots[0], "apps/"+label[1], "the label must name the bundle's policy")
 			require.Equal(t, headings, heading.FindAllString(page, -1)[1:])
-			require.Contains(t, page, "(../../docs/reference/reason-codes.md)")
+			require.Contains(t, page, "](../../docs/reference/reason-codes.md)")
 			require.Contains(t, page, "(../../config/samples/")
 			require.Contains(t, string(guide), fmt.Sprintf("[`%s`](../bundles/%s/README.md)", label[1], bundle))
 		})

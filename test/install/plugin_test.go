@@ -63,7 +63,7 @@ func followsThePluginsManuals(u *onCall) {
 	u.awaits("deployment db-1 Waiting ledger.backup")
 	here := strings.NewReplacer("n1", u.pods()["db-1"].Spec.NodeName, "zone=b", "zone="+u.ns+"-b", "db-0-dep-4", "db-0-dep-2", "db-55c631b23c", first,
 		"--policy etcd", "--policy default", "localhost:50051", u.acm, "~/assent-tls", u.certificate, "~/bin/", u.dir+"/", "2026-12-17T18:00:00Z", time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
-	for _, page := range []string{"../README.md#Use it", "kubectl.md", "runbook.md", "listatefulset.md#Working with a LiStatefulSet", "nodes.md#Node maintenance"} {
+	for _, page := range []string{"README.md: Use it", "docs/kubectl.md", "docs/runbook.md", "docs/listatefulset.md: Working with a LiStatefulSet", "docs/nodes.md: Node maintenance"} {
 		text := u.manualPart(page)
 		lines := 0
 		for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1) {
@@ -76,10 +76,10 @@ func followsThePluginsManuals(u *onCall) {
 	}
 }
 
-// manualPart is a page of the manual, or with "#Heading" one of its sections.
+// manualPart is a page of the manual, or with ": Heading" one of its sections.
 func (u *onCall) manualPart(name string) string {
-	page, heading, inPart := strings.Cut(name, "#")
-	raw, err := os.ReadFile(filepath.Join(repository, "docs", page))
+	page, heading, inPart := strings.Cut(name, ": ")
+	raw, err := os.ReadFile(filepath.Join(repository, page))
 	require.NoError(u, err)
 	text := string(raw)
 	if inPart {

@@ -57,7 +57,7 @@ export function Applications({ view }) {
   const list = ({ applications, warnings }) => {
     const shown = applications.filter(wanted);
     return html`${warnings?.map((warning) => html`<${Notice}>${warning}<//>`)}
-    ${!applications.length && html`<${Empty}>No operator has asked this ACM yet. An application appears with its first question.<//>`}
+    ${!applications.length && html`<${Empty}>No operator has asked this ACM yet. An application appears with its first request.<//>`}
     ${applications.length > 0 && !shown.length && html`<${Empty}>No application matches.<//>`}
     ${groups.map(([title, states]) => {
       const rows = shown.filter((a) => states.includes(stateOf(a)));

@@ -101,7 +101,7 @@ export function PodMap({ route, zones }) {
     );
   }, [shown, legend, stop]);
   if (!zones.length) {
-    return html`<section><h2>Pods</h2><${Empty}>No pods are known. The ACM collects facts from an application's first question until an hour after its last.<//></section>`;
+    return html`<section><h2>Pods</h2><${Empty}>No pods are known. The ACM collects facts from an application's first request until an hour after its last.<//></section>`;
   }
   return html`<section>
     <div class="bar">

@@ -98,7 +98,7 @@ export function Try({ route, view }) {
   const choices = (chosen ? [chosen, ...others] : others).toSorted((a, b) => Date.parse(b.since) - Date.parse(a.since));
   return html`<section>
     <div class="bar">
-      <h2>Try a real question</h2>
+      <h2>Try a real input</h2>
       ${choices.length > 0 && html`<select aria-label="Question" value=${chosen?.id ?? route.decision}
         onChange=${(e) => (location.hash = link(route, { tab: "try", decision: e.target.value }))}>
         ${choices.map((d) => html`<option key=${d.id} value=${d.id}>${words(d)}</option>`)}

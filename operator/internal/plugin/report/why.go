@@ -189,9 +189,9 @@ func (r *Reporter) whyUnguarded(ctx context.Context, a *Why, name string) (bool,
 		if err := r.List(ctx, "events", events, client.InNamespace(r.Namespace), about); err != nil {
 			return false, err
 		}
-		reason := v1alpha1.Reason{Message: "it has the label " + v1alpha1.LabelPolicy + ", and the operator has made no stand-in"}
+		reason := v1alpha1.Reason{Message: "it has the label " + v1alpha1.LabelPolicy + ", and the operator has created no stand-in"}
 		if _, labeled := unguarded[i].Labels[v1alpha1.LabelPolicy]; !labeled {
-			reason.Message = "a Policy selects it, and the operator has made no stand-in"
+			reason.Message = "a Policy selects it, and the operator has created no stand-in"
 		}
 		if len(events.Items) > 0 {
 			reason.Message = slices.MaxFunc(events.Items, func(a, b corev1.Event) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) }).Message
