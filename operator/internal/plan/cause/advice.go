@@ -18,7 +18,9 @@ type advice struct {
 	// down: a pod does not serve. underWay: an approved step is carried out. inLine: other pods or the next request come first.
 	down, underWay, inLine bool
 	// follows: a pod that is down or in flight gives this reason to all others.
-	follows  bool
+	follows bool
+	// aside: it wants attention, but holds no step.
+	aside    bool
 	ofPolicy bool
 }
 
@@ -103,18 +105,18 @@ var byCondition = map[string]advice{
 	"RevisionNotFound":    {endsWhen: "spec.revision names a Revision of the set, or is removed", person: true, ways: []way{cancelUndo}},
 	"ApplicationConflict": byCode[question.CodeConflict],
 	"GuardIncomplete":     {endsWhen: "what the message names is corrected", person: true, ways: []way{editSet}, details: []way{quota}},
-	"ServiceTaken":        {endsWhen: "the set has a Service that fits, or accepts the one that is there", person: true, ways: []way{acceptService}, details: []way{listServices}},
-	"ServiceInvalid":      {endsWhen: "the set's Service is corrected", person: true, ways: []way{editSet}},
+	"ServiceTaken":        {endsWhen: "the Service fits, or the set accepts it", aside: true, person: true, ways: []way{acceptService}, details: []way{listServices}},
+	"ServiceInvalid":      {endsWhen: "the set's Service is corrected", aside: true, person: true, ways: []way{editSet}},
 	"ObjectRefused":       {endsWhen: "the API server accepts the object", person: true, details: []way{describeSet}},
 	"NameTaken":           {endsWhen: "the other object is gone, or fits the set", person: true, details: []way{describeSet}},
-	"Refused":             {endsWhen: "the policy is corrected; until then its last good version decides", person: true, ways: []way{editPolicy}, details: []way{acmLog}},
-	"Growing":             {endsWhen: "the PVCs have grown", details: []way{describePVCs}},
+	"Refused":             {endsWhen: "the policy is corrected; its last good version decides", aside: true, person: true, ways: []way{editPolicy}, details: []way{acmLog}},
+	"Growing":             {endsWhen: "the PVCs have grown", aside: true, details: []way{describePVCs}},
 	"Waiting":             {endsWhen: pvcGone, stuck: true, details: []way{describePVCs}},
-	"SecondBudget":        {endsWhen: "one PDB selects the pods", person: true, ways: []way{dropOwnPDB}, details: []way{listPDBs}},
-	"BudgetTaken":         {endsWhen: "the other PDB is gone", person: true, details: []way{listPDBs}},
-	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", person: true, ways: []way{endOverride}},
-	"MembersOutside":      {endsWhen: "all members are in one application", stuck: true, details: []way{scanSets}},
-	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", ways: []way{editPolicy, createPolicy}, details: []way{scanSets}},
+	"SecondBudget":        {endsWhen: "one PDB selects the pods", aside: true, person: true, ways: []way{dropOwnPDB}, details: []way{listPDBs}},
+	"BudgetTaken":         {endsWhen: "the other PDB is gone", aside: true, person: true, details: []way{listPDBs}},
+	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", aside: true, person: true, ways: []way{endOverride}},
+	"MembersOutside":      {endsWhen: "all members are in one application", aside: true, stuck: true, details: []way{scanSets}},
+	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", stuck: true, ways: []way{editPolicy, createPolicy}, details: []way{scanSets}},
 }
 
 // FromPolicy says whether a rule of the policy gave the code.

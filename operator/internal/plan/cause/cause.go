@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // Input is what is known of one set. Nothing in it is changed.
@@ -57,6 +58,7 @@ const (
 	rankStuck
 	rankDown
 	rankWaits
+	rankAside
 	rankUnderWay
 	rankInLine
 	rankNone
@@ -68,6 +70,8 @@ func (c Cause) rank() rank {
 		return rankNone
 	case c.Code == reasonNotVisible:
 		return rankBlind
+	case a.aside:
+		return rankAside
 	case a.person:
 		return rankPerson
 	case a.stuck:
@@ -151,7 +155,8 @@ const maxMessage = 2048
 // Status is the cause in the form of status.cause, without the ways out.
 func (c Cause) Status() *v1alpha1.RootCause {
 	s := &v1alpha1.RootCause{
-		Code: c.Code, Subject: c.Subject, Message: c.Message, Since: c.Since, EndsWhen: c.EndsWhen(), Stuck: c.rank() <= rankStuck,
+		Code: c.Code, Subject: c.Subject, Message: c.Message, Since: c.Since, EndsWhen: c.EndsWhen(),
+		Stuck: c.advice.stuck || c.advice.person && c.Code != question.CodePaused, // a person wants a pause, so it raises no alert
 	}
 	if len(s.Message) > maxMessage {
 		s.Message = strings.ToValidUTF8(s.Message[:maxMessage-3], "") + "..."

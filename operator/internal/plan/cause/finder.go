@@ -34,6 +34,7 @@ type Finder struct {
 func New(in Input) *Finder {
 	f := &Finder{in: &in, faults: map[string]Cause{}}
 	f.findFaults(f.readSteps())
+	f.addUnhealthy()
 	for _, c := range f.conditions() {
 		if c.Code == reasonNotVisible {
 			f.blind = c
@@ -82,11 +83,6 @@ func (f *Finder) findFaults(inFlight map[string]Step) {
 	for _, m := range f.in.Set.Status.SilentMembers {
 		f.faults[m.Pod] = f.about(m.Pod, Step{}).cause(CodeMemberDown, m.Pod+" is Ready, but its member does not answer: "+m.Message, since)
 	}
-	if len(f.in.Unhealthy) < int(f.in.Set.Status.Replicas) { // if all are, no single member is the cause
-		for _, pod := range f.in.Unhealthy {
-			f.faults[pod] = graver(f.faults[pod], f.about(pod, Step{}).cause(CodeMemberDown, pod+" is Ready, but its member is unhealthy", nil))
-		}
-	}
 	for pod, step := range inFlight {
 		f.faults[pod] = f.about(pod, step).underWay()
 	}
@@ -100,6 +96,17 @@ func (f *Finder) findFaults(inFlight map[string]Step) {
 			pods = byName(f.in.Pods)
 		}
 		f.faults[p.Name] = f.about(p.Name, inFlight[p.Name]).fault(p, pods[p.Name])
+	}
+}
+
+// addUnhealthy blames no member if none is well: without a quorum, the survivors report themselves unhealthy too.
+func (f *Finder) addUnhealthy() {
+	further := slices.DeleteFunc(slices.Clone(f.in.Unhealthy), func(pod string) bool { return f.faults[pod].Subject != "" })
+	if len(f.faults)+len(further) >= int(f.in.Set.Status.Replicas) {
+		return
+	}
+	for _, pod := range further {
+		f.faults[pod] = f.about(pod, Step{}).cause(CodeMemberDown, pod+" is Ready, but its member is unhealthy", nil)
 	}
 }
 

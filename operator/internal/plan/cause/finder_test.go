@@ -59,6 +59,12 @@ func unseen(in *Input) {
 	in.Set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, Reason: reasonNotVisible}}
 }
 
+func unhealthy(pods ...string) func(*Input) { return func(in *Input) { in.Unhealthy = pods } }
+
+func editRefused(in *Input) {
+	in.Set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionPolicyAccepted, Status: metav1.ConditionFalse, Reason: "Refused"}}
+}
+
 // sibling adds set log, whose status tells of a crash in the named set.
 func sibling(crashIn string) func(*Input) {
 	return func(in *Input) {
@@ -84,6 +90,10 @@ func TestStatus(t *testing.T) {
 		"dead member":                   {rollout(short).with(unseen, silent), "pod/db-2 member.down restart undo"},
 		"dead member, a bundle's code":  {rollout("redis.no_candidate").with(unseen, silent), "pod/db-2 member.down restart undo"},
 		"dead member that may not go":   {rollout(short, short, "window.closed").with(unseen, silent), "pod/db-2 member.down undo"},
+		"unhealthy member":              {rollout(short).with(unhealthy("db-1")), "pod/db-1 member.down restart undo"},
+		"survivors are not blamed":      {rollout(short).with(down(""), unhealthy("db-0", "db-1")), "pod/db-2 pod.not_ready restart undo"},
+		"a refused edit holds no step":  {rollout(short).with(down(""), editRefused), "pod/db-2 pod.not_ready restart undo"},
+		"a refused edit at rest":        {rollout().with(editRefused), "set/db Refused"},
 		"no member is seen":             {rollout("quorum.lost leader.none").with(unseen), "set/db NotVisible undo"},
 		"the leader waits for another":  {rollout("leader.last", "shop.backup"), "pod/db-1 shop.backup undo override!"},
 		"no undo that would wait too":   {rollout("shop.backup").with(halfDone), "pod/db-0 shop.backup override!"},
@@ -102,5 +112,11 @@ func TestStatus(t *testing.T) {
 			}
 			require.Equal(t, c.want, strings.Join(got, " "))
 		})
+	}
+}
+
+func TestStuck(t *testing.T) {
+	for code, want := range map[string]bool{"set.paused": false, "shop.backup": false, "acm.unavailable": true, "bundle.invalid": true} {
+		require.Equal(t, want, New(*rollout(code)).Status().Stuck, code)
 	}
 }

@@ -166,7 +166,7 @@ func restartPod(s situation) Way {
 			return Way{}
 		}
 	}
-	w := s.edit("restart "+s.pod+"; the policy is asked first", "assent", "restart", s.Set.Name, "--pod="+s.pod)
+	w := s.edit("if "+s.pod+" does not recover, restart it; the policy is asked first", "assent", "restart", s.Set.Name, "--pod="+s.pod)
 	if s.guarded() {
 		w.Needs = []Right{s.may("create", "pods/eviction", s.pod)}
 	}
@@ -217,6 +217,9 @@ func endMaintenance(s situation) Way {
 }
 
 func openNode(s situation) Way {
+	if s.Nodes[s.node].Dead {
+		return Way{}
+	}
 	if s.Nodes[s.node].Marked || s.op != nil && s.op.Spec.Cause == v1alpha1.CauseMaintenance {
 		return endMaintenance(s)
 	}
@@ -225,7 +228,7 @@ func openNode(s situation) Way {
 
 // reopenLast gives an unschedulable Pod the node back that it has left.
 func reopenLast(s situation) Way {
-	if s.node = s.down.Status.Node; !s.Nodes[s.node].Cordoned || s.Nodes[s.node].Dead {
+	if s.node = s.down.Status.Node; !s.Nodes[s.node].Cordoned {
 		return Way{}
 	}
 	return openNode(s)
