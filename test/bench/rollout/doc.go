@@ -10,6 +10,8 @@
 //
 //   - statefulset is kube-controller-manager with only its StatefulSet controller. Since Kubernetes 1.36 it backs off while its
 //     cache is behind, so its times have long tails on a busy machine.
+//   - labeled is that StatefulSet with the label assent.dev/policy=default. Its controller is three processes: the StatefulSet
+//     controller, the operator and the ACM.
 //   - listatefulset is the operator, with the ACM and the policy default.
 //   - floor repeats the operator's writes for each pod, with as many pods under way. It reads nothing, and writes no Event,
 //     Operation or status of a set. Its CPU is in the row "benchmark".
@@ -25,7 +27,7 @@
 // Requests come from the audit log, and CPU and memory from /proc. They count until the controller has written nothing for two seconds.
 // Sums include failed requests, but no Events, dry runs, watches or Leases. A dry run under a running Pod's name gets 409, as it should.
 //
-// The run fails if the operator takes more than 5 writes and dry runs a pod plus 8 for the job, not counting statuses and failures.
+// The run fails if a LiStatefulSet takes more than 5 writes and dry runs a pod plus 8 for the job, not counting statuses and failures.
 // It also fails if the operator has too many pods down, or if a peer replaces a pod that it should keep, or the reverse.
 // Times never fail it.
 package rollout

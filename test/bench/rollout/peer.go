@@ -16,13 +16,14 @@ import (
 
 const (
 	statefulSet   = "statefulset"
+	labeled       = "labeled"
 	liStatefulSet = "listatefulset"
 	floor         = "floor"
 	kruise        = "kruise"
 )
 
 // Peers are the names of all that can be compared.
-var Peers = []string{statefulSet, liStatefulSet, floor, kruise}
+var Peers = []string{statefulSet, labeled, liStatefulSet, floor, kruise}
 
 // peer is a controller of stateful sets.
 type peer interface {
@@ -40,6 +41,8 @@ func (t *turn) newPeer() peer {
 	switch t.name {
 	case statefulSet:
 		return statefulSets{t.bed}
+	case labeled:
+		return labeledSets{statefulSets{t.bed}}
 	case floor:
 		return &loop{Product: testbed.Product{Bed: t.bed}, watch: func() *testbed.Pods { return t.pods }}
 	case kruise:

@@ -41,22 +41,6 @@ func (r Report) ratios(all rounds, of func(Sample) float64) []float64 {
 	return values
 }
 
-func median(values []float64) float64 {
-	slices.Sort(values)
-	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
-}
-
-// spread is a median with the least and the greatest.
-func spread(form string, values []float64) string {
-	switch len(values) {
-	case 0:
-		return "-"
-	case 1:
-		return fmt.Sprintf(form, values[0])
-	}
-	return fmt.Sprintf(form+" ("+form+"-"+form+")", median(values), slices.Min(values), slices.Max(values))
-}
-
 // String is Markdown: a table for each job, then the targets.
 func (r Report) String() string {
 	var text strings.Builder
@@ -94,11 +78,11 @@ func (t *jobTable) add(title string, cell func(rounds) string) {
 
 // addMedian leaves out a row in which no peer reaches a hundredth.
 func (t *jobTable) addMedian(title, form string, of func(Sample) float64) {
-	if !slices.ContainsFunc(t.peers, func(all rounds) bool { return median(all.values(of)) >= 0.01 }) {
+	if !slices.ContainsFunc(t.peers, func(all rounds) bool { return testbed.Median(all.values(of)) >= 0.01 }) {
 		return
 	}
 	t.add(title, func(all rounds) string {
-		if m := median(all.values(of)); m > 0 {
+		if m := testbed.Median(all.values(of)); m > 0 {
 			return fmt.Sprintf(form, m)
 		}
 		return "-"
@@ -108,8 +92,8 @@ func (t *jobTable) addMedian(title, form string, of func(Sample) float64) {
 func (t *jobTable) addTotals(r Report) {
 	first := t.peers[0][0]
 	t.add(first.title(), func(all rounds) string { return all[0].Peer })
-	t.add("seconds", func(all rounds) string { return spread("%.1f", all.values(Sample.seconds)) })
-	t.add("of StatefulSet's time", func(all rounds) string { return spread("%.2f", r.ratios(all, Sample.seconds)) })
+	t.add("seconds", func(all rounds) string { return testbed.Spread("%.1f", all.values(Sample.seconds)) })
+	t.add("of StatefulSet's time", func(all rounds) string { return testbed.Spread("%.2f", r.ratios(all, Sample.seconds)) })
 	if first.Allowed > 0 {
 		t.add("most unavailable", func(all rounds) string {
 			return fmt.Sprint(slices.Max(all.values(func(s Sample) float64 { return float64(s.Unavailable) })))
@@ -152,30 +136,32 @@ func (t *jobTable) addRequests(who string, own bool) {
 	}
 }
 
-// targets puts what is wanted of LiStatefulSet beside what was measured, as far as both it and StatefulSet ran.
+// targets puts what is wanted of a peer beside what was measured, as far as both it and StatefulSet ran.
 func (r Report) targets() string {
 	rows := [][]string{{"target, as a multiple of StatefulSet's", "wanted", "measured", "reached"}}
 	for _, t := range []struct {
-		job, title string
-		of         func(Sample) float64
-		wanted     float64
+		peer, job, title string
+		of               func(Sample) float64
+		wanted           float64
 	}{
-		{create, "%s", Sample.seconds, 1.3},
-		{roll, "%s", Sample.seconds, 1.2},
-		{oneByOne, "%s", Sample.seconds, 1.2},
-		{inPlace, "%s (of StatefulSet's rollout)", Sample.seconds, 0.5},
-		{roll, "CPU of operator and ACM (%s)", Sample.cpu, 3},
+		{liStatefulSet, create, "%s", Sample.seconds, 1.3},
+		{liStatefulSet, roll, "%s", Sample.seconds, 1.2},
+		{liStatefulSet, oneByOne, "%s", Sample.seconds, 1.2},
+		{liStatefulSet, inPlace, "%s (of StatefulSet's rollout)", Sample.seconds, 0.5},
+		{liStatefulSet, roll, "CPU of operator and ACM (%s)", Sample.cpu, 3},
+		{labeled, roll, "labeled: %s", Sample.seconds, 1.3},
+		{labeled, oneByOne, "labeled: %s", Sample.seconds, 1.3},
 	} {
-		ours := r.rounds(t.job, liStatefulSet)
+		ours := r.rounds(t.job, t.peer)
 		ratios := r.ratios(ours, t.of)
 		if len(ratios) == 0 {
 			continue
 		}
 		reached := "no"
-		if median(ratios) <= t.wanted {
+		if testbed.Median(ratios) <= t.wanted {
 			reached = "yes"
 		}
-		rows = append(rows, []string{fmt.Sprintf(t.title, ours[0].title()), fmt.Sprint(t.wanted), spread("%.2f", ratios), reached})
+		rows = append(rows, []string{fmt.Sprintf(t.title, ours[0].title()), fmt.Sprint(t.wanted), testbed.Spread("%.2f", ratios), reached})
 	}
 	if len(rows) == 1 {
 		return ""

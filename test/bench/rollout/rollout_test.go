@@ -28,6 +28,7 @@ func TestTheTablesHaveMediansAndRatiosOfTheSameRound(t *testing.T) {
 		sample(roll, statefulSet, 1, 10, 20), sample(roll, liStatefulSet, 1, 2, 50),
 		sample(roll, statefulSet, 2, 4, 20), sample(roll, liStatefulSet, 2, 4, 90),
 		sample(inPlace, liStatefulSet, 1, 6, 10),
+		sample(oneByOne, statefulSet, 0, 2, 20), sample(oneByOne, labeled, 0, 3, 40),
 	}}
 	text := strings.Join(strings.Fields(r.String()), " ")
 	for _, row := range []string{
@@ -41,6 +42,7 @@ func TestTheTablesHaveMediansAndRatiosOfTheSameRound(t *testing.T) {
 		"| others: update pods/status, failed with 409 | - | 0.30 |",
 		"| 10 pods rolled, 5 at a time | 1.2 | 0.50 (0.20-1.00) | yes |",
 		"| 10 pods updated in place, 5 at a time (of StatefulSet's rollout) | 0.5 | 0.60 | no |",
+		"| labeled: 10 pods rolled, 5 at a time | 1.3 | 1.50 | no |",
 		"| CPU of operator and ACM (10 pods rolled, 5 at a time) | 3 | 4.00 (4.00-4.00) | no |",
 	} {
 		require.Contains(t, text, row)
@@ -67,7 +69,7 @@ func TestAReportTellsWhatIsNotAsItMustBe(t *testing.T) {
 
 func TestUnknownPeersAndJobsAreRefused(t *testing.T) {
 	_, err := Run(t.Context(), Options{Pods: 10, Rounds: 1, Peers: "statefulset,deployment"})
-	require.ErrorContains(t, err, `peers: "deployment" is unknown; want some of statefulset,listatefulset`)
+	require.ErrorContains(t, err, `peers: "deployment" is unknown; want some of statefulset,labeled,listatefulset`)
 	_, err = Run(t.Context(), Options{Pods: 10, Rounds: 1, Jobs: "rolled"})
 	require.EqualError(t, err, `jobs: "rolled" is unknown; want some of create,roll,one-by-one,in-place`)
 }

@@ -63,7 +63,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 
 // jobOf is what a peer does when it is asked for a job: StatefulSet can only replace pods.
 func jobOf(peer, job string) string {
-	if peer == statefulSet && job == inPlace {
+	if (peer == statefulSet || peer == labeled) && job == inPlace {
 		return roll
 	}
 	return job
@@ -122,6 +122,13 @@ func (t *turn) life(ctx context.Context, set testbed.Set, jobs []string) (err er
 		}
 	}
 	for _, job := range jobs {
+		if t.name == labeled && job != create {
+			// Pods start before the guard does, and a rollout that began now would be a plain one.
+			guarded := func(ctx context.Context) error { return testbed.Product{Bed: t.bed}.AwaitGuarded(ctx, set) }
+			if err := t.bed.Prepare(ctx, t.peer.Users(), guarded); err != nil {
+				return err
+			}
+		}
 		s := Sample{Job: job, Peer: t.name, Round: t.round, Pods: set.Replicas}
 		before := t.pods.Begin()
 		if s.Cost, err = t.bed.Measure(ctx, job, t.peer.Users(), t.action(job, set)); err != nil {

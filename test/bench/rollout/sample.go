@@ -76,13 +76,13 @@ func (r Report) Err() error {
 		if s.Kept != keeps {
 			fault("%d pods are the same as before, want %d", s.Kept, keeps)
 		}
-		if s.Peer != liStatefulSet {
+		if s.Peer != liStatefulSet && s.Peer != labeled {
 			continue
 		}
 		if s.Unavailable > s.Allowed {
 			fault("%d pods were unavailable at once, %d may be", s.Unavailable, s.Allowed)
 		}
-		if writes := s.steps(); writes > maxWrites*s.Pods+maxOnce {
+		if writes := s.steps(); s.Peer == liStatefulSet && writes > maxWrites*s.Pods+maxOnce {
 			fault("%.1f writes a pod, want at most %d, and %d for all", s.perPod(writes), maxWrites, maxOnce)
 		}
 	}

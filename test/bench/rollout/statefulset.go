@@ -23,13 +23,17 @@ func (statefulSets) Users() []string {
 	return []string{"system:serviceaccount:kube-system:statefulset-controller"}
 }
 
-// Create asks for Parallel, which is StatefulSet's fastest way.
 func (p statefulSets) Create(ctx context.Context, s testbed.Set) error {
+	return p.create(ctx, s, s.Meta())
+}
+
+// create asks for Parallel, which is StatefulSet's fastest way.
+func (p statefulSets) create(ctx context.Context, s testbed.Set, meta metav1.ObjectMeta) error {
 	if err := createServiceAndBudget(ctx, p.Bed, s); err != nil {
 		return err
 	}
 	sts := &appsv1.StatefulSet{
-		ObjectMeta: s.Meta(),
+		ObjectMeta: meta,
 		Spec: appsv1.StatefulSetSpec{
 			ServiceName: s.Name, Replicas: ptr.To(int32(s.Replicas)), Selector: &metav1.LabelSelector{MatchLabels: s.Labels()},
 			Template: s.Template(testbed.Image(1)), PodManagementPolicy: appsv1.ParallelPodManagement,
@@ -51,4 +55,22 @@ func (p statefulSets) Create(ctx context.Context, s testbed.Set) error {
 
 func (p statefulSets) Update(ctx context.Context, s testbed.Set, image string, _ bool) error {
 	return p.Edit(ctx, &appsv1.StatefulSet{ObjectMeta: s.Meta()}, map[string]any{"template": s.Template(image)})
+}
+
+// labeledSets are the same StatefulSets, guarded by the policy default.
+type labeledSets struct{ statefulSets }
+
+func (p labeledSets) Start(ctx context.Context) error {
+	if err := p.statefulSets.Start(ctx); err != nil {
+		return err
+	}
+	return testbed.Product{Bed: p.Bed}.Start(ctx)
+}
+
+func (p labeledSets) Users() []string {
+	return append(p.statefulSets.Users(), testbed.Product{}.Users()...)
+}
+
+func (p labeledSets) Create(ctx context.Context, s testbed.Set) error {
+	return p.create(ctx, s, s.LabeledMeta("default"))
 }

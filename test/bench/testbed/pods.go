@@ -86,7 +86,7 @@ func slim(o any) any {
 
 func (p *Pods) see(o any) {
 	if seen, ok := o.(*corev1.Pod); ok {
-		now := pod{uid: seen.UID, node: seen.Spec.NodeName, available: ready(seen)}
+		now := pod{uid: seen.UID, node: seen.Spec.NodeName, available: Ready(seen)}
 		// An update in place is over when the node runs the image, not when the spec names it.
 		if running := seen.Status.ContainerStatuses; len(running) > 0 {
 			now.image = running[0].Image
@@ -127,7 +127,8 @@ func (p *Pods) count(name string, n int) {
 	}
 }
 
-func ready(p *corev1.Pod) bool {
+// Ready says whether a pod is Ready and not terminating.
+func Ready(p *corev1.Pod) bool {
 	if p.DeletionTimestamp != nil {
 		return false
 	}

@@ -26,6 +26,25 @@ func Poll(ctx context.Context, pending func(context.Context) (string, error)) er
 // AwaitRest returns when every status says that the work is done. Statuses follow the pods by some seconds.
 func (p Product) AwaitRest(ctx context.Context) error { return Poll(ctx, p.unfinished) }
 
+// AwaitGuarded returns when the stand-in of a labeled StatefulSet is Ready with all pods, and has the further conditions.
+func (p Product) AwaitGuarded(ctx context.Context, s Set, conditions ...string) error {
+	return Poll(ctx, func(ctx context.Context) (string, error) {
+		var standIn v1alpha1.LiStatefulSet
+		if err := p.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: s.Name}, &standIn); err != nil {
+			return "the stand-in of " + s.Name, client.IgnoreNotFound(err)
+		}
+		for _, condition := range append([]string{v1alpha1.ConditionReady}, conditions...) {
+			if !meta.IsStatusConditionTrue(standIn.Status.Conditions, condition) {
+				return fmt.Sprintf("condition %s of %s, which has %v", condition, s.Name, standIn.Status.Conditions), nil
+			}
+		}
+		if int(standIn.Status.ReadyReplicas) != s.Replicas {
+			return "a pod of " + s.Name, nil
+		}
+		return "", nil
+	})
+}
+
 func (p Product) unfinished(ctx context.Context) (string, error) {
 	var (
 		sets       v1alpha1.LiStatefulSetList

@@ -3,9 +3,12 @@ package testbed
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 // Namespace of all sets that are measured.
@@ -27,6 +30,14 @@ type Set struct {
 
 // Meta names the set in the API.
 func (s Set) Meta() metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: Namespace, Name: s.Name} }
+
+// LabeledMeta is Meta for a StatefulSet that a policy guards.
+func (s Set) LabeledMeta(policy string) metav1.ObjectMeta {
+	meta := s.Meta()
+	meta.Labels = map[string]string{v1alpha1.LabelPolicy: policy}
+	meta.Annotations = map[string]string{"assent.dev/maxUnavailable": strconv.Itoa(s.MaxUnavailable)}
+	return meta
+}
 
 // Labels of its pods.
 func (s Set) Labels() map[string]string {

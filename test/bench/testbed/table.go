@@ -22,3 +22,20 @@ func Table(rows [][]string) string {
 	}
 	return text.String()
 }
+
+// Median sorts the values, of which there must be at least one.
+func Median(values []float64) float64 {
+	slices.Sort(values)
+	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
+}
+
+// Spread is a median with the least and the greatest.
+func Spread(form string, values []float64) string {
+	switch len(values) {
+	case 0:
+		return "-"
+	case 1:
+		return fmt.Sprintf(form, values[0])
+	}
+	return fmt.Sprintf(form+" ("+form+"-"+form+")", Median(values), slices.Min(values), slices.Max(values))
+}
