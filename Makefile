@@ -43,6 +43,10 @@ PODS      ?= 1000
 ROUNDS    ?= 3
 FLEET_PODS ?= 10000
 FLEET_SETS ?= 1000
+UPGRADE_NODES ?= 30
+UPGRADE_APPS ?= 100
+WAYS      ?=
+FLEETS    ?=
 BENCHFLAGS ?=
 REPOSITORY ?= assent
 VERSION   ?= 0.0.0
@@ -67,7 +71,7 @@ SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
 ALL := test verify test-integration test-systems e2e test-label-alone race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
-	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-fleet $(if $(CHARTS),try-charts)
+	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
 
@@ -349,9 +353,14 @@ bench-facts: ## What a changed fact costs
 	@go test -run '^$$' -bench '$(BENCH)' -benchmem ./acm/internal/facts/...
 
 .PHONY: bench-rollout
-bench-rollout: controlplane ## LiStatefulSet beside StatefulSet, OpenKruise and a bare loop: time, requests, CPU, memory (PODS=100 ROUNDS=1: small)
+bench-rollout: controlplane ## Labeled StatefulSet and LiStatefulSet beside StatefulSet, OpenKruise and a bare loop: time, requests, CPU, memory (PODS=100 ROUNDS=1: small; BENCHFLAGS='--peers=statefulset,labeled --jobs=roll')
 	$(call say,$(ROUNDS) rounds with $(PODS) pods)
 	@go run ./test/bench/cmd/rollout --pods='$(PODS)' --rounds='$(ROUNDS)' $(BENCHFLAGS)
+
+.PHONY: bench-upgrade
+bench-upgrade: controlplane ## Drain every node of a pool, with PDBs alone and with Assent: time, and applications left short (UPGRADE_NODES=6 UPGRADE_APPS=6 ROUNDS=1: small; WAYS=pdb-node,recommended FLEETS=lagging)
+	$(call say,$(ROUNDS) rounds with $(UPGRADE_NODES) nodes and $(UPGRADE_APPS) applications)
+	@go run ./test/bench/cmd/upgrade --nodes='$(UPGRADE_NODES)' --applications='$(UPGRADE_APPS)' --rounds='$(ROUNDS)' --ways='$(WAYS)' --fleets='$(FLEETS)' $(BENCHFLAGS)
 
 .PHONY: bench-fleet
 bench-fleet: controlplane ## One set of 10,000 pods and 1,000 sets of 10: time, writes, CPU, memory (FLEET_PODS=200 FLEET_SETS=20: small)

@@ -1,0 +1,34 @@
+// Package upgrade measures how long it takes to drain every node of a pool, and how often that leaves an application short.
+//
+//	go run ./test/bench/cmd/upgrade --nodes 6 --applications 6 --rounds 1 --ways pdb-node,recommended --fleets lagging
+//
+// # Fleets
+//
+// An application is a StatefulSet of 3 to 6 pods that needs a majority. Its PDB allows exactly what it can spare, and so do its
+// cap and its policy. A labeled set keeps its PDB. Pods have no volumes, and prefer to spread over zones and nodes.
+//
+//   - ready: a Ready member has caught up. The label names the policy default.
+//   - lagging: in every fifth application, members catch up some time after they are Ready. They report that over HTTP, and
+//     their label names a Policy with the collector http and the check caught_up.
+//
+// # Ways
+//
+// Each way gets a new control plane.
+//
+//   - pdb-node runs kubectl drain on one node after another, zone by zone. Operator and ACM do not run.
+//   - pdb-zone cordons a zone, and runs kubectl drain on all its nodes at once.
+//   - label-node and label-zone do the same with labeled sets.
+//   - recommended follows "Upgrade a node pool" in docs/nodes.md.
+//
+// In all ways a node returns as soon as it is drained, and nothing waits for pods before the next node or zone.
+// A reboot takes no time by default: that would favor the ways that take a zone, and hide the label's cost.
+// A drain that fails or leaves a pod is repeated and counted.
+//
+// # Method
+//
+// Time runs from the first cordon until all nodes are back and all members have caught up, for at most testbed.Limit.
+// The benchmark plays the kubelets and the members, and reads only Pods for that. A member is down from its Pod's deletion
+// until the successor has caught up. A shortage begins when an application has more members down than it can spare.
+//
+// The run fails if a labeled application was short. Times never fail it.
+package upgrade

@@ -1,0 +1,201 @@
+package upgrade
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/informers"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/cache"
+	"k8s.io/utils/ptr"
+
+	"assent.dev/assent/test/bench/testbed"
+)
+
+// leavePods outweighs kwok's other stages for pods, and is never due. So kwok plays only the nodes.
+const leavePods = `---
+apiVersion: kwok.x-k8s.io/v1alpha1
+kind: Stage
+metadata:
+  name: leave-pods
+spec:
+  resourceRef:
+    apiGroup: v1
+    kind: Pod
+  selector:
+    matchExpressions:
+      - key: .metadata.name
+        operator: Exists
+  weight: 1
+  delay:
+    durationMilliseconds: 86400000
+  next:
+    statusTemplate: "{}"
+`
+
+// Each member serves its status on a loopback address of its own, which is its Pod's IP.
+var podNetwork = netip.MustParsePrefix("127.50.0.0/16")
+
+const memberPort = 50080
+
+// kubelet starts and stops the pods of all nodes, and tells the observer.
+type kubelet struct {
+	Delays
+	clients  kubernetes.Interface
+	observer *observer
+	fail     context.CancelCauseFunc
+	// delayed is false while the fleet is created: those pods are up at once.
+	delayed atomic.Bool
+
+	// Only the watch's handler uses these.
+	members map[types.UID]*member
+	lastIP  netip.Addr
+}
+
+type member struct {
+	app             application
+	stop            context.CancelFunc
+	ready, stopping bool
+}
+
+// watch plays the pods in the background, until the context ends.
+func (k *kubelet) watch(ctx context.Context) error {
+	k.members, k.lastIP = map[types.UID]*member{}, podNetwork.Addr()
+	factory := informers.NewSharedInformerFactoryWithOptions(k.clients, 0, informers.WithNamespace(testbed.Namespace))
+	_, err := factory.Core().V1().Pods().Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{
+		AddFunc:    func(o any) { k.sync(ctx, o.(*corev1.Pod), false) },
+		UpdateFunc: func(_, o any) { k.sync(ctx, o.(*corev1.Pod), false) },
+		DeleteFunc: func(o any) {
+			if gone, ok := o.(cache.DeletedFinalStateUnknown); ok {
+				o = gone.Obj
+			}
+			k.sync(ctx, o.(*corev1.Pod), true)
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("watching the pods: %w", err)
+	}
+	factory.Start(ctx.Done())
+	return nil
+}
+
+func (k *kubelet) sync(ctx context.Context, pod *corev1.Pod, gone bool) {
+	if pod.Spec.NodeName == "" {
+		return
+	}
+	if ip, err := netip.ParseAddr(pod.Status.PodIP); err == nil && !podNetwork.Contains(ip) {
+		k.fail(fmt.Errorf("pod %s has the IP %s: kwok ignores the stage leave-pods", pod.Name, ip))
+		return
+	}
+	m := k.members[pod.UID]
+	if m == nil {
+		running, stop := context.WithCancel(ctx)
+		m = &member{app: k.observer.apps[metav1.GetControllerOf(pod).Name].application, stop: stop}
+		k.members[pod.UID] = m
+		k.start(running, m.app, pod)
+	}
+	switch {
+	case m.stopping:
+	case gone || pod.DeletionTimestamp != nil:
+		m.stopping = true
+		m.stop()
+		k.observer.stop(m.app.Name, pod.UID, time.Now())
+		go k.after(ctx, k.Stop, func() error {
+			return k.clients.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
+				GracePeriodSeconds: ptr.To[int64](0), Preconditions: &metav1.Preconditions{UID: &pod.UID},
+			})
+		})
+	case !m.ready && testbed.Ready(pod):
+		m.ready = true
+		caughtUp := func() { k.observer.caughtUp(m.app.Name, pod.UID, time.Now()) }
+		if m.app.lags && k.delayed.Load() {
+			time.AfterFunc(k.CatchUp, caughtUp)
+		} else {
+			caughtUp() // in the watch's order, so before any eviction that this Ready allows
+		}
+	}
+}
+
+// start runs a member until the context ends.
+func (k *kubelet) start(ctx context.Context, app application, pod *corev1.Pod) {
+	listener, err := k.listen()
+	if err != nil {
+		k.fail(fmt.Errorf("starting pod %s: %w", pod.Name, err))
+		return
+	}
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintf(w, `{"caught_up": %t}`, k.observer.isUp(app.Name, pod.UID)) // the collector asks again
+	})}
+	go server.Serve(listener) //nolint:errcheck // it ends with Close
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	ip, started := k.lastIP.String(), metav1.Now()
+	go func() {
+		var delay time.Duration
+		if k.delayed.Load() {
+			k.after(ctx, 0, func() error { return k.report(ctx, pod, ip, started, corev1.ConditionFalse) })
+			delay = k.Start - time.Since(started.Time)
+		}
+		k.after(ctx, delay, func() error { return k.report(ctx, pod, ip, started, corev1.ConditionTrue) })
+	}()
+}
+
+// listen takes the next address that no other run holds.
+func (k *kubelet) listen() (net.Listener, error) {
+	for k.lastIP = k.lastIP.Next(); podNetwork.Contains(k.lastIP); k.lastIP = k.lastIP.Next() {
+		listener, err := net.Listen("tcp", netip.AddrPortFrom(k.lastIP, memberPort).String())
+		if !errors.Is(err, syscall.EADDRINUSE) {
+			return listener, err
+		}
+	}
+	return nil, fmt.Errorf("no address of %s has port %d free", podNetwork, memberPort)
+}
+
+// after writes to a Pod after a delay. An error ends the run, unless the Pod is gone.
+func (k *kubelet) after(ctx context.Context, delay time.Duration, write func() error) {
+	if pause(ctx, delay) != nil {
+		return
+	}
+	if err := write(); err != nil && ctx.Err() == nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
+		k.fail(fmt.Errorf("writing a pod as its kubelet: %w", err))
+	}
+}
+
+func (k *kubelet) report(ctx context.Context, pod *corev1.Pod, ip string, started metav1.Time, ready corev1.ConditionStatus) error {
+	container := pod.Spec.Containers[0]
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": pod.UID}, "status": corev1.PodStatus{
+		Phase: corev1.PodRunning, PodIP: ip, StartTime: &started,
+		Conditions: []corev1.PodCondition{
+			{Type: corev1.ContainersReady, Status: ready, LastTransitionTime: metav1.Now()},
+			{Type: corev1.PodReady, Status: ready, LastTransitionTime: metav1.Now()},
+		},
+		ContainerStatuses: []corev1.ContainerStatus{{
+			Name: container.Name, Image: container.Image, Ready: ready == corev1.ConditionTrue, Started: ptr.To(true),
+			State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: started}},
+		}},
+	}})
+	if err == nil {
+		_, err = k.clients.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status")
+	}
+	return err
+}
+
+// pause is the time that a simulated step takes.
+func pause(ctx context.Context, delay time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(delay):
+	}
+	return context.Cause(ctx)
+}
