@@ -123,7 +123,7 @@ func (c Cause) OfPolicy() bool { return c.advice.ofPolicy }
 // Ways end the wait. Those without a risk come first, and among them a repair comes before calling the change off.
 func (c Cause) Ways() []Way {
 	all := c.offer(c.advice.ways)
-	if c.holds != nil {
+	if c.holds != nil && !c.advice.underWay { // a step that only awaits its turn needs no way out
 		if c.holds.TopDown && c.at.op == nil && (c.Code == CodeNotReady || c.Code == CodeMemberDown) { // its update is the restart that it needs
 			all = slices.Insert(all, 0, anyOrder(*c.holds))
 		}

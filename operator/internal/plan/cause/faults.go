@@ -112,7 +112,10 @@ func (s situation) underWay() Cause {
 	}
 	c := s.cause(CodeUnderWay, message, s.step.Since)
 	if s.step.State == v1alpha1.Verifying {
-		c.advice.endsWhen, c.advice.ways = podAvailable, []way{takeBack}
+		c.advice.endsWhen = podAvailable + ", usually by itself"
+	}
+	if stalled(s.Set) {
+		c.advice.ways = []way{takeBack}
 	}
 	return c
 }

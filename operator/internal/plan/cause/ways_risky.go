@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -22,11 +24,12 @@ func (s situation) override(does string, args ...string) Way {
 }
 
 // skipChecks is offered only if the step would go on then. No override skips a reason of the system, such as cap.full.
+// Nor is it offered while a member's health is unknown: the member may have just died, which shows within seconds.
 func skipChecks(s situation) Way {
 	var args []string
 	risk := ""
 	for _, r := range s.step.Reasons {
-		if !FromPolicy(r.Code) {
+		if !FromPolicy(r.Code) || aboutHealth(r.Code) && strings.HasSuffix(r.Code, "unknown") {
 			return Way{}
 		}
 		if risk = cmp.Or(risk, riskOf(r.Code)); !slices.Contains(args, "--check="+r.Code) {
@@ -43,7 +46,11 @@ func force(s situation) Way {
 	return s.override("go on without the policy for "+s.pod, "--force="+s.op.Name).risks("nothing checks quorum or copies, so the application may stop or lose data")
 }
 
+// relaxPolicy is not offered against a check of the members' health, or for a pause that ends by itself.
 func relaxPolicy(s situation) Way {
+	if slices.ContainsFunc(s.step.Reasons, func(r v1alpha1.Reason) bool { return aboutHealth(r.Code) || strings.HasPrefix(r.Code, "pace.") }) {
+		return Way{}
+	}
 	w := editPolicy(s)
 	w.Does = "change the rule"
 	return w.risks("the change counts for all later steps")

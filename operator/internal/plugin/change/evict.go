@@ -28,7 +28,7 @@ func (s guardedSource) evict(ctx context.Context, pods []string) error {
 			return fmt.Errorf("--pod: %w", err)
 		}
 		if err := s.evictOne(ctx, pod); err != nil {
-			return fmt.Errorf("%s is not restarted so far: %w\nTo see why: %s", pod.Name, err, s.Shell.Why(pod.Namespace, "pod/"+pod.Name))
+			return fmt.Errorf("%s is not restarted yet: %w\nTo see why: %s", pod.Name, err, s.Shell.Why(pod.Namespace, "pod/"+pod.Name))
 		}
 	}
 	return nil
@@ -48,7 +48,7 @@ func (s guardedSource) evictOne(ctx context.Context, pod *corev1.Pod) error {
 		return true, last
 	})
 	if wait.Interrupted(err) && last != nil {
-		return last
+		return fmt.Errorf("%w\nThe request stays open: the pod still restarts if the policy approves within two minutes, or while its node is cordoned", last)
 	}
 	return err
 }

@@ -68,7 +68,7 @@ func (r *Reporter) judge(ctx context.Context, preview *Preview, set *look.Set, s
 	}
 	if at := slices.IndexFunc(a.Steps, func(s Step) bool { return len(s.Needs) > 0 }); at >= 0 {
 		a.Notes = append(a.Notes, "the operator would ask the application for "+strings.Join(a.Steps[at].Needs, ", ")+
-			". Where the pods have an agent for that, nobody has to do it by hand")
+			". Where the policy has an action for that, or the pods have an agent, nobody has to do it by hand")
 	}
 	r.describe(ctx, set, a.Steps)
 	preview.Outcome, preview.Applications = worse(preview.Outcome, outcome), append(preview.Applications, a)
