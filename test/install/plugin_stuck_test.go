@@ -265,7 +265,7 @@ func rolloutIsTopDown(u *onCall) {
 	u.setReady("db-0", corev1.ConditionFalse)
 	u.awaits("set db 2 ")
 	u.kubectl("set image statefulset db main=v2")
-	u.awaits("deployment db-2 Waiting")
+	u.awaits("deployment db-2 Waiting .*cap.full")
 	u.takesFirstWay(u.asksWhy("db"+u.editor(), waits, "pod.not_ready", "pods are updated from the highest down"), `"partition":0`)
 	u.awaits(updated, "set db 3 Stable")
 }
