@@ -62,7 +62,7 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 
 func guardsAndTellsFirstFacts(u *onCall) {
 	u.running()
-	u.apply(strings.ReplaceAll(chartSet("shop-redis-master") + "---" + chartSet("shop-redis-replicas"), "redis:8", "mongo:8"))
+	u.apply(strings.ReplaceAll(chartSet("shop-redis-master")+"---"+chartSet("shop-redis-replicas"), "redis:8", "mongo:8"))
 	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
 	as := " --wait 2m --as " + u.ns
 	u.says("kubectl assent guard db --policy ledger --dry-run"+as, done, "nothing is changed")

@@ -36,8 +36,9 @@ const (
 	Policy = "store"
 	// FactsAge is how old the facts of Kubernetes are when they are published.
 	FactsAge = 2 * time.Second
-	// OldImage and NewImage are those of the container main in the revisions r1 and r2.
+	// OldImage is that of the container main in revision r1.
 	OldImage = "example.com/store:1.4"
+	// NewImage is that in revision r2.
 	NewImage = "example.com/store:1.5"
 	// budget is generous, for a busy machine.
 	budget = 2 * time.Second
