@@ -29,7 +29,7 @@ import (
 	"assent.dev/assent/test/wrap/live"
 )
 
-var updateTable = flag.Bool("update", false, "write the table of stuck situations in the golden file anew")
+var updateTable = flag.Bool("update", false, "rewrite the golden table of stuck situations")
 
 // situations in which nothing goes on by itself. Each ends when somebody can see it.
 var situations = []struct {

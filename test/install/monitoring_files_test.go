@@ -73,7 +73,7 @@ func rulesTest(alert string, series map[string]string, firing map[int]int) map[s
 	return map[string]any{"name": alert, "interval": "1m", "input_series": input, "promql_expr_test": checks}
 }
 
-// The test with the running programs takes the waits out of the rules. Here they are as shipped, and as the runbook says.
+// The test with the running binaries takes the waits out of the rules. Here they are as shipped, and as the runbook says.
 func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 	const ever = "0x100" // a wait that began at minute 0
 	causes := map[string]map[string]string{

@@ -169,9 +169,11 @@ func (f *Finder) trace(step Step) Cause {
 		return f.Own(step.Pod, step)
 	}
 	var root Cause
+	at, behind := f.about(step.Pod, step), f.behind(step.Pod)
+	at.unwell = behind.Subject != ""
 	for _, r := range step.Reasons {
-		c := f.about(step.Pod, step).reason(r)
-		if behind := f.behind(step.Pod); c.advice.follows && behind.Subject != "" && (!c.advice.person || behind.rank() == rankBlind) {
+		c := at.reason(r)
+		if c.advice.follows && at.unwell && (!c.advice.person || behind.rank() == rankBlind) {
 			c = behind
 		}
 		root = graver(root, c)
@@ -193,7 +195,7 @@ func (f *Finder) behind(pod string) Cause {
 	return Cause{}
 }
 
-// Status is status.cause. It is nil at rest and while steps follow one another as usual, so a smooth rollout never writes it.
+// Status is status.cause. It is nil at rest and while steps only await their turn.
 func (f *Finder) Status() *v1alpha1.RootCause {
 	var first Cause
 	for _, s := range f.samples {
@@ -208,8 +210,8 @@ func (f *Finder) Status() *v1alpha1.RootCause {
 	if first.Subject == "" || first.rank() >= rankUnderWay && !stalled(f.in.Set) {
 		return nil
 	}
-	s := first.Status()
-	for _, w := range first.Ways()[:min(len(first.Ways()), maxWays)] {
+	s, ways := first.Status(), first.Ways()
+	for _, w := range ways[:min(len(ways), maxWays)] {
 		s.WaysOut = append(s.WaysOut, w.WayOut)
 	}
 	return s

@@ -53,6 +53,7 @@ func down(reason string) func(*Input) {
 func verifying(in *Input) { in.Operations[0].Status.Instances[2].State = v1alpha1.Verifying }
 func deadNode(in *Input)  { in.Nodes = map[string]Node{"n2": {Dead: true}} }
 func ownPolicy(in *Input) { in.OwnPolicy = true }
+func deny(in *Input)      { in.Operations[0].Status.Instances[0].State = v1alpha1.Denied }
 func halfDone(in *Input)  { in.Set.Status.UpdatedReplicas = 1 }
 func silent(in *Input)    { in.Set.Status.SilentMembers = []v1alpha1.PolicyMember{{Pod: "db-2"}} }
 
@@ -82,28 +83,30 @@ func TestStatus(t *testing.T) {
 		// want is the subject, the code, and each command's verb; "!" marks a risk.
 		want string
 	}{
-		"at rest":                        {rollout(), ""},
-		"smooth rollout":                 {rollout("leader.last", short, "").with(down(""), verifying), ""},
-		"smooth, with a bundle's code":   {rollout("leader.last", short+" redis.no_candidate", "").with(down(""), verifying), ""},
-		"bad image":                      {rollout(short, short, "").with(down("ErrImagePull"), verifying, halfDone), "pod/db-2 pod.image undo edit"},
-		"dead node":                      {rollout(short).with(down(""), deadNode), "node/n2 node.unreachable undo taint!"},
-		"dead node at rest":              {rollout().with(down(""), deadNode), "node/n2 node.unreachable taint!"},
-		"dead member":                    {rollout(short).with(unseen, silent), "pod/db-2 member.down restart undo"},
-		"dead member, a bundle's code":   {rollout("redis.no_candidate").with(unseen, silent), "pod/db-2 member.down restart undo"},
-		"dead member that may not go":    {rollout(short, short, "window.closed").with(unseen, silent), "pod/db-2 member.down undo"},
-		"unhealthy member":               {rollout(short).with(unhealthy("db-1")), "pod/db-1 member.down restart undo"},
-		"survivors are not blamed":       {rollout(short).with(down(""), unhealthy("db-0", "db-1")), "pod/db-2 pod.not_ready restart undo"},
-		"a refused edit holds no step":   {rollout(short).with(down(""), editRefused), "pod/db-2 pod.not_ready restart undo"},
-		"a refused edit at rest":         {rollout().with(editRefused), "set/db Refused"},
-		"unknown health is not skipped":  {rollout("caught_up.unknown quorum.majority").with(ownPolicy), "pod/db-0 caught_up.unknown undo"},
-		"a team may change its own rule": {rollout("shop.backup").with(ownPolicy), "pod/db-0 shop.backup undo override! edit!"},
-		"no member is seen":              {rollout("quorum.lost leader.none").with(unseen), "set/db NotVisible undo"},
-		"the leader waits for another":   {rollout("leader.last", "shop.backup"), "pod/db-1 shop.backup undo override!"},
-		"no undo that would wait too":    {rollout("shop.backup").with(halfDone), "pod/db-0 shop.backup override!"},
-		"no override beside a full cap":  {rollout("shop.backup cap.full"), "pod/db-0 shop.backup undo"},
-		"a pause is its own cause":       {rollout("set.paused").with(down("")), "pod/db-0 set.paused resume"},
-		"crash in another set":           {rollout(short).with(sibling("log")), "pod/log-0 pod.crashes edit undo"},
-		"no echo from another set":       {rollout("cap.full").with(sibling("db")), ""},
+		"at rest":                         {rollout(), ""},
+		"smooth rollout":                  {rollout("leader.last", short, "").with(down(""), verifying), ""},
+		"smooth, with a bundle's code":    {rollout("leader.last", short+" redis.no_candidate", "").with(down(""), verifying), ""},
+		"bad image":                       {rollout(short, short, "").with(down("ErrImagePull"), verifying, halfDone), "pod/db-2 pod.image undo edit"},
+		"dead node":                       {rollout(short).with(down(""), deadNode), "node/n2 node.unreachable undo taint!"},
+		"dead node at rest":               {rollout().with(down(""), deadNode), "node/n2 node.unreachable taint!"},
+		"dead member":                     {rollout(short).with(unseen, silent), "pod/db-2 member.down restart undo"},
+		"dead member, a bundle's code":    {rollout("redis.no_candidate").with(unseen, silent), "pod/db-2 member.down restart undo"},
+		"dead member that may not go":     {rollout(short, short, "window.closed").with(unseen, silent), "pod/db-2 member.down undo"},
+		"unhealthy member":                {rollout(short).with(unhealthy("db-1")), "pod/db-1 member.down restart undo"},
+		"survivors are not blamed":        {rollout(short).with(down(""), unhealthy("db-0", "db-1")), "pod/db-2 pod.not_ready restart undo"},
+		"a refused edit holds no step":    {rollout(short).with(down(""), editRefused), "pod/db-2 pod.not_ready restart undo"},
+		"a refused edit at rest":          {rollout().with(editRefused), "set/db Refused"},
+		"unknown health is not skipped":   {rollout("caught_up.unknown quorum.majority").with(ownPolicy), "pod/db-0 caught_up.unknown undo"},
+		"a team may change its own rule":  {rollout("shop.backup").with(ownPolicy), "pod/db-0 shop.backup undo override! edit!"},
+		"denied beside a dead member":     {rollout("quorum.scale_in").with(deny, unseen, silent), "pod/db-0 quorum.scale_in undo"},
+		"own rule beside a pod in flight": {rollout("shop.backup quorum.majority", short, "").with(down(""), verifying), "pod/db-0 shop.backup undo"},
+		"no member is seen":               {rollout("quorum.lost leader.none").with(unseen), "set/db NotVisible undo"},
+		"the leader waits for another":    {rollout("leader.last", "shop.backup"), "pod/db-1 shop.backup undo override!"},
+		"no undo that would wait too":     {rollout("shop.backup").with(halfDone), "pod/db-0 shop.backup override!"},
+		"no override beside a full cap":   {rollout("shop.backup cap.full"), "pod/db-0 shop.backup undo"},
+		"a pause is its own cause":        {rollout("set.paused").with(down("")), "pod/db-0 set.paused resume"},
+		"crash in another set":            {rollout(short).with(sibling("log")), "pod/log-0 pod.crashes edit undo"},
+		"no echo from another set":        {rollout("cap.full").with(sibling("db")), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string

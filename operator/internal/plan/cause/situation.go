@@ -21,6 +21,8 @@ type situation struct {
 	down    *v1alpha1.StatefulPod
 	actual  *corev1.Pod
 	message string
+	// unwell: a member of the application is down, in flight or out of sight.
+	unwell bool
 }
 
 func (f *Finder) about(pod string, step Step) situation {

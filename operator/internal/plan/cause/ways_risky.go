@@ -24,12 +24,12 @@ func (s situation) override(does string, args ...string) Way {
 }
 
 // skipChecks is offered only if the step would go on then. No override skips a reason of the system, such as cap.full.
-// Nor is it offered while a member's health is unknown: the member may have just died, which shows within seconds.
+// Nor does it skip a check of health while a member is down, or is unknown and may have just died.
 func skipChecks(s situation) Way {
 	var args []string
 	risk := ""
 	for _, r := range s.step.Reasons {
-		if !FromPolicy(r.Code) || aboutHealth(r.Code) && strings.HasSuffix(r.Code, "unknown") {
+		if !FromPolicy(r.Code) || aboutHealth(r.Code) && (s.unwell || strings.HasSuffix(r.Code, "unknown")) {
 			return Way{}
 		}
 		if risk = cmp.Or(risk, riskOf(r.Code)); !slices.Contains(args, "--check="+r.Code) {
