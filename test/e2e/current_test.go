@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -28,10 +27,6 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-var builtWithPlugin = sync.OnceValue(func() error {
-	return errors.Join(built(), stack.Build(context.Background(), "../..", programs, stack.Plugin))
-})
-
 // userCluster stands in for the cluster of `make demo CLUSTER=current`.
 type userCluster struct {
 	*stack.Cluster
@@ -40,7 +35,7 @@ type userCluster struct {
 
 func newUserCluster(t *testing.T) *userCluster {
 	t.Helper()
-	require.NoError(t, builtWithPlugin())
+	require.NoError(t, built())
 	cluster, err := stack.StartCluster(t.Context(), t.ArtifactDir(), programs, t.Output())
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, cluster.Close()) })

@@ -49,10 +49,12 @@ func noted(t *testing.T, err error) error {
 	return err
 }
 
-// programs is the folder into which the first run builds the operator and the ACM, for all runs.
+// programs is the folder into which the first run builds them all. A build within a run would count as its standstill.
 var (
 	programs string
-	built    = sync.OnceValue(func() error { return stack.Build(context.Background(), "../..", programs, stack.Operator, stack.ACM) })
+	built    = sync.OnceValue(func() error {
+		return stack.Build(context.Background(), "../..", programs, stack.Operator, stack.ACM, stack.Plugin)
+	})
 )
 
 func TestMain(m *testing.M) {

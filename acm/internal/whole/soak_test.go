@@ -28,6 +28,7 @@ import (
 	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/acm/internal/facts"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 )
 
 const (
@@ -153,7 +154,7 @@ func TestFiftyApplicationsWithReloadsEverySecondKeepMemoryAndGoroutinesFlat(t *t
 			return source, source.Close
 		}, nobody{})
 	defer acm.stop()
-	ctx, end := context.WithTimeout(t.Context(), soakFor(t))
+	ctx, end := context.WithCancel(t.Context())
 	defer end()
 	running.Go(func() {
 		if err := bundles.Run(ctx); err != nil {
@@ -168,7 +169,14 @@ func TestFiftyApplicationsWithReloadsEverySecondKeepMemoryAndGoroutinesFlat(t *t
 	}
 
 	var heap, routines []int
-	every(ctx, soakFor(t)/20, func(int) {
+	const looks = 20
+	// A slow machine takes longer, and shows no less.
+	wait.Value(t, "an approval, and an answer for each application", func() bool { return allAnswered(told) }, func(ok bool) bool { return ok })
+	every(ctx, soakFor(t)/looks, func(n int) {
+		if n >= looks {
+			end()
+			return
+		}
 		runtime.GC()
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
@@ -176,18 +184,24 @@ func TestFiftyApplicationsWithReloadsEverySecondKeepMemoryAndGoroutinesFlat(t *t
 	})
 	running.Wait()
 	t.Logf("live heap in KiB: %v; goroutines: %v", heap, routines)
-	require.GreaterOrEqual(t, len(heap), 6)
 	third := len(heap) / 3
 	// The least of several looks has little of the moment in it. One bundle that is not freed costs some MiB a second.
 	require.Less(t, slices.Min(heap[2*third:]), slices.Min(heap[third:2*third])*5/4+noiseKiB, "the heap grows: %v KiB", heap)
 	require.LessOrEqual(t, slices.Min(routines[2*third:]), slices.Min(routines[third:2*third])+applications/10, "goroutines pile up: %v", routines)
-	approved := int64(0)
 	for i := range told {
-		require.Positive(t, told[i].deferred.Load()+told[i].approved.Load(), name(i))
 		require.False(t, fails(name(i)) && told[i].approved.Load() > 0, "%s was approved without facts", name(i))
-		approved += told[i].approved.Load()
 	}
-	require.Positive(t, approved)
+}
+
+func allAnswered(told []answered) bool {
+	approved := false
+	for i := range told {
+		if told[i].deferred.Load()+told[i].approved.Load() == 0 {
+			return false
+		}
+		approved = approved || told[i].approved.Load() > 0
+	}
+	return approved
 }
 
 func name(i int) string { return fmt.Sprintf("app%d", i) }
