@@ -70,6 +70,14 @@ func passwordIsWrong(u *onCall) {
 	u.kubectl("create secret generic right", "--from-literal=password="+podPassword)
 	u.takesFirstWay(answer, "kind: Policy", "CONNECTION='{secretRef: {name: right}}'")
 	u.awaits(updated, "set db 3 Stable")
+
+	// The other way out, from the same start.
+	u.kubectl("label --overwrite statefulset db assent.dev/policy=redis_replication")
+	correct := u.command(u.asksWhy("db --as=editor", waits, "NotVisible", "risk: the pods read it too"), "patch secret db")
+	u.does(correct, failed, "PASSWORD")
+	u.does(`PASSWORD='it "is" $odd\'; `+correct+`; kubectl get secret db -o jsonpath={.data.redis-password} | base64 -d`, done, `\nit "is" \$odd\\exit`)
+	u.does(`PASSWORD="`+podPassword+`"; `+correct, done)
+	u.says("kubectl assent why db", done, "is Stable")
 }
 
 func nodeIsDead(u *onCall) {
@@ -109,6 +117,16 @@ func earlierNodeIsCordoned(u *onCall) {
 	require.Zero(u, drain.ends())
 	second, drain := u.drains("db-1")
 	u.takesFirstWay(u.asksWhy("node/"+second, waits, "node.closed", "pod/db-1 in", "Kubernetes +FailedScheduling"), "uncordon "+first)
+	require.Zero(u, drain.ends())
+}
+
+func earlierNodeIsTainted(u *onCall) {
+	u.guardedBy("default", u.localVolumes())
+	first := u.pods()["db-0"].Spec.NodeName
+	u.kubectl("taint node " + first + " assent.dev/maintenance=temporary:NoSchedule")
+	u.awaits("pod db-0 v1 down")
+	second, drain := u.drains("db-1")
+	u.takesFirstWay(u.asksWhy("node/"+second, waits, "node.closed", "pod/db-1 in"), "kubectl taint node "+first+" assent.dev/maintenance-")
 	require.Zero(u, drain.ends())
 }
 

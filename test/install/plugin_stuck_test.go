@@ -43,6 +43,7 @@ var stuckSituations = map[string]func(*onCall){
 	"a finalizer keeps a Pod":                 finalizerKeepsPod,
 	"a PDB allows nothing":                    pdbAllowsNothing,
 	"the last drained node is still cordoned": earlierNodeIsCordoned,
+	"the last node is still tainted":          earlierNodeIsTainted,
 	"the StatefulSet may not create a Pod":    statefulSetMayNotCreate,
 	"a scale-in is denied":                    scaleInIsDenied,
 	"a rollout goes from the top down":        rolloutIsTopDown,
@@ -253,6 +254,9 @@ func labelHasNoEffect(u *onCall) {
 	u.awaits("set db 3 Stable")
 	u.does("kubectl assent guard db --off", done)
 	u.says("kubectl assent status db", failed, "the StatefulSet of that name is not guarded")
+	for _, subject := range []string{"db", "sts/db", "db-1"} {
+		u.says("kubectl assent why "+subject, failed, "StatefulSet db is not guarded.*kubectl assent guard db -n "+u.ns)
+	}
 	u.does("kubectl assent guard db --policy default --application shop", done, "policy default decides")
 	u.says("kubectl assent status", done, "StatefulSet, policy default, application shop +Stable")
 	u.awaitsHold(statefulSetController, "db-0")

@@ -217,7 +217,7 @@ func (u *onCall) says(script string, code int, patterns ...string) (out string) 
 // command is the line of an answer that a person would copy: the first one with the text.
 func (u *onCall) command(answer, text string) string {
 	u.Helper()
-	found := regexp.MustCompile(`(?m)^ +(?:Details +)?((?:kubectl|printf) .*` + regexp.QuoteMeta(text) + `.*)$`).FindStringSubmatch(answer)
+	found := regexp.MustCompile(`(?m)^ +(?:Details +)?((?:kubectl|printf|:) .*` + regexp.QuoteMeta(text) + `.*)$`).FindStringSubmatch(answer)
 	require.NotNil(u, found, "no command with %q in:\n%s", text, answer)
 	return found[1]
 }

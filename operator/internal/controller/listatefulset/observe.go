@@ -52,15 +52,14 @@ func (c *Controller) observe(
 	in.Siblings = kube.SetsOf(ctx, reads, in.Set.ApplicationName())
 	if c.deps.Nodes {
 		reads.Namespace = ""
-		in.Nodes = nodes(ctx, reads, in.StatefulPods)
+		in.Nodes = nodes(ctx, reads, cause.NodesOf(in.StatefulPods, in.Operations))
 	}
 	return in, look, true, reads.Err
 }
 
-// nodes are those of the pods that are down.
-func nodes(ctx context.Context, reads *kube.Reads, pods []v1alpha1.StatefulPod) map[string]cause.Node {
+func nodes(ctx context.Context, reads *kube.Reads, names []string) map[string]cause.Node {
 	found := map[string]cause.Node{}
-	for _, name := range cause.NodesOf(pods) {
+	for _, name := range names {
 		if node := (&corev1.Node{}); reads.Get(ctx, name, node) {
 			found[name] = cause.NodeOf(node)
 		}

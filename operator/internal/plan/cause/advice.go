@@ -78,7 +78,7 @@ var byCode = map[string]advice{
 
 	question.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}},
 	question.CodeMaintenanceUnderway:    {endsWhen: "the approved step is done", underWay: true},
-	question.CodeMaintenanceReturning:   {endsWhen: "the pods are available again", ways: []way{uncordon}},
+	question.CodeMaintenanceReturning:   {endsWhen: "the pods are available again", ways: []way{openNode}},
 	question.CodeMaintenanceSchedulable: {endsWhen: "the node is cordoned", person: true, ways: []way{cordon}},
 	question.CodeNodeUnproven:           {endsWhen: "the node is back, or is declared lost", person: true, ways: []way{outOfService}},
 
@@ -116,7 +116,7 @@ var byCondition = map[string]advice{
 	"BudgetTaken":         {endsWhen: "the other PDB is gone", aside: true, person: true, details: []way{listPDBs}},
 	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", aside: true, person: true, ways: []way{endOverride}},
 	"MembersOutside":      {endsWhen: "all members are in one application", aside: true, stuck: true, details: []way{scanSets}},
-	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", stuck: true, ways: []way{editPolicy, createPolicy}, details: []way{scanSets}},
+	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", stuck: true, ways: []way{editPolicy, createPolicy, correctSecret}, details: []way{scanSets}},
 }
 
 // FromPolicy says whether a rule of the policy gave the code.

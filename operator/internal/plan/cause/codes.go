@@ -4,7 +4,7 @@ package cause
 const (
 	// CodeNodeUnreachable: the pod's node is not Ready. The pod may still run there.
 	CodeNodeUnreachable = "node.unreachable"
-	// CodeNodeClosed: the pod stays down until its cordoned or marked node is open again.
+	// CodeNodeClosed: the pod stays down until its cordoned, tainted or marked node is open again.
 	CodeNodeClosed = "node.closed"
 	// CodeUnschedulable: the scheduler finds no node for the Pod.
 	CodeUnschedulable = "pod.unschedulable"

@@ -3,7 +3,6 @@ package cause
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,32 +11,9 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/explain"
-	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
-
-// Node is what matters here of a node.
-type Node struct{ Dead, Cordoned, Marked bool }
-
-// NodeOf reads a Node. Its condition Ready is Unknown once the kubelet has been silent for the node controller's grace period.
-func NodeOf(n *corev1.Node) Node {
-	dead := slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
-	})
-	return Node{Dead: dead, Cordoned: n.Spec.Unschedulable, Marked: maintenance.MarkOf(n) != nil}
-}
-
-// NodesOf names the nodes that the unavailable pods are on, or were on last.
-func NodesOf(pods []v1alpha1.StatefulPod) (names []string) {
-	for i := range pods {
-		if s := &pods[i].Status; !s.Available && s.Node != "" {
-			names = append(names, s.Node)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
 
 // codeOfFailure has the kinds of Failure that do not pass by themselves.
 var codeOfFailure = map[string]string{"scheduling": CodeUnschedulable, "image": CodeImage, "crash": CodeCrashes, "start": CodeCrashes}
@@ -73,8 +49,8 @@ func (s situation) faultOfNode() Cause {
 		c := s.cause(CodeNodeUnreachable, fmt.Sprintf("%s is not Ready, so %s is down", s.node, s.pod), p.Since)
 		c.advice.person = meta.IsStatusConditionTrue(p.Conditions, v1alpha1.ConditionTerminating)
 		return c
-	case node.Cordoned && unscheduled && p.NodeBound:
-		return s.cause(CodeNodeClosed, fmt.Sprintf("%s is cordoned, and only it can use the volumes of %s", s.node, s.pod), p.Since)
+	case unscheduled && p.NodeBound && s.closed():
+		return s.cause(CodeNodeClosed, fmt.Sprintf("%s is cordoned or tainted, and only it can use the volumes of %s", s.node, s.pod), p.Since)
 	}
 	return Cause{}
 }

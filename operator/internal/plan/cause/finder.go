@@ -173,13 +173,19 @@ func (f *Finder) trace(step Step) Cause {
 	at.unwell = behind.Subject != ""
 	for _, r := range step.Reasons {
 		c := at.reason(r)
-		if c.advice.follows && at.unwell && (!c.advice.person || behind.rank() == rankBlind) {
+		if c.advice.follows && at.unwell && (!c.advice.person || behind.rank() == rankBlind || r.Code == tooFewUp && behind.advice.down) {
 			c = behind
 		}
 		root = graver(root, c)
 	}
 	return root
 }
+
+// tooFewUp is the library's only denial that counts who is up. It is decided again every 30 seconds.
+const tooFewUp = "quorum.scale_in"
+
+// Obstacles are the application's pods that are down or in flight, the gravest first.
+func (f *Finder) Obstacles() []Cause { return f.obstacles }
 
 // behind is what makes the application unwell, as seen from one pod. The pod's own fault counts last: its step may be the repair.
 func (f *Finder) behind(pod string) Cause {

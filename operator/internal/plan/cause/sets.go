@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -87,6 +88,7 @@ func NotGuarded(shell Shell, w *appsv1.StatefulSet, why string) Cause {
 }
 
 // OfNode is for a reason in the operator's answer to a node's mark.
-func OfNode(shell Shell, node string, r v1alpha1.Reason, since *metav1.Time) Cause {
-	return situation{Input: &Input{Shell: shell}, node: node}.cause(r.Code, r.Message, since)
+func OfNode(shell Shell, n *corev1.Node, r v1alpha1.Reason, since *metav1.Time) Cause {
+	in := &Input{Shell: shell, Nodes: map[string]Node{n.Name: NodeOf(n)}}
+	return situation{Input: in, node: n.Name}.cause(r.Code, r.Message, since)
 }

@@ -67,19 +67,15 @@ func (s situation) option(does, outer, inner, value string) Way {
 	return s.patch(does, fmt.Sprintf(`{%q:{%q:%q}}`, outer, inner, value))
 }
 
-func (s situation) editNode(does string, args ...string) Way {
-	return offer(does, s.Shell.Kubectl("", args...), Right{Verb: "patch", Resource: "nodes", Name: s.node})
-}
-
 // callOff takes back what caused a step that waits. Once a rollout has updated pods, going back would wait for the same reason.
 func callOff(s situation) Way {
 	switch {
 	case s.op == nil, s.op.Spec.Cause == v1alpha1.CauseRollout && s.Set.Status.UpdatedReplicas > 0:
 		return Way{}
 	case s.op.Spec.Cause == v1alpha1.CauseMaintenance:
-		return endMaintenance(s)
+		return s.reopen("call the maintenance of node " + s.node + " off, if nobody works on it; " + s.pod + " stays")
 	case s.op.Spec.Cause == v1alpha1.CauseEviction:
-		return s.editNode("call the drain off: stop kubectl drain, then uncordon the node", "uncordon", s.node)
+		return s.reopen("call the drain off, so that " + s.pod + " stays; stop kubectl drain first")
 	}
 	return takeBack(s)
 }
@@ -198,38 +194,4 @@ func agree(s situation) Way {
 		oldest, s.Input = s.Set, &Input{Set: oldest, Shell: s.Shell}
 	}
 	return s.usePolicy(fmt.Sprintf("if set %s is right, give %s its policy", oldest.Name, s.Set.Name), oldest.Spec.Policy)
-}
-
-func cordon(s situation) Way { return s.editNode("cordon the node", "cordon", s.node) }
-
-func uncordon(s situation) Way {
-	return s.editNode("uncordon node "+s.node+", if nobody works on it", "uncordon", s.node)
-}
-
-func unmark(s situation) Way {
-	return s.editNode("remove the mark", "annotate", "node", s.node, v1alpha1.AnnotationMaintenance+"-")
-}
-
-func endMaintenance(s situation) Way {
-	w := uncordon(s)
-	w.Does, w.Command = "end the maintenance of node "+s.node+", if nobody works on it", unmark(s).Command+" && "+w.Command
-	return w
-}
-
-func openNode(s situation) Way {
-	if s.Nodes[s.node].Dead {
-		return Way{}
-	}
-	if s.Nodes[s.node].Marked || s.op != nil && s.op.Spec.Cause == v1alpha1.CauseMaintenance {
-		return endMaintenance(s)
-	}
-	return uncordon(s)
-}
-
-// reopenLast gives an unschedulable Pod the node back that it has left.
-func reopenLast(s situation) Way {
-	if s.node = s.down.Status.Node; !s.Nodes[s.node].Cordoned {
-		return Way{}
-	}
-	return openNode(s)
 }

@@ -103,6 +103,11 @@ func tainted(n *corev1.Node, key string) bool {
 // be one that dedicates the node to the very pods that are to stay away.
 var closingTaints = []string{v1alpha1.AnnotationMaintenance, "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler"}
 
+// OfAutoscaler says whether a taint with that key announces the node's deletion.
+func OfAutoscaler(key string) bool {
+	return key != v1alpha1.AnnotationMaintenance && slices.Contains(closingTaints, key)
+}
+
 // closed says whether no new pod can be put on the node: it is cordoned, or has a taint that stands for a cordon.
 func closed(n *corev1.Node) bool {
 	return n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
@@ -118,10 +123,18 @@ var conditions = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.
 // Emptied says whether somebody wants pods with these tolerations off the node: it is marked, or new ones may not come there, because it
 // is cordoned or has a taint. Whoever empties a node does one of these first: kubectl drain cordons, autoscalers taint.
 func Emptied(n *corev1.Node, tolerations []corev1.Toleration) bool {
-	return n.Spec.Unschedulable || MarkOf(n) != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
+	return n.Spec.Unschedulable || MarkOf(n) != nil || len(ClosingTaints(n.Spec.Taints, tolerations)) > 0
+}
+
+// ClosingTaints are the keys of the taints by which somebody wants pods with these tolerations off a node. A mark counts whatever they tolerate.
+func ClosingTaints(taints []corev1.Taint, tolerations []corev1.Toleration) (keys []string) {
+	for _, t := range taints {
 		condition := slices.ContainsFunc(conditions, func(prefix string) bool { return strings.HasPrefix(t.Key, prefix) })
-		return !condition && repels(t, tolerations)
-	})
+		if (t.Key == v1alpha1.AnnotationMaintenance || !condition && repels(t, tolerations)) && !slices.Contains(keys, t.Key) {
+			keys = append(keys, t.Key)
+		}
+	}
+	return keys
 }
 
 // MustAvoid says whether a new Pod with these tolerations has to be told to stay off the node: it is not to run there, yet the

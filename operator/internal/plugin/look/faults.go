@@ -15,15 +15,15 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// mostNodes of one set's unavailable pods are read, each by a request of its own.
+// mostNodes of one set are read, each by a request of its own.
 const mostNodes = 20
 
-// readFaults reads Pods and nodes, which matter only while a pod is down.
+// readFaults reads Pods and nodes, which matter only while a pod is down or is to leave its node.
 func (c *Cluster) readFaults(ctx context.Context, s *Set) error {
-	if !slices.ContainsFunc(s.StatefulPods, func(p v1alpha1.StatefulPod) bool { return !p.Status.Available }) {
+	pods, names := &corev1.PodList{}, cause.NodesOf(s.StatefulPods, s.Operations)
+	if len(names) == 0 && !slices.ContainsFunc(s.StatefulPods, func(p v1alpha1.StatefulPod) bool { return !p.Status.Available }) {
 		return nil
 	}
-	pods, names := &corev1.PodList{}, cause.NodesOf(s.StatefulPods)
 	if err := c.List(ctx, "pods", pods, client.InNamespace(s.Namespace), client.MatchingLabels{v1alpha1.LabelSet: s.Name}); err != nil {
 		return err
 	}

@@ -138,16 +138,9 @@ const mostObstacles = 5
 // obstacles are the application's pods that are down or in flight, but for one.
 func obstacles(set *look.Set, but string) []Obstacle {
 	var all []Obstacle
-	for _, s := range set.Application {
-		for _, p := range podsOf(s, s.Causes(cause.Shell{})) {
-			message := p.unavailable
-			if v1alpha1.InstanceState(p.State).InFlight() {
-				message = p.Message
-			}
-			named := slices.ContainsFunc(all, func(o Obstacle) bool { return o.Pod == p.Name })
-			if message != "" && p.Name != but && !named && len(all) < mostObstacles {
-				all = append(all, Obstacle{s.Namespace, p.Name, message})
-			}
+	for _, c := range set.Causes(cause.Shell{}).Obstacles() {
+		if pod, _ := c.Pod(); pod != "" && pod != but && len(all) < mostObstacles {
+			all = append(all, Obstacle{set.Namespace, pod, c.Message})
 		}
 	}
 	return all

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -65,9 +67,26 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 			return answer, err
 		}
 	}
+	if workload := r.plainStatefulSet(ctx, kind, name); workload != "" {
+		return nil, fmt.Errorf("StatefulSet %s is not guarded, so Assent holds none of its pods; to guard it: %s",
+			workload, r.Shell.Kubectl(r.Namespace, "assent", "guard", workload))
+	}
 	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; lacking ")
 	return nil, fmt.Errorf("%s is none of Assent's pods, Operations and sets in namespace %s, and no node; see: %s%s",
 		subject, r.Namespace, r.Shell.Kubectl(r.Namespace, "assent", "status"), lacks)
+}
+
+// plainStatefulSet is the unlabeled StatefulSet that has the name, or a pod of that name; empty if there is none.
+// It only improves an error, so its own errors do not matter.
+func (r *Reporter) plainStatefulSet(ctx context.Context, kind, name string) string {
+	pod, set := &corev1.Pod{}, &appsv1.StatefulSet{}
+	if found, _ := r.get(ctx, r.Namespace, name, pod); found && (kind == "" || kind == "pod") && metav1.GetControllerOf(pod) != nil {
+		kind, name = "set", metav1.GetControllerOf(pod).Name
+	}
+	if found, _ := r.get(ctx, r.Namespace, name, set); !found || kind != "" && kind != "set" || metav1.HasLabel(set.ObjectMeta, v1alpha1.LabelPolicy) {
+		return ""
+	}
+	return name
 }
 
 // get says whether the object exists. One that may not be read counts as absent: other objects may tell.
@@ -249,6 +268,6 @@ func (r *Reporter) addAnswer(a *Why, node *corev1.Node) {
 	a.Outcome = worse(a.Outcome, Waits)
 	if code := answer.Code(); strings.HasPrefix(code, "maintenance.") || code == question.CodeNodeUnproven {
 		reason := v1alpha1.Reason{Code: code, Message: strings.TrimPrefix(answer.Reason, code+": ")}
-		a.add(causeOf(nil, string(answer.State), cause.OfNode(r.Shell, node.Name, reason, &answer.Since)))
+		a.add(causeOf(nil, string(answer.State), cause.OfNode(r.Shell, node, reason, &answer.Since)))
 	}
 }
