@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -25,6 +26,15 @@ import (
 
 // mostOutside is how many members without a pod are named.
 const mostOutside = 32
+
+// Members get so long for an answer that people read. The operator waits 10 s for Members, and 4.5 s for Report.
+const (
+	patience       = 4 * time.Second
+	reportPatience = 2 * time.Second
+)
+
+// aboutLogin finds the words in which the systems refuse a login.
+var aboutLogin = regexp.MustCompile(`(?i)authentication[ _]?failed|unable to authenticate|WRONGPASS|NOAUTH|invalid password|access denied for user|answers 401`)
 
 // aboutTLS finds a refused certificate, and the ways in which a server with TLS ends a plain connection.
 var aboutTLS = regexp.MustCompile(`(?i)x509|tls|ssl|certificate|https|EOF|connection reset|malformed HTTP`)
@@ -55,18 +65,34 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 	pods := r.podsOf(a, c)
 	found := c.find(ctx, a, named, pods)
 	out.Secrets, out.Forbidden = found.secrets, apierrors.IsForbidden(found.problem)
-	seen := collect.Once(ctx, r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
+	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
 	sets := map[string]string{}
 	for _, p := range seen.Pods().All() {
 		sets[p.Set] = a.Name
 	}
 	out.Members = slices.DeleteFunc(sights(seen, sets), func(m *acmv1.MemberSight) bool { return !seen.Pods().Get(m.GetPod()).Serves() })
-	slices.SortFunc(out.Members, func(a, b *acmv1.MemberSight) int { return strings.Compare(a.GetPod(), b.GetPod()) })
+	slices.SortFunc(out.Members, tellingFirst)
 	if at := slices.IndexFunc(out.Members, func(m *acmv1.MemberSight) bool { return m.GetProblem() != "" }); at >= 0 {
 		out.Advice = acmv1.CutBundleError(c.advice(a, found, seen.Pods().Get(out.Members[at].GetPod()), out.Members[at].GetProblem()))
 	}
 	out.Outside = outside(seen)
 	return out, nil
+}
+
+// tellingFirst orders members by how much their problems tell. The operator shows the first.
+func tellingFirst(a, b *acmv1.MemberSight) int {
+	rank := func(problem string) int {
+		switch {
+		case problem == "":
+			return 3
+		case connection.TimedOut(problem):
+			return 2
+		case aboutLogin.MatchString(problem):
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(rank(a.GetProblem()), rank(b.GetProblem())), strings.Compare(a.GetPod(), b.GetPod()))
 }
 
 // advice says what to write, by the kind of the problem.
@@ -75,17 +101,29 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, p
 	if c.limited {
 		write = "give Policy " + a.Policy
 	}
-	switch {
+	switch refused := aboutLogin.MatchString(problem); {
 	case problem == ask.NotListening:
 		return fmt.Sprintf("if the port is another one, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
 			c.portKey(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "not named"))
-	case strings.HasPrefix(problem, "no answer within"):
+	case strings.HasSuffix(problem, ask.NoConnection):
 		return "if a NetworkPolicy selects the pods, let it admit the ACM's namespace"
+	case connection.TimedOut(problem):
+		return "the member is slow or hangs, so check its load and its log"
+	case refused && c.spec != nil && c.spec.SecretRef != nil:
+		return fmt.Sprintf("the login is refused; it is from Secret %s; correct that, or connection.username and connection.secretRef of Policy %s",
+			c.spec.SecretRef.Name, a.Policy)
+	case refused && (found.from != "" || found.problem == nil): // else the password could not be read
+		return "the login is refused; " + c.loginAdvice(a, found, write)
 	case found.problem != nil:
 		return found.problem.Error()
 	case aboutTLS.MatchString(problem):
 		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}"
 	}
+	return c.loginAdvice(a, found, write)
+}
+
+// loginAdvice says where the login is from, and how to give another.
+func (c access) loginAdvice(a decision.ApplicationRef, found finding, write string) string {
 	tried := "no password is found in the pod's spec"
 	switch {
 	case c.spec != nil && c.spec.SecretRef != nil:

@@ -48,8 +48,8 @@ func (a Answer[T]) Unanswered(m *facts.Member, fields ...string) {
 	m.Healthy, m.CaughtUp = new(false), new(false)
 }
 
-// Pods asks every running pod and returns an Answer for every pod, by name. Each question ends after Timeout. A
-// question that returns neither a value nor an error is a Failure. If a question panics, so does Pods.
+// Pods asks every running pod and returns an Answer for every pod, by name. Each question ends after Timeout, but see Patiently.
+// A question that returns neither a value nor an error is a Failure. If a question panics, so does Pods.
 func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx context.Context, p *facts.Pod) (*T, error)) map[string]Answer[T] {
 	answers := map[string]Answer[T]{}
 	var mu sync.Mutex
@@ -62,11 +62,12 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 			continue
 		}
 		asked.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, Timeout)
+			ctx, cancel, late := limited(ctx)
 			defer cancel()
 			a := Answer[T]{Failure: p.Unasked}
 			if p.Unasked == "" {
-				a = answerOf(question(ctx, p))
+				says, err := question(ctx, p)
+				a = answerOf(says, err, late)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -77,12 +78,12 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 	return answers
 }
 
-func answerOf[T any](says *T, err error) Answer[T] {
+func answerOf[T any](says *T, err error, late func() string) Answer[T] {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return Answer[T]{Refused: NotListening}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return Answer[T]{Failure: "no answer within " + Timeout.String()}
+		return Answer[T]{Failure: late()}
 	case err != nil:
 		return Answer[T]{Failure: bound.Reason(err)}
 	case says == nil:

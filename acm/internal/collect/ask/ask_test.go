@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -76,4 +77,52 @@ func TestAnAnnotationNamesThePort(t *testing.T) {
 	require.Equal(t, "10.0.0.1:99", ask.Address(p, "assent.dev/x-port", 1))
 	require.Equal(t, "10.0.0.1:1", ask.Address(p, "assent.dev/y-port", 1))
 	require.Equal(t, "10.0.0.1:1", ask.Address(p, "assent.dev/z-port", 1))
+}
+
+func TestPatiently(t *testing.T) {
+	pods := facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{"db-0": running("1")}})
+	failure := func(ctx context.Context, question func(context.Context) error) string {
+		return ask.Pods(ctx, pods, func(ctx context.Context, _ *facts.Pod) (*string, error) { return nil, question(ctx) })["db-0"].Failure
+	}
+	hangs := func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	t.Run("a late refusal is heard", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			require.Equal(t, "wrong password", failure(ask.Patiently(t.Context(), 4*time.Second), func(ctx context.Context) error {
+				select {
+				case <-ctx.Done():
+					return ctx.Err()
+				case <-time.After(3 * time.Second):
+					return errors.New("wrong password")
+				}
+			}))
+		})
+	})
+	t.Run("questions share the time", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, began := ask.Patiently(t.Context(), 4*time.Second), time.Now()
+			failure(ctx, hangs)
+			failure(ctx, hangs)
+			require.Equal(t, 4*time.Second+ask.Timeout, time.Since(began))
+		})
+	})
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer listener.Close()
+	address := listener.Addr().(*net.TCPAddr)
+	t.Run("after a connection", func(t *testing.T) {
+		require.Equal(t, "no answer within 1m40s", failure(ask.Patiently(t.Context(), 100*time.Second), func(ctx context.Context) error {
+			return errors.Join(ask.Listens(ctx, address.String()), context.DeadlineExceeded)
+		}))
+	})
+	t.Run("without a connection", func(t *testing.T) {
+		dropped := net.Dialer{Control: func(string, string, syscall.RawConn) error { return context.DeadlineExceeded }}
+		require.Equal(t, fmt.Sprintf("no answer within 4s: port %d takes no connection", address.Port),
+			failure(ask.Patiently(t.Context(), 4*time.Second), func(ctx context.Context) error {
+				_, err := dropped.DialContext(ask.Dialing(t.Context(), ctx), "tcp", address.String())
+				return err
+			}))
+	})
 }

@@ -25,7 +25,6 @@ import (
 	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
-	"assent.dev/assent/acm/internal/panics"
 )
 
 const (
@@ -84,7 +83,7 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 }
 
 // conn keeps one connection for each address. Calls on it fail at once while nothing listens there.
-func (c *Collector) conn(address, ip string) (*grpc.ClientConn, error) {
+func (c *Collector) conn(question context.Context, address, ip string) (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if conn := c.conns[address]; conn != nil {
@@ -104,7 +103,7 @@ func (c *Collector) conn(address, ip string) (*grpc.ClientConn, error) {
 		grpc.WithChainUnaryInterceptor((&user{secrets: c.secrets}).call, bounded, in.call),
 		grpc.WithMaxHeaderListSize(bound.MostGRPC),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+			conn, err := (&net.Dialer{}).DialContext(ask.Dialing(ctx, question), "tcp", address)
 			if err != nil {
 				return nil, err
 			}
@@ -136,25 +135,20 @@ func (c *Collector) keepOnly(answers map[string]*answer) {
 // Close frees the connections.
 func (c *Collector) Close() { c.keepOnly(nil) }
 
-// look asks one member for its status and for the member list.
+// look asks one member for its status, and then for the member list. Two calls at once would each try a wrong password, and
+// a time-out of the second login would hide the refusal of the first.
 func (c *Collector) look(ctx context.Context, p *facts.Pod) (*answer, error) {
 	a := &answer{address: ask.Address(p, portAnnotation, c.port)}
-	conn, err := c.conn(a.address, p.IP)
+	conn, err := c.conn(ctx, a.address, p.IP)
 	if err != nil {
 		return nil, err
 	}
-	var list panics.Group
-	var unlisted error
-	list.Go(func() {
-		a.members, unlisted = pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: false})
-	})
-	a.status, err = pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
-	list.Wait()
-	if err != nil {
+	if a.status, err = pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}); err != nil {
 		return nil, cause(ctx, err, a.address)
 	}
-	if errors.Is(unlisted, errTooLong) { // without a list for any other reason the status still counts
-		return nil, unlisted
+	a.members, err = pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: false})
+	if errors.Is(err, errTooLong) { // without a list for any other reason the status still counts
+		return nil, err
 	}
 	return a, bound.Members(len(a.members.GetMembers()))
 }

@@ -128,12 +128,15 @@ func (r *replies) spend(bytes int, allowance *memory.Allowance) error {
 type charging struct {
 	discreet
 	allowance atomic.Pointer[memory.Allowance]
+	// command is the context of the latest one. The library dials with another.
+	command atomic.Pointer[context.Context]
 }
 
 // ProcessHook notes the allowance of the command's collection.
 func (c *charging) ProcessHook(next goredis.ProcessHook) goredis.ProcessHook {
 	return func(ctx context.Context, command goredis.Cmder) error {
 		c.allowance.Store(memory.AllowanceOf(ctx))
+		c.command.Store(&ctx)
 		return c.discreet.ProcessHook(next)(ctx, command)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
+	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/credentials"
 )
 
@@ -41,6 +42,9 @@ func (s Secrets) client(address, prefix string) *Client {
 	c := goredis.NewClient(&goredis.Options{
 		Addr: address, DialerRetries: 1, MaxRetries: -1, ContextTimeoutEnabled: true, Protocol: 2, DisableIdentity: true,
 		Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
+			if command := hook.command.Load(); command != nil {
+				ctx = ask.Dialing(ctx, *command)
+			}
 			conn, err := s.Dial(ctx, network, address, s.Namespace)
 			if err != nil {
 				return nil, err

@@ -1,7 +1,10 @@
 package client
 
 import (
+	"net"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -56,4 +59,16 @@ func TestAnAddressWithAPortIsReadAsRedisWritesIt(t *testing.T) {
 	} {
 		require.Equal(t, want, Secrets{}.Server(address).Options().Addr)
 	}
+}
+
+func TestAQuestionLearnsOfItsDial(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	require.NoError(t, listener.Close())
+	c := Secrets{}.Sentinel(listener.Addr().String())
+	defer c.Close()
+	var dialed atomic.Bool
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{ConnectStart: func(string, string) { dialed.Store(true) }})
+	require.Error(t, c.Ping(ctx).Err())
+	require.True(t, dialed.Load())
 }

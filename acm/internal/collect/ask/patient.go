@@ -1,0 +1,78 @@
+package ask
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http/httptrace"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// NoConnection ends the Failure of a patient question whose packets get no reply at all, as behind a firewall.
+const NoConnection = "takes no connection"
+
+type patienceKey struct{}
+
+type patience struct {
+	length time.Duration
+	end    time.Time
+}
+
+// Patiently is for questions whose answers people read, and on which no decision waits. They log in anew, and a busy server can need
+// more than Timeout to check a password. All questions share the time, so a pod that hangs costs it once.
+func Patiently(ctx context.Context, length time.Duration) context.Context {
+	return context.WithValue(ctx, patienceKey{}, patience{length, time.Now().Add(length)}) //nolint:forbidigo // contexts run on the real clock
+}
+
+// limited bounds one question. The function words its time-out.
+func limited(ctx context.Context) (_ context.Context, _ context.CancelFunc, late func() string) {
+	p, patient := ctx.Value(patienceKey{}).(patience)
+	if !patient {
+		ctx, cancel := context.WithTimeout(ctx, Timeout)
+		return ctx, cancel, func() string { return "no answer within " + Timeout.String() }
+	}
+	d := &dials{replied: map[string]bool{}}
+	// Every net.Dialer calls these two, whatever the protocol.
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		ConnectStart: func(_, address string) { d.note(address, false) },
+		ConnectDone: func(_, address string, err error) {
+			d.note(address, err == nil || errors.Is(err, syscall.ECONNREFUSED))
+		},
+	})
+	ctx, cancel := context.WithTimeout(ctx, max(Timeout, time.Until(p.end))) //nolint:forbidigo // as above
+	return ctx, cancel, func() string { return "no answer within " + p.length.String() + d.unreplied() }
+}
+
+// Dialing is for a library that dials with a context of its own: the dial then counts for the question.
+func Dialing(dial, question context.Context) context.Context {
+	if trace := httptrace.ContextClientTrace(question); trace != nil && httptrace.ContextClientTrace(dial) == nil {
+		return httptrace.WithClientTrace(dial, trace)
+	}
+	return dial
+}
+
+// dials are those of one question, by address.
+type dials struct {
+	mu      sync.Mutex
+	replied map[string]bool
+}
+
+func (d *dials) note(address string, replied bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.replied[address] = d.replied[address] || replied
+}
+
+// unreplied names a port that was dialed in vain; empty when there is none.
+func (d *dials) unreplied() (text string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for address, replied := range d.replied {
+		if _, port, err := net.SplitHostPort(address); err == nil && !replied {
+			text = max(text, ": port "+port+" "+NoConnection) // always the same one
+		}
+	}
+	return text
+}

@@ -1,0 +1,6 @@
+package connection
+
+import "strings"
+
+// TimedOut says whether the ACM's problem with a member is only that no answer came in time. Any other problem tells more.
+func TimedOut(problem string) bool { return strings.Contains(problem, "no answer within") }
