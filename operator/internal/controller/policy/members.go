@@ -39,8 +39,8 @@ type Members struct {
 	Clock   clock.PassiveClock
 	Events  event.Recorder
 	See     func(context.Context, *v1alpha1.LiStatefulSet) plan.Sight
-	// troubled maps a request to plan.Look.Troubled. Losing it only delays a message.
-	troubled sync.Map
+	// next maps a request to the plan.Look that the next one begins with. Losing it only delays a message.
+	next sync.Map
 
 	mu      sync.Mutex
 	looking map[string]int
@@ -87,8 +87,8 @@ func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconci
 	}
 	defer c.count(req.Namespace, -1)
 	reads, look := &kube.Reads{From: c.Client, Namespace: req.Namespace}, plan.Look{}
-	if since, known := c.troubled.LoadAndDelete(req); known {
-		look.Troubled = since.(time.Time)
+	if begun, known := c.next.LoadAndDelete(req); known {
+		look = begun.(plan.Look)
 	}
 	if look.Sets = kube.SetsOf(ctx, reads, req.Name); len(look.Sets) == 0 {
 		return reconcile.Result{}, reads.Err
@@ -101,7 +101,7 @@ func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconci
 		}
 		slices.SortFunc(look.StatefulSets, func(a, b metav1.PartialObjectMetadata) int { return strings.Compare(a.Name, b.Name) })
 	}
-	c.troubled.Store(req, look.Trouble())
+	c.next.Store(req, plan.Look{Troubled: look.Trouble(), Before: look.Sight})
 	for i := range look.Sets {
 		switch err := c.write(ctx, look, client.ObjectKeyFromObject(&look.Sets[i])); {
 		case apierrors.IsConflict(err):

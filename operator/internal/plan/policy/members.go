@@ -47,6 +47,45 @@ type Look struct {
 	StatefulSets []metav1.PartialObjectMetadata
 	// Troubled is since when each earlier look has found a problem; zero if the last found none.
 	Troubled, Now time.Time
+	// Before is what the last look saw.
+	Before Sight
+}
+
+// steadied lets a member that times out keep what it said at the last look. One slow answer makes no member silent, and hides no refusal.
+func (l Look) steadied() Look {
+	before := map[string]v1alpha1.PolicyMember{}
+	for _, m := range l.Before.Members {
+		before[m.Pod] = m
+	}
+	if !slices.ContainsFunc(l.Members, definite) && slices.ContainsFunc(l.Members, func(m v1alpha1.PolicyMember) bool { return timedOut(m) && definite(before[m.Pod]) }) {
+		l.Advice = l.Before.Advice
+	}
+	l.Members = slices.Clone(l.Members)
+	for i, m := range l.Members {
+		if was, known := before[m.Pod]; known && timedOut(m) && !timedOut(was) {
+			l.Members[i] = was
+		}
+	}
+	slices.SortStableFunc(l.Members, tellingFirst)
+	return l
+}
+
+func timedOut(m v1alpha1.PolicyMember) bool { return connection.TimedOut(m.Message) }
+
+func definite(m v1alpha1.PolicyMember) bool { return m.Message != "" && !timedOut(m) }
+
+// tellingFirst puts a definite problem before a time-out, and that before a member that is visible.
+func tellingFirst(a, b v1alpha1.PolicyMember) int {
+	rank := func(m v1alpha1.PolicyMember) int {
+		switch {
+		case m.Visible:
+			return 2
+		case timedOut(m):
+			return 1
+		}
+		return 0
+	}
+	return rank(a) - rank(b)
 }
 
 // problem is the reason and the message of a condition that is False; empty when all is well.
@@ -86,7 +125,8 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 	}
 	s.Conditions, s.Secrets = slices.Clone(s.Conditions), l.granted(s.Secrets, pods)
 	c := metav1.Condition{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(l.Now)}
-	c.Reason, c.Message = l.problem()
+	steady := l.steadied()
+	c.Reason, c.Message = steady.problem()
 	switch open := l.doubts() || len(l.Members) == 0; {
 	case !l.Asks:
 		meta.RemoveStatusCondition(&s.Conditions, c.Type)
@@ -101,7 +141,7 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 	}
 	meta.SetStatusCondition(&s.Conditions, c)
 	if s.SilentMembers = nil; c.Status == metav1.ConditionFalse {
-		s.SilentMembers = l.silent(set.Name)
+		s.SilentMembers = steady.silent(set.Name)
 	}
 	return s
 }

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ func lookAtDB() Look {
 
 // after takes the next look when it is due, and words the condition.
 func (l *Look) after(s Sight) string {
-	l.Now, l.Troubled, l.Sight = l.Now.Add(l.Again()), l.Trouble(), s
+	l.Now, l.Troubled, l.Before, l.Sight = l.Now.Add(l.Again()), l.Trouble(), l.Sight, s
 	set := &l.Sets[0]
 	set.Status = l.Status(set, nil)
 	for _, c := range set.Status.Conditions {
@@ -42,6 +43,46 @@ func TestTheConditionTellsWhatLasts(t *testing.T) {
 	require.Equal(t, "False the ACM cannot see 1 of 1 members; db-0: wrong password; write this", l.after(refuses))
 	require.Contains(t, l.after(answers), "True")
 	require.Equal(t, "absent", l.after(Sight{}))
+}
+
+const late = "no answer within 4s"
+
+// seeing has a member for each problem.
+func seeing(advice string, problems ...string) Sight {
+	s := Sight{Asks: true, Advice: advice, SetOf: map[string]string{}}
+	for i, problem := range problems {
+		pod := fmt.Sprint("db-", i)
+		s.Members, s.SetOf[pod] = append(s.Members, v1alpha1.PolicyMember{Pod: pod, Visible: problem == "", Message: problem}), "db"
+	}
+	return s
+}
+
+func TestOneTimeOut(t *testing.T) {
+	t.Run("makes no member silent", func(t *testing.T) {
+		l := lookAtDB()
+		for _, s := range []Sight{seeing("", "", "", ""), seeing("", late, "", ""), seeing("", "", late, ""), seeing("", "", "", late)} {
+			require.Contains(t, l.after(s), "True")
+		}
+		for _, s := range []Sight{seeing("", "", "", late), seeing("", late, "", late)} {
+			require.Contains(t, l.after(s), "False the ACM cannot see 1 of 3 members; db-2")
+			require.Equal(t, s.Members[2:], l.Sets[0].Status.SilentMembers)
+		}
+	})
+	t.Run("hides no refusal", func(t *testing.T) {
+		l := lookAtDB()
+		l.after(seeing("correct it", late, "wrong password"))
+		l.after(seeing("correct it", late, "wrong password"))
+		const refused = "False the ACM cannot see 2 of 2 members; db-1: wrong password; correct it"
+		require.Equal(t, refused, l.after(seeing("correct it", late, "wrong password")))
+		require.Equal(t, refused, l.after(seeing("wait", late, late)))
+		require.Equal(t, "False the ACM cannot see 2 of 2 members; db-0: "+late+"; wait", l.after(seeing("wait", late, late)))
+	})
+	t.Run("hides no refusal in a Policy", func(t *testing.T) {
+		members := seeing("", late, late, "wrong password").Members
+		report := Report{Current: true, Members: map[string][]v1alpha1.PolicyMember{"a": members[:1], "b": members[1:]}}
+		s := Status(&v1alpha1.Policy{}, map[string]string{"a": "db", "b": "db"}, 3, report, time.Unix(1e9, 0))
+		require.Equal(t, "the ACM cannot see 3 of 3 members; db-2: wrong password", s.Conditions[1].Message)
+	})
 }
 
 func TestAGrantGetsTime(t *testing.T) {

@@ -94,14 +94,14 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	default:
 		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "NothingDecides", r.Problem)
 	}
-	var all, unseen int
-	var first string
+	var all int
+	var unseen []v1alpha1.PolicyMember
 	s.Sets = nil
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
 		members := slices.SortedFunc(slices.Values(r.Members[name]), unseenFirst)
 		for _, m := range members {
 			if all++; !m.Visible {
-				unseen, first = unseen+1, cmp.Or(first, m.Pod+": "+m.Message)
+				unseen = append(unseen, m)
 			}
 		}
 		s.Sets = append(s.Sets, v1alpha1.PolicySet{Name: name, Members: members[:min(len(members), maxMembers)]})
@@ -111,8 +111,9 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets, which looks at a StatefulSet's own labels and not at those of its pods", v1alpha1.LabelPolicy, p.Name))
 	case all == 0:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "no member is asked, since the sets have no pods or nothing decides")
-	case unseen > 0:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s", unseen, all, first))
+	case len(unseen) > 0:
+		first := slices.MinFunc(unseen, tellingFirst)
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s", len(unseen), all, first.Pod, first.Message))
 	case all < wanted:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "PodsMissing", fmt.Sprintf("the ACM sees %d of %d members; the others have no pod, or are not guarded yet", all, wanted))
 	default:
@@ -122,13 +123,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 }
 
 func unseenFirst(a, b v1alpha1.PolicyMember) int {
-	switch {
-	case a.Visible == b.Visible:
-		return strings.Compare(a.Pod, b.Pod)
-	case a.Visible:
-		return 1
-	}
-	return -1
+	return cmp.Or(tellingFirst(a, b), strings.Compare(a.Pod, b.Pod))
 }
 
 // Again is when to ask the ACM next: soon after a condition has changed or while one is not true, and seldom at rest.
