@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/operator/api/v1alpha1"
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // portKeys are the collectors' pod annotations assent.dev/<key>-port.
@@ -47,9 +48,9 @@ func (r *Registry) Check(ctx context.Context, p *v1alpha1.Policy) (problems, war
 	case isMistake(err):
 		return bundle.ProblemsOf(err), nil
 	case apierrors.IsForbidden(err):
-		return nil, mistake(sourceField, "is checked once the Policy is stored; its condition Ready will tell")
+		return nil, mistake("", "%s", acmv1.UncheckedWarning(p.Namespace, p.Name, sourceField+" can be read only once the Policy is stored"))
 	case err != nil:
-		return nil, mistake("", "the rules are not checked yet; the Policy's condition Ready will tell: %v", err)
+		return nil, mistake("", "%s", acmv1.UncheckedWarning(p.Namespace, p.Name, err.Error()))
 	}
 	collectors := good.loaded.Bundle.Manifest.Collectors
 	for _, name := range sorted(collectors) {

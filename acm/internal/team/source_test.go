@@ -70,7 +70,7 @@ func TestSource(t *testing.T) {
 			{forge("orders.one"), url + verify, "^spec.bundle/.signatures.json: .*/$"},
 			{make([]byte, 2<<20), url, "more than 2 MiB.*/$"},
 			{one, fmt.Sprintf("oci: '%s/orders@%s'", server.URL, zeros), "the registry answers with digest .*/$"},
-			{one, fmt.Sprintf("url: '%s/moved'", server.URL), "^/the rules are not checked yet.*out of reach"},
+			{one, fmt.Sprintf("url: '%s/moved'", server.URL), "^/the rules are not checked yet, and decide nothing.*kubectl describe policies.assent.dev orders -n team.*out of reach"},
 		} {
 			served.Store(c.served)
 			problems, warnings := u.check("bundle: {%s}", c.spec)

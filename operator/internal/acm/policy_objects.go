@@ -52,7 +52,7 @@ func (p Policies) Check(ctx context.Context, object *v1alpha1.Policy) (problems,
 		problems, warnings = r.GetProblems(), r.GetWarnings()
 		return err
 	}); silent != "" {
-		return nil, []string{"the rules are not checked yet; the Policy's condition Ready will tell: " + silent}
+		return nil, []string{acmv1.UncheckedWarning(object.Namespace, object.Name, silent)}
 	}
 	return problems, warnings
 }
