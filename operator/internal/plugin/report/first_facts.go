@@ -45,12 +45,14 @@ type Begun struct {
 	AsksMembers bool
 }
 
-// FirstFacts waits at most so long for the ACM to see the members. It does not fail: the guard has begun whatever it learns.
+// FirstFacts waits at most so long for the ACM to see the members and have facts. It does not fail: the guard has begun whatever it learns.
 func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Duration) *FirstFacts {
 	f := &FirstFacts{}
 	var sets []*look.Set
 	refusals := 0
-	err := wait.PollUntilContextTimeout(ctx, lookEvery, patience, true, func(context.Context) (_ bool, err error) {
+	waiting, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	err := wait.PollUntilContextCancel(waiting, lookEvery, true, func(context.Context) (_ bool, err error) {
 		sets, err = r.begun(ctx, b)
 		if slices.ContainsFunc(sets, invisible) {
 			refusals++
@@ -65,7 +67,11 @@ func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Durati
 	default:
 		f.visibility(sets)
 		if !slices.ContainsFunc(sets, b.unseen) {
-			r.whoCouldGo(ctx, sets[0], f)
+			r.whoCouldGo(ctx, waiting, sets[0], f)
+			if why := unfounded(f.Steps); why != nil {
+				f.Steps = nil
+				r.Lack("who could go: the ACM has no facts to decide on yet: %s (%s); see: %s", why.Message, why.Code, status)
+			}
 		} else if len(f.Unseen) == 0 {
 			r.Lack("the first facts: the ACM has not seen the members within %s; see: %s", patience, status)
 		}
@@ -118,8 +124,23 @@ func (f *FirstFacts) visibility(sets []*look.Set) {
 	f.Secrets = slices.Compact(f.Secrets)
 }
 
-// whoCouldGo asks about each pod as a drain of its node would.
-func (r *Reporter) whoCouldGo(ctx context.Context, set *look.Set, f *FirstFacts) {
+// unfounded is a reason that says that facts are missing, if no pod could go. The first collection may precede the grant of a Secret, or time out.
+func unfounded(steps []Step) *v1alpha1.Reason {
+	if slices.ContainsFunc(steps, func(s Step) bool { return s.Turn > 0 }) {
+		return nil
+	}
+	for _, s := range steps {
+		for _, why := range s.Reasons {
+			if strings.HasPrefix(why.Code, "facts.") || strings.HasSuffix(why.Code, ".unknown") {
+				return &why
+			}
+		}
+	}
+	return nil
+}
+
+// whoCouldGo asks until the answer rests on facts, or the waiting ends.
+func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *look.Set, f *FirstFacts) {
 	in, err := r.plannersInput(ctx, set)
 	if err != nil {
 		r.Lack("who could go: %v", err)
@@ -129,16 +150,17 @@ func (r *Reporter) whoCouldGo(ctx context.Context, set *look.Set, f *FirstFacts)
 	if len(pods) > mostTurns {
 		r.Lack("who could go: only the first %d of %d pods were asked about", mostTurns, len(pods))
 	}
+	var evictions []suppose.Step
 	for _, p := range pods[:min(len(pods), mostTurns)] {
-		t := &turns{Reporter: r, set: set, preview: &Preview{}}
-		t.take(ctx, slices.DeleteFunc(suppose.Drain(in, map[string]bool{p.Status.Node: true}), func(s suppose.Step) bool { return s.Pod != p.Name }), false)
-		if t.preview.Unanswered {
-			return
-		}
-		f.Steps = append(f.Steps, t.steps...)
-		if len(t.steps) > 0 && len(t.steps[0].Reasons) > 0 && strings.HasPrefix(t.steps[0].Reasons[0].Code, "facts.") {
-			break // each further pod would wait as long for the same answer
-		}
+		evictions = append(evictions, slices.DeleteFunc(suppose.Drain(in, map[string]bool{p.Status.Node: true}), func(s suppose.Step) bool { return s.Pod != p.Name })...)
+	}
+	answered := false
+	_ = wait.PollUntilContextCancel(waiting, lookEvery, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
+		f.Steps, answered = r.eachAlone(ctx, set, evictions)
+		return !answered || unfounded(f.Steps) == nil, nil
+	})
+	if !answered {
+		return
 	}
 	members, _ := r.members(ctx, set)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
@@ -146,4 +168,20 @@ func (r *Reporter) whoCouldGo(ctx context.Context, set *look.Set, f *FirstFacts)
 			f.Leaders = append(f.Leaders, name)
 		}
 	}
+}
+
+// eachAlone judges each eviction as if it were the only one.
+func (r *Reporter) eachAlone(ctx context.Context, set *look.Set, evictions []suppose.Step) (steps []Step, answered bool) {
+	for _, eviction := range evictions {
+		t := &turns{Reporter: r, set: set, preview: &Preview{}}
+		t.take(ctx, []suppose.Step{eviction}, false)
+		if t.preview.Unanswered {
+			return steps, false
+		}
+		steps = append(steps, t.steps...)
+		if len(t.steps) > 0 && len(t.steps[0].Reasons) > 0 && strings.HasPrefix(t.steps[0].Reasons[0].Code, "facts.") {
+			break // each further pod would wait as long for the same answer
+		}
+	}
+	return steps, true
 }
