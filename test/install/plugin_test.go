@@ -319,5 +319,5 @@ func completesNames(u *onCall) {
 	}
 	u.does("kubectl assent override db --check quorum --reason x --dry-run", done, "nothing is changed.*admin skips quorum for all pods of db")
 	require.NotContains(u, u.kubectl("get lss db -o yaml"), "break-glass")
-	u.says("kubectl assent status db --acm-namespace default", done, "db-0 +Available", "no pod of the ACM is ready in namespace default")
+	require.NotContains(u, u.says("kubectl assent status db --acm-namespace default", done, "db-0 +Available"), "no pod of the ACM", "the operator answers")
 }

@@ -68,7 +68,8 @@ func (f *forward) toAnyPod(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("looking for the ACM: %w", err)
 	}
-	err = fmt.Errorf("no pod of the ACM is ready in namespace %s; give --acm-namespace, or --acm HOST:PORT", f.namespace)
+	// The ACM may run elsewhere, even outside the cluster. The operator knows its address.
+	err = noForwardError{fmt.Errorf("no pod of the ACM is ready in namespace %s; give --acm-namespace, or --acm HOST:PORT", f.namespace)}
 	for i := range pods.Items {
 		pod := &pods.Items[i]
 		port := portOf(pod)

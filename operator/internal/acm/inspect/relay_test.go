@@ -2,7 +2,10 @@ package inspect
 
 import (
 	"context"
+	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,10 +18,12 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 )
 
@@ -142,6 +147,24 @@ func TestThroughOperator(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestWithoutAPodOfTheACMTheOperatorIsAsked(t *testing.T) {
+	noPods := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"apiVersion": "v1", "kind": "PodList"}`) //nolint:errcheck // the client tells
+	}))
+	defer noPods.Close()
+	api := &scripted{statuses: []v1alpha1.InspectionStatus{{Result: v1alpha1.InspectionAnswered, Answer: `{"members": {"db-0": {"role": "leader"}}}`}, {}}}
+	asking, err := Open(Options{Namespace: "assent-system", Timeout: wait.Limit}, &rest.Config{Host: noPods.URL}, api)
+	require.NoError(t, err)
+	defer asking.Close()
+	set := wrap.LiStatefulSet("shop", "db").Obj()
+	members, err := asking.Members(t.Context(), set)
+	require.NoError(t, err)
+	require.Equal(t, "leader", members["db-0"].Role)
+	_, err = asking.Members(t.Context(), set)
+	require.ErrorContains(t, err, "webhook does not answer. Without the operator: no pod of the ACM is ready in namespace assent-system")
 }
 
 func TestExplanationHasTheCauseOfAnAbsentFact(t *testing.T) {
