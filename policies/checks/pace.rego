@@ -39,13 +39,16 @@ options := {
 #     description: the same for one pod
 defer contains r if {
 	paced
-	wait := (input.totals.last_change + input.options.pace.soak_seconds) - input.now
+	end := input.totals.last_change + input.options.pace.soak_seconds
+	wait := end - input.now
 	wait > 0
+
+	# A status keeps this text when a further change moves the end. time.format fails after the year 2262.
 	r := {
 		"code": "pace.soak",
-		"message": sprintf("the application last changed %v seconds ago, %v needed", [
-			floor(input.now - input.totals.last_change),
+		"message": sprintf("a pause of %v seconds follows the last change; it ends at %s at the earliest", [
 			input.options.pace.soak_seconds,
+			time.format([min([ceil(end), 9000000000]) * 1000000000, "UTC", "2006-01-02 15:04:05 UTC"]),
 		]),
 		"retry_after": min([86400, wait]),
 	}

@@ -26,9 +26,16 @@ soak := {"soak_seconds": 300}
 test_a_change_soaks if {
 	d := ask(soak, changed(299.5))
 	later(d, "pace.soak", 0.5)
-	message(d) == "the application last changed 299 seconds ago, 300 needed"
 	testing.expect(ask(soak, changed(300)), "approve", set())
 	later(ask({"soak_seconds": 100000}, changed(0)), "pace.soak", 86400)
+}
+
+test_the_pause_names_its_end if {
+	every later_by in [0, 200] {
+		d := ask(soak, object.union(changed(0.5), {"now": testing.now + later_by}))
+		message(d) == "a pause of 300 seconds follows the last change; it ends at 2025-12-01 00:05:00 UTC at the earliest"
+	}
+	endswith(message(ask({"soak_seconds": 100000000000}, changed(0))), "ends at 2255-03-14 16:00:00 UTC at the earliest")
 }
 
 test_a_change_under_way_has_not_soaked if {
