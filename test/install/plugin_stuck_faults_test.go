@@ -67,16 +67,17 @@ func passwordIsWrong(u *onCall) {
 	u.kubectl("set image statefulset db main=v2")
 	answer := u.asksWhy("db-1 --as=editor", waits, "NotVisible", "the password is from key redis-password of Secret db", "Folded ")
 	require.NotContains(u, answer, "override")
-	u.kubectl("create secret generic right", "--from-literal=password="+podPassword)
-	u.takesFirstWay(answer, "kind: Policy", "CONNECTION='{secretRef: {name: right}}'")
-	u.awaits(updated, "set db 3 Stable")
-
-	// The other way out, from the same start.
-	u.kubectl("label --overwrite statefulset db assent.dev/policy=redis_replication")
-	correct := u.command(u.asksWhy("db --as=editor", waits, "NotVisible", "risk: the pods read it too"), "patch secret db")
+	correct := u.command(answer, "patch secret db")
 	u.does(correct, failed, "PASSWORD")
 	u.does(`PASSWORD='it "is" $odd\'; `+correct+`; kubectl get secret db -o jsonpath={.data.redis-password} | base64 -d`, done, `\nit "is" \$odd\\exit`)
-	u.does(`PASSWORD="`+podPassword+`"; `+correct, done)
+	u.takesFirstWay(answer, "patch secret db", `PASSWORD="`+podPassword+`"`)
+	u.awaits(updated, "set db 3 Stable")
+
+	// The second way out, with a Secret that is wrong too.
+	u.kubectl("create secret generic own --from-literal=password=mistyped")
+	u.does("CONNECTION='{secretRef: {name: own}}'; "+u.command(answer, "kind: Policy"), done)
+	answer = u.says("kubectl assent why db --as=editor", waits, "the password is from key password of Secret own")
+	u.does(`PASSWORD="`+podPassword+`"; `+u.command(answer, ""), done, "secret/own patched")
 	u.says("kubectl assent why db", done, "is Stable")
 }
 
@@ -118,6 +119,23 @@ func earlierNodeIsCordoned(u *onCall) {
 	second, drain := u.drains("db-1")
 	u.takesFirstWay(u.asksWhy("node/"+second, waits, "node.closed", "pod/db-1 in", "Kubernetes +FailedScheduling"), "uncordon "+first)
 	require.Zero(u, drain.ends())
+}
+
+// Set log has left the node already, and waits for its return.
+func drainIsHalfDone(u *onCall) {
+	u.runs("default")
+	node := u.pods()["db-1"].Spec.NodeName
+	u.apply(strings.NewReplacer("replicas: 3", "replicas: 1", "{tenant: TENANT}", "{kubernetes.io/hostname: "+node+"}").Replace(ownSet("log", "default", "disruption: {return: SameNode}")))
+	u.awaits("set log 1 Stable")
+	u.setReady("db-0", "False")
+	u.awaits("set db 2 ")
+	drain := u.starts("kubectl drain " + node + " --pod-selector='app in (db,log)'")
+	u.awaits("disruption log-0 Holding", "disruption db-1 Waiting")
+	answer := u.asksWhy("node/"+node, waits, "pod.not_ready", "^pod/db-1 in")
+	require.NotContains(u, answer, "log-0")
+	u.takesFirstWay(answer, "restart db --pod=db-0")
+	require.Zero(u, drain.ends())
+	u.says("kubectl assent why node/"+node, waits, "has 0 of Assent's pods.*these have left it", "pod/log-0 in .*node.closed|node.closed: log-0")
 }
 
 func earlierNodeIsTainted(u *onCall) {

@@ -44,6 +44,7 @@ var stuckSituations = map[string]func(*onCall){
 	"a PDB allows nothing":                    pdbAllowsNothing,
 	"the last drained node is still cordoned": earlierNodeIsCordoned,
 	"the last node is still tainted":          earlierNodeIsTainted,
+	"a drain is half done":                    drainIsHalfDone,
 	"the StatefulSet may not create a Pod":    statefulSetMayNotCreate,
 	"a scale-in is denied":                    scaleInIsDenied,
 	"a rollout goes from the top down":        rolloutIsTopDown,

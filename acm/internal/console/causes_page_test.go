@@ -49,6 +49,7 @@ func TestCausePage(t *testing.T) {
 	p.sees("[role=status]", "4 of 5 applications are stuck.")
 	require.Equal(t, []string{"Stuck", "Stuck", "Stuck", "Stuck", "Under way"}, evaluate[[]string](p, `[...document.querySelectorAll(".badge")].map((e) => e.textContent)`))
 	require.Zero(t, count("main img"))
+	require.Contains(t, evaluate[string](p, `document.querySelector("main").textContent`), "search-2: 0/3 nodes", "the row names the pod at fault")
 	p.press(".row", markup)
 	p.sees(".risk", markup)
 	require.Zero(t, count("main img"), "text from the cluster stays text")

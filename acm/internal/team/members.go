@@ -64,6 +64,9 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 	defer end()
 	pods := r.podsOf(a, c)
 	found := c.find(ctx, a, named, pods)
+	if c.spec != nil && c.spec.SecretRef != nil && named.Given.Items["password"] != "" {
+		found.from = fmt.Sprintf("key %s of Secret %s", cmp.Or(c.spec.SecretRef.Keys["password"], "password"), c.spec.SecretRef.Name)
+	}
 	out.Secrets, out.Forbidden = found.secrets, apierrors.IsForbidden(found.problem)
 	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
 	sets := map[string]string{}
@@ -109,9 +112,6 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, p
 		return "if a NetworkPolicy selects the pods, let it admit the ACM's namespace"
 	case connection.TimedOut(problem):
 		return "the member is slow or hangs, so check its load and its log"
-	case refused && c.spec != nil && c.spec.SecretRef != nil:
-		return fmt.Sprintf("the login is refused; it is from Secret %s; correct that, or connection.username and connection.secretRef of Policy %s",
-			c.spec.SecretRef.Name, a.Policy)
 	case refused && (found.from != "" || found.problem == nil): // else the password could not be read
 		return "the login is refused; " + c.loginAdvice(a, found, write)
 	case found.problem != nil:
@@ -126,6 +126,8 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, p
 func (c access) loginAdvice(a decision.ApplicationRef, found finding, write string) string {
 	tried := "no password is found in the pod's spec"
 	switch {
+	case c.spec != nil && c.spec.SecretRef != nil && found.from != "":
+		return "the password is from " + found.from + "; check it, and the connection of Policy " + a.Policy
 	case c.spec != nil && c.spec.SecretRef != nil:
 		return "check connection.username and connection.secretRef of Policy " + a.Policy
 	case found.from != "":

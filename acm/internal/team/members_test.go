@@ -32,7 +32,7 @@ func TestAdvice(t *testing.T) {
 			"https://10.0.0.1:9200/: answers 401 Unauthorized",
 		} {
 			require.Contains(t, ofPod.advice(a, found, &facts.Pod{}, problem), "the login is refused; the password is from key root of Secret db;", problem)
-			require.Contains(t, ofPolicy.advice(a, found, &facts.Pod{}, problem), "the login is refused; it is from Secret own;", problem)
+			require.Contains(t, ofPolicy.advice(a, found, &facts.Pod{}, problem), "the login is refused; the password is from key root of Secret db; check it,", problem)
 		}
 	})
 	t.Run("other problems", func(t *testing.T) {

@@ -23,6 +23,12 @@ const groups = [
   ["Nothing open", ["problem", "rest"]],
 ];
 
+// The line below the cause names the pod that waits, which is often another one.
+function withSubject(cause) {
+  const [kind, name] = cause.subject.split("/");
+  return kind === "pod" && !cause.message?.startsWith(name) ? { ...cause, message: `${name}: ${cause.message ?? ""}` } : cause;
+}
+
 function Row({ a }) {
   const first = a.first;
   const cause = a.causes?.[0];
@@ -32,7 +38,7 @@ function Row({ a }) {
     <a class="row" href=${link(a)}>
       <span class="who"><strong>${a.name}</strong><small>${[a.namespace, podWords(a)].filter(Boolean).join(" · ")}</small></span>
       <span class="what">
-        ${cause && html`<${Reasons} of=${[cause]} />`}
+        ${cause && html`<${Reasons} of=${[withSubject(cause)]} />`}
         ${!cause && first && html`<${Reasons} of=${first.state === "running" ? [] : first.reasons?.slice(0, 1)} />`}
         ${first && html`<small>${first.pod}${others > 0 && ` and ${number(others)} more`} · ${stepWords(first)}</small>`}
         ${a.problems?.map((problem) => html`<small class="problem">${problem}</small>`)}

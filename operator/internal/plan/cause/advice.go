@@ -33,6 +33,7 @@ var (
 	badPolicy  = advice{endsWhen: "the policy is corrected", person: true, ways: []way{editPolicy, callOff, force}}
 	pdbBlocks  = advice{endsWhen: "one PDB selects the pod, and allows a disruption", stuck: true, follows: true, ways: []way{callOff, loosenPDB}, details: []way{listPDBs}}
 	denied     = advice{endsWhen: "the change is called off, or the policy is edited", ofPolicy: true, person: true, ways: []way{callOff, skipChecks, relaxPolicy}}
+	settling   = advice{endsWhen: "the pause after the members' last change is over, by itself", ofPolicy: true, inLine: true, follows: true}
 	deferred   = advice{
 		endsWhen: "the policy no longer objects; it is asked whenever the facts change", ofPolicy: true, ways: []way{callOff, skipChecks, relaxPolicy},
 	}
@@ -116,7 +117,7 @@ var byCondition = map[string]advice{
 	"BudgetTaken":         {endsWhen: "the other PDB is gone", aside: true, person: true, details: []way{listPDBs}},
 	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", aside: true, person: true, ways: []way{endOverride}},
 	"MembersOutside":      {endsWhen: "all members are in one application", aside: true, stuck: true, details: []way{scanSets}},
-	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", stuck: true, ways: []way{editPolicy, createPolicy, correctSecret}, details: []way{scanSets}},
+	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", stuck: true, ways: []way{correctSecret, editPolicy, createPolicy}, details: []way{scanSets}},
 }
 
 // FromPolicy says whether a rule of the policy gave the code.

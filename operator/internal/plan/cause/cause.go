@@ -128,6 +128,9 @@ func (c Cause) Ways() []Way {
 			all = slices.Insert(all, 0, anyOrder(*c.holds))
 		}
 		off := callOff(*c.holds)
+		if c.advice.down && c.at.pod != "" {
+			off.Does += "; " + c.at.pod + " is still down then"
+		}
 		if off.Command != "" && !slices.ContainsFunc(all, func(w Way) bool { return w.Command == off.Command }) {
 			all = append(all, off)
 		}

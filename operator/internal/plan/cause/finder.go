@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // Step is one pod's part of an Operation. The zero value is no step.
@@ -106,6 +107,11 @@ func (f *Finder) addUnhealthy() {
 		return
 	}
 	for _, pod := range further {
+		// An Operation's status lags behind its grants, and the ACM may have been asked after the Pod's deletion.
+		if slices.ContainsFunc(f.in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && statefulpod.Open(&p) }) {
+			f.faults[pod] = f.about(pod, Step{}).cause(CodeUnderWay, "its step is approved", nil)
+			continue
+		}
 		f.faults[pod] = f.about(pod, Step{}).cause(CodeMemberDown, pod+" is Ready, but its member is unhealthy", nil)
 	}
 }

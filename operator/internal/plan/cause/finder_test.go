@@ -57,6 +57,8 @@ func deny(in *Input)      { in.Operations[0].Status.Instances[0].State = v1alpha
 func halfDone(in *Input)  { in.Set.Status.UpdatedReplicas = 1 }
 func silent(in *Input)    { in.Set.Status.SilentMembers = []v1alpha1.PolicyMember{{Pod: "db-2"}} }
 
+func granted(in *Input) { in.StatefulPods[1].Spec.Grant = &v1alpha1.Grant{Decision: "d"} }
+
 func unseen(in *Input) {
 	in.Set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, Reason: reasonNotVisible}}
 }
@@ -106,6 +108,8 @@ func TestStatus(t *testing.T) {
 		"the leader waits for another":    {rollout("leader.last", "shop.backup"), "pod/db-1 shop.backup undo override!"},
 		"no undo that would wait too":     {rollout("shop.backup").with(halfDone), "pod/db-0 shop.backup override!"},
 		"no override beside a full cap":   {rollout("shop.backup cap.full"), "pod/db-0 shop.backup undo"},
+		"a new leader settles by itself":  {rollout("leader.settling"), ""},
+		"unhealthy, as it is replaced":    {rollout(short).with(unhealthy("db-1"), granted), ""},
 		"a pause is its own cause":        {rollout("set.paused").with(down("")), "pod/db-0 set.paused resume"},
 		"crash in another set":            {rollout(short).with(sibling("log")), "pod/log-0 pod.crashes edit undo"},
 		"no echo from another set":        {rollout("cap.full").with(sibling("db")), ""},
@@ -126,5 +130,18 @@ func TestStatus(t *testing.T) {
 func TestStuck(t *testing.T) {
 	for code, want := range map[string]bool{"set.paused": false, "shop.backup": false, "acm.unavailable": true, "bundle.invalid": true} {
 		require.Equal(t, want, New(*rollout(code)).Status().Stuck, code)
+	}
+}
+
+func TestOnlyTheACMsAdviceNamesASecret(t *testing.T) {
+	const refused = "the login is refused; the password is from key pw of Secret db"
+	for message, want := range map[string]bool{
+		"db-0: WRONGPASS; " + refused + "; for a login of your choice, write it":       true,
+		"db-0: WRONGPASS; " + refused + "; check it, and the connection of Policy db":  true,
+		"db-0: " + refused + "; check it, said the member; the member is slow":         false,
+		"db-0: EOF; the password is from key pw of Secret db; for a login of your own": false,
+	} {
+		w := correctSecret(situation{Input: rollout(), message: message})
+		require.Equal(t, want, strings.Contains(w.Command, "patch secret db"), message)
 	}
 }

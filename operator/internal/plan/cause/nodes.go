@@ -123,7 +123,7 @@ func openNode(s situation) Way {
 	if s.itsNode().Dead {
 		return Way{}
 	}
-	return s.reopen("open node " + s.node + " again, if nobody works on it")
+	return s.reopen("open node " + s.node + " again, if nobody drains it or works on it")
 }
 
 // reopenLast gives an unschedulable Pod the node back that it has left.

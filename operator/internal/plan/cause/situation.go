@@ -56,6 +56,8 @@ func (s situation) reason(r v1alpha1.Reason) Cause {
 	case s.step.State == v1alpha1.Denied:
 		c.advice = denied
 		c.advice.follows = aboutHealth(r.Code)
+	case aboutHealth(r.Code) && strings.HasSuffix(r.Code, ".settling"):
+		c.advice = settling
 	default:
 		c.advice = deferred
 		c.advice.follows, c.advice.inLine = aboutHealth(r.Code), goesLast[r.Code]

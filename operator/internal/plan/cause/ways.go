@@ -2,6 +2,7 @@ package cause
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -75,7 +76,7 @@ func callOff(s situation) Way {
 	case s.op.Spec.Cause == v1alpha1.CauseMaintenance:
 		return s.reopen("call the maintenance of node " + s.node + " off, if nobody works on it; " + s.pod + " stays")
 	case s.op.Spec.Cause == v1alpha1.CauseEviction:
-		return s.reopen("call the drain off, so that " + s.pod + " stays; stop kubectl drain first")
+		return s.reopen("call the drain off, so that " + s.pod + " stays (stop kubectl drain first)")
 	}
 	return takeBack(s)
 }
@@ -113,14 +114,31 @@ func editPolicy(s situation) Way {
 	return offer("correct the Policy", s.kubectl("edit", policies, s.Set.Spec.Policy), s.may("patch", policies, s.Set.Spec.Policy))
 }
 
+// secretIn finds the origin of a refused password. The ACM's advice ends the message, so the text of a member cannot pose as it.
+var secretIn = regexp.MustCompile(`the login is refused; the password is from key ([\w.-]+) of Secret ([a-z0-9][a-z0-9.-]*); (?:for a login of|check it,)[^;]*$`)
+
+// correctSecret keeps the password out of every program's arguments.
+func correctSecret(s situation) Way {
+	from := secretIn.FindStringSubmatch(s.message)
+	if from == nil {
+		return Way{}
+	}
+	command := `: "${PASSWORD:?}" && ` + s.Shell.Words("printf", `{"data":{"`+from[1]+`":"%s"}}`) + ` "$(printf %s "$PASSWORD" | base64 | tr -d '\n')" | ` +
+		s.kubectl("patch", "secret", from[2], "--patch-file=/dev/stdin")
+	return offer("give the Secret the password that the members have (set PASSWORD first)", command, s.may("patch", "secrets", from[2]))
+}
+
 // createPolicy is for sets that name a bundle, whose members need a port, login or CA that only the user knows.
 func createPolicy(s situation) Way {
 	if !s.mentions("apply a Policy") {
 		return Way{}
 	}
 	name := s.Set.ApplicationName()
+	if name == s.Set.Spec.Policy { // it would hide the bundle from all other sets of the namespace
+		name += "-login"
+	}
 	manifest := fmt.Sprintf(`apiVersion: %s\nkind: Policy\nmetadata: {name: %q}\nspec: {extends: %q, connection: %%s}`, v1alpha1.GroupVersion, name, s.Set.Spec.Policy)
-	w := offer("write that Policy (set CONNECTION to its {...} first)",
+	w := offer("write a Policy (set CONNECTION to its {...} first)",
 		s.Shell.Words("printf", manifest)+` "${CONNECTION:?}" | `+s.kubectl("create", "-f", "-"), s.may("create", policies, ""))
 	for _, in := range append([]Input{*s.Input}, s.Siblings...) {
 		next := situation{Input: &in}.usePolicy("", name)

@@ -80,21 +80,6 @@ func loosenPDB(s situation) Way {
 	return offer("let the PDB allow one disruption; the policy still decides", command, s.may("patch", pdbs, names[1])).risks("the PDB's author may have meant none")
 }
 
-// secretIn finds the origin of a refused password in the ACM's advice.
-var secretIn = regexp.MustCompile(`the login is refused; the password is from key ([\w.-]+) of Secret ([a-z0-9][a-z0-9.-]*)`)
-
-// correctSecret keeps the password out of every program's arguments. A member's error is part of the message, so only a Secret
-// counts that the operator has found in the pods.
-func correctSecret(s situation) Way {
-	from := secretIn.FindStringSubmatch(s.message)
-	if from == nil || !slices.Contains(s.Set.Status.Secrets, from[2]) {
-		return Way{}
-	}
-	command := `: "${PASSWORD:?}" && ` + s.Shell.Words("printf", `{"data":{"`+from[1]+`":"%s"}}`) + ` "$(printf %s "$PASSWORD" | base64 | tr -d '\n')" | ` +
-		s.kubectl("patch", "secret", from[2], "--patch-file=/dev/stdin")
-	return offer("if the Secret is out of date, correct it (set PASSWORD first)", command, s.may("patch", "secrets", from[2])).risks("the pods read it too, when they next start")
-}
-
 // outOfService is Kubernetes' "Non-graceful node shutdown": the taint force-deletes the node's pods and detaches their volumes.
 func outOfService(s situation) Way {
 	risk := "if the machine still runs, two Pods may write to one volume"

@@ -41,7 +41,7 @@ func ForOperation(op *v1alpha1.Operation, s *v1alpha1.InstanceStatus, unavailabl
 	case v1alpha1.Holding:
 		return fmt.Sprintf("%s: stopped since %s; it comes back once the maintenance of node %s is over", s.Pod, since, op.Spec.Target.Node)
 	case v1alpha1.Verifying:
-		return fmt.Sprintf("%s: waits until its Pod is available since %s: %s", s.Pod, since, cmp.Or(unavailable, "about to be recorded as available"))
+		return fmt.Sprintf("%s: has waited since %s for its Pod to be available: %s", s.Pod, since, cmp.Or(unavailable, "about to be recorded as available"))
 	}
 	r := reasonOf(s)
 	return join(s.Pod, cmp.Or(r.Message, r.Code))

@@ -139,6 +139,11 @@ func unfounded(steps []Step) *v1alpha1.Reason {
 	return nil
 }
 
+// settles says whether the step waits out a pause after an election. The ACM counts it from its own first look, however old the leader is.
+func settles(s Step) bool {
+	return slices.ContainsFunc(s.Reasons, func(why v1alpha1.Reason) bool { return strings.HasSuffix(why.Code, ".settling") })
+}
+
 // whoCouldGo asks until the answer rests on facts, or the waiting ends.
 func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *look.Set, f *FirstFacts) {
 	in, err := r.plannersInput(ctx, set)
@@ -157,7 +162,7 @@ func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *look.Set, f *Fi
 	answered := false
 	_ = wait.PollUntilContextCancel(waiting, lookEvery, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
 		f.Steps, answered = r.eachAlone(ctx, set, evictions)
-		return !answered || unfounded(f.Steps) == nil, nil
+		return !answered || unfounded(f.Steps) == nil && !slices.ContainsFunc(f.Steps, settles), nil
 	})
 	if !answered {
 		return

@@ -60,6 +60,21 @@ func (p *Pod) rank() int {
 	return 5
 }
 
+// concerns says whether the pod is to leave the node, or else is or was last on it.
+func (p *Pod) concerns(node string) bool {
+	if op := p.step.Operation; op != nil && op.Spec.Target.Node != "" {
+		return op.Spec.Target.Node == node
+	}
+	return p.Node == node
+}
+
+// hasLeft says whether no Pod of that name is on the node anymore that it concerns.
+func (p *Pod) hasLeft() bool {
+	op := p.step.Operation
+	moved := op != nil && op.Spec.Target.Node != "" && p.step.State == v1alpha1.Verifying && p.step.Stage == v1alpha1.StageRemove
+	return moved || p.own.Code == cause.CodeNodeClosed || p.own.Code == cause.CodeUnschedulable
+}
+
 func (p *Pod) outcome() Outcome {
 	switch {
 	case p.own.NeedsPerson():

@@ -1,12 +1,14 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/internal/plan/cause"
@@ -34,7 +36,7 @@ func (r *Reporter) warnings(ctx context.Context, set *look.Set, root cause.Cause
 	told := map[string]bool{}
 	for i := range events.Items {
 		e := &events.Items[i]
-		old := root.Since != nil && lastSeen(e).Before(root.Since.Add(-warningLead))
+		old := lastSeen(e).Before(cmp.Or(root.Since, &metav1.Time{Time: r.Now}).Add(-warningLead))
 		if !old && !told[e.Reason] && len(lines) < mostWarnings && concerns(e, set, root) {
 			if told[e.Reason] = true; !strings.Contains(root.Message, e.Message) {
 				lines = append(lines, e.Reason+": "+e.Message)

@@ -235,22 +235,22 @@ func (r *Reporter) whyNode(ctx context.Context, a *Why, name string) (bool, erro
 		return false, err
 	}
 	for _, set := range sets {
-		for i := range set.StatefulPods {
-			if set.StatefulPods[i].Status.Node == name {
+		for _, p := range podsOf(set, set.Causes(r.Shell)) {
+			if p.Node == name && !p.hasLeft() {
 				pods++
 			}
 		}
-		r.podCauses(ctx, a, set, func(p *Pod) bool {
-			if op := p.step.Operation; op != nil && op.Spec.Target.Node != "" {
-				return op.Spec.Target.Node == name
-			}
-			return p.Node == name
-		})
+		r.podCauses(ctx, a, set, func(p *Pod) bool { return p.concerns(name) && !p.hasLeft() })
+	}
+	if len(a.Causes) == 0 { // pods that have left hold no drain up, and their way out would undo it
+		for _, set := range sets {
+			r.podCauses(ctx, a, set, func(p *Pod) bool { return p.concerns(name) && p.hasLeft() })
+		}
+		if a.Note = fmt.Sprintf("has %d of Assent's pods, and none of them waits", pods); len(a.Causes) > 0 {
+			a.Note += "; these have left it, and are not up yet"
+		}
 	}
 	r.addAnswer(a, node)
-	if len(a.Causes) == 0 && a.Note == "" {
-		a.Note = fmt.Sprintf("has %d of Assent's pods, and none of them waits", pods)
-	}
 	return found || pods > 0 || len(a.Causes) > 0, nil
 }
 
