@@ -71,7 +71,7 @@ SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
 ALL := test verify test-integration test-systems e2e test-label-alone race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
-	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-fleet $(if $(CHARTS),try-charts)
+	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-labeled bench-fleet $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
 
@@ -361,6 +361,11 @@ bench-rollout: controlplane ## Labeled StatefulSet and LiStatefulSet beside Stat
 bench-upgrade: controlplane ## Drain every node of a pool, with PDBs alone and with Assent: time, and applications left short (UPGRADE_NODES=6 UPGRADE_APPS=6 ROUNDS=1: small; WAYS=pdb-node,recommended FLEETS=lagging)
 	$(call say,$(ROUNDS) rounds with $(UPGRADE_NODES) nodes and $(UPGRADE_APPS) applications)
 	@go run ./test/bench/cmd/upgrade --nodes='$(UPGRADE_NODES)' --applications='$(UPGRADE_APPS)' --rounds='$(ROUNDS)' --ways='$(WAYS)' --fleets='$(FLEETS)' $(BENCHFLAGS)
+
+.PHONY: bench-labeled
+bench-labeled: controlplane ## 1,000 labeled sets at rest, each with a Policy, and what 200 of them cost the deletion of another pod (BENCHFLAGS='--sets=50 --beside=20': small)
+	$(call say,labeled sets at rest)
+	@go run ./test/bench/cmd/labeled --rounds='$(ROUNDS)' $(BENCHFLAGS)
 
 .PHONY: bench-fleet
 bench-fleet: controlplane ## One set of 10,000 pods and 1,000 sets of 10: time, writes, CPU, memory (FLEET_PODS=200 FLEET_SETS=20: small)

@@ -2,8 +2,10 @@ package testbed
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -62,4 +64,22 @@ func peakOf(pids []int) (int64, error) {
 		sum += kib << 10
 	}
 	return sum, nil
+}
+
+// SandboxMemory is the sum of the peaks of the ACM's child processes, in bytes. Linux lists children by the thread that started them.
+func (b *Bed) SandboxMemory() (int64, error) {
+	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", b.pids()[ACM][0]))
+	if err != nil || len(lists) == 0 {
+		return 0, errors.Join(errors.New("listing the ACM's sandboxes: this kernel has no /proc/PID/task/TID/children"), err)
+	}
+	var pids []int
+	for _, list := range lists {
+		text, _ := os.ReadFile(list) //nolint:errcheck // a thread that has ended has no children
+		for field := range strings.FieldsSeq(string(text)) {
+			if pid, err := strconv.Atoi(field); err == nil {
+				pids = append(pids, pid)
+			}
+		}
+	}
+	return peakOf(pids)
 }
