@@ -19,7 +19,15 @@ import (
 const (
 	// leaseName is the Lease that the leader holds.
 	leaseName = "assent-operator"
-	// leaseTimeout is half the time that a renewal may take, so that one call that hangs does not cost the leadership.
+	// leaseDuration is how long a candidate waits after it has seen the last renewal.
+	leaseDuration = 15 * time.Second
+	// leaseRetry is the pause between renewals. A candidate looks every 1 to 2.2 times that (leaderelection.JitterFactor), and can be
+	// late by one look twice: for the last renewal, and for the Lease's end. So it leads at most 19.4 s after the leader's death.
+	leaseRetry = time.Second
+	// leaseRenewal is how long a renewal is tried. With the pause before it, a leader outlasts 12 s without the API server, as with
+	// controller-runtime's defaults.
+	leaseRenewal = 11 * time.Second
+	// leaseTimeout is under half of that, so that one call that hangs does not cost the leadership.
 	leaseTimeout = 5 * time.Second
 )
 
@@ -48,6 +56,6 @@ func newLease(config *rest.Config, o *options) (*leader.Lease, error) {
 // handOver is for after all controllers have ended. A failure costs the next leader time and nothing else.
 func handOver(ctx context.Context, log logr.Logger, lease *leader.Lease) {
 	if err := lease.HandOver(context.WithoutCancel(ctx)); err != nil {
-		log.Error(err, "leadership not handed over: the next leader waits for the Lease and for approvals to run out")
+		log.Error(err, "leadership not handed over: the next leader waits for the Lease to run out")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -151,6 +152,7 @@ func newManager(config *rest.Config, o *options, lease *leader.Lease, r reach) (
 		HealthProbeBindAddress: o.healthAddress,
 		PprofBindAddress:       o.pprofAddress,
 		LeaderElection:         lease != nil, LeaderElectionID: leaseName, LeaderElectionResourceLockInterface: lease,
+		LeaseDuration: ptr.To(leaseDuration), RenewDeadline: ptr.To(leaseRenewal), RetryPeriod: ptr.To(leaseRetry),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("creating the manager: %w", err)
@@ -225,7 +227,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 	if err := ctrlmetrics.Registry.Register(cluster); err != nil {
 		return fmt.Errorf("registering the metrics of sets and nodes: %w", err)
 	}
-	mgr.GetLogger().Info("leading", "session", id, "term", c.Term, "handedOver", c.Inherited > 0)
+	mgr.GetLogger().Info("leading", "session", id, "term", c.Term, "exclusiveFor", c.Inherited.String())
 	asking.Metrics.Leading(true)
 	<-ctx.Done()
 	return nil

@@ -163,8 +163,8 @@ func TestTwoReplicasOneActsAndTheOtherTakesOverInAHigherTerm(t *testing.T) {
 	wait.For(t, "the second replica to take the Lease", second.leads(true))
 	require.Contains(t, first.log.String(), `"term":1`)
 	wait.For(t, "the second term in the log", func() bool { return strings.Contains(second.log.String(), `"term":2`) })
-	require.Contains(t, first.log.String(), `"handedOver":false`)
-	require.Contains(t, second.log.String(), `"handedOver":true`)
+	require.Contains(t, first.log.String(), `"exclusiveFor":"0s"`)
+	require.Regexp(t, `"exclusiveFor":"[1-9]`, second.log.String(), "the first has handed over")
 	three := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":3}}`))
 	require.NoError(t, c.Patch(t.Context(), wrap.LiStatefulSet(ns, "db").Obj(), three))
 	wait.For(t, "the second replica to act", func() bool {

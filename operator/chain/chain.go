@@ -62,7 +62,7 @@ type Options struct {
 	// Session is unique for ever, Term grows with each one.
 	Session string
 	Term    int64
-	// Inherited is for how long the previous leaders have handed over in order.
+	// Inherited is for how long all previous leaders have handed over, or acted only while Leads was true.
 	Inherited time.Duration
 	// Leads says whether it is certain that no other process leads by now; nil for always.
 	Leads func() bool

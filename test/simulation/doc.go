@@ -17,7 +17,7 @@
 // # Faults
 //
 //   - Writes are refused, or succeed and lose their answer. Deletes land late, and watches stop for up to 40 s.
-//   - The operator crashes after any write, or hands over. A replaced leader runs on beside the new one.
+//   - The operator crashes after any write, or hands over. A replaced leader runs on beside the new one, which does not wait.
 //   - The ACM restarts, and requests and answers are lost or doubled. The ACM in careless.go approves everything.
 //   - Pods are killed, crash, or take 20 s to end. Nodes are marked, lose power, or are deleted.
 //   - Users edit the set at any moment.

@@ -40,8 +40,6 @@ type process struct {
 	queue   map[item]bool
 	timers  map[item]time.Time
 	errors  map[item]int
-	// orderlySince is when the last leader ended that did not hand over.
-	orderlySince time.Time
 	// frozenUntil is until when no watch of it delivers.
 	frozenUntil time.Time
 	// held are kinds whose watch does not deliver.
@@ -53,9 +51,13 @@ type item struct {
 	request reconcile.Request
 }
 
+// startOperator begins the next term at once. A real leader first waits for the Lease, but safety must not rest on that time.
 func (w *World) startOperator() {
 	w.sessions++
 	term := w.sessions
+	if term == 1 || w.chance(w.faults.Unfenced) {
+		w.orderlySince = w.Clock.Now()
+	}
 	p := &process{
 		w: w, actor: fmt.Sprintf("operator-%d", w.sessions), cache: w.API.NewCacheOf(w.cached),
 		queue: map[item]bool{}, timers: map[item]time.Time{}, errors: map[item]int{},
@@ -64,14 +66,14 @@ func (w *World) startOperator() {
 	api := w.API.Client(p.actor)
 	p.options = chain.Options{
 		Cached: p.cache, Live: api, Writer: api, Clock: w.Clock, Session: p.actor, Term: int64(w.sessions), Asker: p.asker, Timeout: questionTimeout,
-		Nodes: true, RestAtAnySize: w.resting, Inherited: w.handedOver, Leads: func() bool { return w.sessions == term },
+		Nodes: true, RestAtAnySize: w.resting, Inherited: w.Clock.Since(w.orderlySince), Leads: func() bool { return w.sessions == term },
 	}
 	p.options.Guard.Kinds, p.options.Guard.FindPolicy = []schema.GroupVersionKind{kubernetes.StatefulSetKind}, w.findPolicy
 	links, err := chain.New(p.options)
 	if err != nil {
 		panic(err)
 	}
-	p.links, p.orderlySince, w.handedOver = links, w.Clock.Now().Add(-w.handedOver), 0
+	p.links = links
 	for _, o := range p.cache.All() {
 		p.enqueue(o)
 	}
@@ -82,7 +84,7 @@ func (w *World) startOperator() {
 // handOver ends the leader in order. Deletes that it has sent may still land.
 func (w *World) handOver() {
 	w.operator.stop()
-	w.handedOver, w.operator = w.Clock.Since(w.operator.orderlySince), nil
+	w.operator = nil
 }
 
 func (p *process) stop() {

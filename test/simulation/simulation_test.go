@@ -220,7 +220,7 @@ func runWithFaults(t *testing.T, w *World, seed uint64, replicas int32, ordinals
 // trouble steps with every fault, and then mends the nodes. The user may act before each step.
 func (w *World) trouble(ctx context.Context, t *testing.T, upkeep bool, user func(step int)) {
 	t.Helper()
-	w.faults = Faults{Refuse: 20, Lose: 20, Late: 30, Crash: 10, RestartACM: 4, Drop: 30, Double: 50, Kill: 4, Slow: 300, Zombie: 2, HandOver: 4}
+	w.faults = Faults{Refuse: 20, Lose: 20, Late: 30, Crash: 10, RestartACM: 4, Drop: 30, Double: 50, Kill: 4, Slow: 300, Zombie: 2, HandOver: 4, Unfenced: 100}
 	w.attended = true
 	for i := range troubled {
 		user(i)

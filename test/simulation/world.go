@@ -61,6 +61,8 @@ type Faults struct {
 	Zombie int
 	// HandOver is the chance that the leader ends in order.
 	HandOver int
+	// Unfenced concerns each new leader: the Lease promises nothing about the last one, as after the crash of an earlier release.
+	Unfenced int
 }
 
 // World is everything.
@@ -76,10 +78,10 @@ type World struct {
 	zombie   *process
 	// attended: a person follows the advice of denials.
 	attended bool
-	// handedOver is what the next leader inherits.
-	handedOver time.Duration
-	sessions   int
-	acmUp      bool
+	// orderlySince is when the last leader began that could not trust its predecessor.
+	orderlySince time.Time
+	sessions     int
+	acmUp        bool
 	// acmAway and operatorAway keep each from coming back.
 	acmAway, operatorAway bool
 	// careless takes the ACM's place when it is set.

@@ -17,7 +17,8 @@ type Session struct {
 
 // TooNew says why this leader may only add pods for now; nil when it may do everything.
 //
-// A request lists what its own leader holds. What the previous leader holds is in no request, so it has to run out first.
+// A request lists what its own leader holds. What the previous leader holds is in no request, so it has to run out first,
+// unless the operator knows that the previous leader can no longer use it.
 // This one rule is why an ACM needs no memory.
 func (s Session) TooNew(expiresAfter time.Duration) *SystemError {
 	enough := expiresAfter + ExpiryMargin
@@ -26,7 +27,7 @@ func (s Session) TooNew(expiresAfter time.Duration) *SystemError {
 	}
 	return &SystemError{
 		Code:    CodeSessionNew,
-		Message: fmt.Sprintf("the operator has a new leader, and the previous one may still act on an approval; this ends %s after the change", enough),
+		Message: fmt.Sprintf("the operator has a new leader, and the previous one may still act on an approval; this ends at most %s after the change", enough),
 		Details: map[string]any{"retry_after_seconds": (enough - s.ExclusiveFor).Seconds()},
 	}
 }

@@ -161,7 +161,7 @@ var faults = []fault{
 	{part: "request", name: "it says that no pod may be down", change: func(r *acmv1.EvaluateRequest) { r.ApplicationMaxUnavailable = 0 }},
 	{part: "request", name: "its stage is of a newer operator", change: func(r *acmv1.EvaluateRequest) { r.Instances[0].Stage = 99 }},
 	{part: "request", name: "its pod is of a set that it does not describe", change: func(r *acmv1.EvaluateRequest) { r.Instances[0].Set = "log" }},
-	{part: "request", name: "its operator has just taken over from a leader that crashed", early: func(w *world) { w.age = time.Second }},
+	{part: "request", name: "its operator has just taken over from a leader that may still act", early: func(w *world) { w.age = time.Second }},
 	{part: "request", name: "another operation holds an approval for the pod", change: func(r *acmv1.EvaluateRequest) {
 		i := r.Instances[0]
 		r.Holding = []*acmv1.Holding{{DecisionId: "d0", Operation: "op-0", Type: i.Type, Stage: i.Stage, Set: i.Set, Pod: i.Pod, Index: i.Index}}

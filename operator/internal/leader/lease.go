@@ -1,5 +1,5 @@
 // Package leader adds two things to Kubernetes' leader election, so that an ACM need not remember its approvals. A leader knows
-// until when nobody else can lead. And a leader that has stopped acting says so, so that the next one need not wait.
+// until when nobody else can lead. And it says on the Lease that it acts no longer than that, so that the next one need not wait.
 package leader
 
 import (
@@ -21,14 +21,27 @@ import (
 // in another way. Only term 4 believes it.
 const AnnotationHandedOver = "assent.dev/handed-over"
 
+// LabelFenced on the Lease reads "3_2h5m0s": term 3 begins no act unless it is certain to hold the Lease, and for that long before
+// its last renewal no leader had ended that could still act. Only term 4 believes it, and only if it has waited for the Lease to
+// run out. Earlier releases do not set it, so their successors wait for their approvals. It is a label because client-go's lock
+// writes labels with each renewal.
+const LabelFenced = "assent.dev/fenced"
+
+// early is how much sooner a leader stops trusting its Lease than a candidate may take it. client-go's candidates compare records
+// in whole seconds, so they can miss a renewal within the same second. And two machines' clocks do not run at quite the same rate.
+const early = 2 * time.Second
+
 // Lease is the lock of the election.
 type Lease struct {
 	resourcelock.LeaseLock
 	clock clock.PassiveClock
-	// heldUntil is the earliest time at which another process may take the Lease.
+	// heldUntil is a time before which no other process may take the Lease.
 	heldUntil atomic.Pointer[time.Time]
-	// orderlySince is when the last leader ended that did not hand over; nil before Begin.
+	// orderlySince is when the last leader ended that had neither handed over nor was fenced; nil before Begin.
 	orderlySince atomic.Pointer[time.Time]
+	// waited: the Lease was another's when it was last seen, so client-go takes it only after it has run out. A Lease whose holder
+	// was removed by hand is taken at once, while that holder may still trust it.
+	waited atomic.Bool
 }
 
 // New makes the lock. Identity must be new for each process.
@@ -36,6 +49,15 @@ func New(client coordination.LeasesGetter, namespace, name, identity string, c c
 	return &Lease{clock: c, LeaseLock: resourcelock.LeaseLock{
 		Client: client, LeaseMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, LockConfig: resourcelock.ResourceLockConfig{Identity: identity},
 	}}
+}
+
+// Get reads the Lease. client-go calls it before each try to take it.
+func (l *Lease) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	r, raw, err := l.LeaseLock.Get(ctx)
+	if err == nil && r.HolderIdentity != l.Identity() {
+		l.waited.Store(r.HolderIdentity != "")
+	}
+	return r, raw, err
 }
 
 // Create takes a Lease that did not exist.
@@ -50,7 +72,10 @@ func (l *Lease) Update(ctx context.Context, r resourcelock.LeaderElectionRecord)
 
 // hold counts from before the write. client-go lets a candidate count the duration from when it saw the write, which is later.
 func (l *Lease) hold(ctx context.Context, r resourcelock.LeaderElectionRecord, write func(context.Context, resourcelock.LeaderElectionRecord) error) error {
-	until := l.clock.Now().Add(time.Duration(r.LeaseDurationSeconds) * time.Second)
+	until := l.clock.Now().Add(time.Duration(r.LeaseDurationSeconds)*time.Second - early)
+	if since := l.orderlySince.Load(); since != nil { // until then the label stays the previous leader's, for Begin to read
+		l.Labels = map[string]string{LabelFenced: fmt.Sprintf("%d_%s", r.LeaderTransitions+1, l.clock.Since(*since).Truncate(time.Second))}
+	}
 	if err := write(ctx, r); err != nil {
 		return err
 	}
@@ -65,17 +90,20 @@ func (l *Lease) Held() bool {
 	return until != nil && l.clock.Now().Before(*until)
 }
 
-// Begin is called once this process leads. It gives the number of its term, and for how long earlier leaders have handed over in order.
+// Begin is called once this process leads. It gives the number of its term, and for how long all earlier leaders have
+// handed over or were fenced.
 func (l *Lease) Begin(ctx context.Context) (term int64, inherited time.Duration, err error) {
 	lease, err := l.Client.Leases(l.LeaseMeta.Namespace).Get(ctx, l.LeaseMeta.Name, metav1.GetOptions{})
 	if err != nil {
 		return 0, 0, fmt.Errorf("reading the leader's Lease: %w", err)
 	}
 	previous := int64(ptr.Deref(lease.Spec.LeaseTransitions, 0))
-	if text, found := strings.CutPrefix(lease.Annotations[AnnotationHandedOver], fmt.Sprintf("%d/", previous)); found {
-		if d, err := time.ParseDuration(text); err == nil { // what cannot be read is no handover
-			inherited = max(0, d)
-		}
+	text, found := strings.CutPrefix(lease.Annotations[AnnotationHandedOver], fmt.Sprintf("%d/", previous))
+	if !found && l.waited.Load() {
+		text, found = strings.CutPrefix(lease.Labels[LabelFenced], fmt.Sprintf("%d_", previous))
+	}
+	if d, err := time.ParseDuration(text); found && err == nil { // what cannot be read promises nothing
+		inherited = max(0, d)
 	}
 	l.orderlySince.Store(ptr.To(l.clock.Now().Add(-inherited)))
 	return previous + 1, inherited, nil

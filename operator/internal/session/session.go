@@ -12,9 +12,9 @@ type Session struct {
 	ID string
 	// Term grows with every term of the same operator.
 	Term int64
-	// Inherited is for how long the previous leaders had handed over in order when this term began; 0 after a crash.
+	// Inherited is for how long all previous leaders had handed over, or acted only while Leads was true, when this term began.
 	Inherited time.Duration
-	// Leads says whether it is certain that no other process leads by now.
+	// Leads says whether it is certain that no other process leads by now. No question, grant or approved act is sent without it.
 	Leads func() bool
 
 	began time.Time

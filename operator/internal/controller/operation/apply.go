@@ -167,6 +167,9 @@ func (c *Controller) grant(ctx context.Context, in plan.Input, g *plan.Grant) (b
 			return false, nil
 		}
 	}
+	if !c.deps.Session.Leads() { // the next leader may have given the room to another pod
+		return false, nil
+	}
 	call, cancel := context.WithTimeout(ctx, g.Deadline.Sub(c.deps.Clock.Now()))
 	defer cancel()
 	write := c.statefulPods.Update

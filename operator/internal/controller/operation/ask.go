@@ -77,7 +77,7 @@ func (c *Controller) ask(name types.NamespacedName, app *application, p plan.Pla
 	if !due {
 		return at.Sub(now)
 	}
-	// The next leader only waits for approvals that were asked for before its term began.
+	// A leader that was replaced could not use the answer, and its question would not tell of its successor's approvals.
 	if !c.deps.Session.Leads() {
 		return putOffRetry
 	}

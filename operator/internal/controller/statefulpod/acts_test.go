@@ -153,9 +153,21 @@ func TestAnActOfUnknownOutcomeIsSettledByWhatIsSeen(t *testing.T) {
 			w.restart()
 			w.rest()
 			require.False(t, c.seen(w))
-			if c.stage != v1alpha1.StageDrain {
-				require.Equal(t, d, w.pod().Annotations[v1alpha1.AnnotationAbandoned], "a late call fails its precondition")
-			}
+			require.Equal(t, d, w.pod().Annotations[v1alpha1.AnnotationAbandoned], "a late call fails its precondition")
+		})
+		t.Run(name+", not sent while another may lead", func(t *testing.T) {
+			w := newWorld(t)
+			w.runs(plain)
+			w.grant(v1alpha1.Deployment, c.stage, c.change)
+			leads := false
+			w.c.deps.Session.Leads = func() bool { return leads }
+			result, err := w.try("db-0")
+			require.NoError(t, err)
+			require.False(t, c.seen(w))
+			require.Positive(t, result.RequeueAfter, "no event tells that the Lease was renewed after all")
+			leads = true
+			w.step()
+			require.True(t, c.seen(w))
 		})
 	}
 }

@@ -146,7 +146,7 @@ func (c *Controller) count(verb string, err error) error {
 	return err
 }
 
-// errOvertaken: more pods are down than when the act was approved, or a guarded workload has changed.
+// errOvertaken: more pods are down than when the act was approved, a guarded workload has changed, or another process may lead.
 var errOvertaken = errors.New("the approval is out of date")
 
 // under acts while an approval lasts: the call's deadline is the approval's, and its outcome is told to the register.
@@ -158,6 +158,11 @@ func (c *Controller) under(ctx context.Context, in plan.Input, p plan.Plan, act 
 		} else if !ok {
 			return errOvertaken
 		}
+	}
+	// The grant is stored, and no other term has begun. So the next leader's first read, which is live, finds the grant. It counts
+	// the step as in flight until it has made this call fail, however late that arrives. That is why it need not wait.
+	if !c.deps.Session.Leads() {
+		return errOvertaken
 	}
 	deadline, may := c.deps.Approvals.Begin(p.Decision)
 	if !may {

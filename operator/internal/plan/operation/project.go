@@ -322,7 +322,7 @@ func notActed(v view) status {
 	// back.
 	harmless := g.Stage == v1alpha1.StageAdd || g.Stage == v1alpha1.StageDrain
 	switch {
-	case abandoned, g.Session != v.session && harmless:
+	case abandoned, g.Session != v.session && g.Stage == v1alpha1.StageAdd:
 		back.certain = true
 		return back
 	case g.Session != v.session:

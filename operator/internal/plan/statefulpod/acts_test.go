@@ -60,7 +60,7 @@ func TestAPodGoesOutOfServiceOnlyUnderItsApproval(t *testing.T) {
 		"out already":                           {drains().pod("u1", "r0", down), Nothing},
 		"another Pod than the one evaluated":    {drains().pod("u2", "r0", up), Nothing},
 		"expired":                               {drains().pod("u1", "r0", up).approval(approval.Recorded, 0), Nothing},
-		"of another session, and harmless late": {drains().pod("u1", "r0", up).session("s2"), Nothing},
+		"of another session, maybe on its way":  {drains().pod("u1", "r0", up).session("s2"), Abandon},
 		"of unknown outcome, and harmless late": {drains().pod("u1", "r0", up).approval(approval.Unknown, 0), Nothing},
 		"nobody asked for it":                   {statefulPod().outOfService().pod("u1", "r1", up), Nothing},
 	} {

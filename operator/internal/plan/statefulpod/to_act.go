@@ -44,8 +44,8 @@ func comesBack(spod *v1alpha1.StatefulPod) bool {
 }
 
 // under plans an action if its approval is still usable, and says whether it is. Otherwise a call may still be on its
-// way, and is made to fail before the grant is taken back. Taking a Pod out of service needs no such care: a late call
-// is simply undone.
+// way, and is made to fail before the grant is taken back. This term's own late call to take a Pod out of service is simply
+// undone. Another term's was sent who knows when, and is stopped like any other.
 func under(in Input, p *Plan, verb Verb) bool {
 	g := in.StatefulPod.Spec.Grant
 	mine := g.Session == in.Session && in.Approval != nil
@@ -54,8 +54,7 @@ func under(in Input, p *Plan, verb Verb) bool {
 	case mine && usable(in) && !Recovered(in.StatefulPod, in.Pod):
 		p.Verb, p.Decision = verb, g.Decision
 		return true
-	case g.Stage == v1alpha1.StageDrain:
-	case g.Session != in.Session, mine && in.Approval.Phase == approval.Unknown:
+	case g.Session != in.Session, mine && in.Approval.Phase == approval.Unknown && g.Stage != v1alpha1.StageDrain:
 		p.Verb, p.Decision = Abandon, g.Decision
 	}
 	return false
