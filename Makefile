@@ -71,7 +71,7 @@ SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
 ALL := test verify test-integration test-systems e2e test-label-alone race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators chaos test-power-cuts test-seeds test-released test-release test-oldest test-next \
-	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-fleet $(if $(CHARTS),try-charts)
+	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-fleet bench-failover $(if $(CHARTS),try-charts)
 
 say = @printf '\n== %s\n' '$(1)'
 
@@ -366,6 +366,11 @@ bench-upgrade: controlplane ## Drain every node of a pool, with PDBs alone and w
 bench-fleet: controlplane ## One set of 10,000 pods and 1,000 sets of 10: time, writes, CPU, memory (FLEET_PODS=200 FLEET_SETS=20: small)
 	$(call say,building and starting the fleets: each row comes when its job is done)
 	@go run ./test/bench/cmd/fleet --pods='$(FLEET_PODS)' --sets='$(FLEET_SETS)' $(BENCHFLAGS)
+
+.PHONY: bench-failover
+bench-failover: controlplane ## From SIGKILL of the operator's leader to the next approved step, with two operators (ROUNDS=3)
+	$(call say,$(ROUNDS) failovers)
+	@go run ./test/bench/cmd/failover --rounds='$(ROUNDS)'
 
 .PHONY: bench-planning
 bench-planning: ## What one changed pod costs the controllers at 10 to 10,000 pods

@@ -149,6 +149,11 @@ func (p *Pods) AwaitSome(ctx context.Context, image string, n int) error {
 	return p.until(ctx, anyPod, fmt.Sprintf("%d pods are available with %s", n, image), func() bool { return p.byImage[image] >= n })
 }
 
+// AwaitLoss returns as soon as fewer than the set's replicas are available.
+func (p *Pods) AwaitLoss(ctx context.Context) error {
+	return p.until(ctx, anyPod, "a pod goes down", func() bool { return p.available < p.replicas })
+}
+
 // AwaitOff returns as soon as all pods are available, and none is on the nodes.
 func (p *Pods) AwaitOff(ctx context.Context, nodes []string) error {
 	return p.until(ctx, anyPod, fmt.Sprintf("all pods are available outside %v", nodes), func() bool {

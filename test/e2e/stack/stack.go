@@ -30,6 +30,7 @@ import (
 	"assent.dev/assent/test/install"
 	"assent.dev/assent/test/localnode"
 	"assent.dev/assent/test/released"
+	"assent.dev/assent/test/wait"
 )
 
 // Namespace of the operator and the ACM.
@@ -327,13 +328,43 @@ func (s *Stack) StartOperator(ctx context.Context) error { return s.StartOperato
 
 // StartOperatorWith is StartOperator with further flags; of a flag given twice the last counts.
 func (s *Stack) StartOperatorWith(ctx context.Context, flags ...string) error {
-	kubeconfig, err := s.ControlPlane.KubeconfigFor(ctx, Namespace, "assent-operator")
+	start, ready, err := s.operatorWith(ctx, flags)
 	if err != nil {
 		return err
 	}
-	health, err := child.FreeAddress()
+	first, err := start()
 	if err != nil {
 		return err
+	}
+	s.operator = keep(first, start, s.say)
+	return first.await(ctx, ready)
+}
+
+// StartReplica starts an operator that the caller ends, and that is not started again. It waits until that one is ready.
+func (s *Stack) StartReplica(ctx context.Context, flags ...string) (*Process, error) {
+	start, ready, err := s.operatorWith(ctx, flags)
+	if err != nil {
+		return nil, err
+	}
+	p, err := start()
+	if err != nil {
+		return nil, err
+	}
+	if err := p.await(ctx, ready); err != nil {
+		p.Kill()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (s *Stack) operatorWith(ctx context.Context, flags []string) (start func() (*Process, error), ready wait.Check, err error) {
+	kubeconfig, err := s.ControlPlane.KubeconfigFor(ctx, Namespace, "assent-operator")
+	if err != nil {
+		return nil, nil, err
+	}
+	health, err := child.FreeAddress()
+	if err != nil {
+		return nil, nil, err
 	}
 	args := append([]string{
 		"--acm", "default=" + s.acmAddr, "--leader-elect", "--leader-election-namespace", Namespace,
@@ -343,18 +374,12 @@ func (s *Stack) StartOperatorWith(ctx context.Context, flags ...string) error {
 	args = append(args, flags...)
 	env, err := s.runtimeOf(Operator)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	start := func() (*Process, error) {
+	return func() (*Process, error) {
 		return startProcess("operator", filepath.Join(s.o.Dir, "operator.log"), append(env, "KUBECONFIG="+kubeconfig),
 			filepath.Join(s.bin, "operator"), args...)
-	}
-	first, err := start()
-	if err != nil {
-		return err
-	}
-	s.operator = keep(first, start, s.say)
-	return first.await(ctx, ok("http://"+health+"/readyz"))
+	}, ok("http://" + health + "/readyz"), nil
 }
 
 // StopOperator ends the operator. Nothing happens when it does not run.
