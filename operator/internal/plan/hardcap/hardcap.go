@@ -15,11 +15,12 @@ import (
 
 // MaxUnavailable is how many pods of the set may be down at once. A percentage refers to the wanted indices that have been
 // available once: a share of pods that are still to come could be all pods that serve. For served see EverAvailable.
-func MaxUnavailable(set *v1alpha1.LiStatefulSet, wanted []int32, served func(index int32) bool) int32 {
+// Resting is the number of available pods in blocks that wanted leaves out.
+func MaxUnavailable(set *v1alpha1.LiStatefulSet, wanted []int32, resting int, served func(index int32) bool) int32 {
 	if set.Spec.MaxUnavailable == nil {
 		return 1
 	}
-	return Of(set.Spec.MaxUnavailable, cmp.Or(len(EverAvailable(set, wanted, served)), len(wanted)))
+	return Of(set.Spec.MaxUnavailable, cmp.Or(resting+len(EverAvailable(set, wanted, served)), len(wanted)))
 }
 
 // Of resolves a number, or a percentage of so many pods. The result is rounded up, and at least 1.

@@ -37,7 +37,9 @@ func TestAPercentageRefersToTheWantedPodsThatHaveServed(t *testing.T) {
 	} {
 		set := &v1alpha1.LiStatefulSet{}
 		set.Spec.MaxUnavailable, set.Status.EverAvailable = ptr.To(intstr.Parse(c.spec)), c.remembered
-		got := MaxUnavailable(set, []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, func(i int32) bool { return i < c.servedBelow })
+		got := MaxUnavailable(set, []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, 0, func(i int32) bool { return i < c.servedBelow })
 		require.Equal(t, c.want, got, name)
 	}
+	half := &v1alpha1.LiStatefulSet{Spec: v1alpha1.LiStatefulSetSpec{MaxUnavailable: ptr.To(intstr.Parse("50%"))}}
+	require.EqualValues(t, 4, MaxUnavailable(half, []int32{6, 7, 8}, 6, func(i int32) bool { return i < 8 }), "pods at rest have served")
 }

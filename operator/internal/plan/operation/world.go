@@ -274,14 +274,9 @@ func (w *world) up(s *v1alpha1.StatefulPod) bool {
 
 // maxUnavailable is the set's hard cap as a number.
 func (w *world) maxUnavailable(set string) int32 {
-	if w.limits[set] > 0 {
-		return w.limits[set]
-	}
-	s := w.sets[set]
-	if _, resting := w.atRest(set); resting > 0 && s.Spec.MaxUnavailable != nil {
-		w.limits[set] = hardcap.Of(s.Spec.MaxUnavailable, resting+len(w.everAvailable(set, w.wanted[set])))
-	} else {
-		w.limits[set] = hardcap.MaxUnavailable(s, w.wanted[set], w.served(set))
+	if w.limits[set] == 0 {
+		_, resting := w.atRest(set)
+		w.limits[set] = hardcap.MaxUnavailable(w.sets[set], w.wanted[set], resting, w.served(set))
 	}
 	return w.limits[set]
 }

@@ -104,5 +104,5 @@ func (l *ledger) maxUnavailable() int32 {
 			served[s.Spec.Index] = true
 		}
 	}
-	return hardcap.MaxUnavailable(l.in.Set, wanted, func(index int32) bool { return served[index] })
+	return hardcap.MaxUnavailable(l.in.Set, wanted, 0, func(index int32) bool { return served[index] })
 }
