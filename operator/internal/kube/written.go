@@ -1,17 +1,21 @@
 package kube
 
 import (
+	"context"
+	"fmt"
+	"maps"
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// trusted is how long an own write counts though the cache does not show the object: a cache takes milliseconds to show it,
+// Trusted is how long an own write counts though the cache does not show the object: a cache takes milliseconds to show it,
 // and to look live for every object of a large set while it is being made would take longer than to make it.
-const trusted = time.Second
+const Trusted = time.Second
 
 // Written remembers what this process wrote or read live, until the cache shows it. So no controller decides on a state
 // from before its own write. Safe for concurrent use.
@@ -58,6 +62,13 @@ func (w *Written[T]) Forget(key types.NamespacedName) {
 	delete(w.objects, key)
 }
 
+// ForgetIf drops what is remembered of the objects that match.
+func (w *Written[T]) ForgetIf(matches func(T) bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.objects, func(_ types.NamespacedName, mine written[T]) bool { return matches(mine.object) })
+}
+
 // Peek is what is remembered under a name, gone or not. It forgets nothing. Call it before reading the cache: somebody else's
 // Latest may forget in between.
 func (w *Written[T]) Peek(key types.NamespacedName) (T, bool) {
@@ -96,11 +107,42 @@ func (w *Written[T]) Missing(seen map[types.NamespacedName]bool, belongs func(T)
 		case seen[key] || !belongs(mine.object):
 		case mine.gone:
 			delete(w.objects, key)
-		case w.clock.Since(mine.at) < trusted:
+		case w.clock.Since(mine.at) < Trusted:
 			there = append(there, mine.object)
 		default:
 			unsure = append(unsure, mine.object)
 		}
 	}
 	return there, unsure
+}
+
+// WithOwn puts this process's own writes in place of what the cache shows. What was written some time ago and is not in the
+// cache is looked up live.
+func WithOwn[T any, P Object[T]](ctx context.Context, live client.Reader, w *Written[P], cached []T, belongs func(P) bool) ([]T, error) {
+	seen := make(map[types.NamespacedName]bool, len(cached))
+	list := cached[:0]
+	for i := range cached {
+		seen[client.ObjectKeyFromObject(P(&cached[i]))] = true
+		if o, exists := w.Latest(P(&cached[i])); exists {
+			list = append(list, *o)
+		}
+	}
+	there, unsure := w.Missing(seen, belongs)
+	for _, mine := range there {
+		list = append(list, *mine)
+	}
+	for _, mine := range unsure {
+		o := P(new(T))
+		err := live.Get(ctx, client.ObjectKeyFromObject(mine), o)
+		switch {
+		case apierrors.IsNotFound(err):
+			w.NoteGone(mine)
+		case err != nil:
+			return nil, fmt.Errorf("reading %s again: %w", mine.GetName(), err)
+		default:
+			w.Note(o)
+			list = append(list, *o)
+		}
+	}
+	return list, nil
 }

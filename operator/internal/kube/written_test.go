@@ -75,7 +75,7 @@ func TestOwnWritesThatTheCacheLacksAreTrustedForAMomentAndThenLookedFor(t *testi
 	}
 	w.Note(pod("u", "10"))
 	expect(1, 0, nil, anybody)
-	clock.SetTime(noon.Add(trusted))
+	clock.SetTime(noon.Add(Trusted))
 	expect(0, 1, nil, anybody)
 	expect(0, 0, map[types.NamespacedName]bool{key: true}, anybody)
 	expect(0, 0, nil, func(*corev1.Pod) bool { return false })

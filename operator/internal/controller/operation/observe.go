@@ -34,17 +34,17 @@ func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app
 	belongs := func(application string, o client.Object) bool {
 		return application == name.Name && o.GetNamespace() == name.Namespace && look.Reads(o)
 	}
-	in.StatefulPods, err = latest(ctx, c.deps.Live, c.deps.StatefulPods, in.StatefulPods,
+	in.StatefulPods, err = kube.WithOwn(ctx, c.deps.Live, c.deps.StatefulPods, in.StatefulPods,
 		func(s *v1alpha1.StatefulPod) bool { return belongs(s.Spec.Application, s) })
 	if err != nil {
 		return in, look, err
 	}
-	in.Operations, err = latest(ctx, c.deps.Live, c.operationsWritten, in.Operations,
+	in.Operations, err = kube.WithOwn(ctx, c.deps.Live, c.operationsWritten, in.Operations,
 		func(o *v1alpha1.Operation) bool { return belongs(o.Spec.Application, o) })
 	if err != nil {
 		return in, look, err
 	}
-	if !app.live { // after latest, which forgets what it is shown
+	if !app.live { // after WithOwn, which forgets what it is shown
 		noteNewer(c.deps.StatefulPods, in.StatefulPods, cached.StatefulPods)
 		noteNewer(c.operationsWritten, in.Operations, cached.Operations)
 		app.live = true
@@ -146,37 +146,6 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Loo
 		in.Budgets = kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items
 	}
 	return reads.Err
-}
-
-// latest puts this process's own writes in place of what the cache shows. What was written some time ago and is not in the
-// cache is looked up live.
-func latest[T any, P kube.Object[T]](ctx context.Context, live client.Reader, w *kube.Written[P], cached []T, belongs func(P) bool) ([]T, error) {
-	seen := make(map[types.NamespacedName]bool, len(cached))
-	list := cached[:0]
-	for i := range cached {
-		seen[client.ObjectKeyFromObject(P(&cached[i]))] = true
-		if o, exists := w.Latest(P(&cached[i])); exists {
-			list = append(list, *o)
-		}
-	}
-	there, unsure := w.Missing(seen, belongs)
-	for _, mine := range there {
-		list = append(list, *mine)
-	}
-	for _, mine := range unsure {
-		o := P(new(T))
-		err := live.Get(ctx, client.ObjectKeyFromObject(mine), o)
-		switch {
-		case apierrors.IsNotFound(err):
-			w.NoteGone(mine)
-		case err != nil:
-			return nil, fmt.Errorf("reading %s again: %w", mine.GetName(), err)
-		default:
-			w.Note(o)
-			list = append(list, *o)
-		}
-	}
-	return list, nil
 }
 
 // proveAbsent looks live for StatefulPods that live instances are about to change or remove and that are not seen.

@@ -50,9 +50,9 @@ func (c *Controller) create(ctx context.Context, index *v1alpha1.PodIndex, ops [
 		case err != nil:
 			return fmt.Errorf("creating operation %s: %w", op.Name, err)
 		default:
+			c.created.Note(op)
 			event.OperationCreated(c.deps.Events, index, op)
 		}
-		c.expect(index, op.Name)
 	}
 	return nil
 }

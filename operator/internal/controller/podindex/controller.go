@@ -6,7 +6,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -48,19 +47,17 @@ const (
 
 // Controller reconciles PodIndexes.
 type Controller struct {
-	deps     kube.Deps
-	limiter  *kube.RateLimiter
-	expected expected
+	deps    kube.Deps
+	limiter *kube.RateLimiter
+	// created only saves live looks at a block. Losing it never leads to a second Operation.
+	created *kube.Written[*v1alpha1.Operation]
 	// reserving holds the sets of which a block is looked at live.
 	reserving sync.Map
 }
 
 // New makes the controller. Every field of deps is needed but Session and Approvals.
 func New(deps kube.Deps) *Controller {
-	return &Controller{
-		deps: deps, limiter: kube.NewRateLimiter(deps.Clock, statusInterval),
-		expected: expected{byIndex: map[types.NamespacedName]*created{}},
-	}
+	return &Controller{deps: deps, limiter: kube.NewRateLimiter(deps.Clock, statusInterval), created: kube.NewWritten[*v1alpha1.Operation](deps.Clock)}
 }
 
 // Reconcile brings the ledger and the Operations of one block, named by the request, one step on.
@@ -69,13 +66,21 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if err != nil {
 		return reconcile.Result{}, err
 	}
+	// What another PodIndex of this name has created is of no use anymore.
+	c.created.ForgetIf(func(o *v1alpha1.Operation) bool {
+		return o.Namespace == req.Namespace && o.Spec.PodIndex == req.Name && (!ok || !kube.Owned(o, in.Index.UID))
+	})
 	if !ok {
-		c.forget(req.NamespacedName)
+		c.limiter.Forget(req.NamespacedName)
 		return reconcile.Result{}, nil
 	}
-	p := plan.Make(in)
-	missing, patient := c.unexpected(in, p)
-	if len(p.Reserved) > 0 || len(p.Expired) > 0 || len(p.Ownerless) > 0 || missing {
+	cached := len(in.Operations)
+	in.Operations, err = kube.WithOwn(ctx, c.deps.Live, c.created, in.Operations, func(o *v1alpha1.Operation) bool { return kube.Owned(o, in.Index.UID) })
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	p, awaited := plan.Make(in), len(in.Operations) > cached
+	if len(p.Reserved)+len(p.Expired)+len(p.Ownerless)+len(p.Missing) > 0 {
 		// Two blocks of a set must not reserve a scale-in at the same time.
 		set := req.Namespace + "/" + in.Index.Spec.Set
 		if _, busy := c.reserving.LoadOrStore(set, true); busy {
@@ -86,8 +91,6 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 			return reconcile.Result{}, err
 		}
 		p = plan.Make(in)
-	} else {
-		p.Missing = nil
 	}
 	wait, err := c.apply(ctx, in, p)
 	if err != nil {
@@ -96,8 +99,8 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if p.Turn {
 		wait = kube.Sooner(wait, turnRetry)
 	}
-	if patient {
-		wait = kube.Sooner(wait, patience)
+	if awaited { // it may have been deleted already, and then no further event comes
+		wait = kube.Sooner(wait, kube.Trusted)
 	}
 	return reconcile.Result{RequeueAfter: kube.Sooner(wait, p.LookAgain.Sub(in.Now))}, nil
 }

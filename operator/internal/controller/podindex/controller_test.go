@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/test/wrap"
 )
 
@@ -75,7 +76,7 @@ func TestTheProcessThatMadeAnOperationWaitsForItsCacheWithoutLiveReads(t *testin
 
 	// If it does not appear for a while, somebody may have removed it: that is looked up.
 	require.NoError(t, w.Delete(t.Context(), w.operation("db-0-out-1")))
-	w.clock.SetTime(w.clock.Now().Add(patience + time.Second))
+	w.clock.SetTime(w.clock.Now().Add(kube.Trusted))
 	w.reconcile(0)
 	require.Positive(t, reads.n)
 	require.Equal(t, []string{"db-0-out-1 r1 [db-0]"}, w.operations(), "created as claimed")
@@ -249,10 +250,13 @@ func TestABlockThatIsGoneIsForgotten(t *testing.T) {
 	w := newWorld(t)
 	w.stage(0, entries("r1", []int32{0}))
 	w.reconcile(0)
-	require.Len(t, w.c.expected.byIndex, 1)
+	key := client.ObjectKeyFromObject(w.operation("db-0-out-1"))
+	_, known := w.c.created.Peek(key)
+	require.True(t, known)
 	require.NoError(t, w.Delete(t.Context(), w.index(0)))
 	require.Zero(t, w.reconcile(0))
-	require.Empty(t, w.c.expected.byIndex)
+	_, known = w.c.created.Peek(key)
+	require.False(t, known)
 }
 
 func TestAChangeIsForItsOwnBlockAndAScaleInForTheOneBelowToo(t *testing.T) {
