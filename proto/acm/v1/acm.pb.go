@@ -598,7 +598,8 @@ type Session struct {
 	// Time since the term began, on the operator's monotonic clock.
 	Age *durationpb.Duration `protobuf:"bytes,3,opt,name=age,proto3" json:"age,omitempty"`
 	// For how long no other leader can have been given an approval for this application that it may still act on. It is longer than
-	// age when the previous leader handed over in order, or the application began in this term. Absent: the same as age.
+	// age when the previous leader handed over in order or acted only while it held the operator's Lease, or when the application
+	// began in this term. What such a leader has begun is in the request as in flight. Absent: the same as age.
 	// An ACM that does not remember its approvals approves only stage add until this is longer than an approval lasts.
 	ExclusiveFor  *durationpb.Duration `protobuf:"bytes,4,opt,name=exclusive_for,json=exclusiveFor,proto3" json:"exclusive_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
