@@ -68,9 +68,10 @@ func run() error {
 	return os.WriteFile(statusPicture, []byte(recorded.svg(watch)), 0o600)
 }
 
+// photograph waits until the lost member is the cause, and has a way out.
 func photograph(ctx context.Context, r *scenario.Run) error {
 	page := r.Stack().ConsoleURL() + "#cluster=default&namespace=default&name=etcd"
-	png, err := browser.Screenshot(ctx, page, ".pod", browser.Screen{Width: 1280, Height: 1250})
+	png, err := browser.Screenshot(ctx, page, ".way", browser.Screen{Width: 1280, Height: 1250})
 	if err != nil {
 		return err
 	}
