@@ -54,8 +54,8 @@ func (s situation) itsNode() Node {
 			if p.Name != s.pod {
 				return false
 			}
-			e, _ := maintenance.EvictionOf(&p) // without a record that can be read, a drain is the likely cause
-			return e != nil && !e.Emptied
+			e, err := maintenance.EvictionOf(&p) // without a record that can be read, a drain is the likely cause
+			return err == nil && e != nil && !e.Emptied
 		})
 	}
 	return node

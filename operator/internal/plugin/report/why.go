@@ -80,10 +80,13 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 // It only improves an error, so its own errors do not matter.
 func (r *Reporter) plainStatefulSet(ctx context.Context, kind, name string) string {
 	pod, set := &corev1.Pod{}, &appsv1.StatefulSet{}
-	if found, _ := r.get(ctx, r.Namespace, name, pod); found && (kind == "" || kind == "pod") && metav1.GetControllerOf(pod) != nil {
+	found := func(o client.Object) bool {
+		return r.Client.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: name}, o) == nil
+	}
+	if found(pod) && (kind == "" || kind == "pod") && metav1.GetControllerOf(pod) != nil {
 		kind, name = "set", metav1.GetControllerOf(pod).Name
 	}
-	if found, _ := r.get(ctx, r.Namespace, name, set); !found || kind != "" && kind != "set" || metav1.HasLabel(set.ObjectMeta, v1alpha1.LabelPolicy) {
+	if !found(set) || kind != "" && kind != "set" || metav1.HasLabel(set.ObjectMeta, v1alpha1.LabelPolicy) {
 		return ""
 	}
 	return name
