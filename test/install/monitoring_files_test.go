@@ -98,7 +98,7 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 		for _, r := range g.Rules {
 			row := regexp.MustCompile(`^(?i:` + r.Labels["severity"] + `) (?:at once|after (\d+) minutes?)\.`).FindStringSubmatch(sections[r.Alert])
 			require.NotNil(t, row, "the runbook's section %s does not begin with its severity and delay", r.Alert)
-			require.True(t, slices.ContainsFunc(regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(sections[r.Alert], -1), func(code []string) bool {
+			require.True(t, slices.ContainsFunc(regexp.MustCompile("`+(?:sh\n)?([^`\n]+)\n?`+").FindAllStringSubmatch(sections[r.Alert], -1), func(code []string) bool {
 				return strings.HasPrefix(r.Annotations["command"], code[1])
 			}), "the runbook's section %s lacks its command", r.Alert)
 			var minutes int
