@@ -20,7 +20,7 @@ type patience struct {
 	end    time.Time
 }
 
-// Patiently is for questions whose answers people read, and on which no decision waits. They log in anew, and a busy server can need
+// Patiently is for questions whose answers people read, and on which no decision waits. They log in each time, and a busy server can need
 // more than Timeout to check a password. All questions share the time, so a pod that hangs costs it once.
 func Patiently(ctx context.Context, length time.Duration) context.Context {
 	return context.WithValue(ctx, patienceKey{}, patience{length, time.Now().Add(length)}) //nolint:forbidigo // contexts run on the real clock

@@ -145,3 +145,9 @@ func TestOnlyTheACMsAdviceNamesASecret(t *testing.T) {
 		require.Equal(t, want, strings.Contains(w.Command, "patch secret db"), message)
 	}
 }
+
+func TestAnOfferedPolicyHidesNoBundle(t *testing.T) {
+	s := situation{Input: rollout(), message: "apply a Policy"}
+	s.Set.Spec.Policy = s.Set.Name
+	require.Contains(t, createPolicy(s).Command, `metadata: {name: "db-login"}`)
+}

@@ -97,10 +97,10 @@ func (s situation) unmarking(keys []string) (commands [][]string) {
 // reopen takes away all that asks the pod to leave the node, or keeps it off. An open node needs nothing.
 // An autoscaler would go on without its taint, and delete the node.
 func (s situation) reopen(does string) Way {
-	keys := s.closingTaints()
-	if slices.ContainsFunc(keys, maintenance.OfAutoscaler) {
+	if slices.ContainsFunc(s.itsNode().Taints, func(t corev1.Taint) bool { return maintenance.OfAutoscaler(t.Key) }) {
 		return Way{}
 	}
+	keys := s.closingTaints()
 	commands := s.unmarking(keys)
 	if s.itsNode().Cordoned {
 		commands = append(commands, []string{"uncordon", s.node})

@@ -66,3 +66,9 @@ func TestATaintKeepsAPodFromItsVolumes(t *testing.T) {
 	require.Equal(t, CodeNodeClosed, New(*in).Status().Code)
 	require.Equal(t, "taint node n2 patching-!", firstWay(in))
 }
+
+func TestAnAutoscalersNodeIsNotReopenedForASetWithoutPods(t *testing.T) {
+	s := situation{Input: rollout(), node: "n0"}
+	s.Nodes = map[string]Node{"n0": {Cordoned: true, Taints: tainted("ToBeDeletedByClusterAutoscaler")}}
+	require.Empty(t, openNode(s).Command)
+}
