@@ -63,13 +63,7 @@ func measureRest(ctx context.Context, o Options) (all []Minute, err error) {
 	return all, nil
 }
 
-func passMinute(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Minute):
-	}
-	return ctx.Err()
-}
+func passMinute(ctx context.Context) error { return testbed.Pause(ctx, time.Minute) }
 
 func createGuarded(ctx context.Context, bed *testbed.Bed, n int) error {
 	namespace, name := fmt.Sprint("team", n/setsANamespace), fmt.Sprint("db", n)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,6 +22,15 @@ func Poll(ctx context.Context, pending func(context.Context) (string, error)) er
 		}
 		return errors.New("pending is " + what)
 	})
+}
+
+// Pause lets time pass that is part of what is measured.
+func Pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return context.Cause(ctx)
 }
 
 // AwaitRest returns when every status says that the work is done. Statuses follow the pods by some seconds.

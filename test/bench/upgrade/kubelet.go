@@ -164,7 +164,7 @@ func (k *kubelet) listen() (net.Listener, error) {
 
 // after writes to a Pod after a delay. An error ends the run, unless the Pod is gone.
 func (k *kubelet) after(ctx context.Context, delay time.Duration, write func() error) {
-	if pause(ctx, delay) != nil {
+	if testbed.Pause(ctx, delay) != nil {
 		return
 	}
 	if err := write(); err != nil && ctx.Err() == nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
@@ -189,13 +189,4 @@ func (k *kubelet) report(ctx context.Context, pod *corev1.Pod, ip string, starte
 		_, err = k.clients.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status")
 	}
 	return err
-}
-
-// pause is the time that a simulated step takes.
-func pause(ctx context.Context, delay time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(delay):
-	}
-	return context.Cause(ctx)
 }

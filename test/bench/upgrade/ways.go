@@ -85,7 +85,7 @@ func (t *turn) upgradeNode(ctx context.Context, node string) error {
 	if err := t.drain(ctx, node); err != nil {
 		return err
 	}
-	if err := pause(ctx, t.o.Reboot); err != nil {
+	if err := testbed.Pause(ctx, t.o.Reboot); err != nil {
 		return err
 	}
 	return t.patchNode(ctx, node, fmt.Sprintf(`{"metadata":{"annotations":{%q:null}},"spec":{"unschedulable":null}}`, v1alpha1.AnnotationMaintenance))

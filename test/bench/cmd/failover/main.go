@@ -9,7 +9,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"time"
 
@@ -49,7 +48,7 @@ func run(ctx context.Context, o testbed.Options, rounds int) error {
 	}
 	defer func() { leader.Kill() }()
 	// Only a leader brings the set to rest, so the next replica stands by.
-	if err := errors.Join(p.Create(ctx, set), p.AwaitRest(ctx), pause(ctx, firstTerm)); err != nil {
+	if err := errors.Join(p.Create(ctx, set), p.AwaitRest(ctx), testbed.Pause(ctx, firstTerm)); err != nil {
 		return err
 	}
 	var seconds []float64
@@ -58,7 +57,7 @@ func run(ctx context.Context, o testbed.Options, rounds int) error {
 		if err != nil {
 			return err
 		}
-		took, err := failover(ctx, p, set, leader, testbed.Image(round+1))
+		took, err := failover(ctx, p, set, leader, round)
 		leader.Kill()
 		if leader = standby; err != nil {
 			return err
@@ -80,14 +79,15 @@ func replica(ctx context.Context, p testbed.Product) (*stack.Process, error) {
 }
 
 // failover kills the leader, and returns after the rollout that the next one makes.
-func failover(ctx context.Context, p testbed.Product, set testbed.Set, leader *stack.Process, image string) (time.Duration, error) {
+func failover(ctx context.Context, p testbed.Product, set testbed.Set, leader *stack.Process, round int) (time.Duration, error) {
+	image := testbed.Image(round + 1)
 	pods, err := p.Follow(ctx, set.Name, set.Replicas)
 	if err != nil {
 		return 0, err
 	}
 	defer pods.Stop()
-	// A leader dies at any time between two renewals, and between two looks of the other replica.
-	if err := pause(ctx, 2*time.Second+rand.N(2*time.Second)); err != nil {
+	// A leader dies at any time between two renewals, and between two looks of the other replica. So each round takes another moment.
+	if err := testbed.Pause(ctx, 2*time.Second+time.Duration(round)*700*time.Millisecond%(2*time.Second)); err != nil {
 		return 0, err
 	}
 	died := time.Now()
@@ -102,13 +102,4 @@ func failover(ctx context.Context, p testbed.Product, set testbed.Set, leader *s
 	}
 	took := time.Since(died)
 	return took, errors.Join(pods.Await(ctx, image), p.AwaitRest(ctx))
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
