@@ -13,6 +13,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -34,6 +35,8 @@ const (
 	openRetry = 10 * time.Second
 	// coalesceFor gathers changes: a node that is marked or lost concerns all its pods.
 	coalesceFor = 100 * time.Millisecond
+	// workers serve different blocks and Nodes: a zone that is marked concerns every set at once.
+	workers = 8
 )
 
 // Options say what the controller may see.
@@ -145,7 +148,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		return err
 	}
 	gathered := kube.Coalesce(coalesceFor, c.Requests)
-	b := builder.ControllerManagedBy(mgr).Named("maintenance").
+	b := builder.ControllerManagedBy(mgr).Named("maintenance").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.PodIndex{}, gathered, builder.WithPredicates(changed(ofIndex))).
 		Watches(&v1alpha1.StatefulPod{}, gathered, builder.WithPredicates(changed(ofStatefulPod))).
 		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(changed(ofPod)))
