@@ -3,6 +3,7 @@
 # A client can write the mark itself. A rule cannot tell who wrote it, and knows no secret that it could share with the webhook.
 #
 # An eviction names its pod and shows no label of it. So each set of the namespace is a parameter, and the pod's name decides.
+# Conditions run once for each parameter, and a selector only once. Hence the mark is a label too. Earlier operators only annotate.
 # Evictions are everybody's, hence failurePolicy Ignore: see pods.yaml.
 #
 # The operator may not evict. It learns whether a rule holds, and whether the webhook answers, by a dry run of the Revision
@@ -18,6 +19,9 @@ spec:
     apiVersion: apps/v1
     kind: StatefulSet
   matchConstraints:
+    objectSelector:
+      matchExpressions:
+        - {key: assent.dev/answered, operator: DoesNotExist}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -88,6 +92,9 @@ spec:
     apiVersion: assent.dev/v1alpha1
     kind: LiStatefulSet
   matchConstraints:
+    objectSelector:
+      matchExpressions:
+        - {key: assent.dev/answered, operator: DoesNotExist}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]

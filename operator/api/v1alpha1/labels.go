@@ -54,7 +54,7 @@ const (
 	AnnotationInPlace = "assent.dev/in-place"
 	// AnnotationEvictionWish on a StatefulPod: an eviction that was requested, as JSON.
 	AnnotationEvictionWish = "assent.dev/eviction-wish"
-	// AnnotationAnswered on an Eviction: the webhook has let the eviction pass.
+	// AnnotationAnswered on an Eviction: the webhook has let the eviction pass. It is set as a label too, by which admission policies skip that eviction.
 	AnnotationAnswered = "assent.dev/answered"
 	// AnnotationMaintenanceStatus on a Node: the answer to a maintenance request, as JSON.
 	AnnotationMaintenanceStatus = "assent.dev/maintenance-status"

@@ -130,6 +130,10 @@ func (e *evictions) remember(ctx context.Context, request plan.EvictionRequest, 
 func answered(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response {
 	metav1.SetMetaDataAnnotation(&eviction.ObjectMeta, v1alpha1.AnnotationAnswered, "true")
 	patches := []jsonpatch.Operation{jsonpatch.NewOperation("add", "/metadata/annotations", eviction.Annotations)}
+	if eviction.Kind != "Revision" { // the probe has to reach the rules, which skip whatever has this label
+		metav1.SetMetaDataLabel(&eviction.ObjectMeta, v1alpha1.AnnotationAnswered, "true")
+		patches = append(patches, jsonpatch.NewOperation("add", "/metadata/labels", eviction.Labels))
+	}
 	switch o := eviction.DeleteOptions; {
 	case about == nil:
 	// A precondition would fail with 409 once the successor is there, which ends kubectl drain. A dry run harms neither Pod, and

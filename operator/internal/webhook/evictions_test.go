@@ -134,6 +134,7 @@ func TestAnswered(t *testing.T) {
 			got := &policyv1.Eviction{}
 			require.NoError(t, json.Unmarshal(patched, got))
 			require.Equal(t, map[string]string{"a": "b", "assent.dev/answered": "true"}, got.Annotations)
+			require.Equal(t, map[string]string{"assent.dev/answered": "true"}, got.Labels)
 			require.Equal(t, types.UID("old"), *got.DeleteOptions.Preconditions.UID)
 			require.Equal(t, ptr.Deref(options, metav1.DeleteOptions{}).GracePeriodSeconds, got.DeleteOptions.GracePeriodSeconds)
 		})
