@@ -103,6 +103,7 @@ func TestCallers(t *testing.T) {
 		"guards":     {"/review-guards", "has no effect", admissionv1.AdmissionRequest{Object: labeled}},
 		"guard-ends": {"/review-guard-ends", "the guard of web ends", admissionv1.AdmissionRequest{OldObject: labeled}},
 		"deletions":  {"/hear-deletions", `"allowed":true`, admissionv1.AdmissionRequest{OldObject: runtime.RawExtension{Object: victim}}},
+		"successors": {"/label-successors", `"allowed":true`, admissionv1.AdmissionRequest{Name: "web-0"}},
 		"evictions": {"/answer-evictions", "pod db-0 leaves its node", admissionv1.AdmissionRequest{
 			Name: victim.Name, SubResource: "eviction", Object: runtime.RawExtension{Object: &policyv1.Eviction{}},
 		}},

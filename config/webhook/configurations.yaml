@@ -93,6 +93,26 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 5
+  # Puts Assent's labels on the successor of a guarded pod that the operator has deleted. It refuses nothing.
+  # Without the webhook the operator finds that Pod by a list, and patches it.
+  - name: successors.assent.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: assent-operator-webhook
+        namespace: assent-system
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+    objectSelector:
+      matchExpressions:
+        - {key: statefulset.kubernetes.io/pod-name, operator: Exists}
+        - {key: assent.dev/index, operator: DoesNotExist}
+    failurePolicy: Ignore
+    sideEffects: None
+    timeoutSeconds: 1
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

@@ -151,10 +151,15 @@ func New(o Options) ([]Link, error) {
 }
 
 // Evictions is the webhook that answers evictions, on the same caches as the links.
-func Evictions(o Options) http.Handler {
+func Evictions(o Options) http.Handler { return webhookAt(webhook.PathEviction, o) }
+
+// Successors is the webhook that labels new Pods of guarded StatefulSets, on the same caches as the links.
+func Successors(o Options) http.Handler { return webhookAt(webhook.PathSuccessor, o) }
+
+func webhookAt(path string, o Options) http.Handler {
 	server := ctrlwebhook.NewServer(ctrlwebhook.Options{}) // never started: it only routes
 	webhook.Register(server, webhook.Options{Cached: o.Cached, Live: o.Live, Writer: o.Writer, Clock: o.Clock, Nodes: o.Nodes, Guarded: o.Guard.Kinds})
-	handler, _ := server.WebhookMux().Handler(&http.Request{URL: &url.URL{Path: webhook.PathEviction}})
+	handler, _ := server.WebhookMux().Handler(&http.Request{URL: &url.URL{Path: path}})
 	return handler
 }
 

@@ -64,6 +64,13 @@ func TestTheBenchmarksAtTinySizes(t *testing.T) {
 		require.Positive(t, rows["restart"].Requests.Own(testbed.Lease), "the new operator's requests are counted")
 	})
 
+	t.Run("a labeled rollout takes no write for its labels", func(t *testing.T) {
+		t.Parallel()
+		samples := run(t, rollout.Options{Peers: "labeled", Pods: 10, Jobs: "roll"})
+		require.Len(t, samples, 1)
+		require.Equal(t, 10, samples[0].Requests[own("create", "pods")])
+		require.Zero(t, samples[0].Requests[own("patch", "pods")])
+	})
 	t.Run("the floor only writes", func(t *testing.T) {
 		t.Parallel()
 		samples := run(t, rollout.Options{Peers: "floor", Pods: 10, Jobs: "create,roll,in-place"})

@@ -37,7 +37,7 @@ func hooks(t *testing.T, objects []*unstructured.Unstructured) []hook {
 			all = append(all, hook{h.Name, h.ClientConfig, h.FailurePolicy, h.TimeoutSeconds, h.NamespaceSelector})
 		}
 	}
-	require.Len(t, all, 8)
+	require.Len(t, all, 9)
 	return all
 }
 

@@ -42,6 +42,11 @@ func (w *World) createGuarded(ctx context.Context, minor kubernetes.Minor, chang
 		set.Spec.PodManagementPolicy, strategyText(set.Spec.UpdateStrategy), set.Spec.PersistentVolumeClaimRetentionPolicy.WhenScaled)
 	w.guarded = &guarded{w: w, minor: minor, watch: newGuardInvariants(w)}
 	w.API.Hooks.Policy = kubernetes.Admission{API: w.API}.Probe
+	w.API.Hooks.Mutate = func(actor string, o client.Object) {
+		if _, isPod := o.(*corev1.Pod); isPod && actor == kubernetes.Controller {
+			w.nodes.must(w.callWebhook(ctx, chain.Successors, o))
+		}
+	}
 	w.nodes.must(w.user.Create(ctx, set))
 }
 

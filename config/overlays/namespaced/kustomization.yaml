@@ -41,6 +41,9 @@ patches:
       - op: add
         path: /webhooks/3/namespaceSelector
         value: *here
+      - op: add
+        path: /webhooks/4/namespaceSelector
+        value: *here
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook

@@ -28,6 +28,9 @@ patches:
       - op: replace
         path: /webhooks/3/clientConfig
         value: {url: "https://127.0.0.1:9443"}
+      - op: replace
+        path: /webhooks/4/clientConfig
+        value: {url: "https://127.0.0.1:9443"}
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook

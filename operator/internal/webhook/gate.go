@@ -29,7 +29,7 @@ const (
 
 // paths are the handlers' paths by the webhooks' names in config/webhook.
 var paths = map[string]string{
-	"policies.assent.dev": PathPolicy, "inspections.assent.dev": PathInspect,
+	"policies.assent.dev": PathPolicy, "inspections.assent.dev": PathInspect, "successors.assent.dev": PathSuccessor,
 	"orders.assent.dev": PathStamp, "sets.assent.dev": PathReview, "evictions.assent.dev": PathEviction,
 	"guards.assent.dev": PathGuard, "guard-ends.assent.dev": PathGuardEnd, "deletions.assent.dev": PathDeletion,
 }

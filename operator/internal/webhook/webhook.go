@@ -19,13 +19,14 @@ import (
 
 // Paths of the webhooks behind the Gate, as their metrics name them.
 const (
-	PathStamp    = "/stamp-orders"
-	PathInspect  = "/answer-inspections"
-	PathReview   = "/review-sets"
-	PathEviction = "/answer-evictions"
-	PathGuard    = "/review-guards"
-	PathGuardEnd = "/review-guard-ends"
-	PathDeletion = "/hear-deletions"
+	PathStamp     = "/stamp-orders"
+	PathInspect   = "/answer-inspections"
+	PathReview    = "/review-sets"
+	PathEviction  = "/answer-evictions"
+	PathGuard     = "/review-guards"
+	PathGuardEnd  = "/review-guard-ends"
+	PathDeletion  = "/hear-deletions"
+	PathSuccessor = "/label-successors"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch;create
@@ -65,14 +66,15 @@ type Options struct {
 // Register adds the webhooks to a server that believes every caller. One that listens needs the Gate.
 func Register(s webhook.Server, o Options) {
 	for path, handler := range map[string]admission.Handler{
-		PathPolicy:   admission.HandlerFunc(o.reviewPolicy),
-		PathStamp:    admission.HandlerFunc(stamp),
-		PathInspect:  &inspections{Options: o},
-		PathReview:   &sets{o},
-		PathEviction: &evictions{o},
-		PathGuard:    admission.HandlerFunc(o.reviewGuard),
-		PathGuardEnd: admission.HandlerFunc(o.reviewGuardEnd),
-		PathDeletion: admission.HandlerFunc(o.hearDeletion),
+		PathPolicy:    admission.HandlerFunc(o.reviewPolicy),
+		PathStamp:     admission.HandlerFunc(stamp),
+		PathInspect:   &inspections{Options: o},
+		PathReview:    &sets{o},
+		PathEviction:  &evictions{o},
+		PathGuard:     admission.HandlerFunc(o.reviewGuard),
+		PathGuardEnd:  admission.HandlerFunc(o.reviewGuardEnd),
+		PathDeletion:  admission.HandlerFunc(o.hearDeletion),
+		PathSuccessor: admission.HandlerFunc(o.labelSuccessor),
 	} {
 		// A panic that is recovered is a refusal; one that breaks the connection lets the request pass.
 		s.Register(path, (&admission.Webhook{Handler: handler}).WithRecoverPanic(false))

@@ -71,6 +71,8 @@ type Change struct {
 
 // Hooks let the world interfere. Any may be nil.
 type Hooks struct {
+	// Mutate may change an object that is created, before Policy sees it.
+	Mutate func(actor string, o client.Object)
 	// Policy is what admission says of an object that is created, also in a dry run: an error refuses it.
 	Policy func(client.Object) error
 	// Admit runs before a write is stored; an error refuses it and nothing happens.
@@ -156,6 +158,9 @@ func (s *Server) create(actor string, obj client.Object, dry bool) error {
 	created, err := s.typed(i.gvk, obj)
 	if err != nil {
 		return err
+	}
+	if s.Hooks.Mutate != nil {
+		s.Hooks.Mutate(actor, created)
 	}
 	if s.Hooks.Policy != nil {
 		if err := s.Hooks.Policy(created); err != nil {

@@ -61,8 +61,12 @@ func New(deps kube.Deps, o Options) *Controller { return &Controller{deps: deps,
 // Reconcile brings one workload one step on. The cache only decides that there is nothing to do.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	in, err := c.observe(ctx, c.deps.Cached, req.NamespacedName)
-	if p := plan.Make(in); err != nil || in.Workload.Asks() && p.Idle() && !c.gone.has(req.NamespacedName) {
+	switch p := plan.Make(in); {
+	case err != nil:
 		return reconcile.Result{}, err
+	case !in.Workload.Asks(), c.gone.has(req.NamespacedName):
+	case p.Idle(), p.OnlyWaits && c.allLabeled(ctx, in.Workload):
+		return reconcile.Result{RequeueAfter: p.Again}, nil
 	}
 	again, err := c.step(ctx, req)
 	switch {

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -108,4 +109,12 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 		}
 	}
 	return reads.Err
+}
+
+// allLabeled says whether it is certain that the watch tells of every Pod of the workload. The list is mostly empty.
+func (c *Controller) allLabeled(ctx context.Context, w *plan.Workload) bool {
+	unlabeled, err := labels.ParseToRequirements("!" + v1alpha1.LabelGuard)
+	reads := &kube.Reads{From: c.deps.Live, Namespace: w.GetNamespace(), Err: err}
+	pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: w.Selector.Add(unlabeled...)}).Items
+	return reads.Err == nil && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return metav1.IsControlledBy(&p, w) })
 }

@@ -74,11 +74,15 @@ type Plan struct {
 	NotGuarded string
 	// Again is when to look again; zero for never.
 	Again time.Duration
+	// OnlyWaits: there is nothing to write, and of all that no cache has, only a Pod without our labels could change that.
+	OnlyWaits bool
 }
 
 // Idle says whether there is nothing to write and nothing to look for.
-func (p *Plan) Idle() bool {
-	return p.Annotation == nil && !p.Remove && p.StandIn == nil && len(p.Wishes) == 0 && !p.enlists() && !p.remakes() && p.Again == 0
+func (p *Plan) Idle() bool { return !p.writes() && p.Again == 0 }
+
+func (p *Plan) writes() bool {
+	return p.Annotation != nil || p.Remove || p.StandIn != nil || len(p.Wishes) > 0 || p.enlists() || p.remakes()
 }
 
 func (p *Plan) enlists() bool {
@@ -97,6 +101,7 @@ func (p *Plan) again(in time.Duration) {
 func Make(in Input) Plan {
 	p := step(in)
 	annotate(in, &p)
+	p.OnlyWaits = p.OnlyWaits && p.Again > 0 && !p.writes()
 	return p
 }
 
@@ -164,13 +169,16 @@ func keep(in Input, members []member) Plan {
 	if g.Refused != in.Set.Spec.Guards.Refused || !maps.Equal(set.Annotations, in.Set.Annotations) {
 		return Plan{StandIn: set, Again: p.Again}
 	}
-	switch w := in.Workload; {
+	if len(members) < in.Workload.expectedPods() || unknown {
+		p.again(podRetry)
+	}
+	switch {
 	case g.Refused != "":
 		p.Again = problemRetry
-	case len(members) < w.expectedPods(), unknown:
-		p.again(podRetry)
-	case !g.PolicyFound, g.Problem != "", w.statefulSet != nil && g.Hold == v1alpha1.HoldByPod:
+	case !g.PolicyFound, g.Problem != "", in.Workload.statefulSet != nil && g.Hold == v1alpha1.HoldByPod, lacksClaims(in, members):
 		p.again(problemRetry)
+	default:
+		p.OnlyWaits = !unknown
 	}
 	return p
 }

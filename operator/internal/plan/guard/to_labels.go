@@ -5,11 +5,14 @@ import (
 	"slices"
 	"strconv"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // Relabel is an object's metadata as it was read, and as it is to be.
@@ -65,6 +68,38 @@ func (m member) labels(set *v1alpha1.LiStatefulSet, revision string) map[string]
 		all[v1alpha1.LabelRestart] = wish
 	}
 	return all
+}
+
+// SuccessorLabels are all labels of a Pod that a StatefulSet is creating, or nil if that is left to enlist. It must be the Pod
+// that an open grant waits for. Any other may follow from an edit, which the stand-in has to show first.
+func SuccessorLabels(standIn *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, pod *corev1.Pod) map[string]string {
+	workload, holds := Held(standIn)
+	owner, revision := metav1.GetControllerOfNoCopy(pod), pod.Labels[appsv1.ControllerRevisionHashLabelKey]
+	if !holds || owner == nil || owner.UID != workload || schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind) != StatefulSetKind {
+		return nil
+	}
+	if !metav1.IsControlledBy(s, standIn) || !statefulpod.Open(s) || s.Spec.State != v1alpha1.Running || s.Spec.Revision != revision {
+		return nil
+	}
+	return member{pod: pod, index: s.Spec.Index, statefulPod: s}.labels(standIn, revision)
+}
+
+// lacksClaims says whether a member mounts a claim of the workload that the input does not have. A Pod may have our labels from its
+// creation on, while its new claim has none, and so is in no cache.
+func lacksClaims(in Input, members []member) bool {
+	known := make(map[string]bool, len(in.Claims))
+	for i := range in.Claims {
+		known[in.Claims[i].Name] = true
+	}
+	for _, m := range members {
+		for i := range m.pod.Spec.Volumes {
+			c := m.pod.Spec.Volumes[i].PersistentVolumeClaim
+			if c != nil && !known[c.ClaimName] && slices.Contains(in.Workload.ClaimNames(m.pod.Name), c.ClaimName) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // held are the labels of a Pod or a claim under the guard.
