@@ -111,10 +111,16 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 	return reads.Err
 }
 
-// allLabeled says whether it is certain that the watch tells of every Pod of the workload. The list is mostly empty.
+// allLabeled says whether it is certain that every Pod of the workload has both labels by which observe lists them.
+// A selector knows no "or", hence two lists. They are mostly empty.
 func (c *Controller) allLabeled(ctx context.Context, w *plan.Workload) bool {
-	unlabeled, err := labels.ParseToRequirements("!" + v1alpha1.LabelGuard)
+	lacks, err := labels.ParseToRequirements("!" + v1alpha1.LabelGuard + "," + v1alpha1.LabelSet + "!=" + w.GetName())
 	reads := &kube.Reads{From: c.deps.Live, Namespace: w.GetNamespace(), Err: err}
-	pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: w.Selector.Add(unlabeled...)}).Items
-	return reads.Err == nil && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return metav1.IsControlledBy(&p, w) })
+	for _, lack := range lacks {
+		pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: w.Selector.Add(lack)}).Items
+		if slices.ContainsFunc(pods, func(p corev1.Pod) bool { return metav1.IsControlledBy(&p, w) }) {
+			return false
+		}
+	}
+	return reads.Err == nil
 }

@@ -1,0 +1,31 @@
+package guard
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/guard"
+)
+
+func TestAPodIsLabeledOnlyWithGuardAndSet(t *testing.T) {
+	w := &plan.Workload{Unstructured: kube.OfKind(plan.StatefulSetKind), Selector: labels.Everything()}
+	w.SetName("db")
+	w.SetUID("db")
+	for name, has := range map[string]labels.Set{
+		"both":        {v1alpha1.LabelGuard: "by-owner", v1alpha1.LabelSet: "db"},
+		"no guard":    {v1alpha1.LabelSet: "db"},
+		"no set":      {v1alpha1.LabelGuard: "by-owner"},
+		"another set": {v1alpha1.LabelGuard: "by-owner", v1alpha1.LabelSet: "web"},
+	} {
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "db-0", Labels: has, OwnerReferences: []metav1.OwnerReference{w.AsOwner()}}}
+		c := New(kube.Deps{Live: fake.NewClientBuilder().WithObjects(pod).Build()}, Options{})
+		require.Equal(t, name == "both", c.allLabeled(t.Context(), w), name)
+	}
+}
