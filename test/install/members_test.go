@@ -117,7 +117,7 @@ func saysWhatToWrite(u *tenant) {
 	u.kubectl(`patch secret db -p {"stringData":{"redis-password":"outdated"}}`)
 	u.kubectl("label statefulset db assent.dev/policy=redis_replication --as=editor")
 	u.prints(visibleIs, "connection: {ports: {redis: PORT}}; the pod's ports are: unusual")
-	u.awaits("set db 3 Waiting .*cannot see 3 of 3 members")
+	u.awaits("set db 3 Waiting .*cannot see 3 of 3 members; see kubectl assent why db")
 	u.prints("get events --field-selector reason=MembersNotVisible", "cannot see")
 
 	u.ships("extends: redis_replication, connection: {ports: {redis: unusual}}")

@@ -5,6 +5,7 @@ package install_test
 import (
 	"fmt"
 	"strings"
+	"syscall"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,6 +44,25 @@ func memberIsDead(u *onCall) {
 	u.takesFirstWay(answer, "restart db --pod=db-2")
 	u.requireReplaced(before, "db-2")
 	start(2) // as the new Pod's kubelet would
+	require.Zero(u, drain.ends())
+}
+
+func memberIsFrozen(u *onCall) {
+	members, start := u.runsEtcd(2403)
+	u.kubectl("label statefulset db assent.dev/policy=etcd")
+	u.awaitsHold(statefulSetController, "db-0")
+	u.says("kubectl assent status db", done, "leader")
+	require.NoError(u, members[2].cmd.Process.Signal(syscall.SIGSTOP))
+	u.says("kubectl assent status db", done, "db-2 .*unresponsive")
+	before := u.pods()
+	_, drain := u.drains("db-0")
+	answer := u.asksWhy("db-0"+u.editor(), waits, "member.down", "pod/db-2: member.down")
+	require.NotContains(u, answer, "override")
+	u.takesFirstWay(answer, "restart db --pod=db-2")
+	u.requireReplaced(before, "db-2")
+	require.NoError(u, members[2].cmd.Process.Kill())
+	members[2].ends()
+	start(2)
 	require.Zero(u, drain.ends())
 }
 

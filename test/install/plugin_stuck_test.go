@@ -37,6 +37,7 @@ var stuckSituations = map[string]func(*onCall){
 	"two sets of an application disagree":     setsDisagree,
 	"the label names no policy":               labelHasNoEffect,
 	"an etcd member is dead":                  memberIsDead,
+	"an etcd member is frozen":                memberIsFrozen,
 	"the ACM asks the wrong port":             portIsWrong,
 	"the password is wrong":                   passwordIsWrong,
 	"a node is dead":                          nodeIsDead,

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
@@ -66,23 +67,30 @@ func (c *Client) Members(ctx context.Context, set *v1alpha1.LiStatefulSet) (map[
 	return got.Members, err
 }
 
-// RoleUnhealthy stands in for the role of a member that is not healthy.
-const RoleUnhealthy = "unhealthy"
+// These stand in for the role of a member that is not healthy, and of one that timed out while another was healthy.
+const (
+	RoleUnhealthy    = "unhealthy"
+	RoleUnresponsive = "unresponsive"
+)
 
 func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 	members := map[string]Member{}
 	facts := response.GetFacts().GetFields() // as docs/reference/facts.md has them
 	roles := facts["members"].GetStructValue().GetFields()
 	leader := facts["election"].GetStructValue().GetFields()["leader"].GetStringValue()
+	someHealthy := false // if not, a time-out is more likely the network's or the login's fault
+	for _, m := range roles {
+		someHealthy = someHealthy || m.GetStructValue().GetFields()["healthy"].GetBoolValue()
+	}
 	for name, pod := range facts["pods"].GetStructValue().GetFields() {
-		m := Member{
-			Role: roles[name].GetStructValue().GetFields()["role"].GetStringValue(),
-			Zone: pod.GetStructValue().GetFields()["zone"].GetStringValue(),
-		}
-		healthy, known := roles[name].GetStructValue().GetFields()["healthy"]
+		says := roles[name].GetStructValue().GetFields()
+		m := Member{Role: says["role"].GetStringValue(), Zone: pod.GetStructValue().GetFields()["zone"].GetStringValue()}
+		healthy, known := says["healthy"]
 		switch {
 		case known && !healthy.GetBoolValue(): // Kubernetes may still call the pod available
 			m.Role = RoleUnhealthy
+		case someHealthy && connection.TimedOut(says["unknown"].GetStructValue().GetFields()["healthy"].GetStringValue()):
+			m.Role = RoleUnresponsive
 		case name == leader:
 			m.Role = "leader"
 		}

@@ -34,6 +34,7 @@ var (
 	pdbBlocks  = advice{endsWhen: "one PDB selects the pod, and allows a disruption", stuck: true, follows: true, ways: []way{callOff, loosenPDB}, details: []way{listPDBs}}
 	denied     = advice{endsWhen: "the change is called off, or the policy is edited", ofPolicy: true, person: true, ways: []way{callOff, skipChecks, relaxPolicy}}
 	settling   = advice{endsWhen: "the pause after the members' last change is over, by itself", ofPolicy: true, inLine: true, follows: true}
+	catchingUp = advice{endsWhen: "the member has caught up, which it usually does by itself", ofPolicy: true, follows: true, ways: []way{callOff, skipLag}}
 	deferred   = advice{
 		endsWhen: "the policy no longer objects; it is asked whenever the facts change", ofPolicy: true, ways: []way{callOff, skipChecks, relaxPolicy},
 	}
@@ -144,6 +145,9 @@ var healthRisks = map[string]string{
 
 // goesLast are the library's codes that only set the order.
 var goesLast = map[string]bool{"leader.last": true, "primary.last": true, "shards.leader_last": true}
+
+// catchesUp are codes that every healthy rollout gives for a while.
+var catchesUp = map[string]bool{"caught_up.lagging": true, "caught_up.catching_up": true}
 
 func riskOf(code string) string {
 	check, _, _ := strings.Cut(code, ".")

@@ -29,9 +29,9 @@ type Input struct {
 	Nodes map[string]Node
 	// Siblings are the application's other sets. Of one without StatefulPods, status.cause counts.
 	Siblings []Input
-	// Unhealthy are pods whose members say so themselves. OwnPolicy: a Policy of the namespace decides.
+	// Unhealthy has, by pod, an adjective for each member that is down by the ACM's newest facts. OwnPolicy: a Policy of the namespace decides.
 	// TopDown: the StatefulSet's update strategy keeps lower pods waiting behind the highest old one. Only the plugin knows these.
-	Unhealthy          []string
+	Unhealthy          map[string]string
 	OwnPolicy, TopDown bool
 	Shell              Shell
 }

@@ -82,7 +82,7 @@ func (f *Finder) findFaults(inFlight map[string]Step) {
 		since = &c.LastTransitionTime
 	}
 	for _, m := range f.in.Set.Status.SilentMembers {
-		f.faults[m.Pod] = f.about(m.Pod, Step{}).cause(CodeMemberDown, m.Pod+" is Ready, but its member does not answer: "+m.Message, since)
+		f.faults[m.Pod] = f.memberDown(m.Pod, "does not answer: "+m.Message, since)
 	}
 	for pod, step := range inFlight {
 		f.faults[pod] = f.about(pod, step).underWay()
@@ -102,18 +102,26 @@ func (f *Finder) findFaults(inFlight map[string]Step) {
 
 // addUnhealthy blames no member if none is well: without a quorum, the survivors report themselves unhealthy too.
 func (f *Finder) addUnhealthy() {
-	further := slices.DeleteFunc(slices.Clone(f.in.Unhealthy), func(pod string) bool { return f.faults[pod].Subject != "" })
+	var further []string
+	for i := range f.in.StatefulPods {
+		if pod := f.in.StatefulPods[i].Name; f.in.Unhealthy[pod] != "" && f.faults[pod].Subject == "" {
+			further = append(further, pod)
+		}
+	}
 	if len(f.faults)+len(further) >= int(f.in.Set.Status.Replicas) {
 		return
 	}
 	for _, pod := range further {
-		// An Operation's status lags behind its grants, and the ACM may have been asked after the Pod's deletion.
-		if slices.ContainsFunc(f.in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && statefulpod.Open(&p) }) {
-			f.faults[pod] = f.about(pod, Step{}).cause(CodeUnderWay, "its step is approved", nil)
-			continue
-		}
-		f.faults[pod] = f.about(pod, Step{}).cause(CodeMemberDown, pod+" is Ready, but its member is unhealthy", nil)
+		f.faults[pod] = f.memberDown(pod, "is "+f.in.Unhealthy[pod], nil)
 	}
+}
+
+// memberDown spares a pod with an open grant. An Operation's status lags behind its grants, and the member may have been asked after the Pod's deletion.
+func (f *Finder) memberDown(pod, how string, since *metav1.Time) Cause {
+	if slices.ContainsFunc(f.in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && statefulpod.Open(&p) }) {
+		return f.about(pod, Step{}).cause(CodeUnderWay, "its step is approved", nil)
+	}
+	return f.about(pod, Step{}).cause(CodeMemberDown, pod+" is Ready, but its member "+how, since)
 }
 
 func byName(pods []corev1.Pod) map[string]*corev1.Pod {

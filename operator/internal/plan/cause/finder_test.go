@@ -57,13 +57,20 @@ func deny(in *Input)      { in.Operations[0].Status.Instances[0].State = v1alpha
 func halfDone(in *Input)  { in.Set.Status.UpdatedReplicas = 1 }
 func silent(in *Input)    { in.Set.Status.SilentMembers = []v1alpha1.PolicyMember{{Pod: "db-2"}} }
 
-func granted(in *Input) { in.StatefulPods[1].Spec.Grant = &v1alpha1.Grant{Decision: "d"} }
+func granted(in *Input) { in.StatefulPods[2].Spec.Grant = &v1alpha1.Grant{Decision: "d"} }
 
 func unseen(in *Input) {
 	in.Set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, Reason: reasonNotVisible}}
 }
 
-func unhealthy(pods ...string) func(*Input) { return func(in *Input) { in.Unhealthy = pods } }
+func unhealthy(pods ...string) func(*Input) {
+	return func(in *Input) {
+		in.Unhealthy = map[string]string{"of-another-set-0": "unhealthy", "of-another-set-1": "unhealthy"}
+		for _, pod := range pods {
+			in.Unhealthy[pod] = "unhealthy"
+		}
+	}
+}
 
 func editRefused(in *Input) {
 	in.Set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionPolicyAccepted, Status: metav1.ConditionFalse, Reason: "Refused"}}
@@ -109,7 +116,8 @@ func TestStatus(t *testing.T) {
 		"no undo that would wait too":     {rollout("shop.backup").with(halfDone), "pod/db-0 shop.backup override!"},
 		"no override beside a full cap":   {rollout("shop.backup cap.full"), "pod/db-0 shop.backup undo"},
 		"a new leader settles by itself":  {rollout("leader.settling"), ""},
-		"unhealthy, as it is replaced":    {rollout(short).with(unhealthy("db-1"), granted), ""},
+		"unhealthy, as it is replaced":    {rollout(short).with(unhealthy("db-2"), granted), ""},
+		"silent, as it is replaced":       {rollout(short).with(unseen, silent, granted), ""},
 		"a pause is its own cause":        {rollout("set.paused").with(down("")), "pod/db-0 set.paused resume"},
 		"crash in another set":            {rollout(short).with(sibling("log")), "pod/log-0 pod.crashes edit undo"},
 		"no echo from another set":        {rollout("cap.full").with(sibling("db")), ""},
@@ -150,4 +158,11 @@ func TestAnOfferedPolicyHidesNoBundle(t *testing.T) {
 	s := situation{Input: rollout(), message: "apply a Policy"}
 	s.Set.Spec.Policy = s.Set.Name
 	require.Contains(t, createPolicy(s).Command, `metadata: {name: "db-login"}`)
+}
+
+func TestAMemberThatCatchesUpIsWaitedFor(t *testing.T) {
+	s := New(*rollout("caught_up.lagging").with(halfDone)).Status()
+	require.Contains(t, s.EndsWhen, "by itself")
+	require.Regexp(t, "^wait; ", s.WaysOut[0].Does)
+	require.NotEmpty(t, s.WaysOut[0].Risk)
 }

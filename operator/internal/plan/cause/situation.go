@@ -58,6 +58,8 @@ func (s situation) reason(r v1alpha1.Reason) Cause {
 		c.advice.follows = aboutHealth(r.Code)
 	case aboutHealth(r.Code) && strings.HasSuffix(r.Code, ".settling"):
 		c.advice = settling
+	case catchesUp[r.Code]:
+		c.advice = catchingUp
 	default:
 		c.advice = deferred
 		c.advice.follows, c.advice.inLine = aboutHealth(r.Code), goesLast[r.Code]

@@ -39,6 +39,12 @@ func skipChecks(s situation) Way {
 	return s.override("skip the rule for "+s.pod, args...).risks(cmp.Or(risk, "the pod goes although the rule objects, which may cost data"))
 }
 
+func skipLag(s situation) Way {
+	w := skipChecks(s)
+	w.Does = "wait; only if the member never catches up, " + w.Does
+	return w
+}
+
 func force(s situation) Way {
 	if s.op == nil {
 		return Way{}

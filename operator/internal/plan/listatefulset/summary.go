@@ -77,7 +77,7 @@ func (v *view) summary(old v1alpha1.Summary, told []metav1.Condition) v1alpha1.S
 		if s.WaitingFor != "" {
 			s.WaitingFor += "; "
 		}
-		s.WaitingFor += c.Message
+		s.WaitingFor += v.brief(c)
 	}
 	if s.State == old.State && subject(s) == subject(old) && old.Since != nil {
 		s.Since = old.Since
@@ -88,6 +88,14 @@ func (v *view) summary(old v1alpha1.Summary, told []metav1.Condition) v1alpha1.S
 		s.Since = &now
 	}
 	return s
+}
+
+// brief keeps only the first clause about members. Their errors and the advice would make kubectl's table several screens wide.
+func (v *view) brief(c metav1.Condition) string {
+	if end := strings.IndexAny(c.Message, ";,"); end > 0 && c.Type == v1alpha1.ConditionMembersVisible {
+		return c.Message[:end] + "; see kubectl assent why " + v.in.Set.Name
+	}
+	return c.Message
 }
 
 func (v *view) headline() v1alpha1.Summary {

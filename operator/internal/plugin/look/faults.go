@@ -46,8 +46,8 @@ func (c *Cluster) readFaults(ctx context.Context, s *Set) error {
 	return nil
 }
 
-// Causes traces the set's waits. Unhealthy are the application's pods whose members report that.
-func (s *Set) Causes(shell cause.Shell, unhealthy ...string) *cause.Finder {
+// Causes traces the set's waits. Unhealthy is as in cause.Input, and may be nil.
+func (s *Set) Causes(shell cause.Shell, unhealthy map[string]string) *cause.Finder {
 	in := s.input(shell, unhealthy)
 	for _, other := range s.Application {
 		if other != s {
@@ -57,8 +57,8 @@ func (s *Set) Causes(shell cause.Shell, unhealthy ...string) *cause.Finder {
 	return cause.New(in)
 }
 
-func (s *Set) input(shell cause.Shell, unhealthy []string) cause.Input {
-	in := cause.Input{Set: s.LiStatefulSet, StatefulPods: s.StatefulPods, Pods: s.pods, Nodes: s.nodes, Shell: shell}
+func (s *Set) input(shell cause.Shell, unhealthy map[string]string) cause.Input {
+	in := cause.Input{Set: s.LiStatefulSet, StatefulPods: s.StatefulPods, Pods: s.pods, Nodes: s.nodes, Shell: shell, Unhealthy: unhealthy}
 	if w := s.Workload; w != nil {
 		in.TopDown = guard.FromTheTop(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision
 	}
@@ -66,11 +66,6 @@ func (s *Set) input(shell cause.Shell, unhealthy []string) cause.Input {
 	for i := range s.Operations {
 		if !s.Operations[i].Ended() {
 			in.Operations = append(in.Operations, &s.Operations[i])
-		}
-	}
-	for i := range s.StatefulPods {
-		if name := s.StatefulPods[i].Name; slices.Contains(unhealthy, name) {
-			in.Unhealthy = append(in.Unhealthy, name)
 		}
 	}
 	return in

@@ -55,10 +55,10 @@ const mostCauses = 10
 
 // podCauses adds a cause for the chosen pods that are not at rest. Pods with the same root share one.
 func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *look.Set, chosen func(*Pod) bool) {
-	causes := set.Causes(r.Shell)
+	causes := set.Causes(r.Shell, nil)
 	pods := slices.DeleteFunc(podsOf(set, causes), func(p Pod) bool { return p.own.Subject == "" || !chosen(&p) })
 	if slices.ContainsFunc(pods, func(p Pod) bool { return p.own.Follows() }) {
-		causes = set.Causes(r.Shell, r.unhealthy(ctx, set)...)
+		causes = set.Causes(r.Shell, r.unhealthy(ctx, set))
 	}
 	first := map[string]int{}
 	for i := range pods {
@@ -84,11 +84,12 @@ func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *look.Set, ch
 }
 
 // unhealthy is newer than the set's status, which learns of a dead member within half a minute.
-func (r *Reporter) unhealthy(ctx context.Context, set *look.Set) (pods []string) {
+func (r *Reporter) unhealthy(ctx context.Context, set *look.Set) map[string]string {
+	pods := map[string]string{}
 	members, _ := r.members(ctx, set)
 	for name, m := range members {
-		if m.Role == inspect.RoleUnhealthy {
-			pods = append(pods, name)
+		if m.Role == inspect.RoleUnhealthy || m.Role == inspect.RoleUnresponsive {
+			pods[name] = m.Role
 		}
 	}
 	return pods

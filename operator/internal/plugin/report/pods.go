@@ -153,7 +153,7 @@ const mostObstacles = 5
 // obstacles are the application's pods that are down or in flight, but for one.
 func obstacles(set *look.Set, but string) []Obstacle {
 	var all []Obstacle
-	for _, c := range set.Causes(cause.Shell{}).Obstacles() {
+	for _, c := range set.Causes(cause.Shell{}, nil).Obstacles() {
 		if pod, _ := c.Pod(); pod != "" && pod != but && len(all) < mostObstacles {
 			all = append(all, Obstacle{set.Namespace, pod, c.Message})
 		}

@@ -168,7 +168,7 @@ func (r *Reporter) place(ctx context.Context, s *Set, zones map[string]string, a
 }
 
 func (r *Reporter) setOf(s *look.Set) Set {
-	causes := s.Causes(r.Shell)
+	causes := s.Causes(r.Shell, nil)
 	set := Set{
 		Namespace: s.Namespace, Name: s.Name, Kind: s.WorkloadKind(), Application: s.ApplicationName(), Policy: s.Spec.Policy,
 		Summary: s.Status.Summary, Wanted: listatefulset.Replicas(s.LiStatefulSet), Available: s.Status.AvailableReplicas, Updated: s.Status.UpdatedReplicas,

@@ -110,7 +110,7 @@ func (r *Reporter) addSet(a *Why, set *look.Set) {
 	if len(a.Causes) > 0 && meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionStalled) {
 		a.Outcome = NeedsPerson
 	}
-	causes := set.Causes(r.Shell)
+	causes := set.Causes(r.Shell, nil)
 	all := causes.OfSet()
 	if set.Behind() {
 		all = []cause.Cause{causes.Behind()}
@@ -238,7 +238,7 @@ func (r *Reporter) whyNode(ctx context.Context, a *Why, name string) (bool, erro
 		return false, err
 	}
 	for _, set := range sets {
-		for _, p := range podsOf(set, set.Causes(r.Shell)) {
+		for _, p := range podsOf(set, set.Causes(r.Shell, nil)) {
 			if p.Node == name && !p.hasLeft() {
 				pods++
 			}

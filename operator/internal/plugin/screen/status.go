@@ -69,7 +69,8 @@ func (p *page) set(s *report.Set) {
 	told := slices.ContainsFunc(s.Pods, func(pod report.Pod) bool { return pod.Message != "" && strings.HasSuffix(s.WaitingFor, pod.Message) })
 	if c := s.Cause; c != nil {
 		p.prose(stem, stem.text, span{"cause: " + causeLine(c, "set/"+s.Name), bold})
-		told = told || s.WaitingFor == c.Message
+		brief, _, _ := strings.Cut(s.WaitingFor, "; see kubectl")
+		told = told || strings.HasPrefix(c.Message, brief)
 	}
 	if s.WaitingFor != "" && !told {
 		p.prose(stem, stem.text, span{text: s.WaitingFor})
