@@ -332,7 +332,7 @@ simulate: ## Random faults, stale reads and answers against the whole chain in m
 bench-acm: ## The ACM beside a plain gRPC call and the stock OPA server, on the same policy and facts: one table
 	$(call say,decisions a second)
 	@go run ./test/bench/cmd/decisions
-	@GOGC=400 go test -run '^$$' -bench Batch -benchtime 3s ./acm/internal/engine | awk -F '[ \t=-]+' ' \
+	@GOGC=200 go test -run '^$$' -bench Batch -benchtime 3s ./acm/internal/engine | awk -F '[ \t=-]+' ' \
 		/wanted\/s/ { printf "| evaluation alone in batches, %d checks | at least %d a second | %d | %s |\n", \
 			$$2, $$(NF-1), $$(NF-3), ($$(NF-3) >= $$(NF-1) ? "yes" : "**no**"); next } \
 		!/^(goos|goarch|pkg|cpu|PASS|ok)/'

@@ -66,9 +66,10 @@ spec:
             # The binary itself, and what is allocated during a collection, come on top.
             - name: GOMEMLIMIT
               value: "750MiB"
-            # Decisions leave much garbage and little else: collecting it less often makes them a third cheaper.
+            # Decisions leave much garbage and little else: collecting it less often makes them cheaper.
+            # Each further 100 costs about 100 MiB for 1,000 Policies.
             - name: GOGC
-              value: "400"
+              value: "200"
             # OPA's downloader keeps an OCI image in files while it reads it. Every container has a writable /dev/shm, and an
             # emptyDir would make kubectl drain refuse this pod.
             - name: TMPDIR

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/open-policy-agent/opa/v1/ast"
@@ -30,6 +31,8 @@ type Bundle struct {
 	tests   map[string]*ast.Module
 	modules map[string]*ast.Module
 	allData map[string]any
+	// sharedTesting is withTesting without tests. It compiles once, for all Policies that only set this bundle's thresholds.
+	sharedTesting func() (*ast.Compiler, error)
 }
 
 // loadTimeout is for what takes long in few steps, such as built-ins over huge values. No machine is busy enough to reach it.
@@ -104,7 +107,7 @@ func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {
 	if earlier := (Report{Passed: g.Passed[b.Revision]}); g.Untested || earlier.Passed > 0 {
 		return &Loaded{Bundle: b, Policy: policy, Tests: earlier, Content: c}, earlier, nil
 	}
-	report, err := g.test(ctx, b)
+	report, err := g.test(ctx, c, b)
 	if err != nil {
 		return nil, report, err
 	}
@@ -141,8 +144,9 @@ func (l *Library) compile(c *Content) (*Bundle, error) {
 	}
 	m, raw := b.Manifest, c.Files[manifestName]
 	b.Revision = l.revision(m, c)
-	if c.sameRules != nil {
-		b.modules, b.Compiler = c.sameRules.modules, c.sameRules.Compiler
+	b.sharedTesting = sync.OnceValues(func() (*ast.Compiler, error) { return l.withTesting(b, nil) })
+	if same := c.sameRules; same != nil {
+		b.modules, b.Compiler, b.sharedTesting = same.modules, same.Compiler, same.sharedTesting
 	} else if err := b.parse(c); err != nil {
 		return nil, err
 	} else if b.Compiler, err = l.compiled(b.Data, false, l.modules, b.modules); err != nil {

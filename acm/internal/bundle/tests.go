@@ -65,12 +65,12 @@ func (l *Loaded) Results() []TestResult {
 
 // test runs the bundle's tests in a compiler of their own with failing built-ins raised, which stock `opa test`
 // cannot do. The error is a Problems with every test that failed.
-func (g Gate) test(ctx context.Context, b *Bundle) (Report, error) {
-	asking, err := g.Library.askBlind(b.Manifest.Policy)
-	if err != nil {
-		return Report{}, err
+func (g Gate) test(ctx context.Context, c *Content, b *Bundle) (Report, error) {
+	compile := b.sharedTesting
+	if !c.OnlyThresholds() {
+		compile = func() (*ast.Compiler, error) { return g.Library.withTesting(b, b.tests) }
 	}
-	compiler, err := g.Library.compiled(b.allData, true, g.Library.modules, g.Library.testing, b.modules, b.tests, asking)
+	compiler, err := compile()
 	if err != nil {
 		return Report{}, err
 	}
@@ -89,6 +89,15 @@ func (g Gate) test(ctx context.Context, b *Bundle) (Report, error) {
 	report.Steps = steps.taken
 	report.cover(coverage.Report(b.modules), b)
 	return report, report.problems()
+}
+
+// withTesting compiles a bundle with the library's test helpers, the module of askBlind, and the tests.
+func (l *Library) withTesting(b *Bundle, tests map[string]*ast.Module) (*ast.Compiler, error) {
+	asking, err := l.askBlind(b.Manifest.Policy)
+	if err != nil {
+		return nil, err
+	}
+	return l.compiled(b.allData, true, l.modules, l.testing, b.modules, tests, asking)
 }
 
 func runTests(ctx context.Context, b *Bundle, compiler *ast.Compiler, steps *meter) ([]*tester.Result, error) {

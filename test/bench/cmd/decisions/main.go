@@ -23,7 +23,7 @@ func main() {
 	root := flag.String("root", ".", "root of the repository")
 	flag.Parse()
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // as config/acm/deployment.yaml has it; the peers in this process gain from it, too
+		debug.SetGCPercent(200) // as config/acm/deployment.yaml has it; the peers in this process gain from it, too
 	}
 	if err := run(decisions.Options{Root: *root, Length: *length, Pods: *pods, Shards: *shards, Out: os.Stdout}); err != nil {
 		fmt.Fprintln(os.Stderr, "measuring:", err)
