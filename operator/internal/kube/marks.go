@@ -4,8 +4,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 )
 
 // MarksLast is how long a mark is kept.
@@ -33,14 +31,6 @@ func (m *Marks) Note(sent time.Time, resourceVersion string) {
 	if v := number(resourceVersion); v > 0 {
 		m.list = append(m.list, mark{sent, v})
 	}
-}
-
-// Newest is the highest resourceVersion in one cached list of Pods.
-func Newest(cached []corev1.Pod) (newest uint64) {
-	for i := range cached {
-		newest = max(newest, version(&cached[i]))
-	}
-	return newest
 }
 
 // Prove says whether a cache that shows that version of a Pod has every change from before that time.

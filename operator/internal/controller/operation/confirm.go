@@ -34,11 +34,6 @@ func lag(in plan.Input) time.Duration {
 // confirm proves once, for all grants of a look, that the cache was as new as the API server. If it was not, confirm corrects
 // the input and returns false. StatefulPods and Operations need no proof: this process writes them.
 func (c *Controller) confirm(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) (bool, error) {
-	if len(in.Resting) > 0 {
-		if err := c.proveByEcho(ctx, in, grants, app); err != nil {
-			return false, err
-		}
-	}
 	sets, err := kube.ByName[v1alpha1.LiStatefulSet](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.Sets))
 	if err != nil {
 		return false, err
@@ -49,8 +44,12 @@ func (c *Controller) confirm(ctx context.Context, in *plan.Input, grants []plan.
 	same := kube.Same(in.Sets, sets)
 	in.Sets = sets
 	blocks, err := c.confirmBlocks(ctx, in)
-	if err != nil || len(in.Resting) > 0 {
+	switch {
+	case err != nil, c.podsProven(in, app):
+		app.touched = time.Time{}
 		return same && blocks, err
+	case len(in.Resting) > 0:
+		return false, c.sendEcho(ctx, in, grants, app)
 	}
 	pods, err := c.confirmPods(ctx, in)
 	return same && blocks && pods, err
@@ -82,13 +81,15 @@ func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, e
 	return kube.Same(unsure, live), err
 }
 
-// confirmPods needs no request while the operator's own writes of Pods come back through the cache.
+// podsProven says whether the cached Pods are new enough. That takes no request while the operator's own writes of Pods come back through the cache.
+func (c *Controller) podsProven(in *plan.Input, app *application) bool {
+	allowed := lag(*in)
+	return in.Size() == 0 || allowed > 0 && (onlyAdds(in) || c.deps.Marks.Prove(app.newestPod, c.deps.Clock.Now().Add(-allowed)))
+}
+
+// confirmPods compares the cached Pods with a live list.
 func (c *Controller) confirmPods(ctx context.Context, in *plan.Input) (bool, error) {
-	n, now := len(in.StatefulPods), c.deps.Clock.Now()
-	if n == 0 || lag(*in) > 0 && (onlyAdds(in) || c.deps.Marks.Prove(kube.Newest(in.Pods), now.Add(-lag(*in)))) {
-		return true, nil
-	}
-	live := &corev1.PodList{}
+	now, live := c.deps.Clock.Now(), &corev1.PodList{}
 	err := c.deps.Live.List(ctx, live, client.InNamespace(in.Application.Namespace), client.MatchingLabels{v1alpha1.LabelApplication: in.Application.Name})
 	if err != nil {
 		return false, fmt.Errorf("listing pods: %w", err)

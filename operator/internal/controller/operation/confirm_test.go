@@ -31,12 +31,15 @@ func (b *bench) freeze() {
 	b.c.deps.Cached = stale
 }
 
-// writesPod changes a Pod as the statefulpod controller would.
+// writesPod changes a Pod as the statefulpod controller would. The watch tells of it, unless it is frozen.
 func (b *bench) writesPod() {
 	pod := b.podNamed("db-1")
 	pod.Labels["written"] = pod.ResourceVersion
 	require.NoError(b, b.Update(b.Context(), pod))
 	b.c.deps.Marks.Note(b.c.deps.Clock.Now(), pod.ResourceVersion)
+	cached := &corev1.Pod{}
+	require.NoError(b, b.c.deps.Cached.Get(b.Context(), client.ObjectKeyFromObject(pod), cached))
+	b.c.Requests(cached)
 }
 
 func (b *bench) pass(d time.Duration) {

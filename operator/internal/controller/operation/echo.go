@@ -20,17 +20,16 @@ var (
 	errReadAll   = errors.New("the whole application has to be read")
 )
 
-// proveByEcho confirms the Pods of a look that left blocks out. A live list would cost as much as the application is large. So
+// sendEcho gets a mark for a look that left blocks out. A live list would cost as much as the application is large. So
 // it writes to a Pod that is about to go, and waits until the watch tells of that write. The list is the last resort.
-func (c *Controller) proveByEcho(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) error {
+// It returns errAwaitEcho or errReadAll.
+func (c *Controller) sendEcho(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) error {
 	now, touched := c.deps.Clock.Now(), app.touched
 	app.touched = time.Time{}
 	at := slices.IndexFunc(in.Pods, func(p corev1.Pod) bool { return p.Name == grants[0].StatefulPod.Name })
 	switch {
 	case lag(*in) == 0:
 		return errReadAll
-	case onlyAdds(in), c.deps.Marks.Prove(app.newestPod, now.Add(-lag(*in))):
-		return nil
 	case now.Sub(touched) < lag(*in):
 		app.touched = touched
 		return errAwaitEcho
