@@ -37,6 +37,9 @@ spec:
       expression: >-
         params == null ||
         (request.operation == 'CREATE' ? object : oldObject).metadata.?ownerReferences.orValue([]).exists(o, o.uid == params.metadata.uid)
+    # The kubelet deletes each pod once more when it has stopped.
+    - name: not-yet-deleted
+      expression: request.operation == 'CREATE' || !has(oldObject.metadata.deletionTimestamp)
   variables:
     # Setting: who Kubernetes' StatefulSet controller is, with and without --use-service-account-credentials.
     - name: statefulSetControllers
@@ -60,7 +63,7 @@ spec:
     # DisruptionTarget before they delete.
     - name: lost
       expression: >-
-        has(oldObject.metadata.deletionTimestamp) || oldObject.?status.?phase.orValue('') in ['Failed', 'Succeeded'] ||
+        oldObject.?status.?phase.orValue('') in ['Failed', 'Succeeded'] ||
         oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'DisruptionTarget' && c.status == 'True')
   validations:
     - expression: "variables.probe || !variables.byController || !variables.guarded || variables.lost"

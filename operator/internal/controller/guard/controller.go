@@ -35,8 +35,10 @@ const (
 	workers = 16
 	// conflictRetry is when to look again after somebody else wrote first.
 	conflictRetry = 50 * time.Millisecond
-	// coalesceFor gathers the many changes of one rollout.
-	coalesceFor = 50 * time.Millisecond
+	// coalesceFor gathers the many changes of one rollout. Each look plans all pods, so a large set gathers for gatherForPod a pod.
+	coalesceFor  = 50 * time.Millisecond
+	gatherForPod = 2 * time.Millisecond
+	gatherAtMost = time.Second
 )
 
 // Options say what is guarded.
@@ -124,8 +126,12 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), name)}
 }
 
-func (c *Controller) gatherFor(o client.Object, _ reconcile.Request) time.Duration {
-	return c.churn.gatherFor(o.GetNamespace(), c.deps.Clock.Now())
+func (c *Controller) gatherFor(o client.Object, r reconcile.Request) time.Duration {
+	least, set := c.churn.gatherFor(o.GetNamespace(), c.deps.Clock.Now()), &v1alpha1.LiStatefulSet{}
+	if c.deps.Cached.Get(context.Background(), r.NamespacedName, set, kube.Shared) != nil {
+		return least
+	}
+	return max(least, min(time.Duration(set.Status.Replicas)*gatherForPod, gatherAtMost))
 }
 
 // SetupWithManager starts the watches. A stand-in's status changes after its PodIndexes do, so those need no watch.
