@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -318,6 +319,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.StatefulPod{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&corev1.Pod{}, kube.Coalesce(coalesceFor, c.Requests), counted).
+		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.underPDB), builder.WithPredicates(allowsMore)).
 		WatchesRawSource(source.Channel(c.asker.Changed(), announced)).
 		Complete(c)
 }

@@ -8,11 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
@@ -42,7 +40,7 @@ func toBudgets(in Input) budgets {
 		switch {
 		case b.Name == want.Name && ours(in.Set, b), metav1.IsControlledBy(b, in.Set):
 			mine = b
-		case selects(b, in.Pods), slices.ContainsFunc(in.Resting, func(r *Block) bool { return slices.Contains(r.selectedBy, b.Name) }):
+		case workload.Selects(b, in.Pods...), slices.ContainsFunc(in.Resting, func(r *Block) bool { return slices.Contains(r.selectedBy, b.Name) }):
 			others = append(others, b.Name)
 		}
 	}
@@ -119,12 +117,4 @@ func budget(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 func budgetIsAsWanted(have, want *policyv1.PodDisruptionBudget) bool {
 	return carries(have.Labels, want.Labels) && reflect.DeepEqual(have.Spec.MinAvailable, want.Spec.MinAvailable) &&
 		have.Spec.MaxUnavailable == nil && equality.Semantic.DeepEqual(have.Spec.Selector, want.Spec.Selector)
-}
-
-func selects(b *policyv1.PodDisruptionBudget, pods []corev1.Pod) bool {
-	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-	if err != nil {
-		return false // the API server lets no such selector in
-	}
-	return slices.ContainsFunc(pods, func(p corev1.Pod) bool { return selector.Matches(labels.Set(p.Labels)) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Block is all that a look needs of a block at rest. Each of its wanted indices has one pod, which is available and no canary.
@@ -150,7 +151,7 @@ func sumUp(number int32, part *Input, f facts) *Block {
 		b.running = withOnce(b.running, part.StatefulPods[i].Status.PodRevision)
 	}
 	for i := range part.Budgets {
-		if selects(&part.Budgets[i], part.Pods) {
+		if workload.Selects(&part.Budgets[i], part.Pods...) {
 			b.selectedBy = append(b.selectedBy, part.Budgets[i].Name)
 		}
 	}

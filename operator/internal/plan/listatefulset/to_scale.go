@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Scale lets a PDB with maxUnavailable or a percentage count the set's pods.
@@ -44,7 +45,7 @@ func toScale(in Input, s desired, l layout) Scale {
 	replicas := Replicas(in.Set)
 	needed, behind := false, false
 	for i := range in.Budgets {
-		if b := &in.Budgets[i]; needsScale(b) && (selects(b, in.Pods) || slices.ContainsFunc(in.Resting, selectedBy(b))) {
+		if b := &in.Budgets[i]; needsScale(b) && (workload.Selects(b, in.Pods...) || slices.ContainsFunc(in.Resting, selectedBy(b))) {
 			allowed := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
 			needed, behind = true, behind || b.Status.ExpectedPods < replicas || allowed != nil && allowed.Reason == policyv1.SyncFailedReason
 		}

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -17,7 +16,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
-// budgetRetry is when to look at the users' disruption budgets again. They matter too seldom for a watch.
+// budgetRetry is when to look at the users' disruption budgets again. The watch tells only of one that allows more disruptions.
 const budgetRetry = 2 * time.Second
 
 // LooksAtBudgets says whether a guarded pod may be waiting to leave its node.
@@ -36,9 +35,8 @@ func (w *world) withinBudget(i *instance) v1alpha1.Reason {
 	var b *policyv1.PodDisruptionBudget
 	for n := range w.in.Budgets {
 		next := &w.in.Budgets[n]
-		selector, err := metav1.LabelSelectorAsSelector(next.Spec.Selector)
 		switch {
-		case err != nil, !selector.Matches(labels.Set(pod.Labels)), metav1.IsControlledBy(next, i.set):
+		case !workload.Selects(next, *pod), metav1.IsControlledBy(next, i.set):
 		case b != nil:
 			return v1alpha1.Reason{Code: question.CodeCapFull, Message: fmt.Sprintf(
 				"PodDisruptionBudgets %s and %s both select the pod, and Kubernetes evicts no such pod; delete one", min(b.Name, next.Name), max(b.Name, next.Name))}

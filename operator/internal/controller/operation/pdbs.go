@@ -1,0 +1,42 @@
+package operation
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/workload"
+)
+
+// allowsMore passes a user's PDB whose status lets a further pod go. That status comes after the last pod's Ready, which is the
+// application's own last event.
+var allowsMore = predicate.Funcs{
+	CreateFunc: func(event.CreateEvent) bool { return false },
+	UpdateFunc: func(e event.UpdateEvent) bool {
+		was, is := e.ObjectOld.(*policyv1.PodDisruptionBudget), e.ObjectNew.(*policyv1.PodDisruptionBudget)
+		return is.Labels[v1alpha1.LabelSet] == "" && is.Status.DisruptionsAllowed > was.Status.DisruptionsAllowed
+	},
+}
+
+// underPDB are the applications with a pod that is to leave its node, and that the PDB selects.
+func (c *Controller) underPDB(ctx context.Context, pdb client.Object) (requests []reconcile.Request) {
+	blocks := kube.List(ctx, &kube.Reads{From: c.deps.Cached, Namespace: pdb.GetNamespace()}, &v1alpha1.PodIndexList{}).Items
+	var pod corev1.Pod
+	for i := range blocks {
+		for _, m := range blocks[i].Spec.Maintenance {
+			key := types.NamespacedName{Namespace: pdb.GetNamespace(), Name: v1alpha1.PodName(blocks[i].Spec.Set, m.Index, 0)}
+			if c.deps.Cached.Get(ctx, key, &pod, kube.Shared) == nil && workload.Selects(pdb.(*policyv1.PodDisruptionBudget), pod) {
+				requests = append(requests, Requests(&pod)...)
+			}
+		}
+	}
+	return requests
+}

@@ -1,0 +1,27 @@
+package workload
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+// Selects says whether a PDB selects any of the pods. In policy/v1, no selector selects none, and an empty one selects all.
+// Each set tries every PDB of its namespace. So matchLabels is not parsed, which would validate it again.
+func Selects(b *policyv1.PodDisruptionBudget, pods ...corev1.Pod) bool {
+	s := b.Spec.Selector
+	if s == nil {
+		return false
+	}
+	expressions, err := metav1.LabelSelectorAsSelector(&metav1.LabelSelector{MatchExpressions: s.MatchExpressions})
+	if err != nil {
+		return false // the API server lets no such selector in
+	}
+	for i := range pods {
+		if has := labels.Set(pods[i].Labels); labels.ValidatedSetSelector(s.MatchLabels).Matches(has) && expressions.Matches(has) {
+			return true
+		}
+	}
+	return false
+}
