@@ -48,7 +48,7 @@ var byCode = map[string]advice{
 	CodeImage:           {endsWhen: "the image can be pulled", down: true, stuck: true, ways: []way{takeBack, editSet}, details: []way{describePod}},
 	CodeCrashes:         {endsWhen: "the container stays up", down: true, stuck: true, ways: []way{takeBack, editSet}, details: []way{podLog}},
 	CodeNotReady:        {endsWhen: podAvailable, down: true, ways: []way{restartPod}, details: []way{describePod}},
-	CodeMemberDown:      {endsWhen: "the member is healthy again", down: true, stuck: true, ways: []way{restartPod}, details: []way{podLog}},
+	CodeMemberDown:      {endsWhen: "the member is healthy again", down: true, stuck: true, ways: []way{restartMember}, details: []way{podLog}},
 	CodeMissing:         {endsWhen: "the workload's controller has created the Pod", down: true, details: []way{describeSet}},
 	CodeFinalizer:       {endsWhen: "the finalizer's controller removes it", down: true, person: true, ways: []way{dropFinalizers}, details: []way{describePod}},
 	CodeTerminating:     {endsWhen: "the old Pod is gone", down: true, person: true, ways: []way{forceDelete}, details: []way{describePod}},

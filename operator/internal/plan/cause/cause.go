@@ -36,6 +36,9 @@ type Input struct {
 	Shell              Shell
 }
 
+// Unresponsive is the adjective in Input.Unhealthy for a member that timed out.
+const Unresponsive = "unresponsive"
+
 // Cause is one reason for a wait. The zero value is none.
 type Cause struct {
 	// Subject is where it lies: pod/db-1, node/n1 or set/db.

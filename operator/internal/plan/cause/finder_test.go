@@ -57,6 +57,11 @@ func deny(in *Input)      { in.Operations[0].Status.Instances[0].State = v1alpha
 func halfDone(in *Input)  { in.Set.Status.UpdatedReplicas = 1 }
 func silent(in *Input)    { in.Set.Status.SilentMembers = []v1alpha1.PolicyMember{{Pod: "db-2"}} }
 
+func frozen(in *Input) {
+	in.Set.Status.AvailableReplicas = 3
+	in.Set.Status.SilentMembers = []v1alpha1.PolicyMember{{Pod: "db-1", Message: "no answer within 4s"}}
+}
+
 func granted(in *Input) { in.StatefulPods[2].Spec.Grant = &v1alpha1.Grant{Decision: "d"} }
 
 func unseen(in *Input) {
@@ -101,6 +106,9 @@ func TestStatus(t *testing.T) {
 		"dead member":                     {rollout(short).with(unseen, silent), "pod/db-2 member.down restart undo"},
 		"dead member, a bundle's code":    {rollout("redis.no_candidate").with(unseen, silent), "pod/db-2 member.down restart undo"},
 		"dead member that may not go":     {rollout(short, short, "window.closed").with(unseen, silent), "pod/db-2 member.down undo"},
+		"frozen member":                   {rollout(short).with(frozen), "pod/db-1 member.down undo delete!"},
+		"frozen beside an unhealthy one":  {rollout(short).with(frozen, unhealthy("db-2")), "pod/db-1 member.down restart undo"},
+		"frozen beside an approved step":  {rollout(short).with(frozen, granted), "pod/db-1 member.down restart undo"},
 		"unhealthy member":                {rollout(short).with(unhealthy("db-1")), "pod/db-1 member.down restart undo"},
 		"survivors are not blamed":        {rollout(short).with(down(""), unhealthy("db-0", "db-1")), "pod/db-2 pod.not_ready restart undo"},
 		"a refused edit holds no step":    {rollout(short).with(down(""), editRefused), "pod/db-2 pod.not_ready restart undo"},

@@ -12,6 +12,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -91,4 +92,15 @@ func NotGuarded(shell Shell, w *appsv1.StatefulSet, why string) Cause {
 func OfNode(shell Shell, n *corev1.Node, r v1alpha1.Reason, since *metav1.Time) Cause {
 	in := &Input{Shell: shell, Nodes: map[string]Node{n.Name: NodeOf(n)}}
 	return situation{Input: in, node: n.Name}.cause(r.Code, r.Message, since)
+}
+
+// wellBut says whether no other pod of the application is known to be down or in flight.
+func (in *Input) wellBut(pod string) bool {
+	unwell := func(p v1alpha1.StatefulPod) bool {
+		return p.Name != pod && (!p.Status.Available || statefulpod.Open(&p) || in.Unhealthy[p.Name] != "")
+	}
+	status := &in.Set.Status
+	return status.AvailableReplicas >= status.Replicas && !slices.ContainsFunc(in.StatefulPods, unwell) &&
+		!slices.ContainsFunc(status.SilentMembers, func(m v1alpha1.PolicyMember) bool { return m.Pod != pod }) &&
+		!slices.ContainsFunc(in.Siblings, func(s Input) bool { return !s.wellBut(pod) })
 }

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
@@ -101,6 +102,17 @@ const noFinalizers = `{"metadata":{"finalizers":null}}`
 func dropFinalizers(s situation) Way {
 	command := s.kubectl("patch", "pod", s.pod, "--type=merge", "-p", noFinalizers)
 	return offer("remove the finalizer", command, s.may("patch", "pods", s.pod)).risks("the clean-up that it stands for is skipped")
+}
+
+// restartMember deletes the Pod of a member that hangs: its health is unknown, so the check quorum would defer a restart for ever.
+// The member may only be slow. So beside any other fault, the policy is asked all the same.
+func restartMember(s situation) Way {
+	hangs := connection.TimedOut(s.message) || s.Unhealthy[s.pod] == Unresponsive
+	if !hangs || !s.wellBut(s.pod) {
+		return restartPod(s)
+	}
+	return offer("if "+s.pod+" does not recover, delete its Pod", s.kubectl("delete", "pod", s.pod), s.may("delete", "pods", s.pod)).
+		risks("no policy is asked; if the member is only slow, writes that it alone has may be lost")
 }
 
 func forceDelete(s situation) Way {

@@ -88,8 +88,11 @@ func (r *Reporter) unhealthy(ctx context.Context, set *look.Set) map[string]stri
 	pods := map[string]string{}
 	members, _ := r.members(ctx, set)
 	for name, m := range members {
-		if m.Role == inspect.RoleUnhealthy || m.Role == inspect.RoleUnresponsive {
+		switch m.Role {
+		case inspect.RoleUnhealthy:
 			pods[name] = m.Role
+		case inspect.RoleUnresponsive:
+			pods[name] = cause.Unresponsive
 		}
 	}
 	return pods
