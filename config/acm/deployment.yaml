@@ -67,7 +67,7 @@ spec:
             - name: GOMEMLIMIT
               value: "750MiB"
             # Decisions leave much garbage and little else: collecting it less often makes them cheaper.
-            # Each further 100 costs about 100 MiB for 1,000 Policies.
+            # A higher value takes more memory: see docs/performance.md.
             - name: GOGC
               value: "200"
             # OPA's downloader keeps an OCI image in files while it reads it. Every container has a writable /dev/shm, and an

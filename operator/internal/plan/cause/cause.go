@@ -34,6 +34,9 @@ type Input struct {
 	Unhealthy          map[string]string
 	OwnPolicy, TopDown bool
 	Shell              Shell
+
+	// partial: this is a sibling's input, which lacks the application's other sets.
+	partial bool
 }
 
 // Unresponsive is the adjective in Input.Unhealthy for a member that timed out.

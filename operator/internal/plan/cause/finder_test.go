@@ -174,3 +174,12 @@ func TestAMemberThatCatchesUpIsWaitedFor(t *testing.T) {
 	require.Regexp(t, "^wait; ", s.WaysOut[0].Does)
 	require.NotEmpty(t, s.WaysOut[0].Risk)
 }
+
+func TestNoDeleteIsOfferedInOneSetBesideAFaultInAnother(t *testing.T) {
+	in := rollout().with(down(""))
+	in.Siblings = []Input{*rollout().with(frozen)}
+	first := New(*in).Obstacles()[0]
+	require.Equal(t, CodeMemberDown, first.Code)
+	require.Len(t, first.Ways(), 1)
+	require.Contains(t, first.Ways()[0].Command, "assent restart")
+}

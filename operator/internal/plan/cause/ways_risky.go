@@ -108,11 +108,11 @@ func dropFinalizers(s situation) Way {
 // The member may only be slow. So beside any other fault, the policy is asked all the same.
 func restartMember(s situation) Way {
 	hangs := connection.TimedOut(s.message) || s.Unhealthy[s.pod] == Unresponsive
-	if !hangs || !s.wellBut(s.pod) {
+	if !hangs || s.partial || !s.wellBut(s.pod) {
 		return restartPod(s)
 	}
 	return offer("if "+s.pod+" does not recover, delete its Pod", s.kubectl("delete", "pod", s.pod), s.may("delete", "pods", s.pod)).
-		risks("no policy is asked; if the member is only slow, writes that it alone has may be lost")
+		risks("no policy is asked; if the member is only slow, this may cost the quorum or its newest writes")
 }
 
 func forceDelete(s situation) Way {
