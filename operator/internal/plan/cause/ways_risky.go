@@ -106,12 +106,14 @@ func dropFinalizers(s situation) Way {
 
 // restartMember deletes the Pod of a member that hangs: its health is unknown, so the check quorum would defer a restart for ever.
 // The member may only be slow. So beside any other fault, the policy is asked all the same.
+// No status shows a member that only lags, so the offer names its condition.
 func restartMember(s situation) Way {
 	hangs := connection.TimedOut(s.message) || s.Unhealthy[s.pod] == Unresponsive
 	if !hangs || s.partial || !s.wellBut(s.pod) {
 		return restartPod(s)
 	}
-	return offer("if "+s.pod+" does not recover, delete its Pod", s.kubectl("delete", "pod", s.pod), s.may("delete", "pods", s.pod)).
+	return offer("if "+s.pod+" does not recover, and all other members are healthy and caught up, delete its Pod",
+		s.kubectl("delete", "pod", s.pod), s.may("delete", "pods", s.pod)).
 		risks("no policy is asked; if the member is only slow, this may cost the quorum or its newest writes")
 }
 
