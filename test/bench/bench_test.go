@@ -78,10 +78,18 @@ func TestTheBenchmarksAtTinySizes(t *testing.T) {
 		for i, verb := range []string{"create", "delete", "patch"} {
 			s := samples[i]
 			require.Equal(t, 10, s.Requests[own(verb, "pods")], s.Job)
+			require.Equal(t, 10, s.Requests[own("update", "statefulpods/status")], s.Job)
 			require.Zero(t, s.Requests.Own(testbed.Read), s.Job)
 			require.LessOrEqual(t, s.Unavailable, s.Allowed, s.Job)
 			require.NotContains(t, s.CPU, testbed.Operator)
 		}
+	})
+
+	t.Run("the floor without statuses takes three writes a pod", func(t *testing.T) {
+		t.Parallel()
+		samples := run(t, rollout.Options{Peers: "floor-no-status", Pods: 10, Jobs: "roll"})
+		require.Len(t, samples, 1)
+		require.Equal(t, 30, samples[0].Requests.Own(testbed.Write))
 	})
 
 	t.Run("StatefulSet is measured and profiled", func(t *testing.T) {

@@ -15,13 +15,14 @@
 //   - listatefulset is the operator, with the ACM and the policy default.
 //   - floor repeats the operator's writes for each pod, with as many pods under way. It reads nothing, and writes no Event,
 //     Operation or status of a set. Its CPU is in the row "benchmark".
+//   - floor-no-status also leaves out the StatefulPod's status. It bounds what folding that write into another could gain.
 //   - kruise is OpenKruise's Advanced StatefulSet controller, which the first run builds. Its webhooks do not run, so the benchmark
 //     writes their defaults and their readiness gate.
 //
 // # Method
 //
 // The jobs are create, roll and in-place (a twentieth at a time), and one-by-one (a set of a tenth of the size).
-// Time runs from the user's write until the last pod is Ready with the new image. On a busy machine, only its ratio to StatefulSet's
+// Time runs from the user's write until the last pod is Ready with the new image. On a busy machine, only its ratio to a peer's
 // time in the same round is meaningful. A fake node keeps a pod Ready while its image changes.
 //
 // Requests come from the audit log, and CPU and memory from /proc. They count until the controller has written nothing for two seconds.

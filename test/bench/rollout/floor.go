@@ -19,6 +19,8 @@ const newPodsAtOnce = 200
 // loop is the floor: it makes the writes that the operator makes for each pod, and neither reads nor decides.
 type loop struct {
 	testbed.Product
+	// noStatus leaves out the write that finishes a step.
+	noStatus bool
 	// writer has the operator's account, so that the API server does the same checks.
 	writer client.Client
 	// models by job.
@@ -28,15 +30,15 @@ type loop struct {
 	watch   func() *testbed.Pods
 }
 
-// steps are all that is done for one pod.
+// steps are all that is done for one pod until it is Ready.
 func (m *member) steps(job string) []func(context.Context) error {
 	switch job {
 	case create:
-		return []func(context.Context) error{m.createStatefulPod, m.createPod, m.awaitReady, m.updateStatus}
+		return []func(context.Context) error{m.createStatefulPod, m.createPod, m.awaitReady}
 	case inPlace:
-		return []func(context.Context) error{m.grant, m.patchPod, m.awaitReady, m.updateStatus}
+		return []func(context.Context) error{m.grant, m.patchPod, m.awaitReady}
 	}
-	return []func(context.Context) error{m.grant, m.deletePod, m.awaitGone, m.createPod, m.awaitReady, m.updateStatus}
+	return []func(context.Context) error{m.grant, m.deletePod, m.awaitGone, m.createPod, m.awaitReady}
 }
 
 // Start runs the product only to record what its objects look like.
@@ -74,7 +76,11 @@ func (l *loop) each(ctx context.Context, s testbed.Set, job, image string, atOnc
 		all.Go(func() error {
 			m := &l.members[i]
 			m.writer, m.pods, m.desired = l.writer, l.watch(), l.models[job].copyFor(s, int32(i), image)
-			for _, step := range m.steps(job) {
+			steps := m.steps(job)
+			if !l.noStatus {
+				steps = append(steps, m.updateStatus)
+			}
+			for _, step := range steps {
 				if err := step(ctx); err != nil {
 					return fmt.Errorf("pod %s: %w", m.desired.pod.Name, err)
 				}

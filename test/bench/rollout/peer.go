@@ -19,11 +19,12 @@ const (
 	labeled       = "labeled"
 	liStatefulSet = "listatefulset"
 	floor         = "floor"
+	noStatus      = "floor-no-status"
 	kruise        = "kruise"
 )
 
 // Peers are the names of all that can be compared.
-var Peers = []string{statefulSet, labeled, liStatefulSet, floor, kruise}
+var Peers = []string{statefulSet, labeled, liStatefulSet, floor, noStatus, kruise}
 
 // peer is a controller of stateful sets.
 type peer interface {
@@ -43,8 +44,8 @@ func (t *turn) newPeer() peer {
 		return statefulSets{t.bed}
 	case labeled:
 		return labeledSets{statefulSets{t.bed}}
-	case floor:
-		return &loop{Product: testbed.Product{Bed: t.bed}, watch: func() *testbed.Pods { return t.pods }}
+	case floor, noStatus:
+		return &loop{Product: testbed.Product{Bed: t.bed}, noStatus: t.name == noStatus, watch: func() *testbed.Pods { return t.pods }}
 	case kruise:
 		return advancedStatefulSets{t.bed, t.o.Out}
 	}

@@ -28,11 +28,11 @@ func (all rounds) values(of func(Sample) float64) []float64 {
 	return values
 }
 
-// ratios divides by StatefulSet's figure of the same round.
-func (r Report) ratios(all rounds, of func(Sample) float64) []float64 {
+// ratios divides by a peer's figure of the same round.
+func (r Report) ratios(all rounds, peer string, of func(Sample) float64) []float64 {
 	var values []float64
 	for _, s := range all {
-		for _, theirs := range r.rounds(jobOf(statefulSet, s.Job), statefulSet) {
+		for _, theirs := range r.rounds(jobOf(peer, s.Job), peer) {
 			if theirs.Round == s.Round && of(theirs) > 0 {
 				values = append(values, of(s)/of(theirs))
 			}
@@ -93,7 +93,10 @@ func (t *jobTable) addTotals(r Report) {
 	first := t.peers[0][0]
 	t.add(first.title(), func(all rounds) string { return all[0].Peer })
 	t.add("seconds", func(all rounds) string { return testbed.Spread("%.1f", all.values(Sample.seconds)) })
-	t.add("of StatefulSet's time", func(all rounds) string { return testbed.Spread("%.2f", r.ratios(all, Sample.seconds)) })
+	t.add("of StatefulSet's time", func(all rounds) string { return testbed.Spread("%.2f", r.ratios(all, statefulSet, Sample.seconds)) })
+	if len(r.rounds(first.Job, kruise)) > 0 {
+		t.add("of OpenKruise's time", func(all rounds) string { return testbed.Spread("%.2f", r.ratios(all, kruise, Sample.seconds)) })
+	}
 	if first.Allowed > 0 {
 		t.add("most unavailable", func(all rounds) string {
 			return fmt.Sprint(slices.Max(all.values(func(s Sample) float64 { return float64(s.Unavailable) })))
@@ -153,7 +156,7 @@ func (r Report) targets() string {
 		{labeled, oneByOne, "labeled: %s", Sample.seconds, 1.3},
 	} {
 		ours := r.rounds(t.job, t.peer)
-		ratios := r.ratios(ours, t.of)
+		ratios := r.ratios(ours, statefulSet, t.of)
 		if len(ratios) == 0 {
 			continue
 		}

@@ -29,12 +29,14 @@ func TestTheTablesHaveMediansAndRatiosOfTheSameRound(t *testing.T) {
 		sample(roll, statefulSet, 2, 4, 20), sample(roll, liStatefulSet, 2, 4, 90),
 		sample(inPlace, liStatefulSet, 1, 6, 10),
 		sample(oneByOne, statefulSet, 0, 2, 20), sample(oneByOne, labeled, 0, 3, 40),
+		sample(create, liStatefulSet, 0, 3, 30), sample(create, kruise, 0, 4, 10),
 	}}
 	text := strings.Join(strings.Fields(r.String()), " ")
 	for _, row := range []string{
 		"| 10 pods rolled, 5 at a time | statefulset | listatefulset |",
 		"| seconds | 4.0 (2.0-10.0) | 2.0 (1.0-4.0) |",
 		"| of StatefulSet's time | 1.00 (1.00-1.00) | 0.50 (0.20-1.00) |",
+		"| of OpenKruise's time | 0.75 | 1.00 |",
 		"| most unavailable | 2 | 2 |",
 		"| CPU ms a pod: operator | - | 300.0 |",
 		"| CPU ms a pod: all | 100.0 | 500.0 |",
