@@ -183,3 +183,16 @@ func TestNoDeleteIsOfferedInOneSetBesideAFaultInAnother(t *testing.T) {
 	require.Len(t, first.Ways(), 1)
 	require.Contains(t, first.Ways()[0].Command, "assent restart")
 }
+
+func TestNoDeleteOfAHungMemberIsOfferedWhileAnotherLags(t *testing.T) {
+	for lagging, want := range map[string]string{"db-1": "delete pod db-1", "db-2": "assent restart", "db-1, db-2": "assent restart"} {
+		in := rollout("caught_up.lagging").with(frozen)
+		in.Operations[0].Status.Instances[0].Reasons[0].Message = "not caught up: " + lagging
+		ways := New(*in).Obstacles()[0].Ways()
+		require.Len(t, ways, 1, lagging)
+		require.Contains(t, ways[0].Command, want, lagging)
+		if lagging == "db-1" {
+			require.Contains(t, ways[0].Does, "all other members are healthy and caught up")
+		}
+	}
+}

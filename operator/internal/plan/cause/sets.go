@@ -3,6 +3,7 @@ package cause
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -94,13 +95,25 @@ func OfNode(shell Shell, n *corev1.Node, r v1alpha1.Reason, since *metav1.Time) 
 	return situation{Input: in, node: n.Name}.cause(r.Code, r.Message, since)
 }
 
-// wellBut says whether no other pod of the application is known to be down or in flight.
+// wellBut says whether no other pod of the application is known to be down, in flight or behind.
 func (in *Input) wellBut(pod string) bool {
 	unwell := func(p v1alpha1.StatefulPod) bool {
 		return p.Name != pod && (!p.Status.Available || statefulpod.Open(&p) || in.Unhealthy[p.Name] != "")
 	}
 	status := &in.Set.Status
-	return status.AvailableReplicas >= status.Replicas && !slices.ContainsFunc(in.StatefulPods, unwell) &&
+	return status.AvailableReplicas >= status.Replicas && !slices.ContainsFunc(in.StatefulPods, unwell) && !in.lagsBut(pod) &&
 		!slices.ContainsFunc(status.SilentMembers, func(m v1alpha1.PolicyMember) bool { return m.Pod != pod }) &&
 		!slices.ContainsFunc(in.Siblings, func(s Input) bool { return !s.wellBut(pod) })
+}
+
+// lagsBut says whether a step waits for another member to catch up. The messages are those of the check caught_up.
+func (in *Input) lagsBut(pod string) bool {
+	ofAnother := func(r v1alpha1.Reason) bool {
+		return catchesUp[r.Code] && r.Message != "not caught up: "+pod && !strings.HasPrefix(r.Message, pod+" is catching up")
+	}
+	return slices.ContainsFunc(in.Operations, func(op *v1alpha1.Operation) bool {
+		return slices.ContainsFunc(op.Status.Instances, func(step v1alpha1.InstanceStatus) bool {
+			return step.State == v1alpha1.Waiting && slices.ContainsFunc(step.Reasons, ofAnother)
+		})
+	})
 }

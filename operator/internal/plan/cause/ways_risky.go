@@ -106,7 +106,7 @@ func dropFinalizers(s situation) Way {
 
 // restartMember deletes the Pod of a member that hangs: its health is unknown, so the check quorum would defer a restart for ever.
 // The member may only be slow. So beside any other fault, the policy is asked all the same.
-// No status shows a member that only lags, so the offer names its condition.
+// A member that lags shows only while a step waits for it, so the offer names its condition.
 func restartMember(s situation) Way {
 	hangs := connection.TimedOut(s.message) || s.Unhealthy[s.pod] == Unresponsive
 	if !hangs || s.partial || !s.wellBut(s.pod) {
