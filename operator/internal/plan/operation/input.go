@@ -197,7 +197,7 @@ type Grant struct {
 type StatusWrite struct {
 	Operation *v1alpha1.Operation
 	Before    v1alpha1.OperationStatus
-	// Urgent: not to be delayed, because it is complete or somebody waits for an end to be recorded.
+	// Urgent: not to be delayed, because it is complete or a step or an action waits for it.
 	Urgent bool
 }
 

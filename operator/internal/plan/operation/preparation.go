@@ -55,6 +55,17 @@ func (i *instance) prepares() bool {
 	return unheard(last) && last.Code() != acmv1.ReasonCode_REASON_CODE_POLICY_NO_APPROVAL.Code()
 }
 
+// concernsActions says whether a step begins or stops to prepare, or has other needs. The action controller learns
+// only from the status what to call and what to undo. A first status never waits for other Operations.
+func (w *world) concernsActions(before, next *v1alpha1.OperationStatus) bool {
+	if !w.in.RunsActions || len(before.Instances) != len(next.Instances) {
+		return false
+	}
+	return !slices.EqualFunc(before.Instances, next.Instances, func(a, b v1alpha1.InstanceStatus) bool {
+		return len(a.NeedsSince) == len(b.NeedsSince) && (len(b.NeedsSince) == 0 || samePreconditions(a.Needs, b.Needs))
+	})
+}
+
 // preparationDiffers compares two statuses with the same instances. The CRD of an earlier release drops needsSince, so its
 // absence alone is worth a write only where Policies show that the CRDs are new.
 func (w *world) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {

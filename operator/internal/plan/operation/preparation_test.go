@@ -64,6 +64,19 @@ func TestPreparation(t *testing.T) {
 		w.Operations[0].Status.Instances[0].NeedsSince = nil
 		require.Empty(t, w.step().Statuses)
 	})
+	t.Run("only what the action controller waits for is urgent", func(t *testing.T) {
+		w := begin()
+		w.RunsActions = true
+		urgentAfter := func(d LastDecision) bool {
+			answer(w, d)
+			return w.step().Statuses[0].Urgent
+		}
+		require.True(t, urgentAfter(needing("flush", "db-1")), "a further call")
+		require.True(t, urgentAfter(needing("flush", "db-0")), "another subject")
+		require.True(t, urgentAfter(said(question.Defer, "leader.last")), "an undo")
+		require.False(t, urgentAfter(said(question.Defer, "window.closed")), "only another reason")
+		require.True(t, urgentAfter(needing("evict", "db-1")), "a first call")
+	})
 	t.Run("records", func(t *testing.T) {
 		w := begin()
 		w.Policy = &v1alpha1.Policy{Status: v1alpha1.PolicyStatus{Actions: []v1alpha1.ActionRecord{{

@@ -243,10 +243,10 @@ func (w *world) tell(i *instance) string {
 	return explain.ForOperation(i.op, &status, unavailable)
 }
 
-// urgent says whether a status may not be delayed: it completes the Operation, or records an end that another instance of
-// the same pod waits for.
+// urgent says whether a status may not be delayed: it completes the Operation, concerns an action, or records an end that
+// another instance of the same pod waits for.
 func (w *world) urgent(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
-	if next.State == stateComplete {
+	if next.State == stateComplete || w.concernsActions(&op.Status, next) {
 		return true
 	}
 	return slices.ContainsFunc(w.byOperation[op.Name], func(i *instance) bool {
