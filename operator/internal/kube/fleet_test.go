@@ -35,12 +35,12 @@ func TestNewPodsGoBeforeRolloutsAndThoseBeforeWhatAStartFinds(t *testing.T) {
 func TestInACrowdEachKeyWaitsLongerButGetsItsTurn(t *testing.T) {
 	clock := clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))
 	limiter, key := NewRateLimiter(clock, time.Second), types.NamespacedName{Name: "db"}
-	limiter.Done(key)
+	limiter.Take(key)
 	for _, want := range []time.Duration{crowdedRetry, 0} {
 		clock.SetTime(clock.Now().Add(crowdedInterval / 2))
 		require.Zero(t, limiter.Wait(key, 0), "alone")
 		for other := range allAtOnce {
-			limiter.Done(types.NamespacedName{Name: strconv.Itoa(other)})
+			limiter.Take(types.NamespacedName{Name: strconv.Itoa(other)})
 		}
 		require.Equal(t, want, limiter.Wait(key, 0))
 	}

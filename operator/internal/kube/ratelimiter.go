@@ -67,8 +67,8 @@ func (p *RateLimiter) Wait(key types.NamespacedName, entries int) time.Duration 
 	return max(0, interval-p.clock.Since(last))
 }
 
-// Done notes that it happened now.
-func (p *RateLimiter) Done(key types.NamespacedName) {
+// Take uses up the key's turn. Call it before the write: while a slow API server answers, all workers would share one turn.
+func (p *RateLimiter) Take(key types.NamespacedName) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.last[key] = p.clock.Now()

@@ -31,6 +31,7 @@ func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSe
 	if wait := c.limiter.Wait(key, 0); wait > 0 && !(changed && p.StatusUrgent) {
 		return wait, nil
 	}
+	c.limiter.Take(key)
 	for i := range p.RevisionStatus {
 		r := &p.RevisionStatus[i]
 		if err := c.deps.Writer.Status().Update(ctx, r); client.IgnoreNotFound(err) != nil {
@@ -46,7 +47,6 @@ func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSe
 		c.tell(set, p.Status)
 		c.review(ctx, set, p.Status)
 	}
-	c.limiter.Done(key)
 	return 0, nil
 }
 

@@ -25,10 +25,9 @@ func (c *Controller) writeStatuses(ctx context.Context, p plan.Plan) (time.Durat
 	waits := make([]time.Duration, len(due))
 	err := kube.Each(len(due), c.deps.Parallel, func(i int) (err error) {
 		key := client.ObjectKeyFromObject(due[i].Operation)
+		c.limiter.Take(key)
 		if waits[i], err = c.writeStatus(ctx, due[i]); due[i].Operation.Ended() {
 			c.limiter.Forget(key)
-		} else if err == nil {
-			c.limiter.Done(key)
 		}
 		return err
 	})

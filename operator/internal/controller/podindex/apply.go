@@ -82,12 +82,12 @@ func (c *Controller) writeStatus(ctx context.Context, index *v1alpha1.PodIndex, 
 	if wait := c.limiter.Wait(key, len(index.Spec.Indices)); wait > 0 && !p.StatusUrgent {
 		return wait, nil
 	}
+	c.limiter.Take(key)
 	next := index.DeepCopy()
 	next.Status = p.Status
 	if err := c.deps.Writer.Status().Update(ctx, next); err != nil {
 		return 0, fmt.Errorf("writing the ledger of pod index %s: %w", index.Name, err)
 	}
-	c.limiter.Done(key)
 	return 0, nil
 }
 
