@@ -37,6 +37,9 @@ func measureDeletions(ctx context.Context, o Options) (all []Deletion, err error
 		if err := createNamespace(ctx, bed, namespace); err != nil {
 			return nil, err
 		}
+		if err := createSet(ctx, bed, namespace, testbed.Set{Name: "other"}, ""); err != nil {
+			return nil, err
+		}
 		for i := range o.Beside {
 			if err := createSet(ctx, bed, namespace, testbed.Set{Name: fmt.Sprint("db", i), MaxUnavailable: 1}, policy); err != nil {
 				return nil, err
@@ -62,10 +65,16 @@ func measureDeletions(ctx context.Context, o Options) (all []Deletion, err error
 // deletePods takes pods that no scheduler places, so that each is gone with one request.
 func deletePods(ctx context.Context, bed *testbed.Bed, namespace, kind string) (time.Duration, error) {
 	pods := bed.Clients.CoreV1().Pods(namespace)
+	owner, err := bed.Clients.AppsV1().StatefulSets(namespace).Get(ctx, "other", metav1.GetOptions{})
+	if err != nil {
+		return 0, fmt.Errorf("reading the pods' owner: %w", err)
+	}
 	for i := range deletions {
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("other-", i)}, Spec: testbed.Set{}.Template(testbed.Image(1)).Spec}
 		if pod.Spec.SchedulerName = "none"; kind == ofStatefulSet {
 			pod.Labels = map[string]string{appsv1.StatefulSetPodNameLabel: pod.Name}
+			// The admission policy compares each owner. This one is no controller, so it leaves the pod alone.
+			pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: owner.Name, UID: owner.UID}}
 		}
 		if _, err := pods.Create(ctx, pod, metav1.CreateOptions{}); err != nil {
 			return 0, fmt.Errorf("creating pod %s: %w", pod.Name, err)
