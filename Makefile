@@ -358,8 +358,8 @@ bench-rollout: controlplane ## Labeled StatefulSet and LiStatefulSet beside Stat
 	@go run ./test/bench/cmd/rollout --pods='$(PODS)' --rounds='$(ROUNDS)' $(BENCHFLAGS)
 
 .PHONY: bench-upgrade
-bench-upgrade: controlplane ## Drain every node of a pool, with PDBs alone and with Assent: time, and applications left short (UPGRADE_NODES=6 UPGRADE_APPS=6 ROUNDS=1: small; WAYS=pdb-node,recommended FLEETS=lagging)
-	$(call say,$(ROUNDS) rounds with $(UPGRADE_NODES) nodes and $(UPGRADE_APPS) applications)
+bench-upgrade: controlplane ## Drain every node of a pool, with PDBs alone and with Assent: time, and applications left short (UPGRADE_NODES=6 UPGRADE_APPS=6 ROUNDS=1: small; WAYS=pdb-node,pdb-zone,label-node,label-zone,recommended FLEETS=ready,lagging)
+	$(call say,upgrading $(UPGRADE_NODES) nodes with $(UPGRADE_APPS) applications)
 	@go run ./test/bench/cmd/upgrade --nodes='$(UPGRADE_NODES)' --applications='$(UPGRADE_APPS)' --rounds='$(ROUNDS)' --ways='$(WAYS)' --fleets='$(FLEETS)' $(BENCHFLAGS)
 
 .PHONY: bench-labeled

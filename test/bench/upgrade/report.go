@@ -77,7 +77,9 @@ func (r Report) table(fleet string) string {
 	}
 	addEach("seconds", "%.1f", func(s Sample) float64 { return s.Wall.Seconds() })
 	for _, peer := range []string{pdbNode, pdbZone} {
-		add("of "+peer+"'s time", "%.2f", func(way string) []float64 { return r.ratios(fleet, way, peer) })
+		if slices.Contains(ways, peer) {
+			add("of "+peer+"'s time", "%.2f", func(way string) []float64 { return r.ratios(fleet, way, peer) })
+		}
 	}
 	addEach("times an application was short", "%.0f", func(s Sample) float64 { return float64(s.Shortages) })
 	addEach("seconds short, in total", "%.1f", func(s Sample) float64 { return s.ShortFor.Seconds() })

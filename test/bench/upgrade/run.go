@@ -37,6 +37,9 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	if o.Nodes < zones || o.Applications < 1 || o.Rounds < 1 {
 		return report, fmt.Errorf("nodes %d, applications %d, rounds %d: want at least %d nodes, 1 application and 1 round", o.Nodes, o.Applications, o.Rounds, zones)
 	}
+	if min(o.Stop, o.Start, o.CatchUp, o.Reboot) < 0 {
+		return report, fmt.Errorf("stop %s, start %s, catch-up %s, reboot %s: want no negative time", o.Stop, o.Start, o.CatchUp, o.Reboot)
+	}
 	ways, err := testbed.Choose("ways", o.Ways, Ways)
 	if err != nil {
 		return report, err
@@ -45,6 +48,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	if err != nil {
 		return report, err
 	}
+	o.Say("A line follows after each upgrade, %d in all. In a shortage, an application has more members down than it can spare.", o.Rounds*len(fleets)*len(ways))
 	for round := range o.Rounds {
 		for _, fleet := range fleets {
 			for i := range ways {

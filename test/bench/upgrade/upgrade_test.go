@@ -76,3 +76,8 @@ func TestReport(t *testing.T) {
 	}
 	require.EqualError(t, r.Err(), "round 1, lagging, recommended: shortages: 1, want none")
 }
+
+func TestANegativeDelayIsRefused(t *testing.T) {
+	_, err := Run(t.Context(), Options{Nodes: zones, Applications: 1, Rounds: 1, Delays: Delays{CatchUp: -time.Second}})
+	require.ErrorContains(t, err, "catch-up -1s")
+}
