@@ -56,10 +56,13 @@ func (i *instance) prepares() bool {
 }
 
 // concernsActions says whether a step begins or stops to prepare, or has other needs. The action controller learns
-// only from the status what to call and what to undo. A first status never waits for other Operations.
+// only from the status what to call and what to undo.
 func (w *world) concernsActions(before, next *v1alpha1.OperationStatus) bool {
-	if !w.in.RunsActions || len(before.Instances) != len(next.Instances) {
+	if !w.in.RunsActions {
 		return false
+	}
+	if len(before.Instances) != len(next.Instances) { // no status is stored yet
+		return slices.ContainsFunc(next.Instances, func(s v1alpha1.InstanceStatus) bool { return len(s.NeedsSince) > 0 })
 	}
 	return !slices.EqualFunc(before.Instances, next.Instances, func(a, b v1alpha1.InstanceStatus) bool {
 		return len(a.NeedsSince) == len(b.NeedsSince) && (len(b.NeedsSince) == 0 || samePreconditions(a.Needs, b.Needs))

@@ -64,7 +64,7 @@ func TestPreparation(t *testing.T) {
 		w.Operations[0].Status.Instances[0].NeedsSince = nil
 		require.Empty(t, w.step().Statuses)
 	})
-	t.Run("only what the action controller waits for is urgent", func(t *testing.T) {
+	t.Run("a change of needs is urgent", func(t *testing.T) {
 		w := begin()
 		w.RunsActions = true
 		urgentAfter := func(d LastDecision) bool {
@@ -76,6 +76,10 @@ func TestPreparation(t *testing.T) {
 		require.True(t, urgentAfter(said(question.Defer, "leader.last")), "an undo")
 		require.False(t, urgentAfter(said(question.Defer, "window.closed")), "only another reason")
 		require.True(t, urgentAfter(needing("evict", "db-1")), "a first call")
+		w.Operations[0].Status = v1alpha1.OperationStatus{}
+		require.True(t, urgentAfter(needing("evict", "db-1")), "a call in the first status")
+		w.Operations[0].Status = v1alpha1.OperationStatus{}
+		require.False(t, urgentAfter(said(question.Defer, "leader.last")), "a first status without a call")
 	})
 	t.Run("records", func(t *testing.T) {
 		w := begin()
