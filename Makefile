@@ -295,8 +295,9 @@ test-release: controlplane ## go install in both ways with the main job, and mak
 	@go test -C config/release/images -tags release -count=1 -timeout 60m $(TESTFLAGS) .
 
 .PHONY: try-charts
-try-charts: controlplane ## Roll and drain the labeled StatefulSet of each rendered Helm chart in a folder, with fake pods (CHARTS=folder)
-	$(call say,guarding the charts in $(CHARTS))
+try-charts: node-tools controlplane ## Roll and drain the rendered Helm charts in a folder, plain and labeled, with their own scripts on real nodes (needs root; CHARTS=folder)
+	$(call say,the charts in $(CHARTS))
+	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 0 -parallel 4 ./test/realnode $(TESTFLAGS) -charts='$(abspath $(CHARTS))'
 	@ASSENT_CHARTS='$(abspath $(CHARTS))' $(OFFLINE) go test -tags charts -count=1 -v -run '^TestRenderedCharts' ./test/install
 
 .PHONY: test-config

@@ -14,7 +14,8 @@ import (
 )
 
 // Other people's charts stay out of the repository, so this test is given them: make try-charts CHARTS=folder.
-// Each file is the output of helm template, with one labeled StatefulSet. Its pods are played by kwok.
+// Each file is the output of helm template, with one labeled StatefulSet. This test takes those with the policy default, and kwok
+// plays their pods. Databases run in test/realnode.
 // It has passed with the charts nats 2.14.2, opensearch 3.6.0 and cockroachdb 21.0.1.
 func TestRenderedChartsAreGuardedByTheirLabel(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(os.Getenv("ASSENT_CHARTS"), "*.yaml"))
@@ -23,9 +24,12 @@ func TestRenderedChartsAreGuardedByTheirLabel(t *testing.T) {
 	cp, c, _ := guarded(t)
 	startPrograms(t, cp, "default")
 	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		if !regexp.MustCompile(`assent.dev/policy"?: "?default`).Match(text) {
+			continue
+		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			text, err := os.ReadFile(file)
-			require.NoError(t, err)
 			tryChart(newTenant(t, cp, c), regexp.MustCompile(`(?m)^  namespace: .*$`).ReplaceAllString(string(text), ""))
 		})
 	}

@@ -8,6 +8,7 @@
 //	make test-nodes TESTFLAGS='-run TestRealNodes/etcd'
 //	make test-power-cuts # twenty power cuts of the operator's node: no eviction may pass
 //	make chaos           # 30 minutes of faults, each beside a drain, a rollout or a scale-in
+//	make try-charts CHARTS=folder
 //
 // No acknowledged write may be lost, and no member on a sound node may go while another is down. A member is down while its Pod is
 // missing, terminating or not Ready. After a failure, the last line names the folder with all logs.

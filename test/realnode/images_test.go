@@ -26,8 +26,11 @@ const (
 )
 
 // writeImages fills the folder from which each node imports, since nothing can be pulled.
-func writeImages(t *testing.T, dir string) {
+func writeImages(t *testing.T, dir string, charts []*chart) {
 	require.NoError(t, os.Mkdir(dir, 0o700))
+	for _, c := range charts {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "chart-"+c.name+".tar"), c.image(t, *chartFolder), 0o600))
+	}
 	for _, name := range []string{"operator.tar", "acm.tar"} {
 		archive, err := filepath.Abs(filepath.Join(root, "bin", name))
 		require.NoError(t, err)
@@ -38,20 +41,26 @@ func writeImages(t *testing.T, dir string) {
 	}
 }
 
-// imageOf packs one static binary in the format of `docker save`. Its command, which only the pause image runs, sleeps.
+// imageOf packs one static binary. Its command, which only the pause image runs, sleeps.
 func imageOf(t *testing.T, name, binary string) []byte {
 	path, err := exec.LookPath(binary)
 	require.NoError(t, err)
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
-	layer := tarOf(t, file{binary, content})
+	return archiveOf(t, tarOf(t, file{binary, content}), []string{name}, map[string]any{
+		"Env": []string{"PATH=/"}, "Cmd": []string{binary, "sleep", "2147483647"}, "Labels": map[string]string{"name": name},
+	})
+}
+
+// archiveOf is an image of one layer in the format of `docker save`.
+func archiveOf(t *testing.T, layer []byte, names []string, settings map[string]any) []byte {
 	config, err := json.Marshal(map[string]any{
-		"architecture": runtime.GOARCH, "os": "linux",
-		"config": map[string]any{"Env": []string{"PATH=/"}, "Cmd": []string{binary, "sleep", "2147483647"}, "Labels": map[string]string{"name": name}},
+		"architecture": runtime.GOARCH, "os": "linux", "config": settings,
 		"rootfs": map[string]any{"type": "layers", "diff_ids": []string{fmt.Sprintf("sha256:%x", sha256.Sum256(layer))}},
 	})
 	require.NoError(t, err)
-	manifest := fmt.Appendf(nil, `[{"Config": "config.json", "RepoTags": [%q], "Layers": ["layer.tar"]}]`, name)
+	manifest, err := json.Marshal([]any{map[string]any{"Config": "config.json", "RepoTags": names, "Layers": []string{"layer.tar"}}})
+	require.NoError(t, err)
 	return tarOf(t, file{"layer.tar", layer}, file{"config.json", config}, file{"manifest.json", manifest})
 }
 

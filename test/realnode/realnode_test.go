@@ -52,6 +52,8 @@ func TestRealNodes(t *testing.T) {
 	switch {
 	case *chaosFor > 0:
 		subtests = []subtest{{"chaos", f.chaos}}
+	case *chartFolder != "":
+		subtests = []subtest{{"charts", f.tryCharts}}
 	case *powerCuts > 0:
 		subtests = []subtest{{"power_cuts", f.cutPowerOften}}
 	}

@@ -58,6 +58,7 @@ type site struct {
 	config *rest.Config
 	client client.Client
 	nodes  []*node
+	charts []*chart
 }
 
 func startSite(t *testing.T) *site {
@@ -69,7 +70,10 @@ func startSite(t *testing.T) *site {
 	}
 	s.writeCredentials(t)
 	t.Setenv("KUBECONFIG", s.kubeconfig("admin"))
-	writeImages(t, s.data("images"))
+	if *chartFolder != "" {
+		s.charts = readCharts(t, *chartFolder)
+	}
+	writeImages(t, s.data("images"), s.charts)
 	cgroups, err := cgroupsOf(s.dir, "")
 	require.NoError(t, err)
 	for _, cgroup := range cgroups {
@@ -201,11 +205,11 @@ const (
 		"nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["%[1]s"]}]}]}}}}`
 )
 
-// createVolumes stands in for a provisioner: a default StorageClass, and ten local volumes on each node.
+// createVolumes stands in for a provisioner: a default StorageClass, and local volumes on each node. None is used twice.
 func (s *site) createVolumes(t *testing.T) {
 	manifests := storageClass
 	for _, n := range s.nodes {
-		for i := range 10 {
+		for i := range 10 + 8*len(s.charts) {
 			require.NoError(t, os.MkdirAll(s.data(n.name, "lib", "disks", fmt.Sprint(i)), 0o755))
 			manifests += fmt.Sprintf(localVolume, n.name, i)
 		}

@@ -40,6 +40,15 @@ func (l Login) RedisMaster(members []string) (Store, error) {
 	})}, nil
 }
 
+// HastyRedis takes the master's word for a write, as most applications do.
+func HastyRedis(client *redis.Client) Store { return hastyRedis{redisMaster{client}} }
+
+type hastyRedis struct{ redisMaster }
+
+func (s hastyRedis) Put(ctx context.Context, key, value string) error {
+	return s.client.Set(ctx, key, value, 0).Err()
+}
+
 // Put counts as acknowledged what a replica has, too: what only the master has is lost with it.
 func (s redisMaster) Put(ctx context.Context, key, value string) error {
 	return putWithReplica(ctx, s.client, key, value)

@@ -53,7 +53,7 @@ func (l Login) openPostgreSQL(member string) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sql.Open("pgx", "host="+host+" user="+l.User+" password="+l.Password+" sslmode=disable")
+	return sql.Open("pgx", "host="+host+" user="+l.User+" password="+l.Password+" sslmode=prefer")
 }
 
 // PromotePostgreSQL makes a replica a primary without telling Patroni.

@@ -45,6 +45,8 @@ type Writer struct {
 
 	mu       sync.Mutex
 	acked    []int
+	ackedAt  []time.Time
+	outage   time.Duration
 	refused  int
 	lastAck  time.Time
 	longest  time.Duration
@@ -60,6 +62,8 @@ type Report struct {
 	// LongestGap between two acknowledgements, and when it ended.
 	LongestGap   time.Duration
 	LongestGapAt time.Time
+	// Outage is the sum of all gaps that are longer than a second.
+	Outage time.Duration
 }
 
 // Start begins writing to the members as they are now and become, one write after another with a pause between them. An error of a
@@ -87,7 +91,7 @@ func (w *Writer) run(ctx context.Context) {
 			}
 		}
 		put, cancel := context.WithTimeout(ctx, 3*time.Second)
-		err := w.store.Put(put, fmt.Sprintf("%s%08d", prefix, n), fmt.Sprint(n))
+		err := w.store.Put(put, keyOf(n), fmt.Sprint(n))
 		cancel()
 		w.note(n, err)
 	}
@@ -104,8 +108,23 @@ func (w *Writer) note(n int, err error) {
 	if gap := now.Sub(w.lastAck); !w.lastAck.IsZero() && gap > w.longest {
 		w.longest, w.longestT = gap, now
 	}
+	if gap := now.Sub(w.lastAck); !w.lastAck.IsZero() && gap > time.Second {
+		w.outage += gap
+	}
 	w.lastAck = now
-	w.acked = append(w.acked, n)
+	w.acked, w.ackedAt = append(w.acked, n), append(w.ackedAt, now)
+}
+
+func keyOf(n int) string { return fmt.Sprintf("%s%08d", prefix, n) }
+
+// KeyOf returns the last key that was acknowledged before that time. If there is none, it returns one that is never written.
+func (w *Writer) KeyOf(at time.Time) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if after, _ := slices.BinarySearchFunc(w.ackedAt, at, time.Time.Compare); after > 0 {
+		return keyOf(w.acked[after-1])
+	}
+	return prefix
 }
 
 // Acknowledged tells how many writes were acknowledged so far.
@@ -127,7 +146,7 @@ func (w *Writer) Finish(ctx context.Context) (Report, error) {
 func (w *Writer) Check(ctx context.Context) (Report, error) {
 	w.mu.Lock()
 	acked := slices.Clone(w.acked)
-	r := Report{Acknowledged: len(acked), Unknown: w.refused, LongestGap: w.longest, LongestGapAt: w.longestT}
+	r := Report{Acknowledged: len(acked), Unknown: w.refused, LongestGap: w.longest, LongestGapAt: w.longestT, Outage: w.outage}
 	w.mu.Unlock()
 	var found map[string]string
 	// A connection that breaks meanwhile says nothing of what was kept.
@@ -140,7 +159,7 @@ func (w *Writer) Check(ctx context.Context) (Report, error) {
 		return Report{}, err
 	}
 	for _, n := range acked {
-		key := fmt.Sprintf("%s%08d", prefix, n)
+		key := keyOf(n)
 		if found[key] != fmt.Sprint(n) {
 			r.Lost = append(r.Lost, key)
 		}
