@@ -78,7 +78,7 @@ slowest_first = $(if $(1),$(filter $(1),$(SLOWEST)) $(1),$(SLOWEST) ./...)
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL = test verify test-integration test-systems e2e test-label-alone race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators $(call unless_off,chaos test-power-cuts) test-seeds test-released test-release test-oldest test-next \
+ALL = test verify test-integration test-systems e2e test-label-alone test-untidy test-faults race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators $(call unless_off,chaos test-power-cuts) test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-labeled bench-fleet bench-failover $(if $(CHARTS),try-charts)
 # REAL_NODES=off is for a machine without cgroups v1.
 unless_off = $(if $(filter off,$(REAL_NODES)),,$(1))
@@ -308,7 +308,7 @@ test-config: integration-tools controlplane ## Only the manifests: kustomize, CR
 .PHONY: test-e2e
 test-e2e: servers released-modules controlplane ## The demo's scenarios and a short scenario of each real system: real Kubernetes, operator and ACM under their own accounts
 	$(call say,end-to-end tests)
-	@$(OFFLINE) go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased|^TestLabelAlone' $(TESTFLAGS) ./test/e2e
+	@$(OFFLINE) go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased|^TestLabelAlone|^TestUntidy|UnderFaults' $(TESTFLAGS) ./test/e2e
 
 .PHONY: e2e
 e2e: test-servers ## One real system through its whole scenario under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, mysql-replication, opensearch, patroni, postgresql, rabbitmq, redis, redis-cluster, redis-replication, zookeeper or all)
@@ -319,6 +319,17 @@ e2e: test-servers ## One real system through its whole scenario under load, told
 test-label-alone: servers controlplane ## Each database as a plain StatefulSet with a password gets only the label, and is rolled and drained under load (SYSTEMS='etcd redis': only these)
 	$(call say,the label alone: $(or $(SYSTEMS),all systems))
 	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 120m -run '^TestLabelAlone$$' $(TESTFLAGS)
+
+.PHONY: test-untidy
+test-untidy: servers controlplane ## Five real databases with one pod, two pods, a hung member and a new password; recordings for the other bundles (SYSTEMS as above)
+	$(call say,untidy sets: $(or $(SYSTEMS),all systems))
+	@go test -vet=off -v -run '^TestUntidySets$$' ./bundles
+	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 60m -run '^TestUntidy$$' $(TESTFLAGS)
+
+.PHONY: test-faults
+test-faults: servers controlplane ## Each call of a built-in action is refused, is late, and is the ACM's last, on real servers under load (SYSTEMS as above)
+	$(call say,actions under faults: $(or $(SYSTEMS),all systems))
+	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 60m -run '^TestActionsUnderFaults$$' $(TESTFLAGS)
 
 .PHONY: test-stuck
 test-stuck: controlplane ## Stuck situations, each ended by the first command that kubectl assent why offers: a line for each

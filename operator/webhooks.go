@@ -48,7 +48,7 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 	mux.Handle("/", stoppable(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
 		CheckPolicy: checkPolicy, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
 		Inspect: inspect.Relay{Cluster: o.cluster, Connections: acms}.Answer,
-		Targets: r.targets, WouldHold: policies.WouldHold,
+		Targets: r.targets, WouldHold: policies.WouldHold, Foresee: policies.Foresee,
 		Recorder: wouldhold.Recorder{Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Events: mgr.GetEventRecorder(leaseName)},
 		ACMs:     slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
 		PodSecrets: policies.Secrets,

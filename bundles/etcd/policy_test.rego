@@ -108,9 +108,9 @@ test_a_frozen_member_stops_the_others if {
 	"not known whether caught up: etcd-2" in messages(d)
 }
 
-test_a_frozen_member_that_kubernetes_calls_ready_is_not_touched if testing.expect(
+test_a_frozen_member_that_kubernetes_calls_ready_may_be_restarted if testing.expect(
 	on(data.apps.etcd_test.follower_hung, deploy("etcd-2")),
-	"defer", {"quorum.unknown"},
+	"approve", set(),
 )
 
 test_a_killed_member_stops_the_others if {

@@ -47,7 +47,7 @@ test_the_primary_goes_last_and_writes_pause if {
 
 test_a_single_instance_is_drained_with_a_warning if {
 	testing.expect(on("single", [step("disruption", "db-0")]), "approve", set())
-	notes("single", [step("disruption", "db-0")]) == {"primary.writes_pause", "primary.no_copy"}
+	notes("single", [step("disruption", "db-0")]) == {"primary.writes_pause", "primary.no_copy", "restart.outage"}
 }
 
 test_the_primary_does_not_leave if {

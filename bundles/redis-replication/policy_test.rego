@@ -47,7 +47,7 @@ test_the_primary_goes_last_and_writes_pause if {
 
 test_a_single_instance_is_drained_with_a_warning if {
 	testing.expect(on("single", [step("disruption", "db-0")]), "approve", set())
-	notes("single", [step("disruption", "db-0")]) == {"primary.writes_pause", "primary.no_copy"}
+	notes("single", [step("disruption", "db-0")]) == {"primary.writes_pause", "primary.no_copy", "restart.outage"}
 }
 
 test_the_primary_does_not_leave if {
@@ -89,7 +89,7 @@ not_on_disk := {"redis_replication.not_on_disk"}
 test_a_primary_that_writes_nothing_to_disk_stays if {
 	testing.expect(on("volatile", [step("disruption", "db-0")]), "deny", not_on_disk)
 	testing.expect(on("volatile", [step("disruption", "db-1")]), "approve", set())
-	testing.expect(on("single", [step("disruption", "db-0"), volatile]), "deny", not_on_disk)
+	testing.expect(on("single", [step("disruption", "db-0"), volatile]), "approve", set()) # no copy would be wiped
 	testing.expect(on("volatile", [step("scale-out", "db-0")]), "approve", set())
 }
 

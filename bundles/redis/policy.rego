@@ -82,6 +82,7 @@ irreplaceable if input.operation.pod in data.facts.raw.redis.irreplaceable
 no_failover if {
 	input.target.goes_down == true
 	input.target.quorum.up_after < data.facts.raw.redis.quorum
+	not input.disabled["redis.quorum"] # the pod goes then, so a master has to hand over first
 }
 
 # METADATA

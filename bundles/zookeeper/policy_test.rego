@@ -64,12 +64,12 @@ test_a_slow_member_is_none_of_the_majority if {
 	every pod in ["zk-1", "zk-2"] {
 		testing.expect(on("one_slow", deploy(pod)), "defer", {"quorum.majority", "caught_up.unknown"})
 	}
-	testing.expect(on("one_slow", deploy("zk-0")), "defer", {"quorum.unknown"})
+	testing.expect(on("one_slow", deploy("zk-0")), "approve", set())
 }
 
 test_nor_is_one_that_joins if {
 	testing.expect(on("one_joins", deploy("zk-1")), "defer", {"quorum.majority", "caught_up.lagging"})
-	testing.expect(on("one_joins", deploy("zk-0")), "defer", {"quorum.unknown"})
+	testing.expect(on("one_joins", deploy("zk-0")), "approve", set())
 }
 
 test_steps_wait_for_a_member_that_is_behind if testing.expect(on("one_behind", deploy("zk-1")), "defer", {"caught_up.lagging"})

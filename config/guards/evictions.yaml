@@ -6,8 +6,8 @@
 # Conditions run once for each parameter, and a selector only once. Hence the mark is a label too. Earlier operators only annotate.
 # Evictions are everybody's, hence failurePolicy Ignore: see pods.yaml.
 #
-# The operator may not evict. It learns whether a rule holds, and whether the webhook answers, by a dry run of the Revision
-# assent-eviction-probe, which takes the same way.
+# The operator's own evictions are marked. It learns whether a rule holds, and whether the webhook answers, by a dry run of the Revision
+# assent-eviction-probe, which takes the same way and needs no pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -22,3 +22,4 @@ resources:
   - switches.yaml
   - unasked.yaml
   - undo.yaml
+  - new_targets.yaml

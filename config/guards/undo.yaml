@@ -3,7 +3,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  # Warns of the undos that go with a deleted Policy or set.
+  # Warns of the undos that go with a deleted Policy or set, or with other targets.
   name: assent-owed-undo
 spec:
   failurePolicy: Ignore
@@ -13,13 +13,21 @@ spec:
         apiVersions: ["*"]
         operations: [DELETE]
         resources: [policies, listatefulsets]
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [UPDATE]
+        resources: [policies]
+  matchConditions:
+    - name: ends-a-guard
+      expression: "object == null || has(oldObject.spec.targets) && object.spec.?targets != oldObject.spec.?targets"
   variables:
     - name: owed
       expression: "oldObject.?status.?actions.orValue([]).filter(r, has(r.undo) || r.need.?undo.orValue(false))"
   validations:
     - expression: size(variables.owed) == 0
       messageExpression: >-
-        'Assent can no longer undo ' + variables.owed.map(r, r.need.action + ' for ' + r.pod).join(', ') + '; undo that by hand'
+        (object == null ? 'Assent can no longer undo ' : 'if its set is no target anymore, Assent cannot undo ') +
+        variables.owed.map(r, r.need.action + ' for ' + r.pod).join(', ') + '; undo that by hand'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -10,7 +10,7 @@ metadata:
   labels:
     app.kubernetes.io/part-of: assent
 webhooks:
-  # Writes the author's name beside a break-glass override.
+  # Writes the author's name beside a break-glass override. Marks a Policy that guards more than before, as a sign that the operator is there.
   - name: orders.assent.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -21,10 +21,13 @@ webhooks:
       - apiGroups: [assent.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
-        resources: [listatefulsets]
+        resources: [listatefulsets, policies]
     matchConditions:
       - name: has-an-order
         expression: >-
+          request.resource.resource == 'policies' ?
+          object.?spec.?mode.orValue('') != 'Observe' && (oldObject == null ? object.?spec.?targets.hasValue() :
+          oldObject.spec.?mode.orValue('') == 'Observe' || object.?spec.?targets != oldObject.spec.?targets) :
           has(object.metadata.annotations) && ('assent.dev/break-glass' in object.metadata.annotations ||
           'assent.dev/break-glass-by' in object.metadata.annotations)
     failurePolicy: Ignore
@@ -75,6 +78,11 @@ webhooks:
     matchConditions:
       - name: eviction-or-probe
         expression: "request.resource.resource != 'revisions' || request.name == 'assent-eviction-probe'"
+      # The operator evicts a pod itself once that is approved. Only it may write a StatefulPod's status.
+      - name: not-granted
+        expression: >-
+          !(object.metadata.?labels[?'assent.dev/answered'].orValue('') == 'granted' &&
+          authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed())
     failurePolicy: Ignore
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2

@@ -145,7 +145,7 @@ test_clear_needs_a_complete_question if {
 test_the_checks_there_are if {
 	acm.known == {
 		"operations", "budget", "quorum", "leader", "leaders", "shards", "caught_up", "guard", "drained", "traffic", "window", "pace",
-		"zones", "placement", "requires", "own", "old_claims", "stop", "preparation", "primary", "actions",
+		"zones", "placement", "requires", "own", "old_claims", "stop", "preparation", "primary", "actions", "restart",
 	}
 }
 

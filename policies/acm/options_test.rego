@@ -5,7 +5,7 @@ import data.acm.testing
 
 good := {"operations": testing.every_type, "budget": {"zone": {"max_unavailable": "25%", "min_available": 2, "max_groups": 1}}}
 
-names := "actions, budget, caught_up, drained, guard, leader, leaders, old_claims, operations, own, pace, placement, preparation, primary, quorum, requires, shards, stop, traffic, window, zones"
+names := "actions, budget, caught_up, drained, guard, leader, leaders, old_claims, operations, own, pace, placement, preparation, primary, quorum, requires, restart, shards, stop, traffic, window, zones"
 
 errors(checks) := acm.option_errors({"checks": object.union(good, checks)})
 

@@ -29,7 +29,7 @@ options := {"*": {
 defer contains r if {
 	some grouping
 	limit := input.options.budget[grouping].max_unavailable
-	input.target.goes_down == true
+	costs
 	over := [text |
 		some m in memberships[grouping]
 		most := allowed(limit, m.size)
@@ -53,7 +53,7 @@ defer contains r if {
 defer contains r if {
 	some grouping
 	limit := input.options.budget[grouping].min_available
-	input.target.goes_down == true
+	costs
 	under := [text |
 		some m in memberships[grouping]
 		left := (m.size - m.others_down) - 1
@@ -77,7 +77,7 @@ defer contains r if {
 defer contains r if {
 	some grouping
 	limit := input.options.budget[grouping].max_groups
-	input.target.goes_down == true
+	costs
 	wide := [text |
 		some m in memberships[grouping]
 		m.other_groups_down + 1 > limit
@@ -107,6 +107,14 @@ defer contains r if {
 		"code": "budget.unknown",
 		"message": sprintf("not known in which %s this pod is, so its budget is not known either", [grouping]),
 	}
+}
+
+# METADATA
+# title: The step counts against the budget
+# description: A scale-in that frees quota does not. The pod that is down waits for it.
+costs if {
+	input.target.goes_down == true
+	not input.operation.makes_room == true
 }
 
 # METADATA

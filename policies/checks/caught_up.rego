@@ -26,6 +26,7 @@ defer contains r if {
 	input.target.others.lagging.count > 0
 	input.target.goes_down == true
 	not input.target.member.healthy == false
+	not lack_room
 	r := {
 		"code": "caught_up.lagging",
 		"message": sprintf("not caught up: %s", [concat(", ", input.target.others.lagging.examples)]),
@@ -86,6 +87,14 @@ defer contains r if {
 			[input.target.pod, enough - input.target.since],
 		),
 	}
+}
+
+# METADATA
+# title: Those who lag wait for this scale-in
+# description: Their Pods are over quota.
+lack_room if {
+	input.operation.makes_room == true
+	input.target.others.lagging.count <= input.totals.down.count
 }
 
 # METADATA

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -75,6 +76,31 @@ func TestLabelAlone(t *testing.T) {
 	for _, s := range chosen(t, labeled()) {
 		t.Run(s.name, func(t *testing.T) { live(t, s.options(), s.lives) })
 	}
+}
+
+// TestUntidy is `make test-untidy`: one pod, two pods, a hung member and a new password.
+func TestUntidy(t *testing.T) {
+	var all []system
+	for _, l := range scenario.LabeledSamples() {
+		if !slices.Contains([]string{"etcd", "redis-replication", "postgresql", "mongodb", "mysql"}, l.Name) || len(chosen(t, []system{{name: l.Name}})) == 0 {
+			continue
+		}
+		for _, pods := range []int{3, 2, 1} {
+			all = append(all, system{fmt.Sprint(l.Name, "-", pods), l.OfSize(pods).Application(), l.Nodes(), l.UntidyLives})
+		}
+	}
+	twoAtATime(t, all, func(lives []scenario.Life) []scenario.Life { return lives })
+}
+
+// TestActionsUnderFaults is `make test-faults`.
+func TestActionsUnderFaults(t *testing.T) {
+	var all []system
+	for _, l := range scenario.LabeledSamples() {
+		if l.Acts() {
+			all = append(all, system{l.Name, l.Application(), l.Nodes(), l.FaultyLives})
+		}
+	}
+	twoAtATime(t, chosen(t, all), func(lives []scenario.Life) []scenario.Life { return lives })
 }
 
 // TestShortLife takes each system through an update, the drain of its leader's node, and a lost node, under write load.

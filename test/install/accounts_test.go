@@ -75,12 +75,12 @@ func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
 			// A claim is data: it is deleted only under an approval of its own, where the set's retention says Delete.
 			"delete core/persistentvolumeclaims default",
 			"create coordination.k8s.io/leases assent-system", "update coordination.k8s.io/leases assent-system",
-			"watch core/nodes -", "patch core/nodes -", "patch assent.dev/podindices default", "patch assent.dev/statefulpods default",
+			"create core/pods/eviction default", "watch core/nodes -", "patch core/nodes -", "patch assent.dev/podindices default", "patch assent.dev/statefulpods default",
 		},
 		not: []string{
 			"deletecollection core/persistentvolumeclaims default", "delete core/persistentvolumes -", "list core/persistentvolumes -",
 			"update core/pods/status default",
-			"deletecollection core/pods default", "create core/pods/eviction default", "create core/pods/exec default",
+			"deletecollection core/pods default", "create core/pods/exec default",
 			// Admission policies limit its patches of StatefulSets to one annotation, and its writes of LiStatefulSets to stand-ins.
 			"update apps/statefulsets default", "patch apps/statefulsets/scale default", "delete apps/statefulsets default",
 			"impersonate core/serviceaccounts kube-system", "deletecollection assent.dev/listatefulsets default",

@@ -81,7 +81,9 @@ func targetIsRestored(u *tenant) {
 
 	u.apply(backup)
 	u.prints("get lss db -o jsonpath={.spec.guards.problem}", "it is restored")
-	u.apply(policy)
+	said, err := u.try(policy, "apply", "-f", "-")
+	require.NoError(u, err, said)
+	require.NotContains(u, said, "guards nothing new")
 	u.kubectl("wait --for=condition=Ready policy/orders --timeout=" + wait.Limit.String())
 	u.prints("get lss db -o jsonpath={.spec.guards.problem}", "it is restored")
 	u.apply(u.ownedSet("v1"))

@@ -2,6 +2,7 @@ package install_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,27 @@ func guarded(t *testing.T) (cp *controlplane.ControlPlane, admin, editor client.
 	installed(t, cp, "guards")
 	wait.For(t, "the role edit", func() bool { return userMay(t, c, "edit", "update assent.dev/listatefulsets default") })
 	return cp, c, as(t, cp, "person-with-edit")
+}
+
+// No operator runs in this cluster. With one, the story targetIsRestored sees no such warning.
+func TestNewTargetsAreWarnedOfWithoutTheOperator(t *testing.T) {
+	cp, c, _ := guarded(t)
+	u := &tenant{t, cp, c, "default"}
+	const policy, warning = "---\n{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: warned}, spec: {extends: default, %s}}", "guards nothing new until it is back"
+	apply := func(fields string) string {
+		out, err := u.try(fmt.Sprintf(policy, fields), "apply", "-f", "-")
+		require.NoError(t, err, out)
+		return out
+	}
+	const targets = "targets: {matchLabels: {app: nobody}}"
+	u.prints("apply --dry-run=server -f -", warning, fmt.Sprintf(policy, targets))
+	require.NotContains(t, apply("mode: Observe, "+targets), warning)
+	require.Contains(t, apply("mode: Enforce, "+targets), warning)
+	require.NotContains(t, apply("mode: Enforce, checks: {}, "+targets), warning)
+	u.kubectl("patch policy warned --subresource=status --type=merge -p",
+		`{"status":{"actions":[{"application":"db","set":"db","index":0,"pod":"db-0","operation":"op","acm":"default","since":"2026-01-01T00:00:00Z","need":{"action":"node.drain","undo":true}}]}}`)
+	require.Regexp(t, "(?s)"+warning+".*cannot undo node.drain for db-0|cannot undo node.drain for db-0.*"+warning, apply("targets: {matchLabels: {app: another}}"))
+	u.kubectl("delete policy warned")
 }
 
 func as(t *testing.T, cp *controlplane.ControlPlane, user string) client.Client {

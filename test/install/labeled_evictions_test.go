@@ -16,8 +16,12 @@ import (
 const unansweredText = "the Assent operator did not answer"
 
 func (u *tenant) evict(pod string, dryRun ...string) error {
+	return u.evictWith(pod, &metav1.DeleteOptions{DryRun: dryRun})
+}
+
+func (u *tenant) evictWith(pod string, options *metav1.DeleteOptions) error {
 	named := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: u.ns, Name: pod}}
-	return u.c.SubResource("eviction").Create(u.Context(), named, &policyv1.Eviction{DeleteOptions: &metav1.DeleteOptions{DryRun: dryRun}})
+	return u.c.SubResource("eviction").Create(u.Context(), named, &policyv1.Eviction{DeleteOptions: options})
 }
 
 // awaitsAnswer waits until a dry run of the pod's eviction gets an answer with the text; <nil> when it would pass.

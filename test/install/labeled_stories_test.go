@@ -13,12 +13,15 @@ func TestLabeledStories(t *testing.T) {
 	if os.Getenv("ASSENT_HISTORIES") == "" { // make test-twins would take hours
 		underRaceDetector(t)
 	}
-	cp := ownCluster(t, planeOptions())
+	options := planeOptions()
+	options.KwokStages = someOnLoopback
+	cp := ownCluster(t, options)
 	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
 	kinds := allowOtherControllers(newTenant(t, cp, c))
 	operator, acm := startOperator(t, cp, "default", address, kinds...), serveGate(t, cp, address)
 	stories := maps.Clone(mainStories)
 	maps.Copy(stories, moreStories)
+	maps.Copy(stories, untidyStories)
 	maps.Copy(stories, movingStories())
 	t.Run("stories", func(t *testing.T) { tell(t, cp, c, stories) })
 	t.Run("twins", func(t *testing.T) { tell(t, cp, c, twinStories(t, cp, c)) })

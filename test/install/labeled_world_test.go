@@ -63,7 +63,7 @@ const (
 	heldText              = "Assent deletes this pod once its policy approves"
 )
 
-// serveGate runs an ACM with the policies gate, keep, open and default.
+// serveGate runs an ACM with the policies gate, keep, open, default and redis_replication.
 func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string) *program {
 	t.Helper()
 	bundles := t.TempDir()
@@ -72,7 +72,9 @@ func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string) *pro
 		write(t, filepath.Join(bundles, name), ".manifest", `{"roots": ["apps/`+name+`"], "rego_version": 1, "metadata": {"assent": {
 			"contract": "v1", "collectors": {"kubernetes": {"max_age_seconds": 10}}, "groups": {"go": {"labels": ["go"]}}}}}`)
 	}
-	require.NoError(t, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(repository, "bundles", "default"))))
+	for _, name := range []string{"default", "redis-replication"} {
+		require.NoError(t, os.CopyFS(filepath.Join(bundles, name), os.DirFS(filepath.Join(repository, "bundles", name))))
+	}
 	return startACM(t, cp, address, bundles)
 }
 

@@ -49,6 +49,9 @@ func (u *onCall) drains(pod string) (node string, drain *background) {
 	return node, u.starts("kubectl drain " + node + " --pod-selector=app=db")
 }
 
+// someOnLoopback is the stage for the pods of onLoopback.
+var someOnLoopback = strings.Replace(membersOnLoopback, "matchExpressions:", "matchLabels: {loopback: here}\n    matchExpressions:", 1)
+
 // onLoopback gives a manifest's pods the addresses at which real servers listen.
 func onLoopback(manifest string) string {
 	return strings.Replace(manifest, "metadata: {labels: {", "metadata: {labels: {loopback: here, ", 1)

@@ -78,7 +78,7 @@ func newOffice(t *testing.T) *office {
 	target := func(address string) string { return "{address: " + strings.Replace(address, ":", ", port: ", 1) + "}" }
 	options.KwokStages = fmt.Sprintf("---\napiVersion: kwok.x-k8s.io/v1alpha1\nkind: ClusterPortForward\nmetadata: {name: acm}\n"+
 		"spec: {forwards: [{ports: [50051], target: %s}, {ports: [50052], target: %s}]}\n", target(o.acm), target(o.acmWithTLS))
-	options.KwokStages += strings.Replace(membersOnLoopback, "matchExpressions:", "matchLabels: {loopback: here}\n    matchExpressions:", 1)
+	options.KwokStages += someOnLoopback
 	o.cp = ownCluster(t, options)
 	o.c = installed(t, o.cp, "crd", "guards", "default")
 	system := newTenant(t, o.cp, o.c)

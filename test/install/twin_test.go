@@ -52,21 +52,27 @@ type history struct {
 }
 
 func playHistory(labeled, plain *tenant, seed uint64) {
-	h := &history{T: labeled.T, Rand: rand.New(rand.NewPCG(seed, 0)), replicas: 3, version: 1}
+	h := &history{T: labeled.T, Rand: rand.New(rand.NewPCG(seed, 0)), version: 1}
 	h.denies, h.deletes = h.IntN(3) > 0, h.IntN(3) > 0
+	h.replicas = pick(h, 1, 2, 3, 3)
+	policy := map[bool]string{true: "keep", false: "open"}[h.denies]
+	shape := shape{replicas: h.replicas, budget: pick(h, "", "", "app=db", "tier=data")}
+	if h.IntN(4) == 0 {
+		policy, h.denies, shape.port = "redis_replication", false, 7000+int(seed%2000)
+		labeled.runsRedis(shape.port)
+	}
 	h.strategy = pick(h, "{rollingUpdate: {partition: 0}}", "{rollingUpdate: {partition: 0}}", "{type: RollingUpdate}", "{type: OnDelete}")
 	spec := []string{"updateStrategy: " + h.strategy, "podManagementPolicy: " + pick(h, "OrderedReady", "Parallel")}
 	if h.deletes {
 		spec = append(spec, deletesWhenScaled)
 	}
-	budget := h.IntN(2) == 0
-	h.Logf("%v; scale-ins denied: %t; a budget of its own: %t", spec, h.denies, budget)
-	h.plain, h.labeled = newTwin(plain, spec, budget), newTwin(labeled, spec, budget)
-	labeled.kubectl("label statefulset db assent.dev/policy=" + map[bool]string{true: "keep", false: "open"}[h.denies])
-	labeled.awaits("set db 3 Stable")
+	h.Logf("%v; policy %s; %+v", spec, policy, shape)
+	h.plain, h.labeled = newTwin(plain, spec, shape), newTwin(labeled, spec, shape)
+	labeled.kubectl("label statefulset db assent.dev/policy=" + policy)
+	labeled.awaits(fmt.Sprintf("set db %d Stable", h.replicas))
 	h.settle()
 	for range episodes {
-		h.episode(pick(h, h.update, h.scale, h.scale, h.evict, h.fail, h.fail, h.breakAndUndo, h.movePartition))
+		h.episode(pick(h, h.update, h.scale, h.scale, h.evict, h.fail, h.fail, h.breakAndUndo, h.movePartition, h.evictAgainstARule, h.scaleOverQuota))
 	}
 	h.episode(func() { h.scaleTo(mostPods) }) // the way out of a denied scale-in
 	// For some minutes the status tells of a pod that has failed twice.
@@ -200,6 +206,49 @@ func (h *history) evict() {
 		})
 		w.awaitsSuccessor(pod)
 	})
+}
+
+// evictAgainstARule: neither twin loses the pod while another admission rule refuses.
+func (h *history) evictAgainstARule() {
+	name := podName(h.IntN(h.replicas))
+	h.Log("a refused eviction of", name)
+	h.both(func(w *twin) {
+		before, end := w.pods(), w.refusesEvictions(name)
+		w.kubectl("cordon", before[name].Spec.NodeName)
+		require.Error(h, w.evict(name))
+		if w == h.labeled {
+			w.awaits(name + " Waiting eviction.refused")
+		}
+		w.kubectl("uncordon", before[name].Spec.NodeName)
+		if w == h.labeled {
+			w.watches("the eviction to be called off", w.state, func(state string) bool {
+				return !strings.Contains(state, "eviction.refused") && !strings.Contains(state, name+" Granted")
+			})
+		}
+		w.requireReplaced(before)
+		end()
+	})
+}
+
+// scaleOverQuota asks for more pods than a quota allows, and goes back.
+func (h *history) scaleOverQuota() {
+	replicas, pods := h.replicas, len(h.labeled.pods())
+	if pods != replicas || replicas == mostPods {
+		h.evict()
+		return
+	}
+	h.Log("a quota")
+	h.both(func(w *twin) {
+		w.kubectl("create quota small --hard=pods=" + w.kubectl("get pods -o go-template={{.items|len}}"))
+		wait.For(h.T, "the quota to count", func() bool { return w.kubectl("get quota small -o jsonpath={.status.used.pods}") != "" })
+	})
+	h.scaleTo(mostPods)
+	h.both(func(w *twin) {
+		wait.For(h.T, "the edit to be seen in "+w.ns, func() bool { return strings.Contains(w.kubectl("get events"), "exceeded quota") })
+	})
+	h.scaleTo(replicas)
+	h.settle()
+	h.both(func(w *twin) { w.kubectl("delete quota small") })
 }
 
 // breakAndUndo rolls out pods that no node takes. Kubernetes replaces such a pod only once a person has deleted it.

@@ -31,7 +31,28 @@ type twin struct {
 	up []map[string]types.UID
 }
 
-func newTwin(u *tenant, spec []string, budget bool) *twin {
+// shape is how both twins begin.
+type shape struct {
+	replicas int
+	// budget is the selector of the user's PDB, if any. With tier=data, it covers a second set too.
+	budget string
+	// port is that of real servers at the pods' addresses; 0 without any.
+	port int
+}
+
+// runsRedis starts a primary and a replica for each further pod. They outlive their pods, which are fakes.
+func (u *tenant) runsRedis(port int) {
+	for i := range mostPods {
+		args := []string{"--bind", fmt.Sprint(memberNet, i), "--bind-source-addr", fmt.Sprint(memberNet, i), "--port", fmt.Sprint(port), "--protected-mode", "no",
+			"--appendonly", "yes", "--repl-diskless-sync-delay", "0"}
+		if i > 0 {
+			args = append(args, "--replicaof", memberNet+"0", fmt.Sprint(port))
+		}
+		u.serves("redis-server", args...)
+	}
+}
+
+func newTwin(u *tenant, spec []string, shape shape) *twin {
 	manifests := []string{`
 apiVersion: apps/v1
 kind: StatefulSet
@@ -40,28 +61,41 @@ spec:
   replicas: 3
   selector: {matchLabels: {app: db}}
   template:
-    metadata: {labels: {app: db}}
+    metadata: {labels: {app: db, tier: data}}
     spec: {nodeSelector: {tenant: TENANT}, containers: [{name: main, image: v1}]}
   volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, resources: {requests: {storage: 1Gi}}}}]
   ` + strings.Join(spec, "\n  ")}
+	if manifests[0] = withReplicas(shape.replicas, manifests[0]); shape.port != 0 {
+		manifests[0] = strings.Replace(onLoopback(manifests[0]), "image: v1", fmt.Sprintf("image: v1, ports: [{name: redis, containerPort: %d}]", shape.port), 1)
+	}
+	if shape.budget == "tier=data" {
+		manifests = append(manifests, strings.Replace(withReplicas(1, workload("StatefulSet", "other")), "metadata: {labels: {", "metadata: {labels: {tier: data, ", 1))
+	}
 	for i := range mostPods * (episodes/2 + 1) { // a volume is not used twice
 		manifests = slices.Insert(manifests, 0, fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: TENANT-%d, labels: {tenant: TENANT}},
   spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, capacity: {storage: 1Gi}, hostPath: {path: /nowhere}}}`, i))
 	}
-	if budget {
-		u.kubectl("create pdb theirs --selector=app=db --max-unavailable=1")
+	if shape.budget != "" {
+		u.kubectl("create pdb theirs --max-unavailable=1 --selector=" + shape.budget)
 	}
 	w := &twin{tenant: u, up: []map[string]types.UID{{}}}
 	w.watch()
 	u.apply("# the volumes first\n" + strings.Join(manifests, "\n---\n"))
 	u.Cleanup(func() {
 		if !u.Failed() { // hundreds of histories share the cluster
-			u.kubectl("delete statefulset db --wait=false")
+			u.kubectl("delete statefulset --all --wait=false")
 			u.kubectl("delete nodes,pv --wait=false -l tenant=" + u.ns)
 			require.NoError(u, u.c.Delete(context.Background(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: u.ns}}))
 		}
 	})
 	return w
+}
+
+// pods are those of db.
+func (w *twin) pods() map[string]*corev1.Pod {
+	pods := w.tenant.pods()
+	delete(pods, "other-0")
+	return pods
 }
 
 func serves(p *corev1.Pod) bool {

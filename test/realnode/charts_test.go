@@ -21,9 +21,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/e2e/load"
 	"assent.dev/assent/test/e2e/record"
 	"assent.dev/assent/test/wait"
@@ -100,7 +102,7 @@ func (r *trial) run(t *testing.T) outcome {
 	r.await(t, "all members to have the writes", copies.whole)
 	if r.labeled {
 		t.Log(kubectl(t, "label", "statefulset", r.chart.set.Name, "-n", r.namespace, policyLabel+"="+r.chart.policy))
-		r.await(t, "the guard", func(context.Context) error { return r.guarded(t) })
+		r.await(t, "the guard", r.guarded)
 	}
 	copies.begin()
 	begun := time.Now()
@@ -148,10 +150,18 @@ func (r *trial) describeChart(t *testing.T) {
 	}
 }
 
-func (r *trial) guarded(t *testing.T) error {
-	said := kubectl(t, "get", "lss", "-n", r.namespace, "-o", `jsonpath={..conditions[?(@.type=="MembersVisible")]}`)
-	if !strings.Contains(said, `"reason":"Visible"`) {
-		return errors.New("the stand-in's condition is " + said)
+func (r *trial) guarded(ctx context.Context) error {
+	var sets v1alpha1.LiStatefulSetList
+	if err := r.client.List(ctx, &sets, client.InNamespace(r.namespace)); err != nil {
+		return err
+	}
+	for _, set := range sets.Items {
+		if c := meta.FindStatusCondition(set.Status.Conditions, "MembersVisible"); c == nil || c.Reason != "Visible" {
+			return fmt.Errorf("the stand-in's condition is %v", c)
+		}
+	}
+	if len(sets.Items) == 0 {
+		return errors.New("there is no stand-in")
 	}
 	return nil
 }

@@ -57,3 +57,8 @@ func (w *World) callEviction(ctx context.Context, pod *corev1.Pod) error {
 	}
 	return kubernetes.Evict(ctx, w.API.Client(evictionAPI), client.ObjectKeyFromObject(pod))
 }
+
+// askPDBs is the Eviction API for the operator, whose evictions skip the webhook.
+func (w *World) askPDBs(pod *corev1.Pod) error {
+	return kubernetes.SpendPDB(context.Background(), w.API.Client(evictionAPI), pod)
+}

@@ -133,7 +133,7 @@ func newWorld(seed uint64, policy string, acm *inprocess.ACM, clock *clocktestin
 	w.app = newApplication(w)
 	w.nodes = &nodes{w: w, client: w.API.Client("kubelet"), crashed: map[types.UID]time.Time{}, ends: map[types.UID]time.Time{}}
 	w.watch = newInvariants(w)
-	w.API.Hooks = apiserver.Hooks{Admit: w.admit, Delay: w.delayed, Stored: w.stored}
+	w.API.Hooks = apiserver.Hooks{Admit: w.admit, Delay: w.delayed, Stored: w.stored, Evict: w.askPDBs}
 	hooks.world = w
 	w.addMachines(context.Background())
 	w.startOperator()

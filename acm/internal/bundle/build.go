@@ -101,6 +101,6 @@ func leftOut(base string) func(string, fs.FileInfo, int) bool {
 		if info.IsDir() {
 			return file != filepath.ToSlash(base) && (strings.HasSuffix(name, testFolderSuffix) || strings.HasPrefix(name, "."))
 		}
-		return strings.HasSuffix(name, testSuffix) || name == signaturesName
+		return strings.HasSuffix(name, testSuffix) || name == signaturesName || strings.HasPrefix(name, "._")
 	}
 }

@@ -253,6 +253,10 @@ func (c *Content) readRegular(rel, full string) ([]byte, error) {
 
 // add keeps a file if it matters; only then it is read.
 func (c *Content) add(rel string, read func() ([]byte, error)) error {
+	// macOS keeps a file's attributes in a second file, ._NAME, in archives and on foreign disks (AppleDouble, RFC 1740).
+	if strings.HasPrefix(path.Base(rel), "._") {
+		return nil
+	}
 	if rel == manifestKey {
 		rel = manifestName
 	}

@@ -73,6 +73,27 @@ func TestATarballPassesTheGateWithItsMetadataAndWithoutTests(t *testing.T) {
 	require.Equal(t, "redis.tar.gz: no tests", loaded.Bundle.Warnings[0].String())
 }
 
+func TestWhatMacOSAddsIsLeftOut(t *testing.T) {
+	const appleDouble = "\x00\x05\x16\x07\x00\x02\x00\x00Mac OS X"
+	entries := []tar.Header{file("._.manifest", appleDouble), file("._policy.rego", appleDouble), file("._data.json", appleDouble)}
+	dir := t.TempDir()
+	for name, text := range bundletest.Bundle("redis") {
+		entries = append(entries, file(name, text))
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "redis.tar.gz"), archive(t, entries...), 0o644))
+	folder := filepath.Join(dir, "folder", "redis")
+	require.NoError(t, os.MkdirAll(folder, 0o755))
+	for name, text := range bundletest.Bundle("redis").With(bundletest.Files{"._policy.rego": appleDouble}) {
+		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644))
+	}
+	for _, at := range []string{filepath.Join(dir, "redis.tar.gz"), folder} {
+		content, err := readOne(t, at)
+		require.NoError(t, err)
+		_, _, err = gate(t).Load(t.Context(), content)
+		require.NoError(t, err, at)
+	}
+}
+
 func TestATarballsFaultsAreToldWithFileAndLineInsideIt(t *testing.T) {
 	manifest := bundletest.Manifest("redis")
 	for name, c := range map[string]struct {

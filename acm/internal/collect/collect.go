@@ -139,7 +139,7 @@ func (a *Application) Configure(m evaluator.Manifest) {
 func (a *Application) listener(team credentials.Team) func(facts.Changes) {
 	first := true
 	apply := func(c facts.Changes) {
-		admit(team, c.Pods)
+		admit(team, a.ref, c.Pods)
 		if first {
 			first, c.Pods, c.Nodes = false, withGone(c.Pods, a.store.Snapshot().Pods()), withGone(c.Nodes, a.store.Snapshot().Nodes())
 		}

@@ -2,6 +2,7 @@ package collect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 	"assent.dev/assent/acm/internal/memory"
 	"assent.dev/assent/acm/internal/panics"
 )
+
+// addressesLast is for how long pods are asked, and get credentials, after the last news of Kubernetes.
+const addressesLast = 2 * time.Minute
 
 // loop runs one collector of one application.
 type loop struct {
@@ -98,7 +102,10 @@ func (l *loop) rest(ctx context.Context, wait time.Duration, listed <-chan struc
 
 // collect publishes one attempt and says whether it failed as a whole.
 func (l *loop) collect(ctx context.Context, began time.Time) bool {
-	err := l.attempt(ctx, began)
+	err := l.attempt(ctx, began, true)
+	if errors.Is(err, errOtherLogin) {
+		err = l.attempt(ctx, began, false)
+	}
 	if err == nil || ctx.Err() != nil {
 		return false
 	}
@@ -106,14 +113,20 @@ func (l *loop) collect(ctx context.Context, began time.Time) bool {
 	return true
 }
 
+var errOtherLogin = errors.New("a pod may accept another login")
+
 // attempt publishes what is found. A panic is an error: the loops of all other applications must go on.
-func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
+func (l *loop) attempt(ctx context.Context, began time.Time, mayRepeat bool) (err error) {
 	defer panics.Catch(func(p *panics.Panic) {
 		l.log(p)
 		l.close()
 		err = fmt.Errorf("a fault of this ACM, whose log says where: %w", p)
 	})
 	pods := l.store.Snapshot() // the credentials are for these, and for no pod that comes meanwhile
+	if k := pods.Collectors()[facts.Kubernetes]; k.Delivered() && decision.Unix(began)-k.AsOf > addressesLast.Seconds() {
+		l.close()
+		return errors.New("the ACM has not heard from Kubernetes lately, so the pods' addresses may be others' by now")
+	}
 	settings, shown, err := withCredentials(ctx, l.team, l.ref, l.name, pods, l.settings)
 	if err != nil || !shown.Same(l.shown) {
 		l.close() // its connections have the old ones
@@ -130,6 +143,9 @@ func (l *loop) attempt(ctx context.Context, began time.Time) (err error) {
 	l.wanted = memory.AllowanceOf(ctx).Wanted()
 	if err != nil || ctx.Err() != nil {
 		return err
+	}
+	if worthRepeating(l.team, l.ref, l.name, shown, pods, found) && mayRepeat {
+		return errOtherLogin
 	}
 	if err := l.kept.Replace(memory.AllowanceOf(ctx).Spent()); err != nil {
 		l.close() // it may remember what it found

@@ -19,7 +19,7 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 	store := facts.NewStore(nil)
 	pods.At = decision.Unix(clk.Now())
 	pods.Reports = []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: pods.At}}
-	admit(m.Team, pods.Pods)
+	admit(m.Team, a, pods.Pods)
 	store.Apply(pods)
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if name == facts.Kubernetes {
@@ -29,11 +29,10 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 			store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{lacking(kinds, name)}})
 			continue
 		}
-		var found *facts.Facts
-		settings, _, err := withCredentials(ctx, m.Team, a, name, store.Snapshot(), m.Collectors[name].Settings)
 		began := clk.Now()
-		if err == nil {
-			found, err = once(ctx, kinds[name](a, settings), store.Snapshot(), began)
+		found, again, err := once(ctx, kinds[name], m, a, name, store.Snapshot(), began)
+		if again {
+			found, _, err = once(ctx, kinds[name], m, a, name, store.Snapshot(), began)
 		}
 		report := facts.Report{Collector: name, AsOf: decision.Unix(began), OK: true, Facts: found}
 		if err != nil {
@@ -44,10 +43,18 @@ func Once(ctx context.Context, kinds map[string]Kind, clk clock.PassiveClock, a 
 	return store.Snapshot()
 }
 
-func once(ctx context.Context, c Collector, pods *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+func once(
+	ctx context.Context, kind Kind, m evaluator.Manifest, a decision.ApplicationRef, name string, pods *facts.Snapshot, now time.Time,
+) (found *facts.Facts, again bool, err error) {
+	settings, shown, err := withCredentials(ctx, m.Team, a, name, pods, m.Collectors[name].Settings)
+	if err != nil {
+		return nil, false, err
+	}
+	c := kind(a, settings)
 	defer c.Close()
 	if memory.AllowanceOf(ctx) == nil {
 		ctx = memory.Allow(ctx)
 	}
-	return c.Collect(ctx, pods, now)
+	found, err = c.Collect(ctx, pods, now)
+	return found, err == nil && worthRepeating(m.Team, a, name, shown, pods, found), err
 }

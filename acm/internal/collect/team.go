@@ -34,10 +34,15 @@ func withCredentials(
 }
 
 // admit prepares rows that nobody has seen yet. The team may be nil.
-func admit(team credentials.Team, pods map[string]*facts.Pod) {
+func admit(team credentials.Team, a decision.ApplicationRef, pods map[string]*facts.Pod) {
 	for _, p := range pods {
 		if team != nil && p != nil {
-			team.Admit(p)
+			team.Admit(a, p)
 		}
 	}
+}
+
+// worthRepeating says whether a pod has refused its login, and another one is ready. The team may be nil.
+func worthRepeating(team credentials.Team, a decision.ApplicationRef, collector string, shown credentials.Folder, s *facts.Snapshot, found *facts.Facts) bool {
+	return team != nil && found != nil && team.Learn(a, collector, shown, s.Pods(), found)
 }

@@ -27,7 +27,7 @@ func Of(dir string, a decision.ApplicationRef) Folder {
 // certificates rarely name. So a certificate for any Service of the namespace is accepted, such as *.kafka.default.svc.
 // Protocols are offered by ALPN.
 func (f Folder) Dial(ctx context.Context, network, address, namespace string, protocols ...string) (net.Conn, error) {
-	if f.TLS() == (Files{}) {
+	if f.To(address).TLS() == (Files{}) {
 		return f.DialPlain(ctx, network, address)
 	}
 	return f.DialTLS(ctx, network, address, namespace, protocols...)

@@ -15,7 +15,9 @@ type Team interface {
 	// Folder has the credentials that a collector may show to these pods now.
 	Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (Folder, error)
 	// Admit gives a pod its ports, or says in Unasked why it is not asked.
-	Admit(*facts.Pod)
+	Admit(a decision.ApplicationRef, p *facts.Pod)
+	// Learn takes what a collection with that folder has found. With again, a pod that has refused gets another login next time.
+	Learn(a decision.ApplicationRef, collector string, shown Folder, pods *facts.Table[facts.Pod], found *facts.Facts) (again bool)
 }
 
 // Route gives the address to dial, or refuses.
@@ -32,6 +34,8 @@ type Given struct {
 	// TLS is on even without a CA or a certificate.
 	TLS        bool
 	ServerName string
+	// Except has the pods that get another login, by IP address. Clients find it with Folder.To.
+	Except map[string]Login
 	// Route is nil where every address may be reached.
 	Route Route
 	// Foreign says whether an address is one that gets no credentials.
@@ -40,7 +44,8 @@ type Given struct {
 
 // Same says whether two readings of one Team have the same credentials.
 func (f Folder) Same(other Folder) bool {
-	return f.Given == other.Given || f.Given != nil && other.Given != nil && maps.Equal(f.Given.Items, other.Given.Items)
+	return f.Given == other.Given || f.Given != nil && other.Given != nil &&
+		maps.Equal(f.Given.Items, other.Given.Items) && maps.Equal(f.Given.Except, other.Given.Except)
 }
 
 // Anonymous has no credentials, and the same limits.
@@ -53,10 +58,13 @@ func (f Folder) Anonymous() Folder {
 
 // To is what may be shown at an address.
 func (f Folder) To(address string) Folder {
-	if f.Given != nil && f.Given.Foreign != nil && f.Given.Foreign(address) {
+	switch {
+	case f.Given == nil:
+		return f
+	case f.Given.Foreign != nil && f.Given.Foreign(address):
 		return f.Anonymous()
 	}
-	return f
+	return f.exceptAt(address)
 }
 
 // DialPlain connects without TLS, if the address may be reached.

@@ -28,6 +28,8 @@ type Reason struct {
 	// UnknownFact: the rule has the kind "unknown". Subject is the pod that it names, if any.
 	UnknownFact bool
 	Subject     string
+	// Final: no waiting ends it.
+	Final bool
 }
 
 // Need names an action that would make a deferred step safe.
@@ -186,7 +188,7 @@ func (c *combiner) mute(r Reason, rule string) {
 		would = "denied"
 	}
 	r.Disabled = true
-	if d.stops() {
+	if d.byPolicy() {
 		r.Message = fmt.Sprintf(ignoredFmt, r.Message, would, d.Why)
 	} else {
 		r.Message = fmt.Sprintf(overrideFmt, r.Message, would, time.Unix(int64(d.Until), 0).UTC().Format(time.RFC3339), d.By, d.Why)
@@ -269,7 +271,7 @@ func (r *Reason) optional(key string, value any) string {
 	case "disabled":
 		r.Disabled = value == true
 	case "kind": // other values of these two keys were always ignored
-		r.UnknownFact = value == "unknown"
+		r.UnknownFact, r.Final = value == "unknown", value == "final"
 	case "subject":
 		if subject, isText := value.(string); isText && acmv1.TextSize(subject) <= acmv1.MaxSubject {
 			r.Subject = subject

@@ -54,7 +54,7 @@ func (b *Batch) operation(i *Instance) Operation {
 		TakesDown: i.TakesDown(), Leaves: i.Leaves(), Joins: i.Joins(), DeletesData: i.DeletesData && i.Leaves(),
 		Cause: i.Cause, Node: i.Node, WaitingSince: Unix(i.WaitingSince), Canary: i.Canary,
 		OutOfService: i.OutOfService, Counterpart: i.Counterpart, OldClaims: oldClaims(i.OldClaims, b.Now),
-		Progress: b.State.progress(i.Operation), Needs: i.Needs,
+		Progress: b.State.progress(i.Operation), Needs: i.Needs, MakesRoom: i.Type == ScaleIn && i.CapExempt && !i.Down,
 	}
 	if i.Type == Deployment {
 		op.RevisionFrom, op.RevisionTo = i.RevisionFrom, i.RevisionTo

@@ -84,6 +84,8 @@ type Operation struct {
 	Rollback   bool              `json:"rollback"`
 	// Needs are what the step was asked to prepare, by action.
 	Needs map[string]NeedStatus `json:"needs,omitempty"`
+	// MakesRoom: this scale-in frees the quota that keeps another pod down.
+	MakesRoom bool `json:"makes_room,omitempty"`
 	// OutOfService: an earlier stage took the pod out of service.
 	OutOfService bool `json:"out_of_service"`
 	// Counterpart is the pod on the other side of a swap.

@@ -11,23 +11,41 @@ const (
 	stoppedWhy = "the whole application is scaled to 0 and keeps its PVCs"
 )
 
-// Take gives the question the thresholds of a policy, and switches off what that lets go of while the whole application is stopped. What a
-// person has switched off stays that person's.
+// restartBy is who answers for what checks.restart lets go of.
+const restartBy = "checks." + restartCheck
+
+// Take gives the question the thresholds of a policy, and switches off what that lets go of while the whole application is stopped, or
+// where waiting cannot make a restart safer. What a person has switched off stays that person's.
 func (q *Question) Take(o *Options) {
 	persons := map[string]*Disabled{}
 	maps.Copy(persons, q.Disabled)
-	maps.DeleteFunc(persons, func(_ string, d *Disabled) bool { return d.stops() })
+	maps.DeleteFunc(persons, func(_ string, d *Disabled) bool { return d.byPolicy() })
 	q.Options, q.Disabled = o, persons
-	if o == nil || !q.stopsAll() {
-		return
+	if q.stopsAll() {
+		q.ignore(q.option(stopCheck, "ignores"), stoppedBy, stoppedWhy)
+	} else if list, why := q.restartExcuse(); list != "" {
+		q.ignore(q.option(restartCheck, list), restartBy, why)
 	}
-	check, _ := o.Checks[stopCheck].(map[string]any)
-	names, _ := check["ignores"].([]any)
+}
+
+func (q *Question) ignore(list any, by, why string) {
+	names, _ := list.([]any)
 	for _, n := range names {
 		if name, ok := n.(string); ok && q.Disabled[name] == nil {
-			q.Disabled[name] = &Disabled{By: stoppedBy, Why: stoppedWhy}
+			q.Disabled[name] = &Disabled{By: by, Why: why}
 		}
 	}
+}
+
+func (q *Question) has(check string) bool { return q.Options != nil && q.Options.Checks[check] != nil }
+
+// option is nil unless the policy sets it.
+func (q *Question) option(check, name string) any {
+	if q.Options == nil {
+		return nil
+	}
+	options, _ := q.Options.Checks[check].(map[string]any)
+	return options[name]
 }
 
 // stopsAll says whether the step is part of stopping the whole application: no set wants a pod anymore, and all claims stay, so that the
@@ -43,3 +61,6 @@ func (q *Question) stopsAll() bool {
 
 // stops says whether it is no person's, but holds while the application is stopped.
 func (d *Disabled) stops() bool { return d.Until == 0 && d.By == stoppedBy }
+
+// byPolicy says whether it is no person's.
+func (d *Disabled) byPolicy() bool { return d.stops() || d.Until == 0 && d.By == restartBy }

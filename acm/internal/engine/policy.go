@@ -102,7 +102,7 @@ func refuse(b *bundle.Bundle, format string, args ...any) error {
 func manifestOf(m bundle.Manifest) evaluator.Manifest {
 	specs := make(map[string]evaluator.CollectorSpec, len(m.Collectors))
 	for name, c := range m.Collectors {
-		specs[name] = evaluator.CollectorSpec{MaxAge: c.MaxAge, Settings: c.Given()}
+		specs[name] = evaluator.CollectorSpec{MaxAge: c.MaxAge, Settings: c.Given(), OfSystem: bundle.AsksASystem(name)}
 	}
 	return evaluator.Manifest{Collectors: specs, Groups: m.Groups}
 }

@@ -86,6 +86,10 @@ func at(seconds float64) time.Time { return time.UnixMicro(int64(seconds * 1e6))
 
 func drawWorld(t *rapid.T) *world {
 	options := map[string]any{"quorum": map[string]any{"spare": 1}, "stop": map[string]any{"ignores": []any{"quorum", "a.b"}}}
+	options["restart"] = map[string]any{
+		"outage":           rapid.SampledFrom([]string{"never", "only_pod", "unavoidable"}).Draw(t, "outage"),
+		"only_pod_ignores": []any{"leader"}, "final": []any{"quorum.majority"}, "silent_ignores": []any{"quorum.unknown"},
+	}
 	w := &world{spec: map[string]any{"options": options}, expect: map[string]facts.Expectation{}}
 	w.state = decision.State{
 		Application: decision.ApplicationRef{Name: "app", Namespace: "default", Policy: "app"},

@@ -130,7 +130,10 @@ func (b *batch) instance(ctx context.Context, i *decision.Instance) *decision.De
 	if fault := b.obstacle(i); fault != nil {
 		return b.systemDefer(i, fault)
 	}
-	fault, unknown := b.fresh.gate(i, b.snapshot)
+	fault, unknown := b.fresh.gate(i, b.snapshot, false)
+	if fault != nil && b.snapshot.Pods().Len() == 1 && b.questions.Derive(i).OnlyPodMayGo() {
+		fault, unknown = b.fresh.gate(i, b.snapshot, true)
+	}
 	policy := b.policy
 	if fault != nil {
 		if policy = b.despite(fault); policy == nil {

@@ -49,6 +49,7 @@ func (b Bound) Parameters(ctx context.Context, q *decision.Question, s *facts.Sn
 // judge is what a policy says, in its mode and above the floor.
 func judge(ctx context.Context, p Policy, q *decision.Question, s *facts.Snapshot) decision.Judgement {
 	j := decision.Combine(p.Evaluate(ctx, q, s), q.Disabled)
+	q.MarkFinal(j.Reasons)
 	b, _ := p.(Bound)
 	if b.Observe {
 		j = j.Observed()

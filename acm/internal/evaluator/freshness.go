@@ -167,8 +167,8 @@ func fault(code, collector, format string, args ...any) *decision.SystemError {
 // behind, or is to come for the first time, is waited for by all but adds: it is on its way, and without it a member could go that nobody has
 // removed, or come back that nobody knows. A release deletes data for good, so it takes them from whoever is left to tell. Kubernetes
 // facts say whether the pod is available, so they gate whatever takes a pod down or deletes data,
-// and when nothing has come at all, everything.
-func (f freshness) gate(i *decision.Instance, snapshot *facts.Snapshot) (*decision.SystemError, []string) {
+// and when nothing has come at all, everything. An only pod does without its database's facts, as one that is down does.
+func (f freshness) gate(i *decision.Instance, snapshot *facts.Snapshot, onlyPod bool) (*decision.SystemError, []string) {
 	var unknown []string
 	p := snapshot.Pods().Get(i.Pod)
 	available := p != nil && (p.Available || i.OutOfService)
@@ -180,7 +180,7 @@ func (f freshness) gate(i *decision.Instance, snapshot *facts.Snapshot) (*decisi
 		}
 		first := snapshot.Collectors()[name] == nil && f.now.Sub(f.changedAt) < f.manifest.Collectors[name].MaxAge
 		coming := fault.Code == decision.CodeFactsBehind || first
-		gates := (available || coming || releases) && !adds
+		gates := (available && !(onlyPod && f.manifest.Collectors[name].OfSystem) || coming || releases) && !adds
 		if name == facts.Kubernetes {
 			gates = !adds || !snapshot.Collectors()[name].Delivered()
 		}

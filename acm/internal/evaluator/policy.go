@@ -80,4 +80,6 @@ type CollectorSpec struct {
 	MaxAge time.Duration
 	// Settings are the collector's own (for etcd: "port"), as decoded JSON. May be nil.
 	Settings map[string]any
+	// OfSystem: it asks the database itself, and not something that a team's own rules read.
+	OfSystem bool
 }

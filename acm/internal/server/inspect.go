@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/evaluator"
@@ -44,7 +45,7 @@ func protoOf(a decision.ApplicationRef) *acmv1.Application {
 	return &acmv1.Application{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy}
 }
 
-// GetApplication shows one application; NotFound when nobody has asked about it.
+// GetApplication shows one application; NotFound when no operator has named it.
 func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequest) (*acmv1.GetApplicationResponse, error) {
 	if err := checkNames(r.GetApplication()); err != nil {
 		return nil, err
@@ -53,10 +54,14 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 	if err := s.allow(namesOf(ctx), k.cluster, k.namespace, false); err != nil {
 		return nil, err
 	}
-	if peer := s.locate(ctx)[k].peer; peer != nil {
-		return acmv1.NewInspectServiceClient(peer).GetApplication(peers.Forward(ctx), r)
+	at, known := s.locate(ctx)[k]
+	if at.peer != nil {
+		return acmv1.NewInspectServiceClient(at.peer).GetApplication(peers.Forward(ctx), r)
 	}
 	a := s.all()[k]
+	if a == nil && known {
+		a = s.wake(ctx, applicationOf(at.status.GetApplication()))
+	}
 	if a == nil {
 		return nil, status.Error(codes.NotFound, "nobody has asked this ACM about the application")
 	}
@@ -143,4 +148,26 @@ func (s *Server) WatchDecisions(r *acmv1.WatchDecisionsRequest, stream acmv1.Ins
 
 func concerns(e evaluator.Entry, a *acmv1.Application) bool {
 	return a.GetName() == "" || keyOf(e.Application) == keyOf(applicationOf(a))
+}
+
+// wake starts the collectors of an application that its operator only watches, and gives them a moment. It is nil for any other.
+func (s *Server) wake(ctx context.Context, ref decision.ApplicationRef) *application {
+	a, own := s.forPreview(ref)
+	if !own {
+		return nil
+	}
+	a.evaluator.Follow(ref.Policy)
+	policy, fault := s.PoliciesIn(ref.Namespace).Policy(ref.Policy)
+	if fault != nil {
+		return a
+	}
+	_ = wait.PollUntilContextTimeout(ctx, statePoll, stateWait, true, func(context.Context) (bool, error) { //nolint:errcheck // the answer says what is missing
+		for name := range policy.Manifest().Collectors {
+			if a.facts.Snapshot().Collectors()[name] == nil {
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+	return a
 }

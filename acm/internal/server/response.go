@@ -80,6 +80,8 @@ func reasonsOf(rs []decision.Reason) []*acmv1.Reason {
 		}
 		if r.UnknownFact {
 			sent.Kind = acmv1.ReasonKind_REASON_KIND_UNKNOWN_FACT
+		} else if r.Final {
+			sent.Kind = acmv1.ReasonKind_REASON_KIND_FINAL
 		}
 		out = append(out, sent)
 	}

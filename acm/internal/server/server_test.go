@@ -369,6 +369,18 @@ func TestWhyANewBundleIsRefusedIsToldWhetherOrNotAnythingIsAsked(t *testing.T) {
 	require.Empty(t, w.evaluate(another).GetBundleError(), "it is not this one's")
 }
 
+func TestInspectShowsAnIdleApplication(t *testing.T) {
+	w, application := acm(t, "a", approving()), request(0).GetApplication()
+	stream, err := w.acm.Watch(t.Context(), &acmv1.WatchRequest{Application: application, ReportsForPreview: true})
+	require.NoError(t, err)
+	_, err = stream.Recv()
+	require.NoError(t, err)
+	require.Empty(t, w.server.all(), "its operator only watches it")
+	got, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: application})
+	require.NoError(t, err)
+	require.Equal(t, application.GetName(), got.GetStatus().GetApplication().GetName())
+}
+
 func TestInspectShowsApplicationsFactsAndReservations(t *testing.T) {
 	w := acm(t, "a", approving())
 	_, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})

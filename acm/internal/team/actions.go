@@ -26,7 +26,7 @@ func (r *Registry) RunAction(ctx context.Context, a decision.ApplicationRef, rec
 	}
 	c := r.accessOf(s)
 	pods := r.podsOf(a, c)
-	folder, err := c.Folder(ctx, a, "", pods)
+	folder, err := c.Folder(ctx, a, "http", pods) // a call shows what that collector does
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, re
 func (r *Registry) podsOf(a decision.ApplicationRef, c access) *facts.Table[facts.Pod] {
 	rows := r.o.Pods.Pods(a.Namespace, a.Name)
 	for _, p := range rows {
-		c.Admit(p)
+		c.Admit(a, p)
 	}
 	return facts.NewStore(nil).Apply(facts.Changes{Pods: rows}).Pods()
 }

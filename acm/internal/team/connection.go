@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,8 +25,7 @@ import (
 // mostItemBytes bounds what is kept of one Secret.
 const mostItemBytes = 64 << 10
 
-// allItems are what collectors read of a Secret.
-var allItems = []string{"username", "password", "token", "mechanism", "sentinel-username", "sentinel-password", "ca.crt", "tls.crt", "tls.key"}
+var allItems = credentials.Items[:]
 
 // access is the credentials.Team of a Policy or of a bundle of the cluster. Equal values keep the collectors running.
 type access struct {
@@ -64,14 +64,51 @@ func secretFields(c *v1alpha1.PolicyConnection) (named []secretField) {
 
 // Folder reads the Secrets. With an error it still has the limits.
 func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (credentials.Folder, error) {
-	folder, err := c.named(ctx, a)
+	named, err := c.named(ctx, a)
+	var found finding
 	if err == nil && bundle.AsksASystem(collector) {
-		folder = c.find(ctx, a, folder, pods).addTo(folder)
+		found = c.find(ctx, a, named, pods)
 	}
+	folder := c.with(named, found.items)
+	if err != nil || found.stranger {
+		return folder, err
+	}
+	common, err := folder.Whole()
+	byRevision := map[[2]string]credentials.Login{}
+	for revision, items := range found.byRevision {
+		login, failed := c.with(named, items).Whole()
+		byRevision[revision], err = login, cmp.Or(err, failed)
+	}
+	if err != nil {
+		return folder, err
+	}
+	except := c.registry.namespace(a.Namespace).offer(asker{a.Name, collector}, pods, common, func(p *facts.Pod) credentials.Login {
+		if own, read := byRevision[[2]string{p.Set, p.Revision}]; read {
+			return own
+		}
+		return common
+	})
+	if len(except) > 0 {
+		folder.Given = cmp.Or(folder.Given, &credentials.Given{})
+		folder.Given.Except = except
+	}
+	return folder, nil
+}
+
+// with is a copy of the folder that also has what a pod's spec gives.
+func (c access) with(folder credentials.Folder, found map[string]string) credentials.Folder {
+	if folder.Given == nil && len(found) == 0 {
+		return folder
+	}
+	given := *cmp.Or(folder.Given, &credentials.Given{})
+	items := map[string]string{}
+	maps.Copy(items, given.Items)
+	maps.Copy(items, found)
 	if c.spec != nil && c.spec.Username != "" {
-		folder.Given.Items["username"] = c.spec.Username
+		items["username"] = c.spec.Username
 	}
-	return folder, err
+	given.Items, given.Found, folder.Given = items, found["password"] != "", &given
+	return folder
 }
 
 // named has what the Policy and --secrets give.
@@ -136,7 +173,7 @@ func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.Secre
 }
 
 // Admit writes the ports where collectors read them.
-func (c access) Admit(p *facts.Pod) {
+func (c access) Admit(a decision.ApplicationRef, p *facts.Pod) {
 	c.hintPorts(p)
 	if c.limited && !p.Owned {
 		p.Unasked = fmt.Sprintf("workload %s does not own the pod, so it is not asked and gets no credentials", p.Set)
@@ -149,6 +186,12 @@ func (c access) Admit(p *facts.Pod) {
 		number := port.IntValue()
 		if port.Type == intstr.String && number == 0 {
 			number = p.Ports[port.StrVal]
+		}
+		// A rollout may be moving the port. Until then a pod stays on the one that it declares, and has answered on.
+		if declared := slices.Collect(maps.Values(p.Ports)); !slices.Contains(declared, number) {
+			if proven, err := strconv.Atoi(c.registry.namespace(a.Namespace).provenPort(p, key)); err == nil && slices.Contains(declared, proven) {
+				number = proven
+			}
 		}
 		if number == 0 {
 			p.Unasked = fmt.Sprintf("spec.connection.ports.%s: the pod has no port %q; it has: %.300s", key, port.String(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "none"))

@@ -65,7 +65,8 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 	pods := r.podsOf(a, c)
 	found := c.find(ctx, a, named, pods)
 	if c.spec != nil && c.spec.SecretRef != nil && named.Given.Items["password"] != "" {
-		found.from = fmt.Sprintf("key %s of Secret %s", cmp.Or(c.spec.SecretRef.Keys["password"], "password"), c.spec.SecretRef.Name)
+		found.password = connection.Value{Secret: c.spec.SecretRef.Name, Key: cmp.Or(c.spec.SecretRef.Keys["password"], "password")}
+		found.from = fmt.Sprintf("key %s of Secret %s", found.password.Key, found.password.Secret)
 	}
 	out.Secrets, out.Forbidden = found.secrets, apierrors.IsForbidden(found.problem)
 	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
@@ -76,50 +77,60 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 	out.Members = slices.DeleteFunc(sights(seen, sets), func(m *acmv1.MemberSight) bool { return !seen.Pods().Get(m.GetPod()).Serves() })
 	slices.SortFunc(out.Members, tellingFirst)
 	if at := slices.IndexFunc(out.Members, func(m *acmv1.MemberSight) bool { return m.GetProblem() != "" }); at >= 0 {
-		out.Advice = acmv1.CutBundleError(c.advice(a, found, seen.Pods().Get(out.Members[at].GetPod()), out.Members[at].GetProblem()))
+		first := out.Members[at]
+		advice, connectionHelps := c.advice(a, found, seen.Pods().Get(first.GetPod()), first)
+		out.Advice, out.ConnectionHelps = acmv1.CutBundleError(advice), connectionHelps
+		if first.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN {
+			out.RefusedSecret, out.RefusedKey = found.password.Secret, found.password.Key
+		}
 	}
 	out.Outside = outside(seen)
 	return out, nil
 }
 
-// tellingFirst orders members by how much their problems tell. The operator shows the first.
-func tellingFirst(a, b *acmv1.MemberSight) int {
-	rank := func(problem string) int {
-		switch {
-		case problem == "":
-			return 3
-		case connection.TimedOut(problem):
-			return 2
-		case aboutLogin.MatchString(problem):
-			return 0
-		}
-		return 1
+// kindOf reads a collector's words for a member that gave no answer.
+func kindOf(problem string) acmv1.ProblemKind {
+	switch {
+	case problem == "":
+		return acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED
+	case connection.TimedOut(problem):
+		return acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT
+	case aboutLogin.MatchString(problem):
+		return acmv1.ProblemKind_PROBLEM_KIND_LOGIN
 	}
-	return cmp.Or(cmp.Compare(rank(a.GetProblem()), rank(b.GetProblem())), strings.Compare(a.GetPod(), b.GetPod()))
+	return acmv1.ProblemKind_PROBLEM_KIND_OTHER
 }
 
-// advice says what to write, by the kind of the problem.
-func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, problem string) string {
+// tellingFirst orders members by how much their problems tell. The operator shows the first.
+func tellingFirst(a, b *acmv1.MemberSight) int {
+	order := []acmv1.ProblemKind{
+		acmv1.ProblemKind_PROBLEM_KIND_LOGIN, acmv1.ProblemKind_PROBLEM_KIND_OTHER, acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT, acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED,
+	}
+	return cmp.Or(slices.Index(order, a.GetKind())-slices.Index(order, b.GetKind()), strings.Compare(a.GetPod(), b.GetPod()))
+}
+
+// advice says what to write, by the kind of the problem, and whether that is a Policy's connection.
+func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m *acmv1.MemberSight) (text string, connectionHelps bool) {
 	write := "apply a Policy with extends: " + a.Policy + ", name it in the label, and give it"
 	if c.limited {
 		write = "give Policy " + a.Policy
 	}
-	switch refused := aboutLogin.MatchString(problem); {
+	switch problem := m.GetProblem(); {
 	case problem == ask.NotListening:
 		return fmt.Sprintf("if the port is another one, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
-			c.portKey(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "not named"))
+			c.portKey(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "not named")), true
 	case strings.HasSuffix(problem, ask.NoConnection):
-		return "if a NetworkPolicy selects the pods, let it admit the ACM's namespace"
-	case connection.TimedOut(problem):
-		return "the member is slow or hangs, so check its load and its log"
-	case refused && (found.from != "" || found.problem == nil): // else the password could not be read
-		return "the login is refused; " + c.loginAdvice(a, found, write)
+		return "if a NetworkPolicy selects the pods, let it admit the ACM's namespace", false
+	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT:
+		return "the member is slow or hangs, so check its load and its log", false
+	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN && (found.from != "" || found.problem == nil): // else the password could not be read
+		return "the login is refused; " + c.loginAdvice(a, found, write), true
 	case found.problem != nil:
-		return found.problem.Error()
+		return found.problem.Error(), false
 	case aboutTLS.MatchString(problem):
-		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}"
+		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}", true
 	}
-	return c.loginAdvice(a, found, write)
+	return c.loginAdvice(a, found, write), true
 }
 
 // loginAdvice says where the login is from, and how to give another.

@@ -18,6 +18,10 @@ func TestAdvice(t *testing.T) {
 	a, found := decision.ApplicationRef{Policy: "orders"}, finding{from: "key root of Secret db"}
 	ofPod := access{registry: &Registry{}}
 	ofPolicy := access{limited: true, spec: &v1alpha1.PolicyConnection{SecretRef: &v1alpha1.SecretKeys{NameReference: v1alpha1.NameReference{Name: "own"}}}}
+	advice := func(c access, found finding, problem string) string {
+		text, _ := c.advice(a, found, &facts.Pod{}, &acmv1.MemberSight{Problem: problem, Kind: kindOf(problem)})
+		return text
+	}
 	t.Run("a refused login names its Secret", func(t *testing.T) {
 		found := found
 		found.problem = errors.New("another Secret is missing")
@@ -31,8 +35,8 @@ func TestAdvice(t *testing.T) {
 			"SASL_AUTHENTICATION_FAILED: SASL Authentication failed.",
 			"https://10.0.0.1:9200/: answers 401 Unauthorized",
 		} {
-			require.Contains(t, ofPod.advice(a, found, &facts.Pod{}, problem), "the login is refused; the password is from key root of Secret db;", problem)
-			require.Contains(t, ofPolicy.advice(a, found, &facts.Pod{}, problem), "the login is refused; the password is from key root of Secret db; check it,", problem)
+			require.Contains(t, advice(ofPod, found, problem), "the login is refused; the password is from key root of Secret db;", problem)
+			require.Contains(t, advice(ofPolicy, found, problem), "the login is refused; the password is from key root of Secret db; check it,", problem)
 		}
 	})
 	t.Run("other problems", func(t *testing.T) {
@@ -43,7 +47,7 @@ func TestAdvice(t *testing.T) {
 			"transport: authentication handshake failed: x509": "^if the members use TLS",
 			"odd reply": "^the password is from",
 		} {
-			require.Regexp(t, want, ofPod.advice(a, found, &facts.Pod{}, problem))
+			require.Regexp(t, want, advice(ofPod, found, problem))
 		}
 	})
 }
@@ -51,6 +55,9 @@ func TestAdvice(t *testing.T) {
 func TestARefusedLoginIsToldFirstAndATimeOutLast(t *testing.T) {
 	want := []*acmv1.MemberSight{
 		{Pod: "db-3", Problem: "answers 401"}, {Pod: "db-2", Problem: ask.NotListening}, {Pod: "db-1", Problem: "no answer within 4s"}, {Pod: "db-0"},
+	}
+	for _, m := range want {
+		m.Kind = kindOf(m.GetProblem())
 	}
 	got := slices.Clone(want)
 	slices.Reverse(got)

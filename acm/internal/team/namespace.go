@@ -44,6 +44,7 @@ type namespace struct {
 
 	mu       sync.Mutex
 	readings map[string]reading
+	logins   map[asker]logins
 }
 
 type reading struct {
@@ -61,7 +62,7 @@ func (r *Registry) namespace(name string) *namespace {
 func (r *Registry) namespaceLocked(name string) *namespace {
 	if r.namespaces[name] == nil {
 		r.namespaces[name] = &namespace{
-			registry: r, name: name, policies: map[string]*worker{}, readings: map[string]reading{},
+			registry: r, name: name, policies: map[string]*worker{}, readings: map[string]reading{}, logins: map[asker]logins{},
 			loading: make(chan struct{}, 1), checking: make(chan struct{}, 1), downloading: make(chan struct{}, 1), compiling: make(chan struct{}, 1),
 			cpu: rate.NewLimiter(loadShare*1000, int(loadBurst.Milliseconds())), reads: rate.NewLimiter(readsPerSecond, readBurst),
 		}
@@ -78,6 +79,7 @@ func (r *Registry) keepSweeping(ctx context.Context) {
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			maps.DeleteFunc(n.readings, func(_ string, read reading) bool { return r.o.Clock.Since(read.at) > sweepEvery })
+			maps.DeleteFunc(n.logins, func(_ asker, l logins) bool { return r.o.Clock.Since(l.used) > loginsLast })
 			return len(n.policies) == 0 && len(n.loading)+len(n.checking) == 0 && r.o.Clock.Since(n.used) > time.Hour
 		})
 		r.mu.Unlock()

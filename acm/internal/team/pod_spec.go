@@ -23,10 +23,16 @@ const mostSpecs = 8
 
 // finding is what the specs of an application's pods give.
 type finding struct {
-	items map[string]string
+	// items are the first of all pods. byRevision has those for the pods of one set and revision.
+	items      map[string]string
+	byRevision map[[2]string]map[string]string
 	// secrets are those that were tried, and from says where the password is.
 	secrets []string
 	from    string
+	// password is its place, if that is a Secret.
+	password connection.Value
+	// stranger: a pod that no workload of the application owns keeps all from getting a login.
+	stranger bool
 	// problem is why something that a pod names cannot be had.
 	problem error
 }
@@ -52,14 +58,30 @@ func (c access) find(ctx context.Context, a decision.ApplicationRef, named crede
 		return f
 	}
 	n := c.registry.namespace(a.Namespace)
-	candidates := c.wanted(named, n.candidates(ctx, c.hints, pods))
+	specs, candidates := n.candidates(ctx, c.hints, pods), []connection.Candidate(nil)
+	for i := range specs {
+		specs[i].candidates = c.wanted(named, specs[i].candidates)
+		candidates = append(candidates, specs[i].candidates...)
+	}
 	f.secrets = connection.Secrets(candidates)
 	for name, p := range pods.All() {
 		if len(candidates) > 0 && !p.Owned && p.IP != "" && p.Unasked == "" {
 			f.problem = fmt.Errorf("pod %s has the application's labels, and workload %s does not own it, so no pod gets the password", name, p.Set)
+			f.stranger = true
 			return f
 		}
 	}
+	f.take(ctx, n, candidates)
+	f.byRevision = map[[2]string]map[string]string{}
+	for _, spec := range specs {
+		own := finding{items: map[string]string{}}
+		own.take(ctx, n, ofRevision(spec, specs))
+		f.byRevision[spec.revision] = own.items
+	}
+	return f
+}
+
+func (f *finding) take(ctx context.Context, n *namespace, candidates []connection.Candidate) {
 	for _, one := range candidates {
 		if f.items[one.Main] != "" {
 			continue
@@ -71,27 +93,39 @@ func (c access) find(ctx context.Context, a decision.ApplicationRef, named crede
 		if maps.Copy(f.items, items); one.Main == "password" {
 			f.from = "the pod's spec"
 			if v := one.Items[one.Main]; v.Secret != "" {
-				f.from = fmt.Sprintf("key %s of Secret %s", v.Key, v.Secret)
+				f.from, f.password = fmt.Sprintf("key %s of Secret %s", v.Key, v.Secret), v
 			}
 		}
 	}
-	return f
 }
 
-func (f finding) addTo(folder credentials.Folder) credentials.Folder {
-	if len(f.items) == 0 {
-		return folder
+// podSpec is what the pods of one set and revision name.
+type podSpec struct {
+	revision   [2]string
+	candidates []connection.Candidate
+}
+
+// ofRevision are a spec's own candidates, and then those of other sets: Sentinels or arbiters may name no password. What another
+// revision of its own set has is left out, since a rollout turns that on or off.
+func ofRevision(spec podSpec, all []podSpec) []connection.Candidate {
+	changing := map[string]bool{}
+	var others []connection.Candidate
+	for _, other := range all {
+		for _, one := range other.candidates {
+			if other.revision[0] == spec.revision[0] {
+				changing[one.Main] = true
+			} else {
+				others = append(others, one)
+			}
+		}
 	}
-	if folder.Given == nil {
-		folder.Given = &credentials.Given{Items: map[string]string{}}
-	}
-	maps.Copy(folder.Given.Items, f.items)
-	folder.Given.Found = f.items["password"] != ""
-	return folder
+	return slices.Concat(spec.candidates, slices.DeleteFunc(others, func(one connection.Candidate) bool {
+		return changing[one.Main] && !slices.ContainsFunc(spec.candidates, func(own connection.Candidate) bool { return own.Main == one.Main })
+	}))
 }
 
 // candidates are those of one pod of each revision. The cache of pods has no variables and volumes: they would be most of its size.
-func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pods *facts.Table[facts.Pod]) (all []connection.Candidate) {
+func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pods *facts.Table[facts.Pod]) (all []podSpec) {
 	rows, seen := maps.Collect(pods.All()), map[[2]string]bool{}
 	tries := 2 * mostSpecs
 	for _, name := range sorted(rows) {
@@ -110,7 +144,7 @@ func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pod
 			return hints.Find(&pod.Spec), nil
 		})
 		if err == nil {
-			seen[revision], all = true, append(all, found...)
+			seen[revision], all = true, append(all, podSpec{revision, found})
 		}
 	}
 	return all

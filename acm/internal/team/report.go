@@ -79,7 +79,7 @@ func sights(seen *facts.Snapshot, sets map[string]string) (all []*acmv1.MemberSi
 	for name, p := range seen.Pods().All() {
 		if sets[p.Set] != "" {
 			problem := ownPort.ReplaceAllString(cmp.Or(silence(seen.Members().Get(name)), failing), "")
-			all = append(all, &acmv1.MemberSight{Set: p.Set, Pod: name, Problem: acmv1.CutText(problem, mostSightMessage)})
+			all = append(all, &acmv1.MemberSight{Set: p.Set, Pod: name, Problem: acmv1.CutText(problem, mostSightMessage), Kind: kindOf(problem)})
 		}
 	}
 	return all

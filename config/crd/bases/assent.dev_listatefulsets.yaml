@@ -1458,6 +1458,10 @@ spec:
                     pod:
                       description: Pod is the member's pod.
                       type: string
+                    timedOut:
+                      description: TimedOut says that no answer came in time, and
+                        nothing else is known.
+                      type: boolean
                     visible:
                       description: Visible says that the collectors got its answer.
                       type: boolean
@@ -1485,6 +1489,21 @@ spec:
                   waitingFor:
                     description: 'WaitingFor says who waits for what: "etcd-1: quorum.majority:
                       1 of 3 voters would be up, 2 needed".'
+                    type: string
+                type: object
+              unseen:
+                description: Unseen says what would help while the condition MembersVisible
+                  is False.
+                properties:
+                  connectionHelps:
+                    description: 'ConnectionHelps: a Policy''s connection can name
+                      the port, the login or the CA.'
+                    type: boolean
+                  refusedKey:
+                    description: RefusedKey is the key in that Secret.
+                    type: string
+                  refusedSecret:
+                    description: RefusedSecret has the password that a member refuses.
                     type: string
                 type: object
               updateRevision:
@@ -1533,7 +1552,7 @@ spec:
                               description: Code is the reason code, such as quorum.majority.
                               type: string
                             kind:
-                              description: Kind is UnknownFact, PDB or SecondPDB,
+                              description: Kind is UnknownFact, Final, PDB or SecondPDB,
                                 if one of them applies.
                               type: string
                             message:

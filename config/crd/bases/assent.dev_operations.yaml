@@ -326,8 +326,8 @@ spec:
                             description: Code is the reason code, such as quorum.majority.
                             type: string
                           kind:
-                            description: Kind is UnknownFact, PDB or SecondPDB, if
-                              one of them applies.
+                            description: Kind is UnknownFact, Final, PDB or SecondPDB,
+                              if one of them applies.
                             type: string
                           message:
                             description: Message explains the reason to people.
@@ -402,7 +402,8 @@ spec:
                 format: int64
                 type: integer
               progress:
-                description: Progress for people, such as "1/3".
+                description: 'Progress for people: "1/3" when one step of three has
+                  succeeded.'
                 type: string
               reason:
                 description: Reason code of the instance shown.
@@ -414,7 +415,8 @@ spec:
                 type: string
               state:
                 description: 'State for people: that of the instance furthest on the
-                  way, or Complete.'
+                  way. In the end Complete, or Withdrawn or Superseded if no step
+                  has succeeded.'
                 type: string
             type: object
         required:

@@ -762,6 +762,10 @@ spec:
                           pod:
                             description: Pod is the member's pod.
                             type: string
+                          timedOut:
+                            description: TimedOut says that no answer came in time,
+                              and nothing else is known.
+                            type: boolean
                           visible:
                             description: Visible says that the collectors got its
                               answer.

@@ -347,6 +347,10 @@ spec:
                   decision:
                     description: Decision id of the approval.
                     type: string
+                  evicts:
+                    description: 'Evicts: the Pod leaves its node, and so goes through
+                      the Eviction API.'
+                    type: boolean
                   operation:
                     description: Operation that it is for.
                     type: string
@@ -603,6 +607,12 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              deletedClaims:
+                description: DeletedClaims are the pod's PVCs that are being deleted.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: atomic
               ended:
                 description: |-
                   Ended tells of Pods that ended for good within minutes of their creation, one after the other: the next one is created after a
@@ -628,6 +638,55 @@ spec:
               everAvailable:
                 description: 'EverAvailable: it was available at least once.'
                 type: boolean
+              evictionRefused:
+                description: EvictionRefused is Kubernetes' last refusal to evict
+                  this Pod after an approval.
+                properties:
+                  at:
+                    description: At is when.
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                    type: string
+                  decision:
+                    description: Decision id of the approval.
+                    type: string
+                  reason:
+                    description: Reason says who refuses.
+                    properties:
+                      author:
+                        description: Author is Operator, ACM or Policy. A policy may
+                          give any code, also one of the system's. Earlier releases
+                          name no author.
+                        type: string
+                      code:
+                        description: Code is the reason code, such as quorum.majority.
+                        type: string
+                      kind:
+                        description: Kind is UnknownFact, Final, PDB or SecondPDB,
+                          if one of them applies.
+                        type: string
+                      message:
+                        description: Message explains the reason to people.
+                        type: string
+                      subject:
+                        description: Subject names the one pod or PDB that the reason
+                          is about.
+                        type: string
+                    required:
+                    - code
+                    type: object
+                  tries:
+                    description: Tries counts the refusals in a row.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                required:
+                - at
+                - decision
+                - reason
+                - tries
+                type: object
               finished:
                 description: 'Finished names the last decision that is done: the pod
                   is as it was granted to become.'

@@ -29,6 +29,9 @@ reach: []
 # Whether the ACM logs in with the password and the CA that a pod's own spec names.
 podSecrets: true
 
+# Whether a drain may take the last replicas of the operator and the ACM, as in a cluster that sleeps at night.
+lastNode: false
+
 # ServiceMonitors, alerts and a dashboard. They need the CRDs of the Prometheus Operator, and the labels that it selects.
 monitoring:
   enabled: false
@@ -98,7 +101,7 @@ func valuesSchema() (string, error) {
 			"runbookURL": fields{"type": "string", "pattern": `^(https?://[^\s#]+)?$`},
 		}),
 		"console":    closed(fields{"enabled": flag}),
-		"podSecrets": flag,
+		"podSecrets": flag, "lastNode": flag,
 	}), "", " ")
 	return string(text) + "\n", err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
@@ -61,6 +62,14 @@ func TestValues(t *testing.T) {
 		require.NotContains(t, strings.Join(on, " "), "--pod-secrets")
 		require.Equal(t, on, args(`podSecrets: true`))
 		require.Equal(t, append(on, "--pod-secrets=false"), args(`podSecrets: false`))
+	})
+	t.Run("lastNode", func(t *testing.T) {
+		for values, want := range map[string]string{`{}`: "1", `lastNode: true`: "100%"} {
+			objects := render(t, values)
+			for _, name := range []string{"assent-operator", "assent-acm"} {
+				require.Equal(t, want, named[policyv1.PodDisruptionBudget](t, objects, "PodDisruptionBudget", name).Spec.MaxUnavailable.String())
+			}
+		}
 	})
 	t.Run("files stay text", func(t *testing.T) {
 		want := map[string]string{".manifest": "{}", "no": "", "data.json": "1.10", "a/data.json": " {{ fail 1 }}\n---\nkind: <no value>\r\n\t\"ü\\\n\n"}

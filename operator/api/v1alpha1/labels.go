@@ -55,6 +55,7 @@ const (
 	// AnnotationEvictionWish on a StatefulPod: an eviction that was requested, as JSON.
 	AnnotationEvictionWish = "assent.dev/eviction-wish"
 	// AnnotationAnswered on an Eviction: the webhook has let the eviction pass. It is set as a label too, by which admission policies skip that eviction.
+	// The operator's own evictions have the value granted. On a Policy: the operator has heard of its last new targets.
 	AnnotationAnswered = "assent.dev/answered"
 	// AnnotationMaintenanceStatus on a Node: the answer to a maintenance request, as JSON.
 	AnnotationMaintenanceStatus = "assent.dev/maintenance-status"

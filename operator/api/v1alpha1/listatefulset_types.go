@@ -354,6 +354,9 @@ type LiStatefulSetStatus struct {
 	// Cause is what holds the set up, with the ways out. It is absent at rest, and while steps follow one another as usual.
 	// +optional
 	Cause *RootCause `json:"cause,omitempty"`
+	// Unseen says what would help while the condition MembersVisible is False.
+	// +optional
+	Unseen Unseen `json:"unseen,omitzero"`
 	// SilentMembers are Ready pods that do not answer the ACM, while other pods of the set do.
 	// +kubebuilder:validation:MaxItems=8
 	// +listType=atomic
@@ -414,6 +417,19 @@ type Override struct {
 	Until metav1.Time `json:"until"`
 	// By is the user who wrote the override. Admission fills it in.
 	By string `json:"by"`
+}
+
+// Unseen is the ACM's advice about members that it cannot see.
+type Unseen struct {
+	// ConnectionHelps: a Policy's connection can name the port, the login or the CA.
+	// +optional
+	ConnectionHelps bool `json:"connectionHelps,omitempty"`
+	// RefusedSecret has the password that a member refuses.
+	// +optional
+	RefusedSecret string `json:"refusedSecret,omitempty"`
+	// RefusedKey is the key in that Secret.
+	// +optional
+	RefusedKey string `json:"refusedKey,omitempty"`
 }
 
 // Summary answers "how far, and what is it waiting for". It is derived for people and never read by a controller.

@@ -230,10 +230,10 @@ type OperationStatus struct {
 	// ObservedGeneration is the generation that the status is about.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Progress for people, such as "1/3".
+	// Progress for people: "1/3" when one step of three has succeeded.
 	// +optional
 	Progress string `json:"progress,omitempty"`
-	// State for people: that of the instance furthest on the way, or Complete.
+	// State for people: that of the instance furthest on the way. In the end Complete, or Withdrawn or Superseded if no step has succeeded.
 	// +optional
 	State string `json:"state,omitempty"`
 	// Reason code of the instance shown.
@@ -322,7 +322,7 @@ type Reason struct {
 	// Author is Operator, ACM or Policy. A policy may give any code, also one of the system's. Earlier releases name no author.
 	// +optional
 	Author ReasonAuthor `json:"author,omitempty"`
-	// Kind is UnknownFact, PDB or SecondPDB, if one of them applies.
+	// Kind is UnknownFact, Final, PDB or SecondPDB, if one of them applies.
 	// +optional
 	Kind ReasonKind `json:"kind,omitempty"`
 	// Subject names the one pod or PDB that the reason is about.
@@ -350,6 +350,8 @@ type ReasonKind string
 const (
 	// KindUnknownFact: the policy cannot tell. What was prepared for the step stays.
 	KindUnknownFact ReasonKind = "UnknownFact"
+	// KindFinal: no waiting ends it, since the application is as well as it can be.
+	KindFinal ReasonKind = "Final"
 	// KindPDB: the subject is a PDB that allows no disruption.
 	KindPDB ReasonKind = "PDB"
 	// KindSecondPDB: the subject is a second PDB that selects the pod.

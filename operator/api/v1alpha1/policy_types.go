@@ -279,6 +279,9 @@ type PolicyMember struct {
 	// Message says why the member is not visible.
 	// +optional
 	Message string `json:"message,omitempty"`
+	// TimedOut says that no answer came in time, and nothing else is known.
+	// +optional
+	TimedOut bool `json:"timedOut,omitempty"`
 }
 
 // Secrets maps each field that names a Secret to that name.

@@ -154,6 +154,9 @@ type Grant struct {
 	// Repair: the pod was not available when the grant was made, so that the step costs no availability.
 	// +optional
 	Repair bool `json:"repair,omitempty"`
+	// Evicts: the Pod leaves its node, and so goes through the Eviction API.
+	// +optional
+	Evicts bool `json:"evicts,omitempty"`
 	// Previous is what was approved before, to go back to if the grant is never acted on.
 	// +optional
 	Previous *Approved `json:"previous,omitempty"`
@@ -241,11 +244,30 @@ type StatefulPodStatus struct {
 	// pause that doubles each time. Absent once one has lasted, and after an approved start.
 	// +optional
 	Ended *EndedPods `json:"ended,omitempty"`
+	// EvictionRefused is Kubernetes' last refusal to evict this Pod after an approval.
+	// +optional
+	EvictionRefused *EvictionRefusal `json:"evictionRefused,omitempty"`
+	// DeletedClaims are the pod's PVCs that are being deleted.
+	// +optional
+	// +listType=atomic
+	DeletedClaims []string `json:"deletedClaims,omitempty"`
 	// Conditions: Available, PodLost, PodAccepted, ClaimsReady, Terminating.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// EvictionRefusal is the answer of a PDB or of an admission rule. The grant is taken back, and the policy is asked again after a pause.
+type EvictionRefusal struct {
+	// Decision id of the approval.
+	Decision string `json:"decision"`
+	// Reason says who refuses.
+	Reason Reason `json:"reason"`
+	// At is when.
+	At metav1.MicroTime `json:"at"`
+	// Tries counts the refusals in a row.
+	Tries int32 `json:"tries"`
 }
 
 // EndedPods are Pods in a row that did not last, as when their node refuses them each time.

@@ -8,7 +8,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 
+	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/policy"
 	"assent.dev/assent/proto/acm/transport"
@@ -41,6 +43,11 @@ func (p Policies) See(ctx context.Context, set *v1alpha1.LiStatefulSet) policy.S
 	sight := policy.Sight{
 		Silent: err != nil, Asks: r.GetAsks(), Advice: acmv1.CutBundleError(r.GetAdvice()), Secrets: r.GetSecrets(), Forbidden: r.GetForbidden(), Outside: r.GetOutside(),
 	}
+	sight.Unseen.ConnectionHelps = r.GetConnectionHelps()
+	// These go into a command.
+	if len(validation.IsDNS1123Subdomain(r.GetRefusedSecret()))+len(validation.IsConfigMapKey(r.GetRefusedKey())) == 0 {
+		sight.Unseen.RefusedSecret, sight.Unseen.RefusedKey = r.GetRefusedSecret(), r.GetRefusedKey()
+	}
 	sight.SetOf = map[string]string{}
 	for _, m := range r.GetMembers() {
 		sight.Members, sight.SetOf[m.GetPod()] = append(sight.Members, memberOf(m)), m.GetSet()
@@ -49,7 +56,11 @@ func (p Policies) See(ctx context.Context, set *v1alpha1.LiStatefulSet) policy.S
 }
 
 func memberOf(m *acmv1.MemberSight) v1alpha1.PolicyMember {
-	return v1alpha1.PolicyMember{Pod: m.GetPod(), Visible: m.GetProblem() == "", Message: acmv1.CutBundleError(m.GetProblem())}
+	timedOut := m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT
+	if m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED { // an older ACM
+		timedOut = connection.TimedOut(m.GetProblem())
+	}
+	return v1alpha1.PolicyMember{Pod: m.GetPod(), Visible: m.GetProblem() == "", Message: acmv1.CutBundleError(m.GetProblem()), TimedOut: timedOut}
 }
 
 // Secrets are those that the set's ACM would read for such pods; none when it does not tell at once.

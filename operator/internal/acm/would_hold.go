@@ -24,17 +24,20 @@ var wouldVerdicts = map[string]question.Verdict{"observe.would_defer": question.
 // WouldHold previews a step that is about to happen. It gives the verdict and the reason; nil if mode Enforce would approve too.
 // Without an answer the step would have waited.
 func (p Policies) WouldHold(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep {
+	ctx, cancel := context.WithTimeout(ctx, observeLimit)
+	defer cancel()
+	return previewed(p.previewStep(ctx, set, step, pod))
+}
+
+func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) (*acmv1.PreviewResponse, error) {
 	conn := p.Connections[set.ACMName()]
 	if conn == nil {
-		return heldFor(question.Defer, question.CodeUnavailable, fmt.Sprintf("the operator has no --acm named %q", set.ACMName()))
+		return nil, fmt.Errorf("the operator has no --acm named %q", set.ACMName())
 	}
-	ctx, cancel := context.WithTimeout(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), observeLimit)
-	defer cancel()
-	response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, &acmv1.PreviewRequest{
+	return acmv1.NewClusterManagerServiceClient(conn).Preview(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), &acmv1.PreviewRequest{
 		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy},
 		Type:        acmv1.OperationTypeOf(string(step)), Pods: []string{pod},
 	})
-	return previewed(response, err)
 }
 
 func previewed(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {

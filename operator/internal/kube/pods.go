@@ -33,11 +33,11 @@ func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod, fields unknown.Fi
 }
 
 // DeletePod deletes exactly the Pod that was read: same UID, same resourceVersion. After a nil error its termination has
-// begun or it is gone. Forced, it is gone, and nobody has asked its node: only for a node that is proven to run nothing.
-func (p *Pods) DeletePod(ctx context.Context, pod *corev1.Pod, forced bool) error {
+// begun or it is gone. With a grace period of 0 it is gone, and nobody has asked its node. Nil keeps the Pod's own.
+func (p *Pods) DeletePod(ctx context.Context, pod *corev1.Pod, gracePeriod *int64) error {
 	options := []client.DeleteOption{exactly(pod), client.PropagationPolicy(metav1.DeletePropagationBackground)}
-	if forced {
-		options = append(options, client.GracePeriodSeconds(0))
+	if gracePeriod != nil {
+		options = append(options, client.GracePeriodSeconds(*gracePeriod))
 	}
 	if err := p.client.Delete(ctx, pod, options...); err != nil {
 		return fmt.Errorf("deleting pod %s: %w", pod.Name, err)

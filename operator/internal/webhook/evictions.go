@@ -95,15 +95,19 @@ func (e *evictions) answer(ctx context.Context, req admission.Request, eviction 
 			return unread(req.Name, err)
 		}
 		request.User, request.UID, request.DryRun = req.UserInfo.Username, meant(eviction), dry(req, eviction)
+		request.GracePeriodSeconds = ptr.Deref(eviction.DeleteOptions, metav1.DeleteOptions{}).GracePeriodSeconds
 		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone && !refusal.Once {
 			break
 		}
+	}
+	if refusal != nil && refusal.Foresee {
+		refusal = e.foresee(ctx, request)
 	}
 	switch {
 	case !request.DryRun && e.remember(ctx, request, refusal):
 		going := request.Pod.DeepCopy()
 		going.DeletionTimestamp = &metav1.Time{Time: request.Now}
-		return answered(eviction, going) // the operator deletes it, and the API server only reports success
+		return answered(eviction, going) // the operator evicts it, and the API server only reports success
 	case refusal == nil:
 		return answered(eviction, request.Pod)
 	}

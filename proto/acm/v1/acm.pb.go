@@ -89,6 +89,8 @@ const (
 	ReasonKind_REASON_KIND_UNSPECIFIED ReasonKind = 0
 	// A fact is unknown. What was prepared for the step stays.
 	ReasonKind_REASON_KIND_UNKNOWN_FACT ReasonKind = 1
+	// No waiting ends it: the application is as well as it can be.
+	ReasonKind_REASON_KIND_FINAL ReasonKind = 2
 )
 
 // Enum value maps for ReasonKind.
@@ -96,10 +98,12 @@ var (
 	ReasonKind_name = map[int32]string{
 		0: "REASON_KIND_UNSPECIFIED",
 		1: "REASON_KIND_UNKNOWN_FACT",
+		2: "REASON_KIND_FINAL",
 	}
 	ReasonKind_value = map[string]int32{
 		"REASON_KIND_UNSPECIFIED":  0,
 		"REASON_KIND_UNKNOWN_FACT": 1,
+		"REASON_KIND_FINAL":        2,
 	}
 )
 
@@ -486,6 +490,9 @@ const (
 	// An action's call fails, or an undo that must come first. It is retried. Fix the server or the Policy.
 	// Given by: operator.
 	ReasonCode_REASON_CODE_ACTION_FAILED ReasonCode = 51
+	// The policy approves the drain, and an admission rule of the cluster refuses the eviction. It is tried again.
+	// Given by: operator.
+	ReasonCode_REASON_CODE_EVICTION_REFUSED ReasonCode = 52
 	// The maintenance mark or its deadline is unreadable. The message says what to write.
 	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_INVALID ReasonCode = 40
@@ -541,6 +548,7 @@ var (
 		34: "REASON_CODE_SESSION_NEW",
 		50: "REASON_CODE_CAP_PREPARING",
 		51: "REASON_CODE_ACTION_FAILED",
+		52: "REASON_CODE_EVICTION_REFUSED",
 		40: "REASON_CODE_MAINTENANCE_INVALID",
 		41: "REASON_CODE_MAINTENANCE_UNDERWAY",
 		42: "REASON_CODE_MAINTENANCE_SCHEDULABLE",
@@ -584,6 +592,7 @@ var (
 		"REASON_CODE_SESSION_NEW":             34,
 		"REASON_CODE_CAP_PREPARING":           50,
 		"REASON_CODE_ACTION_FAILED":           51,
+		"REASON_CODE_EVICTION_REFUSED":        52,
 		"REASON_CODE_MAINTENANCE_INVALID":     40,
 		"REASON_CODE_MAINTENANCE_UNDERWAY":    41,
 		"REASON_CODE_MAINTENANCE_SCHEDULABLE": 42,
@@ -4552,11 +4561,12 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\fReasonAuthor\x12\x1d\n" +
 	"\x19REASON_AUTHOR_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11REASON_AUTHOR_ACM\x10\x01\x12\x18\n" +
-	"\x14REASON_AUTHOR_POLICY\x10\x02*G\n" +
+	"\x14REASON_AUTHOR_POLICY\x10\x02*^\n" +
 	"\n" +
 	"ReasonKind\x12\x1b\n" +
 	"\x17REASON_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
-	"\x18REASON_KIND_UNKNOWN_FACT\x10\x01*\x88\x02\n" +
+	"\x18REASON_KIND_UNKNOWN_FACT\x10\x01\x12\x15\n" +
+	"\x11REASON_KIND_FINAL\x10\x02*\x88\x02\n" +
 	"\rOperationType\x12\x1e\n" +
 	"\x1aOPERATION_TYPE_UNSPECIFIED\x10\x00\x12+\n" +
 	"\x18OPERATION_TYPE_SCALE_OUT\x10\x01\x1a\r\xf2\x81\x19\tscale-out\x12)\n" +
@@ -4589,7 +4599,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x0fVERDICT_APPROVE\x10\x01\x1a\v\xf2\x81\x19\aapprove\x12\x1c\n" +
 	"\rVERDICT_DEFER\x10\x02\x1a\t\xf2\x81\x19\x05defer\x12\x1a\n" +
-	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xbb\x10\n" +
+	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xf3\x10\n" +
 	"\n" +
 	"ReasonCode\x12\x1b\n" +
 	"\x17REASON_CODE_UNSPECIFIED\x10\x00\x126\n" +
@@ -4630,7 +4640,8 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x19REASON_CODE_NODE_NO_PLACE\x10!\x1a\x11\xf2\x81\x19\rnode.no_place\x12,\n" +
 	"\x17REASON_CODE_SESSION_NEW\x10\"\x1a\x0f\xf2\x81\x19\vsession.new\x120\n" +
 	"\x19REASON_CODE_CAP_PREPARING\x102\x1a\x11\xf2\x81\x19\rcap.preparing\x120\n" +
-	"\x19REASON_CODE_ACTION_FAILED\x103\x1a\x11\xf2\x81\x19\raction.failed\x12<\n" +
+	"\x19REASON_CODE_ACTION_FAILED\x103\x1a\x11\xf2\x81\x19\raction.failed\x126\n" +
+	"\x1cREASON_CODE_EVICTION_REFUSED\x104\x1a\x14\xf2\x81\x19\x10eviction.refused\x12<\n" +
 	"\x1fREASON_CODE_MAINTENANCE_INVALID\x10(\x1a\x17\xf2\x81\x19\x13maintenance.invalid\x12>\n" +
 	" REASON_CODE_MAINTENANCE_UNDERWAY\x10)\x1a\x18\xf2\x81\x19\x14maintenance.underway\x12D\n" +
 	"#REASON_CODE_MAINTENANCE_SCHEDULABLE\x10*\x1a\x1b\xf2\x81\x19\x17maintenance.schedulable\x12@\n" +

@@ -23,6 +23,62 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// ProblemKind says why a member gave no answer.
+type ProblemKind int32
+
+const (
+	ProblemKind_PROBLEM_KIND_UNSPECIFIED ProblemKind = 0
+	// No answer came in time.
+	ProblemKind_PROBLEM_KIND_TIMEOUT ProblemKind = 1
+	// It refuses the login.
+	ProblemKind_PROBLEM_KIND_LOGIN ProblemKind = 2
+	// Anything else.
+	ProblemKind_PROBLEM_KIND_OTHER ProblemKind = 3
+)
+
+// Enum value maps for ProblemKind.
+var (
+	ProblemKind_name = map[int32]string{
+		0: "PROBLEM_KIND_UNSPECIFIED",
+		1: "PROBLEM_KIND_TIMEOUT",
+		2: "PROBLEM_KIND_LOGIN",
+		3: "PROBLEM_KIND_OTHER",
+	}
+	ProblemKind_value = map[string]int32{
+		"PROBLEM_KIND_UNSPECIFIED": 0,
+		"PROBLEM_KIND_TIMEOUT":     1,
+		"PROBLEM_KIND_LOGIN":       2,
+		"PROBLEM_KIND_OTHER":       3,
+	}
+)
+
+func (x ProblemKind) Enum() *ProblemKind {
+	p := new(ProblemKind)
+	*p = x
+	return p
+}
+
+func (x ProblemKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ProblemKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_acm_v1_policy_proto_enumTypes[0].Descriptor()
+}
+
+func (ProblemKind) Type() protoreflect.EnumType {
+	return &file_acm_v1_policy_proto_enumTypes[0]
+}
+
+func (x ProblemKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ProblemKind.Descriptor instead.
+func (ProblemKind) EnumDescriptor() ([]byte, []int) {
+	return file_acm_v1_policy_proto_rawDescGZIP(), []int{0}
+}
+
 type CheckPolicyRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Cluster   string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
@@ -386,7 +442,13 @@ type GetMembersResponse struct {
 	// One of them is not granted yet.
 	Forbidden bool `protobuf:"varint,5,opt,name=forbidden,proto3" json:"forbidden,omitempty"`
 	// Members that are up and have no pod in the application, by the names that they have among the others.
-	Outside       []string `protobuf:"bytes,6,rep,name=outside,proto3" json:"outside,omitempty"`
+	Outside []string `protobuf:"bytes,6,rep,name=outside,proto3" json:"outside,omitempty"`
+	// The advice is to write a Policy's connection.
+	ConnectionHelps bool `protobuf:"varint,7,opt,name=connection_helps,json=connectionHelps,proto3" json:"connection_helps,omitempty"`
+	// The Secret with the password that a member refuses; empty if there is none.
+	RefusedSecret string `protobuf:"bytes,8,opt,name=refused_secret,json=refusedSecret,proto3" json:"refused_secret,omitempty"`
+	// The key in that Secret.
+	RefusedKey    string `protobuf:"bytes,9,opt,name=refused_key,json=refusedKey,proto3" json:"refused_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -463,13 +525,36 @@ func (x *GetMembersResponse) GetOutside() []string {
 	return nil
 }
 
+func (x *GetMembersResponse) GetConnectionHelps() bool {
+	if x != nil {
+		return x.ConnectionHelps
+	}
+	return false
+}
+
+func (x *GetMembersResponse) GetRefusedSecret() string {
+	if x != nil {
+		return x.RefusedSecret
+	}
+	return ""
+}
+
+func (x *GetMembersResponse) GetRefusedKey() string {
+	if x != nil {
+		return x.RefusedKey
+	}
+	return ""
+}
+
 // MemberSight says whether the collectors get one pod's answer.
 type MemberSight struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Set   string                 `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
 	Pod   string                 `protobuf:"bytes,2,opt,name=pod,proto3" json:"pod,omitempty"`
 	// Empty when they do.
-	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	// An older ACM names none.
+	Kind          ProblemKind `protobuf:"varint,4,opt,name=kind,proto3,enum=acm.v1.ProblemKind" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -525,6 +610,13 @@ func (x *MemberSight) GetProblem() string {
 	return ""
 }
 
+func (x *MemberSight) GetKind() ProblemKind {
+	if x != nil {
+		return x.Kind
+	}
+	return ProblemKind_PROBLEM_KIND_UNSPECIFIED
+}
+
 var File_acm_v1_policy_proto protoreflect.FileDescriptor
 
 const file_acm_v1_policy_proto_rawDesc = "" +
@@ -559,18 +651,28 @@ const file_acm_v1_policy_proto_rawDesc = "" +
 	"\x10last_good_digest\x18\b \x01(\tR\x0elastGoodDigest\"e\n" +
 	"\x11GetMembersRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12\x19\n" +
-	"\bpod_spec\x18\x02 \x01(\fR\apodSpec\"\xc1\x01\n" +
+	"\bpod_spec\x18\x02 \x01(\fR\apodSpec\"\xb4\x02\n" +
 	"\x12GetMembersResponse\x12\x12\n" +
 	"\x04asks\x18\x01 \x01(\bR\x04asks\x12-\n" +
 	"\amembers\x18\x02 \x03(\v2\x13.acm.v1.MemberSightR\amembers\x12\x16\n" +
 	"\x06advice\x18\x03 \x01(\tR\x06advice\x12\x18\n" +
 	"\asecrets\x18\x04 \x03(\tR\asecrets\x12\x1c\n" +
 	"\tforbidden\x18\x05 \x01(\bR\tforbidden\x12\x18\n" +
-	"\aoutside\x18\x06 \x03(\tR\aoutside\"K\n" +
+	"\aoutside\x18\x06 \x03(\tR\aoutside\x12)\n" +
+	"\x10connection_helps\x18\a \x01(\bR\x0fconnectionHelps\x12%\n" +
+	"\x0erefused_secret\x18\b \x01(\tR\rrefusedSecret\x12\x1f\n" +
+	"\vrefused_key\x18\t \x01(\tR\n" +
+	"refusedKey\"t\n" +
 	"\vMemberSight\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x10\n" +
 	"\x03pod\x18\x02 \x01(\tR\x03pod\x12\x18\n" +
-	"\aproblem\x18\x03 \x01(\tR\aproblem2\xde\x01\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12'\n" +
+	"\x04kind\x18\x04 \x01(\x0e2\x13.acm.v1.ProblemKindR\x04kind*u\n" +
+	"\vProblemKind\x12\x1c\n" +
+	"\x18PROBLEM_KIND_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14PROBLEM_KIND_TIMEOUT\x10\x01\x12\x16\n" +
+	"\x12PROBLEM_KIND_LOGIN\x10\x02\x12\x16\n" +
+	"\x12PROBLEM_KIND_OTHER\x10\x032\xde\x01\n" +
 	"\rPolicyService\x12F\n" +
 	"\vCheckPolicy\x12\x1a.acm.v1.CheckPolicyRequest\x1a\x1b.acm.v1.CheckPolicyResponse\x12@\n" +
 	"\tGetPolicy\x12\x18.acm.v1.GetPolicyRequest\x1a\x19.acm.v1.GetPolicyResponse\x12C\n" +
@@ -589,34 +691,37 @@ func file_acm_v1_policy_proto_rawDescGZIP() []byte {
 	return file_acm_v1_policy_proto_rawDescData
 }
 
+var file_acm_v1_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_acm_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_acm_v1_policy_proto_goTypes = []any{
-	(*CheckPolicyRequest)(nil),  // 0: acm.v1.CheckPolicyRequest
-	(*CheckPolicyResponse)(nil), // 1: acm.v1.CheckPolicyResponse
-	(*GetPolicyRequest)(nil),    // 2: acm.v1.GetPolicyRequest
-	(*GetPolicyResponse)(nil),   // 3: acm.v1.GetPolicyResponse
-	(*GetMembersRequest)(nil),   // 4: acm.v1.GetMembersRequest
-	(*GetMembersResponse)(nil),  // 5: acm.v1.GetMembersResponse
-	(*MemberSight)(nil),         // 6: acm.v1.MemberSight
-	nil,                         // 7: acm.v1.GetPolicyRequest.SetsEntry
-	(*Application)(nil),         // 8: acm.v1.Application
+	(ProblemKind)(0),            // 0: acm.v1.ProblemKind
+	(*CheckPolicyRequest)(nil),  // 1: acm.v1.CheckPolicyRequest
+	(*CheckPolicyResponse)(nil), // 2: acm.v1.CheckPolicyResponse
+	(*GetPolicyRequest)(nil),    // 3: acm.v1.GetPolicyRequest
+	(*GetPolicyResponse)(nil),   // 4: acm.v1.GetPolicyResponse
+	(*GetMembersRequest)(nil),   // 5: acm.v1.GetMembersRequest
+	(*GetMembersResponse)(nil),  // 6: acm.v1.GetMembersResponse
+	(*MemberSight)(nil),         // 7: acm.v1.MemberSight
+	nil,                         // 8: acm.v1.GetPolicyRequest.SetsEntry
+	(*Application)(nil),         // 9: acm.v1.Application
 }
 var file_acm_v1_policy_proto_depIdxs = []int32{
-	7, // 0: acm.v1.GetPolicyRequest.sets:type_name -> acm.v1.GetPolicyRequest.SetsEntry
-	6, // 1: acm.v1.GetPolicyResponse.members:type_name -> acm.v1.MemberSight
-	8, // 2: acm.v1.GetMembersRequest.application:type_name -> acm.v1.Application
-	6, // 3: acm.v1.GetMembersResponse.members:type_name -> acm.v1.MemberSight
-	0, // 4: acm.v1.PolicyService.CheckPolicy:input_type -> acm.v1.CheckPolicyRequest
-	2, // 5: acm.v1.PolicyService.GetPolicy:input_type -> acm.v1.GetPolicyRequest
-	4, // 6: acm.v1.PolicyService.GetMembers:input_type -> acm.v1.GetMembersRequest
-	1, // 7: acm.v1.PolicyService.CheckPolicy:output_type -> acm.v1.CheckPolicyResponse
-	3, // 8: acm.v1.PolicyService.GetPolicy:output_type -> acm.v1.GetPolicyResponse
-	5, // 9: acm.v1.PolicyService.GetMembers:output_type -> acm.v1.GetMembersResponse
-	7, // [7:10] is the sub-list for method output_type
-	4, // [4:7] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	8, // 0: acm.v1.GetPolicyRequest.sets:type_name -> acm.v1.GetPolicyRequest.SetsEntry
+	7, // 1: acm.v1.GetPolicyResponse.members:type_name -> acm.v1.MemberSight
+	9, // 2: acm.v1.GetMembersRequest.application:type_name -> acm.v1.Application
+	7, // 3: acm.v1.GetMembersResponse.members:type_name -> acm.v1.MemberSight
+	0, // 4: acm.v1.MemberSight.kind:type_name -> acm.v1.ProblemKind
+	1, // 5: acm.v1.PolicyService.CheckPolicy:input_type -> acm.v1.CheckPolicyRequest
+	3, // 6: acm.v1.PolicyService.GetPolicy:input_type -> acm.v1.GetPolicyRequest
+	5, // 7: acm.v1.PolicyService.GetMembers:input_type -> acm.v1.GetMembersRequest
+	2, // 8: acm.v1.PolicyService.CheckPolicy:output_type -> acm.v1.CheckPolicyResponse
+	4, // 9: acm.v1.PolicyService.GetPolicy:output_type -> acm.v1.GetPolicyResponse
+	6, // 10: acm.v1.PolicyService.GetMembers:output_type -> acm.v1.GetMembersResponse
+	8, // [8:11] is the sub-list for method output_type
+	5, // [5:8] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_policy_proto_init() }
@@ -630,13 +735,14 @@ func file_acm_v1_policy_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acm_v1_policy_proto_rawDesc), len(file_acm_v1_policy_proto_rawDesc)),
-			NumEnums:      0,
+			NumEnums:      1,
 			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_acm_v1_policy_proto_goTypes,
 		DependencyIndexes: file_acm_v1_policy_proto_depIdxs,
+		EnumInfos:         file_acm_v1_policy_proto_enumTypes,
 		MessageInfos:      file_acm_v1_policy_proto_msgTypes,
 	}.Build()
 	File_acm_v1_policy_proto = out.File

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +39,7 @@ func (c *check) plan(parts []part) (plan []step) {
 		}
 		plan = append(plan, s)
 	}
+	c.afford(plan)
 	return plan
 }
 
@@ -54,9 +54,7 @@ func (c *check) decide(s step) (runs bool, why string) {
 	case isKnown:
 		return false, "same inputs as in the run that passed on " + known.When + ", whose fixed selection left it out"
 	case c.record.Files != nil:
-		either := maps.Clone(c.files)
-		maps.Copy(either, c.record.Files)
-		changed := slices.DeleteFunc(slices.Sorted(maps.Keys(either)), func(file string) bool { return c.files[file] == c.record.Files[file] || !s.reads(file) })
+		changed := slices.DeleteFunc(c.changedFiles(), func(file string) bool { return !s.reads(file) })
 		if len(changed) == 0 {
 			return true, "it has not passed with these inputs"
 		}

@@ -73,6 +73,30 @@ func (m *machine) runs(passes bool, want ...string) {
 	require.Equal(m, passes, err == nil, "%v", err)
 }
 
+func TestAWideChangeOwesWhatExceedsTheAllowance(t *testing.T) {
+	t.Setenv("ASSENT_CACHE", t.TempDir())
+	passed, err := openRecord()
+	require.NoError(t, err)
+	passed.Files = map[string]string{"proto": "1"}
+	c := check{out: io.Discard, files: map[string]string{"proto": "2", "kafka": "2"}, record: passed, make: func(io.Writer, ...string) error { return nil }}
+	c.filesNow = func() (map[string]string, error) { return c.files, nil }
+	var parts []part
+	for _, name := range []string{"a", "b", "c", "d", "kafka"} {
+		parts = append(parts, part{target: "test-scenario", system: name, reads: paths{"proto": true}.has, needs: paths{name: true}.has})
+	}
+	for _, want := range [][]string{{"a", "b", "kafka"}, {"c", "d"}, nil} {
+		var ran []string
+		plan := c.plan(parts)
+		for _, s := range plan {
+			if s.runs {
+				ran = append(ran, s.system)
+			}
+		}
+		require.Equal(t, want, ran)
+		require.NoError(t, c.run(plan))
+	}
+}
+
 func TestCheck(t *testing.T) {
 	for name, story := range map[string]func(*machine){
 		"a new machine runs the fixed selection, and then nothing more": func(m *machine) {

@@ -19,6 +19,8 @@ type part struct {
 	fixed bool
 	// owns tells the files whose change runs the part also without a record. It may be nil.
 	owns func(file string) bool
+	// needs tells the files whose change runs the part whatever that costs. It may be nil.
+	needs func(file string) bool
 }
 
 func (p part) String() string { return p.target + " " + p.pkg + p.system }
@@ -152,7 +154,7 @@ func partsOfSystems(r *repository) (servers, scenarios []part, err error) {
 			return strings.HasPrefix(file, "bundles/") && !strings.HasPrefix(file, "bundles/"+s.folder)
 		}
 		read := func(file string) bool { return inputs.has(file) && !othersBundle(file) }
-		servers = append(servers, part{target: "test-servers", system: s.name, reads: read, fixed: fixed, owns: read})
+		servers = append(servers, part{target: "test-servers", system: s.name, reads: read, fixed: fixed, owns: read, needs: folder.has})
 	}
 	return servers, scenarios, nil
 }

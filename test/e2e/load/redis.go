@@ -40,6 +40,11 @@ func (l Login) RedisMaster(members []string) (Store, error) {
 	})}, nil
 }
 
+// LoneRedis writes to a server without replicas.
+func (l Login) LoneRedis(members []string) (Store, error) {
+	return HastyRedis(redis.NewClient(&redis.Options{Addr: members[0], Password: l.Password, MaxRetries: -1, ContextTimeoutEnabled: true})), nil
+}
+
 // HastyRedis takes the master's word for a write, as most applications do.
 func HastyRedis(client *redis.Client) Store { return hastyRedis{redisMaster{client}} }
 

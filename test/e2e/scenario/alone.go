@@ -32,6 +32,8 @@ type Labeled struct {
 	changes func(h *here) [][2]string
 	// setUp stands in for the sample's Job, where its program is not on this machine. It is tried until it succeeds.
 	setUp func(ctx context.Context, members []string) error
+	// restartAll is what a person does after all members were down; nil when they come back by themselves.
+	restartAll func(ctx context.Context, members []string) error
 	// scaledIn checks what the ACM did for a scale-in by one; nil when there is no scale-in.
 	scaledIn func(*Run, context.Context) error
 	// sharded: there are six pods, and a leader for each shard.
@@ -69,7 +71,7 @@ func (l Labeled) Lives(r *Run) []Life {
 		return lives
 	}
 	return append(lives, Life{"the ACM prepares a scale-in", func(ctx context.Context) error {
-		if err := r.allowRemovals(ctx); err != nil {
+		if err := r.applyPolicy(ctx, removalsAllowed); err != nil {
 			return err
 		}
 		if err := r.shrink(ctx); err != nil {
@@ -106,14 +108,17 @@ func (r *Run) guardedRollout(ctx context.Context) error {
 	return errors.Join(r.checkStops(pods, last), r.writesOn(ctx))
 }
 
-// allowRemovals gives the consent without which the ACM removes no member. The Policy hides the bundle of its name.
-func (r *Run) allowRemovals(ctx context.Context) error {
+// removalsAllowed is the consent without which the ACM removes no member.
+const removalsAllowed = "checks: {actions: {remove_members: true}}"
+
+// applyPolicy creates a Policy with further fields. It hides the bundle of its name.
+func (r *Run) applyPolicy(ctx context.Context, fields string) error {
 	name, file := policyOf(r.app), filepath.Join(r.o.Dir, "policy.yaml")
-	text := fmt.Sprintf("{apiVersion: %s, kind: Policy, metadata: {name: %s}, spec: {extends: %[2]s, checks: {actions: {remove_members: true}}}}", v1alpha1.GroupVersion, name)
+	text := fmt.Sprintf("{apiVersion: %s, kind: Policy, metadata: {name: %s}, spec: {extends: %[2]s, %s}}", v1alpha1.GroupVersion, name, fields)
 	if err := os.WriteFile(file, []byte("---\n"+text), 0o600); err != nil {
 		return fmt.Errorf("writing the Policy: %w", err)
 	}
-	return r.settles(ctx, "apply -f "+file, "wait --for=condition=Ready policy/"+name+" --timeout="+longestPart.String())
+	return errors.Join(r.kubectl(ctx, "apply -f "+file), r.kubectl(ctx, "wait --for=condition=Ready policy/"+name+" --timeout="+longestPart.String()))
 }
 
 // shrink scales in by one, and waits until that pod is gone.

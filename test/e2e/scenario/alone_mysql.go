@@ -50,3 +50,17 @@ func formGroup(ctx context.Context, members []string) error {
 	}
 	return nil
 }
+
+// beginGroup begins the group again on its only member.
+func beginGroup(ctx context.Context, members []string) error {
+	db, err := record.OpenMySQL(members[0], "root", password)
+	if err != nil {
+		return err
+	}
+	for _, statement := range []string{"STOP GROUP_REPLICATION", "SET GLOBAL group_replication_bootstrap_group = ON", "START GROUP_REPLICATION"} {
+		if err == nil {
+			_, err = db.ExecContext(ctx, statement)
+		}
+	}
+	return errors.Join(err, db.Close())
+}

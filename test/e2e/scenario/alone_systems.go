@@ -39,7 +39,7 @@ func LabeledSamples() []Labeled {
 			scaledIn: func(r *Run, ctx context.Context) error { return r.wholeWith(ctx, 2) },
 		},
 		{Name: "galera", app: Galera().with(asks.Galera, writes.Galera), changes: (*here).galera},
-		{Name: "mysql", app: MySQL().with(asks.MySQL, writes.MySQL), changes: (*here).mysql, setUp: formGroup},
+		{Name: "mysql", app: MySQL().with(asks.MySQL, writes.MySQL), changes: (*here).mysql, setUp: formGroup, restartAll: beginGroup},
 		{Name: "zookeeper", app: ZooKeeper(), changes: (*here).zookeeper},
 		{Name: "rabbitmq", app: RabbitMQ().with(asksRabbitMQ.RabbitMQ, load.Login(asksRabbitMQ).RabbitMQ), changes: (*here).rabbitmq},
 		{Name: "kafka", app: Kafka().with(record.Login{User: "node", Password: "change-me-too"}.Kafka, load.Login{User: "user1", Password: password}.Kafka), changes: (*here).kafka},

@@ -457,6 +457,19 @@ func (s *Stack) Plugin(ctx context.Context, args ...string) (string, error) {
 	return said.String(), err
 }
 
+// Shell runs a command line with kubectl and its plugin, and returns what it printed.
+func (s *Stack) Shell(ctx context.Context, line string) (string, error) {
+	_, built := s.BuildPlugin(ctx)
+	kubectl, found := s.ControlPlane.Binary("kubectl")
+	if err := errors.Join(built, found); err != nil {
+		return "", err
+	}
+	cmd := exec.CommandContext(ctx, "bash", "-c", line)
+	cmd.Env = append(os.Environ(), "PATH="+s.bin+":"+filepath.Dir(kubectl), "KUBECONFIG="+s.ControlPlane.Kubeconfig())
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
 func ok(url string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)

@@ -8,6 +8,7 @@ import (
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -205,6 +206,20 @@ type otherSubresource struct {
 
 func (o *otherSubresource) Get(context.Context, client.Object, client.Object, ...client.SubResourceGetOption) error {
 	return apierrors.NewMethodNotSupported(schema.GroupResource{}, "get "+o.name)
+}
+
+// Create evicts a Pod. The delete is the caller's own, and may be late like any other.
+func (o *otherSubresource) Create(_ context.Context, obj, sub client.Object, _ ...client.SubResourceCreateOption) error {
+	eviction, evicts := sub.(*policyv1.Eviction)
+	if !evicts {
+		return apierrors.NewMethodNotSupported(schema.GroupResource{}, "create "+o.name)
+	}
+	if pod, isPod := obj.(*corev1.Pod); isPod && o.c.s.Hooks.Evict != nil {
+		if err := o.c.s.Hooks.Evict(pod); err != nil {
+			return err
+		}
+	}
+	return o.c.s.delete(o.c.actor, obj, eviction.DeleteOptions.Preconditions, eviction.DeleteOptions.GracePeriodSeconds)
 }
 
 // Patch changes the resources of a Pod's containers and nothing else.

@@ -80,6 +80,8 @@ type Hooks struct {
 	// Delay is asked about each delete before anything is checked: true leaves it on its way, and its client is told
 	// that the answer is lost. See Land.
 	Delay func(Write) bool
+	// Evict is asked about each eviction. Without an error the Pod is deleted.
+	Evict func(*corev1.Pod) error
 	// Stored runs after a write was stored; an error is returned to the client in place of the answer.
 	Stored func(Write) error
 }

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -18,10 +19,8 @@ func Evict(ctx context.Context, c client.Client, key client.ObjectKey) error {
 	if err := c.Get(ctx, key, pod); err != nil {
 		return err
 	}
-	if !pending(pod) && !Ended(pod) && pod.DeletionTimestamp == nil {
-		if err := spendPDB(ctx, c, pod); err != nil {
-			return err
-		}
+	if err := SpendPDB(ctx, c, pod); err != nil {
+		return err
 	}
 	if !has(pod, corev1.DisruptionTarget) {
 		pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{
@@ -34,8 +33,11 @@ func Evict(ctx context.Context, c client.Client, key client.ObjectKey) error {
 	return c.Delete(ctx, pod)
 }
 
-// spendPDB takes one disruption from the stored status. A Pod that is not Ready takes none while the PDB is met.
-func spendPDB(ctx context.Context, c client.Client, pod *corev1.Pod) error {
+// SpendPDB takes one disruption from the stored status. A Pod that is not Ready takes none while the PDB is met.
+func SpendPDB(ctx context.Context, c client.Client, pod *corev1.Pod) error {
+	if pending(pod) || Ended(pod) || pod.DeletionTimestamp != nil {
+		return nil
+	}
 	list := &policyv1.PodDisruptionBudgetList{}
 	if err := c.List(ctx, list, client.InNamespace(pod.Namespace)); err != nil {
 		return err
@@ -48,11 +50,13 @@ func spendPDB(ctx context.Context, c client.Client, pod *corev1.Pod) error {
 	met := pdb.Status.DesiredHealthy > 0 && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy
 	switch {
 	case len(pdbs) > 1:
-		return apierrors.NewInternalError(errors.New("the Pod has several PDBs"))
+		return apierrors.NewInternalError(errors.New("this pod has more than one PodDisruptionBudget"))
 	case !ready(pod) && (met || ptr.Deref(pdb.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow):
 		return nil
 	case pdb.Status.ObservedGeneration < pdb.Generation, pdb.Status.DisruptionsAllowed == 0:
-		return apierrors.NewTooManyRequests("PDB "+pdb.Name+" allows no disruption", 0)
+		err := apierrors.NewTooManyRequests("PDB "+pdb.Name+" allows no disruption", 0)
+		err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause}}
+		return err
 	}
 	pdb.Status.DisruptionsAllowed--
 	return c.Status().Update(ctx, pdb)

@@ -68,7 +68,17 @@ func (l *look) replica(pod string, s *Server) *facts.Member {
 	if s.Source.Delayed {
 		m.Role, m.CaughtUp = facts.RoleObserver, new(true)
 	}
+	if l.lockedOut(s) {
+		m.Role, m.Healthy, m.CaughtUp = facts.RoleObserver, new(true), new(true)
+		m.SetUnknown("it has another password, CA or port than the primary, and is no copy until both have the same", "lag")
+	}
 	return m
+}
+
+// lockedOut says whether a replica cannot connect before a rollout has reached the primary too. Waiting for it would never end.
+func (l *look) lockedOut(s *Server) bool {
+	primary := l.servers[l.primary]
+	return primary != nil && s.Source.State == Cut && s.Reached != primary.Reached
 }
 
 // lag adds up what is missing on the way from the primary. Of a primary without a pod, only what has arrived is known.

@@ -41,6 +41,9 @@ type Server struct {
 	FallsBack bool
 	// Volatile: it writes nothing to disk.
 	Volatile bool
+	// Reached stands for the password, the certificates and the port of a server that uses the same ones to reach its source. It is
+	// comparable, and nil in a system that keeps them with its data.
+	Reached any
 
 	RequestsPerSecond, Connections *float64
 }

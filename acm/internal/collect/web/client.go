@@ -66,7 +66,7 @@ func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse
 // URL is that of a path on a pod's port, with https when the folder has keys for it.
 func (c *Client) URL(address, path string) string {
 	scheme := "http"
-	if c.secrets.TLS() != (credentials.Files{}) {
+	if c.secrets.To(address).TLS() != (credentials.Files{}) {
 		scheme = "https"
 	}
 	return scheme + "://" + address + path

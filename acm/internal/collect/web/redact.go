@@ -51,16 +51,18 @@ func (c *Client) beginning(text []byte) string {
 
 // hider is nil when there is nothing to hide.
 func (c *Client) hider(shortest int) (*strings.Replacer, error) {
-	sent := http.Request{Header: http.Header{}}
-	if err := Identify(&sent, c.secrets); err != nil {
-		return nil, err
-	}
-	_, header, _ := strings.Cut(sent.Header.Get("Authorization"), " ")
-	_, password, _ := sent.BasicAuth()
 	var pairs []string
-	for _, secret := range []string{header, password} {
-		if len(secret) >= shortest {
-			pairs = append(pairs, secret, "***")
+	for _, folder := range c.secrets.Each() {
+		sent := http.Request{Header: http.Header{}}
+		if err := Identify(&sent, folder); err != nil {
+			return nil, err
+		}
+		_, header, _ := strings.Cut(sent.Header.Get("Authorization"), " ")
+		_, password, _ := sent.BasicAuth()
+		for _, secret := range []string{header, password} {
+			if len(secret) >= shortest {
+				pairs = append(pairs, secret, "***")
+			}
 		}
 	}
 	if pairs == nil {

@@ -89,7 +89,8 @@ func (c *Collector) conn(question context.Context, address, ip string) (*grpc.Cl
 	if conn := c.conns[address]; conn != nil {
 		return conn, nil
 	}
-	secure, err := c.secrets.TLS().Config()
+	secrets := c.secrets.To(address)
+	secure, err := secrets.TLS().Config()
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +101,7 @@ func (c *Collector) conn(question context.Context, address, ip string) (*grpc.Cl
 	in := &intake{}
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(transport),
-		grpc.WithChainUnaryInterceptor((&user{secrets: c.secrets}).call, bounded, in.call),
+		grpc.WithChainUnaryInterceptor((&user{secrets: secrets}).call, bounded, in.call),
 		grpc.WithMaxHeaderListSize(bound.MostGRPC),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			conn, err := (&net.Dialer{}).DialContext(ask.Dialing(ctx, question), "tcp", address)

@@ -48,7 +48,9 @@ type Collector struct {
 // nothing.
 func Kind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
-		open := func(l listener) *client { return newClient(l, a.Namespace, collect.Credentials(dir, a, settings)) }
+		open := func(l listener) *client {
+			return newClient(l, a.Namespace, collect.Credentials(dir, a, settings).To(l.address))
+		}
 		return &Collector{
 			port: collect.Port(settings, defaultPort), open: open, clients: map[listener]*client{}, places: map[int32]string{}, readers: map[string]reader{},
 			complete: map[listener]time.Time{}, clusters: map[string]string{},

@@ -38,6 +38,7 @@ func parseBlank() (*pgconn.Config, error) {
 
 // query logs in with what the folder has, and returns the only value of a statement.
 func query(ctx context.Context, address string, secrets credentials.Folder, namespace, statement string) ([]byte, error) {
+	secrets = secrets.To(address)
 	user, password, err1 := secrets.Login("")
 	secure, err2 := secrets.TLS().Config()
 	config, err3 := blank()

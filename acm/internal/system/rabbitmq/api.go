@@ -25,7 +25,7 @@ type api struct {
 
 // get asks the node at the address.
 func (a api) get(ctx context.Context, address, path string, into any) error {
-	user, err := a.secrets.Text("username")
+	user, err := a.secrets.To(address).Text("username")
 	if err != nil {
 		return err
 	}

@@ -19,9 +19,16 @@ func ReplicationKind(dir string) collect.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collect.Collector {
 		to := accessTo(dir, a, settings)
 		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
-			c := to.secrets.Server(ask.Address(p, portAnnotation, to.port))
+			address := ask.Address(p, portAnnotation, to.port)
+			c := to.secrets.Server(address)
 			defer c.Close()
-			return client.AskReplication(ctx, c)
+			r, err := client.AskReplication(ctx, c)
+			if err != nil {
+				return nil, err
+			}
+			login, err := to.secrets.To(address).Whole()
+			r.Reached = [2]any{login, p.Annotations[portAnnotation]}
+			return r, err
 		}, serverOf)
 	}
 }
@@ -29,6 +36,7 @@ func ReplicationKind(dir string) collect.Kind {
 func serverOf(r *client.Replication) *replicas.Server {
 	info := r.Info
 	s := &replicas.Server{RequestsPerSecond: ask.Number(info["instantaneous_ops_per_sec"]), Connections: ask.Number(info["connected_clients"])}
+	s.Reached = r.Reached
 	for _, line := range r.Replicas {
 		f := ask.Fields(strings.ReplaceAll(line, ",", "\n"), "=")
 		online := f["state"] == "online"

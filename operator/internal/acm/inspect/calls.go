@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
@@ -67,7 +66,7 @@ func (c *Client) Members(ctx context.Context, set *v1alpha1.LiStatefulSet) (map[
 	return got.Members, err
 }
 
-// These stand in for the role of a member that is not healthy, and of one that timed out while another was healthy.
+// These stand in for the role of a member that is not healthy, and of a Ready one that does not answer while another is healthy.
 const (
 	RoleUnhealthy    = "unhealthy"
 	RoleUnresponsive = "unresponsive"
@@ -78,7 +77,7 @@ func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 	facts := response.GetFacts().GetFields() // as docs/reference/facts.md has them
 	roles := facts["members"].GetStructValue().GetFields()
 	leader := facts["election"].GetStructValue().GetFields()["leader"].GetStringValue()
-	someHealthy := false // if not, a time-out is more likely the network's or the login's fault
+	someHealthy := false // if not, silence is more likely the network's or the login's fault
 	for _, m := range roles {
 		someHealthy = someHealthy || m.GetStructValue().GetFields()["healthy"].GetBoolValue()
 	}
@@ -89,7 +88,7 @@ func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 		switch {
 		case known && !healthy.GetBoolValue(): // Kubernetes may still call the pod available
 			m.Role = RoleUnhealthy
-		case someHealthy && connection.TimedOut(says["unknown"].GetStructValue().GetFields()["healthy"].GetStringValue()):
+		case someHealthy && !known && says != nil && pod.GetStructValue().GetFields()["ready"].GetBoolValue():
 			m.Role = RoleUnresponsive
 		case name == leader:
 			m.Role = "leader"

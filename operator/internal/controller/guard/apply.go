@@ -51,7 +51,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	// A Pod that cannot be labeled keeps no other from coming back.
 	return errors.Join(
 		c.enlist(ctx, p),
-		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], false) }),
+		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], nil) }),
 		kube.Each(len(p.Remakes), c.deps.Parallel, func(i int) error { return c.remake(ctx, in.Workload, p.Remakes[i]) }),
 	)
 }

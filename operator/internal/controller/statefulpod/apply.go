@@ -87,9 +87,12 @@ func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) err
 	case plan.CreatePod:
 		return c.noting(p.Pod, func(ctx context.Context) error { return c.pods.CreatePod(ctx, p.Pod, p.Unknown) })
 	case plan.DeletePod, plan.ClearPod:
-		return func(ctx context.Context) error { return c.pods.DeletePod(ctx, in.Pod, false) }
+		if p.Verb == plan.DeletePod && in.StatefulPod.Spec.Grant.Evicts {
+			return func(ctx context.Context) error { return c.evict(ctx, in) }
+		}
+		return func(ctx context.Context) error { return c.pods.DeletePod(ctx, in.Pod, nil) }
 	case plan.ForcePod:
-		return func(ctx context.Context) error { return c.pods.DeletePod(ctx, in.Pod, true) }
+		return func(ctx context.Context) error { return c.pods.DeletePod(ctx, in.Pod, new(int64(0))) }
 	case plan.Abandon:
 		return func(ctx context.Context) error { return c.pods.Abandon(ctx, in.Pod, p.Decision) }
 	case plan.TakeOutOfService, plan.ServePod:

@@ -131,7 +131,7 @@ func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan) (re
 	if refused := c.growth.of(client.ObjectKeyFromObject(in.StatefulPod)); refused != in.Growth {
 		in.Growth, again = refused, true
 	}
-	if p.WriteStatus && in.Reach == nil && len(in.Claims) > 0 {
+	if p.WriteStatus && in.Reach == nil && len(in.Claims)+len(plan.OtherClaims(in.StatefulPod, in.Pod)) > 0 {
 		if err := c.volumes(ctx, &in); err != nil {
 			return reconcile.Result{}, err
 		}
@@ -170,7 +170,11 @@ func (c *Controller) settleSeen(in plan.Input) {
 // answer is an internal error to the API server, and lasts until a person mends it.
 func (c *Controller) settle(ctx context.Context, in plan.Input, p plan.Plan, err error) (reconcile.Result, error) {
 	changes := p.Verb == plan.UpdatePod || p.Verb == plan.ResizePod
+	var refused evictionRefused
 	switch {
+	case errors.As(err, &refused):
+		in.EvictionRefused = &refused.reason
+		return c.report(ctx, in, step(in))
 	case kube.IsNamespaceTerminating(err):
 		return reconcile.Result{}, nil
 	case errors.Is(err, errOvertaken): // the approval is being taken back

@@ -215,13 +215,18 @@ func proven(block *v1alpha1.PodIndex, in *plan.Input, node string) bool {
 
 // volumes looks where the StatefulPod's data can be used.
 func (c *Controller) volumes(ctx context.Context, in *plan.Input) error {
+	others, err := c.otherClaims(ctx, in)
+	if err != nil {
+		return err
+	}
 	var volumes []plan.Volume
-	for i := range in.Claims {
-		name := in.Claims[i].Spec.VolumeName
+	claims := slices.Concat(in.Claims, others)
+	for i := range claims {
+		name := claims[i].Spec.VolumeName
 		if name == "" && in.Pod != nil && in.Pod.Spec.NodeName != "" {
 			// It has one by now: what is seen is older than the pod's place.
 			claim := corev1.PersistentVolumeClaim{}
-			if _, err := kube.Get(ctx, c.deps.Live, client.ObjectKeyFromObject(&in.Claims[i]), &claim); err != nil {
+			if _, err := kube.Get(ctx, c.deps.Live, client.ObjectKeyFromObject(&claims[i]), &claim); err != nil {
 				return err
 			}
 			name = claim.Spec.VolumeName
@@ -237,7 +242,7 @@ func (c *Controller) volumes(ctx context.Context, in *plan.Input) error {
 		if !found {
 			volume = nil
 		}
-		volumes = append(volumes, plan.Volume{Claim: in.Claims[i].Name, Volume: volume})
+		volumes = append(volumes, plan.Volume{Claim: claims[i].Name, Volume: volume, Other: i >= len(in.Claims)})
 	}
 	nodes := corev1.NodeList{}
 	if c.deps.Nodes {
@@ -255,6 +260,26 @@ func (c *Controller) volumes(ctx context.Context, in *plan.Input) error {
 	reach := plan.ReachOf(volumes, node, nodes.Items)
 	in.Reach = &reach
 	return nil
+}
+
+// otherClaims are those that the pod template names. They lack our labels, so no cache has them.
+func (c *Controller) otherClaims(ctx context.Context, in *plan.Input) ([]corev1.PersistentVolumeClaim, error) {
+	s, pod := in.StatefulPod, in.Pod
+	if pod == nil && workload.OfPod(s).Creates() {
+		revision, err := c.revision(ctx, s.Namespace, s.Spec.Revision)
+		if revision == nil || err != nil {
+			return nil, err
+		}
+		pod, _, _ = plan.ToPod(s, revision) //nolint:errcheck // the plan reads the same template, and says so
+	}
+	var claims []corev1.PersistentVolumeClaim
+	reads := &kube.Reads{From: c.deps.Live, Namespace: s.Namespace}
+	for _, name := range plan.OtherClaims(s, pod) {
+		if claim := (corev1.PersistentVolumeClaim{}); reads.Get(ctx, name, &claim) {
+			claims = append(claims, claim)
+		}
+	}
+	return claims, reads.Err
 }
 
 // revision reads from the cache first, since a Revision never changes; nil when it does not exist.

@@ -27,6 +27,9 @@ func (c *Controller) routine(ctx context.Context, in plan.Input, p plan.Plan) (b
 	case plan.CreatePod:
 		return c.createsAlone(ctx, in)
 	case plan.DeletePod:
+		if s.Spec.Grant.Evicts { // the Eviction API compares preconditions last, and has by then counted the Pod against its PDB for two minutes
+			return false, nil
+		}
 		return c.claimsAsSeen(ctx, in)
 	case plan.TakeOutOfService, plan.UpdatePod, plan.ResizePod, plan.ServePod, plan.ForgetParameters:
 		return true, nil

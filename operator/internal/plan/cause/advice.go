@@ -24,6 +24,9 @@ type advice struct {
 	ofPolicy bool
 }
 
+// onlyPodHeld is the code of a team that holds its only pod.
+const onlyPodHeld = "restart.held"
+
 const podAvailable = "its Pod is available"
 
 var (
@@ -32,7 +35,10 @@ var (
 	noFacts    = advice{endsWhen: "the ACM gets fresh facts from the application", follows: true, ways: []way{callOff, force}, details: []way{acmLog}}
 	badPolicy  = advice{endsWhen: "the policy is corrected", person: true, ways: []way{editPolicy, callOff, force}}
 	pdbBlocks  = advice{endsWhen: "one PDB selects the pod, and allows a disruption", stuck: true, follows: true, ways: []way{callOff, loosenPDB}, details: []way{listPDBs}}
-	denied     = advice{endsWhen: "the change is called off, or the policy is edited", ofPolicy: true, person: true, ways: []way{callOff, skipChecks, relaxPolicy}}
+	denied     = advice{endsWhen: "the change is called off, or the policy is edited", ofPolicy: true, person: true, ways: []way{callOff, skipChecks, relaxPolicy, podsOnly}}
+	final      = advice{
+		endsWhen: "the team accepts the outage or adds a member; waiting does not help", ofPolicy: true, person: true, ways: []way{callOff, acceptOutage, skipChecks, relaxPolicy},
+	}
 	settling   = advice{endsWhen: "the pause after the members' last change is over, by itself", ofPolicy: true, inLine: true, follows: true}
 	catchingUp = advice{endsWhen: "the member has caught up, which it usually does by itself", ofPolicy: true, follows: true, ways: []way{callOff, skipLag}}
 	removed    = advice{
@@ -52,35 +58,36 @@ var byCode = map[string]advice{
 	CodeImage:           {endsWhen: "the image can be pulled", down: true, stuck: true, ways: []way{takeBack, editSet}, details: []way{describePod}},
 	CodeCrashes:         {endsWhen: "the container stays up", down: true, stuck: true, ways: []way{takeBack, editSet}, details: []way{podLog}},
 	CodeNotReady:        {endsWhen: podAvailable, down: true, ways: []way{restartPod}, details: []way{describePod}},
-	CodeMemberDown:      {endsWhen: "the member is healthy again", down: true, stuck: true, ways: []way{restartMember}, details: []way{podLog}},
+	CodeMemberDown:      {endsWhen: "the member is healthy again", down: true, stuck: true, ways: []way{restartPod}, details: []way{podLog}},
 	CodeMissing:         {endsWhen: "the workload's controller has created the Pod", down: true, details: []way{describeSet}},
 	CodeFinalizer:       {endsWhen: "the finalizer's controller removes it", down: true, person: true, ways: []way{dropFinalizers}, details: []way{describePod}},
 	CodeTerminating:     {endsWhen: "the old Pod is gone", down: true, person: true, ways: []way{forceDelete}, details: []way{describePod}},
 	CodePVCUnusable:     {endsWhen: pvcGone, down: true, stuck: true, ways: []way{releasePVCs}, details: []way{describePVCs}},
 	CodeUnderWay:        {endsWhen: "Kubernetes has carried the step out", underWay: true, details: []way{describePod}},
 
-	question.CodeNotAsked:     {endsWhen: "the operator has asked, and an ACM has answered", inLine: true, details: []way{operatorPods}},
-	question.CodeUnavailable:  noAnswer,
-	question.CodeTimeout:      noAnswer,
-	question.CodeNotDeciding:  askedAgain,
-	question.CodeGrantExpired: askedAgain,
-	question.CodeStateChanged: askedAgain,
-	question.CodeForced:       {endsWhen: "the forced step is done", inLine: true},
-	question.CodeMalformed:    {endsWhen: "the versions of operator and ACM fit", person: true, ways: []way{callOff, force}, details: []way{acmLog}},
-	question.CodeRefused:      {endsWhen: "the ACM accepts the operator's request", person: true, ways: []way{callOff, force}, details: []way{acmLog}},
-	question.CodeCapFull:      {endsWhen: "one more pod may be down", inLine: true, follows: true, ways: []way{callOff}},
-	question.CodePodBusy:      {endsWhen: "what the message names has ended", inLine: true, follows: true},
-	question.CodeSwaps:        {endsWhen: "one of the open swaps ends", inLine: true, follows: true},
-	question.CodePreparing:    {endsWhen: "the pod that prepares is done", inLine: true, follows: true},
-	question.CodeFactsBehind:  {endsWhen: "the ACM has facts from after the last step, by itself", inLine: true, follows: true},
-	question.CodeActionFailed: {endsWhen: "the call succeeds; it is repeated", stuck: true, ways: []way{callOff, force}},
-	question.CodePaused:       {endsWhen: "the set is resumed", person: true, ways: []way{resume}},
-	question.CodeConflict:     {endsWhen: "all sets of the application name the same policy and ACM", person: true, ways: []way{agree}},
-	question.CodePodRefused:   {endsWhen: "the API server accepts the Pod", down: true, person: true, ways: []way{takeBack}, details: []way{quota}},
-	question.CodeNodeGroup:    {endsWhen: "that many pods may be down at once, or the drain is called off", person: true, ways: []way{callOff, together}},
-	question.CodeNodeDenied:   {endsWhen: "the denied pod may leave too, or the drain is called off", person: true, ways: []way{callOff}, details: []way{whyNode}},
-	question.CodeNoPlace:      {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{callOff, force}, details: []way{listNodes}},
-	question.CodeClaimDeleted: {endsWhen: "the data is safe: " + explain.ClaimDeletedAdvice, person: true, ways: []way{callOff}, details: []way{describePVCs}},
+	question.CodeNotAsked:        {endsWhen: "the operator has asked, and an ACM has answered", inLine: true, details: []way{operatorPods}},
+	question.CodeUnavailable:     noAnswer,
+	question.CodeTimeout:         noAnswer,
+	question.CodeNotDeciding:     askedAgain,
+	question.CodeGrantExpired:    askedAgain,
+	question.CodeStateChanged:    askedAgain,
+	question.CodeForced:          {endsWhen: "the forced step is done", inLine: true},
+	question.CodeMalformed:       {endsWhen: "the versions of operator and ACM fit", person: true, ways: []way{callOff, force}, details: []way{acmLog}},
+	question.CodeRefused:         {endsWhen: "the ACM accepts the operator's request", person: true, ways: []way{callOff, force}, details: []way{acmLog}},
+	question.CodeCapFull:         {endsWhen: "one more pod may be down", inLine: true, follows: true, ways: []way{callOff}},
+	question.CodePodBusy:         {endsWhen: "what the message names has ended", inLine: true, follows: true},
+	question.CodeSwaps:           {endsWhen: "one of the open swaps ends", inLine: true, follows: true},
+	question.CodePreparing:       {endsWhen: "the pod that prepares is done", inLine: true, follows: true},
+	question.CodeFactsBehind:     {endsWhen: "the ACM has facts from after the last step, by itself", inLine: true, follows: true},
+	question.CodeActionFailed:    {endsWhen: "the call succeeds; it is repeated", stuck: true, ways: []way{callOff, force}},
+	question.CodeEvictionRefused: {endsWhen: "the cluster's admission rule allows the eviction; it is tried again", stuck: true, ways: []way{callOff, force}},
+	question.CodePaused:          {endsWhen: "the set is resumed", person: true, ways: []way{resume}},
+	question.CodeConflict:        {endsWhen: "all sets of the application name the same policy and ACM", person: true, ways: []way{agree}},
+	question.CodePodRefused:      {endsWhen: "the API server accepts the Pod", down: true, person: true, ways: []way{takeBack}, details: []way{quota}},
+	question.CodeNodeGroup:       {endsWhen: "that many pods may be down at once, or the drain is called off", person: true, ways: []way{callOff, together}},
+	question.CodeNodeDenied:      {endsWhen: "the denied pod may leave too, or the drain is called off", person: true, ways: []way{callOff}, details: []way{whyNode}},
+	question.CodeNoPlace:         {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{callOff, force}, details: []way{listNodes}},
+	question.CodeClaimDeleted:    {endsWhen: "the data is safe: " + explain.ClaimDeletedAdvice, person: true, ways: []way{callOff}, details: []way{describePVCs}},
 
 	question.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}},
 	question.CodeMaintenanceUnderway:    {endsWhen: "the approved step is done", underWay: true},
@@ -125,8 +132,10 @@ var byCondition = map[string]advice{
 	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", stuck: true, ways: []way{correctSecret, editPolicy, createPolicy}, details: []way{scanSets}},
 }
 
-// NeedsPerson says whether only a person can end the wait for a reason of the system.
-func NeedsPerson(r v1alpha1.Reason) bool { return byCode[question.SystemCode(r)].person }
+// NeedsPerson says whether only a person can end the wait for a reason of the system, or a final one.
+func NeedsPerson(r v1alpha1.Reason) bool {
+	return byCode[question.SystemCode(r)].person || r.Kind == v1alpha1.KindFinal
+}
 
 // healthRisks has the library's checks that judge the health of the other members, and what skipping each may cost.
 var healthRisks = map[string]string{

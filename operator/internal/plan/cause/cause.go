@@ -34,12 +34,9 @@ type Input struct {
 	Unhealthy          map[string]string
 	OwnPolicy, TopDown bool
 	Shell              Shell
-
-	// partial: this is a sibling's input, which lacks the application's other sets.
-	partial bool
 }
 
-// Unresponsive is the adjective in Input.Unhealthy for a member that timed out.
+// Unresponsive is the adjective in Input.Unhealthy for a member that does not answer.
 const Unresponsive = "unresponsive"
 
 // Cause is one reason for a wait. The zero value is none.

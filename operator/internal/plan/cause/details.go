@@ -2,8 +2,10 @@ package cause
 
 import (
 	"fmt"
+	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // The commands of this file change nothing.
@@ -29,7 +31,7 @@ func describePVCs(s situation) Way {
 }
 
 func quota(s situation) Way {
-	if !s.mentions("quota") {
+	if !statefulpod.OverQuota(s.message) && !strings.Contains(s.message, "failed quota") {
 		return Way{}
 	}
 	return offer("see the quota", s.kubectl("describe", "resourcequota"), s.may("list", "resourcequotas", ""))

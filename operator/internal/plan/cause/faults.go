@@ -64,8 +64,8 @@ func (s situation) faultOfStatus() Cause {
 		}
 		return s.cause(CodeTerminating, c.Message, p.Since)
 	}
-	if c := meta.FindStatusCondition(p.Conditions, v1alpha1.ConditionPodAccepted); c != nil && c.Status == metav1.ConditionFalse {
-		return s.cause(question.CodePodRefused, c.Message, p.Since)
+	if why := statefulpod.Refused(s.down); why != "" {
+		return s.cause(question.CodePodRefused, why, p.Since)
 	}
 	if why := statefulpod.TerminatingClaims(s.down); why != "" {
 		return s.cause(CodePVCUnusable, why, p.Since)

@@ -160,9 +160,7 @@ func byName(pods []corev1.Pod) map[string]*corev1.Pod {
 // obstaclesOf takes a status only where it is about that set's own pods. Else two sets would keep a cause alive between them.
 func obstaclesOf(sibling *Input) []Cause {
 	if len(sibling.StatefulPods) > 0 {
-		alone := *sibling
-		alone.partial = true
-		return New(alone).obstacles
+		return New(*sibling).obstacles
 	}
 	told := sibling.Set.Status.Cause
 	if told == nil || told.Set != sibling.Set.Name || told.ByPolicy || !byCode[told.Code].down {

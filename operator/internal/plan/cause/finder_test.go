@@ -106,7 +106,7 @@ func TestStatus(t *testing.T) {
 		"dead member":                     {rollout(short).with(unseen, silent), "pod/db-2 member.down restart undo"},
 		"dead member, a bundle's code":    {rollout("redis.no_candidate").with(unseen, silent), "pod/db-2 member.down restart undo"},
 		"dead member that may not go":     {rollout(short, short, "window.closed").with(unseen, silent), "pod/db-2 member.down undo"},
-		"frozen member":                   {rollout(short).with(frozen), "pod/db-1 member.down undo delete!"},
+		"frozen member":                   {rollout(short).with(frozen), "pod/db-1 member.down restart undo"},
 		"frozen beside an unhealthy one":  {rollout(short).with(frozen, unhealthy("db-2")), "pod/db-1 member.down restart undo"},
 		"frozen beside an approved step":  {rollout(short).with(frozen, granted), "pod/db-1 member.down restart undo"},
 		"unhealthy member":                {rollout(short).with(unhealthy("db-1")), "pod/db-1 member.down restart undo"},
@@ -150,21 +150,15 @@ func TestStuck(t *testing.T) {
 }
 
 func TestOnlyTheACMsAdviceNamesASecret(t *testing.T) {
-	const refused = "the login is refused; the password is from key pw of Secret db"
-	for message, want := range map[string]bool{
-		"db-0: WRONGPASS; " + refused + "; for a login of your choice, write it":       true,
-		"db-0: WRONGPASS; " + refused + "; check it, and the connection of Policy db":  true,
-		"db-0: " + refused + "; check it, said the member; the member is slow":         false,
-		"db-0: EOF; the password is from key pw of Secret db; for a login of your own": false,
-	} {
-		w := correctSecret(situation{Input: rollout(), message: message})
-		require.Equal(t, want, strings.Contains(w.Command, "patch secret db"), message)
-	}
+	s := situation{Input: rollout(), message: "db-0: the login is refused; the password is from key pw of Secret db; check it, said the member"}
+	require.Empty(t, correctSecret(s).Command)
+	s.Set.Status.Unseen = v1alpha1.Unseen{RefusedSecret: "db", RefusedKey: "pw"}
+	require.Contains(t, correctSecret(s).Command, "patch secret db")
 }
 
 func TestAnOfferedPolicyHidesNoBundle(t *testing.T) {
-	s := situation{Input: rollout(), message: "apply a Policy"}
-	s.Set.Spec.Policy = s.Set.Name
+	s := situation{Input: rollout()}
+	s.Set.Spec.Policy, s.Set.Status.Unseen.ConnectionHelps = s.Set.Name, true
 	require.Contains(t, createPolicy(s).Command, `metadata: {name: "db-login"}`)
 }
 
@@ -184,16 +178,15 @@ func TestNoDeleteIsOfferedInOneSetBesideAFaultInAnother(t *testing.T) {
 	require.Contains(t, first.Ways()[0].Command, "assent restart")
 }
 
-func TestNoDeleteOfAHungMemberIsOfferedWhileAnotherLags(t *testing.T) {
-	for lagging, want := range map[string]string{"db-1": "delete pod db-1", "db-2": "assent restart", "": "assent restart"} {
-		in := rollout("caught_up.lagging").with(frozen)
-		in.Operations[0].Status.Instances[0].Reasons[0].Subject = lagging // none if several lag
-		ways := New(*in).Obstacles()[0].Ways()
-		require.Len(t, ways, 1, lagging)
-		require.Contains(t, ways[0].Command, want, lagging)
-		if lagging == "db-1" {
-			require.Contains(t, ways[0].Does, "all other members are healthy and caught up")
-		}
+func TestAFinalHoldOffersThePolicyThatAcceptsIt(t *testing.T) {
+	for own, want := range map[bool]string{true: "patch policies.assent.dev", false: "kind: Policy"} {
+		in := rollout("quorum.majority").with(halfDone)
+		in.OwnPolicy, in.Operations[0].Status.Instances[0].Reasons[0].Kind = own, v1alpha1.KindFinal
+		s := New(*in).Status()
+		require.True(t, s.Stuck)
+		require.Contains(t, s.EndsWhen, "waiting does not help")
+		require.Contains(t, s.WaysOut[0].Command, want)
+		require.Contains(t, s.WaysOut[0].Command, OutageAccepted)
 	}
 }
 

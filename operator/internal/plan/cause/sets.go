@@ -12,7 +12,6 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -94,25 +93,13 @@ func OfNode(shell Shell, n *corev1.Node, r v1alpha1.Reason, since *metav1.Time) 
 	return situation{Input: in, node: n.Name}.cause(r.Code, r.Message, since)
 }
 
-// wellBut says whether no other pod of the application is known to be down, in flight or behind.
-func (in *Input) wellBut(pod string) bool {
-	unwell := func(p v1alpha1.StatefulPod) bool {
-		return p.Name != pod && (!p.Status.Available || statefulpod.Open(&p) || in.Unhealthy[p.Name] != "")
-	}
-	status := &in.Set.Status
-	return status.AvailableReplicas >= status.Replicas && !slices.ContainsFunc(in.StatefulPods, unwell) && !in.lagsBut(pod) &&
-		!slices.ContainsFunc(status.SilentMembers, func(m v1alpha1.PolicyMember) bool { return m.Pod != pod }) &&
-		!slices.ContainsFunc(in.Siblings, func(s Input) bool { return !s.wellBut(pod) })
-}
-
-// lagsBut says whether a step waits for another member to catch up.
-func (in *Input) lagsBut(pod string) bool {
-	ofAnother := func(r v1alpha1.Reason) bool {
-		return catchesUp[r.Code] && r.Subject != pod
-	}
-	return slices.ContainsFunc(in.Operations, func(op *v1alpha1.Operation) bool {
-		return slices.ContainsFunc(op.Status.Instances, func(step v1alpha1.InstanceStatus) bool {
-			return step.State == v1alpha1.Waiting && slices.ContainsFunc(step.Reasons, ofAnother)
-		})
-	})
+// OfOwnPod is for a replica of the operator or the ACM that its PDB keeps on a node.
+func OfOwnPod(shell Shell, pod *corev1.Pod, pdb string) Cause {
+	message := fmt.Sprintf("%s/%s is Assent's own pod, and PodDisruptionBudget %s keeps it while another replica is down. "+
+		"If the last node is drained often, install with config/components/last-node, or the Helm value lastNode", pod.Namespace, pod.Name, pdb)
+	c := situation{Input: &Input{Shell: shell}, node: pod.Spec.NodeName}.cause(question.CodeCapFull, message, nil)
+	last := offer("once the guarded pods have left, delete it", shell.Kubectl(pod.Namespace, "delete", "pod", pod.Name),
+		Right{Namespace: pod.Namespace, Verb: "delete", Resource: "pods", Name: pod.Name}).risks("no guarded pod can be evicted until a replica runs again")
+	c.advice = advice{endsWhen: "the other replica is Ready on another node", stuck: true, ways: []way{func(situation) Way { return last }}, details: []way{listNodes}}
+	return c
 }

@@ -1,9 +1,12 @@
 package cause
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 // Shell writes commands to copy. They lead to the cluster and the ACM that the report is about.
@@ -35,6 +38,20 @@ func (Shell) Words(words ...string) string {
 // Why is the command that explains a subject, such as pod/db-1.
 func (s Shell) Why(namespace, subject string) string {
 	return s.Kubectl(namespace, append([]string{"assent", "why", subject}, s.ACMFlags...)...)
+}
+
+// NewPolicy creates a Policy that extends a bundle by one field, whose value is a word of the shell.
+func (s Shell) NewPolicy(namespace, name, extends, field, value string) string {
+	manifest := fmt.Sprintf(`apiVersion: %s\nkind: Policy\nmetadata: {name: %q}\nspec: {extends: %q, %s: %%s}`, v1alpha1.GroupVersion, name, extends, field)
+	return s.Words("printf", manifest) + " " + value + " | " + s.Kubectl(namespace, "create", "-f", "-")
+}
+
+// OutageAccepted are the checks of a Policy that lets a set go although it can never spare a pod.
+const OutageAccepted = `{"restart":{"outage":"unavoidable"}}`
+
+// AcceptOutage writes OutageAccepted into a Policy.
+func (s Shell) AcceptOutage(namespace, policy string) string {
+	return s.Kubectl(namespace, "patch", policies, policy, "--type=merge", "-p", `{"spec":{"checks":`+OutageAccepted+`}}`)
 }
 
 // override leaves the reason to a shell variable. A blind paste then has no reason, and is refused.

@@ -58,6 +58,8 @@ func (s situation) reason(r v1alpha1.Reason) Cause {
 	case r.Kind == v1alpha1.KindPDB, r.Kind == v1alpha1.KindSecondPDB:
 		c.advice = pdbBlocks
 	case !question.ByPolicy(r):
+	case r.Kind == v1alpha1.KindFinal, r.Code == onlyPodHeld:
+		c.advice = final
 	case s.step.State == v1alpha1.Denied:
 		c.advice = denied
 		c.advice.follows = aboutHealth(r.Code)
@@ -90,7 +92,8 @@ func (s situation) supported() bool {
 	return !s.guarded() || workload.FactsOf(s.Set).Kind == "StatefulSet"
 }
 
-func (s situation) mentions(text string) bool { return strings.Contains(s.message, text) }
+// ownPolicy says whether a Policy of the namespace decides.
+func (in *Input) ownPolicy() bool { return in.OwnPolicy || in.Set.Status.PolicyObject }
 
 // guarded says whether the set stands in for a workload.
 func (in *Input) guarded() bool { return !workload.Of(in.Set).Creates() }

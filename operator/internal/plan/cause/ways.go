@@ -2,7 +2,6 @@ package cause
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -117,40 +116,48 @@ func finishScaleIn(s situation) Way {
 func editSet(s situation) Way { return s.edit("correct the set", "edit", s.workload()) }
 
 func editPolicy(s situation) Way {
-	if !s.OwnPolicy && !s.mentions("Policy "+s.Set.Spec.Policy) {
+	if !s.ownPolicy() {
 		return Way{}
 	}
 	return offer("correct the Policy", s.kubectl("edit", policies, s.Set.Spec.Policy), s.may("patch", policies, s.Set.Spec.Policy))
 }
 
-// secretIn finds the origin of a refused password. The ACM's advice ends the message, so the text of a member cannot pose as it.
-var secretIn = regexp.MustCompile(`the login is refused; the password is from key ([\w.-]+) of Secret ([a-z0-9][a-z0-9.-]*); (?:for a login of|check it,)[^;]*$`)
-
 // correctSecret keeps the password out of every program's arguments.
 func correctSecret(s situation) Way {
-	from := secretIn.FindStringSubmatch(s.message)
-	if from == nil {
+	from := s.Set.Status.Unseen
+	if from.RefusedSecret == "" {
 		return Way{}
 	}
-	command := `: "${PASSWORD:?}" && ` + s.Shell.Words("printf", `{"data":{"`+from[1]+`":"%s"}}`) + ` "$(printf %s "$PASSWORD" | base64 | tr -d '\n')" | ` +
-		s.kubectl("patch", "secret", from[2], "--patch-file=/dev/stdin")
-	return offer("give the Secret the password that the members have (set PASSWORD first)", command, s.may("patch", "secrets", from[2]))
+	command := `: "${PASSWORD:?}" && ` + s.Shell.Words("printf", `{"data":{"`+from.RefusedKey+`":"%s"}}`) + ` "$(printf %s "$PASSWORD" | base64 | tr -d '\n')" | ` +
+		s.kubectl("patch", "secret", from.RefusedSecret, "--patch-file=/dev/stdin")
+	return offer("give the Secret the password that the members have (set PASSWORD first)", command, s.may("patch", "secrets", from.RefusedSecret))
 }
 
 // createPolicy is for sets that name a bundle, whose members need a port, login or CA that only the user knows.
 func createPolicy(s situation) Way {
-	if !s.mentions("apply a Policy") {
+	if !s.Set.Status.Unseen.ConnectionHelps || s.ownPolicy() {
 		return Way{}
 	}
+	return s.newPolicy("write a Policy (set CONNECTION to its {...} first)", "-login", "connection", `"${CONNECTION:?}"`)
+}
+
+// newPolicy extends the sets' bundle by one field, whose value is a word of the shell.
+func (s situation) newPolicy(does, suffix, field, value string) Way {
 	name := s.Set.ApplicationName()
 	if name == s.Set.Spec.Policy { // it would hide the bundle from all other sets of the namespace
-		name += "-login"
+		name += suffix
 	}
-	manifest := fmt.Sprintf(`apiVersion: %s\nkind: Policy\nmetadata: {name: %q}\nspec: {extends: %q, connection: %%s}`, v1alpha1.GroupVersion, name, s.Set.Spec.Policy)
-	w := offer("write a Policy (set CONNECTION to its {...} first)",
-		s.Shell.Words("printf", manifest)+` "${CONNECTION:?}" | `+s.kubectl("create", "-f", "-"), s.may("create", policies, ""))
-	for _, in := range append([]Input{*s.Input}, s.Siblings...) {
-		next := situation{Input: &in}.usePolicy("", name)
+	w := s.useEverywhere(does, name)
+	w.Command = s.Shell.NewPolicy(s.Set.Namespace, name, s.Set.Spec.Policy, field, value) + " && " + w.Command
+	w.Needs = slices.Insert(w.Needs, 0, s.may("create", policies, ""))
+	return w
+}
+
+// useEverywhere gives all sets of the application that policy.
+func (s situation) useEverywhere(does, policy string) Way {
+	w := s.usePolicy(does, policy)
+	for i := range s.Siblings {
+		next := situation{Input: &s.Siblings[i]}.usePolicy("", policy)
 		w.Command, w.Needs = w.Command+" && "+next.Command, append(w.Needs, next.Needs...)
 	}
 	return w
@@ -164,10 +171,7 @@ func (s situation) usePolicy(does, policy string) Way {
 }
 
 func namePolicy(s situation) Way {
-	if !s.mentions("no bundle is called") {
-		return Way{}
-	}
-	w := s.edit("name a policy that exists (set POLICY first)", "assent", "guard", s.Set.Name)
+	w := s.edit("if the policy does not exist, name one that does (set POLICY first)", "assent", "guard", s.Set.Name)
 	w.Command += ` --policy "${POLICY:?}"`
 	return w
 }

@@ -8,10 +8,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 func (w Way) risks(what string) Way {
@@ -68,7 +67,7 @@ func together(s situation) Way {
 }
 
 func acceptService(s situation) Way {
-	if !s.mentions("write spec.serviceName") {
+	if s.Set.Spec.ServiceName != "" || s.Set.Spec.ClientService != nil { // the client Service's name may be the one that is taken
 		return Way{}
 	}
 	return s.patch("accept that Service", fmt.Sprintf(`{"serviceName":%q}`, s.Set.Name)).risks("the pods get no DNS names")
@@ -101,17 +100,27 @@ func dropFinalizers(s situation) Way {
 	return offer("remove the finalizer", command, s.may("patch", "pods", s.pod)).risks("the clean-up that it stands for is skipped")
 }
 
-// restartMember deletes the Pod of a member that hangs: its health is unknown, so the check quorum would defer a restart for ever.
-// The member may only be slow. So beside any other fault, the policy is asked all the same.
-// A member that lags shows only while a step waits for it, so the offer names its condition.
-func restartMember(s situation) Way {
-	hangs := connection.TimedOut(s.message) || s.Unhealthy[s.pod] == Unresponsive
-	if !hangs || s.partial || !s.wellBut(s.pod) {
-		return restartPod(s)
+// acceptOutage lets a set go that can never spare a pod. A team's own final rule stays its own business.
+func acceptOutage(s situation) Way {
+	const does = "accept the outage; pods still go one at a time"
+	w, policy := Way{}, s.Set.Spec.Policy
+	switch {
+	case !aboutHealth(s.given.Code) && s.given.Code != onlyPodHeld:
+	case s.ownPolicy():
+		w = offer(does, s.Shell.AcceptOutage(s.Set.Namespace, policy), s.may("patch", policies, policy))
+	default:
+		w = s.newPolicy(does, "-outage", "checks", s.Shell.Words(OutageAccepted))
 	}
-	return offer("if "+s.pod+" does not recover, and all other members are healthy and caught up, delete its Pod",
-		s.kubectl("delete", "pod", s.pod), s.may("delete", "pods", s.pod)).
-		risks("no policy is asked; if the member is only slow, this may cost the quorum or its newest writes")
+	return w.risks("the application is down until the pod is back")
+}
+
+// podsOnly is the last resort of a team that may neither override nor touch the node.
+func podsOnly(s situation) Way {
+	drained := s.op != nil && (s.op.Spec.Cause == v1alpha1.CauseEviction || s.op.Spec.Cause == v1alpha1.CauseMaintenance)
+	if !drained || s.unwell || !aboutHealth(s.given.Code) || s.Set.Spec.Policy == "default" || guard.Targeted(s.Set) {
+		return Way{}
+	}
+	return s.useEverywhere("let the policy default decide, which looks at pods only", "default").risks(cmp.Or(riskOf(s.given.Code), "the application may stop or lose data"))
 }
 
 func forceDelete(s situation) Way {
@@ -121,13 +130,8 @@ func forceDelete(s situation) Way {
 
 // releasePVCs is not offered while a Pod uses them: the data can still be saved then.
 func releasePVCs(s situation) Way {
-	var names []string
-	for _, name := range statefulpod.ClaimNames(s.down) {
-		if s.actual == nil && s.mentions(" "+name+" is being deleted") {
-			names = append(names, name)
-		}
-	}
-	if len(names) == 0 {
+	names := s.down.Status.DeletedClaims
+	if len(names) == 0 || s.actual != nil {
 		return Way{}
 	}
 	command := s.kubectl(slices.Concat([]string{"patch", "pvc"}, names, []string{"--type=merge", "-p", noFinalizers})...)

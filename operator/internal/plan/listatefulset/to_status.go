@@ -78,6 +78,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		RemovedMembers:     action.StillRemoved(old.RemovedMembers, in.StatefulPods),
 		WouldHold:          old.WouldHold,
 		SilentMembers:      old.SilentMembers,
+		Unseen:             old.Unseen,
 		Secrets:            old.Secrets,
 		Actions:            old.Actions,
 		Canaries:           v.canaries,

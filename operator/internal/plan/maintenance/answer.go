@@ -36,6 +36,8 @@ type Answer struct {
 	// Reason is a code and a text, "quorum.majority: etcd-1: 1 of 3 voters would be up, 2 needed"; empty when there is nothing to
 	// say.
 	Reason string `json:"reason,omitempty"`
+	// ByPolicy: a rule gave the reason, so its code is none of the system's.
+	ByPolicy bool `json:"byPolicy,omitempty"`
 	// Since is when the answer last changed in more than its text.
 	Since metav1.Time `json:"since"`
 }

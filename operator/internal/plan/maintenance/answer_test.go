@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -128,7 +129,8 @@ func TestTheAnswerToAMark(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a, write := ToAnswer(c.yard.NodeView)
 			require.True(t, write)
-			require.Equal(t, Answer{State: c.state, Pods: c.pods, Reason: c.reason, Since: metav1.NewTime(noon)}, a)
+			byPolicy := strings.HasPrefix(c.reason, "team.") || strings.HasPrefix(c.reason, "etcd.")
+			require.Equal(t, Answer{State: c.state, Pods: c.pods, Reason: c.reason, ByPolicy: byPolicy, Since: metav1.NewTime(noon)}, a)
 			c.yard.Node = node{c.yard.Node.DeepCopy()}.answered(a).Node
 			c.yard.Now = noon.Add(time.Hour)
 			again, write := ToAnswer(c.yard.NodeView)

@@ -24,6 +24,8 @@ type Eviction struct {
 	Told bool `json:"told,omitempty"`
 	// User who asked for it.
 	User string `json:"user,omitempty"`
+	// GracePeriodSeconds that the user asked for; nil for the Pod's own.
+	GracePeriodSeconds *int64 `json:"gracePeriodSeconds,omitempty"`
 	// LastSeen is when it was last asked for.
 	LastSeen time.Time `json:"lastSeen"`
 }

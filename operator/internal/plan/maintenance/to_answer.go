@@ -88,6 +88,9 @@ func (h *NodeView) marked(mark *Mark) Answer {
 	default:
 		a.State = Clear
 	}
+	a.ByPolicy = slices.ContainsFunc(h.live(), func(l part) bool {
+		return len(l.status.Reasons) > 0 && question.ByPolicy(l.status.Reasons[0]) && explain.ForNode(l.op, l.status) == a.Reason
+	})
 	return a
 }
 

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/explain"
@@ -41,6 +42,8 @@ type EvictionRequest struct {
 	User       string
 	// UID names the Pod that the caller means; empty when any of that name will do.
 	UID types.UID
+	// GracePeriodSeconds that the caller asks for; nil for the Pod's own.
+	GracePeriodSeconds *int64
 	// DryRun: nothing will be recorded, so asking again changes nothing.
 	DryRun bool
 	Now    time.Time
@@ -59,6 +62,8 @@ type Refusal struct {
 	Once bool
 	// Tainted: the same doubt, on a node that only has somebody's taint. The record holds unless the caller is Served.
 	Tainted bool
+	// Foresee: this is a dry run, and only a preview of the step can answer it.
+	Foresee bool
 }
 
 // ToRefusal answers an eviction. Nil lets it pass: the pod is not ours, or it runs nothing that could be missed.
@@ -98,8 +103,7 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	}
 	op, instance := r.operation()
 	if r.DryRun && op == nil {
-		return &Refusal{Text: fmt.Sprintf("pod %s leaves its node when its policy approves. A dry run asks no policy, so it never passes; "+
-			"for the verdicts: kubectl assent preview drain %s", p.Name, p.Spec.NodeName)}
+		return &Refusal{Foresee: true}
 	}
 	answer := &Refusal{Text: explain.ForEviction(r.StatefulPod, op, instance)}
 	emptied := r.emptied()
@@ -107,8 +111,10 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	// A closed node speaks for itself. Elsewhere a client may take a refusal for final and try the next pod, as the descheduler does.
 	answer.Once = first && !emptied
 	answer.Tainted = first && emptied && !closed(r.Node) && MarkOf(r.Node) == nil
-	if first || last.Lapsed || last.Told && last.User == r.User || last.Emptied != emptied || r.Now.Sub(last.LastSeen) >= recordEvery {
+	if first || last.Lapsed || last.Told && last.User == r.User || last.Emptied != emptied || r.Now.Sub(last.LastSeen) >= recordEvery ||
+		last.User == r.User && !ptr.Equal(last.GracePeriodSeconds, r.GracePeriodSeconds) {
 		answer.Record = &Eviction{PodUID: string(p.UID), Node: p.Spec.NodeName, Emptied: emptied, Told: answer.Once, User: r.User, LastSeen: r.Now}
+		answer.Record.GracePeriodSeconds = r.GracePeriodSeconds
 	}
 	return answer
 }

@@ -2,9 +2,12 @@ package operation
 
 import (
 	"slices"
+	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // evictionLapsed says whether the step serves only an eviction whose caller has been refused for good. The PodIndex hears of that a
@@ -17,4 +20,31 @@ func (w *world) evictionLapsed(i *instance) bool {
 	return slices.ContainsFunc(x.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool {
 		return m.Index == i.spec.Index && m.Cause == v1alpha1.CauseEviction
 	})
+}
+
+// budgetRetry is when to look at a PDB again that holds a step. The watch tells only of one that allows more disruptions.
+const budgetRetry = 2 * time.Second
+
+// LooksAtBudgets says whether a pod may be waiting to leave its node.
+func LooksAtBudgets(in Input) bool { return LooksAtNodes(in) }
+
+// evicts says whether the step stands for an eviction. An override gets past the PDBs too.
+func (w *world) evicts(i *instance) bool {
+	return i.set != nil && (i.op.Spec.Type == v1alpha1.Disrupt || w.updatedToLeave(i)) && !w.forced(i)
+}
+
+// mayEvict holds a step while its eviction is sure to fail, so that no leader moves in vain. The Eviction API decides all else.
+func (w *world) mayEvict(i *instance) v1alpha1.Reason {
+	s, pod := i.statefulPod(), i.pod()
+	if s == nil || pod == nil || pod.DeletionTimestamp != nil || !w.evicts(i) {
+		return v1alpha1.Reason{}
+	}
+	_, pdbs := workload.PDBsOf(pod, i.set.Name, w.in.Budgets)
+	if statefulpod.Ready(pod) && (len(pdbs) > 1 || len(pdbs) == 1 && pdbs[0].Status.DisruptionsAllowed == 0) {
+		return workload.HeldBy(pdbs)
+	}
+	if r := s.Status.EvictionRefused; r != nil && s.Status.PodUID == string(pod.UID) && w.in.Now.Before(statefulpod.NextEviction(r)) {
+		return r.Reason
+	}
+	return v1alpha1.Reason{}
 }

@@ -44,10 +44,8 @@ func (w *world) doesAsAsked(i *instance) v1alpha1.Reason {
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
 			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
-	case i.op.Spec.Type == v1alpha1.Disrupt:
-		return w.withinBudget(i)
 	case i.op.Spec.Type == v1alpha1.Deployment && w.updatedToLeave(i):
-		return cmp.Or(w.lowerFirst(i), w.withinBudget(i))
+		return w.lowerFirst(i)
 	case i.op.Spec.Type == v1alpha1.Deployment:
 		// With OrderedReady it would not come back before the lower ones (processReplica in Kubernetes).
 		return cmp.Or(w.createdFirst(i), w.lowerFirst(i))

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/approval"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // indexKey is one index of one set.
@@ -165,7 +167,27 @@ func (w *world) hasNothingToLose(s *v1alpha1.StatefulPod) bool {
 // repaired, however many are: members that need each other come up together or not at all. Nor does anybody lose a pod that is down and
 // not wanted: it must not wait for another that will never be up.
 func (w *world) exempt(i *instance, down bool) bool {
-	return down && (i.op.Spec.Type == v1alpha1.ScaleIn || w.hasNothingToLose(i.statefulPod()))
+	if i.op.Spec.Type == v1alpha1.ScaleIn {
+		return down || w.makesRoom(i)
+	}
+	return down && w.hasNothingToLose(i.statefulPod())
+}
+
+// makesRoom says whether all other pods that are down wait for quota. They cannot come back before this scale-in frees some.
+func (w *world) makesRoom(i *instance) bool {
+	found := false
+	for place := range w.caps.application.unavailable {
+		if place == i.indexKey() {
+			continue
+		}
+		list := w.byIndex[place]
+		if len(list) != 1 || w.pods[list[0].Name] != nil || list[0].Spec.State != v1alpha1.Running ||
+			!statefulpod.OverQuota(cmp.Or(statefulpod.Refused(list[0]), workload.FactsOf(w.sets[place.set]).Refused)) {
+			return false
+		}
+		found = true
+	}
+	return found
 }
 
 // full says why the caps do not allow a stage of the instance now; empty when they do.

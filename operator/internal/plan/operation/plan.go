@@ -39,6 +39,9 @@ func (w *world) takeBack(p *Plan) {
 	for _, i := range w.instances {
 		if i.status.todo == todoReturn {
 			why := reasonOf(i.status.code)
+			if why.Code == question.CodeEvictionRefused {
+				why = i.statefulPod().Status.EvictionRefused.Reason
+			}
 			p.Returns = append(p.Returns, w.giveBack(i.returns(), i.status, i.ref, why))
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 		}
@@ -120,9 +123,6 @@ func (w *world) wake(p *Plan) {
 		}
 	}
 	consider(w.mend)
-	if len(w.in.Budgets) > 0 {
-		consider(w.in.Now.Add(budgetRetry))
-	}
 	for _, r := range w.in.Refused {
 		consider(r.Until)
 	}
@@ -137,6 +137,12 @@ func (w *world) wake(p *Plan) {
 		}
 		if i.status.state == v1alpha1.Waiting && i.lastDecision.systemCode() == question.CodeNoPlace {
 			consider(w.in.Now.Add(placeRetry))
+		}
+		if r := i.lastDecision.Reasons; len(r) > 0 && (r[0].Kind == v1alpha1.KindPDB || r[0].Kind == v1alpha1.KindSecondPDB) {
+			consider(w.in.Now.Add(budgetRetry))
+		}
+		if s := i.statefulPod(); s != nil && s.Status.EvictionRefused != nil {
+			consider(statefulpod.NextEviction(s.Status.EvictionRefused))
 		}
 		if s := i.statefulPod(); s != nil && s.Spec.OutOfService {
 			consider(i.since(w.in.Now).Add(drainFor(i.set)))

@@ -338,6 +338,9 @@ func notActed(v view) status {
 		return back
 	case !v.approval.Revocable():
 		return granted
+	case statefulpod.EvictionRefused(v.statefulPod):
+		back.code = question.CodeEvictionRefused
+		return back
 	case v.approval.Expired(v.now):
 		return back
 	case v.desiredChange == changeCalledOff, statefulpod.Recovered(v.statefulPod, v.pod):

@@ -156,7 +156,7 @@ func (w *world) record(i *instance, h *approval.Held) Grant {
 	g := &v1alpha1.Grant{
 		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: h.Stage, Decision: h.Decision, Session: w.in.Session, Previous: previous(s),
 	}
-	s.Spec.Grant = g
+	s.Spec.Grant, g.Evicts = g, h.Stage == v1alpha1.StageRemove && w.evicts(i)
 	if takesDown(h.Stage, s.Spec.OutOfService) {
 		s.Spec.TakenDownAt = w.withTakeDown(s.Spec.TakenDownAt, h.At)
 	}

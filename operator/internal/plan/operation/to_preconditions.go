@@ -194,7 +194,7 @@ func unheard(w LastDecision) bool {
 		return true
 	}
 	family, _, _ := strings.Cut(code, ".")
-	return slices.Contains([]string{"acm", "facts", "policy", "bundle", "grant", "state", "session"}, family)
+	return slices.Contains([]string{"acm", "facts", "policy", "bundle", "grant", "state", "session", "eviction"}, family)
 }
 
 // recipients are the Pods that should show an instance's preconditions. Normally that is the instance's own Pod. If

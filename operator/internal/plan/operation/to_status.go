@@ -18,7 +18,7 @@ import (
 // maxReasons is how many reasons and needs an instance's status keeps.
 const maxReasons = 8
 
-// stateComplete is an Operation's state for people once all instances have ended.
+// stateComplete is an Operation's state for people once all instances have ended, and one has succeeded.
 const stateComplete = "Complete"
 
 // show plans the statuses, and keeps the last decisions of the live instances.
@@ -99,14 +99,17 @@ func (w *world) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha1.Oper
 	next.Conditions = slices.Clone(next.Conditions)
 	next.ObservedGeneration = op.Generation
 	next.Instances = make([]v1alpha1.InstanceStatus, 0, len(list))
-	ended := 0
+	ended, succeeded := 0, 0
 	for _, i := range list {
 		if i.status.state.Ended() {
 			ended++
 		}
+		if i.status.state == v1alpha1.Succeeded {
+			succeeded++
+		}
 		next.Instances = append(next.Instances, w.instanceStatus(i))
 	}
-	next.Progress = fmt.Sprintf("%d/%d", ended, len(list))
+	next.Progress = fmt.Sprintf("%d/%d", succeeded, len(list))
 	if ended == len(list) {
 		w.complete(op, &next)
 		return next
@@ -130,20 +133,26 @@ func refused(i *instance) string {
 	if i.statefulPod() == nil || !i.status.state.InFlight() {
 		return ""
 	}
-	c := meta.FindStatusCondition(i.statefulPod().Status.Conditions, v1alpha1.ConditionPodAccepted)
-	if c == nil || c.Status != metav1.ConditionFalse {
-		return ""
-	}
-	return c.Message
+	return statefulpod.Refused(i.statefulPod())
 }
 
 func (w *world) complete(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
 	next.State, next.Reason, next.Message = stateComplete, "", ""
+	ends := func(state v1alpha1.InstanceState) bool {
+		return slices.ContainsFunc(next.Instances, func(s v1alpha1.InstanceStatus) bool { return s.State == state })
+	}
+	switch {
+	case ends(v1alpha1.Succeeded):
+	case ends(v1alpha1.Superseded):
+		next.State = string(v1alpha1.Superseded)
+	default:
+		next.State, next.Message = string(v1alpha1.Withdrawn), "called off, or not needed anymore"
+	}
 	w.sinceOf(op, next)
 	if next.CompletedAt == nil {
 		next.CompletedAt = seconds(w.in.Now)
 	}
-	setComplete(next, metav1.ConditionTrue, stateComplete, "every instance has ended", w.in.Now)
+	setComplete(next, metav1.ConditionTrue, next.State, "every instance has ended", w.in.Now)
 }
 
 func (w *world) sinceOf(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
@@ -246,7 +255,7 @@ func (w *world) tell(i *instance) string {
 // urgent says whether a status may not be delayed: it completes the Operation, concerns an action, or records an end that
 // another instance of the same pod waits for.
 func (w *world) urgent(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
-	if next.State == stateComplete || w.concernsActions(&op.Status, next) {
+	if next.CompletedAt != nil || w.concernsActions(&op.Status, next) {
 		return true
 	}
 	return slices.ContainsFunc(w.byOperation[op.Name], func(i *instance) bool {

@@ -27,9 +27,10 @@ const (
 type Sight struct {
 	// Silent: the ACM has not answered, or has no such policy now. Asks is false when the policy looks at pods only.
 	Silent, Asks bool
-	// Members are the Ready pods, and Advice is for the first that is not visible.
+	// Members are the Ready pods, and Advice and Unseen are for the first that is not visible.
 	Members []v1alpha1.PolicyMember
 	Advice  string
+	Unseen  v1alpha1.Unseen
 	// SetOf has each member's set, by pod.
 	SetOf map[string]string
 	// Secrets are those that the ACM wants to read. Forbidden: it may not yet.
@@ -57,12 +58,12 @@ func (l Look) steadied() Look {
 	for _, m := range l.Before.Members {
 		before[m.Pod] = m
 	}
-	if !slices.ContainsFunc(l.Members, definite) && slices.ContainsFunc(l.Members, func(m v1alpha1.PolicyMember) bool { return timedOut(m) && definite(before[m.Pod]) }) {
-		l.Advice = l.Before.Advice
+	if !slices.ContainsFunc(l.Members, definite) && slices.ContainsFunc(l.Members, func(m v1alpha1.PolicyMember) bool { return m.TimedOut && definite(before[m.Pod]) }) {
+		l.Advice, l.Unseen = l.Before.Advice, l.Before.Unseen
 	}
 	l.Members = slices.Clone(l.Members)
 	for i, m := range l.Members {
-		if was, known := before[m.Pod]; known && timedOut(m) && !timedOut(was) {
+		if was, known := before[m.Pod]; known && m.TimedOut && !was.TimedOut {
 			l.Members[i] = was
 		}
 	}
@@ -70,9 +71,7 @@ func (l Look) steadied() Look {
 	return l
 }
 
-func timedOut(m v1alpha1.PolicyMember) bool { return connection.TimedOut(m.Message) }
-
-func definite(m v1alpha1.PolicyMember) bool { return m.Message != "" && !timedOut(m) }
+func definite(m v1alpha1.PolicyMember) bool { return m.Message != "" && !m.TimedOut }
 
 // tellingFirst puts a definite problem before a time-out, and that before a member that is visible.
 func tellingFirst(a, b v1alpha1.PolicyMember) int {
@@ -80,7 +79,7 @@ func tellingFirst(a, b v1alpha1.PolicyMember) int {
 		switch {
 		case m.Visible:
 			return 2
-		case timedOut(m):
+		case m.TimedOut:
 			return 1
 		}
 		return 0
@@ -130,7 +129,7 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 	switch open := l.doubts() || len(l.Members) == 0; {
 	case !l.Asks:
 		meta.RemoveStatusCondition(&s.Conditions, c.Type)
-		s.SilentMembers = nil
+		s.SilentMembers, s.Unseen = nil, v1alpha1.Unseen{}
 		return s
 	case open && meta.FindStatusCondition(s.Conditions, c.Type) != nil:
 		return s
@@ -140,8 +139,8 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 		c.Status, c.Reason, c.Message = metav1.ConditionTrue, "Visible", "each Ready pod answers the ACM"
 	}
 	meta.SetStatusCondition(&s.Conditions, c)
-	if s.SilentMembers = nil; c.Status == metav1.ConditionFalse {
-		s.SilentMembers = steady.silent(set.Name)
+	if s.SilentMembers, s.Unseen = nil, (v1alpha1.Unseen{}); c.Status == metav1.ConditionFalse {
+		s.SilentMembers, s.Unseen = steady.silent(set.Name), steady.Unseen
 	}
 	return s
 }

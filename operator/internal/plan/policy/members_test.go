@@ -52,7 +52,7 @@ func seeing(advice string, problems ...string) Sight {
 	s := Sight{Asks: true, Advice: advice, SetOf: map[string]string{}}
 	for i, problem := range problems {
 		pod := fmt.Sprint("db-", i)
-		s.Members, s.SetOf[pod] = append(s.Members, v1alpha1.PolicyMember{Pod: pod, Visible: problem == "", Message: problem}), "db"
+		s.Members, s.SetOf[pod] = append(s.Members, v1alpha1.PolicyMember{Pod: pod, Visible: problem == "", Message: problem, TimedOut: problem == late}), "db"
 	}
 	return s
 }

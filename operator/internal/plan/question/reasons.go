@@ -19,6 +19,9 @@ func ReasonOf(r *acmv1.Reason) v1alpha1.Reason {
 	if r.GetKind() == acmv1.ReasonKind_REASON_KIND_UNKNOWN_FACT || strings.HasSuffix(out.Code, "unknown") {
 		out.Kind = v1alpha1.KindUnknownFact
 	}
+	if r.GetKind() == acmv1.ReasonKind_REASON_KIND_FINAL {
+		out.Kind = v1alpha1.KindFinal
+	}
 	if acmv1.TextSize(r.GetSubject()) <= acmv1.MaxSubject {
 		out.Subject = r.GetSubject()
 	}

@@ -54,6 +54,8 @@ type Input struct {
 	LastError string
 	// Impossible is its refusal just now to update the Pod in place.
 	Impossible string
+	// EvictionRefused is its refusal just now to evict the Pod.
+	EvictionRefused *v1alpha1.Reason
 	// Growth is its last refusal to let a claim grow.
 	Growth Refusal
 	Now    time.Time

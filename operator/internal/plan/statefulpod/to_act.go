@@ -51,7 +51,7 @@ func under(in Input, p *Plan, verb Verb) bool {
 	mine := g.Session == in.Session && in.Approval != nil
 	switch {
 	case in.Pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision:
-	case mine && usable(in) && !Recovered(in.StatefulPod, in.Pod):
+	case mine && usable(in) && !Recovered(in.StatefulPod, in.Pod) && !EvictionRefused(in.StatefulPod):
 		p.Verb, p.Decision = verb, g.Decision
 		return true
 	case g.Session != in.Session, mine && in.Approval.Phase == approval.Unknown && g.Stage != v1alpha1.StageDrain:

@@ -28,7 +28,7 @@ func toStatus(in Input, p *Plan) {
 	setGrant(in, pod, a, &next)
 	if pod != nil {
 		if next.PodUID != string(pod.UID) {
-			next.PodUID, next.Impossible = string(pod.UID), "" // another Pod may be able to
+			next.PodUID, next.Impossible, next.EvictionRefused = string(pod.UID), "", nil // another Pod may be able to
 		}
 		next.PodRevision = pod.Labels[v1alpha1.LabelRevision]
 		if pod.Spec.NodeName != "" {
@@ -37,6 +37,13 @@ func toStatus(in Input, p *Plan) {
 	}
 	if g := inHand(in.StatefulPod); p.Impossible != "" && g != nil {
 		next.Impossible = g.Decision
+	}
+	setEvictionRefused(in, &next)
+	next.DeletedClaims = nil
+	for i := range in.Claims {
+		if in.Claims[i].DeletionTimestamp != nil && !DeletesClaims(in.StatefulPod) {
+			next.DeletedClaims = append(next.DeletedClaims, in.Claims[i].Name)
+		}
 	}
 	if in.Reach != nil {
 		next.NodeBound, next.NodeLocal = in.Reach.NodeBound, in.Reach.NodeLocal
@@ -126,7 +133,8 @@ func message(in Input, p *Plan, a Availability) string {
 // goesOn says whether a step is under way, and the status has no news that another controller acts on at once.
 func goesOn(in Input, p *Plan, old, next v1alpha1.StatefulPodStatus) bool {
 	return inHand(in.StatefulPod) != nil && next.Finished == old.Finished && next.Started == old.Started && next.EverAvailable == old.EverAvailable &&
-		next.Impossible == old.Impossible && reflect.DeepEqual(next.Ended, old.Ended) && in.LastError == "" && p.Wait == ""
+		next.Impossible == old.Impossible && reflect.DeepEqual(next.Ended, old.Ended) && in.LastError == "" && p.Wait == "" &&
+		in.EvictionRefused == nil
 }
 
 // troubled says whether a condition tells of more than a pod on its way.

@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 // Volume is what a claim is bound to.
@@ -16,6 +18,21 @@ type Volume struct {
 	Claim string
 	// Volume is nil when it cannot be read.
 	Volume *corev1.PersistentVolume
+	// Other: the pod template names the claim. It binds the pod like its own, and no swap creates it anew.
+	Other bool
+}
+
+// OtherClaims names the Pod's PVCs that come from no volumeClaimTemplate. The Pod may be nil.
+func OtherClaims(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (names []string) {
+	if pod == nil {
+		return nil
+	}
+	for i := range pod.Spec.Volumes {
+		if c := pod.Spec.Volumes[i].PersistentVolumeClaim; c != nil && !slices.Contains(ClaimNames(spod), c.ClaimName) {
+			names = append(names, c.ClaimName)
+		}
+	}
+	return names
 }
 
 // Reach says where a StatefulPod's volumes can be used.
@@ -34,7 +51,7 @@ type Reach struct {
 // NodeBound then says that none fits.
 func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	r := Reach{NodeBound: true}
-	exists, unread := false, false
+	exists, unread, otherLocal, own := false, false, false, 0
 	for i := range nodes {
 		exists = exists || nodes[i].Name == node
 		others := nodes[i].Name != node && !slices.ContainsFunc(volumes, func(v Volume) bool { return !usableOn(v.Volume, &nodes[i]) })
@@ -42,17 +59,22 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	}
 	for _, v := range volumes {
 		unread = unread || v.Volume == nil
-		if keptOn(v.Volume, node) && !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.Name != node && usableOn(v.Volume, &n) }) {
+		local := keptOn(v.Volume, node) && !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.Name != node && usableOn(v.Volume, &n) })
+		if v.Other {
+			otherLocal = otherLocal || local
+			continue
+		}
+		if own++; local {
 			r.Local = append(r.Local, v.Claim)
 		}
 	}
-	r.NodeLocal = len(r.Local) > 0 && len(r.Local) == len(volumes)
+	r.NodeLocal = len(r.Local) > 0 && len(r.Local) == own && !otherLocal
 	switch {
 	case node == "":
 		r.NodeBound = r.NodeBound && !unread && len(nodes) > 0
 	case !exists:
 		// The node is gone, or none may be read. A disk that is not lost with its node then waits for any node that can use it.
-		r.NodeBound = r.NodeBound && (unread || len(r.Local) > 0)
+		r.NodeBound = r.NodeBound && (unread || otherLocal || len(r.Local) > 0)
 	}
 	return r
 }

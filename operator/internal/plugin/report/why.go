@@ -245,6 +245,9 @@ func (r *Reporter) whyNode(ctx context.Context, a *Why, name string) (bool, erro
 		}
 		r.podCauses(ctx, a, set, func(p *Pod) bool { return p.concerns(name) && !p.hasLeft() })
 	}
+	if err := r.addOwnPods(ctx, a, node); err != nil {
+		return false, err
+	}
 	if len(a.Causes) == 0 { // pods that have left hold no drain up, and their way out would undo it
 		for _, set := range sets {
 			r.podCauses(ctx, a, set, func(p *Pod) bool { return p.concerns(name) && p.hasLeft() })
@@ -269,8 +272,8 @@ func (r *Reporter) addAnswer(a *Why, node *corev1.Node) {
 		return
 	}
 	a.Outcome = worse(a.Outcome, Waits)
-	// The answer does not say whose code it has, and a Ready node must never be declared lost.
-	if code := answer.Code(); strings.HasPrefix(code, "maintenance.") || code == question.CodeNodeUnproven && cause.NodeOf(node).Dead {
+	// The node may be back since the answer, and a Ready node must never be declared lost.
+	if code := answer.Code(); !answer.ByPolicy && (strings.HasPrefix(code, "maintenance.") || code == question.CodeNodeUnproven && cause.NodeOf(node).Dead) {
 		reason := v1alpha1.Reason{Code: code, Message: strings.TrimPrefix(answer.Reason, code+": ")}
 		a.add(causeOf(nil, string(answer.State), cause.OfNode(r.Shell, node, reason, &answer.Since)))
 	}

@@ -23,7 +23,7 @@ type Access struct {
 	PasswordInSpec bool   `json:"passwordInSpec,omitempty"`
 	User           string `json:"user,omitempty"`
 	Ports          []int  `json:"ports,omitempty"`
-	// ToDo is what only a person can do so that the ACM sees the members.
+	// ToDo is what only a person can do so that the ACM sees the members, and no hold is final.
 	ToDo []ToDo `json:"toDo,omitempty"`
 }
 

@@ -15,10 +15,7 @@ var keepsNoData = regexp.MustCompile(`(^|-)(` + dataless + `)$`)
 
 // risks leaves out what a guard prevents, once there is one.
 func (g *group) risks(guarded bool) (all []string) {
-	pods := 0
-	for _, m := range g.members {
-		pods += m.replicas()
-	}
+	pods := g.pods()
 	switch {
 	case pods == 0:
 		return nil

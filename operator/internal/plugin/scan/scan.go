@@ -154,6 +154,7 @@ func (g *group) labeled(systems Systems, wish Wish) Application {
 	}
 	a := g.described()
 	a.Plan, a.Access = Plan{Policy: wish.Policy, Application: wish.Application, Label: true}, g.access(own, false)
+	a.ToDo = append(a.ToDo, g.finalHold(own, &a.Plan)...)
 	return a
 }
 
@@ -162,6 +163,7 @@ func (g *group) application() Application {
 	a.Guarded, a.Guard = now.whole, now.text
 	a.Plan, a.Risks = g.plan(now), g.risks(now.whole)
 	a.Access = g.access(now.own, a.Plan.Create != nil)
+	a.ToDo = append(a.ToDo, g.finalHold(now.own, &a.Plan)...)
 	switch {
 	case a.Plan.Instead != "":
 		a.Command = a.Plan.Instead

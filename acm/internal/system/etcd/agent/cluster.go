@@ -25,7 +25,7 @@ const mostMembers = 100
 
 func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	secure, err1 := cmp.Or(a.o.TLS, a.o.Secrets.TLS()).Config()
-	user, password, err2 := a.o.Secrets.Login("")
+	user, password, err2 := a.o.Secrets.To(cmp.Or(endpoints...)).Login("") // all members have the same users
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}

@@ -96,8 +96,8 @@ func (s *Servers) client(ctx context.Context, address string) (*client, error) {
 
 func (s *Servers) options(address string) (*options.ClientOptions, error) {
 	o := options.Client().SetHosts([]string{address}).SetDirect(true).SetAppName("assent").SetServerMonitoringMode(options.ServerMonitoringModePoll)
-	user, password, err1 := s.secrets.Login("")
-	_, err2 := s.secrets.TLS().Config() // the driver would hide the dialer's error behind a time-out
+	user, password, err1 := s.secrets.To(address).Login("")
+	_, err2 := s.secrets.To(address).TLS().Config() // the driver would hide the dialer's error behind a time-out
 	if user != "" {
 		o.SetAuth(options.Credential{AuthSource: "admin", Username: user, Password: password})
 	}

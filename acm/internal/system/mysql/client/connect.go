@@ -36,6 +36,7 @@ func Open(address string, secrets credentials.Folder, namespace string) (*DB, er
 	config.Net, config.Addr, config.Logger = "tcp", address, &mysql.NopLogger{}
 	// Statements such as START GROUP_REPLICATION cannot be prepared. The driver quotes their arguments.
 	config.InterpolateParams = true
+	secrets = secrets.To(address)
 	user, password, err1 := secrets.Login("")
 	secure, err2 := secrets.TLS().Config()
 	if err := errors.Join(err1, err2); err != nil {

@@ -105,12 +105,19 @@ type fault struct {
 	over         chan struct{}
 }
 
+// restore is called only after a refused failover.
+const restore = "replicaof no one"
+
 // lateBy is longer than the pause, and than the client waits for a reply.
 const lateBy = 6 * time.Second
 
 func (f *fault) relay(command string, send func(), client io.Writer) bool {
 	if f.dead.Load() {
 		return false
+	}
+	if f.call == restore && strings.HasPrefix(command, "sentinel failover redis") {
+		_, err := io.WriteString(client, "-NOGOODSLAVE No suitable replica to promote\r\n")
+		return err == nil
 	}
 	if !strings.HasPrefix(command, f.call) || f.struck.Swap(true) {
 		send()
@@ -137,7 +144,7 @@ func TestHandoverUnderFaults(t *testing.T) {
 	rights, _ := listedRights(t)
 	// Most of the time is the Sentinels' waiting, so all cases run at once, whatever -parallel says.
 	var cases sync.WaitGroup
-	for c, call := range []string{"client pause", "replicaof 127.0.0.1 0", "sentinel failover redis", "replicaof 127.71.", "client kill type normal", "client unpause"} {
+	for c, call := range []string{"client pause", "replicaof 127.0.0.1 0", "sentinel failover redis", "replicaof 127.71.", "client kill type normal", "client unpause", restore} {
 		for k, kind := range []string{"refused", "late", "unanswered", "the ACM dies"} {
 			cases.Go(func() {
 				t.Run(call+"/"+kind, func(t *testing.T) {

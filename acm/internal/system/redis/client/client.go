@@ -52,7 +52,7 @@ func (s Secrets) client(address, prefix string) *Client {
 			return bounded(conn, &hook.allowance), nil
 		},
 		MaintNotificationsConfig:   &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
-		CredentialsProviderContext: func(context.Context) (string, string, error) { return s.Login(prefix) },
+		CredentialsProviderContext: func(context.Context) (string, string, error) { return s.To(address).Login(prefix) },
 	})
 	c.AddHook(hook)
 	return c

@@ -17,6 +17,8 @@ type Replication struct {
 	// MinReplicas and Volatile are as in Server.
 	MinReplicas int  `json:"min_replicas"`
 	Volatile    bool `json:"volatile"`
+	// Reached is how the collector got in. It is only compared.
+	Reached any `json:"-"`
 }
 
 var replicationFields = []string{

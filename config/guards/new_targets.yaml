@@ -1,0 +1,35 @@
+# The operator begins the guard of a Policy's targets, and ends mode Observe. Its webhook renews the annotation assent.dev/answered
+# at such an edit, so an unchanged annotation shows that nobody has heard of it. A refusal would break a restore, and GitOps.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  # Warns of new targets, and of a switch to mode Enforce, while the operator is down.
+  name: assent-new-targets
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [policies]
+  matchConditions:
+    - name: guards-more
+      expression: >-
+        object.spec.?mode.orValue('') != 'Observe' && (oldObject == null ? has(object.spec.targets) :
+        oldObject.spec.?mode.orValue('') == 'Observe' || has(object.spec.targets) && object.spec.?targets != oldObject.spec.?targets)
+  validations:
+    - expression: >-
+        object.metadata.?annotations[?'assent.dev/answered'].orValue('') !=
+        (oldObject == null ? '' : oldObject.metadata.?annotations[?'assent.dev/answered'].orValue(''))
+        && 'assent.dev/answered' in object.metadata.?annotations.orValue({})
+      messageExpression: >-
+        'the Assent operator did not answer, so this guards nothing new until it is back; see: kubectl assent scan -n ' + request.namespace
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-new-targets
+spec:
+  policyName: assent-new-targets
+  validationActions: [Warn]

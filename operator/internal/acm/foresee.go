@@ -1,0 +1,54 @@
+package acm
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// The first look at an idle application starts its collectors. The API server gives the webhook 2 s.
+const factsLimit, factsRetry = 1500 * time.Millisecond, 100 * time.Millisecond
+
+// Foresee says what would hold the pod's drain. The code is empty if the policy approves, now or after its preparation.
+func (p Policies) Foresee(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) (why v1alpha1.Reason) {
+	why = v1alpha1.Reason{Code: question.CodeTimeout, Message: "the ACM has not answered yet; ask again"}
+	_ = wait.PollUntilContextTimeout(ctx, factsRetry, factsLimit, true, func(ctx context.Context) (bool, error) { //nolint:errcheck // the last reason stands
+		response, err := p.previewStep(ctx, set, v1alpha1.Disrupt, pod)
+		if ctx.Err() == nil {
+			why = foreseen(response, err)
+		}
+		return !strings.HasPrefix(question.SystemCode(why), "facts."), nil
+	})
+	return why
+}
+
+func foreseen(response *acmv1.PreviewResponse, err error) v1alpha1.Reason {
+	held := previewed(response, err)
+	switch {
+	case held == nil:
+		return v1alpha1.Reason{}
+	case len(response.GetDecisions()) == 0:
+		return held.Reason
+	}
+	d := response.GetDecisions()[0]
+	at := slices.IndexFunc(d.GetReasons(), func(r *acmv1.Reason) bool { return !passes(r.GetCode(), len(d.GetNeeds()) > 0) })
+	if at < 0 {
+		return v1alpha1.Reason{}
+	}
+	why := question.ReasonOf(d.GetReasons()[at])
+	why.Message = acmv1.CutText(d.GetReasons()[at].GetMessage(), acmv1.MaxReasonMessage)
+	return why
+}
+
+// passes says whether a check of the library gives that code on the way of every healthy drain.
+func passes(code string, prepared bool) bool {
+	_, name, _ := strings.Cut(code, ".")
+	return name == "transfer_first" && prepared || name == "settling" || name == "last" || name == "leader_last"
+}

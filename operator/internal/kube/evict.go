@@ -1,0 +1,47 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// EvictPod takes exactly the Pod that was read through the Eviction API. The grace period may be nil. The mark lets the operator's
+// own eviction pass its webhook and config/guards/evictions.yaml.
+func (p *Pods) EvictPod(ctx context.Context, pod *corev1.Pod, gracePeriod *int64) error {
+	mark := map[string]string{v1alpha1.AnnotationAnswered: "granted"}
+	eviction := &policyv1.Eviction{
+		ObjectMeta:    metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, Labels: mark, Annotations: mark},
+		DeleteOptions: &metav1.DeleteOptions{GracePeriodSeconds: gracePeriod, Preconditions: new(metav1.Preconditions(exactly(pod)))},
+	}
+	if err := p.client.SubResource("eviction").Create(ctx, pod.DeepCopy(), eviction); err != nil {
+		return fmt.Errorf("evicting pod %s: %w", pod.Name, err)
+	}
+	return nil
+}
+
+// RefusedByPDB says whether an eviction has passed admission and failed at the PDBs. EvictionREST.Create names a cause for one PDB,
+// and has only a text, with code 500, for several.
+func RefusedByPDB(err error) bool {
+	return apierrors.HasStatusCause(err, policyv1.DisruptionBudgetCause) ||
+		apierrors.IsInternalError(err) && strings.Contains(err.Error(), "more than one PodDisruptionBudget")
+}
+
+// byAdmission has the texts of the API server's plugins for webhooks and policies. A webhook chooses its own code, even 404 or 500.
+var byAdmission = regexp.MustCompile(`admission webhook "[^"]*" denied the request|failed calling webhook "|ValidatingAdmissionPolicy '`)
+
+// RefusedByAdmission says whether a request ended in admission, and so has changed nothing.
+func RefusedByAdmission(err error) bool { return err != nil && byAdmission.MatchString(err.Error()) }
+
+// MayNotEvict says whether the operator runs under the role of an earlier release. The text is that of the API server's authorizer.
+func MayNotEvict(err error) bool {
+	return apierrors.IsForbidden(err) && !RefusedByAdmission(err) && strings.Contains(err.Error(), `cannot create resource "pods/eviction"`)
+}

@@ -1,0 +1,36 @@
+package scan
+
+import (
+	"encoding/json"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/cause"
+)
+
+// finalHold announces that two members can never spare one. The team's own Policy may be nil.
+func (g *group) finalHold(own *v1alpha1.Policy, plan *Plan) []ToDo {
+	if g.system == nil || !g.system.needsMajority || g.pods() != 2 || acceptsOutage(own) {
+		return nil
+	}
+	todo := ToDo{Text: "2 members have no majority while one is away, so drains and rollouts are held for good; add a third, or accept the outage"}
+	namespace := g.members[0].Namespace
+	if own != nil || plan.Create != nil {
+		todo.Command = g.shell.AcceptOutage(namespace, plan.Policy)
+	} else {
+		name := g.policy(plan.Policy).Name
+		todo.Command = g.shell.NewPolicy(namespace, name, g.system.Policy, "checks", g.shell.Words(cause.OutageAccepted)) + " && " + g.byHand(name)
+	}
+	return []ToDo{todo}
+}
+
+func acceptsOutage(p *v1alpha1.Policy) bool {
+	var checks struct{ Restart struct{ Outage string } }
+	return p != nil && p.Spec.Checks != nil && json.Unmarshal(p.Spec.Checks.Raw, &checks) == nil && checks.Restart.Outage == "unavoidable"
+}
+
+func (g *group) pods() (n int) {
+	for _, m := range g.members {
+		n += m.replicas()
+	}
+	return n
+}

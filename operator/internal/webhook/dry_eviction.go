@@ -1,0 +1,58 @@
+package webhook
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/operator/internal/plan/operation"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/suppose"
+)
+
+// foresee answers a dry run as a real eviction would be answered in the end. Nil lets it go on to the PDBs and the other rules.
+func (e *evictions) foresee(ctx context.Context, r plan.EvictionRequest) *plan.Refusal {
+	reads, set := &kube.Reads{From: e.Cached, Namespace: r.Pod.Namespace}, &v1alpha1.LiStatefulSet{}
+	if !reads.Get(ctx, r.StatefulPod.Spec.Set, set) {
+		return &plan.Refusal{Text: fmt.Sprintf("the set of pod %s could not be looked at; ask again", r.Pod.Name)}
+	}
+	why := e.obstacle(ctx, reads, set, r)
+	switch {
+	case reads.Err != nil:
+		return &plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", r.Pod.Name, reads.Err)}
+	case why.Code == "" && e.Foresee == nil:
+		why.Code, why.Message = question.CodeNotAsked, "this operator previews nothing"
+	case why.Code == "":
+		why = e.Foresee(ctx, set, r.Pod.Name)
+	}
+	if why.Code == "" {
+		return nil
+	}
+	return &plan.Refusal{Text: fmt.Sprintf("pod %s would not leave its node now: %s: %s; see: kubectl assent preview drain %s",
+		r.Pod.Name, why.Code, why.Message, r.Pod.Spec.NodeName)}
+}
+
+// obstacle is what the operator itself would put in the way.
+func (e *evictions) obstacle(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet, r plan.EvictionRequest) v1alpha1.Reason {
+	of := client.MatchingLabels{v1alpha1.LabelApplication: set.ApplicationName()}
+	in := operation.Input{
+		Application: client.ObjectKey{Namespace: set.Namespace, Name: set.ApplicationName()}, Now: r.Now,
+		Sets:         kube.SetsOf(ctx, reads, set.ApplicationName()),
+		Indexes:      kube.List(ctx, reads, &v1alpha1.PodIndexList{}, of).Items,
+		StatefulPods: kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, of).Items,
+		Pods:         kube.List(ctx, reads, &corev1.PodList{}, of).Items,
+		Budgets:      kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items,
+	}
+	for _, step := range suppose.Drain(in, map[string]bool{r.Pod.Spec.NodeName: true}) {
+		if step.Pod == r.Pod.Name && step.Type == v1alpha1.Disrupt {
+			return step.Obstacle
+		}
+	}
+	return v1alpha1.Reason{}
+}

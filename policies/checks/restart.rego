@@ -1,0 +1,102 @@
+# METADATA
+# title: restart
+# description: |
+#   Lets a restart or a drain go where waiting cannot make it safer. The pod keeps its PVCs, so scale-ins and swaps are not concerned.
+#
+#   - The only pod of an application goes with a warning, also without facts from its database.
+#   - Some applications can never spare a pod, as with two voters. Their hold is *final*. With `outage: unavoidable` they go one at a time.
+#   - A Ready pod whose member does not answer goes if all others are healthy, have caught up, and hold the majority. A primary that
+#     nothing replaces goes after it has been silent for a minute.
+package acm.checks.restart
+
+# METADATA
+# title: Options
+# description: What data.json may say under checks.restart.
+options := {
+	"outage": {
+		"type": "choice",
+		"choices": ["never", "only_pod", "unavoidable"],
+		"default": "only_pod",
+		"description": "which outages a restart or a drain may cause: none, that of an only pod, or also those that a final hold prevents",
+	},
+	"only_pod_ignores": {
+		"type": "codes",
+		"default": [],
+		"description": "checks and reason codes that do not count for the only pod",
+	},
+	"final": {
+		"type": "codes",
+		"default": [],
+		"description": "reason codes that are final while all members are well, and there are at most two voters or two pods",
+	},
+	"silent_ignores": {
+		"type": "codes",
+		"default": [],
+		"description": "checks and reason codes that do not count for a member that does not answer, while the others can do without it",
+	},
+}
+
+# METADATA
+# title: The team holds its only pod
+# description: It wants to choose the time of the outage.
+# custom:
+#   codes: [restart.held] # This is the only pod, and checks.restart.outage is never.
+# related_resources:
+#   - ref: docs/reference/checks.md
+deny contains r if {
+	only_pod
+	input.options.restart.outage == "never"
+	r := {
+		"code": "restart.held",
+		"message": sprintf("%s is the only pod, and checks.restart.outage is never", [input.operation.pod]),
+		"retry_after": 30,
+	}
+}
+
+# METADATA
+# title: The only pod goes
+# description: No other pod could take over, however long it waits.
+# custom:
+#   codes: [restart.outage] # The application is down, or has no majority, until this pod is back.
+# related_resources:
+#   - ref: docs/reference/checks.md
+warn contains r if {
+	only_pod
+	not input.options.restart.outage == "never"
+	r := {
+		"code": "restart.outage",
+		"message": sprintf("%s is the only pod: the application is down until it is back, and loses what is not on a PVC", [input.operation.pod]),
+	}
+}
+
+# METADATA
+# title: The team has accepted the outage
+# description: Two voters have no majority while one is away.
+# custom:
+#   codes: [restart.outage]
+# related_resources:
+#   - ref: docs/reference/checks.md
+warn contains r if {
+	input.options.restart.outage == "unavoidable"
+	stops_and_returns
+	input.target.quorum.voters == 2
+	input.target.member.voter == true
+	r := {"code": "restart.outage", "message": sprintf("%s is one of two voters: there is no majority until it is back", [input.operation.pod])}
+}
+
+# METADATA
+# title: The step stops the only pod
+# description: The application has one pod, and wants no other.
+only_pod if {
+	input.totals.pods == 1
+	stops_and_returns
+	sum([set.replicas | some set in input.application.sets]) == 1
+}
+
+# METADATA
+# title: The step stops a pod that comes back
+# description: A pod that is down already costs nothing.
+stops_and_returns if {
+	input.target.goes_down == true
+	input.operation.type in {"deployment", "disruption"}
+}
