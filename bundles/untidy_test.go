@@ -45,9 +45,18 @@ leads(name) if {
 	whole.shards[_].leader == name
 }
 
-accepted := {"options": {"restart": {"outage": "unavoidable"}}}
+accepted := {"options": object.union(data.apps.NAME.config.checks, {"restart": {"outage": "unavoidable"}})}
 
-silent := object.union(json.remove(whole, [["members", spare]]), {"members": {spare: object.filter(object.get(whole, ["members", spare], {}), ["voter"])}})
+silent := object.union_n([
+	json.remove(whole, [["members", spare]]),
+	{"members": {spare: object.union(object.filter(object.get(whole, ["members", spare], {}), ["voter"]), {"unknown": {"healthy": "no answer"}})}},
+	{"shards": {id: without(shard) | some id, shard in shards; count(shard.replicas) > 1} | shards := whole.shards},
+])
+
+# The others have dropped its copies, and taken over what it led.
+without(shard) := {"in_sync": rest, "leader": [pod | some pod in array.concat([object.get(shard, "leader", spare)], rest); pod != spare][0]} if {
+	rest := [pod | some pod in shard.in_sync; pod != spare]
+}
 
 drain(spec, pod) := d if {
 	w := testing.world(object.union(spec, {"operation": {"type": "disruption", "pod": pod}}))
@@ -63,6 +72,7 @@ cells := {
 	"two": told(drain(two, spare)),
 	"two accepted": told(drain(object.union(two, accepted), spare)),
 	"hung": told(drain(silent, spare)),
+	"beside hung": told(drain(silent, leader)),
 }
 `
 
@@ -86,7 +96,10 @@ func TestUntidySets(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, results, 1)
 			cells := results[0].Expressions[0].Value.(map[string]any)
-			t.Log(cells)
+			t.Log(folder.Name(), cells)
+			if folder.Name() != "default" { // it knows no members
+				require.NotEqual(t, "approve", cells["beside hung"])
+			}
 			for _, name := range []string{"one", "two accepted", "hung"} {
 				require.Equal(t, "approve", fmt.Sprint(cells[name]), name)
 			}

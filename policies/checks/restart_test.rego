@@ -68,11 +68,11 @@ test_the_consent_covers_nothing_that_waiting_mends if {
 	testing.notes(object.union(three, {"members": {"db-2": {"voter": false}}})) == set()
 }
 
-silent(spec, pod) := object.union(json.remove(spec, [["members", pod]]), {"members": {pod: {"voter": true}}})
+silent(spec, pod) := object.union(json.remove(spec, [["members", pod]]), {"members": {pod: {"voter": true, "unknown": {"healthy": "no answer"}}}})
 
 test_a_silent_voter_goes_while_the_others_hold_the_majority if {
 	testing.expect(testing.library(silent(three, "db-2")), "approve", set())
-	testing.expect(ask(silent(three, "db-2"), {"options": {"quorum": {"spare": 1}}}), "defer", {"quorum.majority"})
+	testing.expect(ask(silent(three, "db-2"), {"options": {"quorum": {"spare": 1}}}), "defer", {"quorum.unknown"})
 	testing.expect(ask(silent(three, "db-2"), {"members": {"db-1": {"caught_up": false}}}), "defer", {"quorum.unknown"})
 	testing.expect(testing.library(silent(two, "db-1")), "defer", {"quorum.lost", "quorum.unknown"})
 }

@@ -96,7 +96,10 @@ func TestUntidy(t *testing.T) {
 func TestActionsUnderFaults(t *testing.T) {
 	var all []system
 	for _, l := range scenario.LabeledSamples() {
-		if l.Acts() {
+		switch {
+		case l.Name == "etcd": // the ACM removes members only down to three
+			all = append(all, system{l.Name, l.OfSize(4).Application(), scenario.SevenNodes(), l.FaultyLives})
+		case l.Acts():
 			all = append(all, system{l.Name, l.Application(), l.Nodes(), l.FaultyLives})
 		}
 	}

@@ -244,9 +244,15 @@ func (h *history) scaleOverQuota() {
 	})
 	h.scaleTo(mostPods)
 	h.both(func(w *twin) {
-		wait.For(h.T, "the edit to be seen in "+w.ns, func() bool { return strings.Contains(w.kubectl("get events"), "exceeded quota") })
+		wait.For(h.T, "the edit to be seen in "+w.ns, func() bool { return w.observed() })
 	})
 	h.scaleTo(replicas)
+	h.both(func(w *twin) {
+		wait.For(h.T, "the way back to be seen in "+w.ns, w.observed)
+		for i := replicas; i < mostPods && h.deletes; i++ { // Kubernetes keeps the PVC of a pod that never existed
+			w.kubectl("delete pvc --ignore-not-found --wait=false data-" + podName(i))
+		}
+	})
 	h.settle()
 	h.both(func(w *twin) { w.kubectl("delete quota small") })
 }

@@ -71,7 +71,7 @@ spec:
 	if shape.budget == "tier=data" {
 		manifests = append(manifests, strings.Replace(withReplicas(1, workload("StatefulSet", "other")), "metadata: {labels: {", "metadata: {labels: {tier: data, ", 1))
 	}
-	for i := range mostPods * (episodes/2 + 1) { // a volume is not used twice
+	for i := range mostPods * episodes { // a volume is not used twice
 		manifests = slices.Insert(manifests, 0, fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: TENANT-%d, labels: {tenant: TENANT}},
   spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, capacity: {storage: 1Gi}, hostPath: {path: /nowhere}}}`, i))
 	}

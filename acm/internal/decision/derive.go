@@ -42,9 +42,9 @@ func (b *Batch) Derive(i *Instance) *Question {
 		History:     b.History,
 		Disabled:    b.State.disabled(i.Step, b.Now),
 	}
-	q.Take(b.Options(q.OptionsKey()))
 	q.Target = d.target()
 	q.Totals = d.totals(q.Target.Quorum, q.Target.Leaders)
+	q.Take(b.Options(q.OptionsKey()))
 	return q
 }
 

@@ -68,8 +68,8 @@ func (u *tenant) sees(part string) {
 // member wants the password that the test has set, if any, and echoes the one that it got.
 type member struct {
 	*httptest.Server
-	password atomic.Value
-	calls    atomic.Int32
+	password        atomic.Value
+	calls, refusals atomic.Int32
 }
 
 func newMember(t *testing.T, password string) *member {
@@ -79,6 +79,7 @@ func newMember(t *testing.T, password string) *member {
 		m.calls.Add(1)
 		_, got, _ := r.BasicAuth()
 		if want := m.password.Load(); want != "" && got != want {
+			m.refusals.Add(1)
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 		fmt.Fprintf(w, `{"got": %q}`, got)
@@ -194,4 +195,28 @@ func TestReach(t *testing.T) {
 // folderOf has the credentials and the limits of an application under its Policy.
 func (u *tenant) folderOf(a decision.ApplicationRef) (credentials.Folder, error) {
 	return u.accessOf(u.stateOf(a.Namespace, a.Policy)).named(u.Context(), a)
+}
+
+// A server keeps the password that it started with, whatever its Secret says by now.
+func TestAPodIsReachedWithWhatItAccepts(t *testing.T) {
+	u, db := newTenant(t, ""), newMember(t, "first-password")
+	db.Start()
+	u.pod(0, "db", db.Server)
+	u.secret("db", map[string]string{"password": "first-password"})
+	u.policy(asksPods, ".", "username: root, secretRef: {name: db}, ports: {http: admin}")
+	u.sees("db-0 []")
+
+	u.secret("db", map[string]string{"password": "second-password"})
+	for refused := db.refusals.Load(); db.refusals.Load() == refused; {
+		u.sees("db-0 []")
+	}
+	require.Empty(t, u.report(map[string]string{"db": "db"}).GetMembers()[0].GetProblem())
+
+	// Another ACM never knew the old one.
+	o := u.o
+	u.stop()
+	u.start(o)
+	u.sees("answers 401")
+	db.password.Store("second-password")
+	u.sees("db-0 []")
 }

@@ -16,11 +16,11 @@ import (
 // The first look at an idle application starts its collectors. The API server gives the webhook 2 s.
 const factsLimit, factsRetry = 1500 * time.Millisecond, 100 * time.Millisecond
 
-// Foresee says what would hold the pod's drain. The code is empty if the policy approves, now or after its preparation.
-func (p Policies) Foresee(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) (why v1alpha1.Reason) {
+// Foresee says what would hold a step of the pod's drain. The code is empty if the policy approves, now or after its preparation.
+func (p Policies) Foresee(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) (why v1alpha1.Reason) {
 	why = v1alpha1.Reason{Code: question.CodeTimeout, Message: "the ACM has not answered yet; ask again"}
 	_ = wait.PollUntilContextTimeout(ctx, factsRetry, factsLimit, true, func(ctx context.Context) (bool, error) { //nolint:errcheck // the last reason stands
-		response, err := p.previewStep(ctx, set, v1alpha1.Disrupt, pod)
+		response, err := p.previewStep(ctx, set, step, pod)
 		if ctx.Err() == nil {
 			why = foreseen(response, err)
 		}

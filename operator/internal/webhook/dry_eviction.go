@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/suppose"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // foresee answers a dry run as a real eviction would be answered in the end. Nil lets it go on to the PDBs and the other rules.
@@ -22,14 +23,17 @@ func (e *evictions) foresee(ctx context.Context, r plan.EvictionRequest) *plan.R
 	if !reads.Get(ctx, r.StatefulPod.Spec.Set, set) {
 		return &plan.Refusal{Text: fmt.Sprintf("the set of pod %s could not be looked at; ask again", r.Pod.Name)}
 	}
-	why := e.obstacle(ctx, reads, set, r)
+	why, step := e.obstacle(ctx, reads, set, r), v1alpha1.Disrupt
+	if kind := workload.Of(set); why.Code == question.CodePodBusy && !kind.Creates() && kind.ComesBackAt(set, r.StatefulPod) != r.StatefulPod.Spec.Revision {
+		why, step = v1alpha1.Reason{}, v1alpha1.Deployment // it leaves by its update
+	}
 	switch {
 	case reads.Err != nil:
 		return &plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", r.Pod.Name, reads.Err)}
 	case why.Code == "" && e.Foresee == nil:
 		why.Code, why.Message = question.CodeNotAsked, "this operator previews nothing"
 	case why.Code == "":
-		why = e.Foresee(ctx, set, r.Pod.Name)
+		why = e.Foresee(ctx, set, step, r.Pod.Name)
 	}
 	if why.Code == "" {
 		return nil

@@ -48,7 +48,7 @@ type Options struct {
 	// Inspect asks the set's ACM for what a person wants to know.
 	Inspect func(context.Context, *v1alpha1.LiStatefulSet, v1alpha1.InspectionSpec) v1alpha1.InspectionStatus
 	// Foresee asks the set's ACM what would hold a pod's drain. Without it, no dry run passes.
-	Foresee func(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) v1alpha1.Reason
+	Foresee func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) v1alpha1.Reason
 	// Nodes may be read.
 	Nodes bool
 	// Guarded are the kinds of workloads that may ask for the guard. The cache has those that do.

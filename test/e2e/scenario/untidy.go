@@ -19,15 +19,15 @@ import (
 	"assent.dev/assent/test/e2e/load"
 )
 
-// OfSize is the sample with fewer pods. Its probes are slow to notice a member that hangs.
+// OfSize is the sample with another number of pods. Its probes are slow to notice a member that hangs.
 func (l Labeled) OfSize(pods int) Labeled {
 	changes := l.changes
 	l.changes = func(h *here) (all [][2]string) {
 		if changes != nil {
 			all = changes(h)
 		}
-		for i := pods; i < 3 && l.Name == "etcd"; i++ {
-			all = append(all, [2]string{fmt.Sprintf(",etcd-%[1]d=http://etcd-%[1]d.etcd.default.svc:2380", i), ""})
+		if l.Name == "etcd" {
+			all = append(all, [2]string{etcdPeers(3), etcdPeers(pods)})
 		}
 		return append(all, [2]string{"replicas: 3", fmt.Sprint("replicas: ", pods)}, [2]string{"readinessProbe:\n", "readinessProbe:\n            failureThreshold: 100\n"})
 	}
@@ -37,9 +37,19 @@ func (l Labeled) OfSize(pods int) Labeled {
 	return l
 }
 
+func etcdPeers(pods int) (list string) {
+	for i := 1; i < pods; i++ {
+		list += fmt.Sprintf(",etcd-%[1]d=http://etcd-%[1]d.etcd.default.svc:2380", i)
+	}
+	return list
+}
+
 // UntidyLives are what a sample OfSize goes through: each ends, or is a final hold that was announced.
 func (l Labeled) UntidyLives(r *Run) []Life {
-	label := Life{"the label", r.labelAlone, 0}
+	label := Life{"the label", func(ctx context.Context) error {
+		r.outage = true // it stops no pod, and with two voters one slow answer looks like a lost quorum
+		return r.labelAlone(ctx)
+	}, 0}
 	switch len(r.Pods()) {
 	case 1:
 		return []Life{label, {"the only pod is drained", func(ctx context.Context) error { return r.drainsOnlyPod(ctx, l.restartAll) }, 0}}

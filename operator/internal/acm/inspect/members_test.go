@@ -15,11 +15,11 @@ func TestAMemberIsUnresponsiveOnlyBesideAHealthyOne(t *testing.T) {
 		{late, healthy, RoleUnresponsive},
 		{late, late, ""},
 		{late, refused, ""},
-		{refused, healthy, ""},
+		{refused, healthy, RoleUnresponsive},
 		{`{"healthy": false}`, late, RoleUnhealthy},
 	} {
 		response := &acmv1.GetApplicationResponse{}
-		text := `{"facts": {"pods": {"db-0": {}, "db-1": {}}, "members": {"db-0": ` + c.own + `, "db-1": ` + c.other + `}}}`
+		text := `{"facts": {"pods": {"db-0": {"ready": true}, "db-1": {}}, "members": {"db-0": ` + c.own + `, "db-1": ` + c.other + `}}}`
 		require.NoError(t, protojson.Unmarshal([]byte(text), response))
 		require.Equal(t, c.want, membersOf(response)["db-0"].Role, text)
 	}

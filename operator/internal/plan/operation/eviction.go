@@ -30,7 +30,14 @@ func LooksAtBudgets(in Input) bool { return LooksAtNodes(in) }
 
 // evicts says whether the step stands for an eviction. An override gets past the PDBs too.
 func (w *world) evicts(i *instance) bool {
-	return i.set != nil && (i.op.Spec.Type == v1alpha1.Disrupt || w.updatedToLeave(i)) && !w.forced(i)
+	return i.set != nil && (i.op.Spec.Type == v1alpha1.Disrupt || w.updatedToLeave(i) || leftOverUpdate(i)) && !w.forced(i)
+}
+
+// leftOverUpdate says whether a serving pod is updated although neither its controller nor a restart asks for that. The drain that
+// did has just been called off, and the update follows in a moment.
+func leftOverUpdate(i *instance) bool {
+	return i.op.Spec.Type == v1alpha1.Deployment && !workload.Of(i.set).RollsOut(i.set, i.spec.Index) && statefulpod.Ready(i.pod()) &&
+		i.op.Spec.Target.Restart == i.statefulPod().Spec.Restart
 }
 
 // mayEvict holds a step while its eviction is sure to fail, so that no leader moves in vain. The Eviction API decides all else.

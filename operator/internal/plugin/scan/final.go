@@ -9,10 +9,14 @@ import (
 
 // finalHold announces that two members can never spare one. The team's own Policy may be nil.
 func (g *group) finalHold(own *v1alpha1.Policy, plan *Plan) []ToDo {
-	if g.system == nil || !g.system.needsMajority || g.pods() != 2 || acceptsOutage(own) {
+	if g.system == nil || !g.system.holds || g.pods() != 2 || acceptsOutage(own) {
 		return nil
 	}
-	todo := ToDo{Text: "2 members have no majority while one is away, so drains and rollouts are held for good; add a third, or accept the outage"}
+	why := "if each of the 2 members needs the other, as in a strict synchronous mode,"
+	if g.system.votes {
+		why = "2 members have no majority while one is away, so"
+	}
+	todo := ToDo{Text: why + " drains and rollouts are held for good; add a third, or accept the outage"}
 	namespace := g.members[0].Namespace
 	if own != nil || plan.Create != nil {
 		todo.Command = g.shell.AcceptOutage(namespace, plan.Policy)

@@ -20,8 +20,8 @@ type System struct {
 	// Policy is the bundle's name in a label.
 	Policy string
 	*connection.Hints
-	// votes: the bundle keeps a majority of voters. needsMajority: of those, or of the shards' leaders.
-	votes, needsMajority bool
+	// votes: the bundle keeps a majority. holds: it can hold two members for good.
+	votes, holds bool
 	// plain: it is for what the other bundles of its image do not fit, which is a primary with replicas.
 	plain bool
 }
@@ -53,7 +53,8 @@ func Shipped() (Systems, error) {
 		if s := (&System{Policy: strings.ReplaceAll(folder.Name(), "-", "_"), Hints: manifest.Metadata.Assent.Connection}); s.Hints != nil {
 			quorum := data.Apps[s.Policy].Config.Checks["quorum"]
 			s.votes, all = quorum != nil && quorum != false, append(all, s)
-			s.needsMajority = s.votes || data.Apps[s.Policy].Config.Checks["leaders"] != nil
+			restart, _ := data.Apps[s.Policy].Config.Checks["restart"].(map[string]any)
+			s.holds = restart["final"] != nil
 		}
 	}
 	for _, s := range all {

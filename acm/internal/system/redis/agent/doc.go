@@ -11,7 +11,7 @@
 //  4. asks for the failover,
 //  5. points the old master at the new one.
 //
-// No state has two servers that take writes. docs/contributing/actions.md says what holds if a call fails.
+// No state in between has two servers that take writes. docs/contributing/actions.md says what holds if a call fails.
 // Clients wait for about a second, and lose their connections to the old master. Before a server starts, Init decides
 // whom it follows.
 //

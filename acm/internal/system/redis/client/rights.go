@@ -23,5 +23,8 @@ func MayCall(ctx context.Context, c *Client, invalid ...any) error {
 	if Refused(err) && strings.HasPrefix(err.Error(), "ERR ") && !strings.HasPrefix(strings.ToLower(err.Error()), "err unknown command") {
 		return nil
 	}
+	if err == nil {
+		err = errors.New("it accepts an invalid argument")
+	}
 	return fmt.Errorf("nothing was changed, since the login cannot run %v at %s: %w", invalid[0], c.Options().Addr, err)
 }
