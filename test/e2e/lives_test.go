@@ -100,7 +100,7 @@ func TestActionsUnderFaults(t *testing.T) {
 		case l.Name == "etcd": // the ACM removes members only down to three
 			all = append(all, system{l.Name, l.OfSize(4).Application(), scenario.SevenNodes(), l.FaultyLives})
 		case l.Acts():
-			all = append(all, system{l.Name, l.Application(), l.Nodes(), l.FaultyLives})
+			all = append(all, system{l.Name, l.WithWeakUser().Application(), l.Nodes(), l.FaultyLives})
 		}
 	}
 	twoAtATime(t, chosen(t, all), func(lives []scenario.Life) []scenario.Life { return lives })

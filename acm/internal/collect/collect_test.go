@@ -63,7 +63,7 @@ func (k *fakeKubernetes) Open(_, _ string, groups map[string][]string, sink func
 	k.mu.Lock()
 	k.opened = append(k.opened, groups)
 	k.mu.Unlock()
-	sink(facts.Changes{Pods: maps.Clone(k.pods), Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: 1}}})
+	sink(facts.Changes{Pods: maps.Clone(k.pods), Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: decision.Unix(t0)}}})
 	return func() {
 		k.mu.Lock()
 		defer k.mu.Unlock()
@@ -126,6 +126,15 @@ func declaring(settings map[string]any, names ...string) evaluator.Manifest {
 	return m
 }
 
+func TestNoPodIsAskedOnceItsAddressMayBeAnothers(t *testing.T) {
+	b := newBench(t)
+	b.clock.Step(addressesLast + time.Second)
+	b.app.Configure(declaring(nil, "x"))
+	wait.For(t, "the collector's report", func() bool { return b.app.Snapshot().Collectors()["x"] != nil })
+	require.Contains(t, b.app.Snapshot().Collectors()["x"].Error, "has not heard from Kubernetes")
+	none(t, b.made)
+}
+
 func TestACollectorRunsAtItsIntervalAndAtOnceWhenAsked(t *testing.T) {
 	b := newBench(t)
 	b.app.Configure(declaring(nil, "x"))
@@ -162,7 +171,7 @@ func TestACollectorRunsAgainAsSoonAsThePodsAreListed(t *testing.T) {
 	b.app.Configure(declaring(nil, "x"))
 	s := wait.Receive(t, "a new collector", b.made)
 	wait.Receive(t, "a collection to begin", s.begun)
-	k.sink(facts.Changes{Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: 1}}})
+	k.sink(facts.Changes{Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: decision.Unix(t0)}}})
 	b.finish(s, nil)
 	require.Equal(t, t0, wait.Receive(t, "a collection to begin", s.begun), "no time has passed")
 	b.finish(s, nil)

@@ -449,7 +449,7 @@ func TestACollectorGetsThePortAndTheSettingsOfTheManifest(t *testing.T) {
 	}})
 	require.Equal(t, map[string]evaluator.CollectorSpec{
 		"http":  {MaxAge: time.Second, Settings: map[string]any{"port": 80, "pod": "x"}},
-		"kafka": {MaxAge: time.Minute, Settings: map[string]any{"port": 9093}}, "prometheus": {Settings: own},
+		"kafka": {MaxAge: time.Minute, Settings: map[string]any{"port": 9093}, OfSystem: true}, "prometheus": {Settings: own},
 	}, m.Collectors)
 	require.Len(t, own, 1)
 }

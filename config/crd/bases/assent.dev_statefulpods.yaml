@@ -642,11 +642,6 @@ spec:
                 description: EvictionRefused is Kubernetes' last refusal to evict
                   this Pod after an approval.
                 properties:
-                  at:
-                    description: At is when.
-                    format: date-time
-                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
-                    type: string
                   decision:
                     description: Decision id of the approval.
                     type: string
@@ -675,6 +670,11 @@ spec:
                     required:
                     - code
                     type: object
+                  refusedAt:
+                    description: At is when.
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{6}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                    type: string
                   tries:
                     description: Tries counts the refusals in a row.
                     format: int32
@@ -682,9 +682,9 @@ spec:
                     minimum: -2147483648
                     type: integer
                 required:
-                - at
                 - decision
                 - reason
+                - refusedAt
                 - tries
                 type: object
               finished:

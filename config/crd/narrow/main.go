@@ -17,9 +17,10 @@ const (
 	// fraction, and any offset. Go does not.
 	seconds = `^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}`
 	zone    = `(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$`
-	// microTimes is the one field of type MicroTime, which has exactly six decimals.
-	microTimes = "takenDownAt"
 )
+
+// microTimes are the fields of type MicroTime, which has exactly six decimals.
+var microTimes = map[string]bool{"takenDownAt": true, "refusedAt": true}
 
 func main() {
 	for _, file := range os.Args[1:] {
@@ -54,7 +55,7 @@ func walk(value any, micro bool) {
 	case map[string]any:
 		narrow(v, micro)
 		for name, field := range v {
-			walk(field, micro || name == microTimes)
+			walk(field, micro || microTimes[name])
 		}
 	}
 }

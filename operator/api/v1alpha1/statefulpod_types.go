@@ -265,7 +265,7 @@ type EvictionRefusal struct {
 	// Reason says who refuses.
 	Reason Reason `json:"reason"`
 	// At is when.
-	At metav1.MicroTime `json:"at"`
+	At metav1.MicroTime `json:"refusedAt"`
 	// Tries counts the refusals in a row.
 	Tries int32 `json:"tries"`
 }

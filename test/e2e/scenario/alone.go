@@ -81,8 +81,10 @@ func (l Labeled) Lives(r *Run) []Life {
 	}, 1})
 }
 
-func (r *Run) labelAlone(ctx context.Context) error {
-	label := fmt.Sprintf("label statefulset %s %s=%s", r.app.Name, v1alpha1.LabelPolicy, policyOf(r.app))
+func (r *Run) labelAlone(ctx context.Context) error { return r.labelWith(ctx, policyOf(r.app)) }
+
+func (r *Run) labelWith(ctx context.Context, policy string) error {
+	label := fmt.Sprintf("label statefulset %s %s=%s", r.app.Name, v1alpha1.LabelPolicy, policy)
 	if err := r.settles(ctx, label); err != nil {
 		return err
 	}
@@ -113,8 +115,8 @@ const removalsAllowed = "checks: {actions: {remove_members: true}}"
 
 // applyPolicy creates a Policy with further fields. It hides the bundle of its name.
 func (r *Run) applyPolicy(ctx context.Context, fields string) error {
-	name, file := policyOf(r.app), filepath.Join(r.o.Dir, "policy.yaml")
-	text := fmt.Sprintf("{apiVersion: %s, kind: Policy, metadata: {name: %s}, spec: {extends: %[2]s, %s}}", v1alpha1.GroupVersion, name, fields)
+	name, file := r.app.bundle(), filepath.Join(r.o.Dir, "policy.yaml")
+	text := fmt.Sprintf("{apiVersion: %s, kind: Policy, metadata: {name: %s}, spec: {extends: %s, %s}}", v1alpha1.GroupVersion, name, policyOf(r.app), fields)
 	if err := os.WriteFile(file, []byte("---\n"+text), 0o600); err != nil {
 		return fmt.Errorf("writing the Policy: %w", err)
 	}

@@ -72,10 +72,20 @@ func (r *Run) throughProxy(ctx context.Context, calls changingCalls) error {
 			return err
 		}
 	}
-	if err := r.applyPolicy(ctx, fmt.Sprintf("%s, connection: {ports: {%s: %s}}", removalsAllowed, calls.port, port)); err != nil {
+	checks, login := removalsAllowed, ""
+	if r.app.Name == "redis-cluster" { // six pods have no copy to spare otherwise
+		checks = "checks: {actions: {remove_members: true}, own: {copies: 1}}"
+	}
+	if add := r.addWeakUser(); add != nil {
+		login = ", username: " + weakUser + ", secretRef: {name: weak}"
+		if err := errors.Join(add(ctx, r.rec.Addresses(r.app.Port)[r.leader()]), r.kubectl(ctx, "create secret generic weak --from-literal=password="+weakPassword)); err != nil {
+			return err
+		}
+	}
+	if err := r.applyPolicy(ctx, fmt.Sprintf("%s, connection: {ports: {%s: %s}%s}", checks, calls.port, port, login)); err != nil {
 		return err
 	}
-	return r.labelAlone(ctx)
+	return r.labelWith(ctx, r.app.bundle())
 }
 
 // underFaults kills the ACM after each call's third try, and starts another.
