@@ -323,7 +323,7 @@ test-label-alone: servers controlplane ## Each database as a plain StatefulSet w
 .PHONY: test-untidy
 test-untidy: servers controlplane ## Five real databases with one pod, two pods, a hung member and a new password; recordings for the other bundles (SYSTEMS as above)
 	$(call say,untidy sets: $(or $(SYSTEMS),all systems))
-	@go test -vet=off -v -run '^TestUntidySets$$' ./bundles
+	@$(OFFLINE) go test -vet=off -v -run '^TestUntidySets$$' ./bundles
 	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 60m -run '^TestUntidy$$' $(TESTFLAGS)
 
 .PHONY: test-faults

@@ -86,6 +86,9 @@ func dryRunIsAnswered(u *tenant) {
 	u.guardedBy("gate")
 	before := u.pods()
 	u.awaitsAnswer("db-1", "would not leave its node now: gate.closed")
+	u.kubectl("create rolebinding editor --clusterrole=edit --user=editor")
+	posing := `{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"db-1","labels":{"assent.dev/answered":"granted"}},"deleteOptions":{"dryRun":["All"]}}`
+	u.prints("create --as=editor -f - --raw /api/v1/namespaces/"+u.ns+"/pods/db-1/eviction", "gate.closed", posing)
 	u.kubectl("label pod db-1 go=disruption")
 	require.Contains(u, u.kubectl("drain --dry-run=server --timeout=3m", before["db-1"].Spec.NodeName), "drained (server dry run)")
 	u.kubectl("annotate statefulset db assent.dev/paused=All")

@@ -4,13 +4,12 @@ package realnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/stretchr/testify/assert"
 
 	"assent.dev/assent/test/e2e/load"
 )
@@ -96,11 +95,12 @@ func (r *trial) slowDown(t *testing.T, pod string) {
 		}
 		known = address
 		mend, err := r.cutReplication(ip, r.chart.replication)
-		assert.NoError(t, err)
 		behind, cancel := context.WithTimeout(t.Context(), catchUp)
 		defer cancel()
 		<-behind.Done()
-		assert.NoError(t, mend())
+		if err := errors.Join(err, mend()); err != nil {
+			t.Error(err)
+		}
 	})
 }
 

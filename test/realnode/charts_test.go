@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -88,8 +87,9 @@ func (f *fixture) tryCharts(t *testing.T) {
 			fmt.Fprintf(t.Output(), "| %s | %s | %d / %d | %.0f / %.0f | %d / %d | %d / %d | %.0f / %.0f |\n", c.name, speed,
 				len(plain.Lost), len(labeled.Lost), plain.Outage.Seconds(), labeled.Outage.Seconds(), plain.failovers, labeled.failovers,
 				plain.leastCopies, labeled.leastCopies, plain.took.Seconds(), labeled.took.Seconds())
-			assert.Empty(t, labeled.Lost, "%s, %s: writes that were lost with the label", c.name, speed)
-			assert.GreaterOrEqual(t, labeled.leastCopies, plain.leastCopies, "%s, %s: current copies with the label", c.name, speed)
+			if len(labeled.Lost) > 0 || labeled.leastCopies < plain.leastCopies { // the other rows are still worth reading
+				t.Errorf("%s, %s: the label has lost writes, or has left fewer current copies", c.name, speed)
+			}
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestAnEvictionOfOursIsRefusedAndRecordedAndOthersGo(t *testing.T) {
 
 	dry := &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}
 	require.True(t, apierrors.IsTooManyRequests(w.evict(ours, dry)))
-	require.ErrorContains(t, w.evict(ours, dry), "A dry run asks no policy, so it never passes; for the verdicts: kubectl assent preview drain "+n1)
+	require.ErrorContains(t, w.evict(ours, dry), "the set of pod db-0 could not be looked at", "without a verdict it does not pass")
 	require.Empty(t, w.recorded("db-0"), "a dry run writes nothing")
 	marked := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"assent.dev/answered": "true"}}, DeleteOptions: dry}
 	require.True(t, apierrors.IsTooManyRequests(w.SubResource("eviction").Create(t.Context(), ours, marked)), "a client's own mark is no answer")

@@ -38,7 +38,7 @@ func TestParts(t *testing.T) {
 			[]string{etcd, "test-scenario etcd", "test-servers redis", "test-race operator/internal/kube"},
 		},
 		"acm/internal/collect/ask/ask.go": {[]string{"test-servers kafka", "test-servers redis", etcd, install}, []string{"test-scenario kafka"}},
-		"operator/internal/plan/operation/budgets.go": {
+		"operator/internal/plan/operation/eviction.go": {
 			[]string{install, nodes, "test-tagged test/e2e", "test-tagged operator/chain", "test-race operator/internal/controller/operation"},
 			[]string{"test-servers kafka", "test-scenario kafka", "test-race acm/internal/engine"},
 		},

@@ -107,8 +107,8 @@ func (c *Call) strike(ctx context.Context, client, server net.Conn, request []by
 		c.late.Add(1)
 		defer c.late.Done()
 	}
-	_ = client.SetReadDeadline(time.Now().Add(restOfRequest))
-	rest, _ := io.ReadAll(client) //nolint:errcheck // the deadline ends it
+	_ = client.SetReadDeadline(time.Now().Add(restOfRequest)) //nolint:errcheck // the read fails then too
+	rest, _ := io.ReadAll(client)                             //nolint:errcheck // the deadline ends it
 	_ = client.Close()
 	if try == 2 {
 		select {

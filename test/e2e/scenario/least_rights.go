@@ -56,7 +56,10 @@ func (r *Run) addMySQLUser(ctx context.Context, member string) error {
 		return err
 	}
 	statements := []string{fmt.Sprintf("CREATE USER IF NOT EXISTS %s IDENTIFIED BY '%s'", weakUser, weakPassword), "GRANT GROUP_REPLICATION_ADMIN ON *.* TO " + weakUser}
-	for _, statement := range append(statements, regexp.MustCompile(`GRANT [^;]* TO `+weakUser).FindAllString(string(sample), -1)...) {
+	for _, grant := range regexp.MustCompile(`(GRANT [^;]* TO )agent, `+weakUser).FindAllStringSubmatch(string(sample), -1) {
+		statements = append(statements, grant[1]+weakUser)
+	}
+	for _, statement := range statements {
 		if err == nil {
 			_, err = db.ExecContext(ctx, statement)
 		}

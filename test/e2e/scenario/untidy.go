@@ -90,6 +90,14 @@ func (r *Run) drainsOneOfTwo(ctx context.Context) error {
 	if r.app.Voters == nil {
 		return errors.Join(r.guardedDrain(ctx), r.writesOn(ctx))
 	}
+	if err := until(ctx, "why to announce the hold", func(ctx context.Context) error {
+		if said, err := r.s.Shell(ctx, "kubectl assent why "+r.app.Name); err != nil || !strings.Contains(strings.Join(strings.Fields(said), " "), "held for good") {
+			return errors.Join(err, errors.New("it says: "+said))
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
 	r.outage, r.stopped = true, true
 	pod, drained := r.follower(before), make(chan error, 1)
 	go func() { drained <- r.kubectl(ctx, "drain "+before[pod].node+" --timeout=3m") }()

@@ -3,6 +3,7 @@ package statefulpod
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -13,7 +14,6 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/workload"
-	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods/eviction,verbs=create
@@ -36,7 +36,7 @@ func (c *Controller) evict(ctx context.Context, in plan.Input) error {
 	switch {
 	case kube.RefusedByAdmission(err):
 		return evictionRefused{v1alpha1.Reason{
-			Code: question.CodeEvictionRefused, Message: "the policy approves, and Kubernetes refuses the eviction: " + acmv1.CutText(errors.Unwrap(err).Error(), 512),
+			Code: question.CodeEvictionRefused, Message: fmt.Sprintf("the policy approves, and Kubernetes refuses the eviction: %.512s", errors.Unwrap(err).Error()),
 		}}
 	case kube.RefusedByPDB(err):
 		if err := c.onlyOwnPDB(ctx, in); err != nil {

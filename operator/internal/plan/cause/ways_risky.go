@@ -114,6 +114,11 @@ func acceptOutage(s situation) Way {
 	return w.risks("the application is down until the pod is back")
 }
 
+// AcceptOutage is the way out of a final hold that no step has met yet.
+func (f *Finder) AcceptOutage(hold v1alpha1.Reason) Way {
+	return acceptOutage(situation{Input: f.in, given: hold})
+}
+
 // podsOnly is the last resort of a team that may neither override nor touch the node.
 func podsOnly(s situation) Way {
 	drained := s.op != nil && (s.op.Spec.Cause == v1alpha1.CauseEviction || s.op.Spec.Cause == v1alpha1.CauseMaintenance)

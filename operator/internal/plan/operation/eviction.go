@@ -55,3 +55,13 @@ func (w *world) mayEvict(i *instance) v1alpha1.Reason {
 	}
 	return v1alpha1.Reason{}
 }
+
+// wakeForEviction names the times at which a refused eviction is worth another look.
+func (w *world) wakeForEviction(i *instance, consider func(time.Time)) {
+	if r := i.lastDecision.Reasons; len(r) > 0 && (r[0].Kind == v1alpha1.KindPDB || r[0].Kind == v1alpha1.KindSecondPDB) {
+		consider(w.in.Now.Add(budgetRetry))
+	}
+	if s := i.statefulPod(); s != nil && s.Status.EvictionRefused != nil {
+		consider(statefulpod.NextEviction(s.Status.EvictionRefused))
+	}
+}

@@ -138,12 +138,7 @@ func (w *world) wake(p *Plan) {
 		if i.status.state == v1alpha1.Waiting && i.lastDecision.systemCode() == question.CodeNoPlace {
 			consider(w.in.Now.Add(placeRetry))
 		}
-		if r := i.lastDecision.Reasons; len(r) > 0 && (r[0].Kind == v1alpha1.KindPDB || r[0].Kind == v1alpha1.KindSecondPDB) {
-			consider(w.in.Now.Add(budgetRetry))
-		}
-		if s := i.statefulPod(); s != nil && s.Status.EvictionRefused != nil {
-			consider(statefulpod.NextEviction(s.Status.EvictionRefused))
-		}
+		w.wakeForEviction(i, consider)
 		if s := i.statefulPod(); s != nil && s.Spec.OutOfService {
 			consider(i.since(w.in.Now).Add(drainFor(i.set)))
 		}

@@ -153,8 +153,8 @@ func inTheMiddle(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.Stateful
 	switch {
 	case pod == nil && in.StatefulPod.Spec.State == v1alpha1.Stopped && in.StatefulPod.Spec.Grant.Type == v1alpha1.Disrupt:
 		return 0 // it waits for its node, perhaps for hours
-	case pod == nil && in.StatefulPod.Spec.Guarded && len(in.StatefulPod.Spec.TakenDownAt) > 0:
-		began = slices.MaxFunc(in.StatefulPod.Spec.TakenDownAt, func(a, b metav1.MicroTime) int { return a.Compare(b.Time) }).Time // its controller may be refused
+	case pod == nil && p.Verb == Nothing && old.Available && len(in.StatefulPod.Spec.TakenDownAt) > 0: // another controller is to create it, and may be refused
+		began = slices.MaxFunc(in.StatefulPod.Spec.TakenDownAt, func(a, b metav1.MicroTime) int { return a.Compare(b.Time) }).Time
 	case pod == nil:
 		return patience
 	case DeletesClaims(in.StatefulPod):

@@ -41,7 +41,7 @@ func (s guardedSource) evictOne(ctx context.Context, pod *corev1.Pod) error {
 		last = s.Client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{DeleteOptions: metav1.NewPreconditionDeleteOptions(string(pod.UID))})
 		switch {
 		case apierrors.IsTooManyRequests(last):
-			return s.DryRun, nil // a dry run asks no policy, so no retry would pass
+			return s.DryRun, nil // a dry run starts nothing that a retry could wait for
 		case apierrors.IsNotFound(last), apierrors.IsConflict(last):
 			return true, nil
 		}

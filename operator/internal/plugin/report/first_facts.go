@@ -131,7 +131,7 @@ func unfounded(steps []Step) *v1alpha1.Reason {
 	}
 	for _, s := range steps {
 		for _, why := range s.Reasons {
-			if strings.HasPrefix(why.Code, "facts.") || strings.HasSuffix(why.Code, ".unknown") {
+			if strings.HasPrefix(why.Code, "facts.") || why.Code == "bundle.invalid" || strings.HasSuffix(why.Code, ".unknown") {
 				return &why
 			}
 		}

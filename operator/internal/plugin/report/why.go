@@ -194,7 +194,7 @@ func (r *Reporter) whySet(ctx context.Context, a *Why, name string) (bool, error
 	r.podCauses(ctx, a, set, func(*Pod) bool { return true })
 	r.addSet(a, set)
 	if a.Outcome = worse(a.Outcome, r.setOf(set).Outcome); len(a.Causes) == 0 {
-		a.Note = strings.TrimSuffix("is "+set.Status.Summary.State+": "+set.Status.Summary.WaitingFor, ": ")
+		a.Note = strings.TrimSuffix("is "+set.Status.Summary.State+": "+set.Status.Summary.WaitingFor, ": ") + r.finalHold(ctx, set)
 	}
 	return true, nil
 }

@@ -18,10 +18,16 @@ func (g *group) finalHold(own *v1alpha1.Policy, plan *Plan) []ToDo {
 	}
 	todo := ToDo{Text: why + " drains and rollouts are held for good; add a third, or accept the outage"}
 	namespace := g.members[0].Namespace
-	if own != nil || plan.Create != nil {
+	name := g.name // as why calls it
+	if name == g.system.Policy {
+		name += "-outage"
+	}
+	switch {
+	case own != nil || plan.Create != nil:
 		todo.Command = g.shell.AcceptOutage(namespace, plan.Policy)
-	} else {
-		name := g.policy(plan.Policy).Name
+	case g.policyNamed(name) != nil:
+		todo.Command = g.shell.AcceptOutage(namespace, name) + " && " + g.byHand(name)
+	default:
 		todo.Command = g.shell.NewPolicy(namespace, name, g.system.Policy, "checks", g.shell.Words(cause.OutageAccepted)) + " && " + g.byHand(name)
 	}
 	return []ToDo{todo}

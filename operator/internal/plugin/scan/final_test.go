@@ -20,7 +20,7 @@ func TestAFinalHoldIsAnnounced(t *testing.T) {
 		}
 		return ""
 	}
-	require.Regexp(t, `kind: Policy.*"unavoidable".* && kubectl assent guard db --policy=db-guard`, toDo(2, etcd, "etcd"))
+	require.Regexp(t, `kind: Policy.*"unavoidable".* && kubectl assent guard db --policy=db`, toDo(2, etcd, "etcd"))
 	require.Contains(t, toDo(2, etcd, "own", "{}"), "patch policies.assent.dev own")
 	require.Empty(t, toDo(2, etcd, "own", "{restart: {outage: unavoidable}}"))
 	require.Empty(t, toDo(1, etcd, "etcd"))

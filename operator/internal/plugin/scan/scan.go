@@ -162,6 +162,9 @@ func (g *group) application() Application {
 	a, now := g.described(), g.state()
 	a.Guarded, a.Guard = now.whole, now.text
 	a.Plan, a.Risks = g.plan(now), g.risks(now.whole)
+	if g.pods() == 2 && acceptsOutage(now.own) {
+		a.Risks = append(a.Risks, "2 members, and the outage is accepted: it is down while either moves")
+	}
 	a.Access = g.access(now.own, a.Plan.Create != nil)
 	a.ToDo = append(a.ToDo, g.finalHold(now.own, &a.Plan)...)
 	switch {
