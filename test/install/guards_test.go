@@ -51,7 +51,7 @@ func TestNewTargetsAreWarnedOfWithoutTheOperator(t *testing.T) {
 	require.Contains(t, apply("mode: Enforce, "+targets), warning)
 	require.NotContains(t, apply("mode: Enforce, checks: {}, "+targets), warning)
 	u.kubectl("patch policy warned --subresource=status --type=merge -p",
-		`{"status":{"actions":[{"application":"db","set":"db","index":0,"pod":"db-0","operation":"op","acm":"default","since":"2026-01-01T00:00:00Z","need":{"action":"node.drain","undo":true}}]}}`)
+		`{"status":{"actions":[{"application":"db","set":"db","index":0,"pod":"db-0","operation":"op","acm":"default","digest":"","since":"2026-01-01T00:00:00Z","need":{"action":"node.drain","undo":true}}]}}`)
 	require.Regexp(t, "(?s)"+warning+".*cannot undo node.drain for db-0|cannot undo node.drain for db-0.*"+warning, apply("targets: {matchLabels: {app: another}}"))
 	u.kubectl("delete policy warned")
 }
