@@ -80,26 +80,34 @@ func portIsWrong(u *onCall) {
 	u.awaits(updated, "set db 3 Stable")
 }
 
-func passwordIsWrong(u *onCall) {
-	u.redisWithPassword(6399, "redis")
+// withWrongPassword begins a rollout whose members have never accepted the ACM's login. It returns what why says.
+func (u *onCall) withWrongPassword(port int) string {
+	u.redisWithPassword(port, "redis")
 	u.kubectl(`patch secret db -p {"stringData":{"redis-password":"outdated"}}`)
 	u.kubectl("label statefulset db assent.dev/policy=redis_replication")
 	u.awaitsHold(statefulSetController, "db-0")
 	u.kubectl("set image statefulset db main=v2")
-	answer := u.asksWhy("db-1 --as=editor", waits, "NotVisible", "the password is from key redis-password of Secret db", "Folded ")
+	return u.asksWhy("db-1 --as=editor", waits, "NotVisible", "the password is from key redis-password of Secret db", "Folded ")
+}
+
+func passwordIsWrong(u *onCall) {
+	answer := u.withWrongPassword(6399)
 	require.NotContains(u, answer, "override")
 	correct := u.command(answer, "patch secret db")
 	u.does(correct, failed, "PASSWORD")
 	u.does(`PASSWORD='it "is" $odd\'; `+correct+`; kubectl get secret db -o jsonpath={.data.redis-password} | base64 -d`, done, `\nit "is" \$odd\\exit`)
 	u.takesFirstWay(answer, "patch secret db", `PASSWORD="`+podPassword+`"`)
 	u.awaits(updated, "set db 3 Stable")
+}
 
-	// The second way out, with a Secret that is wrong too.
+// The second way out, with a Secret that is wrong too.
+func ownPasswordIsWrong(u *onCall) {
+	answer := u.withWrongPassword(6410)
 	u.kubectl("create secret generic own --from-literal=password=mistyped")
 	u.does("CONNECTION='{secretRef: {name: own}}'; "+u.command(answer, "kind: Policy"), done)
 	answer = u.says("kubectl assent why db --as=editor", waits, "the password is from key password of Secret own")
 	u.does(`PASSWORD="`+podPassword+`"; `+u.command(answer, ""), done, "secret/own patched")
-	u.says("kubectl assent why db", done, "is Stable")
+	u.awaits(updated, "set db 3 Stable")
 }
 
 func nodeIsDead(u *onCall) {

@@ -40,6 +40,7 @@ var stuckSituations = map[string]func(*onCall){
 	"an etcd member is frozen":                memberIsFrozen,
 	"the ACM asks the wrong port":             portIsWrong,
 	"the password is wrong":                   passwordIsWrong,
+	"a Policy's password is wrong":            ownPasswordIsWrong,
 	"a node is dead":                          nodeIsDead,
 	"a finalizer keeps a Pod":                 finalizerKeepsPod,
 	"a PDB allows nothing":                    pdbAllowsNothing,
