@@ -37,7 +37,7 @@ const someNamespace = "helm-namespace"
 
 // templating turns a manifest into a template.
 var templating = strings.NewReplacer(
-	"\nspec:\n  maxUnavailable: 1\n", "\nspec:\n  maxUnavailable: {{ if .Values.lastNode }}100%{{ else }}1{{ end }}\n", // as config/components/last-node
+	"spec:\n  maxUnavailable: 1\n", "spec:\n  maxUnavailable: {{ if .Values.lastNode }}100%{{ else }}1{{ end }}\n", // as config/components/last-node
 	"{{", `{{"{{"}}`, // Rego has double braces of its own
 	": "+someNamespace+"\n", ": {{ .Release.Namespace | quote }}\n", // a namespace may be called "no" or "123"
 	someNamespace, "{{ .Release.Namespace }}",
