@@ -36,13 +36,18 @@ func withCredentials(
 // admit prepares rows that nobody has seen yet. The team may be nil.
 func admit(team credentials.Team, a decision.ApplicationRef, pods map[string]*facts.Pod) {
 	for _, p := range pods {
-		if team != nil && p != nil {
-			team.Admit(a, p)
+		switch learner, learns := team.(credentials.Learner); {
+		case p == nil:
+		case learns:
+			learner.AdmitTo(a, p)
+		case team != nil:
+			team.Admit(p)
 		}
 	}
 }
 
 // worthRepeating says whether a pod has refused its login, and another one is ready. The team may be nil.
 func worthRepeating(team credentials.Team, a decision.ApplicationRef, collector string, shown credentials.Folder, s *facts.Snapshot, found *facts.Facts) bool {
-	return team != nil && found != nil && team.Learn(a, collector, shown, s.Pods(), found)
+	learner, learns := team.(credentials.Learner)
+	return learns && found != nil && learner.Learn(a, collector, shown, s.Pods(), found)
 }

@@ -15,7 +15,13 @@ type Team interface {
 	// Folder has the credentials that a collector may show to these pods now.
 	Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (Folder, error)
 	// Admit gives a pod its ports, or says in Unasked why it is not asked.
-	Admit(a decision.ApplicationRef, p *facts.Pod)
+	Admit(*facts.Pod)
+}
+
+// Learner is a Team that remembers what each pod has accepted. Team cannot gain methods, since acm/inprocess exposes it.
+type Learner interface {
+	// AdmitTo is Admit for a pod of that application.
+	AdmitTo(a decision.ApplicationRef, p *facts.Pod)
 	// Learn takes what a collection with that folder has found. With again, a pod that has refused gets another login next time.
 	Learn(a decision.ApplicationRef, collector string, shown Folder, pods *facts.Table[facts.Pod], found *facts.Facts) (again bool)
 }

@@ -63,7 +63,7 @@ func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, re
 func (r *Registry) podsOf(a decision.ApplicationRef, c access) *facts.Table[facts.Pod] {
 	rows := r.o.Pods.Pods(a.Namespace, a.Name)
 	for _, p := range rows {
-		c.Admit(a, p)
+		c.AdmitTo(a, p)
 	}
 	return facts.NewStore(nil).Apply(facts.Changes{Pods: rows}).Pods()
 }

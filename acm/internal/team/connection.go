@@ -172,8 +172,13 @@ func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.Secre
 	})
 }
 
-// Admit writes the ports where collectors read them.
-func (c access) Admit(a decision.ApplicationRef, p *facts.Pod) {
+var _ credentials.Learner = access{}
+
+// Admit is for a pod of no known application, which has proven no port.
+func (c access) Admit(p *facts.Pod) { c.AdmitTo(decision.ApplicationRef{}, p) }
+
+// AdmitTo writes the ports where collectors read them.
+func (c access) AdmitTo(a decision.ApplicationRef, p *facts.Pod) {
 	c.hintPorts(p)
 	if c.limited && !p.Owned {
 		p.Unasked = fmt.Sprintf("workload %s does not own the pod, so it is not asked and gets no credentials", p.Set)
