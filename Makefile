@@ -321,10 +321,10 @@ test-label-alone: servers controlplane ## Each database as a plain StatefulSet w
 	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 120m -run '^TestLabelAlone$$' $(TESTFLAGS)
 
 .PHONY: test-untidy
-test-untidy: servers controlplane ## Five real databases with one pod, two pods, a hung member and a new password; recordings for the other bundles (SYSTEMS as above)
+test-untidy: servers controlplane ## Real databases with one pod, two pods, a hung member, and a new password, port or CA; recordings for the other cases (SYSTEMS as above)
 	$(call say,untidy sets: $(or $(SYSTEMS),all systems))
 	@$(OFFLINE) go test -vet=off -v -run '^TestUntidySets$$' ./bundles
-	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 60m -run '^TestUntidy$$' $(TESTFLAGS)
+	@ASSENT_APP='$(SYSTEMS)' $(GOTEST) -tier systems ./test/e2e -- -v -timeout 60m -run '^TestUntidy' $(TESTFLAGS)
 
 .PHONY: test-faults
 test-faults: servers controlplane ## Each call of a built-in action is refused, is late, and is the ACM's last, on real servers under load (SYSTEMS as above)

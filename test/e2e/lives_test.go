@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/e2e/scenario"
 	"assent.dev/assent/test/localnode"
 )
@@ -82,7 +83,11 @@ func TestLabelAlone(t *testing.T) {
 func TestUntidy(t *testing.T) {
 	var all []system
 	for _, l := range scenario.LabeledSamples() {
-		if !slices.Contains([]string{"etcd", "redis-replication", "postgresql", "mongodb", "mysql"}, l.Name) || len(chosen(t, []system{{name: l.Name}})) == 0 {
+		if len(chosen(t, []system{{name: l.Name}})) == 0 || l.Name == "zookeeper" { // its sample has no login
+			continue
+		}
+		if !slices.Contains([]string{"etcd", "redis-replication", "postgresql", "mongodb", "mysql"}, l.Name) {
+			all = append(all, system{l.Name, l.Application(), l.Nodes(), l.RotationLives})
 			continue
 		}
 		for _, pods := range []int{3, 2, 1} {
@@ -90,6 +95,25 @@ func TestUntidy(t *testing.T) {
 		}
 	}
 	twoAtATime(t, all, func(lives []scenario.Life) []scenario.Life { return lives })
+}
+
+// TestUntidyConnections rolls to a new port, to TLS, to a new CA, and to logins.
+func TestUntidyConnections(t *testing.T) {
+	issue := func(name string) string {
+		dir := t.TempDir()
+		certs.New(t, "ca").Issue(dir, name)
+		return dir
+	}
+	var all []system
+	for _, l := range scenario.LabeledSamples() {
+		if l.Name == "etcd" {
+			l = l.WithSecondPort()
+		} else if l.Name != "redis-replication" {
+			continue
+		}
+		all = append(all, system{l.Name, l.Application(), l.Nodes(), func(r *scenario.Run) []scenario.Life { return l.ConnectionLives(r, issue) }})
+	}
+	twoAtATime(t, chosen(t, all), func(lives []scenario.Life) []scenario.Life { return lives })
 }
 
 // TestActionsUnderFaults is `make test-faults`.

@@ -3,6 +3,7 @@
 package install_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -10,6 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/kubernetes"
+	watchtools "k8s.io/client-go/tools/watch"
 
 	"assent.dev/assent/test/wait"
 )
@@ -139,13 +143,22 @@ func ownPDBGivesWay(u *tenant) {
 	u.requireReplaced(before, "db-1")
 }
 
+// The fake kubelet ends the grace period at once, so only a watch sees it.
 func gracePeriodIsKept(u *tenant) {
 	u.guardedBy("open")
-	u.kubectl("patch pod db-1 -p", `{"metadata":{"finalizers":["example.com/slow"]}}`)
-	u.kubectl("annotate node " + u.pods()["db-1"].Spec.NodeName + " kwok.x-k8s.io/node-") // its kubelet would end the grace period
+	before := u.pods()["db-1"]
+	changes, err := kubernetes.NewForConfigOrDie(u.cp.Config()).CoreV1().Pods(u.ns).Watch(u.Context(), metav1.SingleObject(before.ObjectMeta))
+	require.NoError(u, err)
 	u.cordonAll()
 	require.Error(u, u.evictWith("db-1", &metav1.DeleteOptions{GracePeriodSeconds: new(int64(77))}))
-	pod := wait.Value(u.T, "db-1 to terminate", func() *corev1.Pod { return u.pods()["db-1"] }, func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
+	ctx, cancel := context.WithTimeout(u.Context(), wait.Limit)
+	defer cancel()
+	first, err := watchtools.UntilWithoutRetry(ctx, changes, func(e watch.Event) (bool, error) {
+		pod, is := e.Object.(*corev1.Pod)
+		return is && pod.DeletionTimestamp != nil, nil
+	})
+	require.NoError(u, err)
+	pod := first.Object.(*corev1.Pod)
 	require.EqualValues(u, 77, *pod.DeletionGracePeriodSeconds)
-	u.prints("get pod db-1 -o jsonpath={.status.conditions[*].reason}", "EvictionByEvictionAPI")
+	require.Contains(u, fmt.Sprint(pod.Status.Conditions), "EvictionByEvictionAPI")
 }

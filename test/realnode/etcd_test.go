@@ -75,15 +75,21 @@ func (f *fixture) disruptEtcd(t *testing.T) {
 
 // cutPower asks for evictions from before the cut until Kubernetes has noticed it, and counts the refusals. The first call leaves the
 // API server with a connection to the webhook, perhaps on that node. They are dry runs, which order nothing and meet the same checks.
+// The set is paused, so the operator approves none: one that passes has gone around it.
 func (e *loadedEtcd) cutPower(t *testing.T, n *node) (refused int) {
 	pods := e.pods(t, e.namespace)
+	dryRun := func(pod corev1.Pod) string {
+		return fmt.Sprint(e.client.SubResource("eviction").Create(t.Context(), &pod, &policyv1.Eviction{}, client.DryRunAll))
+	}
+	e.pause(t, `"All"`)
+	defer e.pause(t, "null")
+	wait.Value(t, "the pause", func() string { return dryRun(pods[0]) }, func(answer string) bool { return strings.Contains(answer, "set.paused") })
 	evict := func() {
 		for _, pod := range pods {
 			if pod.Spec.NodeName == n.name {
 				continue
 			}
-			err := e.client.SubResource("eviction").Create(t.Context(), &pod, &policyv1.Eviction{}, client.DryRunAll)
-			require.Regexp(t, "leaves its node when its policy approves|did not answer|ask again", fmt.Sprint(err), "the eviction of %s", pod.Name)
+			require.Regexp(t, "would not leave its node now|did not answer|ask again", dryRun(pod), "the eviction of %s", pod.Name)
 			refused++
 		}
 	}
@@ -95,6 +101,17 @@ func (e *loadedEtcd) cutPower(t *testing.T, n *node) (refused int) {
 		return n.isReady(t, corev1.ConditionUnknown)
 	})
 	return refused
+}
+
+// pause is tried again, since a webhook may be on the node without power.
+func (e *loadedEtcd) pause(t *testing.T, mode string) {
+	kind, patch := "statefulset", fmt.Sprintf(`{"metadata": {"annotations": {"assent.dev/paused": %s}}}`, mode)
+	if e.namespace == sampleNamespace {
+		kind, patch = "lss", fmt.Sprintf(`{"spec": {"paused": %s}}`, mode)
+	}
+	wait.NoError(t, "the set to take the patch", func() error {
+		return exec.Command("kubectl", "patch", kind, "etcd", "-n", e.namespace, "--type=merge", "-p", patch).Run()
+	})
 }
 
 // awaitDenyAll returns once etcd's PDB refuses every eviction. It answers 429 when the webhook is late, so that a drain goes on

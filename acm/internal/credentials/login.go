@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"slices"
+	"strings"
 )
 
 // Items are what collectors read of a Secret.
@@ -30,6 +32,16 @@ func (f Folder) Whole() (l Login, err error) {
 
 // Encrypts says whether the login uses TLS.
 func (l Login) Encrypts() bool { return l.tls }
+
+// Trusting is the login with the CA of the next one added. etcd shows a new certificate as soon as its file changes, and knows the
+// clients' CA only from its start (client/pkg/transport/listener.go).
+func (l Login) Trusting(next Login) Login {
+	ca := slices.Index(Items[:], "ca.crt")
+	if own := l.items[ca]; own != "" && !strings.Contains(own, next.items[ca]) {
+		l.items[ca] = own + "\n" + next.items[ca]
+	}
+	return l
+}
 
 // At is the login of the pod with that IP address.
 func (f Folder) At(ip string, common Login) Login {

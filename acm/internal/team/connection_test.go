@@ -2,6 +2,7 @@ package team
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -128,25 +129,34 @@ func TestConnection(t *testing.T) {
 	u.sees("db-0 [a rule or a mapping of this namespace was stopped")
 }
 
-func TestConnectionWithTLS(t *testing.T) {
-	u, db, dir, files := newTenant(t, ""), newMember(t, ""), t.TempDir(), map[string]string{}
+// newCA returns a Secret's items, and the configuration of a server that has them and wants its clients to have them too.
+func newCA(t *testing.T) (map[string]string, *tls.Config) {
+	dir, files := t.TempDir(), map[string]string{}
 	certs.New(t, "team").Issue(dir, "db.example.com")
 	for _, name := range []string{certs.CA, certs.Certificate, certs.Key} {
 		raw, err := os.ReadFile(filepath.Join(dir, name))
 		require.NoError(t, err)
 		files[name] = string(raw)
 	}
-	secure, err := credentials.Folder{Dir: dir}.TLS().Config()
+	pair, err := tls.X509KeyPair([]byte(files[certs.Certificate]), []byte(files[certs.Key]))
 	require.NoError(t, err)
-	secure.ClientCAs, secure.ClientAuth = secure.RootCAs, tls.RequireAndVerifyClientCert
+	clients := x509.NewCertPool()
+	require.True(t, clients.AppendCertsFromPEM([]byte(files[certs.CA])))
+	return files, &tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: clients, ClientAuth: tls.RequireAndVerifyClientCert}
+}
+
+const withTLS = "ports: {http: admin}, tls: {caSecretRef: {name: tls}, clientSecretRef: {name: tls}, serverName: %q}"
+
+func TestConnectionWithTLS(t *testing.T) {
+	u, db := newTenant(t, ""), newMember(t, "")
+	files, secure := newCA(t)
 	db.TLS, db.Config.ErrorLog = secure, slog.NewLogLogger(slog.DiscardHandler, 0)
 	db.StartTLS()
 	u.pod(0, "db", db.Server)
 	u.secret("tls", files)
-	const connection = "ports: {http: admin}, tls: {caSecretRef: {name: tls}, clientSecretRef: {name: tls}, serverName: %q}"
-	u.policy(asksPods, ".", fmt.Sprintf(connection, ""))
+	u.policy(asksPods, ".", fmt.Sprintf(withTLS, ""))
 	u.sees("the certificate is for db.example.com")
-	u.policy(asksPods, ".", fmt.Sprintf(connection, "db.example.com"))
+	u.policy(asksPods, ".", fmt.Sprintf(withTLS, "db.example.com"))
 	u.sees("db-0 []")
 }
 
@@ -218,5 +228,29 @@ func TestAPodIsReachedWithWhatItAccepts(t *testing.T) {
 	u.start(o)
 	u.sees("answers 401")
 	db.password.Store("second-password")
+	u.sees("db-0 []")
+}
+
+// As etcd does, the server shows its new certificate at once, and takes clients of the new CA only after a restart.
+func TestAPodIsReachedHalfWayToANewCA(t *testing.T) {
+	u, db := newTenant(t, ""), newMember(t, "")
+	oldFiles, old := newCA(t)
+	newFiles, renewed := newCA(t)
+	var now atomic.Pointer[tls.Config]
+	now.Store(old)
+	db.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return now.Load(), nil }}
+	db.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, 0)
+	db.Config.SetKeepAlivesEnabled(false)
+	db.StartTLS()
+	u.pod(0, "db", db.Server)
+	u.secret("tls", oldFiles)
+	u.policy(asksPods, ".", fmt.Sprintf(withTLS, "db.example.com"))
+	u.sees("db-0 []")
+
+	halfWay := renewed.Clone()
+	halfWay.ClientCAs = old.ClientCAs
+	now.Store(halfWay)
+	u.sees("unknown authority")
+	u.secret("tls", newFiles)
 	u.sees("db-0 []")
 }

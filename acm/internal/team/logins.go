@@ -94,9 +94,9 @@ func (n *namespace) offer(to asker, pods *facts.Table[facts.Pod], common credent
 func (p *podLogin) chooseOther(ofRevision *credentials.Login, common credentials.Login) {
 	switch {
 	case p.accepted != nil:
-		p.other = *p.accepted
+		p.other = p.accepted.Trusting(p.current)
 	case ofRevision != nil && *ofRevision != p.current && (ofRevision.Encrypts() || !p.current.Encrypts()):
-		p.other = *ofRevision
+		p.other = ofRevision.Trusting(p.current)
 	case common.Encrypts() || !p.current.Encrypts():
 		p.other = common
 	default:

@@ -47,8 +47,13 @@ func foreseen(response *acmv1.PreviewResponse, err error) v1alpha1.Reason {
 	return why
 }
 
-// passes says whether a check of the library gives that code on the way of every healthy drain.
+// passes says whether a shipped check gives that code on the way of every healthy drain.
 func passes(code string, prepared bool) bool {
-	_, name, _ := strings.Cut(code, ".")
-	return name == "transfer_first" && prepared || name == "settling" || name == "last" || name == "leader_last"
+	switch code {
+	case "leader.transfer_first", "shards.transfer_first":
+		return prepared
+	case "leader.settling", "galera.settling", "leader.last", "primary.last", "shards.leader_last":
+		return true
+	}
+	return false
 }

@@ -4,16 +4,12 @@ package scenario
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"syscall"
-
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/e2e/load"
@@ -56,7 +52,7 @@ func (l Labeled) UntidyLives(r *Run) []Life {
 	case 2:
 		return []Life{label, {"one of two pods is drained", r.drainsOneOfTwo, 1}}
 	}
-	return []Life{label, {"a hung member is restarted", r.restartsHungMember, 1}, {"the password is rotated", r.rotatesPassword, 4}}
+	return []Life{label, {"a hung member is restarted", r.restartsHungMember, 1}, l.rotation(r)}
 }
 
 // drainsOnlyPod: begin may be nil.
@@ -144,37 +140,4 @@ func (r *Run) restartsHungMember(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(r.returned(ctx, before, pod), r.writesOn(ctx))
-}
-
-// rotatesPassword changes the Secret and rolls, as a chart's upgrade does. Redis takes its password at its start. The others keep theirs
-// with their data, and stay on the old one. The second round brings back the one that the test's clients have.
-func (r *Run) rotatesPassword(ctx context.Context) error {
-	r.outage, r.stopped = true, true
-	for round, value := range []string{"the-next-one", password} {
-		secret := &corev1.Secret{}
-		if err := r.s.Client.Get(ctx, types.NamespacedName{Namespace: "default", Name: r.app.Name}, secret); err != nil {
-			return err
-		}
-		next := map[string]string{}
-		for key := range secret.Data {
-			if strings.HasSuffix(key, "password") {
-				next[key] = value
-			}
-		}
-		patch, err := json.Marshal(map[string]any{"stringData": next})
-		if err != nil {
-			return err
-		}
-		commands := []string{"patch secret " + r.app.Name + " -p " + string(patch)}
-		if round == 0 || strings.HasPrefix(r.app.Name, "redis") {
-			commands = append(commands, "rollout restart statefulset "+r.app.Name, "rollout status statefulset "+r.app.Name+" --timeout="+longestPart.String())
-		}
-		if err := r.settles(ctx, commands...); err != nil {
-			return err
-		}
-	}
-	if stops, most := len(r.rec.Stops()), r.rec.MostDownByUs(); stops < 3 || most != 1 {
-		return fmt.Errorf("%d pods were stopped, %d at once", stops, most)
-	}
-	return r.writesOn(ctx)
 }

@@ -142,7 +142,7 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Loo
 		in.Nodes = nodes.Items
 	}
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: in.Application.Namespace}
-	if plan.LooksAtBudgets(*in) {
+	if plan.LooksAtNodes(*in) {
 		in.Budgets = kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items
 	}
 	return reads.Err

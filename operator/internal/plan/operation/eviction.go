@@ -25,16 +25,13 @@ func (w *world) evictionLapsed(i *instance) bool {
 // budgetRetry is when to look at a PDB again that holds a step. The watch tells only of one that allows more disruptions.
 const budgetRetry = 2 * time.Second
 
-// LooksAtBudgets says whether a pod may be waiting to leave its node.
-func LooksAtBudgets(in Input) bool { return LooksAtNodes(in) }
-
 // evicts says whether the step stands for an eviction. An override gets past the PDBs too.
 func (w *world) evicts(i *instance) bool {
 	return i.set != nil && (i.op.Spec.Type == v1alpha1.Disrupt || w.updatedToLeave(i) || leftOverUpdate(i)) && !w.forced(i)
 }
 
-// leftOverUpdate says whether a serving pod is updated although neither its controller nor a restart asks for that. The drain that
-// did has just been called off, and the update follows in a moment.
+// leftOverUpdate says whether only a drain has asked for the update of a serving pod. If that drain is called off, the update is
+// withdrawn a moment later, and must not get past the PDBs meanwhile.
 func leftOverUpdate(i *instance) bool {
 	return i.op.Spec.Type == v1alpha1.Deployment && !workload.Of(i.set).RollsOut(i.set, i.spec.Index) && statefulpod.Ready(i.pod()) &&
 		i.op.Spec.Target.Restart == i.statefulPod().Spec.Restart

@@ -78,7 +78,7 @@ type Input struct {
 	Policy *v1alpha1.Policy
 	// RunsActions: the action controller runs.
 	RunsActions bool
-	// Budgets of the namespace, while LooksAtBudgets.
+	// Budgets of the namespace, while LooksAtNodes.
 	Budgets []policyv1.PodDisruptionBudget
 	// Refused says, by Revision, why the API server would not take a Pod of it, and until when that holds.
 	Refused map[string]statefulpod.Refusal

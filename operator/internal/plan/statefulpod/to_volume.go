@@ -18,7 +18,7 @@ type Volume struct {
 	Claim string
 	// Volume is nil when it cannot be read.
 	Volume *corev1.PersistentVolume
-	// Other: the pod template names the claim. It binds the pod like its own, and no swap creates it anew.
+	// Other: the pod template names the claim. It binds the pod like its own, and no swap replaces it.
 	Other bool
 }
 
