@@ -254,3 +254,35 @@ func TestAPodIsReachedHalfWayToANewCA(t *testing.T) {
 	u.secret("tls", newFiles)
 	u.sees("db-0 []")
 }
+
+// A server that starts may say so to anybody, and its peers may say it for it.
+func TestAnUnwellPodProvesNoLogin(t *testing.T) {
+	u, db := newTenant(t, ""), newMember(t, "first-password")
+	var starting, offered atomic.Bool
+	serving := db.Config.Handler
+	db.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !starting.Load() {
+			serving.ServeHTTP(w, r)
+			return
+		}
+		_, got, _ := r.BasicAuth()
+		offered.Store(got == "second-password")
+		fmt.Fprint(w, "{}")
+	})
+	db.Start()
+	u.pod(0, "db", db.Server)
+	u.secret("db", map[string]string{"password": "first-password"})
+	u.policy(strings.Replace(asksPods, "healthy: true", "healthy: (.got != null)", 1), ".", "username: root, secretRef: {name: db}, ports: {http: admin}")
+	u.sees("db-0 []")
+
+	starting.Store(true)
+	u.secret("db", map[string]string{"password": "second-password"})
+	for !offered.Load() {
+		u.sees("db-0 []")
+	}
+	starting.Store(false)
+	for db.refusals.Load() == 0 {
+		u.sees("db-0 []")
+	}
+	require.Empty(t, u.report(map[string]string{"db": "db"}).GetMembers()[0].GetProblem())
+}

@@ -54,7 +54,7 @@ func (n *namespace) offer(to asker, pods *facts.Table[facts.Pod], common credent
 	now := map[string]credentials.Login{}
 	for _, p := range pods.All() {
 		if p.Owned && p.IP != "" {
-			now[p.UID] = current(p) // it may ask the API server, so not under the lock
+			now[p.UID] = current(p)
 		}
 	}
 	n.mu.Lock()
@@ -93,7 +93,7 @@ func (n *namespace) offer(to asker, pods *facts.Table[facts.Pod], common credent
 // chooseOther prefers what the pod has accepted, then what a pod like it has. It gives up TLS only for a pod that has answered without.
 func (p *podLogin) chooseOther(ofRevision *credentials.Login, common credentials.Login) {
 	switch {
-	case p.accepted != nil:
+	case p.accepted != nil && *p.accepted != p.current:
 		p.other = p.accepted.Trusting(p.current)
 	case ofRevision != nil && *ofRevision != p.current && (ofRevision.Encrypts() || !p.current.Encrypts()):
 		p.other = ofRevision.Trusting(p.current)
@@ -120,6 +120,7 @@ func (c access) Learn(a decision.ApplicationRef, collector string, shown credent
 		switch why := silence(m); {
 		case login != l.offered(): // another collection has turned meanwhile
 			again = again || why != ""
+		case why == "" && m.Healthy != nil && !*m.Healthy: // a server that starts may say so to anybody, or its peers have said it
 		case why == "":
 			l.accepted, l.ports = &login, maps.Clone(p.Annotations)
 		case why == ask.NotRun, why == ask.NotListening, connection.TimedOut(why):
