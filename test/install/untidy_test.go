@@ -35,13 +35,14 @@ func withReplicas(n int, manifest string) string {
 
 func (u *tenant) cordonAll() { u.kubectl("cordon -l tenant=" + u.ns) }
 
-// No successor finds a node, so the PDB never allows a second disruption.
+// No successor finds a node, so the PDB never allows a second disruption. With maxUnavailable it would, while a set has no pod:
+// Kubernetes finds the sets through their pods (getExpectedScale in its disruption controller).
 func sharedPDBHolds(u *tenant) {
 	names := []string{"a", "b", "c"}
 	for _, name := range names {
 		u.apply(strings.Replace(withReplicas(1, workload("StatefulSet", name)), "metadata: {labels: {", "metadata: {labels: {shard: any, ", 1))
 	}
-	u.kubectl("create pdb all --selector=shard=any --max-unavailable=1")
+	u.kubectl("create pdb all --selector=shard=any --min-available=2")
 	u.prints("get pdb all -o jsonpath={.status.currentHealthy}/{.status.disruptionsAllowed}", "3/1")
 	u.kubectl("label statefulset a b c assent.dev/policy=gate")
 	u.awaits("set a 1 Stable", "set b 1 Stable", "set c 1 Stable")
