@@ -41,7 +41,7 @@ func memberIsDead(u *onCall) {
 	require.NotContains(u, u.asksWhy("node/"+node, waits, "member.down", "pod/db-2: member.down", "Folded .*quorum.majority"), "override")
 	answer := u.asksWhy("db-0"+u.editor(), waits, "member.down", "Ask +someone who may patch nodes")
 	require.NotContains(u, answer, "kubectl uncordon")
-	u.takesFirstWay(answer, "restart db --pod=db-2")
+	u.comesBack("db-2", "v1", func() { u.takesFirstWay(answer, "restart db --pod=db-2") })
 	u.requireReplaced(before, "db-2")
 	start(2) // as the new Pod's kubelet would
 	require.Zero(u, drain.ends())

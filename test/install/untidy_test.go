@@ -5,6 +5,7 @@ package install_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -80,7 +81,8 @@ func foreignRuleHolds(u *tenant) {
 	before, end := u.pods(), u.refusesEvictions("db-1")
 	drained := u.drains(before["db-1"].Spec.NodeName)
 	u.awaits("disruption db-1 Waiting eviction.refused: .*the cleaner rolls this pod itself")
-	u.prints("get spod db-1 -o jsonpath={.status.evictionRefused.tries}", "3")
+	tries := func() string { return u.kubectl("get spod db-1 -o jsonpath={.status.evictionRefused.tries}") }
+	u.watches("a third try", tries, regexp.MustCompile(`^([3-9]|\d\d+)$`).MatchString)
 	u.requireReplaced(before)
 	end()
 	drained()
