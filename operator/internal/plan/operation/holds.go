@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/policy"
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
@@ -53,13 +54,16 @@ func setOf(asked Asked, ref Ref) string {
 	return ""
 }
 
-// policyDeleted keeps a bundle from taking over unasked when a Policy of its name goes.
-func (w *world) policyDeleted(i *instance) v1alpha1.Reason {
-	if i.set == nil || !i.set.Status.PolicyObject || w.in.Policy != nil || !w.in.RunsActions || w.forced(i) {
+// policyMissing keeps a bundle from deciding in place of a Policy of its name that is deleted, or that the ACM has not seen yet.
+func (w *world) policyMissing(i *instance) v1alpha1.Reason {
+	if i.set == nil || !i.set.Status.PolicyObject || w.in.Policy != nil && !policy.Unseen(w.in.Policy) || !w.in.RunsActions || w.forced(i) {
 		return v1alpha1.Reason{}
 	}
 	if was := i.set.Status.DecidedBy; was == nil || was.Policy != i.set.Spec.Policy {
 		return v1alpha1.Reason{}
+	}
+	if w.in.Policy != nil {
+		return v1alpha1.Reason{Code: question.CodeNotAsked, Message: fmt.Sprintf("the Policy called %q is new; asked once the ACM has loaded it", i.set.Spec.Policy)}
 	}
 	return v1alpha1.Reason{Code: question.CodeNoBundle, Message: fmt.Sprintf(
 		"the Policy called %q was deleted; create it again, or name another policy. To go on with a bundle of that name, let the new one only extend it", i.set.Spec.Policy)}

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/policy"
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
@@ -41,13 +42,14 @@ func TestHold(t *testing.T) {
 }
 
 func TestPolicyDeleted(t *testing.T) {
+	loaded := &v1alpha1.Policy{Status: v1alpha1.PolicyStatus{ObservedGeneration: 1}}
 	for name, c := range map[string]struct {
 		then func(*store)
 		want string
 	}{
 		"steps wait": {func(*store) {}, question.CodeNoBundle},
 		"a denial goes with it": {func(w *store) {
-			w.Policy = &v1alpha1.Policy{}
+			w.Policy = loaded
 			ref := Ref{"db-0-dep-1", "db-1"}
 			denial := question.Decision{Stage: v1alpha1.StageRemove, Verdict: question.Deny, Reasons: []v1alpha1.Reason{{Code: "db.keep"}}}
 			about := w.step().About[ref]
@@ -56,7 +58,7 @@ func TestPolicyDeleted(t *testing.T) {
 			require.Equal(t, v1alpha1.Denied, w.Operations[0].Status.Instances[0].State)
 			w.Policy = nil
 		}, question.CodeNoBundle},
-		"it is back":           {func(w *store) { w.Policy = &v1alpha1.Policy{} }, question.CodeNotAsked},
+		"it is back":           {func(w *store) { w.Policy = loaded }, question.CodeNotAsked},
 		"another is named":     {func(w *store) { w.Sets[0].Status.DecidedBy.Policy = "former" }, question.CodeNotAsked},
 		"a bundle has decided": {func(w *store) { w.Sets[0].Status.PolicyObject = false }, question.CodeNotAsked},
 	} {
@@ -69,6 +71,29 @@ func TestPolicyDeleted(t *testing.T) {
 			require.Equal(t, v1alpha1.Waiting, w.Operations[0].Status.Instances[0].State)
 			require.Equal(t, c.want, w.Operations[0].Status.Instances[0].Reasons[0].Code)
 			require.Equal(t, c.want == question.CodeNoBundle, len(asked) == 0)
+		})
+	}
+}
+
+// The operator may see a Policy before the ACM does, which would answer with the bundle of that name.
+func TestNothingIsAskedUntilTheACMHasSeenANewPolicy(t *testing.T) {
+	for name, c := range map[string]struct {
+		report policy.Report
+		asked  bool
+	}{
+		"it is loading":      {policy.Report{}, false},
+		"it has loaded":      {policy.Report{Current: true}, true},
+		"it gives no report": {policy.Report{Silent: "unimplemented"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := app().set("db", 2, "r2").running("db", "r1", 0, 1)
+			w.addOperation("db", v1alpha1.Deployment, 1, "r2", 1)
+			w.RunsActions, w.Sets[0].Status.PolicyObject, w.Sets[0].Status.DecidedBy = true, true, w.Sets[0].Decider()
+			w.Policy = &v1alpha1.Policy{}
+			w.Policy.Generation = 1
+			require.Empty(t, w.step().About)
+			w.Policy.Status = policy.Status(w.Policy, nil, 0, c.report, w.Now)
+			require.Equal(t, c.asked, len(w.step().About) > 0)
 		})
 	}
 }

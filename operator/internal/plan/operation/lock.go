@@ -92,7 +92,7 @@ func (w *world) obstacle(i *instance) v1alpha1.Reason {
 	if why := w.inTheWay(i); why.Code != "" {
 		return why
 	}
-	if why := w.policyDeleted(i); why.Code != "" {
+	if why := w.policyMissing(i); why.Code != "" {
 		return why
 	}
 	if w.evictionLapsed(i) {

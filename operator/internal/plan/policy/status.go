@@ -67,6 +67,14 @@ func StoredDigest(p *v1alpha1.Policy) string {
 	return strings.TrimPrefix(p.Status.LastGood, StoredName(p, ""))
 }
 
+const reasonNoAnswer = "NoAnswer"
+
+// Unseen says whether the ACM may not know of a new Policy yet. One that gives no report may never do so, as an earlier release.
+func Unseen(p *v1alpha1.Policy) bool {
+	ready := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.PolicyReady)
+	return p.Status.ObservedGeneration == 0 && (ready == nil || ready.Reason != reasonNoAnswer)
+}
+
 // Status is the Policy's after a report. Without news the last known revision, floor and members stay.
 func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, now time.Time) v1alpha1.PolicyStatus {
 	s := *p.Status.DeepCopy()
@@ -78,7 +86,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	if !r.Current {
 		reason := "Loading"
 		if r.Silent != "" {
-			reason = "NoAnswer"
+			reason = reasonNoAnswer
 		}
 		for _, kind := range []string{v1alpha1.PolicyReady, v1alpha1.PolicyMembersVisible} {
 			set(kind, metav1.ConditionUnknown, reason, cmp.Or(r.Silent, "the ACM is loading the rules"))
