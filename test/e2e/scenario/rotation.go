@@ -22,12 +22,12 @@ var ofAdministrator = regexp.MustCompile(`(root|admin|redis|postgres|restapi|rab
 
 // RotationLives are for the samples whose other untidy cases run on recordings.
 func (l Labeled) RotationLives(r *Run) []Life {
-	return []Life{{"the label", r.labelAlone, 0}, l.rotation(r)}
+	return []Life{{"the label", r.labelAlone, 0}, l.rotation(r, 2*len(r.Pods()))}
 }
 
 // rotation changes the Secret and rolls, as a chart's upgrade does. Redis and Patroni take their password at their start, and MariaDB is
 // told. The others keep theirs with their data, and stay on the old one. The second round brings back the one that the test's clients have.
-func (l Labeled) rotation(r *Run) Life {
+func (l Labeled) rotation(r *Run, handovers int) Life {
 	return Life{"the password is rotated", func(ctx context.Context) error {
 		r.outage, r.stopped = true, true
 		secret, key := &corev1.Secret{}, ""
@@ -51,7 +51,7 @@ func (l Labeled) rotation(r *Run) Life {
 			return fmt.Errorf("%d pods were stopped, %d at once", stops, most)
 		}
 		return r.writesOn(ctx)
-	}, 2 * len(r.Pods())}
+	}, handovers}
 }
 
 func (l Labeled) changePassword(ctx context.Context, r *Run, key, from, to string, rolls bool) (err error) {

@@ -52,7 +52,7 @@ func (l Labeled) UntidyLives(r *Run) []Life {
 	case 2:
 		return []Life{label, {"one of two pods is drained", r.drainsOneOfTwo, 1}}
 	}
-	return []Life{label, {"a hung member is restarted", r.restartsHungMember, 1}, l.rotation(r)}
+	return []Life{label, {"a hung member is restarted", r.restartsHungMember, 1}, l.rotation(r, 4)}
 }
 
 // drainsOnlyPod: begin may be nil.
