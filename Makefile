@@ -52,7 +52,7 @@ FLEET_PODS ?= $(call size,300,10000)
 FLEET_SETS ?= $(call size,30,1000)
 UPGRADE_NODES ?= $(call size,6,30)
 UPGRADE_APPS ?= $(call size,12,100)
-WAYS      ?= $(if $(FULL),,pdb-node$(comma)label-node$(comma)recommended)
+WAYS      ?= $(if $(FULL),,pdb-node$(comma)label-node$(comma)maintain)
 FLEETS    ?= $(call size,ready,)
 BENCHFLAGS ?=
 REPOSITORY ?= assent
@@ -78,7 +78,7 @@ slowest_first = $(if $(1),$(filter $(1),$(SLOWEST)) $(1),$(SLOWEST) ./...)
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL = test verify test-integration test-systems e2e test-label-alone test-untidy test-faults race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators $(call unless_off,chaos test-power-cuts) test-seeds test-released test-release test-oldest test-next \
+ALL = test verify test-integration test-systems e2e test-label-alone test-untidy test-faults race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators $(call unless_off,chaos test-power-cuts test-maintain) test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-labeled bench-fleet bench-failover $(if $(CHARTS),try-charts)
 # REAL_NODES=off is for a machine without cgroups v1.
 unless_off = $(if $(filter off,$(REAL_NODES)),,$(1))
@@ -200,6 +200,11 @@ chaos: node-tools controlplane ## A labeled etcd on real nodes meets power cuts,
 test-power-cuts: node-tools controlplane ## Cut the power of the operator's node again and again: no eviction of a labeled etcd may pass (needs root; CUTS=20)
 	$(call say,$(CUTS) power cuts on real nodes)
 	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 0 ./test/realnode $(TESTFLAGS) -power-cuts='$(CUTS)'
+
+.PHONY: test-maintain
+test-maintain: node-tools controlplane ## kubectl assent maintain reboots three real nodes under two databases and is killed once; then a drainer that forces meets a closed window (needs root)
+	$(call say,an upgrade of real nodes)
+	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 30m ./test/realnode $(TESTFLAGS) -maintain
 
 .PHONY: test-tagged
 test-tagged: integration-tools released-modules controlplane ## The other tests with the build tag integration (PACKAGES=./test/install: only these)
@@ -391,7 +396,7 @@ bench-rollout: controlplane ## Labeled StatefulSet and LiStatefulSet beside Stat
 	@$(OFFLINE) go run ./test/bench/cmd/rollout --pods='$(PODS)' --rounds='$(ROUNDS)' $(BENCHFLAGS)
 
 .PHONY: bench-upgrade
-bench-upgrade: controlplane ## Drain every node of a pool, with PDBs alone and with Assent: time, and applications left short (FULL=1: UPGRADE_NODES=30 UPGRADE_APPS=100 ROUNDS=3 WAYS=pdb-node,pdb-zone,label-node,label-zone,recommended FLEETS=ready,lagging)
+bench-upgrade: controlplane ## Drain every node of a pool, with PDBs alone and with Assent: time, and applications left short (FULL=1: UPGRADE_NODES=30 UPGRADE_APPS=100 ROUNDS=3 WAYS=pdb-node,pdb-zone,label-node,label-zone,recommended,maintain FLEETS=ready,lagging,zonal,local)
 	$(call say,upgrading $(UPGRADE_NODES) nodes with $(UPGRADE_APPS) applications)
 	@$(OFFLINE) go run ./test/bench/cmd/upgrade --nodes='$(UPGRADE_NODES)' --applications='$(UPGRADE_APPS)' --rounds='$(ROUNDS)' --ways='$(WAYS)' --fleets='$(FLEETS)' $(BENCHFLAGS)
 

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log/zap"
 
 	"assent.dev/assent/operator/internal/acm"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/webhook/certificate"
 	"assent.dev/assent/proto/telemetry/buildinfo"
 )
@@ -26,6 +27,7 @@ type options struct {
 	cluster           string
 	namespace         string
 	guardKinds        []string
+	drainers          []string
 	leaderElect       bool
 	leaderNamespace   string
 	metricsAddress    string
@@ -78,6 +80,8 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 	f.StringVar(&o.cluster, "cluster", "default", "name of this cluster, as ACMs and policies know it")
 	f.StringVar(&o.namespace, "namespace", "", "watch only this namespace (default: all)")
 	f.StringArrayVar(&o.guardKinds, "guard-kind", nil, "a kind besides StatefulSet that the label assent.dev/policy guards, as Kind.group, repeatable")
+	f.StringArrayVar(&o.drainers, "drainer", nil, "what drains nodes here, repeatable: a preset, options, or both, as in karpenter,wait=1h. Presets: "+
+		strings.Join(maintenance.Presets(), ", ")+". Options: taint=, label=, annotation=, condition=, user=, wait=, at=, forces, permanent, marks")
 	f.BoolVar(&o.leaderElect, "leader-elect", false, "elect one of several replicas to act. Without it, steps wait with session.new after every start")
 	f.StringVar(&o.leaderNamespace, "leader-election-namespace", "assent-system", "the operator's own namespace, which has the Lease assent-operator and the Secrets with certificates")
 	f.StringVar(&o.metricsAddress, "metrics-bind-address", ":8080", `address for Prometheus metrics ("0": none)`)
@@ -124,6 +128,9 @@ func (o *options) check() error {
 	}
 	if o.leaderElect && o.leaderNamespace == "" {
 		return fmt.Errorf("--leader-election-namespace: needed with --leader-elect")
+	}
+	if _, err := maintenance.ParseDrainers(o.drainers); err != nil {
+		return err
 	}
 	if o.webhookAddress != "0" {
 		_, _, err := o.webhookListener()

@@ -200,7 +200,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 		Cached: view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: asking.Clock,
 		Session: id, Term: asking.Clock.Now().Unix(), Asker: acm.New(ctx, asking), Timeout: asking.Timeout,
 		Parallel: parallelCalls, Nodes: r.nodes, Namespace: o.namespace, Events: mgr.GetEventRecorder(leaseName), Metrics: asking.Metrics,
-		Tracer: tracer, Targets: r.targets,
+		Tracer: tracer, Targets: r.targets, Drainers: o.drainers,
 	}
 	c.Guard.Kinds, c.Guard.FindPolicy = r.guarded, acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.Find
 	if r.policies {

@@ -40,6 +40,9 @@ spec:
         request.resource.resource == 'revisions' ?
         object.metadata.labels['assent.dev/guard'] == 'by-owner' && object.spec.set == (params == null ? '' : params.metadata.name) :
         request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
+    # Setting: the accounts that are never held. config/components/never-hold fills the list.
+    - name: held
+      expression: "!(request.userInfo.username in [])"
   validations:
     - expression: "request.resource.resource != 'revisions'"
       messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
@@ -115,6 +118,9 @@ spec:
         object.metadata.labels['assent.dev/guard'] == 'by-pod' && object.spec.set == params.metadata.name :
         request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches(
         params.spec.?guards.?kind.orValue('StatefulSet') == 'StatefulSet' ? '^-[0-9]+(-i[0-9]+)?$' : '^-[a-z0-9]+$')
+    # Setting: the accounts that are never held. config/components/never-hold fills the list.
+    - name: held
+      expression: "!(request.userInfo.username in [])"
   validations:
     - expression: "request.resource.resource != 'revisions'"
       messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"

@@ -33,6 +33,9 @@ spec:
       expression: >-
         params == null || oldObject.metadata.name.startsWith(params.metadata.name + '-') &&
         oldObject.metadata.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
+    # Setting: the accounts that are never held. config/components/never-hold fills the list.
+    - name: held
+      expression: "!(request.userInfo.username in [])"
   # operator/internal/plan/guard/deletes.go has the same exceptions.
   variables:
     # The scheduler's preemption and the controllers that clear a node set DisruptionTarget before they delete.

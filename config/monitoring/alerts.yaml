@@ -85,6 +85,22 @@ spec:
             command: kubectl assent why {{ $labels.node }}
             runbook_url: https://assent.dev/docs/runbook.md#assentdrainwaiting
 
+        # Half of the time between the beginning of the drain and its deadline has passed.
+        - alert: AssentNodeDeadline
+          expr: |
+            max by (node, namespace, set) (assent_operator_node_held_since_timestamp_seconds)
+            + on (node) group_left () max by (node) (assent_operator_node_deadline_timestamp_seconds) < 2 * time()
+          labels: {severity: critical}
+          annotations:
+            summary: A set holds a node whose drainer will not wait much longer.
+            description: "{{ $labels.namespace }}/{{ $labels.set }} holds {{ $labels.node }}, and half of the node's time is over."
+            command: kubectl assent status {{ $labels.set }} -n {{ $labels.namespace }}
+            runbook_url: https://assent.dev/docs/runbook.md#assentnodedeadline
+            cause: *cause
+            way_out: *way_out
+            way_out_command: *way_out_command
+            risk: *risk
+
         - alert: AssentClaimNotGrowing
           expr: time() - max by (namespace, set) (assent_operator_set_claims_pending_since_timestamp_seconds{reason="Growing"}) > 30 * 60
           keep_firing_for: 2m

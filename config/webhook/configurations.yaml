@@ -54,6 +54,9 @@ webhooks:
         expression: >-
           !has(oldObject.metadata.deletionTimestamp) && (oldObject.metadata.labels['assent.dev/guard'] == 'none' ||
           !request.userInfo.username.matches('^system:serviceaccount:(kube-system:statefulset-controller|.*assent-operator[^:]*)$'))
+      # Setting: the accounts that are never held. config/components/never-hold fills the list.
+      - name: held
+        expression: "!(request.userInfo.username in [])"
     failurePolicy: Ignore
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2
@@ -83,6 +86,9 @@ webhooks:
         expression: >-
           !(object.metadata.?labels[?'assent.dev/answered'].orValue('') == 'granted' &&
           authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed())
+      # Setting: the accounts that are never held. config/components/never-hold fills the list.
+      - name: held
+        expression: "!(request.userInfo.username in [])"
     failurePolicy: Ignore
     sideEffects: NoneOnDryRun
     timeoutSeconds: 2

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/tools/events"
@@ -24,9 +25,11 @@ import (
 	"assent.dev/assent/operator/internal/controller/operation"
 	"assent.dev/assent/operator/internal/controller/podindex"
 	"assent.dev/assent/operator/internal/controller/statefulpod"
+	"assent.dev/assent/operator/internal/controller/turn"
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/metrics"
+	maintenanceplan "assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/session"
 	"assent.dev/assent/operator/internal/traces"
@@ -53,7 +56,7 @@ type (
 	Standing = PolicyStatus
 )
 
-// Options of a chain. All fields but Inherited, Leads, RunAction, Guard, Targets, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
+// Options of a chain. All fields but Inherited, Leads, RunAction, Drainers, Guard, Targets, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
 type Options struct {
 	// Cached reads may lag; Live reads come from the API server.
 	Cached, Live client.Reader
@@ -75,6 +78,8 @@ type Options struct {
 	// that is looked at; empty for all.
 	Nodes     bool
 	Namespace string
+	// Drainers are the values of the operator's --drainer.
+	Drainers []string
 	// Guard says which workloads may ask for the guard. Without kinds there is no guard controller.
 	Guard guard.Options
 	// Targets is nil where there are no Policies.
@@ -106,12 +111,15 @@ type Link struct {
 	Controller
 }
 
-// New makes the links for one leadership term, from the left of the chain to the right, and then maintenance and
+// New makes the links for one leadership term, from the left of the chain to the right, and then maintenance, turn and
 // guard, which come from the side.
 func New(o Options) ([]Link, error) {
+	drainers, err := maintenanceplan.ParseDrainers(o.Drainers)
+	if err != nil {
+		return nil, err
+	}
 	m := o.Metrics
 	if m == nil {
-		var err error
 		if m, err = metrics.New(nil); err != nil {
 			return nil, fmt.Errorf("creating the metrics: %w", err)
 		}
@@ -133,13 +141,19 @@ func New(o Options) ([]Link, error) {
 	if o.Leads != nil {
 		deps.Session.Leads = o.Leads
 	}
+	if o.Nodes && o.Namespace == "" { // operators of single namespaces would overwrite each other's turns
+		deps.NoTurns = &atomic.Bool{}
+	}
 	operations := operation.New(deps, o.Asker, o.Timeout)
 	links := []Link{
 		{"listatefulset", listatefulset.New(deps)},
 		{"podindex", podindex.New(deps)},
 		{"operation", operations},
 		{"statefulpod", statefulpod.New(deps, operations.StillAllows)},
-		{"maintenance", maintenance.New(deps, maintenance.Options{Nodes: o.Nodes, Namespace: o.Namespace})},
+		{"maintenance", maintenance.New(deps, maintenance.Options{Nodes: o.Nodes, Namespace: o.Namespace, Drainers: drainers})},
+	}
+	if deps.NoTurns != nil {
+		links = append(links, Link{"turn", turn.New(deps, drainers)})
 	}
 	if deps.Actions {
 		links = append(links, Link{"action", action.New(deps, o.RunAction)})

@@ -12,6 +12,7 @@
 #   - Codes that end in `.unknown` apply to pods that are up, or that join a running application. The first pods pass, and so does the repair of
 #     a pod that is down.
 #   - A break-glass override lists checks and codes in `input.disabled`. Their reasons move to `acm.warn`, with `disabled: true`.
+#   - In the last ten minutes before a pod's node goes anyway, `window` and `pace` only warn.
 # scope: subpackages
 # schemas:
 #   - input: schema.input.v1
@@ -42,6 +43,7 @@ defer contains r if {
 	some check, _ in input.options
 	some r in data.acm.checks[check].defer
 	not switched_off(check, r)
+	not gives_way(check)
 }
 
 # METADATA
@@ -114,6 +116,28 @@ warn contains object.union(r, {"disabled": true, "would": "defer"}) if {
 	some check, _ in input.options
 	some r in data.acm.checks[check].defer
 	switched_off(check, r)
+}
+
+# METADATA
+# title: What has given way
+# description: A preference that would have made the operation wait, had its node more time.
+# custom:
+#   codes: []
+# related_resources:
+#   - ref: docs/reference/checks.md
+warn contains {"code": r.code, "message": sprintf("%s (does not count: the node is about to go)", [r.message])} if {
+	data.acm.pod.about_to_go
+	some check, _ in input.options
+	gives_way(check)
+	some r in data.acm.checks[check].defer
+}
+
+# METADATA
+# title: A check gives way to a deadline
+# description: These only say when a step is welcome. The pod goes with its node in any case, and is better prepared first.
+gives_way(check) if {
+	check in {"pace", "window"}
+	data.acm.pod.about_to_go
 }
 
 # METADATA

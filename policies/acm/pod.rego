@@ -14,6 +14,6 @@ dead if {
 # METADATA
 # title: The pod's node is about to go
 # description: >
-#   Within ten minutes, whether the pod is ready for that or not. A leader then waits for no other pod, or it would be
-#   stopped before it has handed over.
+#   Within ten minutes, whether the pod is ready for that or not. Preferences then give way. A leader waits for no other pod,
+#   or it would be stopped before it has handed over.
 about_to_go if input.operation.deadline <= input.now + 600

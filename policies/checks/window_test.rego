@@ -156,3 +156,20 @@ test_an_unknown_hour_is_in_no_window if {
 	down := object.union(w.input, {"target": {"down": true, "goes_down": false}})
 	window.defer == set() with input as json.remove(down, ["now"])
 }
+
+noon := time.parse_rfc3339_ns("2025-12-01T12:00:00+01:00") / 1000000000
+
+drained(seconds, spec) := ask({"allow": [nights]}, "2025-12-01T12:00:00+01:00", object.union({"operation": {"type": "disruption", "deadline": noon + seconds}}, spec))
+
+test_gives_way_when_the_node_is_about_to_go if {
+	testing.expect(drained(601, {}), "defer", {"window.closed"})
+	testing.expect(drained(600, {}), "approve", set())
+	testing.expect(drained(-5, {}), "approve", set())
+}
+
+test_pace_gives_way_too_and_the_quorum_does_not if {
+	slow := {"options": {"pace": {"soak_seconds": 86400}}, "pods": {"db-0": {"since": noon}}}
+	testing.expect(drained(601, slow), "defer", {"pace.soak", "window.closed"})
+	testing.expect(drained(120, slow), "approve", set())
+	testing.expect(drained(120, {"options": {"quorum": {}}}), "defer", {"quorum.unknown"})
+}

@@ -242,3 +242,13 @@ test_a_world_that_says_nothing_of_a_cap_has_none if testing.expect(
 	}),
 	"approve", set(),
 )
+
+test_a_preference_gives_way_near_a_deadline if {
+	wish := {"code": "a.wish", "message": "rather not", "kind": "preference"}
+	near := {"now": 0, "operation": {"deadline": 600}}
+	testing.expect(decide(set(), {wish}, {true}), "defer", {"a.wish"}) with input as {"now": 0, "operation": {"deadline": 601}}
+	testing.expect(decide(set(), {wish}, {true}), "approve", set()) with input as near
+	testing.expect(decide(set(), {wish}, set()), "defer", {"policy.no_approval"}) with input as near
+	testing.expect(decide(set(), {wish, later}, {true}), "defer", {"a.later"}) with input as near
+	testing.expect(decide({wish}, set(), {true}), "deny", {"a.wish"}) with input as near
+}

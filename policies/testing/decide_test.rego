@@ -18,6 +18,7 @@ outputs(deny, defer, approve) := {"deny": deny, "defer": defer, "approve": appro
 #   - A malformed reason or output becomes the defer `policy.malformed`. A code must match `^[a-z][a-z0-9_]*(\.[a-z0-9_]+)+$`, and a message
 #     must not be empty.
 #   - Reasons in `input.disabled` are dropped, unless they begin with `policy`, `facts`, `bundle` or `acm`.
+#   - So are deferrals of the kind `preference`, in the last ten minutes before `input.operation.deadline`.
 #   - When the spec's `max_unavailable` is spent, a step that costs availability gets `cap.full`, and is not approved.
 #   - `retry_after` is the largest of the reasons. Its default is 5 for a defer, 600 for a deny, and 0 for an approval.
 # custom:
@@ -29,7 +30,7 @@ decide(said) := {
 	"retry_after": retry_after(verdict, reasons),
 } if {
 	deny := {r | some r in members(said.deny); well_formed(r); not disabled(r)}
-	defer := ({r | some r in members(said.defer); well_formed(r); not disabled(r)} | malformed(said)) | unapproved(said)
+	defer := ({r | some r in members(said.defer); well_formed(r); not disabled(r); not yields(r)} | malformed(said)) | unapproved(said)
 	policy := verdict_of(deny, defer)
 	reasons := {"deny": deny, "defer": defer, "approve": set()}[policy] | beyond_cap
 	verdict := capped(policy, beyond_cap)
@@ -63,7 +64,7 @@ capped(verdict, reasons) := "defer" if {
 # description: Only when nothing else objects, so that it does not stand beside real reasons.
 unapproved(said) := {r |
 	not true in said.approve
-	count({x | some x in members(said.defer); well_formed(x); not disabled(x)}) == 0
+	count({x | some x in members(said.defer); well_formed(x); not disabled(x); not yields(x)}) == 0
 	count(malformed(said)) == 0
 	r := {
 		"code": "policy.no_approval",
@@ -126,6 +127,14 @@ disabled(r) if {
 	some name in {r.code, split(r.code, ".")[0]}
 	input.disabled[name]
 	not split(name, ".")[0] in {"policy", "facts", "bundle", "acm"}
+}
+
+# METADATA
+# title: The deferral gives way
+# description: It is a preference, and the pod's node is about to go.
+yields(r) if {
+	r.kind == "preference"
+	data.acm.pod.about_to_go
 }
 
 # METADATA

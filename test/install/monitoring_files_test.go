@@ -81,6 +81,7 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 		"AssentSetStuck":         {causeMetric + `{set="db", stuck="true"}`: ever, causeMetric + `{set="waits", stuck="false"}`: ever},
 		"AssentSetWaiting":       {`assent_operator_set_waiting_since_timestamp_seconds{set="db"}`: ever},
 		"AssentDrainWaiting":     {`assent_operator_node_drain_waiting_since_timestamp_seconds{node="n1"}`: ever},
+		"AssentNodeDeadline":     {heldMetric: ever, deadlineMetric: "60x100"},
 		"AssentClaimNotGrowing":  {`assent_operator_set_claims_pending_since_timestamp_seconds{reason="Growing"}`: ever},
 		"AssentClaimUnusable":    {`assent_operator_set_claims_pending_since_timestamp_seconds{reason="Waiting"}`: ever},
 		"AssentOverrideActive":   {`assent_operator_override_active{set="db"}`: "1x100"},
@@ -117,6 +118,8 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 			`assent_operator_node_drain_waiting_since_timestamp_seconds{node="n1", pod="a", reason="cap.full"}`:    "0x39 stale",
 			`assent_operator_node_drain_waiting_since_timestamp_seconds{node="n1", pod="b", reason="leader.last"}`: "_x41 0x9 stale",
 		}, map[int]int{39: 1, 40: 1, 41: 1, 55: 0}),
+		// The drainer waits for an hour.
+		rulesTest("AssentNodeDeadline", map[string]string{heldMetric: ever, deadlineMetric: "3600x100"}, map[int]int{29: 0, 31: 1}),
 		// The set stalls at minute 10. AssentSetStalled takes over at minute 16, without a gap.
 		rulesTest("AssentSetStuck", map[string]string{
 			causeMetric + `{set="db", stuck="true"}`: ever, `assent_operator_set_stalled_since_timestamp_seconds{set="db"}`: "_x10 600x90",
@@ -141,7 +144,11 @@ func promtool(t *testing.T, rules ruleFile, tests ...any) {
 	require.NoError(t, err, "%s", out)
 }
 
-const causeMetric = "assent_operator_set_cause_since_timestamp_seconds"
+const (
+	causeMetric    = "assent_operator_set_cause_since_timestamp_seconds"
+	heldMetric     = `assent_operator_node_held_since_timestamp_seconds{node="n1", namespace="shop", set="db"}`
+	deadlineMetric = `assent_operator_node_deadline_timestamp_seconds{node="n1"}`
+)
 
 // runbookAlerts gives the runbook's section of each alert.
 func runbookAlerts(t *testing.T) map[string]string {

@@ -55,6 +55,7 @@ func TestEachAlertFiresForItsCauseAndEachPanelShowsSomething(t *testing.T) {
 		`AssentSetStalled{namespace="TENANT", reason="ProgressDeadlineExceeded", set="late"}`,
 		`AssentSetWaiting{namespace="TENANT", reason="gate.closed", set="drained"}`,
 		`AssentDrainWaiting{node="`+node+`"}`,
+		`AssentNodeDeadline{namespace="TENANT", node="`+node+`", set="drained"}`,
 		`AssentClaimNotGrowing{namespace="TENANT", set="small"}`,
 		`AssentClaimUnusable{namespace="TENANT", set="erased"}`,
 		`AssentOverrideActive{namespace="TENANT", set="forced"}`,
@@ -221,7 +222,7 @@ func (w *watched) breakThings(node string) {
 	write(w.T, filepath.Join(w.acm.bundles, "seeing"), "typo.rego", "package apps.seeing\n\napprove if")
 	w.blind.Store(true)
 	w.prints("get lss drained -o json", "have policy gate")
-	w.kubectl("annotate node " + node + " assent.dev/maintenance=temporary")
+	w.kubectl("annotate node " + node + " assent.dev/maintenance=temporary assent.dev/maintenance-deadline=" + time.Now().Format(time.RFC3339))
 }
 
 func (w *watched) mendThings(node string) {

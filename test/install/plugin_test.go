@@ -43,6 +43,9 @@ func TestKubectlAssent(t *testing.T) {
 	for name, story := range stuckSituations {
 		stories["stuck/"+name] = story
 	}
+	for name, story := range nodeStories {
+		stories["nodes/"+name] = story
+	}
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

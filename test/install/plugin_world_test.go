@@ -83,7 +83,7 @@ func newOffice(t *testing.T) *office {
 	o.c = installed(t, o.cp, "crd", "guards", "default")
 	system := newTenant(t, o.cp, o.c)
 	// On a busy machine a leader may lose its Lease and end, and an answer may be late.
-	startOperator(t, o.cp, "default", o.acm, "--acm=gone="+freeAddress(t), "--cluster=prod", "--leader-elect=false", "--evaluate-timeout=30s")
+	startOperator(t, o.cp, "default", o.acm, "--acm=gone="+freeAddress(t), "--cluster=prod", "--leader-elect=false", "--evaluate-timeout=30s", officeDrainer)
 	o.serveLedger(t)
 	o.certificate = askCertificate(t, o.cp)
 

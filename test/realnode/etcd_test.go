@@ -30,15 +30,18 @@ const (
 	sampleNamespace = "sample"
 )
 
-// disruptEtcd runs config/samples/etcd.yaml, with its agents.
-func (f *fixture) disruptEtcd(t *testing.T) {
+// sampleEtcd runs config/samples/etcd.yaml, with its agents, under write load.
+func (f *fixture) sampleEtcd(t *testing.T) *loadedEtcd {
 	sample, err := os.ReadFile(filepath.Join(root, "config", "samples", "etcd.yaml"))
 	require.NoError(t, err)
 	kubectl(t, "create", "namespace", sampleNamespace)
 	create(t, strings.ReplaceAll(string(sample), "namespace: default", "namespace: "+sampleNamespace))
 	f.awaitSet(t, sampleNamespace, "etcd")
-	etcd := f.loadEtcd(t, sampleNamespace)
+	return f.loadEtcd(t, sampleNamespace)
+}
 
+func (f *fixture) disruptEtcd(t *testing.T) {
+	etcd := f.sampleEtcd(t)
 	etcd.part(t, "rollout", func() {
 		restartEtcd(t, "rollout")
 		f.awaitSet(t, sampleNamespace, "etcd")

@@ -54,6 +54,8 @@ func TestRealNodes(t *testing.T) {
 		subtests = []subtest{{"chaos", f.chaos}}
 	case *chartFolder != "":
 		subtests = []subtest{{"charts", f.tryCharts}}
+	case *upgrades:
+		subtests = []subtest{{"maintain", f.maintainAll}}
 	case *powerCuts > 0:
 		subtests = []subtest{{"power_cuts", f.cutPowerOften}}
 	}

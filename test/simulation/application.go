@@ -1,12 +1,15 @@
 package simulation
 
 import (
+	"slices"
 	"sort"
 	"strconv"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/acm/inprocess"
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -24,7 +27,8 @@ const (
 
 // application models a cluster of voters with a leader, and the collectors that tell an ACM of it and of its pods.
 type application struct {
-	w *World
+	w    *World
+	name string
 	// members by pod name. A member exists from its first start until its StatefulPod is gone.
 	members map[string]*member
 	leader  string
@@ -55,8 +59,18 @@ type podState struct {
 	since     time.Time
 }
 
-func newApplication(w *World) *application {
-	return &application{w: w, members: map[string]*member{}, pods: w.API.NewCache(), told: map[string]bool{}, changed: map[string]podState{}}
+func newApplication(w *World, name string) *application {
+	return &application{w: w, name: name, members: map[string]*member{}, pods: w.API.NewCache(), told: map[string]bool{}, changed: map[string]podState{}}
+}
+
+// has says whether a Pod is one of its own. The sets of a world with one application have any names.
+func (a *application) has(pod client.Object) bool {
+	return len(a.w.apps) == 1 || strings.HasPrefix(pod.GetName(), a.name+"-")
+}
+
+// application is the one of that name, or else the first.
+func (w *World) application(name string) *application {
+	return w.apps[max(0, slices.IndexFunc(w.apps, func(a *application) bool { return a.name == name }))]
 }
 
 // forgetPushed makes the next collection tell everything: an ACM that restarted knows nothing.
@@ -103,9 +117,12 @@ func (a *application) deliver() {
 	if v, err := strconv.ParseUint(o.GetResourceVersion(), 10, 64); err == nil {
 		a.seen = max(a.seen, v)
 	}
+	if !a.has(o) {
+		return
+	}
 	c := a.kubernetes()
 	c.At = unix(a.w.Clock.Now())
-	a.w.ACM.Push(namespace, setName, c)
+	a.w.ACM.Push(namespace, a.name, c)
 }
 
 // follow lets the members follow their pods, and elects.
@@ -113,7 +130,9 @@ func (a *application) follow() {
 	now := a.w.Clock.Now()
 	pods := map[string]*corev1.Pod{}
 	for _, p := range objects[*corev1.Pod](a.w, podKind) {
-		pods[p.Name] = p
+		if a.has(p) {
+			pods[p.Name] = p
+		}
 	}
 	statefulPods := map[string]bool{}
 	for _, s := range objects[*v1alpha1.StatefulPod](a.w, statefulPodKind) {
@@ -211,7 +230,7 @@ func (a *application) publish() {
 	c.At = unix(a.w.Clock.Now())
 	c.Reports = append(c.Reports, a.underway.Reports...)
 	a.underway, a.published = nil, a.begun
-	a.w.ACM.Push(namespace, setName, c)
+	a.w.ACM.Push(namespace, a.name, c)
 }
 
 // kubernetes is what the Kubernetes collector has seen.
@@ -220,7 +239,7 @@ func (a *application) kubernetes() inprocess.Changes {
 	rows, have := map[string]*inprocess.Pod{}, map[string]bool{}
 	for _, o := range a.pods.All() {
 		pod, ok := o.(*corev1.Pod)
-		if !ok || pod.Labels[v1alpha1.LabelSet] == "" {
+		if !ok || pod.Labels[v1alpha1.LabelSet] == "" || !a.has(pod) {
 			continue
 		}
 		have[pod.Name] = true

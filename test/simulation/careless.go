@@ -16,6 +16,8 @@ type careless struct {
 	w     *World
 	given int
 	last  map[string]string
+	// defers is the one set whose disruptions it defers; empty for none.
+	defers string
 }
 
 // evaluate approves everything that waits, and more: also what is executing already.
@@ -23,6 +25,13 @@ func (c *careless) evaluate(r *acmv1.EvaluateRequest) *acmv1.EvaluateResponse {
 	answer := &acmv1.EvaluateResponse{SessionId: r.GetSession().GetId(), RequestNumber: r.GetRequestNumber(), TakesOmitted: true}
 	for _, i := range r.GetInstances() {
 		c.given++
+		if i.GetSet() == c.defers && i.GetType() == acmv1.OperationType_OPERATION_TYPE_DISRUPTION {
+			answer.Decisions = append(answer.Decisions, &acmv1.Decision{
+				DecisionId: fmt.Sprintf("careless-%d", c.given), Operation: i.GetOperation(), Pod: i.GetPod(), Stage: i.GetStage(),
+				Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "window.closed", Message: "not now"}},
+			})
+			continue
+		}
 		id := fmt.Sprintf("careless-%d", c.given)
 		if old := c.last[i.GetPod()]; old != "" && c.w.chance(50) {
 			id = old

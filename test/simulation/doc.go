@@ -36,6 +36,13 @@
 // Random seeds rarely notice a broken rule that both the operator and the ACM enforce, or one that needs exact timing, such as
 // a delete that lands after its approval expired. Such rules need tests of their own.
 //
+// # Pools
+//
+// TestPool has several applications on shared nodes, labeled and not, with local, zonal or free volumes. Any of the nodes are marked or
+// drained, in any order. Each comes back a while after it is empty. Beside the other invariants:
+//
+//   - Each node is cleared in the end, or names the pod that holds it. Such a node has no stopped pod, and holds no other node up.
+//
 // # Guarded StatefulSets
 //
 // The seed also chooses pod management, update strategy, retention and the Kubernetes release. Pods also end as Failed, clients

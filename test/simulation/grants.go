@@ -69,7 +69,7 @@ func (v *invariants) knownUp(q chain.Question, name string) bool {
 	for i := range q.State.Pods {
 		told = told || q.State.Pods[i].Name == name && q.State.Pods[i].Ready
 	}
-	for _, o := range v.w.app.pods.Objects(podKind) {
+	for _, o := range v.w.application(q.Application.Name).pods.Objects(podKind) {
 		if o.GetName() == name {
 			return told && readyPod(o.(*corev1.Pod)) && o.GetDeletionTimestamp() == nil
 		}
@@ -85,7 +85,7 @@ func (v *invariants) reserved(l *letter, d *acmv1.Decision, leaving map[string]b
 			others++
 		}
 	}
-	if others >= v.allowed() {
+	if others >= v.allowed(l.question.Application.Name) {
 		v.fail("the ACM approves to %s that %s goes while %d others are leaving", l.from.actor, d.GetPod(), others)
 	}
 }
@@ -96,9 +96,10 @@ func (v *invariants) seen(l *letter, d *acmv1.Decision) {
 	if v.w.policy != "etcd" {
 		return
 	}
+	app := v.w.application(l.question.Application.Name)
 	for _, p := range l.question.State.Pods {
-		if p.Ready && p.Name != d.GetPod() && string(v.w.app.published[p.Name]) < p.Uid {
-			v.fail("the ACM approves to %s that %s goes on facts from before %s was %s: they know %q", l.from.actor, d.GetPod(), p.Name, p.Uid, v.w.app.published[p.Name])
+		if p.Ready && p.Name != d.GetPod() && string(app.published[p.Name]) < p.Uid {
+			v.fail("the ACM approves to %s that %s goes on facts from before %s was %s: they know %q", l.from.actor, d.GetPod(), p.Name, p.Uid, app.published[p.Name])
 		}
 	}
 }

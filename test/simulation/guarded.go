@@ -104,9 +104,11 @@ func (g *guarded) possible(ctx context.Context) []func() {
 		actions = append(actions, func() {
 			// A refusal depends on the objects alone, so a retry makes sense only after a change.
 			g.setDue = false
-			err := kubernetes.SyncStatefulSet(ctx, g.w.API.Client(kubernetes.Controller), g.minor, client.ObjectKeyFromObject(g.set()))
-			if !apierrors.IsForbidden(err) {
-				g.w.nodes.must(err)
+			for _, set := range g.w.API.Objects(kubernetes.StatefulSetKind) {
+				err := kubernetes.SyncStatefulSet(ctx, g.w.API.Client(kubernetes.Controller), g.minor, client.ObjectKeyFromObject(set))
+				if !apierrors.IsForbidden(err) {
+					g.w.nodes.must(err)
+				}
 			}
 		})
 	}

@@ -143,7 +143,7 @@ func (v *invariants) budget(wr apiserver.Write, pod *corev1.Pod, a approved) {
 	wanted, then, others := v.wanted(), v.wantedAt[spod.Spec.Grant.Decision], map[place]bool{}
 	for _, s := range objects[*v1alpha1.StatefulPod](v.w, statefulPodKind) {
 		at := place{s.Spec.Set, s.Spec.Index}
-		if at == (place{spod.Spec.Set, spod.Spec.Index}) || !s.Status.EverAvailable || v.upAt(at) {
+		if s.Spec.Application != spod.Spec.Application || at == (place{spod.Spec.Set, spod.Spec.Index}) || !s.Status.EverAvailable || v.upAt(at) {
 			continue
 		}
 		if v.leaving(s) || wanted[at] && then[at] {
@@ -152,16 +152,17 @@ func (v *invariants) budget(wr apiserver.Write, pod *corev1.Pod, a approved) {
 	}
 	down := 1 + len(others)
 	v.maxDown = max(v.maxDown, down)
-	if allowed := v.allowed(); down > allowed {
+	if allowed := v.allowed(spod.Spec.Application); down > allowed {
 		v.fail("%s takes %s down while %d other pods are down; %d are allowed together", wr.Actor, pod.Name, down-1, allowed)
 	}
-	if v.w.careless != nil || v.w.policy != "etcd" || v.w.app.members[pod.Name] == nil || !v.w.app.members[pod.Name].up {
+	app := v.w.application(spod.Spec.Application)
+	if v.w.careless != nil || v.w.policy != "etcd" || app.members[pod.Name] == nil || !app.members[pod.Name].up {
 		return
 	}
 	// A member that leaves for good is a voter until its Pod is gone, so scale-ins and swaps count like any other step.
-	left := v.w.app.up() - 1
-	if need := v.w.app.majority(); left < need {
-		v.fail("%s takes %s down, which leaves %d of %d members, %d are a majority", wr.Actor, pod.Name, left, len(v.w.app.members), need)
+	left := app.up() - 1
+	if need := app.majority(); left < need {
+		v.fail("%s takes %s down, which leaves %d of %d members, %d are a majority", wr.Actor, pod.Name, left, len(app.members), need)
 	}
 }
 
@@ -181,9 +182,9 @@ func (v *invariants) leaving(s *v1alpha1.StatefulPod) bool {
 }
 
 // allowed is how many pods of the application may be down: what a set says of the application, or else 1.
-func (v *invariants) allowed() int {
+func (v *invariants) allowed(application string) int {
 	for _, s := range objects[*v1alpha1.LiStatefulSet](v.w, setKind) {
-		if s.Spec.ApplicationMaxUnavailable != nil {
+		if s.ApplicationName() == application && s.Spec.ApplicationMaxUnavailable != nil {
 			return int(*s.Spec.ApplicationMaxUnavailable)
 		}
 	}

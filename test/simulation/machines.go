@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -125,11 +127,14 @@ func (n *nodes) place(pod *corev1.Pod) string {
 	for _, p := range objects[*corev1.Pod](n.w, podKind) {
 		taken[p.Spec.NodeName] = true
 	}
+	all = slices.DeleteFunc(all, func(m *corev1.Node) bool {
+		return n.w.closed(m.Name) || !powered(m) || !admits(pod, m.Name) || !n.reaches(pod, m)
+	})
+	if n.w.scatter != 0 {
+		return n.scatter(pod, all)
+	}
 	best := ""
 	for _, m := range all {
-		if n.w.closed(m.Name) || !powered(m) || !admits(pod, m.Name) || !n.reaches(pod, m) {
-			continue
-		}
 		switch {
 		case m.Name == preferred:
 			return m.Name
@@ -138,6 +143,19 @@ func (n *nodes) place(pod *corev1.Pod) string {
 		}
 	}
 	return best
+}
+
+// scatter chooses a node as by chance, and never one with another pod of the same application.
+func (n *nodes) scatter(pod *corev1.Pod, fitting []*corev1.Node) string {
+	for _, p := range objects[*corev1.Pod](n.w, podKind) {
+		if p.Labels["app"] == pod.Labels["app"] {
+			fitting = slices.DeleteFunc(fitting, func(m *corev1.Node) bool { return m.Name == p.Spec.NodeName })
+		}
+	}
+	if len(fitting) == 0 {
+		return ""
+	}
+	return fitting[rand.New(rand.NewPCG(n.w.scatter, uint64(crc32.ChecksumIEEE([]byte(pod.UID))))).IntN(len(fitting))].Name
 }
 
 // unschedulable tells that no node takes the pod, as the scheduler does.

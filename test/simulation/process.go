@@ -66,7 +66,7 @@ func (w *World) startOperator() {
 	api := w.API.Client(p.actor)
 	p.options = chain.Options{
 		Cached: p.cache, Live: api, Writer: api, Clock: w.Clock, Session: p.actor, Term: int64(w.sessions), Asker: p.asker, Timeout: questionTimeout,
-		Nodes: true, RestAtAnySize: w.resting, Inherited: w.Clock.Since(w.orderlySince), Leads: func() bool { return w.sessions == term },
+		Nodes: true, Drainers: w.drainers, RestAtAnySize: w.resting, Inherited: w.Clock.Since(w.orderlySince), Leads: func() bool { return w.sessions == term },
 	}
 	p.options.Guard.Kinds, p.options.Guard.FindPolicy = []schema.GroupVersionKind{kubernetes.StatefulSetKind}, w.findPolicy
 	links, err := chain.New(p.options)
@@ -361,8 +361,8 @@ func (h *acmHooks) notify(ns, application, _ string) {
 	}
 }
 
-func (h *acmHooks) refresh(string, string) {
+func (h *acmHooks) refresh(_, application string) {
 	if h.world != nil {
-		h.world.app.collectNow = true
+		h.world.application(application).collectNow = true
 	}
 }

@@ -91,14 +91,20 @@ type World struct {
 	localDisks bool
 	// zonalDisks: a volume can be used on every node of the zone where it was made.
 	zonalDisks bool
+	// scatter is 0, or decides which node the scheduler prefers for each pod.
+	scatter uint64
+	// drainers are the operator's --drainer.
+	drainers []string
 	// resting: the operator lets blocks rest, as in a large application.
 	resting bool
 	// needEachOther: a pod is Ready only beside a majority that runs.
 	needEachOther bool
 	mail          []*letter
-	app           *application
-	nodes         *nodes
-	watch         *invariants
+	// app is the first of apps.
+	app   *application
+	apps  []*application
+	nodes *nodes
+	watch *invariants
 	// guarded is nil unless the first set is a labeled StatefulSet.
 	guarded *guarded
 	// maxStep is how much time a step takes at most. A larger world does more in the same time.
@@ -130,7 +136,8 @@ func newWorld(seed uint64, policy string, acm *inprocess.ACM, clock *clocktestin
 		Rand: rand.New(rand.NewPCG(seed, 1)), Clock: clock, API: apiserver.New(scheme, clock), ACM: acm, acmUp: true, policy: policy, began: clock.Now(), maxStep: 20 * time.Millisecond,
 	}
 	w.user = w.API.Client("user")
-	w.app = newApplication(w)
+	w.app = newApplication(w, setName)
+	w.apps = []*application{w.app}
 	w.nodes = &nodes{w: w, client: w.API.Client("kubelet"), crashed: map[types.UID]time.Time{}, ends: map[types.UID]time.Time{}}
 	w.watch = newInvariants(w)
 	w.API.Hooks = apiserver.Hooks{Admit: w.admit, Delay: w.delayed, Stored: w.stored, Evict: w.askPDBs}
@@ -244,7 +251,9 @@ func (w *World) possible(ctx context.Context) []func() {
 		actions = append(actions, func() { w.carry(ctx, l) })
 	}
 	actions = append(actions, w.nodes.possible(ctx)...)
-	actions = append(actions, w.app.possible()...)
+	for _, a := range w.apps {
+		actions = append(actions, a.possible()...)
+	}
 	if w.guarded != nil {
 		actions = append(actions, w.guarded.possible(ctx)...)
 	}
@@ -279,7 +288,9 @@ func (w *World) land() {
 func (w *World) restartACM() {
 	w.note("RESTART of the ACM")
 	w.ACM.Restart()
-	w.app.forgetPushed()
+	for _, a := range w.apps {
+		a.forgetPushed()
+	}
 }
 
 // emptyNamespace is the namespace controller: it deletes, one by one, what a terminating namespace holds.
@@ -333,7 +344,10 @@ func (w *World) jump() {
 			due = append(due, p.due()...)
 		}
 	}
-	due = append(due, w.app.due(), w.nodes.due())
+	for _, a := range w.apps {
+		due = append(due, a.due())
+	}
+	due = append(due, w.nodes.due())
 	sort.Slice(due, func(a, b int) bool { return due[a].Before(due[b]) })
 	for _, at := range due {
 		if at.After(w.Clock.Now()) {

@@ -26,6 +26,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/clock"
@@ -244,7 +245,8 @@ type process struct {
 	listener net.Listener
 	web      []page
 	// sets is nil without a console.
-	sets *console.Sets
+	sets  *console.Sets
+	nodes *console.Nodes
 }
 
 func newProcess(o serveOptions, config *rest.Config, newID func() string, decisions io.Writer, log logr.Logger) (*process, error) {
@@ -314,9 +316,13 @@ func (p *process) addConsole(config *rest.Config, o console.Options) (http.Handl
 	if err != nil {
 		return nil, fmt.Errorf("creating the console's Kubernetes client: %w", err)
 	}
-	p.sets = console.NewSets(objects)
+	names, err := metadata.NewForConfig(config)
+	if err != nil {
+		return nil, fmt.Errorf("creating the console's Kubernetes client: %w", err)
+	}
+	p.sets, p.nodes = console.NewSets(objects), console.NewNodes(names)
 	p.pods.KeepImages()
-	o.Server, o.Bundles, o.Peers, o.Sets, o.Images = p.server, p.teams, p.peers, p.sets, p.pods.Images
+	o.Server, o.Bundles, o.Peers, o.Sets, o.Nodes, o.Images = p.server, p.teams, p.peers, p.sets, p.nodes, p.pods.Images
 	views := console.New(o)
 	views.Register(p.grpc)
 	return views.Handler(), nil
@@ -413,6 +419,7 @@ func (p *process) run(ctx context.Context) error {
 	}
 	if p.sets != nil {
 		part("the watch of LiStatefulSets", func() error { return p.sets.Run(inner) })
+		part("the watch of Nodes", func() error { return p.nodes.Run(inner) })
 	}
 	part("the watch of Policies", func() error { return p.teams.Run(inner) })
 	part("the watch of pods", func() error { return p.pods.Run(inner) })

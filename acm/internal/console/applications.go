@@ -128,7 +128,7 @@ func (c *Console) merged(answers []answer, warnings []string) (json.RawMessage, 
 		return cmp.Or(a.urgency()-b.urgency(), a.since().Compare(b.since()),
 			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Cluster, b.Cluster))
 	})
-	return json.Marshal(map[string]any{"applications": all, "warnings": append(warnings, c.o.Sets.notes()...)})
+	return json.Marshal(map[string]any{"applications": all, "nodes": c.o.Nodes.rows(), "warnings": append(warnings, c.o.Sets.notes()...)})
 }
 
 type operation struct {

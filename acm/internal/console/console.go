@@ -25,7 +25,7 @@ import (
 //go:embed page
 var embedded embed.FS
 
-// Options of a Console. Candidate, Peers, Sets and Images are optional.
+// Options of a Console. Candidate, Peers, Sets, Nodes and Images are optional.
 type Options struct {
 	Server  *server.Server
 	Bundles Bundles
@@ -35,7 +35,8 @@ type Options struct {
 	Peers     *peers.Set
 	Clock     clock.WithTicker
 	// Sets is the only source of causes and ways out.
-	Sets *Sets
+	Sets  *Sets
+	Nodes *Nodes
 	// Images gives an application's images by pod and container.
 	Images func(namespace, application string) map[string]map[string]string
 }

@@ -118,13 +118,21 @@ func (b *Batch) isDrained(pod string) bool {
 	return b.drained[pod]
 }
 
-// sameType are the pods with an instance of the type that is not denied, sorted.
+// sameType are the pods with an instance of the type that is not denied, sorted. A pod that has left a node which others still have to
+// leave is none of them: it may stay down until they have.
 func (b *Batch) sameType(t Type) []string {
 	if b.waiting == nil {
 		b.waiting = map[Type][]string{}
+		toLeave := map[string]bool{}
+		for i := range b.State.Instances {
+			if in := &b.State.Instances[i]; in.Type == Disruption && in.Node != "" && !in.State.InFlight() {
+				toLeave[in.Node] = true
+			}
+		}
 		for i := range b.State.Instances {
 			in := &b.State.Instances[i]
-			if in.State != Denied {
+			hasLeft := in.Type == Disruption && (in.State == Holds || in.State == Verifying)
+			if in.State != Denied && (!hasLeft || !toLeave[in.Node]) {
 				b.waiting[in.Type] = append(b.waiting[in.Type], in.Pod)
 			}
 		}

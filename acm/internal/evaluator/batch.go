@@ -252,7 +252,11 @@ func (b *batch) record(i *decision.Instance, d *decision.Decision, unknown strin
 			d.RetryAfter = decision.DenyRetry
 		}
 	default:
-		b.cached[i.Step] = &cachedResult{decision: *d, until: now.Add(d.RetryAfter), unknown: unknown, round: b.round}
+		until := now.Add(d.RetryAfter)
+		if near := i.Deadline.Add(-decision.NearDeadline); near.After(now) && near.Before(until) {
+			until = near
+		}
+		b.cached[i.Step] = &cachedResult{decision: *d, until: until, unknown: unknown, round: b.round}
 	}
 }
 

@@ -48,7 +48,7 @@ func (b Bound) Parameters(ctx context.Context, q *decision.Question, s *facts.Sn
 
 // judge is what a policy says, in its mode and above the floor.
 func judge(ctx context.Context, p Policy, q *decision.Question, s *facts.Snapshot) decision.Judgement {
-	j := decision.Combine(p.Evaluate(ctx, q, s), q.Disabled)
+	j := decision.Combine(q.GiveWay(p.Evaluate(ctx, q, s)), q.Disabled)
 	q.MarkFinal(j.Reasons)
 	b, _ := p.(Bound)
 	if b.Observe {
@@ -62,7 +62,7 @@ func judge(ctx context.Context, p Policy, q *decision.Question, s *facts.Snapsho
 	own.Take(b.Floor.Options(q.OptionsKey()))
 	said := b.Floor.Evaluate(ctx, &own, s)
 	said.Approve = true // a floor only objects
-	return j.Above(decision.Combine(said, own.Disabled))
+	return j.Above(decision.Combine(own.GiveWay(said), own.Disabled))
 }
 
 // Failing is a policy that answers everything with one fault. Mode Observe records that, and still asks the floor.

@@ -38,6 +38,7 @@ const someNamespace = "helm-namespace"
 // templating turns a manifest into a template.
 var templating = strings.NewReplacer(
 	"spec:\n  maxUnavailable: 1\n", "spec:\n  maxUnavailable: {{ if .Values.lastNode }}100%{{ else }}1{{ end }}\n", // as config/components/last-node
+	"'!(request.userInfo.username in [])'", `{{ .Values.neverHold | default list | toJson | printf "!(request.userInfo.username in %s)" | toJson }}`,
 	"{{", `{{"{{"}}`, // Rego has double braces of its own
 	": "+someNamespace+"\n", ": {{ .Release.Namespace | quote }}\n", // a namespace may be called "no" or "123"
 	someNamespace, "{{ .Release.Namespace }}",
@@ -47,6 +48,9 @@ var templating = strings.NewReplacer(
 var setting = regexp.MustCompile(`- expression: (.+)(\n +name: (statefulSetControllers|otherControllers)\n)`)
 
 const keptSetting = "- expression: {{ include \"assent.setting\" `$3` | default `$1` }}$2"
+
+// fromNodes lets an operator in the host's network reach the ACM, as config/components/host-network does.
+const fromNodes = "  ingress:\n{{- if .Values.hostNetwork }}\n  - ports: [{port: grpc}]\n{{- end }}\n"
 
 func chart(root string, o Options) (files, error) {
 	f := files{"Chart.yaml": fmt.Sprintf(chartFile, o.semver(), o.Version)}
@@ -78,6 +82,7 @@ func chart(root string, o Options) (files, error) {
 			f[name] = setting.ReplaceAllString(templating.Replace(text), keptSetting)
 		}
 	}
+	f["templates/assent-acm.networkpolicy.yaml"] = strings.Replace(f["templates/assent-acm.networkpolicy.yaml"], "  ingress:\n", fromNodes, 1)
 	var errValues, errSchema error
 	f["values.yaml"], errValues = values(o, deployments)
 	f["values.schema.json"], errSchema = valuesSchema()

@@ -32,6 +32,21 @@ podSecrets: true
 # Whether a drain may take the last replicas of the operator and the ACM, as in a cluster that sleeps at night.
 lastNode: false
 
+# What drains nodes here, each as the operator's --drainer: gke, or "karpenter,wait=1h".
+drainers: []
+
+# The users whose evictions and deletes are never held.
+neverHold: []
+
+# The port of the operator's webhooks. GKE's private clusters need 10250.
+webhookPort: 9443
+
+# Whether the operator uses its node's network, for an API server that cannot reach pods.
+hostNetwork: false
+
+# As in a Pod, for both images.
+imagePullSecrets: []
+
 # ServiceMonitors, alerts and a dashboard. They need the CRDs of the Prometheus Operator, and the labels that it selects.
 monitoring:
   enabled: false
@@ -101,7 +116,11 @@ func valuesSchema() (string, error) {
 			"runbookURL": fields{"type": "string", "pattern": `^(https?://[^\s#]+)?$`},
 		}),
 		"console":    closed(fields{"enabled": flag}),
-		"podSecrets": flag, "lastNode": flag,
+		"podSecrets": flag, "lastNode": flag, "hostNetwork": flag,
+		"drainers":         fields{"type": "array", "items": matching(`^[^$]+$`)},
+		"neverHold":        fields{"type": "array", "items": matching(`^[!-~]([ -~]*[!-~])?$`)},
+		"webhookPort":      fields{"type": "integer", "minimum": 1024, "maximum": 65535},
+		"imagePullSecrets": schemaOf(reflect.TypeFor[[]corev1.LocalObjectReference]()),
 	}), "", " ")
 	return string(text) + "\n", err
 }

@@ -71,6 +71,33 @@ func TestValues(t *testing.T) {
 			}
 		}
 	})
+	t.Run("drainers", func(t *testing.T) {
+		require.Subset(t, podIn(t, render(t, `drainers: [gke, "karpenter,wait=1h"]`), "assent-operator").Containers[0].Args, []string{"--drainer=gke", "--drainer=karpenter,wait=1h"})
+	})
+	t.Run("each component has a value that does the same", func(t *testing.T) {
+		specs := func(objects []*object) map[string]any {
+			all := map[string]any{}
+			for _, o := range objects {
+				if o.GetKind() != "Namespace" && o.GetKind() != "CustomResourceDefinition" {
+					text, err := json.Marshal([]any{o.Object["spec"], o.Object["webhooks"]})
+					require.NoError(t, err)
+					all[o.GetKind()+" "+o.GetName()] = strings.ReplaceAll(string(text), `\"`, "'")
+				}
+			}
+			return all
+		}
+		plain := specs(render(t, `{}`))
+		for component, values := range map[string]string{
+			"webhook-port": `webhookPort: 10250`, "host-network": `hostNetwork: true`, "pull-secrets": `imagePullSecrets: [{name: assent-registry}]`,
+			"never-hold": `neverHold: ["system:serviceaccount:platform:emergency-drain"]`,
+		} {
+			built, err := overlay{Options: release, layer: "all", component: "components/" + component, namespace: "no"}.build(root)
+			require.NoError(t, err)
+			rendered := specs(render(t, values))
+			require.NotEqual(t, plain, rendered, component)
+			require.Equal(t, specs(built), rendered, component)
+		}
+	})
 	t.Run("files stay text", func(t *testing.T) {
 		want := map[string]string{".manifest": "{}", "no": "", "data.json": "1.10", "a/data.json": " {{ fail 1 }}\n---\nkind: <no value>\r\n\t\"ü\\\n\n"}
 		text, err := json.Marshal(want)

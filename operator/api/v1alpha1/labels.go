@@ -59,6 +59,12 @@ const (
 	AnnotationAnswered = "assent.dev/answered"
 	// AnnotationMaintenanceStatus on a Node: the answer to a maintenance request, as JSON.
 	AnnotationMaintenanceStatus = "assent.dev/maintenance-status"
+	// AnnotationTurn on a Node: while it is being emptied, its place among such nodes, its deadline and who holds it, as JSON.
+	AnnotationTurn = "assent.dev/turn"
+	// AnnotationMaintain on a Node: how far `kubectl assent maintain` has come with it, as JSON. A taint with this key keeps pods away.
+	AnnotationMaintain = "assent.dev/maintain"
+	// AnnotationFreed on a Node: who freed it last with `kubectl assent override`, when and why.
+	AnnotationFreed = "assent.dev/freed"
 	// GateInService on a Pod: the readiness gate for spec.trafficDrain. It is a Pod condition, not an annotation.
 	GateInService = "assent.dev/in-service"
 	// AnnotationAbandoned on a Pod: changes the resourceVersion, so that a late delete fails its precondition.

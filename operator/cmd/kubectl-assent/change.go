@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -105,8 +108,9 @@ func (p *plugin) undo() *cobra.Command {
 
 func (p *plugin) override() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "override SET (--check CHECK | --force OPERATION) --reason TEXT", Short: "Get past a policy for a while, with your name and your reason on record",
-		Example: "  kubectl assent override db --check quorum --reason 'the disk is full'\n  kubectl assent override db --end",
+		Use: "override (SET (--check CHECK | --force OPERATION) | node/NODE) --reason TEXT", Short: "Get past a policy for a while, with your name and your reason on record",
+		Example: "  kubectl assent override db --check quorum --reason 'the disk is full'\n  kubectl assent override db --end\n" +
+			"  kubectl assent override node/n1 --reason 'the rack loses power'",
 	}
 	var o change.Override
 	f := cmd.Flags()
@@ -118,7 +122,7 @@ func (p *plugin) override() *cobra.Command {
 	end := f.Bool("end", false, "remove the override")
 	complete(cmd, "pod", p.names("", statefulPods))
 	complete(cmd, "force", p.names("", operations))
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
+	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
 		switch {
 		case *end && (len(o.Checks)+len(o.Pods) > 0 || o.Force != ""):
 			return "", errors.New("--end removes the whole override; leave --check, --force and --pod out")
@@ -127,4 +131,38 @@ func (p *plugin) override() *cobra.Command {
 		}
 		return e.Override(ctx, set, o)
 	})
+	return p.alsoFreesNodes(cmd, &o.Reason)
+}
+
+// alsoFreesNodes lets override take node/NAME in place of a set.
+func (p *plugin) alsoFreesNodes(cmd *cobra.Command, reason *string) *cobra.Command {
+	ofSet := cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 1 && strings.HasPrefix(args[0], "node/") {
+			return nil
+		}
+		return oneSet(cmd, args)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		name, isNode := strings.CutPrefix(args[0], "node/")
+		switch {
+		case !isNode:
+			return ofSet(cmd, args)
+		case len(validation.IsDNS1123Subdomain(name)) > 0:
+			return fmt.Errorf("%.80q is no name of a node; see: kubectl get nodes", name)
+		case slices.ContainsFunc([]string{"check", "force", "pod", "for", "end"}, cmd.Flags().Changed):
+			return errors.New("a node is freed at once, and of all its pods; give only --reason")
+		}
+		conn, err := p.connect()
+		if err != nil {
+			return err
+		}
+		e, before := p.editor(cmd, conn, cmd.Flag("dry-run").Value.String() == "true")
+		said, err := e.FreeNode(cmd.Context(), name, *reason)
+		if err == nil {
+			_, err = fmt.Fprintln(screen.Cleaned(p.out), before+said)
+		}
+		return err
+	}
+	return cmd
 }

@@ -91,6 +91,8 @@ const (
 	ReasonNotDone = "NotDone"
 	// ReasonPodLost on a StatefulPod: warning. Somebody else removed the Pod.
 	ReasonPodLost = "PodLost"
+	// ReasonTakenByForce on a StatefulPod: warning. The Pod went without an approval, while it waited to leave its node.
+	ReasonTakenByForce = "TakenByForce"
 	// ReasonPodWaits on a StatefulPod or StatefulSet: warning. A Pod cannot be created yet.
 	ReasonPodWaits = "PodWaits"
 	// ReasonProgressDeadlineExceeded on a set: warning. A step takes too long. The message names the pod and who can help: application
@@ -143,6 +145,7 @@ var plain = map[string]struct{ kind, action string }{
 	ReasonActionFailed:             {corev1.EventTypeWarning, "Call"},
 	ReasonUndoAbandoned:            {corev1.EventTypeWarning, "Call"},
 	ReasonPodLost:                  {corev1.EventTypeWarning, "Observe"},
+	ReasonTakenByForce:             {corev1.EventTypeWarning, "Observe"},
 	ReasonPodWaits:                 {corev1.EventTypeWarning, "CreatePod"},
 	ReasonProgressDeadlineExceeded: {corev1.EventTypeWarning, "Observe"},
 	ReasonMaintenanceWaiting:       {corev1.EventTypeNormal, "Answer"},

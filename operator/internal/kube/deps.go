@@ -1,6 +1,8 @@
 package kube
 
 import (
+	"sync/atomic"
+
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -11,7 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/traces"
 )
 
-// Deps is what every controller is made of. All fields but Targets, Traces, Actions, WholeUpTo, Nodes and Parallel are needed.
+// Deps is what every controller is made of. All fields but Targets, Traces, Actions, WholeUpTo, Nodes, NoTurns and Parallel are needed.
 type Deps struct {
 	// Cached reads lag arbitrarily; nothing that must be right depends on them.
 	Cached client.Reader
@@ -40,6 +42,8 @@ type Deps struct {
 	WholeUpTo int
 	// Nodes may be read; otherwise nothing is known of any.
 	Nodes bool
+	// NoTurns is nil where nodes take no turns, and true while the API server refuses to store them.
+	NoTurns *atomic.Bool
 	// Parallel is how many calls that do not depend on each other may be under way at once; up to 1: they are made in order.
 	Parallel int
 }

@@ -51,6 +51,9 @@ const OfNoSet Group = "set/"
 // OfApplication are the objects of an application. Its sets are among them, though they have no such label.
 func OfApplication(name string) Group { return Group("application/" + name) }
 
+// AboutNode are the Operations that take pods off a node.
+func AboutNode(name string) Group { return Group("node/" + name) }
+
 func ofBlock(name string) Group { return Group("block/" + name) }
 
 // groups are those that the labels name, the smallest first.
@@ -72,6 +75,9 @@ func groupsOf(o client.Object) []string {
 	names := groups(labels.Set(o.GetLabels()).Lookup)
 	if set, ok := o.(*v1alpha1.LiStatefulSet); ok {
 		names = append(names, string(OfApplication(set.ApplicationName())))
+	}
+	if op, ok := o.(*v1alpha1.Operation); ok && op.Spec.Target.Node != "" {
+		names = append(names, string(AboutNode(op.Spec.Target.Node)))
 	}
 	if o.GetLabels()[v1alpha1.LabelSet] == "" {
 		names = append(names, string(OfNoSet))

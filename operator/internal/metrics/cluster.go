@@ -38,7 +38,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 // Cluster tells what waits in the cluster. It reads the statuses at each scrape, so no series outlives its object, and the
-// times are the same after a restart. A metric has at most two series for each set or node. Safe for concurrent use.
+// times are the same after a restart. A metric has only a few series for each set or node. Safe for concurrent use.
 type Cluster struct {
 	// Targeted lists the StatefulSets that Policies select. It may be nil.
 	Targeted func(ctx context.Context, namespace string) ([]client.Object, error)
@@ -56,7 +56,7 @@ func NewCluster(cache client.Reader, nodes bool, guarded ...schema.GroupVersionK
 
 // Describe lists the metrics.
 func (c *Cluster) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{stateDesc, causeDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, wouldDesc, drainDesc} {
+	for _, d := range []*prometheus.Desc{stateDesc, causeDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, wouldDesc, drainDesc, heldDesc, deadlineDesc} {
 		ch <- d
 	}
 }
@@ -86,6 +86,7 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 	for node, w := range drainWaits(operations.Items, nodes.Items) {
 		c.send(ch, drainDesc, w, node)
 	}
+	c.collectTurns(ch, nodes.Items)
 }
 
 // collectGuards also tells of a workload that has asked and got no stand-in. One that is observed has not asked.

@@ -26,6 +26,8 @@ type Metrics struct {
 	overrides   *prometheus.GaugeVec
 	leading     prometheus.Gauge
 	guardsEnded *prometheus.CounterVec
+	blocked     *prometheus.CounterVec
+	forced      *prometheus.CounterVec
 
 	codes codes
 
@@ -50,6 +52,8 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 			Namespace: "assent", Subsystem: "operator", Name: "leading", Help: "1 while this replica is the leader.",
 		}),
 		guardsEnded:   counter("guards_ended_total", "GuardEnded events. The cause is guard (no policy now), held (another policy or ACM while a step was held) or policy (while none was).", "cause"),
+		blocked:       counter("node_blocked_seconds_total", "Seconds for which the set has kept a node from becoming empty, summed over nodes. Waiting for a node's turn does not count.", "namespace", "set", "reason"),
+		forced:        counter("pods_taken_by_force_total", "Pods that went without an approval, while they waited to leave their node.", "namespace", "set"),
 		byApplication: map[string]map[InstanceKey]int{},
 	}
 	for _, cause := range []string{causeGuard, causeHeld, causePolicy} { // increase() misses a series' first value
@@ -58,7 +62,7 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 	if reg == nil {
 		return m, nil
 	}
-	for _, c := range []prometheus.Collector{m.decisions, m.instances, m.grants, m.acts, m.writes, m.requests, m.up, m.unavailable, m.overrides, m.leading, m.guardsEnded} {
+	for _, c := range []prometheus.Collector{m.decisions, m.instances, m.grants, m.acts, m.writes, m.requests, m.up, m.unavailable, m.overrides, m.leading, m.guardsEnded, m.blocked, m.forced} {
 		if err := reg.Register(c); err != nil {
 			return nil, fmt.Errorf("registering a metric: %w", err)
 		}
@@ -131,7 +135,18 @@ func (m *Metrics) Override(namespace, set string, active bool) {
 func (m *Metrics) ForgetSet(namespace, set string) {
 	m.unavailable.DeleteLabelValues(namespace, set)
 	m.overrides.DeleteLabelValues(namespace, set)
+	m.forced.DeleteLabelValues(namespace, set)
+	m.blocked.DeletePartialMatch(prometheus.Labels{"namespace": namespace, "set": set})
 }
+
+// Blocked counts time for which a set has held one node.
+func (m *Metrics) Blocked(namespace, set, code string, seconds float64) {
+	m.blocked.WithLabelValues(namespace, set, m.codes.label(code)).Add(max(0, seconds))
+	m.forced.WithLabelValues(namespace, set) // increase() misses a series' first value
+}
+
+// TakenByForce counts a pod that went while it was held.
+func (m *Metrics) TakenByForce(namespace, set string) { m.forced.WithLabelValues(namespace, set).Inc() }
 
 // Causes of guards_ended_total.
 const causeGuard, causeHeld, causePolicy = "guard", "held", "policy"

@@ -493,6 +493,13 @@ const (
 	// The policy approves the drain, and an admission rule of the cluster refuses the eviction. It is tried again.
 	// Given by: operator.
 	ReasonCode_REASON_CODE_EVICTION_REFUSED ReasonCode = 52
+	// Several nodes are being emptied, and the turn of this pod's node has not come. The Node's annotation `assent.dev/turn` names
+	// the node before it, or the pod that holds it.
+	// Given by: operator.
+	ReasonCode_REASON_CODE_NODE_TURN ReasonCode = 53
+	// The policy approves. The pod stops once the other applications on its node are approved too.
+	// Given by: operator.
+	ReasonCode_REASON_CODE_NODE_OTHERS ReasonCode = 54
 	// The maintenance mark or its deadline is unreadable. The message says what to write.
 	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_INVALID ReasonCode = 40
@@ -549,6 +556,8 @@ var (
 		50: "REASON_CODE_CAP_PREPARING",
 		51: "REASON_CODE_ACTION_FAILED",
 		52: "REASON_CODE_EVICTION_REFUSED",
+		53: "REASON_CODE_NODE_TURN",
+		54: "REASON_CODE_NODE_OTHERS",
 		40: "REASON_CODE_MAINTENANCE_INVALID",
 		41: "REASON_CODE_MAINTENANCE_UNDERWAY",
 		42: "REASON_CODE_MAINTENANCE_SCHEDULABLE",
@@ -593,6 +602,8 @@ var (
 		"REASON_CODE_CAP_PREPARING":           50,
 		"REASON_CODE_ACTION_FAILED":           51,
 		"REASON_CODE_EVICTION_REFUSED":        52,
+		"REASON_CODE_NODE_TURN":               53,
+		"REASON_CODE_NODE_OTHERS":             54,
 		"REASON_CODE_MAINTENANCE_INVALID":     40,
 		"REASON_CODE_MAINTENANCE_UNDERWAY":    41,
 		"REASON_CODE_MAINTENANCE_SCHEDULABLE": 42,
@@ -4599,7 +4610,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x0fVERDICT_APPROVE\x10\x01\x1a\v\xf2\x81\x19\aapprove\x12\x1c\n" +
 	"\rVERDICT_DEFER\x10\x02\x1a\t\xf2\x81\x19\x05defer\x12\x1a\n" +
-	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xf3\x10\n" +
+	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xcb\x11\n" +
 	"\n" +
 	"ReasonCode\x12\x1b\n" +
 	"\x17REASON_CODE_UNSPECIFIED\x10\x00\x126\n" +
@@ -4641,7 +4652,9 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x17REASON_CODE_SESSION_NEW\x10\"\x1a\x0f\xf2\x81\x19\vsession.new\x120\n" +
 	"\x19REASON_CODE_CAP_PREPARING\x102\x1a\x11\xf2\x81\x19\rcap.preparing\x120\n" +
 	"\x19REASON_CODE_ACTION_FAILED\x103\x1a\x11\xf2\x81\x19\raction.failed\x126\n" +
-	"\x1cREASON_CODE_EVICTION_REFUSED\x104\x1a\x14\xf2\x81\x19\x10eviction.refused\x12<\n" +
+	"\x1cREASON_CODE_EVICTION_REFUSED\x104\x1a\x14\xf2\x81\x19\x10eviction.refused\x12(\n" +
+	"\x15REASON_CODE_NODE_TURN\x105\x1a\r\xf2\x81\x19\tnode.turn\x12,\n" +
+	"\x17REASON_CODE_NODE_OTHERS\x106\x1a\x0f\xf2\x81\x19\vnode.others\x12<\n" +
 	"\x1fREASON_CODE_MAINTENANCE_INVALID\x10(\x1a\x17\xf2\x81\x19\x13maintenance.invalid\x12>\n" +
 	" REASON_CODE_MAINTENANCE_UNDERWAY\x10)\x1a\x18\xf2\x81\x19\x14maintenance.underway\x12D\n" +
 	"#REASON_CODE_MAINTENANCE_SCHEDULABLE\x10*\x1a\x1b\xf2\x81\x19\x17maintenance.schedulable\x12@\n" +

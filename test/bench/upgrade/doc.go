@@ -5,11 +5,12 @@
 // # Fleets
 //
 // An application is a StatefulSet of 3 to 6 pods that needs a majority. Its PDB allows exactly what it can spare, and so do its
-// cap and its policy. A labeled set keeps its PDB. Pods have no volumes, and prefer to spread over zones and nodes.
+// cap and its policy. A labeled set keeps its PDB. Pods prefer to spread over zones and nodes.
 //
 //   - ready: a Ready member has caught up. The label names the policy default.
 //   - lagging: in every fifth application, members catch up some time after they are Ready. They report that over HTTP, and
 //     their label names a Policy with the collector http and the check caught_up.
+//   - zonal and local: as ready, but each pod has a volume that only its zone, or only its node, can use.
 //
 // # Ways
 //
@@ -18,10 +19,11 @@
 //   - pdb-node runs kubectl drain on one node after another, zone by zone. Operator and ACM do not run.
 //   - pdb-zone cordons a zone, and runs kubectl drain on all its nodes at once.
 //   - label-node and label-zone do the same with labeled sets.
-//   - recommended follows "Upgrade a node pool" in docs/nodes.md.
+//   - recommended marks a whole zone, and drains each node once it is Clear.
+//   - maintain runs kubectl assent maintain, with a third of the nodes at most.
 //
 // In all ways a node returns as soon as it is drained, and nothing waits for pods before the next node or zone.
-// A reboot takes no time by default: that would favor the ways that take a zone, and hide the label's cost.
+// Without volumes a reboot takes no time by default: that would favor the ways that take a zone, and hide the label's cost.
 // A drain that fails or leaves a pod is repeated and counted.
 //
 // # Method

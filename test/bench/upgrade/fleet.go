@@ -20,10 +20,12 @@ import (
 const (
 	ready   = "ready"
 	lagging = "lagging"
+	zonal   = "zonal"
+	local   = "local"
 )
 
 // Fleets are the names of all fleets.
-var Fleets = []string{ready, lagging}
+var Fleets = []string{ready, lagging, zonal, local}
 
 const laggingPolicy = "lagging"
 
@@ -47,7 +49,7 @@ func applications(fleet string, n int) []application {
 }
 
 // objects leaves out a Service, because endpoints cannot have loopback addresses.
-func (a application) objects() []client.Object {
+func (a application) objects(fleet string) []client.Object {
 	selector := &metav1.LabelSelector{MatchLabels: a.Labels()}
 	template := a.Template(testbed.Image(1))
 	for _, key := range []string{corev1.LabelTopologyZone, corev1.LabelHostname} {
@@ -55,10 +57,14 @@ func (a application) objects() []client.Object {
 			TopologyKey: key, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: selector,
 		})
 	}
+	var claims []corev1.PersistentVolumeClaim
+	if hasVolumes(fleet) {
+		claims = append(claims, corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: "data"}, Spec: claimSpec()})
+	}
 	return []client.Object{
 		&appsv1.StatefulSet{ObjectMeta: a.Meta(), Spec: appsv1.StatefulSetSpec{
 			ServiceName: a.Name, Replicas: ptr.To(int32(a.Replicas)), Selector: selector, Template: template,
-			PodManagementPolicy: appsv1.ParallelPodManagement,
+			PodManagementPolicy: appsv1.ParallelPodManagement, VolumeClaimTemplates: claims,
 		}},
 		&policyv1.PodDisruptionBudget{ObjectMeta: a.Meta(), Spec: policyv1.PodDisruptionBudgetSpec{
 			MaxUnavailable: ptr.To(intstr.FromInt(a.MaxUnavailable)), Selector: selector,
@@ -75,8 +81,12 @@ func (t *turn) createFleet(ctx context.Context) error {
 	if err := testbed.Poll(ctx, t.taintedNode); err != nil {
 		return err
 	}
-	for _, app := range t.apps {
-		for _, o := range app.objects() {
+	for n, app := range t.apps {
+		objects := app.objects(t.Fleet)
+		if hasVolumes(t.Fleet) {
+			objects = append(app.volumes(t.Fleet, n, t.o.Nodes), objects...)
+		}
+		for _, o := range objects {
 			if err := t.bed.Client.Create(ctx, o); err != nil {
 				return fmt.Errorf("creating %T %s: %w", o, app.Name, err)
 			}
@@ -94,6 +104,9 @@ func (t *turn) createFleet(ctx context.Context) error {
 }
 
 func (t *turn) guard(ctx context.Context) error {
+	if _, err := t.bed.BuildPlugin(ctx); err != nil {
+		return err
+	}
 	product := testbed.Product{Bed: t.bed}
 	if err := product.Start(ctx); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"assent.dev/assent/test/bench/testbed"
 )
@@ -16,6 +17,8 @@ type Sample struct {
 	Counts
 	// FailedDrains is how often kubectl drain had to be repeated.
 	FailedDrains int
+	// Bound is the least time of any way.
+	Bound time.Duration
 }
 
 func (s Sample) title() string { return fmt.Sprintf("round %d, %s, %s", s.Round+1, s.Fleet, s.Way) }
@@ -52,7 +55,9 @@ func (r Report) ratios(fleet, way, peer string) []float64 {
 }
 
 // String is Markdown: a table for each fleet, then the targets.
-func (r Report) String() string { return r.table(ready) + r.table(lagging) + r.targets() }
+func (r Report) String() string {
+	return r.table(ready) + r.table(lagging) + r.table(zonal) + r.table(local) + r.targets()
+}
 
 func (r Report) table(fleet string) string {
 	ways := slices.DeleteFunc(slices.Clone(Ways), func(way string) bool { return len(r.rounds(fleet, way)) == 0 })
@@ -76,6 +81,7 @@ func (r Report) table(fleet string) string {
 		})
 	}
 	addEach("seconds", "%.1f", func(s Sample) float64 { return s.Wall.Seconds() })
+	addEach("the bound, in seconds", "%.0f", func(s Sample) float64 { return s.Bound.Seconds() })
 	for _, peer := range []string{pdbNode, pdbZone} {
 		if slices.Contains(ways, peer) {
 			add("of "+peer+"'s time", "%.2f", func(way string) []float64 { return r.ratios(fleet, way, peer) })
@@ -86,6 +92,7 @@ func (r Report) table(fleet string) string {
 	addEach("pods stopped", "%.0f", func(s Sample) float64 { return float64(s.Stopped) })
 	addEach("drains repeated", "%.0f", func(s Sample) float64 { return float64(s.FailedDrains) })
 	addEach("writes of Assent", "%.0f", func(s Sample) float64 { return float64(s.Requests.Own(testbed.Write)) })
+	addEach("for each pod stopped", "%.1f", func(s Sample) float64 { return float64(s.Requests.Own(testbed.Write)) / float64(max(1, s.Stopped)) })
 	for _, p := range []testbed.Process{testbed.Operator, testbed.ACM, testbed.APIServer} {
 		addEach("CPU seconds: "+string(p), "%.1f", func(s Sample) float64 { return s.CPU[p].Seconds() })
 	}
@@ -103,6 +110,8 @@ func (r Report) targets() string {
 		{ready, labelZone, pdbZone, 1.1},
 		{ready, recommended, pdbNode, 0.3},
 		{lagging, recommended, pdbNode, 0.3},
+		{ready, maintain, pdbNode, 0.45},
+		{local, maintain, pdbNode, 0.35},
 	} {
 		ratios := r.ratios(t.fleet, t.way, t.peer)
 		if len(ratios) == 0 {

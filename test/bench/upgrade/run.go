@@ -18,6 +18,8 @@ type Delays struct {
 	CatchUp time.Duration
 	// Reboot runs from the end of a drain until the uncordon.
 	Reboot time.Duration
+	// RebootWithVolumes is the same for the fleets with volumes.
+	RebootWithVolumes time.Duration
 }
 
 // Options of a run.
@@ -37,7 +39,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	if o.Nodes < zones || o.Applications < 1 || o.Rounds < 1 {
 		return report, fmt.Errorf("nodes %d, applications %d, rounds %d: want at least %d nodes, 1 application and 1 round", o.Nodes, o.Applications, o.Rounds, zones)
 	}
-	if min(o.Stop, o.Start, o.CatchUp, o.Reboot) < 0 {
+	if min(o.Stop, o.Start, o.CatchUp, o.Reboot, o.RebootWithVolumes) < 0 {
 		return report, fmt.Errorf("stop %s, start %s, catch-up %s, reboot %s: want no negative time", o.Stop, o.Start, o.CatchUp, o.Reboot)
 	}
 	ways, err := testbed.Choose("ways", o.Ways, Ways)
@@ -53,6 +55,10 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		for _, fleet := range fleets {
 			for i := range ways {
 				t := turn{o: o, apps: applications(fleet, o.Applications), Sample: Sample{Fleet: fleet, Way: ways[(round+i)%len(ways)], Round: round}}
+				if t.Way == pdbZone && hasVolumes(fleet) {
+					o.Say("%s: left out, since parallel drains with PDBs alone can wait for each other for ever", t.title())
+					continue
+				}
 				if err := t.run(ctx); err != nil {
 					return report, fmt.Errorf("%s: %w", t.title(), err)
 				}
@@ -74,7 +80,30 @@ type turn struct {
 	failedDrains atomic.Int64
 }
 
+func (t *turn) reboot() time.Duration {
+	if hasVolumes(t.Fleet) {
+		return t.o.RebootWithVolumes
+	}
+	return t.o.Reboot
+}
+
+// bound is the least time of any way: the largest ceil(pods / cap) x time per pod of an application.
+func (t *turn) bound() (least time.Duration) {
+	for _, app := range t.apps {
+		perPod := t.o.Stop + t.o.Start
+		if app.lags {
+			perPod += t.o.CatchUp
+		}
+		if t.Fleet == local {
+			perPod += t.reboot()
+		}
+		least = max(least, time.Duration((app.Replicas+app.MaxUnavailable-1)/app.MaxUnavailable)*perPod)
+	}
+	return least
+}
+
 func (t *turn) run(ctx context.Context) (err error) {
+	t.Bound = t.bound()
 	t.bed, err = testbed.Start(ctx, t.o.Options, testbed.Cluster{
 		Name: fmt.Sprintf("%s-%s-%d", t.Fleet, t.Way, t.Round+1), Nodes: t.o.Nodes, Zones: zones, KwokStages: leavePods,
 	})

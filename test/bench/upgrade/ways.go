@@ -2,7 +2,11 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -25,10 +29,11 @@ const (
 	labelNode   = "label-node"
 	labelZone   = "label-zone"
 	recommended = "recommended"
+	maintain    = "maintain"
 )
 
 // Ways are the names of all ways to upgrade a pool.
-var Ways = []string{pdbNode, pdbZone, labelNode, labelZone, recommended}
+var Ways = []string{pdbNode, pdbZone, labelNode, labelZone, recommended, maintain}
 
 const (
 	zones = 3
@@ -50,7 +55,26 @@ func batches(way string, nodes int) [][]string {
 	return byZone
 }
 
+// maintainPool leaves all to the plugin. Its command only takes the time of a reboot.
+func (t *turn) maintainPool(ctx context.Context) error {
+	plugin, err := t.bed.BuildPlugin(ctx)
+	kubectl, err2 := t.bed.ControlPlane.Binary("kubectl")
+	if err := errors.Join(err, err2); err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, kubectl, "assent", "maintain", "-l", corev1.LabelHostname, fmt.Sprint("--max-nodes=", t.o.Nodes/zones), fmt.Sprint("--exec=sleep ", t.reboot().Seconds()))
+	cmd.Env = append(os.Environ(), "PATH="+strings.Join([]string{plugin, filepath.Dir(kubectl), os.Getenv("PATH")}, ":"), "KUBECONFIG="+t.bed.ControlPlane.Kubeconfig())
+	out, err := cmd.CombinedOutput()
+	if err := errors.Join(err, os.WriteFile(t.bed.Path("maintain.log"), out, 0o600)); err != nil {
+		return fmt.Errorf("kubectl assent maintain: %w\n%s", err, out)
+	}
+	return t.awaitMembers(ctx)
+}
+
 func (t *turn) upgradePool(ctx context.Context) error {
+	if t.Way == maintain {
+		return t.maintainPool(ctx)
+	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	for _, nodes := range batches(t.Way, t.o.Nodes) {
@@ -85,7 +109,7 @@ func (t *turn) upgradeNode(ctx context.Context, node string) error {
 	if err := t.drain(ctx, node); err != nil {
 		return err
 	}
-	if err := testbed.Pause(ctx, t.o.Reboot); err != nil {
+	if err := testbed.Pause(ctx, t.reboot()); err != nil {
 		return err
 	}
 	return t.patchNode(ctx, node, fmt.Sprintf(`{"metadata":{"annotations":{%q:null}},"spec":{"unschedulable":null}}`, v1alpha1.AnnotationMaintenance))

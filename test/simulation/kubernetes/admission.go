@@ -38,10 +38,13 @@ func (a Admission) Admit(w apiserver.Write) error {
 	return nil
 }
 
-// AdmitEviction refuses an eviction that the operator's webhook has not marked, if the pod's name is of a labeled set.
+// AdmitEviction refuses an eviction that the operator's webhook has not marked, if the pod's name is of a labeled set or a LiStatefulSet.
 func (a Admission) AdmitEviction(e *policyv1.Eviction) error {
 	ours := slices.ContainsFunc(a.labeled(e.Namespace), func(set *appsv1.StatefulSet) bool {
 		return e.Name == set.Name+"-"+strconv.Itoa(Ordinal(e.Name))
+	})
+	ours = ours || slices.ContainsFunc(a.API.Objects(v1alpha1.GroupVersion.WithKind("LiStatefulSet")), func(set client.Object) bool {
+		return !set.(*v1alpha1.LiStatefulSet).StandsIn() && e.Name == set.GetName()+"-"+strconv.Itoa(Ordinal(e.Name))
 	})
 	if ours && !metav1.HasAnnotation(e.ObjectMeta, v1alpha1.AnnotationAnswered) {
 		return apierrors.NewForbidden(corev1.Resource("pods"), e.Name, errors.New("the operator did not answer"))

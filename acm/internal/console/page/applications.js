@@ -1,11 +1,14 @@
 // The list of applications. The server sorts it, with what is stuck on top.
 import { html, useState } from "./lib/preact.js";
+import { Nodes } from "./nodes.js";
 import { Age, Badge, Empty, Loaded, Notice, Reasons, Search, count, number, stepWords } from "./parts.js";
 import { link } from "./route.js";
 
 export function stateOf(a) {
   if (a.causes?.[0].stuck) return "stuck";
   if (a.denied) return "denied";
+  // Its step is in flight, but nothing moves until a person opens a node.
+  if (["node.closed", "node.turn"].includes(a.causes?.[0].code)) return "waiting";
   if (a.running) return "running";
   if (a.waiting || a.causes) return "waiting";
   return a.problems || a.down || a.unhealthy ? "problem" : "rest";
@@ -60,9 +63,10 @@ function sentence(all) {
 export function Applications({ view }) {
   const [filter, setFilter] = useState("");
   const wanted = (a) => `${a.namespace}/${a.name} ${a.policy}`.includes(filter.trim().toLowerCase());
-  const list = ({ applications, warnings }) => {
+  const list = ({ applications, nodes, warnings }) => {
     const shown = applications.filter(wanted);
     return html`${warnings?.map((warning) => html`<${Notice}>${warning}<//>`)}
+    <${Nodes} of=${nodes} />
     ${!applications.length && html`<${Empty}>No operator has asked this ACM yet. An application appears with its first request.<//>`}
     ${applications.length > 0 && !shown.length && html`<${Empty}>No application matches.<//>`}
     ${groups.map(([title, states]) => {

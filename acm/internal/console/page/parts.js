@@ -39,6 +39,7 @@ export const looks = {
   running: ["busy round", "Under way"],
   waiting: ["wait", "Waiting"],
   up: ["good", "Up"],
+  clear: ["good", "Clear"],
   problem: ["other", "Needs a look"],
   rest: ["plain", "At rest"],
 };

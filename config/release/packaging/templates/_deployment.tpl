@@ -14,6 +14,7 @@
   {{- $_ = unset $pod $field -}}
   {{- if $value }}{{ $_ = set $pod $field $value }}{{ end -}}
 {{- end -}}
+{{- with $root.Values.imagePullSecrets }}{{ $_ = set $pod "imagePullSecrets" . }}{{ end -}}
 {{- with $values.resources -}}
   {{- /* GOMEMLIMIT keeps its share of the memory limit. */ -}}
   {{- with (.limits).memory -}}

@@ -33,6 +33,6 @@ func ofPod(p *corev1.Pod) any {
 	return []any{p.UID, p.Spec.NodeName, p.DeletionTimestamp != nil, statefulpod.Terminal(p)}
 }
 
-func ofNode(n *corev1.Node) any {
-	return []any{n.UID, plan.MarkOf(n), plan.AnswerOf(n), n.Spec.Unschedulable, n.Spec.Taints, plan.Ready(n), plan.Lost(n)}
+func (c *Controller) ofNode(n *corev1.Node) any {
+	return []any{n.UID, plan.MarkOf(n), plan.AnswerOf(n), n.Spec.Unschedulable, n.Spec.Taints, plan.Ready(n), plan.Lost(n), c.Drainers.Of(n), c.Drainers.Of(n, "")}
 }

@@ -46,6 +46,7 @@ type Options struct {
 	Nodes bool
 	// Namespace is the only one that is looked at; empty for all.
 	Namespace string
+	Drainers  plan.Drainers
 }
 
 // Controller keeps the maintenance requests of blocks and the answers of Nodes.
@@ -106,7 +107,7 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 // changes that is an event of its own.
 func (c *Controller) ifConcerned(block reconcile.Request, pod string) []reconcile.Request {
 	ctx := context.Background()
-	b := plan.Block{Index: &v1alpha1.PodIndex{}, StatefulPods: make([]v1alpha1.StatefulPod, 1), Nodes: map[string]*corev1.Node{}}
+	b := plan.Block{Index: &v1alpha1.PodIndex{}, StatefulPods: make([]v1alpha1.StatefulPod, 1), Nodes: map[string]*corev1.Node{}, Drainers: c.Drainers}
 	s := &b.StatefulPods[0]
 	if c.deps.Cached.Get(ctx, block.NamespacedName, b.Index, kube.Shared) == nil &&
 		c.deps.Cached.Get(ctx, types.NamespacedName{Namespace: block.Namespace, Name: pod}, s, kube.Shared) == nil &&
@@ -154,7 +155,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(changed(ofPod)))
 	if c.Nodes {
 		b = b.Watches(&v1alpha1.Operation{}, gathered).
-			Watches(&corev1.Node{}, gathered, builder.WithPredicates(changed(ofNode)))
+			Watches(&corev1.Node{}, gathered, builder.WithPredicates(changed(c.ofNode)))
 	} else {
 		mgr.GetLogger().Info("this account may not read and annotate nodes: marks of nodes and lost nodes are not heard, only evictions")
 	}

@@ -19,7 +19,7 @@ import (
 // observe looks at a block through the cache. It returns false if the block is gone or going.
 func (c *Controller) observe(ctx context.Context, key types.NamespacedName) (plan.Block, bool, error) {
 	b := plan.Block{Index: &v1alpha1.PodIndex{}, Pods: map[string]*corev1.Pod{}, Nodes: map[string]*corev1.Node{},
-		Revisions: map[string]*v1alpha1.Revision{}, Now: c.deps.Clock.Now()}
+		Revisions: map[string]*v1alpha1.Revision{}, Drainers: c.Drainers, Now: c.deps.Clock.Now()}
 	if found, err := kube.Get(ctx, c.deps.Cached, key, b.Index); err != nil || !found {
 		return b, false, err
 	}

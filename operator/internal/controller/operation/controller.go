@@ -299,6 +299,9 @@ func Requests(o client.Object) []reconcile.Request {
 
 // Requests is the application that a change of an object concerns. The object's block wakes.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
+	if n, isNode := o.(*corev1.Node); isNode {
+		return c.leaving(n)
+	}
 	requests := Requests(o)
 	for _, r := range requests {
 		c.application(r.NamespacedName).blocks.Changed(o)
@@ -317,6 +320,9 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	b := builder.ControllerManagedBy(mgr)
 	if c.deps.Actions {
 		b = b.Watches(&v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.applicationsOfPolicy))
+	}
+	if c.deps.NoTurns != nil {
+		b = b.Watches(&corev1.Node{}, kube.Coalesce(0, c.Requests), builder.WithPredicates(turnChanged))
 	}
 	return b.Named("operation").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).

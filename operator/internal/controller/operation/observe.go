@@ -139,7 +139,7 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Loo
 		if err := c.deps.Cached.List(ctx, nodes, kube.Shared); err != nil {
 			return fmt.Errorf("listing nodes: %w", err)
 		}
-		in.Nodes = nodes.Items
+		in.Nodes, in.Turns = nodes.Items, c.deps.NoTurns != nil && !c.deps.NoTurns.Load()
 	}
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: in.Application.Namespace}
 	if plan.LooksAtNodes(*in) {

@@ -87,6 +87,8 @@ var byCode = map[string]advice{
 	question.CodeNodeGroup:       {endsWhen: "that many pods may be down at once, or the drain is called off", person: true, ways: []way{callOff, together}},
 	question.CodeNodeDenied:      {endsWhen: "the denied pod may leave too, or the drain is called off", person: true, ways: []way{callOff}, details: []way{whyNode}},
 	question.CodeNoPlace:         {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{callOff, force}, details: []way{listNodes}},
+	question.CodeNodeTurn:        {endsWhen: "the nodes before this one are back, and no other application holds it", inLine: true, follows: true, ways: []way{callOff}, details: []way{whyNode}},
+	question.CodeNodeOthers:      {endsWhen: "the other applications on the node are approved too", inLine: true, follows: true, details: []way{whyNode}},
 	question.CodeClaimDeleted:    {endsWhen: "the data is safe: " + explain.ClaimDeletedAdvice, person: true, ways: []way{callOff}, details: []way{describePVCs}},
 
 	question.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}},
@@ -152,6 +154,11 @@ var healthRisks = map[string]string{
 
 // goesLast are the library's codes that only set the order.
 var goesLast = map[string]bool{"leader.last": true, "primary.last": true, "shards.leader_last": true}
+
+// OnlyOrders says whether a reason merely lets other pods go first.
+func OnlyOrders(r v1alpha1.Reason) bool {
+	return goesLast[r.Code] || r.Code == "leader.settling" || question.SystemCode(r) == question.CodePreparing
+}
 
 // catchesUp are codes that every healthy rollout gives for a while.
 var catchesUp = map[string]bool{"caught_up.lagging": true, "caught_up.catching_up": true}

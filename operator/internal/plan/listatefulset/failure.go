@@ -96,7 +96,9 @@ func (v *view) heldBack() (*cause.Failure, time.Time) {
 			if s.Since != nil && s.Since.After(moved) {
 				moved = s.Since.Time
 			}
-			if first == nil && s.State == v1alpha1.Waiting && s.Verdict == string(question.Defer) && len(s.Reasons) > 0 {
+			// A whole pool may be marked, and the last node's turn is hours away. Whoever holds the line is late instead.
+			inLine := len(s.Reasons) == 0 || question.SystemCode(s.Reasons[0]) == question.CodeNodeTurn
+			if first == nil && s.State == v1alpha1.Waiting && s.Verdict == string(question.Defer) && !inLine {
 				first = s
 			}
 		}

@@ -199,23 +199,25 @@ func statusOf(op *v1alpha1.Operation, i *v1alpha1.OperationInstance) *v1alpha1.I
 	return &v1alpha1.InstanceStatus{Index: i.Index, Pod: i.Pod, State: v1alpha1.Waiting}
 }
 
-// reasons returns the first denial on the node, and the first other reason why a pod is still there. A waiting step
-// goes before a step in flight.
+// reasons returns the first denial on the node, and the first other reason why a pod is still there. A step that is held
+// goes before one that waits for the node's turn, and that before a step in flight.
 func (h *NodeView) reasons(left map[string]bool) (denied, others string) {
-	underway := ""
+	underway, inLine := "", ""
 	for _, l := range h.live() {
 		r := explain.ForNode(l.op, l.status)
 		switch {
+		case !left[l.pod()]:
 		case l.status.State == v1alpha1.Denied:
 			denied = cmp.Or(denied, r)
-		case !left[l.pod()]:
 		case l.status.State.InFlight():
 			underway = cmp.Or(underway, r)
+		case len(l.status.Reasons) > 0 && slices.Contains([]string{question.CodeNodeTurn, question.CodeNodeOthers}, question.SystemCode(l.status.Reasons[0])):
+			inLine = cmp.Or(inLine, r)
 		default:
 			others = cmp.Or(others, r)
 		}
 	}
-	return denied, cmp.Or(others, underway)
+	return denied, cmp.Or(others, inLine, underway)
 }
 
 func reason(code, text string) string { return code + ": " + text }

@@ -24,6 +24,7 @@ type Block struct {
 	Nodes map[string]*corev1.Node
 	// Revisions by name: at least those of the concerned StatefulPods that have no Pod.
 	Revisions map[string]*v1alpha1.Revision
+	Drainers  Drainers
 	Now       time.Time
 }
 
@@ -52,7 +53,7 @@ func (b *Block) Concerned() map[int32]bool {
 		s := &b.StatefulPods[i]
 		_, evicted := s.Annotations[v1alpha1.AnnotationEvictionWish]
 		n, known := b.Nodes[s.Status.Node]
-		if evicted || known && s.Status.Node != "" && (n == nil || MarkOf(n) != nil || Lost(n)) {
+		if evicted || known && s.Status.Node != "" && (n == nil || MarkOf(n) != nil || Lost(n) || b.Drainers.Of(n) != nil) {
 			concerned[s.Spec.Index] = true
 		}
 	}
@@ -191,10 +192,28 @@ func (p *planner) candidateOf(s *v1alpha1.StatefulPod) (candidate, bool) {
 		}
 	}
 	request.Index, request.Node, request.Emptied = s.Spec.Index, node, p.emptied(s, node)
+	if p.losesData(s, &request) {
+		request.Mode = Permanent
+	}
 	if request.PodUID == "" {
 		request.PodUID = p.uid(s, pod, node)
 	}
 	return candidate{request: request, statefulPod: s.Name, incarnation: s.Spec.Incarnation}, true
+}
+
+// losesData says whether a drainer is about to take the node for good, with the only volumes of a pod that can be swapped.
+// A mark says itself what it means.
+func (p *planner) losesData(s *v1alpha1.StatefulPod, request *v1alpha1.MaintenanceWish) bool {
+	n := p.Nodes[request.Node]
+	if n == nil || MarkOf(n) != nil || !s.Status.NodeLocal || !workload.OfPod(s).Creates() {
+		return false
+	}
+	var evictors []string
+	if e, err := EvictionOf(s); err == nil && e != nil && request.Cause == v1alpha1.CauseEviction && request.Emptied {
+		evictors = append(evictors, e.User)
+	}
+	d := p.Drainers.Of(n, evictors...)
+	return d != nil && d.Permanent
 }
 
 // emptied says whether somebody wants the StatefulPod's pod off the node, so that it cannot come back there.
@@ -242,16 +261,20 @@ func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1al
 	if mark != nil {
 		request.RequestID, request.Deadline = mark.RequestID, mark.Deadline
 	}
+	announced := !Lost(n) && p.Drainers.Of(n) != nil
 	switch {
 	case !workload.OfPod(s).Creates():
-		// There is no swap, and Kubernetes clears a lost node. The pod is deleted once it cannot come straight back.
+		// There is no swap, and Kubernetes clears a lost node.
 		request.Mode = Temporary
-		return request, !Lost(n) && mark != nil && mark.Mode != "" && closed(n) && keepsAway(n, p.tolerations(s)) && !needsSwap(s, mark)
+		return request, announced && keepsAway(n, p.tolerations(s)) || !Lost(n) && MarkStops(n, s, p.tolerations(s))
 	case Lost(n):
 		request.Cause, request.NodeGone = v1alpha1.CauseNodeLost, true
 		return request, true
 	case mark != nil && mark.Mode != "":
 		request.Mode = mark.Mode
+		return request, true
+	case announced:
+		request.Mode = Temporary
 		return request, true
 	}
 	old := p.before[s.Spec.Index]

@@ -84,6 +84,8 @@ type Input struct {
 	Refused map[string]statefulpod.Refusal
 	// Nodes of the cluster, while LooksAtNodes; none where they may not be read.
 	Nodes []corev1.Node
+	// Turns: the Nodes are given their turns.
+	Turns bool
 	// Absent names StatefulPods that a live read proved absent; OperationsGone the same of Operations.
 	Absent         map[string]bool
 	OperationsGone map[string]bool

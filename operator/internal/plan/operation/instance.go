@@ -92,7 +92,7 @@ func (w *world) rulesOf(i *instance) rules {
 	}
 	s := &i.set.Spec
 	r := rules{leavesService: s.TrafficDrain != nil, removeFirst: removesFirst(i.set)}
-	r.elsewhere = i.old.statefulPod != nil && !waitsForNode(i.set, i.old.statefulPod)
+	r.elsewhere = i.old.statefulPod != nil && !maintenance.WaitsForNode(i.set, i.old.statefulPod)
 	deletes := s.Retention != nil && s.Retention.WhenScaled == v1alpha1.RetentionDelete
 	r.deletesClaims = deletes && i.old.statefulPod != nil && len(i.old.statefulPod.Spec.Claims) > 0 && !(i.op.Spec.Type == v1alpha1.SwapPods && reattaches(i.set, i.old.statefulPod))
 	if i.op.Spec.Type == v1alpha1.Deployment && s.Update == v1alpha1.UpdateInPlaceIfPossible && i.old.statefulPod != nil {

@@ -101,6 +101,9 @@ func (w *world) obstacle(i *instance) v1alpha1.Reason {
 	if why := w.doesAsAsked(i); why.Code != "" {
 		return why
 	}
+	if why := w.outOfTurn(i); why.Code != "" {
+		return why
+	}
 	if why := w.mayEvict(i); why.Code != "" {
 		return why
 	}

@@ -98,7 +98,7 @@ func (w *world) countWaiting() {
 	for _, s := range w.statefulPods {
 		g := group{s.Spec.Set, s.Status.Node}
 		wanted := w.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Present
-		if len(w.groups[g]) > 0 && wanted && maintenance.On(s, g.node) && waitsForNode(w.sets[g.set], s) {
+		if len(w.groups[g]) > 0 && wanted && maintenance.On(s, g.node) && maintenance.WaitsForNode(w.sets[g.set], s) {
 			w.waiting[g]++
 		}
 	}

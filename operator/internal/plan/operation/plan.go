@@ -139,6 +139,7 @@ func (w *world) wake(p *Plan) {
 			consider(w.in.Now.Add(placeRetry))
 		}
 		w.wakeForEviction(i, consider)
+		w.wakeForTurn(i, consider)
 		if s := i.statefulPod(); s != nil && s.Spec.OutOfService {
 			consider(i.since(w.in.Now).Add(drainFor(i.set)))
 		}

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -51,7 +52,7 @@ func (w *world) resumed() map[string]*change {
 		if i.status.todo != todoResume || s == nil || s.Spec.State == v1alpha1.Running {
 			continue
 		}
-		free := w.lost(i) || i.set != nil && returnMode(i.set) != v1alpha1.ReturnSameNode
+		free := w.lost(i) || i.set != nil && maintenance.ReturnMode(i.set) != v1alpha1.ReturnSameNode
 		node, why := i.op.Spec.Target.Node, "maintenance of node %s is over or called off"
 		if i.desiredChange == changeDesired {
 			why = "another node than %s can use its volumes by now"

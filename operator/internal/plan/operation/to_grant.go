@@ -49,9 +49,7 @@ func (w *world) grant(p *Plan) {
 			p.Void = append(p.Void, h.Decision)
 			continue
 		}
-		if why := w.against(inst, h); why.Code != "" {
-			p.Void = append(p.Void, h.Decision)
-			inst.lastDecision = systemDeferral(inst.lastDecision, why)
+		if w.putOff(p, inst, h) {
 			continue
 		}
 		if s := inst.carrier(); s != nil && !w.replaceable(s, inst) || pending+len(p.Grants) >= maxPending {
@@ -59,6 +57,23 @@ func (w *world) grant(p *Plan) {
 		}
 		p.Grants = append(p.Grants, w.record(inst, h))
 	}
+}
+
+// putOff voids or keeps an approval that cannot be recorded now, and says whether it did.
+func (w *world) putOff(p *Plan, i *instance, h *approval.Held) bool {
+	why, keep := w.against(i, h), false
+	if why.Code == "" {
+		why, keep = w.tooEarly(i, h)
+	}
+	if why.Code == "" {
+		return false
+	}
+	if i.lastDecision = systemDeferral(i.lastDecision, why); keep {
+		i.lastDecision.Needs = h.Needs
+	} else {
+		p.Void = append(p.Void, h.Decision)
+	}
+	return true
 }
 
 // carrier is the StatefulPod that records the stage's grant. For adding a swap's replacement that is the old

@@ -12,6 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/override"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/turn"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -34,7 +35,7 @@ func LooksAtNodes(in Input) bool {
 // A placeholder Pod could not test for room. With the pod's labels, Services and PDBs would select it; without them, anti-affinity
 // would miss it. It would also compete with the real Pod, and stay Pending where the only place is the pod's own.
 func (w *world) hasPlace(i *instance) v1alpha1.Reason {
-	if !w.moves(i) || w.forced(i) {
+	if !w.moves(i) || w.forced(i) || turn.IsNear(w.goesAt(i), w.in.Now) {
 		return v1alpha1.Reason{}
 	}
 	until := w.askedToLeave(i).Add(placeWait)
@@ -52,7 +53,7 @@ func (w *world) moves(i *instance) bool {
 	if i.set == nil || !workload.Of(i.set).Creates() || i.old.pod == nil || w.down(s) || w.lost(i) {
 		return false
 	}
-	elsewhere := !waitsForNode(i.set, s) && !s.Status.NodeBound
+	elsewhere := !maintenance.WaitsForNode(i.set, s) && !s.Status.NodeBound
 	switch i.op.Spec.Type {
 	case v1alpha1.Deployment:
 		return elsewhere && i.status.stage != v1alpha1.StageUpdate && w.emptied(i)

@@ -186,7 +186,8 @@ func unheard(w LastDecision) bool {
 		return false
 	}
 	code := w.systemCode()
-	if w.Verdict == question.Approve || code == question.CodeCapFull || w.MaxPreparing > 1 && len(w.Needs) == 0 && code != question.CodePaused {
+	if w.Verdict == question.Approve || code == question.CodeCapFull || code == question.CodeNodeOthers ||
+		w.MaxPreparing > 1 && len(w.Needs) == 0 && code != question.CodePaused && code != question.CodeNodeTurn {
 		return true
 	}
 	unknown := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindUnknownFact }

@@ -21,6 +21,7 @@ import (
 // obstacles are codes that say why nobody was asked; they are out of date as soon as somebody is.
 var obstacles = map[string]bool{
 	question.CodeConflict: true, question.CodePaused: true, question.CodePodBusy: true, question.CodePodRefused: true, question.CodeNoPlace: true,
+	question.CodeNodeTurn: true,
 }
 
 // maxAdded is how many approvals of new pods may be asked for and held at once. Nothing else bounds them, and those that are
@@ -176,9 +177,7 @@ func (w *world) questionInstance(i *instance) *acmv1.Instance {
 	if i.asks && costs(i.status.stage) {
 		q.CapUnit, q.CapExempt = wireUnit(w.caps.unit(w.counts(i))), w.exempt(i, down)
 	}
-	if i.op.Spec.Deadline != nil {
-		q.Deadline = wireTime(i.op.Spec.Deadline.Time)
-	}
+	q.Deadline = wireTime(w.goesAt(i))
 	if i.op.Spec.Type == v1alpha1.SwapPods {
 		q.Counterpart = i.named(!i.status.next)
 	}

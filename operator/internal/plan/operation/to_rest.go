@@ -206,7 +206,7 @@ func (w *world) podsRest(b *Block, x *v1alpha1.PodIndex) bool {
 		for _, t := range s.Spec.TakenDownAt {
 			b.takenDown = append(b.takenDown, t.UnixMicro())
 		}
-		if maintenance.On(s, s.Status.Node) && waitsForNode(w.sets[b.set], s) {
+		if maintenance.On(s, s.Status.Node) && maintenance.WaitsForNode(w.sets[b.set], s) {
 			b.waitsFor[s.Status.Node]++
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -122,25 +123,12 @@ func (i *instance) run(s *v1alpha1.StatefulPod) {
 func (i *instance) clearNode(s *v1alpha1.StatefulPod) {
 	node := i.op.Spec.Target.Node
 	s.Spec.Gated = i.set.Spec.TrafficDrain != nil
-	if waitsForNode(i.set, s) && workload.OfPod(s).Creates() { // a guarded Pod is made again at once, and waits as Pending
+	if maintenance.WaitsForNode(i.set, s) && workload.OfPod(s).Creates() { // a guarded Pod is made again at once, and waits as Pending
 		s.Spec.State, s.Spec.Node = v1alpha1.Stopped, node
 		return
 	}
 	s.Spec.State, s.Spec.Node = v1alpha1.Running, ""
 	s.Spec.AvoidNodes = avoiding(s.Spec.AvoidNodes, node)
-}
-
-// waitsForNode says whether the pod, once it is taken from its node, comes back nowhere else.
-func waitsForNode(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) bool {
-	mode := returnMode(set)
-	return mode == v1alpha1.ReturnSameNode || mode == v1alpha1.ReturnAuto && s.Status.NodeBound
-}
-
-func returnMode(set *v1alpha1.LiStatefulSet) v1alpha1.ReturnMode {
-	if d := set.Spec.Disruption; d != nil && d.Return != "" {
-		return d.Return
-	}
-	return v1alpha1.ReturnAuto
 }
 
 func avoiding(list []string, node string) []string {

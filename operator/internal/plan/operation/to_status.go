@@ -226,7 +226,7 @@ func mostTelling(list []*instance) *instance {
 		if refused(i) != "" {
 			return -1
 		}
-		if c := i.lastDecision.systemCode(); i.status.state == v1alpha1.Waiting && (c == question.CodeCapFull || c == question.CodeNotAsked || i.lastDecision.withheld()) {
+		if c := i.lastDecision.systemCode(); i.status.state == v1alpha1.Waiting && (c == question.CodeCapFull || c == question.CodeNotAsked || c == question.CodeNodeTurn || i.lastDecision.withheld()) {
 			r++
 		}
 		return r

@@ -15,6 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/approval"
 	"assent.dev/assent/operator/internal/plan/hardcap"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/turn"
 )
 
 // world is the input, joined and sorted.
@@ -53,6 +54,8 @@ type world struct {
 	// waiting counts the pods of such a group that come back nowhere else, whether or not they are to leave yet.
 	waiting map[group]int32
 	caps    *caps
+	// line is nil where nodes take no turns.
+	line *turn.Line
 	// mend is when a text that is out of date is worth a write; zero when none is.
 	mend time.Time
 	// grows counts, by set, the StatefulPods whose claims grow.
@@ -112,6 +115,7 @@ func newWorld(in Input) *world {
 	w.joinOperations()
 	w.groupNodes()
 	w.caps = w.countCaps()
+	w.lineUp()
 	return w
 }
 

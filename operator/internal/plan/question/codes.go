@@ -20,6 +20,8 @@ const (
 	CodeNodeGroup       = "cap.node_group"
 	CodeNodeDenied      = "node.denied"
 	CodeNoPlace         = "node.no_place"
+	CodeNodeTurn        = "node.turn"
+	CodeNodeOthers      = "node.others"
 	CodeSwaps           = "cap.swaps"
 	CodeForced          = "override.forced"
 	CodeClaimDeleted    = "claim.deleted"

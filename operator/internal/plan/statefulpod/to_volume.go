@@ -59,7 +59,7 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	}
 	for _, v := range volumes {
 		unread = unread || v.Volume == nil
-		local := keptOn(v.Volume, node) && !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.Name != node && usableOn(v.Volume, &n) })
+		local := KeptOn(v.Volume, node) && !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.Name != node && usableOn(v.Volume, &n) })
 		if v.Other {
 			otherLocal = otherLocal || local
 			continue
@@ -110,9 +110,9 @@ func fulfills(set labels.Set, requirements []corev1.NodeSelectorRequirement) boo
 	})
 }
 
-// keptOn says whether a volume's data is on that node's own disks: each term of its affinity names the node. Labels of the node cannot
+// KeptOn says whether a volume's data is on that node's own disks: each term of its affinity names the node. Labels of the node cannot
 // be asked, since it may be gone.
-func keptOn(volume *corev1.PersistentVolume, node string) bool {
+func KeptOn(volume *corev1.PersistentVolume, node string) bool {
 	if volume == nil || node == "" || volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return false
 	}

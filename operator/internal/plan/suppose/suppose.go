@@ -163,7 +163,7 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 			if code := d.Code(); code != "" && code != question.CodeNotAsked {
 				step.Obstacle = d.Reasons[0]
 			}
-			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && operation.StaysDown(sets[op.Spec.Set], pods[i.Pod])
+			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && maintenance.WaitsForNode(sets[op.Spec.Set], pods[i.Pod])
 			if op.Spec.Type == v1alpha1.Deployment {
 				step.Update = update(sets[op.Spec.Set], in.Templates, i.RevisionFrom, op.Spec.Target.Revision)
 			}

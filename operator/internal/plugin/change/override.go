@@ -30,8 +30,8 @@ func (e Editor) Override(ctx context.Context, set *look.Set, o Override) (string
 	switch {
 	case (len(o.Checks) == 0) == (o.Force == ""):
 		return "", errors.New("give either --check with the checks to skip, or --force with one Operation")
-	case strings.TrimSpace(o.Reason) == "" || len(o.Reason) > longestReason:
-		return "", fmt.Errorf("--reason: say why in 1 to %d bytes, for those who read the log", longestReason)
+	case checkReason(o.Reason) != nil:
+		return "", checkReason(o.Reason)
 	case o.For < time.Minute || o.For > override.Longest:
 		return "", fmt.Errorf("--for: %s is not between 1m and %.0fh; change the policy for what is needed longer", o.For, override.Longest.Hours())
 	}
@@ -57,16 +57,30 @@ func (e Editor) Override(ctx context.Context, set *look.Set, o Override) (string
 	if err != nil {
 		return "", errors.Unwrap(err) // without the annotation's name
 	}
-	who := &authenticationv1.SelfSubjectReview{}
-	if err := e.Client.Create(ctx, who); err != nil {
-		return "", fmt.Errorf("asking the API server who you are: %w", err)
+	by, err := e.whoAmI(ctx)
+	if err != nil {
+		return "", err
 	}
-	by := who.Status.UserInfo.Username
 	said := fmt.Sprintf("%s %s until %s: %s\nTo end it sooner: %s", by, describe(set, o), until, o.Reason, e.Shell.Kubectl(set.Namespace, "assent", "override", set.Name, "--end"))
 	if old := set.Status.Override; old != nil {
 		said += fmt.Sprintf("\nThis replaces the override of %s: %q", old.By, old.Reason)
 	}
 	return said, e.patch(ctx, set.DeepCopy(), annotations(object{v1alpha1.AnnotationBreakGlass: string(text), v1alpha1.AnnotationBreakGlassBy: by}))
+}
+
+func checkReason(reason string) error {
+	if strings.TrimSpace(reason) == "" || len(reason) > longestReason {
+		return fmt.Errorf("--reason: say why in 1 to %d bytes, for those who read the log", longestReason)
+	}
+	return nil
+}
+
+func (e Editor) whoAmI(ctx context.Context) (string, error) {
+	who := &authenticationv1.SelfSubjectReview{}
+	if err := e.Client.Create(ctx, who); err != nil {
+		return "", fmt.Errorf("asking the API server who you are: %w", err)
+	}
+	return who.Status.UserInfo.Username, nil
 }
 
 func describe(set *look.Set, o Override) string {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plan/suppose"
 	"assent.dev/assent/operator/internal/plugin/look"
@@ -64,6 +65,10 @@ func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, e
 	if err != nil {
 		return nil, err
 	}
+	return r.previewNodes(ctx, sets, nodes)
+}
+
+func (r *Reporter) previewNodes(ctx context.Context, sets []*look.Set, nodes map[string]bool) (*Preview, error) {
 	preview, seen := &Preview{Outcome: Done, Applications: []Application{}}, map[*look.Set]bool{}
 	for _, set := range sets {
 		if seen[set.Application[0]] || !slices.ContainsFunc(set.StatefulPods, func(p v1alpha1.StatefulPod) bool { return nodes[p.Status.Node] }) {
@@ -74,7 +79,12 @@ func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, e
 		if err != nil {
 			return nil, err
 		}
-		r.judge(ctx, preview, set, suppose.Drain(in, nodes), false)
+		a := r.judge(ctx, preview, set, suppose.Drain(in, nodes), false)
+		for i := range in.StatefulPods {
+			if p := &in.StatefulPods[i]; nodes[p.Status.Node] && maintenance.CannotSwap(p) {
+				a.Notes = append(a.Notes, fmt.Sprintf("if node %s goes for good, the data of %s goes with it: a guarded set cannot swap a pod", p.Status.Node, p.Name))
+			}
+		}
 	}
 	preview.Lacks = r.Lacks
 	return preview, nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -20,6 +21,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/turn"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -257,7 +259,22 @@ func (r *Reporter) whyNode(ctx context.Context, a *Why, name string) (bool, erro
 		}
 	}
 	r.addAnswer(a, node)
+	r.addTurn(a, node)
 	return found || pods > 0 || len(a.Causes) > 0, nil
+}
+
+// addTurn adds whom the node waits for among other nodes, and its deadline.
+func (r *Reporter) addTurn(a *Why, node *corev1.Node) {
+	t := turn.Of(node)
+	notes := []string{a.Note}
+	if t != nil && t.Behind != "" {
+		notes = append(notes, fmt.Sprintf("has its turn once node %s is open again; see: %s", t.Behind, r.Shell.Kubectl("", "assent", "why", "node/"+t.Behind)))
+	}
+	if t != nil && t.Deadline != nil && a.Outcome != Done {
+		then := map[bool]string{true: "goes anyway", false: "is given up by its drainer"}[t.Forces]
+		notes = append(notes, then+" at "+t.Deadline.UTC().Format(time.RFC3339))
+	}
+	a.Note = strings.TrimPrefix(strings.Join(notes, "; it "), "; it ")
 }
 
 // addAnswer adds the operator's answer to a node's mark, where that says more than the pods do.

@@ -54,6 +54,9 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	); err != nil {
 		return Input{}, err
 	}
+	if in.Local, err = onLocalDisks(ctx, r, where, pods.Items, !in.NotInstalled); err != nil {
+		return Input{}, err
+	}
 	// Only a list that was read has a version.
 	in.NoBudgets, in.NoStandIns, in.Lacks = budgets.ResourceVersion == "", standIns.ResourceVersion == "" && !in.NotInstalled, c.Lacks
 	for _, list := range []runtime.Object{sets, pods, budgets, networks, policies, standIns} {

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 )
 
 var keepsNoData = regexp.MustCompile(`(^|-)(` + dataless + `)$`)
@@ -50,13 +51,16 @@ func (g *group) losesData(m *member) bool {
 
 func (g *group) podRisks() (all []string) {
 	onNode := map[string][]string{}
-	var down []string
+	var down, local []string
 	for i := range g.Pods {
 		p := &g.Pods[i]
 		if owner := metav1.GetControllerOf(p); owner == nil || owner.Kind != "StatefulSet" || !g.has(owner.Name) {
 			continue
 		}
 		onNode[p.Spec.NodeName] = append(onNode[p.Spec.NodeName], p.Name)
+		if g.in.Local[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] {
+			local = append(local, p.Name)
+		}
 		if !slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }) {
 			down = append(down, p.Name)
 		}
@@ -69,6 +73,9 @@ func (g *group) podRisks() (all []string) {
 	}
 	if len(crowded) > 0 {
 		all = append(all, "several members on one node: "+few(crowded))
+	}
+	if len(local) > 0 {
+		all = append(all, "data on local disks, which is lost if a node goes for good; only a LiStatefulSet swaps first: "+few(local))
 	}
 	if len(down) > 0 {
 		all = append(all, "not ready already: "+few(down))

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/cause"
@@ -27,7 +28,9 @@ type Input struct {
 	FromFiles bool
 	// NotInstalled: the cluster lacks Assent's kinds.
 	NotInstalled bool
-	Lacks        []string
+	// Local are the pods whose data is on their node's disks.
+	Local map[types.NamespacedName]bool
+	Lacks []string
 }
 
 // Namespace has the objects of one.

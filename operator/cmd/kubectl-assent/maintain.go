@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/maintain"
+	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/screen"
+)
+
+// maintaining are the flags of maintain.
+type maintaining struct {
+	maintain.Upgrade
+	times             maintain.Times
+	selector, command string
+	drainFlags        []string
+	dryRun, cancel    bool
+}
+
+func (p *plugin) maintain() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "maintain -l SELECTOR --exec COMMAND", Short: "Empty each node of a pool, run a command for it, and give it back", Args: cobra.NoArgs,
+		Long: `Empty each node of a pool, run a command for it, and give it back. The same line goes on after Ctrl-C, a crash or a failure.
+
+A program gets the node's name as its argument. A text with spaces is run by sh, and finds the name in $NODE.
+A command that was cut off runs again. Exit code 3 says that an application did not let a node go.`,
+		Example: "  kubectl assent maintain -l pool=db --max-nodes 10 --exec ./reboot.sh\n  kubectl assent maintain -l pool=db --max-nodes 10 --dry-run",
+	}
+	m, f := &maintaining{}, cmd.Flags()
+	f.StringVarP(&m.selector, "selector", "l", "", "labels of the nodes, as in kubectl get nodes -l")
+	f.StringVar(&m.command, "exec", "", "what to run for each empty node")
+	f.IntVar(&m.MaxNodes, "max-nodes", 1, "how many nodes may be out at once")
+	f.DurationVar(&m.Deadline, "deadline", time.Hour, "how long a node may take to become empty, and to come back after the command")
+	f.BoolVar(&m.Reboots, "reboots", false, "a node is back only with a new boot ID; for a command that ends before the reboot does")
+	f.StringArrayVar(&m.drainFlags, "drain-flag", nil, "a further flag for kubectl drain, such as --drain-flag=--delete-emptydir-data; repeatable")
+	f.BoolVar(&m.dryRun, "dry-run", false, "print the waves, the least time, and the sets that would block; change nothing")
+	f.DurationVar(&m.times.Pod, "pod-time", 30*time.Second, "for --dry-run: how long a pod takes to stop and to be available again")
+	f.DurationVar(&m.times.Node, "node-time", 2*time.Minute, "for --dry-run: how long the command takes")
+	f.BoolVar(&m.cancel, "cancel", false, "give the nodes back, and forget an upgrade that has begun")
+	p.acmFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := m.check(); err != nil {
+			return err
+		}
+		conn, err := p.connect()
+		if err != nil {
+			return err
+		}
+		m.Client, m.Clock, m.Out = conn.Client, p.clock, screen.Cleaned(p.out)
+		switch {
+		case m.cancel:
+			return m.Cancel(cmd.Context())
+		case m.dryRun:
+			return p.forecast(cmd, conn, m)
+		}
+		return p.upgrade(cmd, m)
+	}
+	return cmd
+}
+
+func (m *maintaining) check() (err error) {
+	switch m.Selector, err = labels.Parse(m.selector); {
+	case err != nil:
+		return fmt.Errorf("-l: %w; write labels such as pool=db", err)
+	case m.Selector.Empty():
+		return errors.New("-l: name the nodes, as in -l pool=db; -l kubernetes.io/hostname means all")
+	case m.MaxNodes < 1:
+		return fmt.Errorf("--max-nodes: %d is too few; write 1 or more", m.MaxNodes)
+	case m.Deadline <= 0 || m.times.Pod < 0 || m.times.Node < 0:
+		return errors.New("--deadline, --pod-time and --node-time: write a duration such as 30m")
+	case m.cancel && m.dryRun:
+		return errors.New("give either --cancel or --dry-run")
+	}
+	return nil
+}
+
+// upgrade looks for both programs first: a typo must not show after the first node is drained.
+func (p *plugin) upgrade(cmd *cobra.Command, m *maintaining) error {
+	program := []string{m.command}
+	if _, err := exec.LookPath(m.command); err != nil && len(strings.Fields(m.command)) < 2 {
+		return fmt.Errorf("--exec: %w; name a program such as ./reboot.sh, or true for none", err)
+	} else if err != nil {
+		program = []string{"sh", "-c", m.command, "sh"}
+	}
+	if _, err := exec.LookPath("kubectl"); err != nil {
+		return fmt.Errorf("%w; it drains the pods that are not Assent's", err)
+	}
+	m.Exec = runs(program)
+	m.Drain = runs(slices.Concat([]string{"kubectl", "drain", "--ignore-daemonsets"}, p.shell(cmd).ClusterFlags, m.drainFlags, []string{"--"}))
+	skipped, err := m.Run(cmd.Context())
+	for _, node := range slices.Sorted(maps.Keys(skipped)) {
+		fmt.Fprintf(m.Out, "%s is not upgraded: it waits for %s\n", node, skipped[node])
+		p.exitCode = report.NeedsPerson.ExitCode()
+	}
+	if err != nil || len(skipped) > 0 {
+		fmt.Fprintln(m.Out, "Run the same command to go on, or add --cancel to give the nodes back.")
+	}
+	return err
+}
+
+// runs a program with a node's name as its last argument. No shell reads that name.
+func runs(program []string) func(context.Context, string, io.Writer) error {
+	return func(ctx context.Context, node string, said io.Writer) error {
+		c := exec.CommandContext(ctx, program[0], append(slices.Clone(program[1:]), node)...)
+		c.Env, c.Stdout, c.Stderr = append(os.Environ(), "NODE="+node), said, said
+		c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, 5*time.Second
+		if err := c.Run(); !errors.Is(err, exec.ErrWaitDelay) { // a child that it has left behind keeps the output open
+			return err
+		}
+		return nil
+	}
+}
+
+func (p *plugin) forecast(cmd *cobra.Command, conn connection, m *maintaining) error {
+	acm, err := p.openACM(conn)
+	if err != nil {
+		return err
+	}
+	defer acm.Close()
+	r := &report.Reporter{Cluster: &look.Cluster{Client: conn}, Reviews: conn, ACM: acm, Namespace: conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
+	sets, err := r.Everywhere(cmd.Context(), r.Namespace)
+	if err != nil {
+		return err
+	}
+	held, err := m.Forecast(cmd.Context(), m.times, func(nodes []string) ([]string, error) { return r.Blockers(cmd.Context(), sets, nodes) })
+	if held {
+		p.exitCode = report.Waits.ExitCode()
+	}
+	return err
+}

@@ -1,0 +1,146 @@
+package turn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/maintenance"
+	plan "assent.dev/assent/operator/internal/plan/turn"
+)
+
+// +kubebuilder:rbac:groups="",resources=nodes,verbs=get;list;watch;patch
+
+const (
+	fieldOwner = client.FieldOwner("assent-turn")
+	// coalesceFor gathers changes: each look reads the whole cluster.
+	coalesceFor = 100 * time.Millisecond
+	// lookAgain is for what time alone changes, and conflictRetry for a Node that somebody else wrote first.
+	lookAgain     = 3 * time.Second
+	conflictRetry = 50 * time.Millisecond
+)
+
+var theKey = []reconcile.Request{kube.Request("", "nodes")}
+
+// Controller keeps the turns.
+type Controller struct {
+	deps     kube.Deps
+	drainers maintenance.Drainers
+	// applications are those that the last plan concerned.
+	applications atomic.Pointer[map[types.NamespacedName]bool]
+	tally        tally
+}
+
+// New makes the controller. It needs deps.NoTurns, and no Session.
+func New(deps kube.Deps, drainers maintenance.Drainers) *Controller {
+	c := &Controller{deps: deps, drainers: drainers, tally: tally{deps: deps}}
+	c.applications.Store(&map[types.NamespacedName]bool{})
+	return c
+}
+
+// Reconcile looks at all nodes.
+func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+	in, err := c.observe(ctx)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	p := plan.Make(in)
+	c.applications.Store(&p.Applications)
+	if err := c.tally.count(ctx, p.Asked, in.Now); err != nil {
+		return reconcile.Result{}, err
+	}
+	switch err := c.write(ctx, p.Writes); {
+	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
+		return reconcile.Result{RequeueAfter: conflictRetry}, nil
+	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
+		// Some managed clusters let nobody edit a Node. Drains must end there too.
+		if !c.deps.NoTurns.Swap(true) {
+			log.FromContext(ctx).Error(err, "nodes take no turns, and drainers have no deadlines, until a Node may be annotated")
+		}
+		return reconcile.Result{RequeueAfter: 10 * lookAgain}, nil
+	case err != nil || !p.Open:
+		return reconcile.Result{}, err
+	}
+	return reconcile.Result{RequeueAfter: lookAgain}, nil
+}
+
+func (c *Controller) observe(ctx context.Context) (plan.Input, error) {
+	nodes, sets, indexes, operations := &corev1.NodeList{}, &v1alpha1.LiStatefulSetList{}, &v1alpha1.PodIndexList{}, &v1alpha1.OperationList{}
+	statefulPods, pods := &v1alpha1.StatefulPodList{}, &corev1.PodList{}
+	var err error
+	for _, list := range []client.ObjectList{nodes, sets, indexes, operations, statefulPods, pods} {
+		err = errors.Join(err, c.deps.Cached.List(ctx, list, kube.Shared))
+	}
+	if err != nil {
+		return plan.Input{}, fmt.Errorf("reading the cache: %w", err)
+	}
+	return plan.Input{
+		Nodes: nodes.Items, Sets: sets.Items, Indexes: indexes.Items, Operations: operations.Items, StatefulPods: statefulPods.Items, Pods: pods.Items,
+		Drainers: c.drainers, Now: c.deps.Clock.Now(),
+	}, nil
+}
+
+// write stores each turn if its Node is still as it was read, and stops at the first that fails.
+func (c *Controller) write(ctx context.Context, writes []plan.Write) error {
+	for _, w := range writes {
+		next := w.Node.DeepCopy()
+		delete(next.Annotations, v1alpha1.AnnotationTurn)
+		if w.Turn != nil {
+			text, err := w.Turn.Encode()
+			if err != nil {
+				return err
+			}
+			metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationTurn, text)
+		}
+		if err := c.deps.Writer.Patch(ctx, next, client.MergeFromWithOptions(w.Node, client.MergeFromWithOptimisticLock{}), fieldOwner); err != nil {
+			return fmt.Errorf("writing the turn of node %s: %w", w.Node.Name, err)
+		}
+		c.deps.NoTurns.Store(false)
+	}
+	return nil
+}
+
+// Requests is the one key, if the object may concern a node that is being emptied.
+func (c *Controller) Requests(o client.Object) []reconcile.Request {
+	concerned := *c.applications.Load()
+	switch o := o.(type) {
+	case *corev1.Node:
+		if metav1.HasAnnotation(o.ObjectMeta, v1alpha1.AnnotationTurn) || maintenance.MarkOf(o) != nil {
+			return theKey
+		}
+	case *v1alpha1.PodIndex:
+		if slices.ContainsFunc(o.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Emptied }) {
+			return theKey
+		}
+	case *v1alpha1.Operation, *v1alpha1.StatefulPod, *corev1.Pod:
+	default:
+		return nil
+	}
+	if concerned[types.NamespacedName{Namespace: o.GetNamespace(), Name: o.GetLabels()[v1alpha1.LabelApplication]}] {
+		return theKey
+	}
+	return nil
+}
+
+// SetupWithManager starts the watches.
+func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
+	b := ctrl.NewControllerManagedBy(mgr).Named("turn")
+	for _, kind := range []client.Object{&corev1.Node{}, &v1alpha1.PodIndex{}, &v1alpha1.Operation{}, &v1alpha1.StatefulPod{}, &corev1.Pod{}} {
+		b = b.Watches(kind, kube.Coalesce(coalesceFor, c.Requests))
+	}
+	return b.Complete(c)
+}

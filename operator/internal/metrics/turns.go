@@ -1,0 +1,33 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/internal/plan/turn"
+)
+
+var (
+	heldDesc     = describe("node_held_since_timestamp_seconds", "Unix time at which the drain of a node began that the set holds. A node names at most five sets.", "node", "namespace", "set", "reason")
+	deadlineDesc = describe("node_deadline_timestamp_seconds", "Unix time at which the node's drainer gives up or forces.", "node")
+)
+
+// collectTurns tells who holds each node that is being emptied.
+func (c *Cluster) collectTurns(ch chan<- prometheus.Metric, nodes []corev1.Node) {
+	for i := range nodes {
+		name, t := nodes[i].Name, turn.Of(&nodes[i])
+		if t == nil {
+			continue
+		}
+		if t.Deadline != nil {
+			ch <- prometheus.MustNewConstMetric(deadlineDesc, prometheus.GaugeValue, float64(t.Deadline.Unix()), name)
+		}
+		sent := map[[2]string]bool{} // a series that comes twice fails the scrape, and people can edit a Node
+		for _, h := range t.Holders {
+			if set := [2]string{h.Namespace, h.Set}; !sent[set] {
+				sent[set] = true
+				c.send(ch, heldDesc, wait{h.Code, t.Began.Time}, name, h.Namespace, h.Set)
+			}
+		}
+	}
+}

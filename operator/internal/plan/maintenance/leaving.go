@@ -1,0 +1,40 @@
+package maintenance
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
+)
+
+// ReturnMode is where the set's pods come back after a maintenance.
+func ReturnMode(set *v1alpha1.LiStatefulSet) v1alpha1.ReturnMode {
+	if d := set.Spec.Disruption; d != nil && d.Return != "" {
+		return d.Return
+	}
+	return v1alpha1.ReturnAuto
+}
+
+// WaitsForNode says whether a pod that leaves its node for a while comes back on that node only.
+func WaitsForNode(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) bool {
+	mode := ReturnMode(set)
+	return mode == v1alpha1.ReturnSameNode || mode == v1alpha1.ReturnAuto && s.Status.NodeBound
+}
+
+// MarkStops says whether the node's mark leads to a disruption of the pod, and not to a swap or to nothing.
+func MarkStops(n *corev1.Node, s *v1alpha1.StatefulPod, tolerations []corev1.Toleration) bool {
+	mark := MarkOf(n)
+	switch {
+	case mark == nil || mark.Mode == "" || Lost(n):
+		return false
+	case workload.OfPod(s).Creates():
+		return mark.Mode == Temporary
+	}
+	// A guarded pod is deleted once it cannot come straight back.
+	return closed(n) && keepsAway(n, tolerations) && !needsSwap(s, mark)
+}
+
+// CannotSwap says whether the pod's data is lost if its node goes for good: it is on the node's own disks, and no new pod gets a copy first.
+func CannotSwap(s *v1alpha1.StatefulPod) bool {
+	return s.Status.NodeLocal && !workload.OfPod(s).Creates()
+}

@@ -1,0 +1,203 @@
+//go:build integration
+
+package install_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+)
+
+// officeDrainer is the operator's --drainer here.
+const officeDrainer = "--drainer=taint=example.com/goes,wait=2m,forces"
+
+var nodeStories = map[string]func(*onCall){
+	"a whole pool is marked":                  marksAWholePool,
+	"maintain ends after a failure or a kill": maintainsAPool,
+	"maintain leaves out a node that is held": leavesOutAHeldNode,
+	"preferences give way to a drainer":       meetsADeadline,
+	"an autoscaler's node goes for good":      swapsBeforeTheNodeGoes,
+	"one override frees a node":               freesANode,
+	"an account is never held":                neverHoldsAnAccount,
+}
+
+// onDisks starts the LiStatefulSet db and the labeled StatefulSet cache, with local disks on the same three nodes.
+func (u *onCall) onDisks(cachePolicy string) (nodes []string) {
+	u.kubectl("cordon " + u.ns + "-3")
+	claims := u.localVolumes()
+	for i := range 3 {
+		nodes = append(nodes, fmt.Sprint(u.ns, "-", i))
+		u.apply(fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: TENANT-more-%[1]d}, spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT-more,
+  capacity: {storage: 1Gi}, local: {path: /nowhere}, nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [TENANT-%[1]d]}]}]}}}}`, i))
+	}
+	u.kubectl("delete persistentvolume " + u.ns + "-3")
+	u.apply(workload("StatefulSet", "cache", "podManagementPolicy: Parallel", strings.Replace(claims, "TENANT", "TENANT-more", 1)))
+	u.kubectl("label statefulset cache assent.dev/policy=" + cachePolicy)
+	u.runs("default", claims)
+	u.awaits("set cache 3 Stable")
+	u.kubectl("label node " + strings.Join(nodes, " ") + " pool=" + u.ns)
+	return nodes
+}
+
+// nodesSay has a line such as "tenant1-0 true Clear" for each of the tenant's nodes.
+func (u *onCall) nodesSay() string {
+	out := u.kubectl("get nodes -l pool="+u.ns+" -o", `jsonpath={range .items[*]}{.metadata.name} {.spec.unschedulable} {.metadata.annotations.assent\.dev/maintenance-status}{"\n"}{end}`)
+	return regexp.MustCompile(`\{.*"state":"(\w+)".*`).ReplaceAllString(out, "$1")
+}
+
+// poolCommands are the manual's, for this tenant's pool.
+func (u *onCall) poolCommands(heading string) []string {
+	block := regexp.MustCompile("(?s)# " + heading + "\n.*?```sh\n(.*?)\n```").FindStringSubmatch(u.manualPart("docs/nodes.md"))
+	require.NotNil(u, block, heading)
+	return strings.Split(strings.ReplaceAll(block[1], "pool=db", "pool="+u.ns), "\n")
+}
+
+func marksAWholePool(u *onCall) {
+	nodes := u.onDisks("default")
+	for _, line := range u.poolCommands("Nodes take turns") {
+		u.does(line, done)
+	}
+	for i := range nodes {
+		isClear := regexp.MustCompile(`(?m)^(\S+) true Clear$`)
+		found := isClear.FindAllStringSubmatch(u.watches("a node that is Clear", u.nodesSay, isClear.MatchString), -1)
+		require.Len(u, found, 1, "each set can spare one pod")
+		node := found[0][1]
+		if i == 0 {
+			other := nodes[map[bool]int{true: 1}[node == nodes[0]]]
+			u.says("kubectl assent why node/"+other, waits, "has its turn once node "+node+" is open again")
+		}
+		u.kubectl("patch node "+node+" -p", `{"metadata":{"annotations":{"assent.dev/maintenance":null}},"spec":{"unschedulable":null}}`)
+	}
+	u.awaits("set cache 3 Stable", "set db 3 Stable")
+}
+
+func maintainsAPool(u *onCall) {
+	nodes, commands := u.onDisks("default"), u.poolCommands("Upgrade a node pool")
+	u.apply(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 3, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
+  spec: {nodeSelector: {tenant: TENANT}, containers: [{name: main, image: v1}]}}}}`)
+	u.prints("get deployment web", "3/3")
+	before := u.pods()
+	u.says("kubectl assent preview drain "+nodes[0], done, `if node \S+ goes for good, the data of cache-\d goes with it`)
+	u.says("kubectl assent scan", done, "data on local disks")
+	u.says(commands[0], done, "Wave 1: "+nodes[0]+"\nWave 2: "+nodes[1]+"\nWave 3: "+nodes[2], `At least 7m30s, for \w+/cache with 3 pods, 1 at a time`, "No set would block")
+	u.does(commands[1], failed, "--exec: .*reboot.sh")
+
+	script := func(text string) {
+		require.NoError(u, os.WriteFile(filepath.Join(u.dir, "reboot.sh"), []byte("#!/bin/sh\n"+text+"\n"), 0o700))
+	}
+	const note = `echo "$1 $(kubectl get pods -o name --field-selector spec.nodeName=$1 | wc -l)" >> rebooted`
+	script(`case $1 in *-1) echo no power; exit 7;; esac; ` + note)
+	u.does(commands[1], failed, nodes[0]+" is back: 1 of 3 nodes are done", nodes[1]+` \| no power`, "exit status 7; the node stays cordoned")
+	require.Regexp(u, nodes[0]+`  \w*\n`+nodes[1]+" true Clear\n"+nodes[2]+"  \n", u.nodesSay())
+
+	script(`case $1 in *-2) echo hangs; until [ -e rebooted.twice ]; do sleep 0.2; done; exit;; esac; ` + note)
+	killed := u.starts(commands[1])
+	killed.shows(nodes[2] + ` \| hangs`)
+	require.NoError(u, killed.cmd.Process.Kill())
+	write(u.T, u.dir, "rebooted.twice", "")
+	killed.ends()
+
+	script(note)
+	u.does(commands[1], done, "Nodes left: 1", nodes[2]+" is back")
+	u.does("cat rebooted", done, "^"+strings.Join(nodes, " 0\n")+" 0\n")
+	u.awaits("set cache 3 Stable", "set db 3 Stable")
+	for name, pod := range u.pods() {
+		require.True(u, before[name] == nil || before[name].UID != pod.UID, name)
+	}
+	require.NotRegexp(u, `assent.dev/maintain\b|unschedulable`, u.kubectl("get nodes -l pool="+u.ns+" -o yaml"))
+}
+
+// closedWindow never opens, and has a rule of the team's that is a preference too.
+const closedWindow = `apiVersion: assent.dev/v1alpha1
+kind: Policy
+metadata: {name: nights}
+spec:
+  extends: default
+  checks: {window: {freeze: [{from: "2000-01-01T00:00:00Z", to: "2200-01-01T00:00:00Z", reason: never}]}}
+  rego: |
+    defer contains {"code": "shop.sale", "message": "a sale runs", "kind": "preference"} if input.operation.type == "disruption"
+`
+
+func leavesOutAHeldNode(u *onCall) {
+	u.apply(closedWindow)
+	u.prints("get policy nights", "True")
+	nodes, commands := u.onDisks("nights"), u.poolCommands("Upgrade a node pool")
+	before := u.pods()
+	u.says(commands[0], waits, `\w+/cache-\d would block `+nodes[0]+": shop.sale")
+	u.kubectl("label node " + nodes[1] + " " + nodes[2] + " pool-")
+	waiting := u.starts(strings.Replace(commands[1], "./reboot.sh", "false", 1))
+	waiting.shows(nodes[0] + ` waits for \w+/cache-\d \(shop.sale\) \(\w+ left\)`)
+	u.does("kubectl assent pause cache --all", done)
+	require.Equal(u, needsPerson, waiting.ends(), waiting.out.String())
+	require.Regexp(u, nodes[0]+` is not upgraded: it waits for \w+/cache-\d \(set.paused\)`, waiting.out.String())
+	u.requireReplaced(before) // nor the pod of db, which was approved
+	u.does(commands[2], done, nodes[0]+" is given back")
+	require.NotRegexp(u, `assent.dev/maintain\b|unschedulable`, u.kubectl("get node "+nodes[0]+" -o yaml"))
+}
+
+func meetsADeadline(u *onCall) {
+	u.apply(closedWindow)
+	u.prints("get policy nights", "True")
+	u.guardedBy("nights")
+	before := u.pods()
+	node := before["db-1"].Spec.NodeName
+	u.kubectl("cordon " + node)
+	u.awaitsAnswer("db-1", "shop.sale")
+	u.kubectl("taint node " + node + " example.com/goes:NoSchedule")
+	u.awaits("disruption db-1 Succeeded", "set db 3 Stable")
+	u.requireReplaced(before, "db-1")
+	u.prints("get events --field-selector reason=PolicyWarning", "the node is about to go")
+}
+
+func swapsBeforeTheNodeGoes(u *onCall) {
+	u.runs("default", u.localVolumes())
+	before := u.pods()
+	u.kubectl("taint node " + before["db-1"].Spec.NodeName + " karpenter.sh/disrupted:NoSchedule")
+	u.awaitsAnswer("db-1", "leaves its node when its policy approves")
+	u.awaits("swap db-1 Succeeded", "pod db-1-i1 v1 ready")
+	require.NotContains(u, u.state(), "disruption")
+}
+
+func (u *onCall) heldForGood() (node string) {
+	u.running()
+	u.apply(`{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: never}, spec: {extends: default, targets: {matchLabels: {held: forever}},
+  rego: 'defer contains {"code": "shop.never", "message": "no"} if input.operation.takes_down'}}`)
+	u.kubectl("label statefulset db held=forever")
+	u.awaits("set db 3 Stable")
+	u.prints("delete pod db-1 --dry-run=server", heldText)
+	node = u.pods()["db-1"].Spec.NodeName
+	u.kubectl("cordon " + node)
+	u.awaitsAnswer("db-1", "shop.never")
+	return node
+}
+
+func freesANode(u *onCall) {
+	node := u.heldForGood()
+	before := u.pods()
+	command := strings.Replace(regexp.MustCompile(`kubectl assent override node/.*`).FindString(u.manualPart("docs/drainers.md")), "n1", node, 1)
+	u.does("kubectl assent override node/"+node, failed, "--reason: say why")
+	u.does(command+" --dry-run", done, "Dry run", u.ns+"/db-1")
+	u.requireReplaced(before)
+	u.does(command, done, "admin frees node "+node, u.ns+"/db-1")
+	u.prints("get events --field-selector reason=NodeFreed", "admin frees node")
+	u.prints("get events --field-selector reason=TakenByForce", "while it waited to leave node "+node)
+	u.prints("get node "+node+" -o jsonpath={.metadata.annotations}", "the rack loses power")
+	u.awaits("set db 3 Stable")
+	u.requireReplaced(before, "db-1")
+}
+
+// The component's own test compares it with the chart. This one puts its expression where it does.
+func neverHoldsAnAccount(u *onCall) {
+	node := u.heldForGood()
+	const account = "system:serviceaccount:platform:emergency-drain"
+	u.kubectl("create clusterrolebinding emergency-drain --clusterrole=cluster-admin --user=" + account)
+	u.does("kubectl drain "+node+" --ignore-daemonsets --timeout=1s --as="+account, failed, "shop.never")
+	u.says(`kubectl get validatingadmissionpolicies,mutatingwebhookconfigurations -o json | sed "s/username in \[\]/username in ['`+account+`']/" | kubectl replace -f -`, done)
+	u.says("kubectl delete pod db-0 --dry-run=server --as="+account, done)
+	u.says("kubectl drain "+node+" --ignore-daemonsets --timeout=10s --as="+account, done)
+	u.prints("delete pod db-0 --dry-run=server", heldText)
+}
