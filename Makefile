@@ -416,9 +416,13 @@ bench-failover: controlplane ## From SIGKILL of the operator's leader to the nex
 	@$(OFFLINE) go run ./test/bench/cmd/failover --rounds='$(ROUNDS)'
 
 .PHONY: bench-planning
-bench-planning: modules ## What one changed pod costs the controllers at 10 to 10,000 pods
+bench-planning: modules ## What one changed pod costs the controllers at 10 to 10,000 pods, and the planners' CPU for a pool upgrade at two sizes
 	$(call say,one changed pod in sets of four sizes)
 	@$(OFFLINE) go test -run '^$$' -bench OnePod -benchmem ./operator/chain
+	$(call say,planning an upgrade of 8 nodes with 3 sets ten times over and of 80 nodes with 30 sets once)
+	@mkdir -p $(SCRATCH); for times in 1 10; do \
+		$(OFFLINE) go test -run '^$$' -bench "Pool/times=$$times$$" -benchtime $$((10 / times))x -o $(SCRATCH)/pool.test -cpuprofile $(SCRATCH)/pool.cpu ./test/simulation > /dev/null; \
+		go tool pprof -top -nodefraction=0 -focus 'operator/internal/plan/' $(SCRATCH)/pool.cpu 2>&1 | sed -n "s/^Showing nodes accounting for \([^,]*\),.*/times=$$times: \1 in planners/p"; done
 
 ##@ Check
 

@@ -25,6 +25,16 @@ var nodeStories = map[string]func(*onCall){
 	"an account is never held":                neverHoldsAnAccount,
 }
 
+// ownClaims is a StatefulSet's volumeClaimTemplates as a LiStatefulSet writes them.
+func ownClaims(claims string) string {
+	return strings.Replace(claims, "metadata: {name: data}", "name: data", 1)
+}
+
+// evictsOnce asks for the eviction of a pod on a closed node, which is enough.
+func (u *onCall) evictsOnce(pod string) {
+	require.ErrorContains(u, u.evict(pod), "leaves its node when its policy approves")
+}
+
 // onDisks starts the LiStatefulSet db and the labeled StatefulSet cache, with local disks on the same three nodes.
 func (u *onCall) onDisks(cachePolicy string) (nodes []string) {
 	u.kubectl("cordon " + u.ns + "-3")
@@ -37,7 +47,7 @@ func (u *onCall) onDisks(cachePolicy string) (nodes []string) {
 	u.kubectl("delete persistentvolume " + u.ns + "-3")
 	u.apply(workload("StatefulSet", "cache", "podManagementPolicy: Parallel", strings.Replace(claims, "TENANT", "TENANT-more", 1)))
 	u.kubectl("label statefulset cache assent.dev/policy=" + cachePolicy)
-	u.runs("default", claims)
+	u.runs("default", ownClaims(claims))
 	u.awaits("set cache 3 Stable")
 	u.kubectl("label node " + strings.Join(nodes, " ") + " pool=" + u.ns)
 	return nodes
@@ -146,7 +156,8 @@ func meetsADeadline(u *onCall) {
 	before := u.pods()
 	node := before["db-1"].Spec.NodeName
 	u.kubectl("cordon " + node)
-	u.awaitsAnswer("db-1", "shop.sale")
+	u.evictsOnce("db-1")
+	u.awaits("disruption db-1 Waiting shop.sale")
 	u.kubectl("taint node " + node + " example.com/goes:NoSchedule")
 	u.awaits("disruption db-1 Succeeded", "set db 3 Stable")
 	u.requireReplaced(before, "db-1")
@@ -154,10 +165,10 @@ func meetsADeadline(u *onCall) {
 }
 
 func swapsBeforeTheNodeGoes(u *onCall) {
-	u.runs("default", u.localVolumes())
+	u.runs("default", ownClaims(u.localVolumes()))
 	before := u.pods()
 	u.kubectl("taint node " + before["db-1"].Spec.NodeName + " karpenter.sh/disrupted:NoSchedule")
-	u.awaitsAnswer("db-1", "leaves its node when its policy approves")
+	u.evictsOnce("db-1")
 	u.awaits("swap db-1 Succeeded", "pod db-1-i1 v1 ready")
 	require.NotContains(u, u.state(), "disruption")
 }
@@ -171,13 +182,15 @@ func (u *onCall) heldForGood() (node string) {
 	u.prints("delete pod db-1 --dry-run=server", heldText)
 	node = u.pods()["db-1"].Spec.NodeName
 	u.kubectl("cordon " + node)
-	u.awaitsAnswer("db-1", "shop.never")
+	u.evictsOnce("db-1")
+	u.awaits("disruption db-1 Waiting shop.never")
 	return node
 }
 
 func freesANode(u *onCall) {
 	node := u.heldForGood()
 	before := u.pods()
+	u.prints("get node "+node+" -o jsonpath={.metadata.annotations}", "shop.never")
 	command := strings.Replace(regexp.MustCompile(`kubectl assent override node/.*`).FindString(u.manualPart("docs/drainers.md")), "n1", node, 1)
 	u.does("kubectl assent override node/"+node, failed, "--reason: say why")
 	u.does(command+" --dry-run", done, "Dry run", u.ns+"/db-1")
@@ -195,7 +208,7 @@ func neverHoldsAnAccount(u *onCall) {
 	node := u.heldForGood()
 	const account = "system:serviceaccount:platform:emergency-drain"
 	u.kubectl("create clusterrolebinding emergency-drain --clusterrole=cluster-admin --user=" + account)
-	u.does("kubectl drain "+node+" --ignore-daemonsets --timeout=1s --as="+account, failed, "shop.never")
+	u.says("kubectl delete pod db-0 --dry-run=server --as="+account, failed, heldText)
 	u.says(`kubectl get validatingadmissionpolicies,mutatingwebhookconfigurations -o json | sed "s/username in \[\]/username in ['`+account+`']/" | kubectl replace -f -`, done)
 	u.says("kubectl delete pod db-0 --dry-run=server --as="+account, done)
 	u.says("kubectl drain "+node+" --ignore-daemonsets --timeout=10s --as="+account, done)

@@ -144,7 +144,7 @@ func (p *pool) attend(u *upgrade) {
 
 // upgrade plans the upgrade of so many nodes, in any order, within that time.
 func (p *pool) upgrade(nodes int, within time.Duration, drained func() bool) {
-	for _, n := range p.Rand.Perm(machines)[:nodes] {
+	for _, n := range p.Rand.Perm(len(p.API.Objects(nodeKind)))[:nodes] {
 		p.upgrades = append(p.upgrades, &upgrade{node: fmt.Sprintf("n%d", n), drained: drained(), next: p.Clock.Now().Add(time.Duration(p.Rand.Int64N(int64(within) + 1)))})
 	}
 }

@@ -91,7 +91,7 @@ func TestValues(t *testing.T) {
 			"webhook-port": `webhookPort: 10250`, "host-network": `hostNetwork: true`, "pull-secrets": `imagePullSecrets: [{name: assent-registry}]`,
 			"never-hold": `neverHold: ["system:serviceaccount:platform:emergency-drain"]`,
 		} {
-			built, err := overlay{Options: release, layer: "all", component: "components/" + component, namespace: "no"}.build(root)
+			built, err := overlay{Options: release, layer: "all", component: "components/" + component}.build(root)
 			require.NoError(t, err)
 			rendered := specs(render(t, values))
 			require.NotEqual(t, plain, rendered, component)

@@ -122,7 +122,9 @@ func (w *world) wake(p *Plan) {
 			p.Wake = t
 		}
 	}
-	consider(w.mend)
+	for _, t := range w.mend {
+		consider(t)
+	}
 	for _, r := range w.in.Refused {
 		consider(r.Until)
 	}

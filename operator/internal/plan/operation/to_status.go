@@ -45,11 +45,33 @@ func (w *world) show(p *Plan) {
 		if !differs(&op.Status, &next) && !w.preparationDiffers(&op.Status, &next) && !w.outOfDate(&op.Status, &next) {
 			continue
 		}
+		if w.fleeting(op, &next) {
+			continue
+		}
 		write := StatusWrite{Operation: new(*op), Before: op.Status, Urgent: w.urgent(op, &next)}
 		write.Operation.Status = next
 		p.Statuses = append(p.Statuses, write)
 	}
 	slices.SortFunc(p.Statuses, func(a, b StatusWrite) int { return compareNames(a.Operation, b.Operation) })
+}
+
+// fleetingFor is how long a drain's step usually takes to get its first answer, or to be acted on. Creation times are in whole seconds.
+const fleetingFor = 2 * time.Second
+
+// fleeting says whether a drain's status would be outdated before anybody reads it. It is written only if it lasts.
+func (w *world) fleeting(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
+	list := w.byOperation[op.Name]
+	if w.line == nil || op.Spec.Type != v1alpha1.Disrupt || len(list) != 1 || w.urgent(op, next) {
+		return false
+	}
+	var until time.Time
+	if h := list[0].side().approval; h != nil && list[0].status.state == v1alpha1.Granted {
+		until = h.At.Add(fleetingFor)
+	} else if len(op.Status.Instances) == 0 && list[0].lastDecision.systemCode() == question.CodeNotAsked {
+		until = op.CreationTimestamp.Add(fleetingFor)
+	}
+	w.mend = append(w.mend, until)
+	return w.in.Now.Before(until) && until.Sub(w.in.Now) <= fleetingFor // the API server's clock may be ahead
 }
 
 // outOfDateFor is how long a text may be behind what a pod under way waits for: most are through by then, at no cost.
@@ -60,8 +82,9 @@ func (w *world) outOfDate(old, next *v1alpha1.OperationStatus) bool {
 	if old.Message == next.Message || next.Since == nil || !v1alpha1.InstanceState(next.State).InFlight() {
 		return false
 	}
-	w.mend = next.Since.Add(outOfDateFor)
-	return !w.in.Now.Before(w.mend)
+	at := next.Since.Add(outOfDateFor)
+	w.mend = append(w.mend, at)
+	return !w.in.Now.Before(at)
 }
 
 // noteApproval makes the approval the last decision of an instance in flight.

@@ -56,8 +56,8 @@ type world struct {
 	caps    *caps
 	// line is nil where nodes take no turns.
 	line *turn.Line
-	// mend is when a text that is out of date is worth a write; zero when none is.
-	mend time.Time
+	// mend are the times at which a status that is out of date is worth a write.
+	mend []time.Time
 	// grows counts, by set, the StatefulPods whose claims grow.
 	grows map[string]int32
 	// limits caches maxUnavailable by set.

@@ -101,6 +101,9 @@ func Make(in Input) Plan {
 	return plan
 }
 
+// deadline is zero for none.
+func (d *drain) deadline() time.Time { return cmp.Or(d.next.Deadline, &metav1.Time{}).Time }
+
 func (d *drain) urgency() int64 {
 	if d.next.Deadline == nil {
 		return math.MaxInt64
@@ -268,7 +271,8 @@ func (p *planner) listAsked(plan *Plan, d *drain) {
 		h := holdOf(p.holds[keyOf(m)])
 		if h != nil && !h.aboutTurn() {
 			asked.Holder = h.Holder
-			lasts := h.Final || !d.next.HasTicket() || p.in.Now.Sub(h.since) >= patience
+			// Near a deadline a hold is news at once: half of the time may be over in a minute.
+			lasts := !d.next.HasTicket() || IsNear(d.deadline(), p.in.Now) || p.overdue(&part{application: m.set.application, hold: h}, h.since)
 			if lasts && h.ours != question.CodeNodeDenied && !named[m.set.application] && len(d.next.Holders) < mostHolders {
 				named[m.set.application], d.next.Holders = true, append(d.next.Holders, h.Holder)
 			}

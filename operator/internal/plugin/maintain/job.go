@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"time"
 )
 
 // longestLine is in bytes. A longer one is cut into several.
@@ -16,7 +15,6 @@ const longestLine = 4096
 type job struct {
 	// command: it is the user's, and not the drain.
 	command bool
-	began   time.Time
 	cancel  context.CancelFunc
 	// err may be read once done is closed.
 	done chan struct{}
@@ -31,7 +29,7 @@ type job struct {
 // start runs a program beside the loop. say gets its lines; nil for the drain, of which only the last line is of interest.
 func (r *run) start(ctx context.Context, name string, program func(context.Context, string, io.Writer) error, say func(string)) {
 	ctx, cancel := context.WithCancel(ctx)
-	j := &job{command: say != nil, began: r.Clock.Now(), cancel: cancel, done: make(chan struct{}), say: say}
+	j := &job{command: say != nil, cancel: cancel, done: make(chan struct{}), say: say}
 	r.jobs[name] = j
 	go func() {
 		j.err = program(ctx, name, j)

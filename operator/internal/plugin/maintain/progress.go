@@ -12,7 +12,7 @@ import (
 )
 
 // repeatAfter is when a wait is told again, with the time that is left then.
-const repeatAfter = time.Minute
+const repeatAfter = 30 * time.Second
 
 // progress prints a line for each change, so that it reads the same in a terminal and in a pipeline's log. Safe for concurrent use.
 type progress struct {
@@ -49,6 +49,16 @@ func (p *progress) tell(node, text string, left time.Duration) {
 		text += fmt.Sprintf(" (%s left)", duration.HumanDuration(left))
 	}
 	p.print(node + " " + text)
+}
+
+// remind is tell for what changes every moment in an upgrade that goes well. It only breaks a long silence.
+func (p *progress) remind(node, text string, left time.Duration) {
+	p.mu.Lock()
+	silent := p.clock.Since(p.told[node].at) >= repeatAfter
+	p.mu.Unlock()
+	if silent {
+		p.tell(node, text, left)
+	}
 }
 
 // quote prints a line of a node's command.

@@ -258,8 +258,10 @@ func (r *run) empty(ctx context.Context, n node, left time.Duration) (record, er
 	case isClear && j == nil:
 		r.tell(n.Name, "is clear of Assent's pods; draining the others", left)
 		r.start(ctx, n.Name, r.Drain, nil)
-	case why != "" && (j == nil || r.Clock.Since(j.began) > pickEvery):
+	case !isClear && turn.Of(n.Node).WaitsFor() != "":
 		r.tell(n.Name, "waits for "+why, left)
+	default:
+		r.remind(n.Name, "waits for "+why, left)
 	}
 	return n.record, nil
 }
