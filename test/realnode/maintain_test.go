@@ -4,6 +4,7 @@ package realnode
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -101,8 +102,8 @@ func (e *loadedEtcd) meetDeadline(t *testing.T) {
 	wait.For(t, "a leader", func() bool { leader = e.leader(t); return leader != "" })
 	node = kubectl(t, "get", "pod", leader, "-n", e.namespace, "-o", "jsonpath={.spec.nodeName}")
 	wait.Value(t, "the closed window", func() string {
-		out, _ := exec.Command("kubectl", "assent", "preview", "drain", node).CombinedOutput() // its exit code says that something waits
-		return string(out)
+		out, err := exec.Command("kubectl", "assent", "preview", "drain", node).CombinedOutput()
+		return fmt.Sprint(string(out), err)
 	}, func(out string) bool { return strings.Contains(out, "window.freeze") })
 
 	began := time.Now()

@@ -33,7 +33,7 @@ func (r *run) start(ctx context.Context, name string, program func(context.Conte
 	r.jobs[name] = j
 	go func() {
 		j.err = program(ctx, name, j)
-		_, _ = j.Write([]byte("\n")) // it never fails
+		j.take([]byte("\n"))
 		close(j.done)
 		r.wake()
 	}()
@@ -66,12 +66,17 @@ func (j *job) over() bool {
 
 // Write takes the program's output.
 func (j *job) Write(p []byte) (int, error) {
+	j.take(p)
+	return len(p), nil
+}
+
+func (j *job) take(p []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for j.partial = append(j.partial, p...); ; {
 		end := bytes.IndexByte(j.partial, '\n') + 1
 		if end == 0 && len(j.partial) < longestLine {
-			return len(p), nil
+			return
 		}
 		if end == 0 || end > longestLine {
 			end = longestLine
