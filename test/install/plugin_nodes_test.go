@@ -104,6 +104,9 @@ func maintainsAPool(u *onCall) {
 	u.does(commands[1], failed, nodes[0]+" is back: 1 of 3 nodes are done", nodes[1]+` \| no power`, "exit status 7; the node stays cordoned")
 	require.Regexp(u, nodes[0]+`  \w*\n`+nodes[1]+" true Clear\n"+nodes[2]+"  \n", u.nodesSay())
 
+	u.says("kubectl assent why node/"+nodes[1], done, "is in an upgrade of kubectl assent maintain")
+	u.does(commands[0], done, "Wave 1: "+nodes[1], "not asked while a node is out")
+
 	script(`case $1 in *-2) echo hangs; until [ -e rebooted.twice ]; do sleep 0.2; done; exit;; esac; ` + note)
 	killed := u.starts(commands[1])
 	killed.shows(nodes[2] + ` \| hangs`)
@@ -114,7 +117,8 @@ func maintainsAPool(u *onCall) {
 	script(note)
 	u.does(commands[1], done, "Nodes left: 1", nodes[2]+" is back")
 	u.does("cat rebooted", done, "^"+strings.Join(nodes, " 0\n")+" 0\n")
-	u.awaits("set cache 3 Stable", "set db 3 Stable")
+	require.NotContains(u, u.state(), " down", "it ends only once the pods are back")
+	u.does(commands[2], failed, "none of the 3 nodes")
 	for name, pod := range u.pods() {
 		require.True(u, before[name] == nil || before[name].UID != pod.UID, name)
 	}
@@ -139,6 +143,7 @@ func leavesOutAHeldNode(u *onCall) {
 	before := u.pods()
 	u.says(commands[0], waits, `\w+/cache-\d would block `+nodes[0]+": shop.sale")
 	u.kubectl("label node " + nodes[1] + " " + nodes[2] + " pool-")
+	u.kubectl("annotate node " + nodes[0] + " assent.dev/maintenance-deadline=2000-01-01T00:00:00Z") // left of an earlier maintenance
 	waiting := u.starts(strings.Replace(commands[1], "./reboot.sh", "false", 1))
 	waiting.shows(nodes[0] + ` waits for \w+/cache-\d \(shop.sale\) \(\w+ left\)`)
 	u.does("kubectl assent pause cache --all", done)

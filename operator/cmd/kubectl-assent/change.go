@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -158,6 +159,7 @@ func (p *plugin) alsoFreesNodes(cmd *cobra.Command, reason *string) *cobra.Comma
 			return err
 		}
 		e, before := p.editor(cmd, conn, cmd.Flag("dry-run").Value.String() == "true")
+		p.warnings.to = io.Discard // they only say that the pods go unasked
 		said, err := e.FreeNode(cmd.Context(), name, *reason)
 		if err == nil {
 			_, err = fmt.Fprintln(screen.Cleaned(p.out), before+said)

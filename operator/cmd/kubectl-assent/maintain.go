@@ -36,7 +36,7 @@ func (p *plugin) maintain() *cobra.Command {
 		Long: `Empty each node of a pool, run a command for it, and give it back. The same line goes on after Ctrl-C, a crash or a failure.
 
 A program gets the node's name as its argument. A text with spaces is run by sh, and finds the name in $NODE.
-A command that was cut off runs again. Exit code 3 says that an application did not let a node go.`,
+A command that was cut off runs again. Exit code 3 says that an application did not let a node go, and 2 of --dry-run that one would not.`,
 		Example: "  kubectl assent maintain -l pool=db --max-nodes 10 --exec ./reboot.sh\n  kubectl assent maintain -l pool=db --max-nodes 10 --dry-run",
 	}
 	m, f := &maintaining{}, cmd.Flags()
@@ -81,6 +81,8 @@ func (m *maintaining) check() (err error) {
 		return fmt.Errorf("--max-nodes: %d is too few; write 1 or more", m.MaxNodes)
 	case m.Deadline <= 0 || m.times.Pod < 0 || m.times.Node < 0:
 		return errors.New("--deadline, --pod-time and --node-time: write a duration such as 30m")
+	case m.command == "" && !m.cancel && !m.dryRun:
+		return errors.New("--exec is missing; name a program such as ./reboot.sh, or true for none")
 	case m.cancel && m.dryRun:
 		return errors.New("give either --cancel or --dry-run")
 	}
@@ -104,9 +106,6 @@ func (p *plugin) upgrade(cmd *cobra.Command, m *maintaining) error {
 	for _, node := range slices.Sorted(maps.Keys(skipped)) {
 		fmt.Fprintf(m.Out, "%s is not upgraded: it waits for %s\n", node, skipped[node])
 		p.exitCode = report.NeedsPerson.ExitCode()
-	}
-	if err != nil || len(skipped) > 0 {
-		fmt.Fprintln(m.Out, "Run the same command to go on, or add --cancel to give the nodes back.")
 	}
 	return err
 }

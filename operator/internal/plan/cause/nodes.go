@@ -14,7 +14,9 @@ import (
 type Node struct {
 	// Annotated: it is marked by the annotation. A mark may also be among the Taints.
 	Dead, Cordoned, Annotated bool
-	Taints                    []corev1.Taint
+	// Timed: it has a deadline, which would count for its next mark too.
+	Timed  bool
+	Taints []corev1.Taint
 }
 
 // NodeOf reads a Node. Its condition Ready is Unknown once the kubelet has been silent for the node controller's grace period.
@@ -23,7 +25,8 @@ func NodeOf(n *corev1.Node) Node {
 		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
 	})
 	_, annotated := n.Annotations[v1alpha1.AnnotationMaintenance]
-	return Node{Dead: dead, Cordoned: n.Spec.Unschedulable, Annotated: annotated, Taints: n.Spec.Taints}
+	_, timed := n.Annotations[v1alpha1.AnnotationMaintenanceDeadline]
+	return Node{Dead: dead, Cordoned: n.Spec.Unschedulable, Annotated: annotated, Timed: timed, Taints: n.Spec.Taints}
 }
 
 // NodesOf names the nodes that pods are to leave, and those that the unavailable pods are on, or were on last.
@@ -83,10 +86,13 @@ func (s situation) editNode(does string, commands ...[]string) Way {
 	return offer(does, strings.Join(lines, " && "), Right{Verb: "patch", Resource: "nodes", Name: s.node})
 }
 
-// unmarking removes the annotation, and the taints with these keys.
+// unmarking removes the annotations, and the taints with these keys.
 func (s situation) unmarking(keys []string) (commands [][]string) {
 	if s.itsNode().Annotated {
 		commands = append(commands, []string{"annotate", "node", s.node, v1alpha1.AnnotationMaintenance + "-"})
+	}
+	if s.itsNode().Timed {
+		commands = append(commands, []string{"annotate", "node", s.node, v1alpha1.AnnotationMaintenanceDeadline + "-"})
 	}
 	for _, key := range keys {
 		commands = append(commands, []string{"taint", "node", s.node, key + "-"})

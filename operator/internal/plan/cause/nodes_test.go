@@ -41,6 +41,7 @@ func TestCallingOffRemovesWhatTheNodeHas(t *testing.T) {
 		"an autoscaler goes on":      {evict, &Node{Cordoned: true, Taints: tainted("karpenter.sh/disrupted")}, "", ""},
 		"an open node":               {evict, &Node{}, "", ""},
 		"the annotation":             {maintain, &Node{Annotated: true}, "", "annotate node n0 " + mark + "-"},
+		"and its deadline":           {maintain, &Node{Annotated: true, Timed: true}, "", "annotate node n0 " + mark + "- && annotate node n0 " + mark + "-deadline-"},
 		"the mark as a taint":        {maintain, &Node{Cordoned: true, Taints: tainted(mark)}, "", "taint node n0 " + mark + "- && uncordon n0"},
 		"unreadable, and marked":     {maintain, nil, "", "annotate node n0 " + mark + "- && uncordon n0"},
 		"unreadable, and drained":    {evict, nil, `{"emptied":true}`, "uncordon n0"},

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // FreeNode cordons a node and deletes Assent's pods there. It asks no policy, cap or PDB, and needs neither operator nor ACM.
@@ -35,24 +36,40 @@ func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, erro
 	if err := e.patch(ctx, node, patch); err != nil {
 		return "", fmt.Errorf("cordoning node %s: %w", name, err)
 	}
-	if err := e.Client.List(ctx, pods, client.HasLabels{v1alpha1.LabelSet}, client.MatchingFields{"spec.nodeName": name}); err != nil {
+	if err := e.Client.List(ctx, pods, client.HasLabels{v1alpha1.LabelSet}); err != nil {
 		return "", fmt.Errorf("listing the pods on node %s: %w", name, err)
 	}
 	var taken []string
 	for i := range pods.Items {
 		pod := &pods.Items[i]
-		if pod.DeletionTimestamp != nil || pod.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone) {
+		if pod.Spec.NodeName != name || pod.DeletionTimestamp != nil || pod.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone) {
 			continue
 		}
 		if failed := client.IgnoreNotFound(e.take(ctx, pod, fmt.Sprintf("%s frees node %s, and takes the pod unasked: %s", by, name, reason))); failed != nil {
 			err = errors.Join(err, fmt.Errorf("deleting pod %s/%s: %w", pod.Namespace, pod.Name, failed))
 		}
-		taken = append(taken, pod.Namespace+"/"+pod.Name)
+		taken = append(taken, pod.Namespace+"/"+pod.Name+downWith(pod, pods.Items))
 	}
 	if len(taken) == 0 {
 		return fmt.Sprintf("node %s is cordoned, and has none of Assent's pods", name), err
 	}
-	return fmt.Sprintf("%s frees node %s: %s\nIt is cordoned. Deleted without asking their policies: %s", by, name, reason, strings.Join(taken, ", ")), err
+	return fmt.Sprintf("%s frees node %s: %s\nIt is cordoned. Deleted unasked, which may cost a quorum: %s", by, name, reason, strings.Join(taken, ", ")), err
+}
+
+// downWith warns if further pods of the application are down, or go too. It cannot see a pod that is missing.
+func downWith(pod *corev1.Pod, all []corev1.Pod) string {
+	var others []string
+	for i := range all {
+		o := &all[i]
+		same := o.Namespace == pod.Namespace && o.Labels[v1alpha1.LabelApplication] == pod.Labels[v1alpha1.LabelApplication]
+		if same && o.Name != pod.Name && (o.Spec.NodeName == pod.Spec.NodeName || !statefulpod.Ready(o)) {
+			others = append(others, o.Name)
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return " (down together with " + strings.Join(others, " and ") + ")"
 }
 
 func (e Editor) take(ctx context.Context, pod *corev1.Pod, note string) error {

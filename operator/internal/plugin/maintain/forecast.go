@@ -36,6 +36,10 @@ func (u *Upgrade) Forecast(ctx context.Context, t Times, blockers func(nodes []s
 	if resumed {
 		fmt.Fprintln(u.Out, "An upgrade has begun. These are the nodes that are left.")
 	}
+	verdict := "No set would block, or miss the deadline."
+	if slices.ContainsFunc(nodes, node.taken) { // every policy would object to the pods that are down for those
+		blockers, verdict = func([]string) ([]string, error) { return nil, nil }, "The policies are not asked while a node is out."
+	}
 	for i, wave := range pool.Waves(names, u.MaxNodes) {
 		fmt.Fprintf(u.Out, "Wave %d: %s\n", i+1, strings.Join(wave, " "))
 		lines, err := blockers(wave)
@@ -47,7 +51,7 @@ func (u *Upgrade) Forecast(ctx context.Context, t Times, blockers func(nodes []s
 	least, because := u.leastTime(pool.Loads(names), len(names), t)
 	fmt.Fprintf(u.Out, "At least %s, %s, if a pod takes %s and the command %s.\n", duration.HumanDuration(least), because, t.Pod, t.Node)
 	if len(inTheWay) == 0 {
-		fmt.Fprintln(u.Out, "No set would block, or miss the deadline.")
+		fmt.Fprintln(u.Out, verdict)
 	}
 	for _, line := range inTheWay {
 		fmt.Fprintln(u.Out, line)

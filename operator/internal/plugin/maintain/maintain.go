@@ -93,6 +93,9 @@ func (u *Upgrade) begin(ctx context.Context) (count int, err error) {
 // Cancel gives all nodes back and forgets the upgrade. A node whose command has begun stays cordoned: nobody knows its state.
 func (u *Upgrade) Cancel(ctx context.Context) error {
 	nodes, err := u.read(ctx)
+	if err == nil && !slices.ContainsFunc(nodes, func(n node) bool { return n.Stage != "" }) {
+		return fmt.Errorf("none of the %d nodes with %s is in an upgrade of maintain; a mark of your own you remove yourself", len(nodes), u.Selector)
+	}
 	for _, n := range nodes {
 		switch n.Stage {
 		case "":

@@ -74,7 +74,7 @@ func (p *progress) done(node, text string) {
 	defer p.mu.Unlock()
 	p.finished++
 	text = fmt.Sprintf("%s %s: %d of %d nodes are done", node, text, p.finished, p.all)
-	if rest := p.all - p.finished; rest > 0 {
+	if rest := p.all - p.finished; rest > 0 && p.clock.Since(p.began) > repeatAfter/2 { // a node that an earlier run has emptied says nothing of the pace
 		text += ", about " + duration.HumanDuration(p.clock.Since(p.began)/time.Duration(p.finished)*time.Duration(rest)) + " to go"
 	}
 	p.print(text)

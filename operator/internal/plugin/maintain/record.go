@@ -64,6 +64,9 @@ func (r record) apply(n *corev1.Node, before record) error {
 	} else if r.Cordoned = n.Spec.Unschedulable; r.taken() && maintenance.MarkOf(n) != nil {
 		return fmt.Errorf("somebody else has marked node %s; wait until that is over, or leave the node out", n.Name)
 	}
+	if r.taken() && !before.taken() { // one that is left of an earlier maintenance would open every team's window
+		delete(n.Annotations, v1alpha1.AnnotationMaintenanceDeadline)
+	}
 	switch {
 	case r.taken():
 		n.Spec.Unschedulable = true
@@ -73,6 +76,7 @@ func (r record) apply(n *corev1.Node, before record) error {
 		n.Spec.Unschedulable = r.Cordoned
 		delete(n.Annotations, v1alpha1.AnnotationMaintenance)
 		delete(n.Annotations, v1alpha1.AnnotationMaintenanceID)
+		delete(n.Annotations, v1alpha1.AnnotationMaintenanceDeadline)
 	}
 	n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == v1alpha1.AnnotationMaintain })
 	if r.Stage == "" {

@@ -21,6 +21,8 @@ const (
 	pickEvery = 10 * time.Second
 	// awayFor is how long the API server may fail. It may run on a node that reboots.
 	awayFor = 10 * time.Minute
+	// returnWithin is how long the last pods get to be available again.
+	returnWithin = 10 * time.Minute
 )
 
 // run is one life of the command.
@@ -38,6 +40,8 @@ type run struct {
 	// failed is not nil once no further node may be taken. stuck are the nodes at fault, which stay as they are.
 	failed error
 	stuck  map[string]bool
+	// opened are the nodes that this run has given back for good, with the time.
+	opened map[string]time.Time
 	// pickAt is when to choose nodes again.
 	pickAt time.Time
 }
@@ -48,9 +52,14 @@ func (u *Upgrade) Run(ctx context.Context) (skipped map[string]string, err error
 	if err != nil {
 		return nil, err
 	}
+	defer func() {
+		if err != nil || len(skipped) > 0 {
+			fmt.Fprintln(u.Out, "If nodes are left, the same command goes on with them. --cancel gives them back.")
+		}
+	}()
 	r := &run{
 		Upgrade: u, progress: newProgress(u.Out, u.Clock, count), jobs: map[string]*job{}, ended: make(chan struct{}, 1),
-		since: map[string]time.Time{}, setAside: map[string]bool{}, skipped: map[string]string{}, stuck: map[string]bool{},
+		since: map[string]time.Time{}, setAside: map[string]bool{}, skipped: map[string]string{}, stuck: map[string]bool{}, opened: map[string]time.Time{},
 	}
 	defer func() {
 		for name := range r.jobs {
@@ -120,7 +129,28 @@ func (r *run) look(ctx context.Context) (over bool, err error) {
 	if r.failed != nil {
 		return !r.commandsRun() && !slices.ContainsFunc(taken, func(n node) bool { return !r.stuck[n.Name] }), nil
 	}
-	return len(taken)+len(waiting)+len(r.jobs) == 0, r.take(ctx, taken, waiting)
+	if len(taken)+len(waiting)+len(r.jobs) > 0 {
+		return false, r.take(ctx, taken, waiting)
+	}
+	return !slices.ContainsFunc(nodes, r.awaitsPods), nil
+}
+
+// awaitsPods says whether a pod that has left an opened node is not available yet. Until then the upgrade has not succeeded.
+func (r *run) awaitsPods(n node) bool {
+	at, opened := r.opened[n.Name]
+	if !opened || !maintenance.Answers(n.Node) {
+		return false
+	}
+	why, left := "its pods", returnWithin-r.Clock.Since(at)
+	if a := maintenance.AnswerOf(n.Node); a != nil && a.Reason != "" {
+		why = a.Reason
+	}
+	if left <= 0 {
+		r.fail(n.Name, fmt.Errorf("%s is upgraded, but still waits for %s", n.Name, why))
+	} else {
+		r.remind(n.Name, "waits for "+why, left)
+	}
+	return left > 0
 }
 
 // sweep ends the jobs of nodes that are gone: a command may replace its node.
@@ -219,7 +249,10 @@ func (r *run) advance(ctx context.Context, n node) (record, error) {
 	switch rebooted := n.Status.NodeInfo.BootID != n.BootID; {
 	case maintenance.Ready(n.Node) && (rebooted || !r.Reboots):
 		next, err := r.enter(ctx, n.Name, returning, record{})
-		if err == nil {
+		if err == nil && n.Cordoned {
+			r.done(n.Name, "is back, and stays cordoned as it was before")
+		} else if err == nil {
+			r.opened[n.Name] = r.Clock.Now()
 			r.done(n.Name, "is back")
 		}
 		return next, err

@@ -274,6 +274,9 @@ func (r *Reporter) addTurn(a *Why, node *corev1.Node) {
 		then := map[bool]string{true: "goes anyway", false: "is given up by its drainer"}[t.Forces]
 		notes = append(notes, then+" at "+t.Deadline.UTC().Format(time.RFC3339))
 	}
+	if metav1.HasAnnotation(node.ObjectMeta, v1alpha1.AnnotationMaintain) {
+		notes = append(notes, "is in an upgrade of kubectl assent maintain: if that has ended, run it again, or with --cancel")
+	}
 	a.Note = strings.TrimPrefix(strings.Join(notes, "; it "), "; it ")
 }
 
