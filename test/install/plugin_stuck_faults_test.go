@@ -156,6 +156,7 @@ func drainIsHalfDone(u *onCall) {
 	node := u.pods()["db-1"].Spec.NodeName
 	u.apply(strings.NewReplacer("replicas: 3", "replicas: 1", "{tenant: TENANT}", "{kubernetes.io/hostname: "+node+"}").Replace(ownSet("log", "default", "disruption: {return: SameNode}")))
 	u.awaits("set log 1 Stable")
+	u.does("kubectl drain "+node+" --pod-selector=app=log", done) // together with a pod that is held, it would not have stopped
 	u.setReady("db-0", "False")
 	u.awaits("set db 2 ")
 	drain := u.starts("kubectl drain " + node + " --pod-selector='app in (db,log)'")

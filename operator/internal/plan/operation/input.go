@@ -211,7 +211,7 @@ type Grant struct {
 type StatusWrite struct {
 	Operation *v1alpha1.Operation
 	Before    v1alpha1.OperationStatus
-	// Urgent: not to be delayed, because it is complete or a step or an action waits for it.
+	// Urgent: not to be delayed, because it is complete or a step, an action or a node waits for it.
 	Urgent bool
 }
 

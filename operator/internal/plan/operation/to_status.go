@@ -275,10 +275,10 @@ func (w *world) tell(i *instance) string {
 	return explain.ForOperation(i.op, &status, unavailable)
 }
 
-// urgent says whether a status may not be delayed: it completes the Operation, concerns an action, or records an end that
-// another instance of the same pod waits for.
+// urgent says whether a status may not be delayed: it completes the Operation, concerns an action or a node's turn, or records an
+// end that another instance of the same pod waits for.
 func (w *world) urgent(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
-	if next.CompletedAt != nil || w.concernsActions(&op.Status, next) {
+	if next.CompletedAt != nil || w.concernsActions(&op.Status, next) || concernsTurn(&op.Status, next) {
 		return true
 	}
 	return slices.ContainsFunc(w.byOperation[op.Name], func(i *instance) bool {

@@ -118,3 +118,20 @@ func (w *world) wakeForTurn(i *instance, consider func(time.Time)) {
 		consider(w.in.Now.Add(turnRetry))
 	}
 }
+
+// concernsTurn says whether a step has got the approval that its node waits for, or holds its node no longer. The turn controller learns
+// that only from the status, which a busy operator otherwise writes once a minute.
+func concernsTurn(before, next *v1alpha1.OperationStatus) bool {
+	code := func(s v1alpha1.InstanceStatus) string { return LastDecision{Reasons: s.Reasons}.systemCode() }
+	for n, s := range next.Instances {
+		var was v1alpha1.InstanceStatus
+		if n < len(before.Instances) {
+			was = before.Instances[n]
+		}
+		held := len(was.Reasons) > 0 && code(was) != question.CodeNotAsked && code(was) != question.CodeNodeOthers
+		if code(s) != code(was) && (code(s) == question.CodeNodeOthers || code(s) == question.CodeNodeTurn && held) {
+			return true
+		}
+	}
+	return false
+}
