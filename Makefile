@@ -421,7 +421,7 @@ bench-planning: modules ## What one changed pod costs the controllers at 10 to 1
 	@$(OFFLINE) go test -run '^$$' -bench OnePod -benchmem ./operator/chain
 	$(call say,planning an upgrade of 8 nodes with 3 sets ten times over and of 80 nodes with 30 sets once)
 	@mkdir -p $(SCRATCH); for times in 1 10; do \
-		$(OFFLINE) go test -run '^$$' -bench "Pool/times=$$times$$" -benchtime $$((10 / times))x -o $(SCRATCH)/pool.test -cpuprofile $(SCRATCH)/pool.cpu ./test/simulation > /dev/null; \
+		$(OFFLINE) go test -run '^$$' -bench "Pool/times=$$times$$" -benchtime $$((10 / times))x -o $(SCRATCH)/pool.test -cpuprofile $(SCRATCH)/pool.cpu ./test/simulation > $(SCRATCH)/pool.log || { cat $(SCRATCH)/pool.log; exit 1; }; \
 		go tool pprof -top -nodefraction=0 -focus 'operator/internal/plan/' $(SCRATCH)/pool.cpu 2>&1 | sed -n "s/^Showing nodes accounting for \([^,]*\),.*/times=$$times: \1 in planners/p"; done
 
 ##@ Check

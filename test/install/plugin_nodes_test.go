@@ -115,7 +115,11 @@ func maintainsAPool(u *onCall) {
 	killed.ends()
 
 	script(note)
-	u.does(commands[1], done, "Nodes left: 1", nodes[2]+" is back")
+	last := u.starts(commands[1] + " --reboots")
+	last.shows(nodes[2] + " waits for its reboot")
+	u.kubectl("patch node "+nodes[2]+" --subresource=status -p", `{"status":{"nodeInfo":{"bootID":"second"}}}`)
+	require.Equal(u, done, last.ends(), last.out.String())
+	require.Regexp(u, "(?s)Nodes left: 1.*"+nodes[2]+" is back", last.out.String())
 	u.does("cat rebooted", done, "^"+strings.Join(nodes, " 0\n")+" 0\n")
 	require.NotContains(u, u.state(), " down", "it ends only once the pods are back")
 	u.does(commands[2], failed, "none of the 3 nodes")

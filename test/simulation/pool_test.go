@@ -11,10 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/simulation/apiserver"
 	"assent.dev/assent/test/simulation/kubernetes"
 )
 
@@ -187,7 +189,7 @@ func localDisks(w *World) { w.localDisks = true }
 
 // TestPool marks and drains any nodes in any order. Each is cleared in the end, or names who holds it.
 func TestPool(t *testing.T) {
-	for _, seed := range seeds(t) {
+	for _, seed := range seeds(t, 72) {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			t.Parallel()
 			policy := map[bool]string{true: "etcd", false: "default"}[seed%8 == 1]
@@ -229,5 +231,26 @@ func TestAWholePoolWithLocalDisks(t *testing.T) {
 	defer p.writeLog(t)
 	p.upgrade(machines, 0, func() bool { return false })
 	p.end()
+	require.Equal(t, p.pods, p.watch.deletions, "each pod stops once")
+}
+
+// TestDrainsEndWhereNobodyMayEditANode is a managed cluster such as AKS Automatic, whose drainer takes one node after another.
+func TestDrainsEndWhereNobodyMayEditANode(t *testing.T) {
+	p := beginPool(t, 2, "default", 3, localDisks)
+	defer p.writeLog(t)
+	refused := 0
+	p.refuse = func(wr apiserver.Write) error {
+		if wr.Kind != "Node" {
+			return nil
+		}
+		refused++
+		return apierrors.NewForbidden(corev1.Resource("nodes"), wr.After.GetName(), errRefused)
+	}
+	for n := range machines {
+		p.upgrades = append(p.upgrades, &upgrade{node: fmt.Sprint("n", n), drained: true, next: p.Clock.Now()})
+		p.runUntil("the drain to end", 5*time.Minute, p.allDone)
+	}
+	p.end()
+	require.Positive(t, refused)
 	require.Equal(t, p.pods, p.watch.deletions, "each pod stops once")
 }

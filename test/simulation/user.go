@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -218,6 +219,8 @@ func describe(wr apiserver.Write) string {
 		if wr.Verb == apiserver.Create && kubernetes.RevisionOf(o) != "" {
 			extra = fmt.Sprintf(" at %s, image %s", kubernetes.RevisionOf(o), o.Spec.Containers[0].Image)
 		}
+	case *corev1.Node:
+		extra = strings.TrimRight(" "+o.Annotations[v1alpha1.AnnotationTurn], " ")
 	case *v1alpha1.PodIndex:
 		if wr.Verb == apiserver.Status {
 			extra = fmt.Sprintf(" sequence %d, %d claims", o.Status.Sequence, len(o.Status.Claims))

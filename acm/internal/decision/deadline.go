@@ -3,16 +3,14 @@ package decision
 import (
 	"maps"
 	"slices"
-	"time"
-)
 
-// NearDeadline is how long before a node goes anyway its pods' preferences give way. about_to_go in policies/acm has the same time.
-const NearDeadline = 10 * time.Minute
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
 
 // GiveWay turns the deferrals of the kind "preference" into notes, once the pod's node is about to go. The library does that for
 // its own checks, since they must not keep acm.clear from holding.
 func (q *Question) GiveWay(o Outcome) Outcome {
-	if at := q.Operation.Deadline; at == nil || *at > q.Now+NearDeadline.Seconds() {
+	if at := q.Operation.Deadline; at == nil || *at > q.Now+acmv1.NearDeadline.Seconds() {
 		return o
 	}
 	all := o.Defer

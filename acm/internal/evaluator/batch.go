@@ -9,6 +9,7 @@ import (
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // situation is everything but time on which a verdict depends.
@@ -253,7 +254,7 @@ func (b *batch) record(i *decision.Instance, d *decision.Decision, unknown strin
 		}
 	default:
 		until := now.Add(d.RetryAfter)
-		if near := i.Deadline.Add(-decision.NearDeadline); near.After(now) && near.Before(until) {
+		if near := i.Deadline.Add(-acmv1.NearDeadline); near.After(now) && near.Before(until) {
 			until = near
 		}
 		b.cached[i.Step] = &cachedResult{decision: *d, until: until, unknown: unknown, round: b.round}

@@ -41,10 +41,11 @@ func (p *plugin) edits(cmd *cobra.Command, edit func(context.Context, change.Edi
 		}
 		e, before := p.editor(cmd, conn, *dryRun)
 		said, err := edit(cmd.Context(), e, client.ObjectKey{Namespace: conn.namespace, Name: args[0]})
-		if err == nil {
-			_, err = fmt.Fprintln(screen.Cleaned(p.out), before+said)
+		if said == "" {
+			return err
 		}
-		return err
+		_, unsaid := fmt.Fprintln(screen.Cleaned(p.out), before+said)
+		return errors.Join(err, unsaid)
 	}
 	return cmd
 }
@@ -161,10 +162,11 @@ func (p *plugin) alsoFreesNodes(cmd *cobra.Command, reason *string) *cobra.Comma
 		e, before := p.editor(cmd, conn, cmd.Flag("dry-run").Value.String() == "true")
 		p.warnings.to = io.Discard // they only say that the pods go unasked
 		said, err := e.FreeNode(cmd.Context(), name, *reason)
-		if err == nil {
-			_, err = fmt.Fprintln(screen.Cleaned(p.out), before+said)
+		if said == "" {
+			return err
 		}
-		return err
+		_, unsaid := fmt.Fprintln(screen.Cleaned(p.out), before+said)
+		return errors.Join(err, unsaid)
 	}
 	return cmd
 }

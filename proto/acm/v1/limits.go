@@ -22,6 +22,9 @@ func CutBundleError(text string) string {
 	return strings.ToValidUTF8(text[:MaxBundleError-len(ellipsis)], "") + ellipsis
 }
 
+// NearDeadline is how long before a node goes anyway preferences and the order of nodes give way. about_to_go in policies/acm has the same time.
+const NearDeadline = 10 * time.Minute
+
 // A History has at most HistoryLimit entries, of the last HistoryLength.
 const (
 	HistoryLimit  = 1000

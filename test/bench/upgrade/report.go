@@ -3,7 +3,9 @@ package upgrade
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"assent.dev/assent/test/bench/testbed"
@@ -93,6 +95,17 @@ func (r Report) table(fleet string) string {
 	addEach("drains repeated", "%.0f", func(s Sample) float64 { return float64(s.FailedDrains) })
 	addEach("writes of Assent", "%.0f", func(s Sample) float64 { return float64(s.Requests.Own(testbed.Write)) })
 	addEach("for each pod stopped", "%.1f", func(s Sample) float64 { return float64(s.Requests.Own(testbed.Write)) / float64(max(1, s.Stopped)) })
+	seen := testbed.Requests{}
+	for _, way := range ways {
+		for _, s := range r.rounds(fleet, way) {
+			maps.Copy(seen, s.Requests)
+		}
+	}
+	for _, q := range slices.SortedFunc(maps.Keys(seen), func(a, b testbed.Request) int { return strings.Compare(a.String(), b.String()) }) {
+		if q.Own && q.Class() == testbed.Write {
+			addEach("- "+q.String(), "%.1f", func(s Sample) float64 { return float64(s.Requests[q]) / float64(max(1, s.Stopped)) })
+		}
+	}
 	for _, p := range []testbed.Process{testbed.Operator, testbed.ACM, testbed.APIServer} {
 		addEach("CPU seconds: "+string(p), "%.1f", func(s Sample) float64 { return s.CPU[p].Seconds() })
 	}

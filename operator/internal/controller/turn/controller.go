@@ -60,14 +60,15 @@ func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 	}
 	p := plan.Make(in)
 	c.applications.Store(&p.Applications)
-	if err := c.tally.count(ctx, p.Asked, in.Now); err != nil {
-		return reconcile.Result{}, err
+	err = c.write(ctx, p.Writes)
+	if err := c.tally.count(ctx, p.Asked, in.Now); err != nil { // no node waits for a metric
+		log.FromContext(ctx).Error(err, "a pod that was taken by force may not be counted")
 	}
-	switch err := c.write(ctx, p.Writes); {
+	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
-		// Some managed clusters let nobody edit a Node. Drains must end there too.
+		// Some managed clusters let nobody edit a Node. Drains must end there too. One such Node is enough: an order with a gap is none.
 		if !c.deps.NoTurns.Swap(true) {
 			log.FromContext(ctx).Error(err, "nodes take no turns, and drainers have no deadlines, until a Node may be annotated")
 		}

@@ -16,7 +16,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/turn"
 )
 
-// tally counts what happens between two looks. A new leader begins anew.
+// tally counts what happens between two looks. A new leader starts from zero.
 type tally struct {
 	deps  kube.Deps
 	asked []plan.Asked
@@ -24,7 +24,7 @@ type tally struct {
 }
 
 // count adds the time for which sets have held nodes, and the pods that went while they still waited.
-func (t *tally) count(ctx context.Context, asked []plan.Asked, now time.Time) error {
+func (t *tally) count(ctx context.Context, asked []plan.Asked, now time.Time) (err error) {
 	still, counted := make(map[types.UID]bool, len(asked)), map[[3]string]bool{}
 	for _, a := range asked {
 		still[a.UID] = true
@@ -37,12 +37,10 @@ func (t *tally) count(ctx context.Context, asked []plan.Asked, now time.Time) er
 			t.deps.Metrics.Blocked(a.Namespace, a.Set, a.Code, passed.Seconds())
 		}
 		if !still[a.UID] {
-			if err := t.countForced(ctx, a); err != nil {
-				return err
-			}
+			err = errors.Join(err, t.countForced(ctx, a))
 		}
 	}
-	return nil
+	return err
 }
 
 // countForced is about a pod that waits no longer. It may have been approved, or its drain called off.

@@ -32,6 +32,26 @@ func Of(maxUnavailable *intstr.IntOrString, pods int) int32 {
 	return int32(max(1, n))
 }
 
+// Application gathers the cap of an application from its sets.
+type Application struct{ named, largest int32 }
+
+// With adds a set, whose own cap is that many pods.
+func (a Application) With(set *v1alpha1.LiStatefulSet, own int32) Application {
+	if m := set.Spec.ApplicationMaxUnavailable; m != nil && (a.named == 0 || *m < a.named) {
+		a.named = *m
+	}
+	a.largest = max(a.largest, own)
+	return a
+}
+
+// MaxUnavailable is the smallest that a set names, or else the largest of the sets' own.
+func (a Application) MaxUnavailable() int32 {
+	if a.named > 0 {
+		return a.named
+	}
+	return max(1, a.largest)
+}
+
 // Served says whether the StatefulPod makes its index count. A guarded one exists only for a Pod that was seen.
 func Served(s *v1alpha1.StatefulPod) bool {
 	return s.Status.EverAvailable || !workload.OfPod(s).Creates()

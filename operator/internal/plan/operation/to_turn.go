@@ -85,7 +85,7 @@ func (w *world) outOfTurn(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	t, last := w.line.Turn(node), i.lastDecision
-	held := last.Code() != "" && !slices.Contains([]string{question.CodeNodeTurn, question.CodeNodeOthers, question.CodeNotAsked}, last.systemCode())
+	held := last.Code() != "" && !turn.InLine(last.systemCode())
 	switch {
 	case !t.HasTicket() && held, t.HasTicket() && w.line.First == node:
 		return v1alpha1.Reason{}
@@ -128,7 +128,7 @@ func concernsTurn(before, next *v1alpha1.OperationStatus) bool {
 		if n < len(before.Instances) {
 			was = before.Instances[n]
 		}
-		held := len(was.Reasons) > 0 && code(was) != question.CodeNotAsked && code(was) != question.CodeNodeOthers
+		held := len(was.Reasons) > 0 && !turn.InLine(code(was))
 		if code(s) != code(was) && (code(s) == question.CodeNodeOthers || code(s) == question.CodeNodeTurn && held) {
 			return true
 		}

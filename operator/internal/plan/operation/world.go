@@ -285,19 +285,12 @@ func (w *world) maxUnavailable(set string) int32 {
 	return w.limits[set]
 }
 
-// applicationMaxUnavailable is the smallest that a set names, or else the largest of the sets' own.
 func (w *world) applicationMaxUnavailable() int32 {
-	var named, largest int32
+	var a hardcap.Application
 	for _, n := range w.names {
-		largest = max(largest, w.maxUnavailable(n))
-		if m := w.sets[n].Spec.ApplicationMaxUnavailable; m != nil && (named == 0 || *m < named) {
-			named = *m
-		}
+		a = a.With(w.sets[n], w.maxUnavailable(n))
 	}
-	if named > 0 {
-		return named
-	}
-	return max(1, largest)
+	return a.MaxUnavailable()
 }
 
 func ownedBy(refs []metav1.OwnerReference, uid types.UID) bool {

@@ -44,8 +44,11 @@ type hold struct {
 	prepares bool
 }
 
-func (h *hold) aboutTurn() bool {
-	return h.ours == question.CodeNodeTurn || h.ours == question.CodeNodeOthers || h.ours == question.CodeNotAsked
+func (h *hold) aboutTurn() bool { return InLine(h.ours) }
+
+// InLine says whether a step with that system code waits only for the order of nodes, or has no answer yet. It then holds no node.
+func InLine(code string) bool {
+	return code == question.CodeNodeTurn || code == question.CodeNodeOthers || code == question.CodeNotAsked
 }
 
 // finalCodes are the system's reasons that last until somebody edits something.

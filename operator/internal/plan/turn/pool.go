@@ -147,20 +147,16 @@ func (m *member) count() {
 	}
 }
 
-// countCaps follows the operation planner: an application's cap is the smallest that a set names, or else the largest of the sets' own.
 func countCaps(sets map[types.NamespacedName]*set) {
-	named := map[*budget]int32{}
+	caps := map[*budget]hardcap.Application{}
 	for _, s := range sets {
 		if s.budget.limit = 1; s.Spec.MaxUnavailable != nil {
 			s.budget.limit = hardcap.Of(s.Spec.MaxUnavailable, s.served)
 		}
-		s.application.limit = max(s.application.limit, s.budget.limit)
-		if m := s.Spec.ApplicationMaxUnavailable; m != nil && (named[s.application] == 0 || *m < named[s.application]) {
-			named[s.application] = max(1, *m)
-		}
+		caps[s.application] = caps[s.application].With(s.LiStatefulSet, s.budget.limit)
 	}
-	for application, limit := range named {
-		application.limit = limit
+	for application, c := range caps {
+		application.limit = c.MaxUnavailable()
 	}
 }
 
@@ -180,7 +176,8 @@ func (m *member) taken() bool {
 // staysDown says whether the pod, once it has left, may have to wait for a node to open. closed are further nodes that count as not open.
 // A wrong answer costs only time, so it knows neither room nor volumes: a pod with a PVC or a rule of placement is taken to stay in its zone.
 func (p *Pool) staysDown(m *member, on *node, closed map[*node]bool) bool {
-	if m.pod == nil || m.Status.NodeBound || maintenance.WaitsForNode(m.set.LiStatefulSet, m.StatefulPod) {
+	// NodeBound is written with the pod's node. Until then nobody knows, and a turn that is given in error cannot be taken back in time.
+	if m.pod == nil || m.Status.NodeBound || m.Status.Node != on.Name || maintenance.WaitsForNode(m.set.LiStatefulSet, m.StatefulPod) {
 		return true
 	}
 	spec, zone := &m.pod.Spec, ""

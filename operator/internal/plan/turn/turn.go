@@ -11,10 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
-
-// Near is how long before a deadline the order gives way. The library's checks use the same time (about_to_go in policies/acm).
-const Near = 10 * time.Minute
 
 // State is how far a node is.
 type State string
@@ -90,7 +88,9 @@ func (t *Turn) GoesAt() time.Time {
 }
 
 // IsNear says whether a node that goes at that time is about to. The zero time is never.
-func IsNear(goesAt, now time.Time) bool { return !goesAt.IsZero() && !now.Before(goesAt.Add(-Near)) }
+func IsNear(goesAt, now time.Time) bool {
+	return !goesAt.IsZero() && !now.Before(goesAt.Add(-acmv1.NearDeadline))
+}
 
 // WaitsFor says who holds the node; empty when nobody does.
 func (t *Turn) WaitsFor() string {

@@ -17,7 +17,7 @@ import (
 )
 
 // FreeNode cordons a node and deletes Assent's pods there. It asks no policy, cap or PDB, and needs neither operator nor ACM.
-// The record comes first, on the Node and in each pod's namespace.
+// The record comes first, on the Node and in each pod's namespace. The text says what was done, also beside an error.
 func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, error) {
 	if err := checkReason(reason); err != nil {
 		return "", err
@@ -47,11 +47,15 @@ func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, erro
 		}
 		if failed := client.IgnoreNotFound(e.take(ctx, pod, fmt.Sprintf("%s frees node %s, and takes the pod unasked: %s", by, name, reason))); failed != nil {
 			err = errors.Join(err, fmt.Errorf("deleting pod %s/%s: %w", pod.Namespace, pod.Name, failed))
+			continue
 		}
 		taken = append(taken, pod.Namespace+"/"+pod.Name+downWith(pod, pods.Items))
 	}
-	if len(taken) == 0 {
-		return fmt.Sprintf("node %s is cordoned, and has none of Assent's pods", name), err
+	switch {
+	case len(taken) == 0 && err != nil:
+		return fmt.Sprintf("node %s is cordoned, and no pod is deleted", name), err
+	case len(taken) == 0:
+		return fmt.Sprintf("node %s is cordoned, and has none of Assent's pods", name), nil
 	}
 	return fmt.Sprintf("%s frees node %s: %s\nIt is cordoned. Deleted unasked, which may cost a quorum: %s", by, name, reason, strings.Join(taken, ", ")), err
 }
