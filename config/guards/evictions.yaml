@@ -111,11 +111,12 @@ spec:
   matchConditions:
     - name: unanswered
       expression: "request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
-    # Other kinds than StatefulSet may generate the end of a name.
+    # Other kinds than StatefulSet may generate the end of a name. The stand-in of pods that a Policy selects lists them.
     - name: its-pod
       expression: >-
         request.resource.resource == 'revisions' ?
         object.metadata.labels['assent.dev/guard'] == 'by-pod' && object.spec.set == params.metadata.name :
+        params.spec.?guards.?kind.orValue('') == 'Policy' ? request.name in params.spec.guards.?pods.orValue([]) :
         request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches(
         params.spec.?guards.?kind.orValue('StatefulSet') == 'StatefulSet' ? '^-[0-9]+(-i[0-9]+)?$' : '^-[a-z0-9]+$')
     # Setting: the accounts that are never held. config/components/never-hold fills the list.

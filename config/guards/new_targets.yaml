@@ -3,7 +3,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  # Warns of new targets, and of a switch to mode Enforce, while the operator is down.
+  # Warns of new targets or holds, and of a switch to mode Enforce, while the operator is down.
   name: assent-new-targets
 spec:
   failurePolicy: Ignore
@@ -17,7 +17,8 @@ spec:
     - name: guards-more
       expression: >-
         object.spec.?mode.orValue('') != 'Observe' && (oldObject == null ? has(object.spec.targets) :
-        oldObject.spec.?mode.orValue('') == 'Observe' || has(object.spec.targets) && object.spec.?targets != oldObject.spec.?targets)
+        oldObject.spec.?mode.orValue('') == 'Observe' || has(object.spec.targets) &&
+        (object.spec.?targets != oldObject.spec.?targets || object.spec.?holds != oldObject.spec.?holds))
   validations:
     - expression: >-
         object.metadata.?annotations[?'assent.dev/answered'].orValue('') !=

@@ -51,8 +51,16 @@ spec:
       expression: request.operation == 'CREATE'
     - name: pod
       expression: "variables.probe ? object : oldObject"
+    # What a Policy's spec.holds lists. The label holds all. Only the StatefulSet itself tells a rollout from a scale-in at once.
+    - name: holds
+      expression: >-
+        params == null || 'assent.dev/policy' in params.metadata.?labels.orValue({}) ? '' : variables.pod.metadata.labels['assent.dev/holds']
+    - name: ordinal
+      expression: "int(oldObject.metadata.name.substring(size(params.metadata.name) + 1)) - params.spec.?ordinals.?start.orValue(0)"
     - name: guarded
       expression: >-
+        variables.holds != '' ? !has(params.metadata.deletionTimestamp) && request.userInfo.username in variables.statefulSetControllers.split(',') &&
+        variables.holds.contains(variables.ordinal >= 0 && variables.ordinal < params.spec.replicas ? 'Rollouts' : 'ScaleIns') :
         params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
         params.metadata.?annotations[?'assent.dev/observed'] != params.metadata.?labels[?'assent.dev/policy'] &&
         variables.pod.metadata.?labels[?'assent.dev/unguarded'] != optional.of(params.metadata.labels['assent.dev/policy'])
@@ -103,4 +111,21 @@ spec:
     objectSelector:
       matchLabels:
         assent.dev/guard: by-pod
+  validationActions: [Deny]
+---
+# The targets of a Policy that holds more than drains, but not all. Each StatefulSet of the namespace is a parameter.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-guarded-pods-in-part
+spec:
+  policyName: assent-guarded-pods
+  matchResources:
+    objectSelector:
+      matchExpressions:
+        - {key: assent.dev/guard, operator: In, values: [partial]}
+        - {key: assent.dev/holds, operator: NotIn, values: [Drains]}
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
   validationActions: [Deny]

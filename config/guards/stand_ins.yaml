@@ -37,7 +37,7 @@ spec:
     - expression: "variables.operator || !variables.standIn || request.operation != 'UPDATE' || object.spec == oldObject.spec"
       reason: Forbidden
       messageExpression: >-
-        'spec: this set only stands in for ' + oldObject.spec.guards.kind + ' ' + request.name + '; edit that, and write options as its annotations, such as assent.dev/paused. Canaries, swaps, removing any index and updates in place need: kubectl assent take-over ' + request.name
+        'spec: this set only stands in for ' + oldObject.spec.guards.kind + ' ' + (oldObject.spec.guards.kind == 'Policy' ? oldObject.spec.guards.targetedBy : request.name) + '; edit that, and write options as its annotations, such as assent.dev/paused. Canaries, swaps, removing any index and updates in place need: kubectl assent take-over ' + request.name
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

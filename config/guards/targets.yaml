@@ -33,6 +33,12 @@ spec:
       expression: >-
         params == null || oldObject.metadata.name.startsWith(params.metadata.name + '-') &&
         oldObject.metadata.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
+    # With spec.holds, pods.yaml decides about the StatefulSet controller. These are its names there.
+    - name: its-step
+      expression: >-
+        request.operation == 'CREATE' || params != null || oldObject.metadata.labels['assent.dev/guard'] != 'partial' ||
+        oldObject.metadata.labels[?'assent.dev/holds'].orValue('').contains('Deletes') &&
+        !(request.userInfo.username in ['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager'])
     # Setting: the accounts that are never held. config/components/never-hold fills the list.
     - name: held
       expression: "!(request.userInfo.username in [])"
@@ -50,6 +56,9 @@ spec:
         'system:nodes' in request.userInfo.groups || request.userInfo.username in [
         'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller'] ||
         request.userInfo.username == 'system:kube-controller-manager' && has(request.options.propagationPolicy)
+    # MongoDB's community operator stops a member, whose pod then deletes itself. It tries once, and stays Ready.
+    - name: itself
+      expression: "oldObject.metadata.uid in request.userInfo.?extra[?'authentication.kubernetes.io/pod-uid'].orValue([])"
     - name: confirmed
       expression: "oldObject.metadata.?annotations[?'assent.dev/confirm-deletion'].orValue('') == 'true'"
     # See made_by_the_operator.yaml.
@@ -59,8 +68,8 @@ spec:
         authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
   validations:
     - expression: "request.operation != 'CREATE'"
-      message: targets are held
-    - expression: "request.operation == 'CREATE' || variables.lost || variables.cleanup || variables.confirmed || variables.operator"
+      message: targets are held, also in part
+    - expression: "request.operation == 'CREATE' || variables.lost || variables.cleanup || variables.itself || variables.confirmed || variables.operator"
       reason: Forbidden
       messageExpression: >-
         'Assent deletes this pod once its policy approves; see: kubectl get op. The request lasts a minute from the last try. To delete it unasked, first: kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + request.namespace + ' assent.dev/confirm-deletion=true'
@@ -90,7 +99,8 @@ spec:
   policyName: assent-targeted-pods
   matchResources:
     objectSelector:
-      matchLabels: {assent.dev/guard: by-target}
+      matchExpressions:
+        - {key: assent.dev/guard, operator: In, values: [by-target, partial]}
   validationActions: [Deny]
 ---
 # As claims.yaml, which holds the PVCs that have the label.
@@ -113,6 +123,9 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [persistentvolumeclaims]
+  matchConditions:
+    - name: holds-scale-ins
+      expression: "'ScaleIns' in params.spec.guards.?holds.orValue(['ScaleIns'])"
   validations:
     - expression: >-
         !object.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Pod' &&
@@ -129,7 +142,8 @@ spec:
   policyName: assent-targeted-claims
   paramRef:
     selector:
-      matchLabels: {assent.dev/guard: by-target}
+      matchExpressions:
+        - {key: assent.dev/guard, operator: In, values: [by-target, partial]}
     parameterNotFoundAction: Allow
   validationActions: [Deny]
 ---
@@ -154,6 +168,8 @@ spec:
         operations: [UPDATE]
         resources: [statefulsets, statefulsets/scale]
   matchConditions:
+    - name: holds-scale-ins
+      expression: "'ScaleIns' in params.spec.guards.?holds.orValue(['ScaleIns'])"
     - name: this-set-to-zero
       expression: "params.metadata.name == request.name && object.?spec.?replicas.orValue(0) == 0 && oldObject.?spec.?replicas.orValue(0) > 0"
   variables:
@@ -180,6 +196,7 @@ spec:
   policyName: assent-targeted-scale-to-zero
   paramRef:
     selector:
-      matchLabels: {assent.dev/guard: by-target}
+      matchExpressions:
+        - {key: assent.dev/guard, operator: In, values: [by-target, partial]}
     parameterNotFoundAction: Allow
   validationActions: [Deny]

@@ -27,7 +27,8 @@ webhooks:
         expression: >-
           request.resource.resource == 'policies' ?
           object.?spec.?mode.orValue('') != 'Observe' && (oldObject == null ? object.?spec.?targets.hasValue() :
-          oldObject.spec.?mode.orValue('') == 'Observe' || object.?spec.?targets != oldObject.spec.?targets) :
+          oldObject.spec.?mode.orValue('') == 'Observe' || object.?spec.?targets != oldObject.spec.?targets ||
+          object.?spec.?holds != oldObject.spec.?holds) :
           has(object.metadata.annotations) && ('assent.dev/break-glass' in object.metadata.annotations ||
           'assent.dev/break-glass-by' in object.metadata.annotations)
     failurePolicy: Ignore

@@ -109,5 +109,7 @@ func podSetIsHeld(u *tenant) {
 	u.awaits("deployment db-7 Waiting cap.full")
 	u.requireReplaced(before, "db-3")
 	create("db-3")
-	u.awaits("deployment db-3 Succeeded", "deployment db-7 Verifying")
+	u.awaits("deployment db-3 Succeeded", "deployment db-7 Waiting pod.busy: another pod has changed")
+	u.triesToDelete("db-7")
+	u.awaits("deployment db-7 Verifying")
 }

@@ -125,7 +125,7 @@ func targetedDataStays(u *tenant) {
 	u.awaits("scale-in db-2 Denied x.keep")
 	u.prints(switchTo("Observe")+" --dry-run=server", "first raise its replicas to 3")
 	u.kubectl("delete apol orders")
-	u.awaits("no Policy enforces anymore, but the guard stays")
+	u.awaits("no Policy holds scale-ins anymore, but the guard stays")
 	u.requireReplaced(before)
 	u.kubectl(`patch statefulset db -p {"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}`)
 	u.awaits("2 pods, 0 sets")

@@ -249,6 +249,12 @@ spec:
                   Guards marks this set as the stand-in of a labeled or targeted workload, whose own controller creates the pods. Only the operator
                   writes a stand-in.
                 properties:
+                  busySince:
+                    description: BusySince is when an owner was first seen busy. Its
+                      veto ends an hour later.
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                    type: string
                   confirmReplicas:
                     description: ConfirmReplicas repeats such a workload's annotation
                       assent.dev/confirm-replicas for the admission policy.
@@ -267,19 +273,87 @@ spec:
                     - by-owner
                     - by-pod
                     - by-target
+                    - partial
                     - none
                     type: string
+                  holds:
+                    description: 'Holds are the steps that wait for the policy. Default:
+                      all.'
+                    items:
+                      description: Held is a kind of step that can wait for a policy.
+                      enum:
+                      - Drains
+                      - Rollouts
+                      - ScaleIns
+                      - Deletes
+                      type: string
+                    maxItems: 4
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: set
                   indices:
                     description: Indices that the workload wants, as ranges such as
                       "0-2".
                     type: string
                   kind:
-                    description: Kind of the workload.
+                    description: Kind of the workload. Policy stands for pods that
+                      a Policy selects.
                     type: string
                   onDelete:
                     description: 'OnDelete: a pod is updated only when somebody wants
                       it deleted or evicted.'
                     type: boolean
+                  owners:
+                    description: Owners are those of the workload, or of the selected
+                      pods.
+                    items:
+                      description: |-
+                        OwnerReference contains enough information to let you identify an owning
+                        object. An owning object must be in the same namespace as the dependent, or
+                        be cluster-scoped, so there is no namespace field.
+                      properties:
+                        apiVersion:
+                          description: API version of the referent.
+                          type: string
+                        blockOwnerDeletion:
+                          description: |-
+                            If true, AND if the owner has the "foregroundDeletion" finalizer, then
+                            the owner cannot be deleted from the key-value store until this
+                            reference is removed.
+                            See https://kubernetes.io/docs/concepts/architecture/garbage-collection/#foreground-deletion
+                            for how the garbage collector interacts with this field and enforces the foreground deletion.
+                            Defaults to false.
+                            To set this field, a user needs "delete" permission of the owner,
+                            otherwise 422 (Unprocessable Entity) will be returned.
+                          type: boolean
+                        controller:
+                          description: If true, this reference points to the managing
+                            controller.
+                          type: boolean
+                        kind:
+                          description: |-
+                            Kind of the referent.
+                            More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+                          type: string
+                        name:
+                          description: |-
+                            Name of the referent.
+                            More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names#names
+                          type: string
+                        uid:
+                          description: |-
+                            UID of the referent.
+                            More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names#uids
+                          type: string
+                      required:
+                      - apiVersion
+                      - kind
+                      - name
+                      - uid
+                      type: object
+                      x-kubernetes-map-type: atomic
+                    type: array
+                    x-kubernetes-list-type: atomic
                   partition:
                     description: Partition is the lowest index for which revision
                       holds.
@@ -287,6 +361,12 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
+                  pods:
+                    description: Pods are the names of the pods that a Policy selects.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
                   policyFound:
                     description: 'PolicyFound: an ACM has had spec.policy. From then
                       on a missing policy holds the pods, and no longer ends the guard.'
@@ -358,6 +438,32 @@ spec:
                     description: 'TopDown: the partition follows the rollout, since
                       the workload''s controller can update only its highest old pod.'
                     type: boolean
+                  veto:
+                    description: 'Veto is why drains wait before the policy is asked:
+                      an owner is busy, or tells no size.'
+                    properties:
+                      author:
+                        description: Author is Operator, ACM or Policy. A policy may
+                          give any code, also one of the system's. Earlier releases
+                          name no author.
+                        type: string
+                      code:
+                        description: Code is the reason code, such as quorum.majority.
+                        type: string
+                      kind:
+                        description: Kind is UnknownFact, Final, PDB or SecondPDB,
+                          if one of them applies.
+                        type: string
+                      message:
+                        description: Message explains the reason to people.
+                        type: string
+                      subject:
+                        description: Subject names the one pod or PDB that the reason
+                          is about.
+                        type: string
+                    required:
+                    - code
+                    type: object
                 required:
                 - generation
                 - hold

@@ -229,10 +229,16 @@ spec:
                 x-kubernetes-list-type: map
               application:
                 description: |-
-                  Application groups the StatefulSets that targets selects into one application of this name. Without it, each is its own
-                  application.
+                  Application groups the targets into one application of this name. Without it, each StatefulSet is its own application, and
+                  selected pods form one with the Policy's name.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                type: string
+              applicationLabel:
+                description: ApplicationLabel groups the targets into one application
+                  for each value of this label, such as cnpg.io/cluster.
+                maxLength: 317
+                pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                 type: string
               bundle:
                 description: Bundle is a whole bundle of the team's own, in place
@@ -333,6 +339,36 @@ spec:
                 - message: 'digest is for url; write the digest of an image as oci:
                     HOST/NAME@sha256:...'
                   rule: '!has(self.oci) || !has(self.digest)'
+              busyWhen:
+                description: |-
+                  BusyWhen says by which status an owner of the targets holds their drains. Default: the switchovers, upgrades and backups of the
+                  common operators. With an empty list no status does.
+                items:
+                  description: OwnerStatus is a field of an owner's status, and the
+                    values that count.
+                  properties:
+                    path:
+                      description: Path is a JSONPath without braces, such as .status.phase.
+                      maxLength: 256
+                      pattern: ^\.status\.
+                      type: string
+                    values:
+                      description: Values are compared as text.
+                      items:
+                        maxLength: 128
+                        minLength: 1
+                        type: string
+                      maxItems: 16
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - path
+                  - values
+                  type: object
+                maxItems: 8
+                type: array
+                x-kubernetes-list-type: atomic
               checks:
                 description: Checks are merged over the bundle's thresholds. False
                   turns a check off.
@@ -436,6 +472,21 @@ spec:
                 maxLength: 63
                 minLength: 1
                 type: string
+              holds:
+                description: 'Holds are the steps of the targets that wait for the
+                  policy. All others pass, also while Assent is down. Default: all.'
+                items:
+                  description: Held is a kind of step that can wait for a policy.
+                  enum:
+                  - Drains
+                  - Rollouts
+                  - ScaleIns
+                  - Deletes
+                  type: string
+                maxItems: 4
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: set
               mode:
                 default: Enforce
                 description: Mode Observe holds nothing, and records what it would
@@ -449,9 +500,17 @@ spec:
                   no package line.
                 maxLength: 65536
                 type: string
+              size:
+                description: 'Size is how many pods each application of selected pods
+                  has. Default: what their owners want.'
+                format: int32
+                maximum: 1000
+                minimum: 1
+                type: integer
               targets:
-                description: Targets selects StatefulSets of the namespace by their
-                  labels. They are guarded without the label assent.dev/policy.
+                description: |-
+                  Targets selects StatefulSets of the namespace by their labels. They are guarded without the label assent.dev/policy.
+                  Where it matches no StatefulSet, it selects pods of any owner but a Job or a DaemonSet, and holds their drains.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
@@ -506,6 +565,13 @@ spec:
             - message: write either extends, which names a bundle of the cluster such
                 as default, or bundle
               rule: has(self.extends) != has(self.bundle)
+            - message: holds, applicationLabel, size and busyWhen are about what targets
+                selects; write targets, or remove them
+              rule: has(self.targets) || !has(self.holds) && !has(self.applicationLabel)
+                && !has(self.size) && !has(self.busyWhen)
+            - message: write either application, for one, or applicationLabel, for
+                one for each value of that label
+              rule: '!has(self.application) || !has(self.applicationLabel)'
           status:
             description: PolicyStatus is what the ACM says of a Policy.
             properties:

@@ -1,6 +1,10 @@
 package v1alpha1
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // Labels and annotations of the guard, which protects pods that another controller creates.
 const (
@@ -8,6 +12,8 @@ const (
 	LabelPolicy = "assent.dev/policy"
 	// LabelGuard on a Pod or PVC: this label marks it as guarded. The value is the stand-in's spec.guards.hold.
 	LabelGuard = "assent.dev/guard"
+	// LabelHolds on a Pod or PVC: this label lists the steps that are held, with dots between them, unless all are.
+	LabelHolds = "assent.dev/holds"
 	// LabelUnguarded on a Pod or PVC: this label frees it, although its StatefulSet names a policy. The value is that policy, so a
 	// corrected name holds at once.
 	LabelUnguarded = "assent.dev/unguarded"
@@ -17,7 +23,12 @@ const (
 	// AnnotationDeletionWishAt on a StatefulPod: this annotation says when that controller last tried (RFC 3339). A request that is not
 	// repeated expires.
 	AnnotationDeletionWishAt = "assent.dev/deletion-wish-at"
-	// AnnotationGuardedBy on a stand-in: this annotation names the policy, once rollouts, scale-ins and evictions of all pods are held.
+	// AnnotationDeletionWishAmong on a StatefulPod: this annotation is a hash of the application's other pods at that try. The request
+	// counts only while they stay as they were.
+	AnnotationDeletionWishAmong = "assent.dev/deletion-wish-among"
+	// AnnotationDeletionWishBy on a StatefulPod: this annotation names the user who tried.
+	AnnotationDeletionWishBy = "assent.dev/deletion-wish-by"
+	// AnnotationGuardedBy on a stand-in: this annotation names the policy, once all pods are held as it asks.
 	AnnotationGuardedBy = "assent.dev/guarded-by"
 	// AnnotationObserved on a StatefulSet: this annotation names its Policy under mode Observe, since admission policies cannot read the
 	// Policy. It counts only while it equals the label.
@@ -35,13 +46,41 @@ const (
 	HoldByPod Hold = "by-pod"
 	// HoldByTarget reads LabelGuard of the Pod or of its stand-in, for a StatefulSet that a Policy selects. It holds everybody's deletes.
 	HoldByTarget Hold = "by-target"
+	// HoldPartial reads LabelHolds of the Pod, for the targets of a Policy that holds only some steps.
+	HoldPartial Hold = "partial"
 	// HoldNone is for mode Observe.
 	HoldNone Hold = "none"
 )
 
+// Held is a kind of step that can wait for a policy.
+//
+// +kubebuilder:validation:Enum=Drains;Rollouts;ScaleIns;Deletes
+type Held string
+
+// Steps that can be held.
+const (
+	// HeldDrains are evictions.
+	HeldDrains Held = "Drains"
+	// HeldRollouts and HeldScaleIns are the deletes of the StatefulSet controller.
+	HeldRollouts Held = "Rollouts"
+	HeldScaleIns Held = "ScaleIns"
+	// HeldDeletes are the deletes of all other accounts.
+	HeldDeletes Held = "Deletes"
+)
+
+// Holds lists the steps that are held. An empty list stands for all.
+//
+// +kubebuilder:validation:MinItems=1
+// +kubebuilder:validation:MaxItems=4
+// +listType=set
+type Holds []Held
+
+// Has says whether the step is held.
+func (h Holds) Has(step Held) bool { return len(h) == 0 || slices.Contains(h, step) }
+
 // Guards is what a stand-in knows of its workload, which is its owner.
 type Guards struct {
-	// Kind of the workload.
+	// Kind of the workload. Policy stands for pods that a Policy selects.
 	Kind string `json:"kind"`
 	// Generation of the workload that the stand-in reflects.
 	Generation int64 `json:"generation"`
@@ -67,11 +106,28 @@ type Guards struct {
 	// +optional
 	OnDelete bool `json:"onDelete,omitempty"`
 	// Hold is how the API server recognizes the pods.
-	// +kubebuilder:validation:Enum=by-owner;by-pod;by-target;none
+	// +kubebuilder:validation:Enum=by-owner;by-pod;by-target;partial;none
 	Hold Hold `json:"hold"`
 	// TargetedBy is the Policy whose spec.targets selects the workload.
 	// +optional
 	TargetedBy string `json:"targetedBy,omitempty"`
+	// Holds are the steps that wait for the policy. Default: all.
+	// +optional
+	Holds Holds `json:"holds,omitempty"`
+	// Pods are the names of the pods that a Policy selects.
+	// +listType=atomic
+	// +optional
+	Pods []string `json:"pods,omitempty"`
+	// Owners are those of the workload, or of the selected pods.
+	// +listType=atomic
+	// +optional
+	Owners []metav1.OwnerReference `json:"owners,omitempty"`
+	// Veto is why drains wait before the policy is asked: an owner is busy, or tells no size.
+	// +optional
+	Veto *Reason `json:"veto,omitempty"`
+	// BusySince is when an owner was first seen busy. Its veto ends an hour later.
+	// +optional
+	BusySince *metav1.Time `json:"busySince,omitempty"`
 	// ConfirmReplicas repeats such a workload's annotation assent.dev/confirm-replicas for the admission policy.
 	// +optional
 	ConfirmReplicas string `json:"confirmReplicas,omitempty"`

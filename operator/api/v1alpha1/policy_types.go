@@ -51,6 +51,8 @@ const (
 // PolicySpec is what the team wants.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.extends) != has(self.bundle)",message="write either extends, which names a bundle of the cluster such as default, or bundle"
+// +kubebuilder:validation:XValidation:rule="has(self.targets) || !has(self.holds) && !has(self.applicationLabel) && !has(self.size) && !has(self.busyWhen)",message="holds, applicationLabel, size and busyWhen are about what targets selects; write targets, or remove them"
+// +kubebuilder:validation:XValidation:rule="!has(self.application) || !has(self.applicationLabel)",message="write either application, for one, or applicationLabel, for one for each value of that label"
 type PolicySpec struct {
 	PolicyRules `json:",inline"`
 	// Mode Observe holds nothing, and records what it would have held. The platform's floor holds in both modes.
@@ -67,10 +69,30 @@ type PolicySpec struct {
 	// +optional
 	Actions []Action `json:"actions,omitempty"`
 	// Targets selects StatefulSets of the namespace by their labels. They are guarded without the label assent.dev/policy.
+	// Where it matches no StatefulSet, it selects pods of any owner but a Job or a DaemonSet, and holds their drains.
 	// +optional
 	Targets *metav1.LabelSelector `json:"targets,omitempty"`
-	// Application groups the StatefulSets that targets selects into one application of this name. Without it, each is its own
-	// application.
+	// Holds are the steps of the targets that wait for the policy. All others pass, also while Assent is down. Default: all.
+	// +optional
+	Holds Holds `json:"holds,omitempty"`
+	// ApplicationLabel groups the targets into one application for each value of this label, such as cnpg.io/cluster.
+	// +kubebuilder:validation:MaxLength=317
+	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`
+	// +optional
+	ApplicationLabel string `json:"applicationLabel,omitempty"`
+	// Size is how many pods each application of selected pods has. Default: what their owners want.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=1000
+	// +optional
+	Size int32 `json:"size,omitempty"`
+	// BusyWhen says by which status an owner of the targets holds their drains. Default: the switchovers, upgrades and backups of the
+	// common operators. With an empty list no status does.
+	// +kubebuilder:validation:MaxItems=8
+	// +listType=atomic
+	// +optional
+	BusyWhen []OwnerStatus `json:"busyWhen,omitzero"`
+	// Application groups the targets into one application of this name. Without it, each StatefulSet is its own application, and
+	// selected pods form one with the Policy's name.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	// +optional
@@ -79,6 +101,21 @@ type PolicySpec struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	ACM string `json:"acm,omitempty"`
+}
+
+// OwnerStatus is a field of an owner's status, and the values that count.
+type OwnerStatus struct {
+	// Path is a JSONPath without braces, such as .status.phase.
+	// +kubebuilder:validation:MaxLength=256
+	// +kubebuilder:validation:Pattern=`^\.status\.`
+	Path string `json:"path"`
+	// Values are compared as text.
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=128
+	// +listType=atomic
+	Values []string `json:"values"`
 }
 
 // PolicyRules are the fields that make a revision. While they have a mistake, the last good ones decide.
@@ -219,7 +256,7 @@ type ConnectionTLS struct {
 // Conditions of a Policy.
 const (
 	// PolicyReady on a Policy: True (`InForce`) when the current rules decide. False when they are refused (`LastGoodDecides`,
-	// `NothingDecides`). Unknown until the ACM has checked them (`Loading`, `NoAnswer`).
+	// `NothingDecides`), or when its targets find nothing (`SelectsNothing`). Unknown until the ACM has checked them (`Loading`, `NoAnswer`).
 	PolicyReady = "Ready"
 	// PolicyMembersVisible on a Policy: True (`Visible`) when the ACM sees every member of every set. Else False (`NotVisible`), or
 	// Unknown (`NoSets`, `NoneAsked`, `PodsMissing`, `Loading`, `NoAnswer`).

@@ -41,6 +41,8 @@ const (
 	// ReasonGuardEnded on a set or StatefulSet: warning. The policy, ACM or application has changed, or the label or the stand-in was
 	// removed. A new policy is asked only after this event. The message names the field manager; the audit log has the user.
 	ReasonGuardEnded = "GuardEnded"
+	// ReasonStoppedPodDeleted on a StatefulSet: warning. A program was refused the delete of a pod, and that pod is down.
+	ReasonStoppedPodDeleted = "StoppedPodDeleted"
 	// ReasonHoldLifted on a set: warning. A rule held a step, and the policy's next revision does not.
 	ReasonHoldLifted = "HoldLifted"
 	// ReasonObserving on a StatefulSet: its Policy holds nothing, and records what it would hold.
@@ -136,6 +138,7 @@ var plain = map[string]struct{ kind, action string }{
 	ReasonNotGuarded:               {corev1.EventTypeWarning, "Guard"},
 	ReasonGuardIncomplete:          {corev1.EventTypeWarning, "Guard"},
 	ReasonGuardEnded:               {corev1.EventTypeWarning, "Guard"},
+	ReasonStoppedPodDeleted:        {corev1.EventTypeWarning, "Guard"},
 	ReasonHoldLifted:               {corev1.EventTypeWarning, "Ask"},
 	ReasonObserving:                {corev1.EventTypeNormal, "Guard"},
 	ReasonWouldHold:                {corev1.EventTypeWarning, "Ask"},

@@ -1,10 +1,13 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -34,12 +37,12 @@ func StatefulSetMetadata() *metav1.PartialObjectMetadata {
 // SlimForTargets drops what makes an object large: rules, and the copy of it that kubectl apply keeps in an annotation.
 func SlimForTargets(o any) (any, error) {
 	if m, ok := o.(metav1.Object); ok {
-		m.SetAnnotations(nil)
+		m.SetAnnotations(guard.OptionsAmong(m.GetAnnotations()))
 		m.SetManagedFields(nil)
 		m.SetOwnerReferences(nil)
 	}
 	if p, ok := o.(*v1alpha1.Policy); ok {
-		p.Spec, p.Status.Sets = v1alpha1.PolicySpec{Mode: p.Spec.Mode, Targets: p.Spec.Targets, Application: p.Spec.Application, ACM: p.Spec.ACM}, nil
+		p.Spec.PolicyRules, p.Spec.Connection, p.Spec.Actions, p.Status.Sets = v1alpha1.PolicyRules{}, nil, nil, nil
 	}
 	return o, nil
 }
@@ -98,7 +101,7 @@ func (t *Targets) Find(
 	return nil, found && policies.Select(o) || guard.Targeted(set), err
 }
 
-// Workload is Find, with a live read of a targeted StatefulSet.
+// Workload is Find, with a live read of a targeted StatefulSet, or of the pods that a Policy selects.
 func (t *Targets) Workload(
 	ctx context.Context, r client.Reader, key types.NamespacedName, set *v1alpha1.LiStatefulSet, kinds ...schema.GroupVersionKind,
 ) (*guard.Workload, error) {
@@ -106,11 +109,45 @@ func (t *Targets) Workload(
 	if elsewhere {
 		w, _, err = t.Find(ctx, t.Live, key, set, guard.StatefulSetKind)
 	}
-	return w, err
+	if err != nil || w.Asks() {
+		return w, err
+	}
+	group, err := t.group(ctx, key, set)
+	return cmp.Or(group, w), err
 }
 
-// HoldsTargets asks the API server by a dry run whether config/guards/targets.yaml is in force.
-func HoldsTargets(ctx context.Context, c client.Writer, namespace string) (bool, error) {
+// Groups are those of one namespace.
+func (t *Targets) Groups(ctx context.Context, namespace string) (guard.Groups, error) {
+	policies, err := t.Policies(ctx, namespace)
+	if !slices.ContainsFunc(policies, func(p v1alpha1.Policy) bool { return p.Spec.Targets != nil }) {
+		return guard.Groups{}, err
+	}
+	sets, err := t.StatefulSets(ctx, namespace)
+	if err != nil {
+		return guard.Groups{}, err
+	}
+	return policies.Groups(sets), nil
+}
+
+// group is nil if no Policy selects pods under that name.
+func (t *Targets) group(ctx context.Context, key types.NamespacedName, set *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
+	groups, err := t.Groups(ctx, key.Namespace)
+	for _, p := range groups.Policies {
+		selector, err := guard.Targets(p)
+		reads := &Reads{From: t.Live, Namespace: key.Namespace, Err: err}
+		pods := List(ctx, reads, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: selector}).Items
+		if reads.Err != nil {
+			return nil, reads.Err
+		}
+		if w := groups.Workload(p, key.Name, pods, set); w != nil {
+			return w, nil
+		}
+	}
+	return nil, err
+}
+
+// HoldsTargets asks the API server by a dry run whether config/guards/targets.yaml is in force, and knows the hold.
+func HoldsTargets(ctx context.Context, c client.Writer, namespace string, hold v1alpha1.Hold) (bool, error) {
 	err := c.Create(ctx, &v1alpha1.Revision{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace, Name: "assent-target-probe", Labels: map[string]string{v1alpha1.LabelGuard: string(v1alpha1.HoldByTarget)},
@@ -120,5 +157,5 @@ func HoldsTargets(ctx context.Context, c client.Writer, namespace string) (bool,
 	if err != nil && !strings.Contains(err.Error(), "targets are held") {
 		return false, fmt.Errorf("asking for the admission policy assent-targeted-pods by a dry run: %w", err)
 	}
-	return err != nil, nil
+	return err != nil && (hold != v1alpha1.HoldPartial || strings.Contains(err.Error(), "also in part")), nil
 }

@@ -25,6 +25,9 @@ func firstAsking(
 ) (*guard.Workload, error) {
 	var w *guard.Workload
 	for _, kind := range kinds {
+		if kind == guard.PolicyKind { // a group has only its pods
+			continue
+		}
 		o := OfKind(kind)
 		found, err := Get(ctx, r, key, o)
 		if found {

@@ -122,6 +122,11 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 			byName[key] = held[w.GetUID()] && (others || !shared)
 		}
 	}
+	for i := range sets {
+		if _, ok := guard.Held(&sets[i]); guard.IsGroup(&sets[i]) && !guard.Observes(&sets[i]) {
+			byName[client.ObjectKeyFromObject(&sets[i])] = ok
+		}
+	}
 	for key, guarded := range byName {
 		ch <- prometheus.MustNewConstMetric(guardedDesc, prometheus.GaugeValue, boolean(guarded), key.Namespace, key.Name)
 	}

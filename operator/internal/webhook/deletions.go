@@ -5,10 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -22,7 +21,7 @@ import (
 // hearDeletion records that somebody who is held wants to delete a guarded Pod. The admission policy refuses that next: the API
 // server calls mutating webhooks first. If this webhook is away, the Pod stays and the controller's next try is heard.
 func (o Options) hearDeletion(ctx context.Context, req admission.Request) admission.Response {
-	pod, spod := &corev1.Pod{}, &v1alpha1.StatefulPod{}
+	pod := &corev1.Pod{}
 	if err := json.Unmarshal(req.OldObject.Raw, pod); err != nil {
 		return pass(ctx, fmt.Errorf("reading the Pod: %w", err))
 	}
@@ -36,25 +35,31 @@ func (o Options) hearDeletion(ctx context.Context, req admission.Request) admiss
 		}
 		return admission.Allowed("")
 	}
-	found, err := kube.Get(ctx, o.Cached, client.ObjectKeyFromObject(pod), spod)
-	if err != nil {
-		return pass(ctx, err)
-	}
-	now := o.Clock.Now()
-	if !found || guard.Heard(spod, string(pod.UID), now) || ptr.Deref(req.DryRun, false) || statefulpod.Terminal(pod) {
+	partial := hold == v1alpha1.HoldPartial
+	if partial && !strings.Contains(pod.Labels[v1alpha1.LabelHolds], string(v1alpha1.HeldDeletes)) || ptr.Deref(req.DryRun, false) || statefulpod.Terminal(pod) {
 		return admission.Allowed("")
 	}
-	rule, err := kube.ReadRule(ctx, o.Writer, req.Namespace)
-	// What the StatefulSet controller wants is read from the StatefulSet.
-	if rule != nil && (slices.Contains(rule.OtherControllers, d.User.Username) ||
-		hold == v1alpha1.HoldByTarget && !d.Exempt() && !slices.Contains(rule.StatefulSetControllers, d.User.Username)) {
-		next := spod.DeepCopy()
-		metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationDeletionWish, string(pod.UID))
-		metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationDeletionWishAt, now.UTC().Format(time.RFC3339))
-		err = o.Writer.Patch(ctx, next, client.MergeFrom(spod), fieldOwner)
-	}
-	if err != nil {
+	if err := o.recordDeletion(ctx, d, partial || hold == v1alpha1.HoldByTarget); err != nil {
 		return pass(ctx, err)
 	}
 	return admission.Allowed("")
+}
+
+// recordDeletion writes the wish, if the user is held. everybody: that goes for more users than the listed controllers.
+func (o Options) recordDeletion(ctx context.Context, d guard.Delete, everybody bool) error {
+	reads, spod := &kube.Reads{From: o.Cached, Namespace: d.Pod.Namespace}, &v1alpha1.StatefulPod{}
+	if !reads.Get(ctx, d.Pod.Name, spod) {
+		return reads.Err
+	}
+	pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabels{v1alpha1.LabelApplication: spod.Spec.Application}).Items
+	next := d.Wish(spod, pods, o.Clock.Now())
+	if next == nil || reads.Err != nil {
+		return reads.Err
+	}
+	rule, err := kube.ReadRule(ctx, o.Writer, d.Pod.Namespace)
+	// What the StatefulSet controller wants is read from the StatefulSet.
+	if rule != nil && (slices.Contains(rule.OtherControllers, d.User.Username) || everybody && !d.Exempt() && !slices.Contains(rule.StatefulSetControllers, d.User.Username)) {
+		return o.Writer.Patch(ctx, next, client.MergeFrom(spod), fieldOwner)
+	}
+	return err
 }

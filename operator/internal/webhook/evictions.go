@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,7 +39,7 @@ type subject struct {
 	// statefulPod of that name, and the guarded workload after which the pod may be named. Either may be nil.
 	statefulPod *v1alpha1.StatefulPod
 	workload    *guard.Workload
-	// set has that workload's name, and may be nil. targeted is the name while a Policy selects a StatefulSet that no cache has.
+	// set has that workload's name, and may be nil. targeted is the name while a Policy selects a StatefulSet or pods that no cache has.
 	set      *v1alpha1.LiStatefulSet
 	targeted string
 }
@@ -71,6 +72,7 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 		return pass(ctx, err)
 	case err != nil:
 		return unread(req.Name, err)
+	case s.workload.Asks() && !s.workload.HoldsBack(v1alpha1.HeldDrains):
 	case !s.workload.Observed():
 		return e.answer(ctx, req, eviction, s)
 	case !dry(req, eviction):
@@ -194,11 +196,15 @@ func (e *evictions) find(ctx context.Context, key types.NamespacedName) (subject
 	if !found {
 		s.statefulPod = nil
 	}
-	end := strings.LastIndex(key.Name, "-")
-	if err != nil || end <= 0 || len(e.Guarded) == 0 {
+	if err != nil || len(e.Guarded) == 0 {
 		return s, err
 	}
-	key.Name = key.Name[:end]
+	if s.targeted, err = e.groupOf(ctx, key); err != nil {
+		return s, err
+	}
+	if key.Name = cmp.Or(s.targeted, key.Name[:max(0, strings.LastIndex(key.Name, "-"))]); key.Name == "" {
+		return s, nil
+	}
 	reads := &kube.Reads{From: e.Cached, Namespace: key.Namespace}
 	if set := (&v1alpha1.LiStatefulSet{}); e.Targets != nil && reads.Get(ctx, key.Name, set) {
 		s.set = set
@@ -210,6 +216,20 @@ func (e *evictions) find(ctx context.Context, key types.NamespacedName) (subject
 	return s, errors.Join(reads.Err, err)
 }
 
+// groupOf names the group of a pod that a Policy selects; empty for any other. Only such a Policy's namespace pays for the live read.
+func (e *evictions) groupOf(ctx context.Context, key types.NamespacedName) (name string, err error) {
+	groups, err := e.Targets.Groups(ctx, key.Namespace)
+	if len(groups.Policies) == 0 {
+		return "", err
+	}
+	pod := &corev1.Pod{}
+	found, err := kube.Get(ctx, e.Live, key, pod)
+	if found {
+		_, name = groups.Of(pod)
+	}
+	return name, err
+}
+
 // observe gathers what the answer depends on, Pod and Node through the reader.
 func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (plan.EvictionRequest, error) {
 	request := plan.EvictionRequest{StatefulPod: s.statefulPod, Now: e.Clock.Now()}
@@ -219,7 +239,8 @@ func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (pl
 		return request, err
 	}
 	if request.Pod = pod; s.workload.Holds(pod) {
-		request.Guarded = strings.ToLower(s.workload.GetKind()) + "/" + s.workload.GetName()
+		edited := s.workload.Edited()
+		request.Guarded = strings.ToLower(edited.GetKind()) + "/" + edited.GetName()
 	}
 	if node := (&corev1.Node{}); e.Nodes && pod.Spec.NodeName != "" {
 		if found, err = kube.Get(ctx, r, types.NamespacedName{Name: pod.Spec.NodeName}, node); err != nil {

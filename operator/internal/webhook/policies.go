@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -38,7 +39,8 @@ func (o Options) reviewPolicy(ctx context.Context, req admission.Request) admiss
 	if json.Unmarshal(req.OldObject.Raw, old) == nil && equality.Semantic.DeepEqual(old.Spec, p.Spec) {
 		return admission.Allowed("")
 	}
-	if _, err := guard.Targets(p); err != nil {
+	_, err := guard.Targets(p)
+	if err := cmp.Or(err, guard.CheckBusyWhen(p.Spec.BusyWhen)); err != nil {
 		return admission.Denied(err.Error())
 	}
 	if p.Spec.ACM != "" && !slices.Contains(o.ACMs, p.Spec.ACM) {

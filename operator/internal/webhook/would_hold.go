@@ -20,15 +20,14 @@ func (o Options) observeDeletion(ctx context.Context, d guard.Delete) error {
 	if _, err := kube.Get(ctx, o.Cached, key, set); err != nil || !guard.Observes(set) || d.Exempt() {
 		return err
 	}
-	if !guard.Targeted(set) { // the label holds only controllers
-		rule, err := kube.ReadRule(ctx, o.Writer, key.Namespace)
-		if rule == nil || !slices.Contains(slices.Concat(rule.StatefulSetControllers, rule.OtherControllers), d.User.Username) {
-			return err
-		}
+	rule, err := kube.ReadRule(ctx, o.Writer, key.Namespace)
+	// The label holds only controllers.
+	if rule == nil || !guard.Targeted(set) && !slices.Contains(slices.Concat(rule.StatefulSetControllers, rule.OtherControllers), d.User.Username) {
+		return err
 	}
 	// The controller deletes a surplus pod before a cache has the new replicas.
 	w, err := o.Targets.Workload(ctx, o.Live, key, set, o.Guarded...)
-	if w.Observed() {
+	if w.Observed() && w.HoldsDelete(d.Pod, slices.Contains(rule.StatefulSetControllers, d.User.Username)) {
 		o.recordStep(ctx, set, w.StepOf(d.Pod), d.Pod)
 	}
 	return err
@@ -37,7 +36,7 @@ func (o Options) observeDeletion(ctx context.Context, d guard.Delete) error {
 // observeEviction records an eviction that mode Enforce would have held.
 func (o Options) observeEviction(ctx context.Context, s subject) {
 	pod := &corev1.Pod{}
-	if guard.Observes(s.set) && o.Cached.Get(ctx, s.key, pod) == nil && metav1.IsControlledBy(pod, s.workload) &&
+	if guard.Observes(s.set) && o.Cached.Get(ctx, s.key, pod) == nil && s.workload.Has(pod) &&
 		pod.DeletionTimestamp == nil && !statefulpod.Terminal(pod) && pod.Spec.NodeName != "" {
 		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod)
 	}

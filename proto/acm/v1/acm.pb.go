@@ -500,6 +500,12 @@ const (
 	// The policy approves. The pod stops once the other applications on its node are approved too.
 	// Given by: operator.
 	ReasonCode_REASON_CODE_NODE_OTHERS ReasonCode = 54
+	// The operator that runs the database reports a switchover, an upgrade or a backup. A drain waits for its end, at most for an hour.
+	// Given by: operator.
+	ReasonCode_REASON_CODE_OWNER_BUSY ReasonCode = 55
+	// No owner tells how many of the selected pods there should be, so a missing one would go unnoticed. Write spec.size in the Policy.
+	// Given by: operator.
+	ReasonCode_REASON_CODE_OWNER_SIZE_UNKNOWN ReasonCode = 56
 	// The maintenance mark or its deadline is unreadable. The message says what to write.
 	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_INVALID ReasonCode = 40
@@ -558,6 +564,8 @@ var (
 		52: "REASON_CODE_EVICTION_REFUSED",
 		53: "REASON_CODE_NODE_TURN",
 		54: "REASON_CODE_NODE_OTHERS",
+		55: "REASON_CODE_OWNER_BUSY",
+		56: "REASON_CODE_OWNER_SIZE_UNKNOWN",
 		40: "REASON_CODE_MAINTENANCE_INVALID",
 		41: "REASON_CODE_MAINTENANCE_UNDERWAY",
 		42: "REASON_CODE_MAINTENANCE_SCHEDULABLE",
@@ -604,6 +612,8 @@ var (
 		"REASON_CODE_EVICTION_REFUSED":        52,
 		"REASON_CODE_NODE_TURN":               53,
 		"REASON_CODE_NODE_OTHERS":             54,
+		"REASON_CODE_OWNER_BUSY":              55,
+		"REASON_CODE_OWNER_SIZE_UNKNOWN":      56,
 		"REASON_CODE_MAINTENANCE_INVALID":     40,
 		"REASON_CODE_MAINTENANCE_UNDERWAY":    41,
 		"REASON_CODE_MAINTENANCE_SCHEDULABLE": 42,
@@ -4610,7 +4620,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x0fVERDICT_APPROVE\x10\x01\x1a\v\xf2\x81\x19\aapprove\x12\x1c\n" +
 	"\rVERDICT_DEFER\x10\x02\x1a\t\xf2\x81\x19\x05defer\x12\x1a\n" +
-	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xcb\x11\n" +
+	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xb3\x12\n" +
 	"\n" +
 	"ReasonCode\x12\x1b\n" +
 	"\x17REASON_CODE_UNSPECIFIED\x10\x00\x126\n" +
@@ -4654,7 +4664,10 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x19REASON_CODE_ACTION_FAILED\x103\x1a\x11\xf2\x81\x19\raction.failed\x126\n" +
 	"\x1cREASON_CODE_EVICTION_REFUSED\x104\x1a\x14\xf2\x81\x19\x10eviction.refused\x12(\n" +
 	"\x15REASON_CODE_NODE_TURN\x105\x1a\r\xf2\x81\x19\tnode.turn\x12,\n" +
-	"\x17REASON_CODE_NODE_OTHERS\x106\x1a\x0f\xf2\x81\x19\vnode.others\x12<\n" +
+	"\x17REASON_CODE_NODE_OTHERS\x106\x1a\x0f\xf2\x81\x19\vnode.others\x12*\n" +
+	"\x16REASON_CODE_OWNER_BUSY\x107\x1a\x0e\xf2\x81\x19\n" +
+	"owner.busy\x12:\n" +
+	"\x1eREASON_CODE_OWNER_SIZE_UNKNOWN\x108\x1a\x16\xf2\x81\x19\x12owner.size_unknown\x12<\n" +
 	"\x1fREASON_CODE_MAINTENANCE_INVALID\x10(\x1a\x17\xf2\x81\x19\x13maintenance.invalid\x12>\n" +
 	" REASON_CODE_MAINTENANCE_UNDERWAY\x10)\x1a\x18\xf2\x81\x19\x14maintenance.underway\x12D\n" +
 	"#REASON_CODE_MAINTENANCE_SCHEDULABLE\x10*\x1a\x1b\xf2\x81\x19\x17maintenance.schedulable\x12@\n" +

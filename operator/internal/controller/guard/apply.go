@@ -24,7 +24,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		}
 	}
 	if p.NotGuarded != "" {
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonNotGuarded, p.NotGuarded)
+		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonNotGuarded, p.NotGuarded)
 	}
 	if p.Ended != "" {
 		p.Ended = c.withHeld(ctx, in, p.Ended) // the Operations go with the stand-in
@@ -41,6 +41,9 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	if err := c.relabel(ctx, p.Wishes, func(m metav1.ObjectMeta) client.Object { return &v1alpha1.StatefulPod{ObjectMeta: m} }); err != nil {
 		return err
 	}
+	if err := c.delete(ctx, in, p); err != nil {
+		return err
+	}
 	if p.StandIn != nil {
 		return c.store(ctx, in, p.StandIn)
 	}
@@ -54,6 +57,24 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], nil) }),
 		kube.Each(len(p.Remakes), c.deps.Parallel, func(i int) error { return c.remake(ctx, in.Workload, p.Remakes[i]) }),
 	)
+}
+
+// delete removes what the workload's owner has ended by itself.
+func (c *Controller) delete(ctx context.Context, in plan.Input, p plan.Plan) error {
+	for _, s := range p.Removed {
+		if err := kube.NewStatefulPods(c.deps.Writer).Delete(ctx, s); err != nil {
+			return err
+		}
+		c.deps.StatefulPods.NoteGone(s)
+	}
+	for _, pod := range p.Stopped {
+		if err := kube.NewPods(c.deps.Writer).DeletePod(ctx, pod, nil); err != nil {
+			return err
+		}
+		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonStoppedPodDeleted,
+			fmt.Sprintf("pod %s is not Ready after its delete was refused, so it is deleted without an approval", pod.Name))
+	}
+	return nil
 }
 
 // enlist labels the Pods, and then creates their StatefulPods.
@@ -85,18 +106,18 @@ func (c *Controller) store(ctx context.Context, in plan.Input, set *v1alpha1.LiS
 		return fmt.Errorf("writing the stand-in: %w", err)
 	}
 	if in.Set == nil && plan.Observes(set) {
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonObserving,
+		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonObserving,
 			fmt.Sprintf("policy %s holds nothing, and records what it would hold; see: kubectl assent status %s", set.Spec.Policy, set.Name))
 	}
 	if by := set.Annotations[v1alpha1.AnnotationGuardedBy]; by != "" && by != wasBy {
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuarded,
+		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonGuarded,
 			fmt.Sprintf("policy %s decides when a pod may go; see: kubectl get lss %s", set.Spec.Policy, set.Name))
 	}
 	if g := set.Spec.Guards; g.Problem != "" && g.Problem != was.Problem {
 		event.Emit(c.deps.Events, regarding(in), event.ReasonGuardIncomplete, g.Problem)
 	}
 	if g := set.Spec.Guards; g.Refused != "" && g.Refused != was.Refused {
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, g.Refused)
+		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonGuardIncomplete, g.Refused)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ import (
 //
 // +kubebuilder:rbac:groups=apps,resources=statefulsets,verbs=get;list;watch
 // +kubebuilder:rbac:groups=assent.dev,resources=listatefulsets,verbs=get;list;watch;create;update;delete
-// +kubebuilder:rbac:groups=assent.dev,resources=statefulpods,verbs=get;list;watch;create
+// +kubebuilder:rbac:groups=assent.dev,resources=statefulpods,verbs=get;list;watch;create;delete
 // +kubebuilder:rbac:groups=assent.dev,resources=operations,verbs=get;list;watch
 // +kubebuilder:rbac:groups="",resources=pods;persistentvolumeclaims,verbs=get;list;watch;patch
 
@@ -68,7 +68,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return reconcile.Result{}, err
 	case !in.Workload.Asks(), c.gone.has(req.NamespacedName):
 	case p.Idle(), p.OnlyWaits && c.allLabeled(ctx, in.Workload):
-		return reconcile.Result{RequeueAfter: p.Again}, nil
+		return reconcile.Result{RequeueAfter: withOwners(in, p.Again)}, nil
 	}
 	again, err := c.step(ctx, req)
 	switch {
@@ -79,7 +79,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	case err != nil:
 		return reconcile.Result{}, err
 	}
-	return reconcile.Result{RequeueAfter: again}, nil
+	return reconcile.Result{RequeueAfter: withOwners(in, again)}, nil
 }
 
 // step looks live, writes, and says when to look again.
@@ -101,7 +101,7 @@ func (c *Controller) step(ctx context.Context, req reconcile.Request) (time.Dura
 	}
 	in.PodsRefused = plan.Refusal(p, err.Error())
 	if p.StandIn != nil || p.NotGuarded != "" { // there is no stand-in that could show it
-		event.Emit(c.deps.Events, in.Workload.Unstructured, event.ReasonGuardIncomplete, in.PodsRefused)
+		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonGuardIncomplete, in.PodsRefused)
 		return 0, err
 	}
 	if p = plan.Make(in); p.StandIn == nil {

@@ -76,7 +76,7 @@ func (c *Controller) withHeld(ctx context.Context, in plan.Input, ended string) 
 // regarding is where people look for an event: on the workload, if there still is one.
 func regarding(in plan.Input) client.Object {
 	if in.Workload != nil {
-		return in.Workload.Unstructured
+		return in.Workload.Edited()
 	}
 	return in.Set
 }

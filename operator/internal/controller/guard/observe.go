@@ -31,6 +31,9 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 	if in.Workload, err = c.deps.Targets.Workload(ctx, r, key, in.Set, c.Kinds...); err != nil {
 		return in, err
 	}
+	if err := c.deps.Targets.ReadOwners(ctx, in.Workload, in.Set); err != nil {
+		return in, err
+	}
 	ofSet, guarded := client.MatchingLabels{v1alpha1.LabelSet: key.Name}, client.HasLabels{v1alpha1.LabelGuard}
 	if in.Workload.Asks() && in.Set != nil {
 		in.Indexes = kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items
@@ -39,6 +42,9 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 		in.StatefulPods = kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items
 	}
 	in.Pods = kube.List(ctx, reads, &corev1.PodList{}, ofSet, guarded).Items
+	if pods, isGroup := in.Workload.GroupPods(); isGroup {
+		in.Pods = append(slices.DeleteFunc(in.Pods, func(p corev1.Pod) bool { return in.Workload.Has(&p) }), pods...)
+	}
 	in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet, guarded).Items
 	if in.Workload.Asks() && in.Set.StandsIn() {
 		in.Policy.Found, in.Hold = in.KnowsPolicy(), in.Set.Spec.Guards.Hold
@@ -93,6 +99,9 @@ func (c *Controller) probe(ctx context.Context, in *plan.Input) (err error) {
 
 func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 	w := in.Workload
+	if _, isGroup := w.GroupPods(); isGroup { // it was read with all its pods
+		return nil
+	}
 	reads := &kube.Reads{From: c.deps.Live, Namespace: w.GetNamespace()}
 	pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: w.Selector}).Items
 	pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !metav1.IsControlledBy(&p, w) })
@@ -114,6 +123,9 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 // allLabeled says whether it is certain that every Pod of the workload has both labels by which observe lists them.
 // A selector knows no "or", hence two lists. They are mostly empty.
 func (c *Controller) allLabeled(ctx context.Context, w *plan.Workload) bool {
+	if _, isGroup := w.GroupPods(); isGroup { // the plan has seen the others too
+		return true
+	}
 	lacks, err := labels.ParseToRequirements("!" + v1alpha1.LabelGuard + "," + v1alpha1.LabelSet + "!=" + w.GetName())
 	reads := &kube.Reads{From: c.deps.Live, Namespace: w.GetNamespace(), Err: err}
 	for _, lack := range lacks {

@@ -31,7 +31,8 @@ func (c *Controller) watchPolicies(b *builder.Builder) *builder.Builder {
 		return b
 	}
 	return b.WatchesRawSource(source.Kind[client.Object](t.Cache, &v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.ofPolicy))).
-		WatchesRawSource(source.Kind[client.Object](t.Cache, kube.StatefulSetMetadata(), kube.Coalesce(coalesceFor, c.ifTargeted)))
+		WatchesRawSource(source.Kind[client.Object](t.Cache, kube.StatefulSetMetadata(), kube.Coalesce(coalesceFor, c.ifTargeted))).
+		WatchesRawSource(source.Func(c.search))
 }
 
 // ofPolicy are the workloads that a Policy selects or decides about, or did. A selector that the webhook did not see is told here.
@@ -50,10 +51,11 @@ func (c *Controller) ofPolicy(ctx context.Context, p client.Object) (requests []
 			requests = append(requests, kube.Request(s.Namespace, s.Name))
 		}
 	}
-	if err := errors.Join(err, reads.Err); err != nil {
+	groups, errGroups := c.newGroups(ctx, p.GetNamespace(), p.GetName())
+	if err := errors.Join(err, reads.Err, errGroups); err != nil {
 		log.FromContext(ctx).Error(err, "cannot find the sets of a Policy", "policy", client.ObjectKeyFromObject(p))
 	}
-	return requests
+	return append(requests, groups...)
 }
 
 // ifTargeted spares all other StatefulSets a reconcile, which would read from the API server.
@@ -70,7 +72,7 @@ func (c *Controller) ifTargeted(o client.Object) []reconcile.Request {
 // probePolicyHold asks the API server whether it does what a Policy wants.
 func (c *Controller) probePolicyHold(ctx context.Context, in *plan.Input) error {
 	w := in.Workload
-	known, err := kube.HoldsTargets(ctx, c.deps.Writer, w.GetNamespace())
+	known, err := kube.HoldsTargets(ctx, c.deps.Writer, w.GetNamespace(), w.PolicyHold())
 	in.Hold, in.NoPolicyRules = w.PolicyHold(), !known
 	if known && !w.Observed() && in.Set != nil { // evictions are held by the stand-in, as for other kinds
 		in.EvictionProblem, err = kube.EvictionProblem(ctx, c.deps.Writer, w.GetNamespace(), w.GetName(), v1alpha1.HoldByPod)
@@ -91,6 +93,6 @@ func (c *Controller) annotate(ctx context.Context, w *plan.Workload, policy *str
 		return err
 	}
 	why := fmt.Sprintf("the mode cannot change, because the API server refuses the annotation %s: %v", v1alpha1.AnnotationObserved, err)
-	event.Emit(c.deps.Events, w.Unstructured, event.ReasonGuardIncomplete, why)
+	event.Emit(c.deps.Events, w.Edited(), event.ReasonGuardIncomplete, why)
 	return errors.New(why) // not wrapped: it is no refusal of the stand-in or of a Pod
 }

@@ -30,7 +30,11 @@ func (l lastReads) Set() (*v1alpha1.LiStatefulSet, error) {
 func (l lastReads) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
 	owner := metav1.GetControllerOf(standIn)
 	kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
-	return l.c.deps.Targets.Workload(l.ctx, l.c.deps.Live, client.ObjectKeyFromObject(standIn), standIn, kind)
+	w, err := l.c.deps.Targets.Workload(l.ctx, l.c.deps.Live, client.ObjectKeyFromObject(standIn), standIn, kind)
+	if err != nil {
+		return nil, err
+	}
+	return w, l.c.deps.Targets.ReadOwners(l.ctx, w, standIn)
 }
 
 // Claim is one of the StatefulPod's namespace.

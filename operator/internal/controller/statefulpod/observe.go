@@ -58,6 +58,8 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 	looks := []func(context.Context, client.Reader, *plan.Input) error{c.siblings, c.retention, c.node}
 	if workload.OfPod(in.StatefulPod).Creates() {
 		looks = append(looks, c.revisions, c.avoided, c.evictable)
+	} else {
+		looks = append(looks, c.operated)
 	}
 	for _, look := range looks {
 		if err := look(ctx, r, &in); err != nil {
@@ -131,6 +133,16 @@ func (c *Controller) retention(ctx context.Context, r client.Reader, in *plan.In
 	return err
 }
 
+// operated reads whether an operator runs the workload. That matters only for a claim that is being deleted.
+func (c *Controller) operated(ctx context.Context, _ client.Reader, in *plan.Input) error {
+	if !slices.ContainsFunc(in.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.DeletionTimestamp != nil }) {
+		return nil
+	}
+	set, err := c.ownerOf(ctx, c.deps.Cached, in.StatefulPod)
+	in.Operated = workload.FactsOf(set).Owned
+	return err
+}
+
 // evictable reads whether the set lets autoscalers ask. With DenyAll they are to leave its nodes alone, and cluster-autoscaler
 // does not let a PDB keep it from trying a Pod that is safe to evict.
 func (c *Controller) evictable(ctx context.Context, _ client.Reader, in *plan.Input) error {
@@ -156,8 +168,14 @@ func (c *Controller) node(ctx context.Context, r client.Reader, in *plan.Input) 
 		return nil
 	}
 	block, err := c.seenBlock(ctx, in.StatefulPod)
-	if err != nil || block == nil || !slices.ContainsFunc(block.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == in.StatefulPod.Spec.Index }) {
+	switch {
+	case err != nil:
 		return err
+	case block != nil && slices.ContainsFunc(block.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == in.StatefulPod.Spec.Index }):
+	case c.deps.Nodes && node != in.StatefulPod.Status.Node && slices.ContainsFunc(in.Pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }):
+		return c.volumes(ctx, in) // the order of nodes is planned before any pod is asked to leave
+	default:
+		return nil
 	}
 	if proven(block, in, node) {
 		index, err := c.podIndex(ctx, r, in.StatefulPod)

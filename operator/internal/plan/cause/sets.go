@@ -23,7 +23,7 @@ func (f *Finder) OfSet() []Cause {
 	all, set := f.conditions(), f.in.Set
 	// A StatefulSet creates its pods in order, so a pod that is down explains those that are missing.
 	if wanted := ptr.Deref(set.Spec.Replicas, 1); f.in.guarded() && set.Status.Replicas < wanted && len(f.faults) == 0 {
-		message := fmt.Sprintf("%s %s has created %d of %d pods", workload.FactsOf(set).Kind, set.Name, set.Status.Replicas, wanted)
+		message := fmt.Sprintf("%s has created %d of %d pods", workload.FactsOf(set).Maker, set.Status.Replicas, wanted)
 		c := situation{Input: f.in}.cause(CodeMissing, message, set.Status.Summary.Since)
 		if refused := workload.FactsOf(set).Refused; refused != "" { // the guard has tried the Pod in a dry run
 			c = c.at.cause(question.CodePodRefused, refused, c.Since)

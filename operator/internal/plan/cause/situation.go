@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
@@ -82,7 +83,7 @@ func (s situation) kubectl(args ...string) string { return s.Shell.Kubectl(s.Set
 // workload names the object that users edit, as kubectl takes it.
 func (s situation) workload() string {
 	if s.guarded() {
-		return strings.ToLower(workload.FactsOf(s.Set).Kind) + "/" + s.Set.Name
+		return guard.Edited(s.Set)
 	}
 	return "lss/" + s.Set.Name
 }

@@ -47,7 +47,7 @@ func (s situation) onWorkload(verb string) Right {
 		return s.may(verb, setResource, s.Set.Name)
 	}
 	resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
-	return s.may(verb, resource.GroupResource().String(), s.Set.Name)
+	return s.may(verb, resource.GroupResource().String(), owner.Name)
 }
 
 // edit is a command that changes the workload.

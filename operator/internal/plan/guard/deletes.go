@@ -28,9 +28,23 @@ func (d *Delete) Exempt() bool {
 			return true
 		}
 	}
+	if slices.Contains(d.User.Extra["authentication.kubernetes.io/pod-uid"], string(d.Pod.UID)) {
+		return true
+	}
 	disrupted := statefulpod.PodCondition(d.Pod, corev1.DisruptionTarget)
 	return d.Pod.DeletionTimestamp != nil || statefulpod.Terminal(d.Pod) || disrupted != nil && disrupted.Status == corev1.ConditionTrue ||
 		slices.Contains(d.User.Groups, "system:nodes") || d.Pod.Annotations[v1alpha1.AnnotationConfirmDeletion] == "true"
+}
+
+// HoldsDelete says whether the Policy's spec.holds covers a delete of the Pod.
+func (w *Workload) HoldsDelete(pod *corev1.Pod, byStatefulSetController bool) bool {
+	switch {
+	case !byStatefulSetController:
+		return w.HoldsBack(v1alpha1.HeldDeletes)
+	case w.StepOf(pod) == v1alpha1.ScaleIn:
+		return w.HoldsBack(v1alpha1.HeldScaleIns)
+	}
+	return w.HoldsBack(v1alpha1.HeldRollouts)
 }
 
 // StepOf is the step that a delete of the Pod would be asked as.

@@ -53,10 +53,12 @@ func toMembers(in Input) []member {
 	}
 	var members []member
 	for i := range in.Pods {
-		if pod := &in.Pods[i]; metav1.IsControlledBy(pod, in.Workload) {
+		if pod := &in.Pods[i]; in.Workload.Has(pod) {
 			m := member{pod: pod, index: in.Workload.indexOf(pod.Name, pod.Labels), statefulPod: byName[pod.Name]}
 			if m.statefulPod != nil {
 				m.index = m.statefulPod.Spec.Index
+			} else if used[m.index] && in.Workload.group != nil { // a pod without a number may have got it
+				m.index = -1
 			}
 			members, used[m.index] = append(members, m), true
 		}
@@ -100,14 +102,18 @@ func (w *Workload) indexOf(pod string, podLabels map[string]string) int32 {
 // number is known: if there are too many, those go that have no Pod, and then those that the controller tried to delete.
 func wantedIndices(in Input, members []member) []int32 {
 	w := in.Workload
-	if w.statefulSet != nil {
-		indices := make([]int32, w.replicas)
-		for i := range indices {
-			indices[i] = firstOrdinal(w.statefulSet) + int32(i)
+	switch {
+	case w.group != nil:
+		return groupIndices(in, members)
+	case w.statefulSet != nil:
+		indices := w.ordinals()
+		for _, m := range members {
+			if !w.HoldsBack(v1alpha1.HeldScaleIns) && !w.wants(m.index) { // it counts until its controller has deleted it
+				indices = append(indices, m.index)
+			}
 		}
 		return indices
-	}
-	if w.listed != nil {
+	case w.listed != nil:
 		return listedIndices(in, members)
 	}
 	const stays, asked, gone, removed = 0, 1, 2, 3
@@ -137,6 +143,29 @@ func wantedIndices(in Input, members []member) []int32 {
 		indices = indices[:len(indices)-1]
 	}
 	return indices
+}
+
+// ordinals are the indices that a StatefulSet wants.
+func (w *Workload) ordinals() []int32 {
+	indices := make([]int32, w.replicas)
+	for i := range indices {
+		indices[i] = firstOrdinal(w.statefulSet) + int32(i)
+	}
+	return indices
+}
+
+// removed are the StatefulPods of members that the workload has removed by itself, where scale-ins are not held. Each stays in the
+// stand-in until it is deleted: otherwise the chain would begin a scale-in for it.
+func removed(in Input, wanted []int32) (gone []*v1alpha1.StatefulPod) {
+	if in.Set == nil || in.Workload.HoldsBack(v1alpha1.HeldScaleIns) {
+		return nil
+	}
+	for i := range in.StatefulPods {
+		if s := &in.StatefulPods[i]; metav1.IsControlledBy(s, in.Set) && !slices.Contains(wanted, s.Spec.Index) {
+			gone = append(gone, s)
+		}
+	}
+	return gone
 }
 
 // listedIndices are those of the pods that the workload lists. One that was never seen and has no number takes a free index.

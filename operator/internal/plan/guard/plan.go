@@ -61,6 +61,10 @@ type Plan struct {
 	Ended string
 	// Wishes are StatefulPods whose deletion wish has expired.
 	Wishes []Relabel
+	// Removed are StatefulPods to delete, since the workload has removed their members.
+	Removed []*v1alpha1.StatefulPod
+	// Stopped are Pods to delete without an approval: they are down, and a program was refused their delete.
+	Stopped []*corev1.Pod
 	// StandIn to store; without a resourceVersion it is new.
 	StandIn *v1alpha1.LiStatefulSet
 	// Rescued are claims whose owners change. Claims and Pods are those whose labels do.
@@ -82,7 +86,7 @@ type Plan struct {
 func (p *Plan) Idle() bool { return !p.writes() && p.Again == 0 }
 
 func (p *Plan) writes() bool {
-	return p.Annotation != nil || p.Remove || p.StandIn != nil || len(p.Wishes) > 0 || p.enlists() || p.remakes()
+	return p.Annotation != nil || p.Remove || p.StandIn != nil || len(p.Wishes)+len(p.Removed)+len(p.Stopped) > 0 || p.enlists() || p.remakes()
 }
 
 func (p *Plan) enlists() bool {
@@ -146,6 +150,7 @@ func NeedsProbes(in Input) bool {
 func keep(in Input, members []member) Plan {
 	var p Plan
 	expire(in, members, &p)
+	p.Removed, p.Stopped = removed(in, wantedIndices(in, members)), stopped(in, members)
 	set := toStandIn(in, members)
 	if in.Set == nil || !equality.Semantic.DeepEqual(set.Spec, in.Set.Spec) || !equality.Semantic.DeepEqual(set.ObjectMeta, in.Set.ObjectMeta) {
 		p.StandIn = set

@@ -62,11 +62,13 @@ func (all Policies) selecting(o metav1.Object, soFar string) (found []*v1alpha1.
 			found = append(found, &all[i])
 		}
 	}
-	rank := map[v1alpha1.PolicyMode]int{v1alpha1.PolicyObserve: 1}
-	slices.SortFunc(found, func(a, b *v1alpha1.Policy) int {
-		return cmp.Or(rank[a.Spec.Mode]-rank[b.Spec.Mode], a.CreationTimestamp.Compare(b.CreationTimestamp.Time), strings.Compare(a.Name, b.Name))
-	})
+	slices.SortFunc(found, decidesFirst)
 	return found
+}
+
+func decidesFirst(a, b *v1alpha1.Policy) int {
+	rank := map[v1alpha1.PolicyMode]int{v1alpha1.PolicyObserve: 1}
+	return cmp.Or(rank[a.Spec.Mode]-rank[b.Spec.Mode], a.CreationTimestamp.Compare(b.CreationTimestamp.Time), strings.Compare(a.Name, b.Name))
 }
 
 func (all Policies) named(name string) *v1alpha1.Policy {
@@ -82,7 +84,7 @@ func holdsNothing(p *v1alpha1.Policy, guarded bool) bool {
 	return p != nil && p.Spec.Mode == v1alpha1.PolicyObserve && p.Status.Floor == "" && (p.Status.ObservedGeneration > 0 || !guarded)
 }
 
-// Targeted says whether the set stands in for a StatefulSet that a Policy selects. A nil set does not.
+// Targeted says whether the set stands in for a StatefulSet or for pods that a Policy selects. A nil set does not.
 func Targeted(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.TargetedBy != ""
 }

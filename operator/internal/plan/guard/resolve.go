@@ -3,6 +3,7 @@ package guard
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -19,6 +20,9 @@ type resolution struct {
 	// targetedBy is the Policy that selects it. Its UID is empty once it no longer does.
 	targetedBy  string
 	targetedUID types.UID
+	// holds is nil for all steps, and busyWhen for the defaults.
+	holds    v1alpha1.Holds
+	busyWhen []v1alpha1.OwnerStatus
 	// found: the policy is a Policy, so no ACM need be asked whether it exists.
 	found bool
 	// observed: nothing is held.
@@ -35,12 +39,17 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	// A Policy's status tells only of its own ACM's floor.
 	if p := policies.named(w.Policy()); p != nil && w.Options().ACMName() == (&v1alpha1.LiStatefulSet{Spec: spec{ACM: p.Spec.ACM}}).ACMName() {
 		r.found, r.observed = true, holdsNothing(p, held || w.labeled() && !Observes(set))
+		if w.labeled() && someSteps(p.Spec.Holds) != nil {
+			r.problem = fmt.Sprintf("the label %s holds all steps, whatever spec.holds of Policy %s says; remove the label, and let spec.targets select it", v1alpha1.LabelPolicy, p.Name)
+		}
 	}
 	// For the label, config/guards/unlabel.yaml refuses such an end. No admission policy sees all ways to this one.
-	if ends := r.observed || Targeted(set) && !w.Asks(); ends && held && w.dataWouldGo() {
+	ends := r.observed || Targeted(set) && !w.Asks() || !w.HoldsBack(v1alpha1.HeldScaleIns)
+	if ends && held && set.Spec.Guards.Holds.Has(v1alpha1.HeldScaleIns) && w.dataWouldGo() {
 		*r = resolution{
 			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, byStandIn: true, keepsData: true,
-			problem: fmt.Sprintf("no Policy enforces anymore, but the guard stays: Kubernetes would delete the PVCs of the surplus pods at once; "+
+			holds: set.Spec.Guards.Holds,
+			problem: fmt.Sprintf("no Policy holds scale-ins anymore, but the guard stays: Kubernetes would delete the PVCs of the surplus pods at once; "+
 				"raise spec.replicas to %d, or set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain", w.statefulSet.Status.Replicas),
 		}
 	}
@@ -49,7 +58,7 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 // byTargets also notes the Policy that selects a labeled StatefulSet. Its hold is then in place when an owner drops the label.
 func (w *Workload) byTargets(policies Policies, set *v1alpha1.LiStatefulSet) (r resolution) {
 	soFar := ""
-	if Targeted(set) {
+	if Targeted(set) && !IsGroup(set) {
 		soFar = set.Spec.Guards.TargetedBy
 	}
 	all := policies.selecting(w, soFar)
@@ -66,7 +75,10 @@ func (w *Workload) byTargets(policies Policies, set *v1alpha1.LiStatefulSet) (r 
 		}
 		return r
 	}
-	r.policy, r.acm, r.application, r.found = p.Name, p.Spec.ACM, p.Spec.Application, true
+	r.policy, r.acm, r.application, r.found = p.Name, p.Spec.ACM, applicationOf(p, w), true
+	if r.busyWhen = p.Spec.BusyWhen; !w.labeled() {
+		r.holds = someSteps(p.Spec.Holds)
+	}
 	if _, err := Targets(p); err != nil {
 		r.byStandIn, r.problem = true, fmt.Sprintf("Policy %s keeps this set, and selects no further one: %v", p.Name, err)
 	} else if len(all) > 1 && !w.labeled() {
@@ -74,6 +86,18 @@ func (w *Workload) byTargets(policies Policies, set *v1alpha1.LiStatefulSet) (r 
 	}
 	return r
 }
+
+// someSteps is in one order, and nil if all steps are held.
+func someSteps(holds v1alpha1.Holds) v1alpha1.Holds {
+	all := v1alpha1.Holds{v1alpha1.HeldDrains, v1alpha1.HeldRollouts, v1alpha1.HeldScaleIns, v1alpha1.HeldDeletes}
+	if some := slices.DeleteFunc(slices.Clone(all), func(step v1alpha1.Held) bool { return !holds.Has(step) }); len(some) < len(all) {
+		return some
+	}
+	return nil
+}
+
+// HoldsBack says whether such steps wait for the policy, or would without mode Observe.
+func (w *Workload) HoldsBack(step v1alpha1.Held) bool { return w.resolved.holds.Has(step) }
 
 func (w *Workload) labeled() bool {
 	_, labeled := w.GetLabels()[v1alpha1.LabelPolicy]
@@ -96,6 +120,8 @@ func (w *Workload) PolicyHold() v1alpha1.Hold {
 	switch {
 	case w.resolved.observed:
 		return v1alpha1.HoldNone
+	case w.resolved.holds != nil:
+		return v1alpha1.HoldPartial
 	case w.resolved.targetedBy != "":
 		return v1alpha1.HoldByTarget
 	}
@@ -107,9 +133,20 @@ func (w *Workload) readOptions(into *spec) (problems []string) {
 	problems = ReadOptions(w, into)
 	into.Policy, into.ACM, into.Application = w.Policy(), cmp.Or(into.ACM, w.resolved.acm), cmp.Or(into.Application, w.resolved.application)
 	if w.resolved.observed {
-		into.Paused, into.Eviction = "", nil
+		into.Paused = ""
+	}
+	switch {
+	case w.resolved.observed, !w.HoldsBack(v1alpha1.HeldDrains):
+		into.Eviction = nil
 		e := made(&into.Eviction)
 		e.PDB, e.Unanswered = v1alpha1.PDBNone, v1alpha1.UnansweredPDB
+	case w.resolved.holds != nil:
+		// An operator may add and remove a PDB of its own at any time, and Kubernetes evicts no pod that has two.
+		e := made(&into.Eviction)
+		e.PDB = cmp.Or(e.PDB, v1alpha1.PDBNone)
+	}
+	if err := CheckBusyWhen(w.resolved.busyWhen); err != nil {
+		problems = append(problems, "Policy "+w.resolved.targetedBy+": "+err.Error())
 	}
 	if w.resolved.problem != "" {
 		problems = append(problems, w.resolved.problem)

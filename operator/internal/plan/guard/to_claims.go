@@ -27,7 +27,7 @@ func rescue(in Input) (list []Relabel) {
 	for i := range in.Claims {
 		c := &in.Claims[i]
 		index, labeled := v1alpha1.IndexOf(c.Labels)
-		if w.statefulSet == nil || !labeled || !GoesWithItsPod(c) || !in.holdsPVCs() && !w.wants(index) {
+		if w.statefulSet == nil || !w.HoldsBack(v1alpha1.HeldScaleIns) || !labeled || !GoesWithItsPod(c) || !in.holdsPVCs() && !w.wants(index) {
 			continue
 		}
 		to := c.ObjectMeta.DeepCopy()

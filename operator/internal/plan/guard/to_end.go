@@ -26,6 +26,10 @@ func ended(in Input, why string) string {
 	w := in.Workload
 	switch {
 	case why != "", !in.Set.StandsIn():
+	case IsGroup(in.Set) && !slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil }):
+		return ""
+	case IsGroup(in.Set):
+		why = "Policy " + in.Set.Spec.Guards.TargetedBy + " is deleted, or its spec.targets no longer selects the pods"
 	case w != nil && w.GetDeletionTimestamp() == nil && Targeted(in.Set):
 		why = "Policy " + in.Set.Spec.Guards.TargetedBy + " is deleted, or its spec.targets no longer selects the StatefulSet"
 	case w != nil && w.GetDeletionTimestamp() == nil:

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -21,7 +22,7 @@ type Relabel struct{ From, To *metav1.ObjectMeta }
 // ourLabels are all that the guard puts on a Pod or a claim.
 var ourLabels = []string{
 	v1alpha1.LabelGuard, v1alpha1.LabelApplication, v1alpha1.LabelSet, v1alpha1.LabelIndex, v1alpha1.LabelIncarnation,
-	v1alpha1.LabelRevision, v1alpha1.LabelRestart,
+	v1alpha1.LabelRevision, v1alpha1.LabelRestart, v1alpha1.LabelHolds,
 }
 
 // enlist makes the members known to the chain and to the ACM, which both find pods by their labels.
@@ -46,7 +47,7 @@ func enlist(in Input, members []member, p *Plan) {
 		}
 	}
 	for i := range in.Pods {
-		if pod := &in.Pods[i]; !metav1.IsControlledBy(pod, in.Workload) { // its controller has let go of it
+		if pod := &in.Pods[i]; !in.Workload.Has(pod) { // its controller has let go of it
 			p.Pods = relabel(p.Pods, &pod.ObjectMeta, without(pod.Labels, in.Workload.podLabels))
 		}
 	}
@@ -54,10 +55,18 @@ func enlist(in Input, members []member, p *Plan) {
 
 // identity are the labels that a member's Pod and claims share.
 func (m member) identity(set *v1alpha1.LiStatefulSet) map[string]string {
-	return map[string]string{
+	identity := map[string]string{
 		v1alpha1.LabelGuard: string(set.Spec.Guards.Hold), v1alpha1.LabelApplication: set.ApplicationName(),
 		v1alpha1.LabelSet: set.Name, v1alpha1.LabelIndex: strconv.Itoa(int(m.index)), v1alpha1.LabelIncarnation: "0",
 	}
+	if g := set.Spec.Guards; g.Hold == v1alpha1.HoldPartial {
+		steps := make([]string, len(g.Holds))
+		for i, step := range g.Holds {
+			steps[i] = string(step)
+		}
+		identity[v1alpha1.LabelHolds] = strings.Join(steps, ".")
+	}
+	return identity
 }
 
 // labels are those that its Pod is to have.
@@ -104,9 +113,10 @@ func lacksClaims(in Input, members []member) bool {
 
 // held are the labels of a Pod or a claim under the guard.
 func held(have, identity map[string]string) map[string]string {
-	next := labels.Merge(have, identity)
+	next := maps.Clone(have)
 	delete(next, v1alpha1.LabelUnguarded)
-	return next
+	delete(next, v1alpha1.LabelHolds)
+	return labels.Merge(next, identity)
 }
 
 // ClaimNames are the claims that a StatefulSet makes for the Pod.

@@ -39,14 +39,14 @@ type remaker struct {
 // remake plans them. It follows updateStatefulSet in Kubernetes.
 func remake(in Input, members []member, p *Plan) {
 	w := in.Workload
-	if w.statefulSet == nil {
+	if w.statefulSet == nil || !w.HoldsBack(v1alpha1.HeldRollouts) && !w.HoldsBack(v1alpha1.HeldScaleIns) {
 		return
 	}
 	r := remaker{Input: in, plan: p, pods: map[int32]*corev1.Pod{}, statefulPods: map[int32]*v1alpha1.StatefulPod{}}
-	surplus := false
+	surplus, held := false, w.HoldsBack(v1alpha1.HeldScaleIns)
 	for _, m := range members {
 		r.pods[m.index] = m.pod
-		surplus = surplus || !w.wants(m.index) && m.pod.DeletionTimestamp == nil
+		surplus = surplus || held && !w.wants(m.index) && m.pod.DeletionTimestamp == nil
 	}
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
@@ -54,7 +54,7 @@ func remake(in Input, members []member, p *Plan) {
 			continue
 		}
 		// The controller makes no pod beyond replicas. But until its scale-in is approved, the application counts on this one.
-		if r.statefulPods[s.Spec.Index] = s; !w.wants(s.Spec.Index) && s.Spec.State == v1alpha1.Running {
+		if r.statefulPods[s.Spec.Index] = s; held && !w.wants(s.Spec.Index) && s.Spec.State == v1alpha1.Running {
 			r.bring(Remake{Index: s.Spec.Index, Revision: s.Spec.Revision, Held: s})
 		}
 	}
@@ -67,7 +67,7 @@ func remake(in Input, members []member, p *Plan) {
 
 // parallel: since Kubernetes 1.38 the controller turns to surplus pods first, and gives up at our refusal.
 func (r *remaker) parallel(surplus bool) {
-	for _, i := range wantedIndices(r.Input, nil) {
+	for _, i := range r.Workload.ordinals() {
 		if surplus {
 			r.bring(Remake{Index: i, Revision: nextRevision(r.Workload.statefulSet, i, 0)})
 		} else if r.pods[i] == nil {
@@ -81,7 +81,7 @@ func (r *remaker) parallel(surplus bool) {
 // other pod from coming back. Ours go in the policy's order.
 func (r *remaker) ordered() {
 	stoppedByUs := false
-	for _, i := range wantedIndices(r.Input, nil) {
+	for _, i := range r.Workload.ordinals() {
 		pod, s := r.pods[i], r.statefulPods[i]
 		switch {
 		case statefulpod.Ready(pod) && !statefulpod.Terminal(pod):

@@ -27,7 +27,7 @@ const OldRules = "config/guards is of an earlier release, so a held scale-in can
 	"run: kubectl apply --server-side -k config/guards"
 
 // NoPolicyRules is the problem of a cluster whose admission policies know no Policy.
-const NoPolicyRules = "config/guards is missing or of an earlier release, so the API server follows neither spec.targets nor mode Observe; " +
+const NoPolicyRules = "config/guards is missing or of an earlier release, so the API server does not follow spec.targets, spec.holds or mode Observe; " +
 	"run: kubectl apply --server-side -k config/guards"
 
 // NoEvictionRule is the problem of a cluster that lacks an admission policy or a binding of config/guards/evictions.yaml.
@@ -46,9 +46,17 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 		set.OwnerReferences = []metav1.OwnerReference{w.AsOwner()}
 	}
 	indices := wantedIndices(in, members)
+	for _, s := range removed(in, indices) {
+		indices = append(indices, s.Spec.Index)
+	}
 	g := &v1alpha1.Guards{
 		Kind: w.GetKind(), Generation: w.GetGeneration(), Indices: indexrange.Format(indexrange.Of(indices)), Revision: w.GetName(),
 		Hold: cmp.Or(w.PolicyHold(), in.Hold, v1alpha1.HoldByPod), PolicyFound: in.Policy.Found || in.hadPolicy(),
+		Holds: w.resolved.holds, Owners: w.Owners(nil),
+	}
+	addVeto(in, g)
+	if w.group != nil {
+		g.Owners, g.Pods = w.owners, w.group.podNames(in.StatefulPods)
 	}
 	set.Spec = spec{Guards: g, Replicas: ptr.To(int32(len(indices))), RevisionHistoryLimit: ptr.To[int32](0)}
 	set.Spec.Template.Raw = []byte("{}")
@@ -68,6 +76,9 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	g.Problem = strings.Join(problems, "; ")
 	if w.statefulSet != nil {
 		fromStatefulSet(w.statefulSet, &set.Spec, func(index int32) string { return lastRevision(in, members, index) })
+		if !w.HoldsBack(v1alpha1.HeldRollouts) { // its controller rolls it, and the chain updates only what leaves a node
+			g.OnDelete, g.TopDown = true, false
+		}
 	}
 	if in.Set != nil && in.Set.Spec.Guards.Revision == g.Revision {
 		set.Spec.Template = in.Set.Spec.Template // the API server stores the same template in other bytes
@@ -85,15 +96,15 @@ func (w *Workload) addTarget(set *v1alpha1.LiStatefulSet) {
 	g, r := set.Spec.Guards, w.resolved
 	g.TargetedBy = r.targetedBy
 	delete(set.Labels, v1alpha1.LabelGuard)
-	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Policy" })
-	if g.Hold != v1alpha1.HoldByTarget {
+	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == PolicyKind.Kind && w.group == nil })
+	if g.Hold != v1alpha1.HoldByTarget && g.Hold != v1alpha1.HoldPartial {
 		return
 	}
 	g.ConfirmReplicas = fmt.Sprintf("%.40s", w.GetAnnotations()[v1alpha1.AnnotationConfirmReplicas])
 	metav1.SetMetaDataLabel(&set.ObjectMeta, v1alpha1.LabelGuard, string(g.Hold))
-	if r.targetedUID != "" {
+	if r.targetedUID != "" && w.group == nil {
 		set.OwnerReferences = append(set.OwnerReferences,
-			metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy", Name: r.targetedBy, UID: r.targetedUID})
+			metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: PolicyKind.Kind, Name: r.targetedBy, UID: r.targetedUID})
 	}
 }
 
@@ -110,7 +121,7 @@ func lastRevision(in Input, members []member, index int32) string {
 
 // AsOwner refers to the workload. It does not block the workload's deletion, which would need a right to change the workload.
 func (w *Workload) AsOwner() metav1.OwnerReference {
-	return metav1.OwnerReference{APIVersion: w.GetAPIVersion(), Kind: w.GetKind(), Name: w.GetName(), UID: w.GetUID(), Controller: ptr.To(true)}
+	return metav1.OwnerReference{APIVersion: w.GetAPIVersion(), Kind: w.GetKind(), Name: w.Edited().GetName(), UID: w.GetUID(), Controller: ptr.To(true)}
 }
 
 // fromStatefulSet adds what only a StatefulSet tells. No pod or claim is made from the templates. They serve to ask the API
@@ -163,6 +174,25 @@ func Held(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
 		return "", false
 	}
 	return owner.UID, set.Annotations[v1alpha1.AnnotationGuardedBy] != ""
+}
+
+// Edited names the object that users edit for a stand-in, as kubectl takes it.
+func Edited(standIn *v1alpha1.LiStatefulSet) string {
+	if IsGroup(standIn) {
+		return "policies.assent.dev/" + standIn.Spec.Guards.TargetedBy
+	}
+	return strings.ToLower(standIn.Spec.Guards.Kind) + "/" + standIn.Name
+}
+
+// Maker names who creates a stand-in's pods.
+func Maker(standIn *v1alpha1.LiStatefulSet) string {
+	switch g := standIn.Spec.Guards; {
+	case !IsGroup(standIn):
+		return g.Kind + " " + standIn.Name
+	case len(g.Owners) == 1:
+		return g.Owners[0].Kind + " " + g.Owners[0].Name
+	}
+	return "the owner of " + standIn.Name
 }
 
 // Indices are those that a stand-in's workload wants. Anybody may create a stand-in, so known is false beyond a workload's limits.

@@ -12,7 +12,7 @@ import (
 // awaitsRestore says whether a targeted set's stand-in is back from a backup before its StatefulSet or its Policy. Velero restores
 // custom resources before StatefulSets, and drops owner references. A stand-in that the operator has written always has an owner.
 func awaitsRestore(in Input) bool {
-	if !Targeted(in.Set) || Observes(in.Set) || len(in.Set.OwnerReferences) > 0 || in.Workload.Asks() {
+	if !Targeted(in.Set) || IsGroup(in.Set) || Observes(in.Set) || len(in.Set.OwnerReferences) > 0 || in.Workload.Asks() {
 		return false
 	}
 	p := in.Policies.named(in.Set.Spec.Guards.TargetedBy)
@@ -22,7 +22,7 @@ func awaitsRestore(in Input) bool {
 // awaitsSuccessor says whether a targeted StatefulSet is deleted while pods of it run. Operators recreate a StatefulSet that way to
 // change an immutable field. The pods' owners do not matter: a successor may have adopted them since the workload was read.
 func awaitsSuccessor(in Input) bool {
-	if w := in.Workload; w != nil && w.GetDeletionTimestamp() == nil || !Targeted(in.Set) || Observes(in.Set) {
+	if w := in.Workload; w != nil && w.GetDeletionTimestamp() == nil || !Targeted(in.Set) || IsGroup(in.Set) || Observes(in.Set) {
 		return false
 	}
 	p := in.Policies.named(in.Set.Spec.Guards.TargetedBy)

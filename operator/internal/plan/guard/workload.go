@@ -40,21 +40,25 @@ type Workload struct {
 	statefulSet *appsv1.StatefulSet
 	unreadable  error
 	resolved    resolution
+	// group is nil unless a Policy selects its pods. owners are those of them that count.
+	group  *group
+	owners []metav1.OwnerReference
+	veto   *v1alpha1.Reason
 }
 
-// Read takes a StatefulSet, or any object with spec.selector and either spec.replicas or a list spec.pods.
+// Read takes a StatefulSet, or any object with spec.selector and one of the sizeFields.
 func Read(o *unstructured.Unstructured) (*Workload, error) {
 	var common struct {
 		Spec struct {
 			Selector *metav1.LabelSelector          `json:"selector"`
-			Replicas *int32                         `json:"replicas"`
 			Pods     []metav1.PartialObjectMetadata `json:"pods"`
 			Template metav1.PartialObjectMetadata   `json:"template"`
 		} `json:"spec"`
 	}
 	err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &common)
 	s := &common.Spec
-	w := &Workload{Unstructured: o, Selector: labels.Everything(), replicas: ptr.Deref(s.Replicas, int32(len(s.Pods))), podLabels: s.Template.Labels}
+	size, _ := sizeOf(o)
+	w := &Workload{Unstructured: o, Selector: labels.Everything(), replicas: int32(size), podLabels: s.Template.Labels}
 	if s.Pods != nil && !slices.ContainsFunc(s.Pods, func(p metav1.PartialObjectMetadata) bool { return p.Name == "" }) {
 		w.listed, w.replicas = make([]string, len(s.Pods)), int32(len(s.Pods))
 		for i := range s.Pods {
@@ -81,9 +85,27 @@ func (w *Workload) Asks() bool {
 	return w != nil && (w.labeled() || w.resolved.policy != "") && w.GetDeletionTimestamp() == nil
 }
 
+// Has says whether the Pod is one of the workload's.
+func (w *Workload) Has(pod *corev1.Pod) bool {
+	if w.group != nil {
+		return slices.ContainsFunc(w.group.pods, func(p corev1.Pod) bool { return p.UID == pod.UID })
+	}
+	return metav1.IsControlledBy(pod, w)
+}
+
+// Edited is the object that users edit, and on which they look for events.
+func (w *Workload) Edited() *unstructured.Unstructured {
+	if w.group == nil {
+		return w.Unstructured
+	}
+	o := w.DeepCopy()
+	o.SetName(w.group.policy.Name)
+	return o
+}
+
 // Holds says whether the Pod is one of a workload that asks for the guard, and has not been let go for want of its policy.
 func (w *Workload) Holds(pod *corev1.Pod) bool {
-	if !w.Asks() || w.Observed() || !metav1.IsControlledBy(pod, w) {
+	if !w.Asks() || w.Observed() || !w.Has(pod) {
 		return false
 	}
 	policy, freed := pod.Labels[v1alpha1.LabelUnguarded]
@@ -95,7 +117,10 @@ func (w *Workload) Unfit() string {
 	if w.unreadable != nil {
 		return w.unreadable.Error()
 	}
-	if w.replicas < 0 || w.replicas > maxReplicas {
+	if w.group != nil && len(w.group.pods) > maxGroup {
+		return fmt.Sprintf("spec.targets: selects more than %d pods for %s; narrow it, or write spec.applicationLabel", maxGroup, w.GetName())
+	}
+	if w.replicas > maxReplicas {
 		return fmt.Sprintf("spec.replicas: at most %d pods can be guarded", maxReplicas)
 	}
 	if s := w.statefulSet; s != nil && firstOrdinal(s) > maxFirstOrdinal {

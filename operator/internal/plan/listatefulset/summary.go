@@ -238,7 +238,7 @@ func (v *view) unavailable() string {
 		p := v.facts.desired.statefulPods[i]
 		switch {
 		case p == nil && !workload.Of(v.in.Set).Creates():
-			lines = append(lines, fmt.Sprintf("pod %d: %s %s has not created it yet", i, workload.FactsOf(v.in.Set).Kind, v.in.Set.Name))
+			lines = append(lines, fmt.Sprintf("pod %d: %s has not created it yet", i, workload.FactsOf(v.in.Set).Maker))
 		case p == nil:
 		case !available(p):
 			lines = append(lines, p.Name+": "+cmp.Or(p.Status.Message, "not available"))

@@ -40,7 +40,7 @@ func (w *world) doesAsAsked(i *instance) v1alpha1.Reason {
 	switch {
 	case kind.Creates() || s == nil || i.op.Spec.Type == v1alpha1.ScaleIn:
 	case pod == nil, !statefulpod.AtApproved(s, pod):
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("%s %s is recreating the Pod", workload.FactsOf(i.set).Kind, i.set.Name)}
+		return v1alpha1.Reason{Code: question.CodePodBusy, Message: workload.FactsOf(i.set).Maker + " is recreating the Pod"}
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
 			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
@@ -61,7 +61,7 @@ func (w *world) createdFirst(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
-		"%s %s has yet to create %d of its pods; asked once they exist", workload.FactsOf(i.set).Kind, i.set.Name, n)}
+		"%s has yet to create %d of its pods; asked once they exist", workload.FactsOf(i.set).Maker, n)}
 }
 
 // updatedToLeave says whether a pod is updated only because it leaves its node: OnDelete or a partition would leave it as it is.

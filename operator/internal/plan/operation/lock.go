@@ -1,12 +1,14 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/explain"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // lock is who executes on an index.
@@ -98,7 +100,7 @@ func (w *world) obstacle(i *instance) v1alpha1.Reason {
 	if w.evictionLapsed(i) {
 		return reasonOf(question.CodeStateChanged)
 	}
-	if why := w.doesAsAsked(i); why.Code != "" {
+	if why := cmp.Or(w.vetoed(i), w.wishOutdated(i), w.doesAsAsked(i)); why.Code != "" {
 		return why
 	}
 	if why := w.outOfTurn(i); why.Code != "" {
@@ -155,10 +157,10 @@ func (w *world) inTheWay(i *instance) v1alpha1.Reason {
 }
 
 // keepsData: a pod that is to come back, or its successor, finds its volumes again. Somebody may have deleted a claim, which the
-// running Pod alone keeps alive. An update in place does not stop the Pod.
+// running Pod alone keeps alive. An update in place does not stop the Pod. An operator replaces a member that way: first the claim, then the pod.
 func keepsData(i *instance) v1alpha1.Reason {
 	s := i.statefulPod()
-	if s == nil || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate {
+	if s == nil || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate || workload.FactsOf(i.set).Owned {
 		return v1alpha1.Reason{}
 	}
 	terminating := statefulpod.TerminatingClaims(s)

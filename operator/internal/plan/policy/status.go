@@ -95,6 +95,9 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	}
 	s.ObservedGeneration, s.Revision, s.Floor = p.Generation, r.Revision, r.Floor
 	switch {
+	case r.Problem == "" && p.Spec.Targets != nil && len(sets) == 0:
+		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "SelectsNothing", "spec.targets finds no StatefulSet and no pod that this Policy could decide for; "+
+			"compare it with: kubectl get statefulsets,pods --show-labels -n "+p.Namespace)
 	case r.Problem == "":
 		set(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides")
 	case r.Revision != "":
@@ -116,7 +119,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	}
 	switch {
 	case len(sets) == 0:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets, which looks at a StatefulSet's own labels and not at those of its pods", v1alpha1.LabelPolicy, p.Name))
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets", v1alpha1.LabelPolicy, p.Name))
 	case all == 0:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "no member is asked, since the sets have no pods or nothing decides")
 	case len(unseen) > 0:

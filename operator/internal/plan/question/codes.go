@@ -25,6 +25,8 @@ const (
 	CodeSwaps           = "cap.swaps"
 	CodeForced          = "override.forced"
 	CodeClaimDeleted    = "claim.deleted"
+	CodeOwnerBusy       = "owner.busy"
+	CodeSizeUnknown     = "owner.size_unknown"
 	CodePreparing       = "cap.preparing"
 	CodeActionFailed    = "action.failed"
 	CodeEvictionRefused = "eviction.refused"

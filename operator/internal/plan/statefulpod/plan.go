@@ -37,6 +37,8 @@ type Input struct {
 	SiblingPods []corev1.Pod
 	// Retained: the set keeps claims after a scale-in. Read only before claims are deleted.
 	Retained bool
+	// Operated: an operator runs the guarded workload, and may have deleted a claim in order to replace the member.
+	Operated bool
 	// Evictable: the set lets autoscalers ask for evictions. Read only while the Pod is missing or NeedsSafeToEvict.
 	Evictable bool
 	// NodeGone: there is proof that nothing runs anymore on the node that the Pod is on, or was on last.

@@ -28,7 +28,7 @@ func act(in Input, p *Plan) {
 	case v1alpha1.StageUpdate:
 		update(in, p)
 	default:
-		if under(in, p, DeletePod) && comesBack(in.StatefulPod) {
+		if under(in, p, DeletePod) && comesBack(in.StatefulPod) && !in.Operated {
 			if why := toClaims(in).waits; why != "" { // it was seen too late for whoever approved
 				p.Verb, p.Decision = Nothing, ""
 				p.wait(why)

@@ -54,8 +54,7 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	exists, unread, otherLocal, own := false, false, false, 0
 	for i := range nodes {
 		exists = exists || nodes[i].Name == node
-		others := nodes[i].Name != node && !slices.ContainsFunc(volumes, func(v Volume) bool { return !usableOn(v.Volume, &nodes[i]) })
-		r.NodeBound = r.NodeBound && !others
+		r.NodeBound = r.NodeBound && (nodes[i].Name == node || slices.ContainsFunc(volumes, func(v Volume) bool { return !usableOn(v.Volume, &nodes[i]) }))
 	}
 	for _, v := range volumes {
 		unread = unread || v.Volume == nil

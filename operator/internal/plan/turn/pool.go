@@ -176,7 +176,7 @@ func (m *member) taken() bool {
 // staysDown says whether the pod, once it has left, may have to wait for a node to open. closed are further nodes that count as not open.
 // A wrong answer costs only time, so it knows neither room nor volumes: a pod with a PVC or a rule of placement is taken to stay in its zone.
 func (p *Pool) staysDown(m *member, on *node, closed map[*node]bool) bool {
-	// NodeBound is written with the pod's node. Until then nobody knows, and a turn that is given in error cannot be taken back in time.
+	// NodeBound is first written with the pod's node. Until then nobody knows, and a turn that is given in error cannot be taken back in time.
 	if m.pod == nil || m.Status.NodeBound || m.Status.Node != on.Name || maintenance.WaitsForNode(m.set.LiStatefulSet, m.StatefulPod) {
 		return true
 	}

@@ -77,6 +77,11 @@ type Facts struct {
 	// Kind of the object that users edit, and the Generation of it that the stand-in was made from.
 	Kind       string
 	Generation int64
+	// Maker names who creates the pods, such as "StatefulSet db". Owned: an operator runs the workload.
+	Maker string
+	Owned bool
+	// Veto is why drains wait; nil if they need not.
+	Veto *v1alpha1.Reason
 	// Revision is the workload's name for its template; empty when the operator names it.
 	Revision string
 	// Selector finds the pods from their creation on; nil when only our labels do.
@@ -95,6 +100,6 @@ func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
 	g := set.Spec.Guards
 	return Facts{
 		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Refused: g.Refused, Problem: g.Problem,
-		Observed: guard.Observes(set),
+		Observed: guard.Observes(set), Maker: guard.Maker(set), Owned: len(g.Owners) > 0, Veto: g.Veto,
 	}
 }

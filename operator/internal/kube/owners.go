@@ -1,0 +1,80 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+// The owners of the common databases' pods, so that a team needs nobody's help. A rule for a kind that a cluster lacks does nothing.
+//
+// +kubebuilder:rbac:groups=apps,resources=deployments;replicasets,verbs=get
+// +kubebuilder:rbac:groups=apps.kruise.io,resources=clonesets;statefulsets,verbs=get
+// +kubebuilder:rbac:groups=postgresql.cnpg.io,resources=clusters,verbs=get
+// +kubebuilder:rbac:groups=core.strimzi.io,resources=strimzipodsets,verbs=get
+// +kubebuilder:rbac:groups=kafka.strimzi.io,resources=kafkanodepools,verbs=get
+// +kubebuilder:rbac:groups=elasticsearch.k8s.elastic.co,resources=elasticsearches,verbs=get
+// +kubebuilder:rbac:groups=postgres-operator.crunchydata.com,resources=postgresclusters,verbs=get
+// +kubebuilder:rbac:groups=acid.zalan.do,resources=postgresqls,verbs=get
+// +kubebuilder:rbac:groups=rabbitmq.com,resources=rabbitmqclusters,verbs=get
+// +kubebuilder:rbac:groups=mongodbcommunity.mongodb.com,resources=mongodbcommunity,verbs=get
+// +kubebuilder:rbac:groups=pxc.percona.com,resources=perconaxtradbclusters,verbs=get
+// +kubebuilder:rbac:groups=psmdb.percona.com,resources=perconaservermongodbs,verbs=get
+// +kubebuilder:rbac:groups=k8s.mariadb.com,resources=mariadbs,verbs=get
+// +kubebuilder:rbac:groups=opensearch.org;opensearch.opster.io,resources=opensearchclusters,verbs=get
+// +kubebuilder:rbac:groups=clickhouse.altinity.com,resources=clickhouseinstallations,verbs=get
+// +kubebuilder:rbac:groups=cassandra.datastax.com,resources=cassandradatacenters,verbs=get
+// +kubebuilder:rbac:groups=scylla.scylladb.com,resources=scyllaclusters;scylladbdatacenters,verbs=get
+
+// deepestOwner is how many owners are followed from a pod or a StatefulSet.
+const deepestOwner = 3
+
+// ReadOwners lets a workload learn its size and its owners' status. No watch could cover kinds that are installed later, so it reads live.
+// The set of its name may be nil.
+func (t *Targets) ReadOwners(ctx context.Context, w *guard.Workload, set *v1alpha1.LiStatefulSet) error {
+	if t == nil || !w.Asks() {
+		return nil
+	}
+	_, isGroup := w.GroupPods()
+	var owners []guard.Owner
+	for _, ref := range w.Owners(set) {
+		if !isGroup && !w.Reads(ref) {
+			continue
+		}
+		owner, err := t.readChain(ctx, w, ref)
+		if err != nil {
+			return err
+		}
+		owners = append(owners, owner)
+	}
+	w.Learn(owners)
+	return nil
+}
+
+func (t *Targets) readChain(ctx context.Context, w *guard.Workload, first metav1.OwnerReference) (guard.Owner, error) {
+	owner := guard.Owner{OwnerReference: first}
+	for ref := &first; ref != nil && len(owner.Chain) < deepestOwner; {
+		kind := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
+		o := OfKind(kind)
+		switch err := t.Live.Get(ctx, types.NamespacedName{Namespace: w.GetNamespace(), Name: ref.Name}, o); {
+		case apierrors.IsForbidden(err):
+			resource, _ := meta.UnsafeGuessKindToResource(kind)
+			owner.Forbidden = resource.GroupResource().String()
+			return owner, nil
+		case apierrors.IsNotFound(err), meta.IsNoMatchError(err), err == nil && o.GetUID() != ref.UID:
+			return owner, nil
+		case err != nil:
+			return owner, fmt.Errorf("reading the owner %s %s: %w", ref.Kind, ref.Name, err)
+		}
+		owner.Chain, ref = append(owner.Chain, o), w.Above(o)
+	}
+	return owner, nil
+}

@@ -1,0 +1,134 @@
+package guard
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/util/jsonpath"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+)
+
+// vetoLasts is how long a busy owner holds drains. Any status can get stuck, and then the policy decides alone.
+const vetoLasts = time.Hour
+
+func sign(path string, values ...string) v1alpha1.OwnerStatus {
+	return v1alpha1.OwnerStatus{Path: ".status." + path, Values: values}
+}
+
+func condition(kind, field, value string) v1alpha1.OwnerStatus {
+	return sign(fmt.Sprintf("conditions[?(@.type==%q)].%s", kind, field), value)
+}
+
+var openSearch = []v1alpha1.OwnerStatus{sign("phase", "UPGRADING"), sign(`componentsStatus[?(@.component=="RollingRestart")].status`, "InProgress")}
+
+// busyByDefault says, by API group, how operators report a switchover, an upgrade or a backup. The values are the constants of each one's
+// API. Left out is what an unready pod causes too, such as ECK's ApplyingChanges, Percona's initializing and MongoDB's Pending.
+// kube/owners.go has the right to read these kinds.
+var busyByDefault = map[string][]v1alpha1.OwnerStatus{
+	"postgresql.cnpg.io": {
+		sign("phase", "Switchover in progress", "Failing over", "Upgrading cluster", "Upgrading Postgres major version", "Online upgrade in progress",
+			"Primary instance is being restarted in-place", "Primary instance is being restarted without a switchover", "Promoting to primary cluster"),
+		condition("LastBackupSucceeded", "reason", "BackupStarted"),
+	},
+	"elasticsearch.k8s.elastic.co":      {sign("inProgressOperations.upgrade.nodes[*].status", "PENDING", "DELETED"), sign("phase", "MigratingData")},
+	"postgres-operator.crunchydata.com": {sign("pgbackrest.manualBackup.active", "1"), sign("pgbackrest.scheduledBackups[*].active", "1")},
+	"acid.zalan.do":                     {sign("PostgresClusterStatus", "Updating")},
+	"k8s.mariadb.com":                   {condition("PrimarySwitched", "status", "False"), condition("Updated", "reason", "Updating")},
+	"opensearch.org":                    openSearch,
+	"opensearch.opster.io":              openSearch,
+	"clickhouse.altinity.com":           {sign("status", "InProgress")},
+	"cassandra.datastax.com":            {condition("Updating", "status", "True"), condition("RollingRestart", "status", "True"), condition("ReplacingNodes", "status", "True")},
+	"scylla.scylladb.com":               {sign("upgrade.state", "PreHooks", "RolloutInit", "RolloutRun", "PostHooks")},
+}
+
+// addVeto writes why drains wait, and since when the owner is busy.
+func addVeto(in Input, g *v1alpha1.Guards) {
+	if g.Veto = in.Workload.veto; g.Veto == nil || g.Veto.Kind == v1alpha1.KindFinal {
+		return
+	}
+	if g.BusySince = new(metav1.NewTime(in.Now.Truncate(time.Second))); in.Set != nil && in.Set.Spec.Guards.BusySince != nil {
+		g.BusySince = in.Set.Spec.Guards.BusySince
+	}
+	if in.Now.Sub(g.BusySince.Time) >= vetoLasts {
+		g.Veto = nil
+	}
+}
+
+// Vetoes says whether a drain has to wait for an owner now, whatever the stand-in has heard so far. Only a workload that has Learned knows.
+func (w *Workload) Vetoes(standIn *v1alpha1.LiStatefulSet) bool {
+	g := standIn.Spec.Guards
+	return w.veto != nil && (g.Veto != nil || g.BusySince == nil)
+}
+
+func groupOf(owner metav1.OwnerReference) string {
+	return schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).Group
+}
+
+func reportsWork(owner metav1.OwnerReference) bool {
+	_, known := busyByDefault[groupOf(owner)]
+	return known
+}
+
+// busy is why a drain waits for an owner; nil if it need not. A Policy's own list replaces the defaults.
+func busy(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
+	for _, object := range o.Chain {
+		signs := own
+		if own == nil {
+			signs = busyByDefault[object.GroupVersionKind().Group]
+		}
+		for _, s := range signs {
+			if value := shown(object, s); value != "" {
+				return &v1alpha1.Reason{Code: question.CodeOwnerBusy, Message: fmt.Sprintf(
+					"%s %s is busy: %s is %q; asked once that is over, or has lasted an hour", object.GetKind(), object.GetName(), s.Path[1:], value)}
+			}
+		}
+	}
+	// A role of an earlier release must hold no drain that nobody has asked to hold.
+	if o.Forbidden != "" && len(own) > 0 {
+		return &v1alpha1.Reason{Code: question.CodeOwnerBusy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
+			"Assent's operator may not read the status that the Policy's spec.busyWhen is about; the platform team can allow it to get %s", o.Forbidden)}
+	}
+	return nil
+}
+
+// shown is the one of the values that the object has; empty for none.
+func shown(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) string {
+	path, err := parsePath(s.Path)
+	if err != nil {
+		return "" // CheckBusyWhen has told
+	}
+	// Nothing else of an owner is the Policy's business.
+	found, _ := path.FindResults(map[string]any{"status": object.Object["status"]}) //nolint:errcheck // a status of another shape does not show it
+	for _, v := range slices.Concat(found...) {
+		if text := fmt.Sprint(v.Interface()); slices.Contains(s.Values, text) {
+			return text
+		}
+	}
+	return ""
+}
+
+func parsePath(text string) (*jsonpath.JSONPath, error) {
+	// Braces would begin a template, and .. searches the whole status once for each time that it is written.
+	if !strings.HasPrefix(text, ".status.") || strings.ContainsAny(text, "{}") || strings.Contains(text, "..") {
+		return nil, fmt.Errorf("%q must begin with .status. and have neither braces nor two dots in a row", text)
+	}
+	path := jsonpath.New("").AllowMissingKeys(true)
+	return path, path.Parse("{" + text + "}")
+}
+
+// CheckBusyWhen finds the first mistake in a Policy's spec.busyWhen.
+func CheckBusyWhen(all []v1alpha1.OwnerStatus) error {
+	for i, s := range all {
+		if _, err := parsePath(s.Path); err != nil {
+			return fmt.Errorf("spec.busyWhen[%d].path: %w; write a JSONPath such as .status.phase", i, err)
+		}
+	}
+	return nil
+}
