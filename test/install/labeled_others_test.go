@@ -12,7 +12,7 @@ import (
 // otherOperator is played by the test.
 const otherOperator = "system:serviceaccount:db-system:db-operator"
 
-// allowOtherControllers does what docs/guard-a-database.md says for other controllers, and returns the operator's flags.
+// allowOtherControllers does what docs/operators.md says for other controllers, and returns the operator's flags.
 func allowOtherControllers(u *tenant) []string {
 	u.apply(`
 apiVersion: apiextensions.k8s.io/v1

@@ -31,7 +31,7 @@ func ownClaims(claims string) string {
 }
 
 // evictsOnce asks for the eviction of a pod on a closed node, which is enough.
-func (u *onCall) evictsOnce(pod string) {
+func (u *tenant) evictsOnce(pod string) {
 	require.ErrorContains(u, u.evict(pod), "leaves its node when its policy approves")
 }
 

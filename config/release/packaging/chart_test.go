@@ -54,9 +54,9 @@ func TestHelmRendersWhatKubectlBuilds(t *testing.T) {
 	}
 }
 
-// patchOfControllers is the command in docs/guard-a-database.md.
+// patchOfControllers is the command in docs/operators.md.
 func patchOfControllers(t *testing.T) string {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "guard-a-database.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "operators.md"))
 	require.NoError(t, err)
 	command := regexp.MustCompile("kubectl patch validatingadmissionpolicy [^`]+").Find(text)
 	require.NotEmpty(t, command)
