@@ -81,8 +81,7 @@ func TestRabbitMQ(t *testing.T) {
 
 	w.must(w.team, "kubectl label sts orders-server foreign=label")
 	w.until("the operator to drop a foreign label", func() error { return w.prints("kubectl get sts -l foreign -o name", "") })
-	w.guard(w.page("RabbitMQ", 1)[0])
-	w.until("the ACM to see the members", func() error { return w.condition("MembersVisible") })
+	w.guard("RabbitMQ", "orders-server")
 
 	// The writer's user comes only now, so the ACM has got in with the operator's Secret.
 	w.must(w.admin, `ctl() { kubectl exec orders-server-0 -c rabbitmq -- rabbitmqctl "$@"; }
@@ -100,6 +99,8 @@ func TestRabbitMQ(t *testing.T) {
 	store, err := load.RabbitMQ(nodes)
 	require.NoError(t, err)
 	writer := load.Start(t.Context(), store, func() []string { return nil }, 200*time.Millisecond)
-	w.rollout(`kubectl patch rabbitmqcluster orders --type merge -p '{"spec": {"rabbitmq": {"additionalConfig": "channel_max = 100"}}}'`, done)
+	const change = `kubectl patch rabbitmqcluster orders --type merge -p '{"spec": {"rabbitmq": {"additionalConfig": "channel_max = %d"}}}'`
+	w.rollsAndDrains(fmt.Sprintf(change, 100), "orders-server-1", done)
+	w.rollout(fmt.Sprintf(change, 200), done)
 	w.nothingLost(writer)
 }

@@ -53,24 +53,71 @@ func (w *world) succeeded() (pods []string) {
 	return pods
 }
 
-// guard is all that the team does. The Policy is called orders.
-func (w *world) guard(command string) {
-	w.must(w.team, command)
-	w.until("the guard", func() error {
-		return errors.Join(
-			w.prints("kubectl get pods -l assent.dev/guard=by-target -o name | wc -l", fmt.Sprintln(members)), w.condition("Ready"))
+// guard is all that the team does. The manual's Policy orders takes turns with the one that the plugin writes, which stays.
+func (w *world) guard(heading, set string) {
+	guarded := func() error {
+		return errors.Join(w.holds("partial"), w.condition("Ready"), w.condition("MembersVisible"))
+	}
+	w.must(w.team, w.page(heading))
+	w.until("the manual's guard", guarded)
+	w.must(w.team, "kubectl delete apol orders")
+	w.until("its end", func() error { return w.prints("kubectl get pods -l assent.dev/guard -o name", "") })
+	w.must(w.team, "kubectl-assent guard "+set+" -n "+namespace)
+	w.until("the plugin's guard", guarded)
+}
+
+// thePolicy names the namespace's only Policy in a script.
+const thePolicy = " $(kubectl get apol -o name) "
+
+func (w *world) holds(hold string) error {
+	return w.prints("kubectl get pods -l assent.dev/guard="+hold+" -o name | wc -l", fmt.Sprintln(members))
+}
+
+// rollsAndDrains has the owner replace all pods unasked, and then drains a node against a rule that defers.
+func (w *world) rollsAndDrains(change, pod string, done func() error) {
+	old := w.serving()
+	w.rules(`defer contains {"code": "orders.hold", "message": "not now"} if input.operation.takes_down`)
+	w.must(w.admin, change)
+	w.until("the owner's rollout", func() error {
+		if now := w.serving(); len(now) < members || slices.ContainsFunc(now, func(uid types.UID) bool { return slices.Contains(old, uid) }) {
+			return fmt.Errorf("the pods were %s, and are %s", old, now)
+		}
+		return errors.Join(done(), w.holds("partial"))
 	})
+	require.Empty(w, w.steps(), "the owner's rollout asks nobody")
+
+	old = w.serving()
+	node := w.must(w.admin, "kubectl get pods "+pod+" -o jsonpath={..nodeName}")
+	drain := "kubectl drain " + node + " --delete-emptydir-data --timeout="
+	w.until("the rule to hold the drain", func() error {
+		if out, err := w.run(w.admin, drain+"7s"); err == nil || !strings.Contains(out, "orders.hold") {
+			return fmt.Errorf("it prints %s", out)
+		}
+		return nil
+	})
+	require.Equal(w, old, w.serving())
+	w.rules("")
+	w.must(w.admin, drain+"5m; kubectl uncordon "+node)
+	w.until("the drained pod", func() error {
+		if now := w.serving(); len(now) < members || len(w.succeeded()) == 0 {
+			return fmt.Errorf("the pods are %s, and the steps %v", now, w.steps())
+		}
+		return done()
+	})
+	w.Logf("%d pods replaced by the owner, and one drained by an approved step", members)
+	w.must(w.team, "kubectl patch"+thePolicy+`--type json -p '[{"op": "remove", "path": "/spec/holds"}]'`)
+	w.until("all steps to be held", func() error { return w.holds("by-target") })
 }
 
 func (w *world) condition(name string) error {
-	return w.prints(`kubectl get apol orders -o jsonpath='{.status.conditions[?(@.type=="`+name+`")].status}'`, "True")
+	return w.prints(`kubectl get`+thePolicy+`-o jsonpath='{.status.conditions[?(@.type=="`+name+`")].status}'`, "True")
 }
 
 // rules replaces the Policy's own rules, and waits until they decide.
 func (w *world) rules(rego string) {
-	const revision = "kubectl get apol orders -o jsonpath={.status.revision}"
+	const revision = "kubectl get" + thePolicy + "-o jsonpath={.status.revision}"
 	before := w.must(w.team, revision)
-	w.must(w.team, fmt.Sprintf(`kubectl patch apol orders --type merge -p '{"spec": {"rego": %q}}'`, rego))
+	w.must(w.team, fmt.Sprintf(`kubectl patch %s --type merge -p '{"spec": {"rego": %q}}'`, thePolicy, rego))
 	w.until("the new rules", func() error {
 		if w.prints(revision, before) == nil {
 			return errors.New("the old ones decide")

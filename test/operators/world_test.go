@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -47,7 +46,8 @@ func TestMain(m *testing.M) {
 type world struct {
 	*testing.T
 	*stack.Stack
-	dir string
+	// plugin is the folder of kubectl-assent.
+	dir, plugin string
 	// admin and team are kubeconfigs.
 	admin, team string
 }
@@ -58,6 +58,8 @@ func newWorld(t *testing.T, nodes localnode.Options, bundles ...string) *world {
 	w.Stack, err = stack.Start(t.Context(), stack.Options{Dir: w.dir, Root: root, Programs: programs, Bundles: bundles, Out: t.Output()})
 	require.NoError(t, err)
 	t.Cleanup(w.Close)
+	w.plugin, err = w.BuildPlugin(t.Context())
+	require.NoError(t, err)
 	nodes.Config, nodes.Dir = w.ControlPlane.Config(), filepath.Join(w.dir, "nodes")
 	nodes.Nodes = []localnode.Node{{Name: "n-a1", Zone: "a"}, {Name: "n-b1", Zone: "b"}, {Name: "n-c1", Zone: "c"}}
 	w.Nodes, err = localnode.Start(context.WithoutCancel(t.Context()), nodes)
@@ -81,7 +83,7 @@ func (w *world) run(kubeconfig, script string) (string, error) {
 	kubectl, err := w.ControlPlane.Binary("kubectl")
 	require.NoError(w, err)
 	cmd := exec.Command("bash", "-euo", "pipefail", "-c", `kubectl() { "$0" -n `+namespace+` "$@"; }`+"\n"+script, kubectl)
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig, "KUBECACHEDIR="+filepath.Join(w.dir, "cache"))
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig, "KUBECACHEDIR="+filepath.Join(w.dir, "cache"), "PATH="+w.plugin+":"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s: %w: %s", script, err, out)
@@ -149,15 +151,11 @@ func (w *world) operate(name, in, account string, env []string, args ...string) 
 	return stop
 }
 
-// page gives the commands below a heading of docs/guard-a-database.md. The caller says how many blocks it runs.
-func (w *world) page(heading string, blocks int) (commands []string) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "guard-a-database.md"))
+// page is the command below a heading of docs/operators.md.
+func (w *world) page(heading string) string {
+	text, err := os.ReadFile(filepath.Join(root, "docs", "operators.md"))
 	require.NoError(w, err)
-	_, section, _ := strings.Cut(string(text), "\n### "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n##")
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
-		commands = append(commands, block[1])
-	}
-	require.Len(w, commands, blocks, "blocks of commands below %q", heading)
-	return commands
+	block := regexp.MustCompile("(?s)\n## " + regexp.QuoteMeta(heading) + "\n\n```sh\n(.*?)```").FindSubmatch(text)
+	require.NotNil(w, block, heading)
+	return string(block[1])
 }

@@ -3,7 +3,6 @@
 package operators
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -58,32 +57,17 @@ func TestZalando(t *testing.T) {
 	const status = "kubectl get postgresql orders -o jsonpath={.status.PostgresClusterStatus}"
 	running := func() error { return w.prints(status, "Running") }
 	w.until("the cluster", running)
-	commands := w.page("Zalando's PostgreSQL", 2)
-	w.guard(commands[0])
-	w.until("the ACM to see the members", func() error { return w.condition("MembersVisible") })
+	w.guard("Zalando's PostgreSQL", "orders")
 	store, err := load.PostgreSQL([]string{postgresNetwork + ".1:8008", postgresNetwork + ".2:8008", postgresNetwork + ".3:8008"})
 	require.NoError(t, err)
 	writer := load.Start(t.Context(), store, func() []string { return nil }, 200*time.Millisecond)
-	rollout := func(round int, done func() error) {
-		w.rollout(fmt.Sprintf(`kubectl patch postgresql orders --type merge -p '{"spec": {"env": [{"name": "ROUND", "value": "%d"}]}}'`, round), done)
-		w.nothingLost(writer)
-	}
+	const change = `kubectl patch postgresql orders --type merge -p '{"spec": {"env": [{"name": "ROUND", "value": "%d"}]}}'`
+	w.rollsAndDrains(fmt.Sprintf(change, 1), "$(kubectl get pods -l spilo-role=replica -o jsonpath={.items[0].metadata.name})", running)
 
-	t.Log("the operator would try again in 30 minutes, so the team makes it try sooner")
-	var last time.Time
-	rollout(1, func() error {
-		// The status is also Running when the operator has put a step off, because a member did not answer.
-		err := errors.Join(running(), w.prints("kubectl get sts orders -o jsonpath={.status.updatedReplicas}", fmt.Sprint(members)))
-		if err != nil && time.Since(last) > 10*time.Second {
-			w.must(w.team, commands[1])
-			last = time.Now()
-		}
-		return err
-	})
-
-	t.Log("with a short resync_period, nobody helps")
+	t.Log("where its deletes are held, it needs a short resync_period")
 	stop()
 	w.must(w.admin, `kubectl patch configmap postgres-operator -p '{"data": {"resync_period": "10s", "repair_period": "5s"}}'`)
 	operate()
-	rollout(2, running)
+	w.rollout(fmt.Sprintf(change, 2), running)
+	w.nothingLost(writer)
 }

@@ -138,15 +138,14 @@ func TestGuardedIsSaidOnceEveryPodIsHeld(t *testing.T) {
 }
 
 func TestADeletionWishExpires(t *testing.T) {
-	in := scaledToTwo(t, "Parallel")
+	in, try := scaledToTwo(t, "Parallel"), Delete{Pod: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "uid"}}}
 	for i := range in.StatefulPods {
-		in.StatefulPods[i].Annotations = map[string]string{
-			v1alpha1.AnnotationDeletionWish: "uid", v1alpha1.AnnotationDeletionWishAt: noon.Format(time.RFC3339),
-		}
+		in.StatefulPods[i] = *try.Wish(&in.StatefulPods[i], in.Pods, noon)
 	}
 	require.Empty(t, Make(in).Wishes)
-	require.True(t, Heard(&in.StatefulPods[0], "uid", noon))
-	require.False(t, Heard(&in.StatefulPods[0], "uid", noon.Add(wishLasts/2)), "a repeated try is recorded in time")
+	require.Nil(t, try.Wish(&in.StatefulPods[0], in.Pods, noon))
+	require.NotNil(t, try.Wish(&in.StatefulPods[0], in.Pods, noon.Add(wishLasts/2)), "a repeated try is recorded in time")
+	require.NotNil(t, try.Wish(&in.StatefulPods[0], in.Pods[1:], noon), "and at once among other pods")
 	in.Now = noon.Add(wishLasts)
 	expired := Make(in).Wishes
 	require.Len(t, expired, 2, "the pod too many is still to go")
