@@ -66,7 +66,7 @@ func stopped(in Input, members []member) (pods []*corev1.Pod) {
 	}
 	for _, m := range members {
 		s := m.statefulPod
-		if m.deletionWish() == string(m.pod.UID) && strings.HasPrefix(s.Annotations[v1alpha1.AnnotationDeletionWishBy], "system:serviceaccount:") &&
+		if s != nil && m.deletionWish() == string(m.pod.UID) && strings.HasPrefix(s.Annotations[v1alpha1.AnnotationDeletionWishBy], "system:serviceaccount:") &&
 			in.Now.Sub(wishedAt(s)) < wishLasts && m.pod.DeletionTimestamp == nil && !statefulpod.Ready(m.pod) && in.Workload.wants(m.index) {
 			pods = append(pods, m.pod)
 		}
