@@ -286,8 +286,13 @@ var refusals = map[string]refusal{
 	},
 	"a Policy's name with a dot": {object: "policy", edit: set("metadata.name", "a.b"), field: "metadata.name", advice: "a letter first"},
 	"extends beside bundle":      {object: "policy", edit: set("spec.extends", "etcd"), field: "spec", advice: "write either extends"},
-	"two sources":                {object: "policy", edit: set("spec.bundle.url", "http://a/b"), field: "spec.bundle", advice: "write one of"},
-	"an image's digest apart":    {object: "policy", edit: set("spec.bundle.digest", "sha256:"+strings.Repeat("0", 64)), field: "spec.bundle", advice: "digest is for url"},
+	"holds without targets":      {object: "policy", edit: set("spec.holds", []any{"Drains"}), field: "spec", advice: "write targets, or remove them"},
+	"two ways to group": {
+		object: "policy", field: "spec", advice: "write either application",
+		edit: both(set("spec.targets.matchLabels.app", "db"), both(set("spec.application", "a"), set("spec.applicationLabel", "b"))),
+	},
+	"two sources":             {object: "policy", edit: set("spec.bundle.url", "http://a/b"), field: "spec.bundle", advice: "write one of"},
+	"an image's digest apart": {object: "policy", edit: set("spec.bundle.digest", "sha256:"+strings.Repeat("0", 64)), field: "spec.bundle", advice: "digest is for url"},
 	"an interval for a ConfigMap": {
 		object: "policy", edit: set("spec.bundle", map[string]any{"configMapRef": map[string]any{"name": "a"}, "intervalSeconds": int64(5)}),
 		field: "spec.bundle", advice: "remove them",
