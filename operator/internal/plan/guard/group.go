@@ -201,6 +201,9 @@ func groupIndices(in Input, members []member) []int32 {
 			others = append(others, s.Spec.Index)
 		}
 	}
+	if len(indices)+len(moved) == 0 { // its owner has put it to sleep, which is no trouble to report
+		return nil
+	}
 	for _, index := range slices.Concat(slices.Sorted(slices.Values(moved)), slices.Sorted(slices.Values(others))) {
 		if used[index] = true; len(indices) < int(in.Workload.replicas) {
 			indices = append(indices, index)

@@ -165,6 +165,9 @@ func (w *Workload) expectedPods() int {
 	if w.statefulSet != nil {
 		return int(w.statefulSet.Status.Replicas)
 	}
+	if w.group != nil && len(w.group.pods) == 0 {
+		return 0
+	}
 	return int(w.replicas)
 }
 
