@@ -45,6 +45,9 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 	answer = u.says("kubectl assent scan --as lister", done, "redis_replication", "Lacking pods: you may not", "Lacking poddisruptionbudgets")
 	require.NotContains(t, answer, "no PodDisruptionBudget")
 
+	other.apply(instancePods(""))
+	other.says("kubectl assent preview drain "+other.ns+"-1", done, "pg-1: protected by PDB pg-primary, which allows 0 disruptions now", "kubectl assent guard pg ")
+
 	u.does("kubectl assent guard shop-redis-master --as editor", failed, "install Assent .* or add --print")
 	u.does("kubectl assent guard shop-redis-master --print --as editor > patch.yaml", done, `Secret +shop-redis \(pass\)`)
 	require.NotContains(t, u.kubectl("get statefulsets --show-labels"), "assent.dev")
@@ -72,15 +75,15 @@ func guardsAndTellsFirstFacts(u *onCall) {
 }
 
 func guardsWhatIsOwned(u *onCall) {
-	u.kubectl("create configmap orders")
-	owner := "{apiVersion: v1, kind: ConfigMap, name: orders, controller: true, uid: " + u.kubectl("get configmap orders -o jsonpath={.metadata.uid}") + "}"
+	owner := u.ownerReference("orders")
 	u.apply(strings.Replace(workload("StatefulSet", "db"), "{name: db}", "{name: db, labels: {cluster: orders}, ownerReferences: ["+owner+"]}", 1))
 	u.awaits(`(?m)(^pod db-\d v1 ready\n){3}`)
 	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
 	as := " --application orders --wait 2m --as " + u.ns
 	u.says("kubectl assent guard db --dry-run"+as, done, "nothing is changed")
-	u.does("kubectl assent guard db"+as, done, "Policy db-guard is created", "No system is recognized", "Could go +any one of db-0, db-1, db-2\n")
+	u.does("kubectl assent guard db"+as, done, "Policy db-guard is created", "Only drains are held", "No system is recognized", "Could go +any one of db-0, db-1, db-2\n")
 	require.NotContains(u, u.kubectl("get statefulsets --show-labels"), "assent.dev")
 	require.Equal(u, "db-guard orders", u.kubectl("get lss db -o", "jsonpath={.spec.policy} {.spec.application}"))
-	u.does("kubectl assent scan", done, "Guarded +by policy db-guard")
+	u.does("kubectl assent scan", done, "Guarded +by policy db-guard, which holds only drains")
+	u.leavesTheOwnersWorkAlone(" --as " + u.ns)
 }

@@ -37,6 +37,7 @@ func TestKubectlAssent(t *testing.T) {
 		"an ACM with TLS":                      asksWithTLS,
 		"guard ends with the first facts":      guardsAndTellsFirstFacts,
 		"guard writes a Policy for an owner":   guardsWhatIsOwned,
+		"guard selects the pods of an owner":   guardsPodsOfAnOwner,
 		"a read-only account":                  onlyReads,
 		"names are completed, and checked too": completesNames,
 	}

@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -17,6 +18,10 @@ var (
 	// editions are words that leave an image what it is, such as those of percona-server-mongodb.
 	editions = strings.Fields(`server cluster ha sentinel repmgr stack community enterprise distribution oss native alpine ubi rhel
 		cp percona crunchy bitnami`)
+	// shortNames begin the variables of a system whose image has a longer name.
+	shortNames = map[string]string{"pgdata": "postgres", "zoo": "zookeeper", "es": "elasticsearch", "elastic": "elasticsearch"}
+	// addressWords are in the name of a variable that says where a server is.
+	addressWords = strings.Fields(`host hosts hostname port url uri addr address endpoint endpoints servers brokers`)
 	// noSigns are the parts of a command line that say nothing of the system: a comment, what is switched off, and the name of a pod
 	// or a Service. People call a Service redis-cluster whatever runs behind it.
 	noSigns = regexp.MustCompile(`(?m)(^|\s)#.*|\S+[= ]+["']?(no|off|false)\b|\S*(-\d+\.[a-z]|\.svc\b)\S*`)
@@ -81,12 +86,29 @@ func (c container) hasClaim() bool {
 }
 
 // isServer trusts an image whose name says nothing else. A name such as orders-postgres, or the container's name alone, needs
-// the system's port too.
+// the system's port too. Under any other name, a server has that port, a PVC and the system's variables.
 func (h *Hints) isServer(c container) bool {
 	words := wordsOf(imageName(c.Image))
 	named := among(words, h.Images)
 	other := slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(h.Images, w) && !slices.Contains(editions, w) })
-	return named && !other || (named || slices.Contains(h.Images, c.Name)) && h.listens(c.Container)
+	return named && !other || (named || slices.Contains(h.Images, c.Name) || c.hasClaim() && h.configures(c)) && h.listens(c.Container)
+}
+
+// configures says whether a container has settings of the system, such as POSTGRES_DB. With POSTGRES_HOST it is a client or a proxy.
+func (h *Hints) configures(c container) (found bool) {
+	for _, e := range c.Env {
+		words := wordsOf(e.Name)
+		if len(words) == 0 || !slices.Contains(h.Images, cmp.Or(shortNames[words[0]], words[0])) {
+			continue
+		}
+		isAddress := among(words, addressWords)
+		// A server may have its own port, or the list of its peers.
+		if isAddress && len(words) == 2 && !among(words, []string{"port", "servers"}) {
+			return false
+		}
+		found = found || !isAddress
+	}
+	return found
 }
 
 // Listens says whether a container declares one of the system's ports by its number.

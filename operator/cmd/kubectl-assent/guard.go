@@ -32,8 +32,8 @@ type guarding struct {
 func (p *plugin) guard() *cobra.Command {
 	g := &guarding{plugin: p}
 	cmd := &cobra.Command{
-		Use: "guard STATEFULSET...", Short: "Let a policy decide about a StatefulSet's pods, without a restart",
-		Long: "Let a policy decide about a StatefulSet's pods, without a restart.\n" +
+		Use: "guard NAME...", Short: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart",
+		Long: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart.\n" +
 			"Without --policy it does what scan says, also for the sets that belong to the named ones.",
 		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off",
 		Args:    g.check, RunE: g.run,
@@ -124,7 +124,8 @@ func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Applicatio
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(made.Applications, func(a scan.Application) bool { return slices.Contains(a.Names(), name) }) {
-			return nil, nil, fmt.Errorf("namespace %s has no StatefulSet %s; see: %s", g.conn.namespace, name, g.shell(cmd).Kubectl(g.conn.namespace, "get", "statefulsets"))
+			return nil, nil, fmt.Errorf("namespace %s has no StatefulSet %s, and no other pods with PVCs under that name; see: %s",
+				g.conn.namespace, name, g.shell(cmd).Kubectl(g.conn.namespace, "assent", "scan"))
 		}
 	}
 	if made.NotInstalled && !g.print {
@@ -133,7 +134,7 @@ func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Applicatio
 	for i := range made.Applications {
 		switch a, first := &made.Applications[i], &made.Applications[0]; {
 		case a.Plan.Problem != "":
-			return nil, nil, fmt.Errorf("%s: %s: %s", a.Name, a.Plan.Problem, a.Plan.Instead)
+			return nil, nil, errors.New(strings.TrimSuffix(a.Name+": "+a.Plan.Problem+": "+a.Plan.Instead, ": "))
 		case g.application != "" && a.Plan.Policy != first.Plan.Policy:
 			return nil, nil, fmt.Errorf("--application: %s would get policy %s, and %s policy %s; an application has one, so name it with --policy",
 				first.Sets[0].Name, first.Plan.Policy, a.Sets[0].Name, a.Plan.Policy)
@@ -154,6 +155,9 @@ func (g *guarding) printAll(applications []scan.Application) error {
 		if len(documents) == 0 {
 			fmt.Fprintf(g.err, "%s has policy %s already, so there is nothing to print\n", a.Name, a.Plan.Policy)
 		}
+		if line := a.OnlyDrains(); line != "" {
+			fmt.Fprintln(screen.Cleaned(g.err), line)
+		}
 		all = append(all, documents...)
 		fmt.Fprint(g.err, screen.Access(a, screen.Style{}))
 	}
@@ -171,7 +175,12 @@ func (g *guarding) firstFacts(cmd *cobra.Command, applications []scan.Applicatio
 		a := &applications[i]
 		r := &report.Reporter{Cluster: &look.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.shell(cmd), Now: g.clock.Now()}
 		asks := systems.Named(a.Plan.Policy) != nil || a.Plan.Create != nil && a.System != ""
-		text := screen.FirstFacts(r.FirstFacts(cmd.Context(), report.Begun{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asks}, g.wait), screen.Style{})
+		begun := report.Begun{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asks}
+		if a.Plan.Group != "" {
+			ready := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !p.Ready })
+			begun.Sets, begun.ReadyPods = []string{a.Plan.Group}, int32(len(ready))
+		}
+		text := screen.FirstFacts(r.FirstFacts(cmd.Context(), begun, g.wait), screen.Style{})
 		if len(applications) > 1 {
 			text = a.Name + ":\n" + text
 		}

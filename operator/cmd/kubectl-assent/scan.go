@@ -20,8 +20,8 @@ func (p *plugin) scan() *cobra.Command {
 	var all bool
 	var from filenames
 	cmd := &cobra.Command{
-		Use: "scan", Short: "List StatefulSets: their system, what a drain could do to them, and the command that guards them",
-		Long: "List StatefulSets: their system, which belong together, what a drain could do to them, and the command that guards them.\n" +
+		Use: "scan", Short: "List StatefulSets and other pods with PVCs: their system, what protects them in a drain, and the command that guards them",
+		Long: "List StatefulSets and other pods with PVCs: their system, which belong together, what protects them in a drain, and the command that guards them.\n" +
 			"It works before Assent is installed, changes nothing, and reads no Secret.",
 		Example: "  kubectl assent scan\n  kubectl assent scan -A\n  kubectl assent scan -f rendered.yaml",
 		Args: func(_ *cobra.Command, args []string) error {

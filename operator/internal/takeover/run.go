@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/guard"
 )
 
 const pollInterval = 250 * time.Millisecond
@@ -93,6 +94,9 @@ func (m *move) advance(ctx context.Context) (bool, error) {
 	fromKind, toKind := m.kinds()
 	j := v.journal
 	switch {
+	case j == nil && guard.IsGroup(v.standIn):
+		return false, fmt.Errorf("%s is pods that Policy %s selects, and %s creates them; %s moves only a %s, so leave them as they are",
+			m.Name, v.standIn.Spec.Policy, guard.Maker(v.standIn), m.command(), fromKind)
 	case j != nil && j.Command != m.command():
 		return false, fmt.Errorf("a %s of %s is not finished; run kubectl assent %[1]s %[2]s first", j.Command, m.Name)
 	case j != nil && from != nil && from.GetUID() != j.From:

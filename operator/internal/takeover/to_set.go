@@ -36,6 +36,9 @@ func (t takeOver) convert(v *view, r *report) (*journal, error) {
 	if err := takeUnknown(v, set, r); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
 	}
+	if v.standIn != nil && v.standIn.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldPartial) {
+		r.refuse("Policy %s holds only some of its steps, and a LiStatefulSet holds all; if no operator runs the set, remove spec.holds first", v.standIn.Spec.Policy)
+	}
 	checkOldOwner(v, old, r)
 	checkStatefulSet(v, r)
 	checkStatefulSetPods(v, set, r)

@@ -90,7 +90,7 @@ var byCode = map[string]advice{
 	question.CodeNodeTurn:        {endsWhen: "the nodes before this one are back, and no other application holds it", inLine: true, follows: true, ways: []way{callOff}, details: []way{whyNode}},
 	question.CodeNodeOthers:      {endsWhen: "the other applications on the node are approved too", inLine: true, follows: true, details: []way{whyNode}},
 	question.CodeOwnerBusy:       {endsWhen: "the owner's status says that its work is over", ways: []way{callOff, force}},
-	question.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the owner tells it", person: true, ways: []way{editPolicy, callOff, force}},
+	question.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the owner tells it", person: true, ways: []way{writeSize, callOff, force}},
 	question.CodeClaimDeleted:    {endsWhen: "the data is safe: " + explain.ClaimDeletedAdvice, person: true, ways: []way{callOff}, details: []way{describePVCs}},
 
 	question.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}},

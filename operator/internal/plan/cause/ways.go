@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // Right is what RBAC must allow.
@@ -113,7 +114,22 @@ func finishScaleIn(s situation) Way {
 	return s.patch("finish the scale-in", fmt.Sprintf(`{"replicas":%d}`, pods-1))
 }
 
-func editSet(s situation) Way { return s.edit("correct the set", "edit", s.workload()) }
+func editSet(s situation) Way {
+	switch {
+	case !guard.IsGroup(s.Set):
+		return s.edit("correct the set", "edit", s.workload())
+	case s.down != nil: // the Policy has no template, so no edit of it repairs a pod
+		return Way{}
+	}
+	return s.edit("correct the Policy", "edit", s.workload())
+}
+
+// writeSize does not guess: the pods that exist may be too few, which is what the size is to tell.
+func writeSize(s situation) Way {
+	w := s.edit("say how many pods each application of the Policy has (set SIZE first)", "patch", s.workload(), "--type=merge")
+	w.Command += ` -p '{"spec":{"size":'"${SIZE:?}"'}}'`
+	return w
+}
 
 func editPolicy(s situation) Way {
 	if !s.ownPolicy() {
@@ -164,6 +180,9 @@ func (s situation) useEverywhere(does, policy string) Way {
 }
 
 func (s situation) usePolicy(does, policy string) Way {
+	if guard.IsGroup(s.Set) { // a label on its Policy would name nothing
+		return editSet(situation{Input: s.Input})
+	}
 	if s.guarded() {
 		return s.edit(does, "label", "--overwrite", s.workload(), v1alpha1.LabelPolicy+"="+policy)
 	}
@@ -188,6 +207,9 @@ func endOverride(s situation) Way {
 
 // restartPod is not offered while a step of the pod waits: the restart would wait for the same reason.
 func restartPod(s situation) Way {
+	if guard.IsGroup(s.Set) && !workload.FactsOf(s.Set).Owned { // nobody would recreate it
+		return Way{}
+	}
 	for _, op := range s.Operations {
 		if slices.ContainsFunc(op.Status.Instances, func(i v1alpha1.InstanceStatus) bool { return i.Pod == s.pod && !i.State.Ended() }) {
 			return Way{}

@@ -15,6 +15,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -48,22 +49,45 @@ func (e Editor) Pause(ctx context.Context, set *look.Set, mode v1alpha1.PauseMod
 	said := set.Name + " is resumed"
 	if mode != "" {
 		what := map[v1alpha1.PauseMode]string{v1alpha1.PausedRollout: "no update or restart begins", v1alpha1.PausedAll: "no step begins"}[mode]
+		if holds := look.Holds(set.LiStatefulSet); holds != nil {
+			if mode == v1alpha1.PausedRollout && !holds.Has(v1alpha1.HeldRollouts) && !holds.Has(v1alpha1.HeldDeletes) {
+				return "", fmt.Errorf("policy %s holds only %s, so no rollout of %s can be paused; to pause what it holds: %s",
+					set.Spec.Policy, look.InWords(holds), set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name, "--all"))
+			}
+			what += " that its policy holds, and that is only " + look.InWords(holds)
+		}
 		value, said = mode, fmt.Sprintf("%s is paused: %s. Approved steps finish. To go on: %s", set.Name, what, e.Shell.Kubectl(set.Namespace, "assent", "resume", set.Name))
 	}
-	return said, e.sourceOf(set).pause(ctx, value)
+	if guard.IsGroup(set.LiStatefulSet) {
+		said += fmt.Sprintf("\nA pause is an annotation of Policy %s, so this concerns all its applications", set.Spec.Policy)
+	}
+	if err := e.sourceOf(set).pause(ctx, value); err != nil {
+		return "", err
+	}
+	return said, nil
 }
 
 // Restart restarts the named pods, or all, one approval at a time.
 func (e Editor) Restart(ctx context.Context, set *look.Set, pods []string) (string, error) {
-	said := fmt.Sprintf("%s restarts as its policy allows%s. To follow: %s", set.Name, ifPaused(set), e.watch(set))
-	return said, e.sourceOf(set).restart(ctx, pods)
+	if err := e.sourceOf(set).restart(ctx, pods); err != nil {
+		return "", err
+	}
+	step := v1alpha1.HeldRollouts
+	if len(pods) > 0 { // they are evicted
+		step = v1alpha1.HeldDrains
+	}
+	return fmt.Sprintf("%s restarts %s. To follow: %s", set.Name, asAllowed(set, step), e.watch(set)), nil
 }
 
-func ifPaused(set *look.Set) string {
-	if set.Spec.Paused == "" {
-		return ""
+// asAllowed says what such a step waits for.
+func asAllowed(set *look.Set, step v1alpha1.Held) string {
+	switch {
+	case !set.HoldsBack(step):
+		return "without asking its policy, which holds only " + look.InWords(look.Holds(set.LiStatefulSet))
+	case set.Spec.Paused != "":
+		return "as its policy allows, once it is resumed"
 	}
-	return ", once it is resumed"
+	return "as its policy allows"
 }
 
 func (e Editor) watch(set *look.Set) string {
@@ -79,11 +103,15 @@ func indicesOf(set *look.Set, pods []string) ([]int32, error) {
 	for i := range set.StatefulPods {
 		byName[set.StatefulPods[i].Name] = set.StatefulPods[i].Spec.Index
 	}
+	example := v1alpha1.PodName(set.Name, set.FirstIndex(), 0)
+	if len(set.StatefulPods) > 0 {
+		example = set.StatefulPods[0].Name
+	}
 	var indices []int32
 	for _, pod := range pods {
 		index, known := byName[strings.TrimPrefix(pod, "pod/")]
 		if !known {
-			return nil, fmt.Errorf("--pod: set %s has no pod %.80q; write a name such as %s", set.Name, pod, v1alpha1.PodName(set.Name, set.FirstIndex(), 0))
+			return nil, fmt.Errorf("--pod: set %s has no pod %.80q; write a name such as %s", set.Name, pod, example)
 		}
 		indices = append(indices, index)
 	}

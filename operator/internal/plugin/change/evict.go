@@ -27,6 +27,9 @@ func (s guardedSource) evict(ctx context.Context, pods []string) error {
 		if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.set.Namespace, Name: strings.TrimPrefix(name, "pod/")}, pod); err != nil {
 			return fmt.Errorf("--pod: %w", err)
 		}
+		if len(pod.OwnerReferences) == 0 {
+			return fmt.Errorf("--pod: %s has no owner, so Kubernetes would not recreate it; restart it the way that it was created", pod.Name)
+		}
 		if err := s.evictOne(ctx, pod); err != nil {
 			return fmt.Errorf("%s is not restarted yet: %w\nTo see why: %s", pod.Name, err, s.Shell.Why(pod.Namespace, "pod/"+pod.Name))
 		}

@@ -71,9 +71,25 @@ func (e Editor) Guard(ctx context.Context, key client.ObjectKey, policy, applica
 	return fmt.Sprintf("%s is labeled, and policy %s decides about its pods. No pod restarts. To see it: %s", key.Name, policy, see), e.patch(ctx, o, patch)
 }
 
+// selectedAsPods is the refusal for a group of that name, or for the owner of its pods. Its Policy may have rules and other applications.
+func (e Editor) selectedAsPods(ctx context.Context, key client.ObjectKey) error {
+	sets := &v1alpha1.LiStatefulSetList{}
+	_ = e.Client.List(ctx, sets, client.InNamespace(key.Namespace)) //nolint:errcheck // it only improves an answer
+	for i := range sets.Items {
+		if s := &sets.Items[i]; guard.IsGroup(s) && (s.Name == key.Name || strings.HasSuffix(guard.Maker(s), " "+key.Name)) {
+			return fmt.Errorf("the pods of %s have no label to remove, since Policy %s selects them; narrow its spec.targets, or end the guard of all that it selects: %s",
+				key.Name, s.Spec.Policy, e.Shell.Kubectl(key.Namespace, "delete", "policies.assent.dev", s.Spec.Policy))
+		}
+	}
+	return nil
+}
+
 // Unguard takes the label away.
 func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, error) {
 	o, err := e.statefulSet(ctx, key)
+	if err != nil || o.GetLabels()[v1alpha1.LabelPolicy] == "" {
+		err = cmp.Or(e.selectedAsPods(ctx, key), err)
+	}
 	if err != nil {
 		return "", err
 	}

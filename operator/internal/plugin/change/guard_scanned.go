@@ -20,13 +20,16 @@ func (e Editor) GuardScanned(ctx context.Context, a *scan.Application) (string, 
 		return e.GuardAll(ctx, a.Namespace, a.Names(), p.Policy, p.Application)
 	}
 	p, sets := a.Plan.Create.DeepCopy(), strings.Join(a.Names(), ", ")
+	if a.Plan.Group != "" {
+		sets = "the pods of " + sets
+	}
 	switch err := e.Client.Create(ctx, p); {
 	case apierrors.IsAlreadyExists(err):
 		return "", fmt.Errorf("namespace %s has a Policy %s already, which does not guard %s; delete it, or edit it as --print shows", a.Namespace, p.Name, sets)
 	case err != nil:
 		return "", fmt.Errorf("creating Policy %s: %w", p.Name, err)
 	case !a.Plan.Label:
-		return fmt.Sprintf("Policy %s is created. It extends %s, and selects %s, whose owner may drop a label. No pod restarts", p.Name, p.Spec.Extends, sets), nil
+		return fmt.Sprintf("Policy %s is created. It extends %s, and selects %s. No pod restarts\n%s", p.Name, p.Spec.Extends, sets, a.OnlyDrains()), nil
 	}
 	// Guard would refuse a Policy that the ACM has not loaded yet. The guard begins once it has.
 	for _, name := range a.Names() {

@@ -27,6 +27,10 @@ type guardedSource struct {
 
 // statefulSet reads it. Other kinds have fields that Assent does not know.
 func (s guardedSource) statefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
+	if set := s.set.LiStatefulSet; guard.IsGroup(set) {
+		return nil, fmt.Errorf("%s is pods that Policy %s selects, and Assent holds only their drains; %s rolls and scales them, so make the change there",
+			set.Name, set.Spec.Policy, guard.Maker(set))
+	}
 	if kind := s.set.WorkloadKind(); kind != guard.StatefulSetKind.Kind {
 		return nil, fmt.Errorf("%s is a %s, and this command knows only the fields of StatefulSets and LiStatefulSets", s.set.Name, kind)
 	}
@@ -91,7 +95,10 @@ func (s guardedSource) undo(ctx context.Context, to earlier) (string, error) {
 	return "", s.Client.Patch(ctx, o, client.RawPatch(types.StrategicMergePatchType, to.template))
 }
 
-func (guardedSource) cancelUndo(context.Context) error {
+func (s guardedSource) cancelUndo(ctx context.Context) error {
+	if _, err := s.statefulSet(ctx); err != nil {
+		return err
+	}
 	return errors.New("--cancel: an undo of a StatefulSet has changed its template; apply the template that you want, or give --to")
 }
 

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
@@ -37,7 +38,7 @@ func (s Supposer) Scale(ctx context.Context, set *look.Set, replicas int32) (rep
 
 // Apply supposes kubectl apply. That merges three ways: with the live object, and with the manifest that was applied last.
 func (s Supposer) Apply(ctx context.Context, set *look.Set, manifest *unstructured.Unstructured) (report.Edit, error) {
-	if manifest.GetKind() != set.WorkloadKind() {
+	if manifest.GetKind() != set.WorkloadKind() && !guard.IsGroup(set.LiStatefulSet) { // live refuses a group
 		return report.Edit{}, fmt.Errorf("%s is a %s in the file and a %s in the cluster; take-over and give-back change the kind", set.Name, manifest.GetKind(), set.WorkloadKind())
 	}
 	live, err := s.sourceOf(set).live(ctx)

@@ -48,7 +48,7 @@ func (e Editor) Undo(ctx context.Context, set *look.Set, to string) (string, err
 	if at < 0 {
 		return "", errors.New(problem + e.choices(set, all))
 	}
-	said := fmt.Sprintf("%s goes back to %s as its policy allows%s.", set.Name, to, ifPaused(set))
+	said := fmt.Sprintf("%s goes back to %s %s.", set.Name, to, asAllowed(set, v1alpha1.HeldRollouts))
 	besides, err := from.undo(ctx, all[at])
 	return said + besides, err
 }
@@ -87,5 +87,8 @@ func images(template []byte) string {
 
 // CancelUndo lets spec.template count again.
 func (e Editor) CancelUndo(ctx context.Context, set *look.Set) (string, error) {
-	return set.Name + " follows spec.template again", e.sourceOf(set).cancelUndo(ctx)
+	if err := e.sourceOf(set).cancelUndo(ctx); err != nil {
+		return "", err
+	}
+	return set.Name + " follows spec.template again", nil
 }

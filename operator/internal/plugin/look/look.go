@@ -150,7 +150,7 @@ func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, names
 	}
 	var unguarded []appsv1.StatefulSet
 	for _, w := range workloads.Items {
-		if s := owner(w.Namespace, w.Name); s.StandsIn() {
+		if s := owner(w.Namespace, w.Name); s.StandsIn() && !guard.IsGroup(s.LiStatefulSet) {
 			s.Workload = &w
 		} else if metav1.HasLabel(w.ObjectMeta, v1alpha1.LabelPolicy) || policies[w.Namespace].Select(&w) {
 			unguarded = append(unguarded, w)

@@ -43,6 +43,8 @@ type Begun struct {
 	Policy string
 	// AsksMembers: the policy is known to ask the members, so the sets will get the condition MembersVisible.
 	AsksMembers bool
+	// ReadyPods is how many pods of a group the operator has to take in. A StatefulSet tells that itself.
+	ReadyPods int32
 }
 
 // FirstFacts waits at most so long for the ACM to see the members and have facts. It does not fail: the guard has begun whatever it learns.
@@ -89,8 +91,8 @@ func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*look.Set, err er
 		return nil, err
 	}
 	for _, s := range first.Application {
-		counted := guard.Observes(s.LiStatefulSet) || s.Workload == nil ||
-			min(s.Workload.Status.AvailableReplicas, listatefulset.Replicas(s.LiStatefulSet)) <= s.Status.AvailableReplicas
+		counted := guard.Observes(s.LiStatefulSet) || s.Workload == nil && b.ReadyPods <= s.Status.AvailableReplicas ||
+			s.Workload != nil && min(s.Workload.Status.AvailableReplicas, listatefulset.Replicas(s.LiStatefulSet)) <= s.Status.AvailableReplicas
 		if slices.Contains(b.Sets, s.Name) && s.Spec.Policy == b.Policy && !s.Behind() && counted {
 			sets = append(sets, s)
 		}

@@ -13,16 +13,21 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plan/suppose"
+	"assent.dev/assent/operator/internal/plan/workload"
 	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/scan"
 )
 
 // Preview tells what would happen. Nothing is changed or reserved.
 type Preview struct {
 	Outcome      Outcome       `json:"outcome"`
 	Applications []Application `json:"applications"`
+	// Others have pods with PVCs on the nodes of a drain. They do not change the outcome.
+	Others []Other `json:"others,omitempty"`
 	// Unanswered: the ACM was needed and did not answer.
 	Unanswered bool     `json:"unanswered,omitempty"`
 	Lacks      []string `json:"lacks,omitempty"`
@@ -37,6 +42,8 @@ type Application struct {
 	Steps    []Step     `json:"steps"`
 	InTheWay []Obstacle `json:"inTheWay,omitempty"`
 	Notes    []string   `json:"notes,omitempty"`
+	// NotHeld are the kinds of step that the edit would cause, and that do not wait for the policy.
+	NotHeld v1alpha1.Holds `json:"notHeld,omitempty"`
 }
 
 // Step is what would be done to one pod.
@@ -57,21 +64,31 @@ type Step struct {
 
 // PreviewDrain is about a node, or about all nodes of a zone: zone=NAME.
 func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, error) {
-	sets, err := r.Everywhere(ctx, r.Namespace)
+	scanned, err := r.scanned(ctx)
+	var sets []*look.Set
+	if err == nil && !scanned.NotInstalled {
+		sets, err = r.Everywhere(ctx, r.Namespace)
+	}
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := r.nodesOf(ctx, strings.TrimPrefix(target, "node/"), sets)
+	nodes, err := r.nodesOf(ctx, strings.TrimPrefix(target, "node/"), sets, scanned)
 	if err != nil {
 		return nil, err
 	}
-	return r.previewNodes(ctx, sets, nodes)
+	preview, err := r.previewNodes(ctx, sets, nodes)
+	if err != nil {
+		return nil, err
+	}
+	preview.Others = othersOn(nodes, scanned)
+	return preview, nil
 }
 
 func (r *Reporter) previewNodes(ctx context.Context, sets []*look.Set, nodes map[string]bool) (*Preview, error) {
 	preview, seen := &Preview{Outcome: Done, Applications: []Application{}}, map[*look.Set]bool{}
 	for _, set := range sets {
-		if seen[set.Application[0]] || !slices.ContainsFunc(set.StatefulPods, func(p v1alpha1.StatefulPod) bool { return nodes[p.Status.Node] }) {
+		if seen[set.Application[0]] || !set.HoldsBack(v1alpha1.HeldDrains) ||
+			!slices.ContainsFunc(set.StatefulPods, func(p v1alpha1.StatefulPod) bool { return nodes[p.Status.Node] }) {
 			continue
 		}
 		seen[set.Application[0]] = true
@@ -90,14 +107,14 @@ func (r *Reporter) previewNodes(ctx context.Context, sets []*look.Set, nodes map
 	return preview, nil
 }
 
-func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*look.Set) (map[string]bool, error) {
+func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*look.Set, scanned *scan.Report) (map[string]bool, error) {
 	zones, err := r.Zones(ctx)
 	if err != nil {
 		return nil, err
 	}
 	zone, isZone := strings.CutPrefix(target, "zone=")
 	if zones == nil {
-		zones = r.zonesOfPods(ctx, sets, isZone)
+		zones = r.zonesOfPods(ctx, sets, scanned, isZone)
 	}
 	nodes, known := map[string]bool{}, map[string]bool{}
 	for node, z := range zones {
@@ -118,9 +135,18 @@ func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*look.Set)
 }
 
 // zonesOfPods stands in for the list of nodes, for an account that may not read it.
-func (r *Reporter) zonesOfPods(ctx context.Context, sets []*look.Set, askACM bool) map[string]string {
-	r.Lack("nodes without Assent's pods: you may not list nodes")
+func (r *Reporter) zonesOfPods(ctx context.Context, sets []*look.Set, scanned *scan.Report, askACM bool) map[string]string {
+	if askACM {
+		r.Lack("nodes without Assent's pods: you may not list nodes")
+	} else {
+		r.Lack("nodes without your stateful pods: you may not list nodes")
+	}
 	zones := map[string]string{}
+	for i := range scanned.Applications {
+		for _, p := range scanned.Applications[i].Pods {
+			zones[p.Node] = ""
+		}
+	}
 	for _, set := range sets {
 		if !askACM {
 			for i := range set.StatefulPods {
@@ -170,6 +196,17 @@ type Edit struct {
 	History map[string]operation.Template
 }
 
+func (e Edit) notHeld() (steps v1alpha1.Holds) {
+	holds, now := look.Holds(e.Edited), e.Set.LiStatefulSet
+	if !holds.Has(v1alpha1.HeldRollouts) && workload.FactsOf(e.Edited).Revision != workload.FactsOf(now).Revision {
+		steps = append(steps, v1alpha1.HeldRollouts)
+	}
+	if !holds.Has(v1alpha1.HeldScaleIns) && listatefulset.Replicas(e.Edited) < listatefulset.Replicas(now) {
+		steps = append(steps, v1alpha1.HeldScaleIns)
+	}
+	return steps
+}
+
 // PreviewEdits is about edits of sets. Each is judged alone.
 func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, error) {
 	preview := &Preview{Outcome: Done, Applications: []Application{}}
@@ -183,7 +220,12 @@ func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, er
 		if err != nil {
 			return nil, fmt.Errorf("set %s: %w", e.Set.Name, err)
 		}
+		holds := look.Holds(e.Edited)
+		steps = slices.DeleteFunc(steps, func(s suppose.Step) bool {
+			return s.Type == v1alpha1.Deployment && !holds.Has(v1alpha1.HeldRollouts) || s.Type == v1alpha1.ScaleIn && !holds.Has(v1alpha1.HeldScaleIns)
+		})
 		a := r.judge(ctx, preview, e.Set, steps, e.FromTheTop)
+		a.NotHeld = e.notHeld()
 		if revision := e.Edited.Spec.Revision; revision != "" {
 			a.Notes = append(a.Notes, "spec.revision keeps the set at "+revision+", so an edit of spec.template has no effect")
 		}

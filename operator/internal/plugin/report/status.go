@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
+	"assent.dev/assent/operator/internal/plan/workload"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -63,6 +64,9 @@ type Set struct {
 	// WouldHold is there while its Policy has mode Observe. Unheld: Kubernetes alone handles its pods, which are not listed.
 	WouldHold *v1alpha1.WouldHold `json:"wouldHold,omitempty"`
 	Unheld    bool                `json:"unheld,omitempty"`
+	// Holds are the steps that wait for the policy, unless all do. Veto is why drains wait before it is asked.
+	Holds v1alpha1.Holds   `json:"holds,omitempty"`
+	Veto  *v1alpha1.Reason `json:"veto,omitempty"`
 	// Why is the command that explains the set; empty when nothing waits.
 	Why string `json:"why,omitempty"`
 
@@ -174,6 +178,7 @@ func (r *Reporter) setOf(s *look.Set) Set {
 		Summary: s.Status.Summary, Wanted: listatefulset.Replicas(s.LiStatefulSet), Available: s.Status.AvailableReplicas, Updated: s.Status.UpdatedReplicas,
 		Paused: s.Spec.Paused, Override: s.Status.Override, Canaries: s.Status.Canaries, Progress: progressOf(s, r.Now),
 		Revisions: revisionsOf(s), Operations: operationsOf(s), Pods: podsOf(s, causes), Cause: causes.Status(), source: s,
+		Holds: look.Holds(s.LiStatefulSet), Veto: workload.FactsOf(s.LiStatefulSet).Veto,
 	}
 	set.Leaving = max(0, s.Status.Replicas-set.Wanted)
 	if set.Unheld = guard.Observes(s.LiStatefulSet); s.Observed() {
@@ -210,7 +215,7 @@ func outcomeOf(s *look.Set, pods []Pod, causes *cause.Finder) Outcome {
 }
 
 func revisionsOf(s *look.Set) []Revision {
-	if guard.Observes(s.LiStatefulSet) {
+	if guard.Observes(s.LiStatefulSet) || guard.IsGroup(s.LiStatefulSet) {
 		return nil
 	}
 	pods := map[string]int{}

@@ -22,6 +22,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/turn"
+	"assent.dev/assent/operator/internal/plan/workload"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -197,6 +198,9 @@ func (r *Reporter) whySet(ctx context.Context, a *Why, name string) (bool, error
 	r.addSet(a, set)
 	if a.Outcome = worse(a.Outcome, r.setOf(set).Outcome); len(a.Causes) == 0 {
 		a.Note = strings.TrimSuffix("is "+set.Status.Summary.State+": "+set.Status.Summary.WaitingFor, ": ") + r.finalHold(ctx, set)
+		if veto := workload.FactsOf(set.LiStatefulSet).Veto; veto != nil {
+			a.Note += ". A drain would wait (" + veto.Code + "): " + veto.Message
+		}
 	}
 	return true, nil
 }

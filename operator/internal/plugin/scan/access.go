@@ -144,7 +144,11 @@ func (g *group) caSecret() string { return g.name + "-assent-ca" }
 func (g *group) copyCA(ca *connection.FileCA) ToDo {
 	todo := ToDo{Text: fmt.Sprintf("the pods' spec leads to no Secret with the CA; put it into %s as ca.crt", g.caSecret())}
 	if m := g.members[0]; path.IsAbs(ca.Path) {
-		todo.Command = g.shell.Kubectl("", "exec", "-n", m.Namespace, "statefulset/"+m.Name) + " -- " + g.shell.Words("cat", ca.Path) + " | " +
+		from := "statefulset/" + m.Name
+		if m.ofPods() {
+			from = "pod/" + m.pods[0].Name
+		}
+		todo.Command = g.shell.Kubectl("", "exec", "-n", m.Namespace, from) + " -- " + g.shell.Words("cat", ca.Path) + " | " +
 			g.kubectl("create", "secret", "generic", g.caSecret(), "--from-file=ca.crt=/dev/stdin")
 	}
 	return todo

@@ -12,6 +12,9 @@ func (g *group) finalHold(own *v1alpha1.Policy, plan *Plan) []ToDo {
 	if g.system == nil || !g.system.holds || g.pods() != 2 || acceptsOutage(own) {
 		return nil
 	}
+	if g.ofPods() && own == nil && plan.Create == nil { // no label could name a new Policy
+		return nil
+	}
 	why := "if each of the 2 members needs the other, as in a strict synchronous mode,"
 	if g.system.votes {
 		why = "2 members have no majority while one is away, so"

@@ -94,12 +94,14 @@ metadata:
 spec:
   application: db
   extends: etcd
+  holds:
+  - Drains
   targets:
     matchLabels:
       cluster: orders
 `, printed(t, a))
 	all = append(all, a.Plan.Create)
-	require.Equal(t, "by policy db-guard", scanned(t, Wish{}, all...)[0].Guard)
+	require.Equal(t, "by policy db-guard, which holds only drains", scanned(t, Wish{}, all...)[0].Guard)
 	a.Plan.Create.Spec.Application = ""
 	require.Equal(t, "kubectl edit policies.assent.dev db-guard -n shop", scanned(t, Wish{}, all...)[0].Command)
 }

@@ -1,6 +1,8 @@
 package scan
 
 import (
+	"cmp"
+
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -13,6 +15,14 @@ func (p *Plan) Labels() map[string]string {
 		labels[v1alpha1.LabelApplication] = p.Application
 	}
 	return labels
+}
+
+// OnlyDrains is the sentence for a plan whose new Policy leaves the owner's work alone; empty for any other plan.
+func (a *Application) OnlyDrains() string {
+	if p := a.Plan.Create; p == nil || p.Spec.Holds == nil {
+		return ""
+	}
+	return "Only drains are held: " + cmp.Or(a.Owner, "whoever creates the pods") + " rolls, scales and deletes pods as before"
 }
 
 // Manifests are the plan's YAML documents. That of a StatefulSet has only the labels to add, as a patch for kustomize does.

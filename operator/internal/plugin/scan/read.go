@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -39,7 +43,7 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	case err != nil:
 		return Input{}, fmt.Errorf("listing statefulsets: %w", err)
 	}
-	var in Input
+	in := Input{Everywhere: everywhere}
 	pods, budgets, networks := &corev1.PodList{}, &policyv1.PodDisruptionBudgetList{}, &networkingv1.NetworkPolicyList{}
 	policies, standIns := &v1alpha1.PolicyList{}, &v1alpha1.LiStatefulSetList{}
 	err = c.List(ctx, "listatefulsets", standIns, where)
@@ -49,7 +53,7 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 		policies.Items, err = look.Policies(ctx, r, string(where))
 	}
 	if err := cmp.Or(err,
-		c.List(ctx, "pods", pods, where, client.HasLabels{appsv1.StatefulSetPodNameLabel}),
+		c.List(ctx, "pods", pods, where),
 		c.List(ctx, "poddisruptionbudgets", budgets, where), c.List(ctx, "networkpolicies", networks, where),
 	); err != nil {
 		return Input{}, err
@@ -57,14 +61,39 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	if in.Local, err = onLocalDisks(ctx, r, where, pods.Items, !in.NotInstalled); err != nil {
 		return Input{}, err
 	}
+	owners, err := readOwners(ctx, c, where, pods.Items)
+	if err != nil {
+		return Input{}, err
+	}
 	// Only a list that was read has a version.
 	in.NoBudgets, in.NoStandIns, in.Lacks = budgets.ResourceVersion == "", standIns.ResourceVersion == "" && !in.NotInstalled, c.Lacks
-	for _, list := range []runtime.Object{sets, pods, budgets, networks, policies, standIns} {
+	for _, list := range append(owners, sets, pods, budgets, networks, policies, standIns) {
 		if err := meta.EachListItem(list, func(o runtime.Object) error { in.add(o.(client.Object)); return nil }); err != nil {
 			return Input{}, err
 		}
 	}
 	return in, nil
+}
+
+// readOwners lists the kinds that stand between a pod with a PVC and its top owner, if there is such a pod.
+func readOwners(ctx context.Context, c *look.Cluster, where client.InNamespace, pods []corev1.Pod) (lists []runtime.Object, err error) {
+	for _, k := range []struct {
+		ofPod, resource string
+		list            schema.GroupVersionKind
+	}{
+		{"ReplicaSet", "replicasets", appsv1.SchemeGroupVersion.WithKind("ReplicaSetList")},
+		{"ReplicaSet", "deployments", appsv1.SchemeGroupVersion.WithKind("DeploymentList")},
+		{"Job", "jobs", batchv1.SchemeGroupVersion.WithKind("JobList")},
+	} {
+		if slices.ContainsFunc(pods, func(p corev1.Pod) bool {
+			return isOwnedBy(&p, k.ofPod) && (hasPVC(&p) || p.Labels[v1alpha1.LabelSet] != "")
+		}) {
+			list := &metav1.PartialObjectMetadataList{}
+			list.SetGroupVersionKind(k.list)
+			lists, err = append(lists, list), cmp.Or(err, c.List(ctx, k.resource, list, where))
+		}
+	}
+	return lists, err
 }
 
 // Kinds are those that count in a file.
@@ -96,7 +125,7 @@ func (in *Input) add(object client.Object) {
 	if in.Namespaces == nil {
 		in.Namespaces = map[string]*Namespace{}
 	}
-	n := cmp.Or(in.Namespaces[object.GetNamespace()], &Namespace{})
+	n := cmp.Or(in.Namespaces[object.GetNamespace()], &Namespace{Above: map[types.UID]*metav1.OwnerReference{}})
 	in.Namespaces[object.GetNamespace()] = n
 	switch o := object.(type) {
 	case *appsv1.StatefulSet:
@@ -104,9 +133,11 @@ func (in *Input) add(object client.Object) {
 	case *corev1.Pod:
 		n.Pods = append(n.Pods, *o)
 	case *policyv1.PodDisruptionBudget:
-		n.Budgets = append(n.Budgets, *o)
+		n.Budgets, n.selectors = append(n.Budgets, *o), append(n.selectors, selectorOf(o))
 	case *networkingv1.NetworkPolicy:
 		n.Networks = append(n.Networks, *o)
+	case *metav1.PartialObjectMetadata:
+		n.Above[o.UID] = firstOwner(o)
 	case *v1alpha1.Policy:
 		n.Policies = append(n.Policies, *o)
 	case *v1alpha1.LiStatefulSet:

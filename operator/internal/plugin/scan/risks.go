@@ -8,32 +8,42 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 var keepsNoData = regexp.MustCompile(`(^|-)(` + dataless + `)$`)
 
 // risks leaves out what a guard prevents, once there is one.
-func (g *group) risks(guarded bool) (all []string) {
+func (g *group) risks(now state) (all []string) {
 	pods := g.pods()
 	switch {
-	case pods == 0:
+	case pods == 0, g.staysOut() != "":
 		return nil
 	case pods == 1:
 		all = append(all, "a single instance: it is down while its pod moves")
 	case g.system != nil && g.system.plain:
 		all = append(all, "no failover that Assent knows of: writes pause while the primary is away")
 	}
+	if g.members[0].kind == kindBare {
+		all = append(all, "no owner: Kubernetes recreates no evicted pod")
+	}
 	if !g.in.NoBudgets {
-		all = append(all, g.budgetRisks(pods, guarded)...)
+		all = append(all, g.budgetRisks(pods, now.whole && now.holds.Has(v1alpha1.HeldDrains))...)
 	}
 	for _, m := range g.members {
 		if g.losesData(m) {
 			all = append(all, m.Name+" has no persistent volume: an evicted pod loses its data")
 		}
-		if guarded && m.owner != "" && g.selecting(m) == nil {
+		if now.whole && !m.ofPods() && m.owner != "" && g.selecting(m) == nil {
 			all = append(all, fmt.Sprintf("%s owns %s and may drop its label, which ends the guard", m.owner, m.Name))
+		}
+		if set := g.set(m.setName()); set != nil {
+			if veto := workload.FactsOf(set).Veto; veto != nil && !slices.Contains(all, "it waits: "+veto.Message) {
+				all = append(all, "it waits: "+veto.Message)
+			}
 		}
 	}
 	return append(all, g.podRisks()...)
@@ -52,13 +62,13 @@ func (g *group) losesData(m *member) bool {
 func (g *group) podRisks() (all []string) {
 	onNode := map[string][]string{}
 	var down, local []string
-	for i := range g.Pods {
-		p := &g.Pods[i]
-		if owner := metav1.GetControllerOf(p); owner == nil || owner.Kind != "StatefulSet" || !g.has(owner.Name) {
-			continue
-		}
+	var pods []*corev1.Pod
+	for _, m := range g.members {
+		pods = append(pods, m.pods...)
+	}
+	for _, p := range pods {
 		onNode[p.Spec.NodeName] = append(onNode[p.Spec.NodeName], p.Name)
-		if g.in.Local[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] {
+		if g.members[0].kind != kindOwn && g.in.Local[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] {
 			local = append(local, p.Name)
 		}
 		if !slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }) {

@@ -1,5 +1,5 @@
-// Package scan tells from StatefulSets which systems they run, which belong together, what a drain could do to them, and how to
-// guard them. It needs nothing of Assent in the cluster, and reads no Secret.
+// Package scan tells of StatefulSets and of other pods with PVCs which systems they run, which belong together, what a drain could do
+// to them, and how to guard them. It needs nothing of Assent in the cluster, and reads no Secret.
 package scan
 
 import (
@@ -12,6 +12,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -28,6 +30,8 @@ type Input struct {
 	FromFiles bool
 	// NotInstalled: the cluster lacks Assent's kinds.
 	NotInstalled bool
+	// Everywhere: all namespaces were asked for.
+	Everywhere bool
 	// Local are the pods whose data is on their node's disks.
 	Local map[types.NamespacedName]bool
 	Lacks []string
@@ -40,7 +44,12 @@ type Namespace struct {
 	Budgets  []policyv1.PodDisruptionBudget
 	Networks []networkingv1.NetworkPolicy
 	Policies guard.Policies
+	// StandIns has the other LiStatefulSets too.
 	StandIns []v1alpha1.LiStatefulSet
+	// Above has the owners of ReplicaSets, Deployments and Jobs. No custom resource is read: few accounts may.
+	Above map[types.UID]*metav1.OwnerReference
+	// selectors are those of Budgets.
+	selectors []labels.Selector
 }
 
 // Report is what -o json prints.
@@ -48,18 +57,29 @@ type Report struct {
 	Applications []Application `json:"applications"`
 	NotInstalled bool          `json:"notInstalled,omitempty"`
 	Lacks        []string      `json:"lacks,omitempty"`
+	// Sum is there if all namespaces were asked for.
+	Sum *Sum `json:"sum,omitempty"`
 }
 
-// Application is StatefulSets that belong together.
+// Application is StatefulSets, or other workloads, that belong together.
 type Application struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 	// System is the name of its policy; empty when none is recognized.
 	System string `json:"system,omitempty"`
 	Sets   []Set  `json:"sets"`
+	// Owner is the top owner, as far as Kubernetes' own kinds tell.
+	Owner string `json:"owner,omitempty"`
+	Pods  []Pod  `json:"pods,omitempty"`
+	// PDBs select its pods. The list is absent if they could not be read.
+	PDBs []string `json:"pdbs,omitzero"`
 	// Guarded: nothing is left to do, except to apply scanned files. Guard says how far it is guarded; empty for not at all.
 	Guarded bool   `json:"guarded"`
 	Guard   string `json:"guard,omitempty"`
+	// Holds are the steps that its policy holds, unless it holds all.
+	Holds v1alpha1.Holds `json:"holds,omitempty"`
+	// Note says why Assent is not for it.
+	Note string `json:"note,omitempty"`
 	// Risks are what could go wrong in a drain today.
 	Risks  []string `json:"risks,omitempty"`
 	Access `json:",inline"`
@@ -68,10 +88,12 @@ type Application struct {
 	Plan    Plan   `json:"-"`
 }
 
-// Set is one StatefulSet.
+// Set is one StatefulSet, or the pods of another workload.
 type Set struct {
 	Name     string `json:"name"`
 	Replicas int    `json:"replicas"`
+	// Kind is absent for a StatefulSet, and Pod for pods without an owner.
+	Kind string `json:"kind,omitempty"`
 }
 
 // Names are those of its sets.
@@ -86,7 +108,7 @@ func (a *Application) Names() (names []string) {
 type Wish struct {
 	// Sets limit the report to their applications.
 	Sets []string
-	// Policy goes into the label of exactly those sets.
+	// Policy goes into the label of exactly those sets. For other pods, a new Policy extends it.
 	Policy      string
 	Application string
 }
@@ -96,11 +118,13 @@ func (w Wish) groups(all [][]*member) (groups [][]*member) {
 	if w.Policy == "" {
 		return all
 	}
-	named := slices.DeleteFunc(slices.Concat(all...), func(m *member) bool { return !slices.Contains(w.Sets, m.Name) })
+	isNamed := func(m *member) bool { return slices.Contains(w.Sets, m.Name) }
+	groups = slices.DeleteFunc(slices.Clone(all), func(g []*member) bool { return !g[0].ofPods() || !slices.ContainsFunc(g, isNamed) })
+	named := slices.DeleteFunc(slices.Concat(all...), func(m *member) bool { return m.ofPods() || !isNamed(m) })
 	if w.Application != "" && len(named) > 0 {
-		return [][]*member{named}
+		return append(groups, named)
 	}
-	return slices.Collect(slices.Chunk(named, 1))
+	return slices.AppendSeq(groups, slices.Chunk(named, 1))
 }
 
 // Make scans. Applications are sorted by namespace, and by the name of their first set.
@@ -109,8 +133,9 @@ func Make(in Input, systems Systems, shell cause.Shell, wish Wish) *Report {
 	for _, name := range slices.Sorted(maps.Keys(in.Namespaces)) {
 		n := in.Namespaces[name]
 		slices.SortFunc(n.Sets, func(a, b appsv1.StatefulSet) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(n.Pods, func(a, b corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
 		taken := map[string]bool{}
-		for _, members := range wish.groups(together(n.Sets, systems)) {
+		for _, members := range wish.groups(together(n.members(systems))) {
 			g := &group{members: members, system: members[0].system, Namespace: n, in: &in, shell: shell}
 			own := g.applicationName(taken)
 			g.name, g.shared, taken[own] = cmp.Or(wish.Application, own), len(members) > 1 || wish.Application != "", true
@@ -121,6 +146,9 @@ func Make(in Input, systems Systems, shell cause.Shell, wish Wish) *Report {
 				r.Applications = append(r.Applications, g.application())
 			}
 		}
+	}
+	if in.Everywhere {
+		r.Sum = sumOf(r.Applications)
 	}
 	return r
 }
@@ -139,10 +167,11 @@ type group struct {
 }
 
 func (g *group) described() Application {
-	a := Application{Namespace: g.members[0].Namespace, Name: g.name}
+	a := Application{Namespace: g.members[0].Namespace, Name: g.name, Owner: g.runBy(), Note: g.staysOut()}
 	for _, m := range g.members {
-		a.Sets = append(a.Sets, Set{m.Name, m.replicas()})
+		a.Sets = append(a.Sets, Set{m.Name, m.replicas(), m.kind})
 	}
+	g.addProtection(&a)
 	if g.system != nil {
 		a.System = g.system.Policy
 	}
@@ -157,14 +186,17 @@ func (g *group) labeled(systems Systems, wish Wish) Application {
 	}
 	a := g.described()
 	a.Plan, a.Access = Plan{Policy: wish.Policy, Application: wish.Application, Label: true}, g.access(own, false)
+	if g.ofPods() {
+		a.Plan = g.podsUnder(wish.Policy)
+	}
 	a.ToDo = append(a.ToDo, g.finalHold(own, &a.Plan)...)
 	return a
 }
 
 func (g *group) application() Application {
 	a, now := g.described(), g.state()
-	a.Guarded, a.Guard = now.whole, now.text
-	a.Plan, a.Risks = g.plan(now), g.risks(now.whole)
+	a.Guarded, a.Guard, a.Holds = now.whole, now.text, now.holds
+	a.Plan, a.Risks = g.plan(now), g.risks(now)
 	if g.pods() == 2 && acceptsOutage(now.own) {
 		a.Risks = append(a.Risks, "2 members, and the outage is accepted: it is down while either moves")
 	}
@@ -173,10 +205,20 @@ func (g *group) application() Application {
 	switch {
 	case a.Plan.Instead != "":
 		a.Command = a.Plan.Instead
-	case !a.Guarded:
+	case !a.Guarded && a.Plan.Problem == "":
 		a.Command = g.kubectl(append([]string{"assent", "guard"}, a.Names()...)...)
 	}
 	return a
+}
+
+func (g *group) ofPods() bool { return g.members[0].ofPods() }
+
+// runBy names the owner or the operator of a member; empty if none has one.
+func (g *group) runBy() (name string) {
+	for _, m := range g.members {
+		name = cmp.Or(name, m.owner, m.operator)
+	}
+	return name
 }
 
 func (g *group) has(set string) bool {

@@ -8,7 +8,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
 
@@ -33,7 +32,7 @@ var (
 	podHost         = regexp.MustCompile(`([a-z0-9][-a-z0-9]*)-\d+\.[a-z]`)
 )
 
-// member is a StatefulSet, and what tells where it belongs.
+// member is a StatefulSet, or the pods of another workload described as one, and what tells where it belongs.
 type member struct {
 	*appsv1.StatefulSet
 	system *System
@@ -41,7 +40,16 @@ type member struct {
 	owner, release, chart, cluster string
 	// peers are the sets and Services that it connects to.
 	peers []string
+	// kind is empty for a StatefulSet. operator is as in whoRuns, and managed as in origin.
+	kind, operator, managed, tier string
+	pods                          []*corev1.Pod
+	// byPods is the Policy that selects its pods, all but the unselected ones. standIn is the name of their group.
+	byPods     *v1alpha1.Policy
+	standIn    string
+	unselected []string
 }
+
+func (m *member) ofPods() bool { return m.kind != "" }
 
 func (m *member) spec() *corev1.PodSpec { return &m.Spec.Template.Spec }
 
@@ -50,10 +58,7 @@ func (m *member) replicas() int { return int(ptr.Deref(m.Spec.Replicas, 1)) }
 func (m *member) stem() string { return roles.ReplaceAllString(m.Name, "") }
 
 func memberOf(s *appsv1.StatefulSet, systems Systems) *member {
-	m, pod := &member{StatefulSet: s, system: systems.recognize(&s.Spec.Template.Spec)}, s.Spec.Template.Labels
-	if owner := metav1.GetControllerOf(s); owner != nil {
-		m.owner = owner.Kind + " " + owner.Name
-	}
+	m, pod := &member{StatefulSet: s, system: systems.recognize(&s.Spec.Template.Spec), tier: tierOf(s)}, s.Spec.Template.Labels
 	m.release = cmp.Or(s.Annotations["meta.helm.sh/release-name"], s.Labels[labelInstance], s.Labels["release"], pod[labelInstance], pod["release"])
 	m.chart = cmp.Or(s.Labels[labelName], pod[labelName])
 	if m.system == nil {
@@ -89,11 +94,7 @@ func hostsIn(text, namespace string) (names []string) {
 }
 
 // together sorts the sets of one namespace into applications.
-func together(sets []appsv1.StatefulSet, systems Systems) (groups [][]*member) {
-	all := make([]*member, len(sets))
-	for i := range sets {
-		all[i] = memberOf(&sets[i], systems)
-	}
+func together(all []*member) (groups [][]*member) {
 	for _, m := range all {
 		m.adoptWatcher(all)
 	}
@@ -130,12 +131,23 @@ func unlike(a, b string) bool { return a != "" && b != "" && a != b }
 
 // differs says that two sets are surely not of one cluster.
 func (m *member) differs(o *member) bool {
-	return m.system == nil || m.system != o.system || unlike(m.cluster, o.cluster)
+	switch {
+	case m.kind != o.kind:
+		return true
+	case m.ofPods() && m.managed+o.managed != "":
+		return m.Spec.Template.Labels[v1alpha1.LabelApplication] != o.Spec.Template.Labels[v1alpha1.LabelApplication]
+	case m.system == nil && o.system == nil:
+		return m.owner == "" || m.owner != o.owner || m.tier != o.tier
+	}
+	return m.system != o.system || unlike(m.cluster, o.cluster)
 }
 
 func (m *member) belongsTo(o *member) bool {
 	if m.differs(o) {
 		return false
+	}
+	if m.ofPods() && m.managed != "" {
+		return true
 	}
 	if m.cluster == "" || m.cluster != o.cluster {
 		return m.related(o)

@@ -2,10 +2,13 @@ package screen
 
 import (
 	"cmp"
+	"fmt"
 	"strconv"
 	"strings"
 
+	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/scan"
 )
 
 // Preview is a table of steps for each application.
@@ -18,8 +21,38 @@ func Preview(v *report.Preview, style Style) string {
 	if len(v.Applications) == 0 {
 		p.line(text("None of Assent's pods would be touched."))
 	}
+	for i := range v.Others {
+		p.paragraph()
+		p.other(&v.Others[i])
+	}
 	p.lacks(v.Lacks)
 	return p.String()
+}
+
+func (p *page) other(o *report.Other) {
+	p.line(span{o.Namespace + "/" + o.Name, bold}, text("  no policy is asked"))
+	p.labeled("Owner", o.Owner)
+	shown, rest := some(o.Pods, p.Limit, protection)
+	for i, pod := range shown {
+		p.labeled(first(i, "Pods"), pod.Name+": "+protection(pod))
+	}
+	p.labeled("", rest)
+	p.labeled("Guarded", o.Guard)
+	p.labeled("Note", o.Note)
+	if o.Command != "" {
+		p.line(label("To guard"), span{o.Command, cyan})
+	}
+}
+
+func protection(pod scan.Pod) string {
+	var pdbs []string
+	for _, b := range pod.PDBs {
+		pdbs = append(pdbs, fmt.Sprintf("PDB %s, which allows %s now", b.Name, count(int(b.Allows), "disruption")))
+	}
+	if pod.Protection == scan.Unknown {
+		return "its protection is not known"
+	}
+	return "protected by " + cmp.Or(strings.Join(pdbs, ", and by "), "nothing")
 }
 
 func (p *page) application(a *report.Application) {
@@ -34,12 +67,15 @@ func (p *page) application(a *report.Application) {
 	for _, s := range shown {
 		rows = append(rows, p.step(s))
 	}
-	if len(shown) == 0 {
-		p.line(text("  no pod would be touched"))
-	} else {
+	if len(shown) > 0 {
 		for _, line := range aligned(rows) {
 			p.line(append([]span{text("  ")}, line...)...)
 		}
+	}
+	if len(a.NotHeld) > 0 {
+		p.labeled("Not held", look.InWords(a.NotHeld)+": Kubernetes or the set's owner goes on without asking the policy")
+	} else if len(shown) == 0 {
+		p.line(text("  no pod would be touched"))
 	}
 	if rest != "" {
 		p.prose(text("  "), "  ", span{text: rest})

@@ -18,23 +18,64 @@ func Scan(r *scan.Report, style Style) string {
 	}
 	switch {
 	case len(r.Applications) == 0:
-		p.line(text("No StatefulSet is here. -n chooses another namespace, and -A all."))
+		p.line(text("No StatefulSet and no pod with a PVC is here. -n chooses another namespace, and -A all."))
 	case r.NotInstalled:
 		p.paragraph()
 		p.line(text("Assent is not installed in this cluster. Until it is, guard works with --print only."))
 	}
 	p.lacks(r.Lacks)
+	if r.Sum != nil {
+		p.paragraph()
+		p.sum(r.Sum)
+	}
 	return p.String()
+}
+
+func (p *page) sum(s *scan.Sum) {
+	by := s.ProtectedBy
+	line := fmt.Sprintf("%s with a PVC in %s. Protected in a drain: %d by Assent, %d only by a PDB, %d by nothing",
+		count(s.Pods, "pod"), count(s.Applications, "application"), by[scan.ByAssent], by[scan.ByPDB], by[scan.ByNothing])
+	if by[scan.Unknown] > 0 {
+		line += fmt.Sprintf(", %d unknown", by[scan.Unknown])
+	}
+	p.labeled("In all", line)
+}
+
+// mostNames of pods are listed, unless the style is wide.
+const mostNames = 10
+
+// workloads names the pods too, unless their names follow from a set's.
+func (p *page) workloads(a *scan.Application) {
+	var sets, pods []string
+	for _, s := range a.Sets {
+		sets = append(sets, fmt.Sprintf("%s (%s)", s.Name, count(s.Replicas, "pod")))
+	}
+	for _, pod := range a.Pods {
+		pods = append(pods, pod.Name)
+	}
+	if more := len(pods) - mostNames; more > 0 && !p.Wide {
+		pods = append(pods[:mostNames], fmt.Sprintf("%d more", more))
+	}
+	p.labeled("Owner", a.Owner)
+	if kind := a.Sets[0].Kind; kind == "" || kind == "LiStatefulSet" || len(pods) == 0 {
+		p.labeled("Sets", strings.Join(sets, ", "))
+	} else {
+		p.labeled("Pods", strings.Join(pods, ", "))
+	}
 }
 
 func (p *page) scanned(a *scan.Application) {
 	p.line(span{a.Namespace + "/" + a.Name, bold}, text("  %s", cmp.Or(a.System, "no system recognized")))
-	var sets []string
-	for _, s := range a.Sets {
-		sets = append(sets, fmt.Sprintf("%s (%s)", s.Name, count(s.Replicas, "pod")))
-	}
-	p.labeled("Sets", strings.Join(sets, ", "))
+	p.workloads(a)
 	p.labeled("Guarded", a.Guard)
+	p.labeled("Protected", prefixed("by PDB ", a.PDBs))
+	if a.Guard == "" && a.PDBs != nil && len(a.PDBs) == 0 {
+		p.labeled("Protected", "by nothing")
+	}
+	if a.Note != "" {
+		p.labeled("Note", a.Note)
+		return
+	}
 	for i, risk := range a.Risks {
 		p.labeled(first(i, "In a drain"), risk)
 	}
@@ -43,7 +84,7 @@ func (p *page) scanned(a *scan.Application) {
 	if a.Command != "" {
 		p.line(label("To guard"), span{a.Command, cyan})
 	}
-	if a.System == "" && a.Guard == "" {
+	if a.System == "" && a.Guard == "" && a.Command != "" {
 		p.labeled("Note", "its policy will be default, which looks at pods only")
 	}
 }

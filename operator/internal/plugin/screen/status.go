@@ -9,6 +9,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 )
 
@@ -31,8 +33,8 @@ func Status(s *report.Status, style Style) string {
 			continue
 		}
 		rows = append(rows, []span{
-			text("%s/%s", set.Namespace, set.Name), {text: set.Kind}, {text: set.Policy}, text("%d/%d", set.Available, set.Wanted),
-			state(set.State), {text: p.age(set.Since)}, {text: cmp.Or(set.WaitingFor, wouldHoldLine(set.WouldHold))},
+			text("%s/%s", set.Namespace, set.Name), {text: kindOf(set)}, {text: policyOf(set)}, text("%d/%d", set.Available, set.Wanted),
+			state(set.State), {text: p.age(set.Since)}, {text: cmp.Or(set.WaitingFor, vetoLine(set), wouldHoldLine(set.WouldHold))},
 		})
 	}
 	if len(rows) > 1 {
@@ -53,6 +55,27 @@ func Status(s *report.Status, style Style) string {
 	return p.String()
 }
 
+func kindOf(s *report.Set) string {
+	if s.Kind == guard.PolicyKind.Kind {
+		return "Pods"
+	}
+	return s.Kind
+}
+
+func policyOf(s *report.Set) string {
+	if len(s.Holds) == 0 {
+		return s.Policy
+	}
+	return s.Policy + " (holds only " + look.InWords(s.Holds) + ")"
+}
+
+func vetoLine(s *report.Set) string {
+	if s.Veto == nil {
+		return ""
+	}
+	return "drains wait: " + s.Veto.Code + ": " + s.Veto.Message
+}
+
 func (p *page) paragraph() {
 	if p.Len() > 0 {
 		p.line()
@@ -60,7 +83,7 @@ func (p *page) paragraph() {
 }
 
 func (p *page) set(s *report.Set) {
-	about := s.Kind + ", policy " + s.Policy
+	about := kindOf(s) + ", policy " + policyOf(s)
 	if s.Application != s.Name {
 		about += ", application " + s.Application
 	}
@@ -74,6 +97,9 @@ func (p *page) set(s *report.Set) {
 	}
 	if s.WaitingFor != "" && !told {
 		p.prose(stem, stem.text, span{text: s.WaitingFor})
+	}
+	if s.Veto != nil {
+		p.prose(stem, stem.text, span{vetoLine(s), yellow})
 	}
 	if s.Paused != "" && s.State != "Paused" {
 		p.line(stem, span{"paused: " + string(s.Paused), yellow})
@@ -190,14 +216,14 @@ func (p *page) pods(all []report.Pod) {
 }
 
 // some keeps a list within the limit. Of a longer one it keeps the first few of each kind, and sums the rest up.
-func some[T any](all []T, limit int, kindOf func(T) string) (shown []T, rest string) {
+func some[T any](all []T, limit int, sortOf func(T) string) (shown []T, rest string) {
 	if limit == 0 || len(all) <= limit {
 		return all, ""
 	}
 	var kinds []string
 	taken, left := map[string]int{}, map[string]int{}
 	for _, item := range all {
-		kind := kindOf(item)
+		kind := sortOf(item)
 		if taken[kind] < mostAlike && len(shown) < limit {
 			shown, taken[kind] = append(shown, item), taken[kind]+1
 		} else if left[kind]++; left[kind] == 1 {

@@ -1,0 +1,56 @@
+package report
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"assent.dev/assent/operator/internal/plugin/scan"
+)
+
+// Other is an application with PVCs whose pods a drain would evict without asking a policy.
+type Other struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Owner     string `json:"owner,omitempty"`
+	// Pods are those on the nodes. The other fields are as in a scan.
+	Pods    []scan.Pod `json:"pods"`
+	Guard   string     `json:"guard,omitempty"`
+	Note    string     `json:"note,omitempty"`
+	Command string     `json:"command,omitempty"`
+}
+
+// scanned is a scan of all namespaces that the account may read.
+func (r *Reporter) scanned(ctx context.Context) (*scan.Report, error) {
+	systems, err := scan.Shipped()
+	if err != nil {
+		return nil, err
+	}
+	in, err := scan.Read(ctx, r.Client, r.Namespace, true)
+	if apierrors.IsForbidden(err) {
+		r.Lack("pods that Assent does not guard: you may not list StatefulSets")
+		return &scan.Report{}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, line := range in.Lacks {
+		// The list of sets tells of other namespaces, if there is one.
+		if !strings.HasPrefix(line, "networkpolicies") && (in.NotInstalled || !strings.HasPrefix(line, "other namespaces")) {
+			r.Lack("%s", line)
+		}
+	}
+	return scan.Make(in, systems, r.Shell, scan.Wish{}), nil
+}
+
+func othersOn(nodes map[string]bool, scanned *scan.Report) (others []Other) {
+	for i := range scanned.Applications {
+		a := &scanned.Applications[i]
+		pods := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !nodes[p.Node] || p.Protection == scan.ByAssent })
+		if len(pods) > 0 {
+			others = append(others, Other{a.Namespace, a.Name, a.Owner, pods, a.Guard, a.Note, a.Command})
+		}
+	}
+	return others
+}
