@@ -59,6 +59,7 @@ func (n *Namespace) members(systems Systems) (all []*member) {
 	}
 	groups := n.Policies.Groups(metadata)
 	for _, m := range all {
+		m.adoptImage(all, systems)
 		m.findPolicy(groups)
 	}
 	return all

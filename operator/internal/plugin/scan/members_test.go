@@ -226,4 +226,10 @@ func TestSystemUnderAnotherName(t *testing.T) {
 		container := fmt.Sprintf("name: main, image: %s, ports: [{containerPort: %d}], env: [%s], %s", c.image, c.port, c.variables, c.mount)
 		require.Equal(t, c.want, scanned(t, Wish{}, set("db", container))[0].System, container)
 	}
+	t.Run("an arbiter joins, and mongos does not", func(t *testing.T) {
+		const server = "image: shop-db, ports: [{containerPort: 27017}], env: [{name: MONGODB_REPLICA_SET_MODE}], "
+		got := scanned(t, Wish{}, set("db", server+pvc, release), set("db-arbiter", server, release), set("router", server+"command: [mongos]", release))
+		require.Equal(t, []string{"db", "db-arbiter"}, got[0].Names())
+		require.Empty(t, got[1].System)
+	})
 }

@@ -58,11 +58,17 @@ func (m *member) replicas() int { return int(ptr.Deref(m.Spec.Replicas, 1)) }
 func (m *member) stem() string { return roles.ReplaceAllString(m.Name, "") }
 
 func memberOf(s *appsv1.StatefulSet, systems Systems) *member {
-	m, pod := &member{StatefulSet: s, system: systems.recognize(&s.Spec.Template.Spec), tier: tierOf(s)}, s.Spec.Template.Labels
+	m, pod := &member{StatefulSet: s, tier: tierOf(s)}, s.Spec.Template.Labels
 	m.release = cmp.Or(s.Annotations["meta.helm.sh/release-name"], s.Labels[labelInstance], s.Labels["release"], pod[labelInstance], pod["release"])
 	m.chart = cmp.Or(s.Labels[labelName], pod[labelName])
-	if m.system == nil {
-		return m
+	m.runs(systems.recognize(m.spec()))
+	return m
+}
+
+// runs notes the system, which may be nil, and what the member's spec then says of its cluster.
+func (m *member) runs(system *System) {
+	if m.system = system; system == nil {
+		return
 	}
 	m.cluster = m.system.ClusterOf(m.spec())
 	for _, c := range slices.Concat(m.spec().Containers, m.spec().InitContainers) {
@@ -71,11 +77,21 @@ func memberOf(s *appsv1.StatefulSet, systems Systems) *member {
 		}
 		for _, e := range c.Env {
 			if addressVariable.MatchString(e.Name) {
-				m.peers = append(m.peers, hostsIn(e.Value, s.Namespace)...)
+				m.peers = append(m.peers, hostsIn(e.Value, m.Namespace)...)
 			}
 		}
 	}
-	return m
+}
+
+// adoptImage: under another image name a server needs a PVC, which an arbiter lacks. The same image in a recognized set stands in for it.
+func (m *member) adoptImage(all []*member, systems Systems) {
+	image := mainContainer(m.spec(), "").Image
+	known := func(o *member) bool { return o.system != nil && mainContainer(o.spec(), "").Image == image }
+	if m.system == nil && image != "" && slices.ContainsFunc(all, known) {
+		spec := m.spec().DeepCopy()
+		spec.Containers[0].VolumeMounts = append(spec.Containers[0].VolumeMounts, corev1.VolumeMount{})
+		m.runs(systems.recognize(spec))
+	}
 }
 
 // hostsIn are the sets and Services of the namespace that addresses name.
