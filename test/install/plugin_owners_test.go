@@ -58,7 +58,7 @@ func guardsPodsOfAnOwner(u *onCall) {
 	for _, command := range []string{"restart pg", "undo pg", "undo pg --cancel", "preview scale pg --replicas 2"} {
 		u.does("kubectl assent "+command+as, failed, "^[^\n]*holds only their drains; ConfigMap pg rolls and scales them")
 	}
-	u.does("kubectl assent take-over pg"+as, failed, "pg is pods that Policy pg-guard selects")
+	u.does("kubectl assent take-over pg", failed, "pg is pods that Policy pg-guard selects")
 	answer = u.does("kubectl assent guard pg --off"+as, failed, "Policy pg-guard selects them")
 
 	require.Contains(u, u.kubectl("get pods -o name"), "pg-2")
@@ -78,5 +78,5 @@ func (u *onCall) leavesTheOwnersWorkAlone(as string) {
 	u.manifest(workload("StatefulSet", "db"), "image: v1", "image: v2", "{name: db}", "{name: db, labels: {cluster: orders}}")
 	u.says(previewUpdate+as, done, "Not held +rollouts: ")
 	u.does("kubectl assent restart db --dry-run"+as, done, "without asking its policy, which holds only drains")
-	u.does("kubectl assent take-over db --dry-run"+as, failed, "Policy db-guard holds only some of its steps")
+	u.does("kubectl assent take-over db --dry-run", failed, "Policy db-guard holds only some of its steps")
 }

@@ -41,11 +41,10 @@ func (p *plugin) edits(cmd *cobra.Command, edit func(context.Context, change.Edi
 		}
 		e, before := p.editor(cmd, conn, *dryRun)
 		said, err := edit(cmd.Context(), e, client.ObjectKey{Namespace: conn.namespace, Name: args[0]})
-		if said == "" {
-			return err
+		if err == nil {
+			_, err = fmt.Fprintln(screen.Cleaned(p.out), before+said)
 		}
-		_, unsaid := fmt.Fprintln(screen.Cleaned(p.out), before+said)
-		return errors.Join(err, unsaid)
+		return err
 	}
 	return cmd
 }
