@@ -8,17 +8,24 @@ import (
 	"slices"
 )
 
-// neighbors evict pods, or own StatefulSets. Modules under binaries pin them, and Ensure never builds them.
+// CloudNativePGVersion is the pinned release, as its image's tag spells it.
+const CloudNativePGVersion = "1.30.2"
+
+// cloudNativePG is one binary for the operator and for the instance manager.
+const cloudNativePG = "github.com/cloudnative-pg/cloudnative-pg/cmd/manager"
+
+// neighbors evict pods, or own pods or StatefulSets. Modules under binaries pin them, and Ensure never builds them.
 var neighbors = []program{
 	{"karpenter", "neighbors", "./karpenter", "v1.14.1"},
 	{"cluster-autoscaler", "neighbors", "./cluster-autoscaler", "v0.0.0-k8s.v1.37.0"},
 	{"descheduler", "neighbors", "sigs.k8s.io/descheduler/cmd/descheduler", "v0.36.0"},
 	{"cluster-operator", "rabbitmq", "github.com/rabbitmq/cluster-operator/v2", "v2.17.0"},
 	{"postgres-operator", "zalando", "./postgres-operator", "v1.15.1"},
+	{"cloudnative-pg", "cloudnative-pg", cloudNativePG, "v" + CloudNativePGVersion},
 }
 
-// Neighbor returns the path of karpenter, cluster-autoscaler, descheduler, RabbitMQ's cluster-operator or Zalando's
-// postgres-operator, built when it is missing.
+// Neighbor returns the path of karpenter, cluster-autoscaler, descheduler, RabbitMQ's cluster-operator, Zalando's
+// postgres-operator or cloudnative-pg, built when it is missing.
 func Neighbor(ctx context.Context, out io.Writer, name string) (string, error) {
 	i := slices.IndexFunc(neighbors, func(p program) bool { return p.name == name })
 	if i < 0 {
@@ -53,4 +60,10 @@ func RabbitMQSource(ctx context.Context, out io.Writer) (string, error) {
 // ZalandoSource returns the folder of the Go module of Zalando's operator, which has its CRDs and roles.
 func ZalandoSource(ctx context.Context, out io.Writer) (string, error) {
 	return sourceOf(ctx, out, "zalando", "github.com/zalando/postgres-operator/pkg/controller")
+}
+
+// CloudNativePGManifest returns the file in CloudNativePG's Go module that installs the pinned release.
+func CloudNativePGManifest(ctx context.Context, out io.Writer) (string, error) {
+	source, err := sourceOf(ctx, out, "cloudnative-pg", cloudNativePG)
+	return filepath.Join(source, "releases", "cnpg-"+CloudNativePGVersion+".yaml"), err
 }
