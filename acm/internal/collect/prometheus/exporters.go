@@ -68,6 +68,13 @@ func (e exporter) value(selector string) (float64, error) {
 	return e.Value.value(e.settings.series[selector], e.now)
 }
 
+func (e exporter) list(selector string) ([]any, error) {
+	if e.Value == nil {
+		return nil, errors.New(e.Refused + e.Failure)
+	}
+	return e.Value.list(e.settings.series[selector], e.now)
+}
+
 // field returns the value of a member's field. A pod that does not run is unhealthy. A refused connection proves
 // nothing, since the exporter is often a separate process.
 func (e exporter) field(name string) (float64, error) {
@@ -85,6 +92,13 @@ func (e exporter) raw() (told, unknown map[string]any) {
 			unknown[name] = err.Error()
 		} else {
 			told[name] = number
+		}
+	}
+	for name, selector := range e.settings.Lists {
+		if rows, err := e.list(selector); err != nil {
+			unknown[name] = err.Error()
+		} else {
+			told[name] = rows
 		}
 	}
 	return told, unknown

@@ -118,3 +118,23 @@ func TestAnExporterIsAskedForSeriesAndNotForExpressions(t *testing.T) {
 		require.NoError(t, Check(map[string]any{"port": 1, "members": map[string]any{"lag": selector}}), selector)
 	}
 }
+
+func TestLists(t *testing.T) {
+	lists := map[string]any{"lag": `lag{kind="standby"}`}
+	f := scraped(t, "", map[string]any{"lists": lists}, map[string]*facts.Pod{
+		"two":  exporterOf(t, says("lag{kind=\"standby\",of=\"a\"} 0\nlag{kind=\"standby\",of=\"b\"} 7\nlag{kind=\"backup\"} 9\n")),
+		"none": exporterOf(t, says("up 1\n")),
+		"nan":  exporterOf(t, says("lag{kind=\"standby\",of=\"a\"} 0\nlag{kind=\"standby\",of=\"b\"} NaN\n")),
+		"gone": {Phase: "Failed"},
+	})
+	row := func(of string, value float64) any {
+		return map[string]any{"labels": map[string]any{"kind": "standby", "of": of}, "value": value}
+	}
+	require.Equal(t, map[string]any{
+		"two": map[string]any{"lag": []any{row("a", 0), row("b", 7)}}, "none": map[string]any{"lag": []any{}},
+		"unknown": map[string]any{"nan": map[string]any{"lag": "the value is NaN"}, "gone": map[string]any{"lag": ask.NotRun}},
+	}, f.Raw)
+
+	require.ErrorContains(t, Check(map[string]any{"port": 1, "lists": lists, "raw": lists}), "lists.lag: raw has the same name")
+	require.ErrorContains(t, Check(map[string]any{"url": "http://prometheus", "lists": lists}), "lists: it is for the exporters")
+}

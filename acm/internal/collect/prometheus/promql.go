@@ -23,7 +23,7 @@ func Doubts(settings map[string]any) (doubts []string) {
 	for _, part := range []struct {
 		name    string
 		queries map[string]string
-	}{{"members", s.Members}, {"raw", s.Raw}} {
+	}{{"members", s.Members}, {"raw", s.Raw}, {"lists", s.Lists}} {
 		for _, name := range slices.Sorted(maps.Keys(part.queries)) {
 			at, query := part.name+"."+name, part.queries[name]
 			doubts = append(doubts, collect.Placeholders(at, query)...)

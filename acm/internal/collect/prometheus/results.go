@@ -98,11 +98,7 @@ func (r *result) raw() (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		labels := map[string]any{}
-		for name, text := range s.Labels {
-			labels[name] = text
-		}
-		rows = append(rows, map[string]any{"labels": labels, "value": number})
+		rows = append(rows, rowOf(s.Labels, number))
 	}
 	switch {
 	case len(rows) == 0:
@@ -111,4 +107,12 @@ func (r *result) raw() (any, error) {
 		return float64(*r.samples[0].Value), nil
 	}
 	return rows, nil
+}
+
+func rowOf(labels map[string]string, number float64) map[string]any {
+	texts := map[string]any{}
+	for name, text := range labels {
+		texts[name] = text
+	}
+	return map[string]any{"labels": texts, "value": number}
 }

@@ -64,25 +64,46 @@ func labelsOf(m *dto.Metric) map[string]string {
 	return labels
 }
 
-// value is the one that the series has.
-func (p page) value(s *series, now time.Time) (float64, error) {
-	var found []*dto.Metric
+func (p page) find(s *series) (found []*dto.Metric) {
 	for _, m := range p[s.name].GetMetric() {
 		if s.fits(labelsOf(m)) {
 			found = append(found, m)
 		}
 	}
+	return found
+}
+
+// value is the one that the series has.
+func (p page) value(s *series, now time.Time) (float64, error) {
+	found := p.find(s)
 	switch len(found) {
 	case 0:
 		return 0, fmt.Errorf("the exporter gives no %s", s.selector)
 	case 1:
-		if at := time.UnixMilli(found[0].GetTimestampMs()); found[0].TimestampMs != nil && now.Sub(at) > lookback {
-			return 0, fmt.Errorf("the value is of %s", at.UTC().Format(time.RFC3339))
-		}
-		number := found[0].GetUntyped().GetValue()
-		return number, value(number).usable()
+		return numberOf(found[0], now)
 	}
 	return 0, fmt.Errorf("the exporter gives %d series %s; name more of their labels", len(found), s.selector)
+}
+
+// list has a row for each series that fits. It may be empty, as for a primary without replicas.
+func (p page) list(s *series, now time.Time) ([]any, error) {
+	rows := []any{}
+	for _, m := range p.find(s) {
+		number, err := numberOf(m, now)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, rowOf(labelsOf(m), number))
+	}
+	return rows, nil
+}
+
+func numberOf(m *dto.Metric, now time.Time) (float64, error) {
+	if at := time.UnixMilli(m.GetTimestampMs()); m.TimestampMs != nil && now.Sub(at) > lookback {
+		return 0, fmt.Errorf("the value is of %s", at.UTC().Format(time.RFC3339))
+	}
+	number := m.GetUntyped().GetValue()
+	return number, value(number).usable()
 }
 
 func (s *series) fits(labels map[string]string) bool {

@@ -25,6 +25,8 @@ type Settings struct {
 	// facts.raw.prometheus, by name.
 	Members map[string]string `json:"members"`
 	Raw     map[string]string `json:"raw"`
+	// Lists are selectors for exporters, by name. Each gives all the series that fit, with their labels.
+	Lists map[string]string `json:"lists"`
 
 	// port is that of the exporters, 0 when a server is asked. Series are by selector.
 	port   int
@@ -44,7 +46,7 @@ func Parse(settings map[string]any, a decision.ApplicationRef) (*Settings, error
 	if err := s.checkMode(); err != nil {
 		return nil, err
 	}
-	if len(s.Members)+len(s.Raw) == 0 {
+	if len(s.Members)+len(s.Raw)+len(s.Lists) == 0 {
 		return nil, errors.New(`want queries under "members" or "raw"`)
 	}
 	for field := range s.Members {
@@ -52,8 +54,13 @@ func Parse(settings map[string]any, a decision.ApplicationRef) (*Settings, error
 			return nil, fmt.Errorf("members.%s: no such field; known: %s", field, strings.Join(fields, ", "))
 		}
 	}
+	for name := range s.Lists {
+		if _, taken := s.Raw[name]; taken {
+			return nil, fmt.Errorf("lists.%s: raw has the same name; rename one", name)
+		}
+	}
 	fill := strings.NewReplacer("{application}", a.Name, "{namespace}", a.Namespace)
-	return s, cmp.Or(s.prepare("members", s.Members, fill), s.prepare("raw", s.Raw, fill))
+	return s, cmp.Or(s.prepare("members", s.Members, fill), s.prepare("raw", s.Raw, fill), s.prepare("lists", s.Lists, fill))
 }
 
 // checkMode sees that either a server or the pods' exporters are asked.
@@ -66,6 +73,8 @@ func (s *Settings) checkMode() error {
 		return fmt.Errorf("url and port exclude each other: want %s, or %s", server, exporters)
 	case s.URL != "" && s.Path != "":
 		return errors.New("path: it is for the exporters of pods; remove it, or url")
+	case s.URL != "" && len(s.Lists) > 0:
+		return errors.New("lists: it is for the exporters of pods; a server's queries under raw give lists")
 	case s.port != 0:
 		s.Path = cmp.Or(s.Path, "/metrics")
 		if !strings.HasPrefix(s.Path, "/") {
@@ -127,6 +136,7 @@ func Raw(settings map[string]any) *facts.Shape {
 		return nil
 	}
 	told := named(s.Raw)
+	maps.Copy(told.Keys, named(s.Lists).Keys)
 	if s.port == 0 {
 		told.Keys["unknown"] = nil
 		return told
