@@ -138,6 +138,13 @@ configMapGenerator:
       - mysql-replication/policy_test.rego
       - mysql-replication/stop_test.rego
       - recorded.json=mysql-replication/apps/mysql_replication_test/recorded/data.json
+  - name: assent-bundle-cloudnative-pg
+    files:
+      - cloudnative-pg/.manifest
+      - cloudnative-pg/data.json
+      - cloudnative-pg/policy.rego
+      - cloudnative-pg/policy_test.rego
+      - recorded.json=cloudnative-pg/apps/cloudnative_pg_test/recorded/data.json
   - name: assent-bundle-postgresql
     files:
       - postgresql/.manifest

@@ -14,6 +14,8 @@ import (
 // Each bundle's page has a title, the label that selects its policy, and the same headings. The table of systems links to it.
 func TestPages(t *testing.T) {
 	opening := regexp.MustCompile("^# .+\n\n```sh\nkubectl label statefulset db assent\\.dev/policy=(\\w+)\n```\n")
+	// An operator's bare pods have no StatefulSet to label, and no sample.
+	openingPolicy := regexp.MustCompile("^# .+\n\n```yaml\n[^`]*\n  extends: (\\w+)\n")
 	heading := regexp.MustCompile(`(?m)^#+ .*`)
 	headings := []string{"## What it guards", "## What it needs", "## Tasks", "## Limits"}
 	guide, err := os.ReadFile("../docs/guard-a-database.md")
@@ -34,11 +36,15 @@ func TestPages(t *testing.T) {
 			page := string(text)
 
 			label := opening.FindStringSubmatch(page)
-			require.NotNil(t, label, "the page must start with a title and the label")
+			if label != nil {
+				require.Contains(t, page, "(../../config/samples/")
+			} else {
+				label = openingPolicy.FindStringSubmatch(page)
+			}
+			require.NotNil(t, label, "the page must start with a title, and the label or a Policy")
 			require.Equal(t, manifest.Roots[0], "apps/"+label[1], "the label must name the bundle's policy")
 			require.Equal(t, headings, heading.FindAllString(page, -1)[1:])
 			require.Contains(t, page, "](../../docs/reference/reason-codes.md)")
-			require.Contains(t, page, "(../../config/samples/")
 			require.Contains(t, string(guide), fmt.Sprintf("[`%s`](../bundles/%s/README.md)", label[1], bundle))
 		})
 	}

@@ -33,6 +33,7 @@ func TestEveryBundleHasAReadmeAndASample(t *testing.T) {
 		require.FileExists(t, "../config/samples/labeled/"+bundle+".yaml")
 		policies[strings.ReplaceAll(bundle, "-", "_")] = true
 	}
+	policies["cloudnative_pg"] = true // its operator makes the pods
 	for _, manifest := range manifests {
 		bundle := filepath.Dir(manifest)
 		require.FileExists(t, filepath.Join(bundle, "README.md"))

@@ -129,6 +129,9 @@ spec:
             - name: bundle-mysql-replication
               mountPath: /bundles/mysql-replication
               readOnly: true
+            - name: bundle-cloudnative-pg
+              mountPath: /bundles/cloudnative-pg
+              readOnly: true
             - name: bundle-postgresql
               mountPath: /bundles/postgresql
               readOnly: true
@@ -288,6 +291,22 @@ spec:
                       path: stop_test.rego
                     - key: recorded.json
                       path: apps/mysql_replication_test/recorded/data.json
+        - name: bundle-cloudnative-pg
+          projected:
+            sources:
+              - configMap:
+                  name: assent-bundle-cloudnative-pg
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: recorded.json
+                      path: apps/cloudnative_pg_test/recorded/data.json
         - name: bundle-postgresql
           projected:
             sources:

@@ -231,7 +231,8 @@ func TestASampleThatWouldLoseItsDataIsNoticed(t *testing.T) {
 func TestEveryDatabaseHasAPlainStatefulSetThatKnowsOnlyTheLabel(t *testing.T) {
 	var want, policies []string
 	for _, manifest := range glob(t, "../../bundles/*/.manifest") {
-		if bundle := filepath.Base(filepath.Dir(manifest)); bundle != "default" {
+		// CloudNativePG makes no StatefulSet.
+		if bundle := filepath.Base(filepath.Dir(manifest)); bundle != "default" && bundle != "cloudnative-pg" {
 			want = append(want, strings.ReplaceAll(bundle, "-", "_"))
 		}
 	}

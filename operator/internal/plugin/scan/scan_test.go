@@ -80,6 +80,7 @@ func TestSystems(t *testing.T) {
 		"mysql_replication": {"image: mysql", "image: mariadb, args: [--wsrep-on=OFF]", with("percona-server", "CLUSTER_TYPE", "async")},
 		"patroni":           {"image: zalando/spilo-17", with("timescaledb-ha", "PATRONI_SCOPE", "db"), "image: crunchy-postgres, command: [patroni]"},
 		"postgresql":        {"image: postgres", "image: postgresql-repmgr", "image: percona-distribution-postgresql"},
+		"cloudnative_pg":    {"image: cloudnative-pg/postgresql, command: [/controller/manager, instance, run]", port("orders-postgis", 9187) + ", command: [/controller/manager]"},
 		"redis":             {"image: redis}, {image: redis, name: sentinel", port("valkey", 26379)},
 		"redis_cluster":     {"image: valkey-cluster", port("redis", 16379), "image: redis, args: [--cluster-enabled, 'yes']"},
 		"redis_replication": {"image: valkey/valkey", "image: redis, args: [--replicaof, redis-cluster-0.redis-cluster]"},

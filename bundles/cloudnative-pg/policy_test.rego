@@ -1,0 +1,122 @@
+package apps.cloudnative_pg_test
+
+import data.acm
+import data.acm.testing
+import data.apps.cloudnative_pg as policy
+
+judge(w) := d if {
+	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
+}
+
+# Three instances, of which db-1 is the primary.
+steady := testing.recorded(data.apps.cloudnative_pg_test.recorded.steady)
+
+world_of(base, pod, changes) := testing.world(object.union_n(array.concat(
+	[{"application": "db", "policy": "cloudnative_pg"}, base, {"operation": {"type": "disruption", "pod": pod}}],
+	changes,
+)))
+
+drain(pod, changes) := judge(world_of(steady, pod, changes))
+
+without(pods) := json.remove(steady, [[part, pod] | some part in ["pods", "members"]; some pod in pods])
+
+metrics(pod, values) := {"raw": {"prometheus": {pod: values}}}
+
+standbys(lags) := metrics("db-1", {"standbys": [{"labels": {"application_name": pod}, "value": lag} | some pod, lag in lags]})
+
+role(pod, name) := {"pods": {pod: {"groups": {"role": name}}}}
+
+broken(pod) := {"members": {pod: {"healthy": false}}}
+
+test_options if acm.option_errors(data.apps.cloudnative_pg.config) == set()
+
+test_never_approves_blind if {
+	worlds := testing.blind("cloudnative_pg")
+	count(worlds) == 48
+	every w in worlds { judge(w).verdict != "approve" }
+}
+
+test_only_drains_are_covered if {
+	testing.expect(drain("db-2", [{"operation": {"type": "deployment"}}]), "defer", {"operations.not_covered"})
+}
+
+test_replicas_go_one_at_a_time if {
+	testing.expect(drain("db-2", []), "approve", set())
+	testing.expect(drain("db-2", [{"in_flight": {"db-3": {"type": "disruption"}}}]), "defer", {"budget.application"})
+	testing.expect(drain("db-2", [{"pods": {"db-3": {"ready": false}}}, standbys({"db-2": 0})]), "defer", {"budget.application"})
+}
+
+test_a_lagging_replica_holds_the_other if {
+	testing.expect(drain("db-2", [standbys({"db-2": 0, "db-3": 1048576})]), "approve", set())
+	testing.expect(drain("db-2", [standbys({"db-2": 0, "db-3": 1048577})]), "defer", {"cloudnative_pg.lagging"})
+	testing.expect(drain("db-3", [standbys({"db-2": 0, "db-3": 1048577})]), "approve", set())
+}
+
+test_a_disconnected_replica_holds_the_other if {
+	testing.expect(drain("db-2", [standbys({"db-2": 0})]), "defer", {"cloudnative_pg.disconnected"})
+	testing.expect(drain("db-2", [broken("db-3")]), "defer", {"cloudnative_pg.disconnected"})
+	testing.expect(drain("db-3", [standbys({"db-2": 0})]), "approve", set())
+}
+
+test_a_broken_replica_waits_for_no_lag if {
+	every fault in [broken("db-2"), {"pods": {"db-2": {"ready": false}}}] {
+		testing.expect(drain("db-2", [fault, standbys({"db-3": 2000000})]), "approve", set())
+	}
+}
+
+test_metrics_from_before_a_restart_do_not_count if {
+	queried := steady.raw.prometheus["db-1"].queried_at
+	every lags in [{}, {"db-3": 0}, {"db-3": 2000000}] {
+		testing.expect(drain("db-2", [{"pods": {"db-3": {"since": queried + 1}}}, standbys(lags)]), "defer", {"cloudnative_pg.unknown"})
+	}
+	testing.expect(drain("db-2", [{"pods": {"db-3": {"since": queried}}}]), "approve", set())
+}
+
+test_a_silent_instance_holds_the_replica if {
+	every pod in ["db-1", "db-3"] {
+		silent := object.union(json.remove(steady, [["members", pod]]), {"members": {pod: {"unknown": {"healthy": "no answer"}}}})
+		testing.expect(judge(world_of(silent, "db-2", [])), "defer", {"cloudnative_pg.unknown"})
+	}
+}
+
+test_the_primary_waits_for_the_switchover if {
+	testing.expect(drain("db-1", []), "defer", {"cloudnative_pg.primary"})
+	labeled := [role("db-1", "replica"), role("db-2", "primary")]
+	every pod in ["db-1", "db-2"] { testing.expect(drain(pod, labeled), "defer", {"cloudnative_pg.primary"}) }
+	testing.expect(drain("db-3", labeled), "defer", {"cloudnative_pg.unknown"})
+	promoted := metrics("db-2", {"in_recovery": 0, "standbys": [{"labels": {"application_name": "db-3"}, "value": 0}]})
+	testing.expect(drain("db-1", array.concat(labeled, [promoted, metrics("db-1", {"in_recovery": 1})])), "approve", set())
+}
+
+test_a_primary_that_is_down_goes if testing.expect(drain("db-1", [{"pods": {"db-1": {"ready": false}}}]), "approve", set())
+
+test_two_primaries_hold_the_replica if {
+	testing.expect(drain("db-3", [role("db-2", "primary"), metrics("db-2", {"in_recovery": 0})]), "defer", {"cloudnative_pg.unknown"})
+}
+
+# The operator switches over only after that replica has left.
+test_a_replica_does_not_wait_for_the_primary_on_its_node if {
+	together := {"pods": {"db-1": {"node": "n"}, "db-2": {"node": "n"}}, "waiting": ["db-1"]}
+	testing.expect(drain("db-2", [together]), "approve", set())
+}
+
+test_the_only_replica_goes_while_the_primary_works if {
+	two := without(["db-3"])
+	testing.expect(judge(world_of(two, "db-2", [standbys({})])), "approve", set())
+	testing.expect(judge(world_of(two, "db-2", [broken("db-1")])), "defer", {"cloudnative_pg.unknown"})
+	testing.expect(judge(world_of(two, "db-1", [])), "defer", {"cloudnative_pg.primary"})
+}
+
+test_a_single_instance_goes_with_a_warning if {
+	w := world_of(without(["db-2", "db-3"]), "db-1", [])
+	testing.expect(judge(w), "approve", set())
+	notes := policy.warn with input as w.input with data.facts as w.facts
+	{r.code | some r in notes} == {"restart.outage"}
+	testing.expect(judge(world_of(json.remove(without(["db-2", "db-3"]), ["raw"]), "db-1", [role("db-1", "")])), "approve", set())
+}
+
+test_a_replica_cluster_goes_by_readiness if {
+	following := [metrics(pod, {"in_recovery": 1, "replica_cluster": 1, "standbys": []}) | some pod, _ in steady.pods]
+	testing.expect(drain("db-2", following), "approve", set())
+	testing.expect(drain("db-1", following), "defer", {"cloudnative_pg.primary"})
+}
