@@ -206,6 +206,12 @@ test-maintain: node-tools controlplane ## kubectl assent maintain reboots three 
 	$(call say,an upgrade of real nodes)
 	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 30m ./test/realnode $(TESTFLAGS) -maintain
 
+.PHONY: test-cloudnative-pg
+test-cloudnative-pg: node-tools servers controlplane ## CloudNativePG runs a guarded Cluster and its twin on real nodes: rollout, switchover, hibernation, drains and a scale-in (needs root; it builds the operator first)
+	$(call say,CloudNativePG on real nodes)
+	@.ci/modules $(PINNED)/cloudnative-pg
+	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 60m ./test/realnode $(TESTFLAGS) -cloudnative-pg
+
 .PHONY: test-tagged
 test-tagged: integration-tools released-modules controlplane ## The other tests with the build tag integration (PACKAGES=./test/install: only these)
 	$(call say,integration tests)

@@ -8,6 +8,7 @@
 //	make test-nodes TESTFLAGS='-run TestRealNodes/etcd'
 //	make test-power-cuts # twenty power cuts of the operator's node: no eviction may pass
 //	make chaos           # 30 minutes of faults, each beside a drain, a rollout or a scale-in
+//	make test-cloudnative-pg
 //	make try-charts CHARTS=folder
 //
 // No acknowledged write may be lost, and no member on a sound node may go while another is down. A member is down while its Pod is
@@ -25,6 +26,7 @@
 //
 //   - The disks are memory, and the nodes share one kernel. So a power cut kills every process and connection, but loses no unsynced write.
 //   - The etcd image holds the control plane's etcd, under the name of the official image.
+//   - CloudNativePG's images hold its manager, built from its Go module, and the machine's PostgreSQL.
 //   - No NetworkPolicy is enforced, and no process gets a negative OOM score.
 //   - A silent node counts as unreachable after 20 s, not 50 s. DNS answers are good for 1 s, not 30 s.
 package realnode

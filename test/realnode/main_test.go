@@ -132,5 +132,10 @@ func prepareBinaries(ctx context.Context, dir string) ([]string, error) {
 	}
 	acm := filepath.Join(repository, "bin", "linux-"+runtime.GOARCH)
 	path := []string{filepath.Join(dir, "bin"), acm, filepath.Join(nodes, "bin"), control, "/usr/sbin:/usr/bin:/sbin:/bin"}
-	return []string{"PATH=" + strings.Join(path, ":"), "NODE_BINARIES=" + nodes}, nil
+	env := []string{"PATH=" + strings.Join(path, ":"), "NODE_BINARIES=" + nodes}
+	if !*withCNPG {
+		return env, nil
+	}
+	more, err := prepareCNPG(ctx)
+	return append(env, more...), err
 }

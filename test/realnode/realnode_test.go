@@ -56,6 +56,8 @@ func TestRealNodes(t *testing.T) {
 		subtests = []subtest{{"charts", f.tryCharts}}
 	case *upgrades:
 		subtests = []subtest{{"maintain", f.maintainAll}}
+	case *withCNPG:
+		subtests = []subtest{{"cloudnative_pg", f.compareCNPG}}
 	case *powerCuts > 0:
 		subtests = []subtest{{"power_cuts", f.cutPowerOften}}
 	}

@@ -74,6 +74,9 @@ func startSite(t *testing.T) *site {
 		s.charts = readCharts(t, *chartFolder)
 	}
 	writeImages(t, s.data("images"), s.charts)
+	if *withCNPG {
+		writeCNPGImages(t, s.data("images"))
+	}
 	cgroups, err := cgroupsOf(s.dir, "")
 	require.NoError(t, err)
 	for _, cgroup := range cgroups {
