@@ -24,7 +24,8 @@ import (
 // cnpgPatience ends a wait for CloudNativePG, which starts instances one after another.
 const cnpgPatience = 5 * time.Minute
 
-// cnpgCluster has one instance on each node. The probes and the shutdown are quicker than by default, and the metrics are as by default.
+// cnpgCluster has one instance on each node. It starts and stops sooner than by default, and has the default metrics.
+// On a busy machine the isolation check, which waits a second, would stop the primary.
 const cnpgCluster = `apiVersion: postgresql.cnpg.io/v1
 kind: Cluster
 metadata: {name: %s, namespace: %s}
@@ -35,7 +36,7 @@ spec:
   affinity: {podAntiAffinityType: required}
   primaryUpdateMethod: switchover
   smartShutdownTimeout: 1
-  probes: {startup: {periodSeconds: 2}, readiness: {periodSeconds: 2, failureThreshold: 5}}`
+  probes: {startup: {periodSeconds: 2}, liveness: {isolationCheck: {enabled: false}}}`
 
 // postgres is a Cluster of CloudNativePG under write load.
 type postgres struct {
@@ -71,7 +72,7 @@ func (p *postgres) startLoad(t *testing.T) {
 	store, err := load.Login{User: "app", Password: string(secret.Data["password"])}.PostgreSQL(addresses())
 	require.NoError(t, err)
 	t.Cleanup(func() { store.Close() })
-	p.writer = load.Start(t.Context(), store, addresses, 50*time.Millisecond)
+	p.writer = load.Start(t.Context(), store, addresses, 100*time.Millisecond)
 }
 
 func (p *postgres) selector() string { return "cnpg.io/podRole=instance,cnpg.io/cluster=" + p.name }
@@ -113,8 +114,11 @@ func (p *postgres) await(t *testing.T, what string, instances int, fits func(cor
 	t.Helper()
 	require.NoError(t, wait.Within(t.Context(), cnpgPatience, p.name+": "+what, func(ctx context.Context) error {
 		pods, err := p.instances(ctx)
-		if err != nil || len(pods) != instances {
-			return fmt.Errorf("%d instances, error %w", len(pods), err)
+		if err != nil {
+			return err
+		}
+		if len(pods) != instances {
+			return fmt.Errorf("%d instances", len(pods))
 		}
 		if at := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return !fits(pod) }); at >= 0 {
 			return fmt.Errorf("not yet %s, which is %s", pods[at].Name, pods[at].Status.Phase)

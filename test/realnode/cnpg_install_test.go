@@ -108,11 +108,15 @@ func addFile(t *testing.T, w *tar.Writer, name, path string) {
 	require.NoError(t, err)
 }
 
-// installCNPG applies the release's manifest. Nothing can be pulled, and a tenth of a CPU would only make the test slow.
+// installCNPG applies the release's manifest. Nothing can be pulled. On a busy machine, the CPU limit would make the operator slow,
+// and the Lease and the probes would restart it.
 func installCNPG(t *testing.T) {
 	manifest, err := os.ReadFile(os.Getenv("CNPG_MANIFEST"))
 	require.NoError(t, err)
 	create(t, strings.NewReplacer("imagePullPolicy: Always", "imagePullPolicy: Never",
-		"limits:\n            cpu: 100m\n", "limits:\n").Replace(string(manifest)))
+		"limits:\n            cpu: 100m\n", "limits:\n", "- --leader-elect\n", "- --leader-elect=false\n",
+		"livenessProbe:\n          httpGet:", "livenessProbe:\n          timeoutSeconds: 30\n          httpGet:",
+		"readinessProbe:\n          httpGet:", "readinessProbe:\n          timeoutSeconds: 30\n          httpGet:",
+	).Replace(string(manifest)))
 	kubectl(t, "rollout", "status", "deployment", "cnpg-controller-manager", "-n", "cnpg-system", "--timeout="+wait.Limit.String())
 }

@@ -65,9 +65,9 @@ func (f *fixture) compareCNPG(t *testing.T) {
 	// From here on the two have their primaries on one node, so a cordon means the same to both.
 	nodes := w.nodesWithoutPrimaryFirst(t)
 	w.alike(t, "switchover", "primary on "+nodes[0], func(t *testing.T, p *postgres) string { return switchOver(t, p, nodes[0]) })
-	w.alike(t, "hibernation", "0 pods, then 3", hibernate)
 	w.drainBesideLag(t, nodes[1], nodes[2])
 	w.drainPrimary(t, nodes[0])
+	w.alike(t, "hibernation", "0 pods, then 3", hibernate)
 	w.alike(t, "scale-in", "2 pods, 2 PVCs", scaleIn)
 	w.drainOnlyReplica(t)
 }
