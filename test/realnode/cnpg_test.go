@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -18,17 +20,6 @@ import (
 
 	"assent.dev/assent/test/wait"
 )
-
-const cnpgPolicy = `kubectl apply -f - <<END
-apiVersion: assent.dev/v1alpha1
-kind: Policy
-metadata: {name: postgres}
-spec:
-  extends: cloudnative_pg
-  targets: {matchLabels: {cnpg.io/podRole: instance}}
-  applicationLabel: cnpg.io/cluster
-  holds: [Drains]
-END`
 
 // twins are two equal Clusters on the same nodes. A Policy selects the pods of one.
 type twins struct {
@@ -74,9 +65,13 @@ func (f *fixture) compareCNPG(t *testing.T) {
 
 func (w *twins) both() []*postgres { return []*postgres{w.guarded, w.twin} }
 
-// guard applies the Policy with a token that has only edit.
+// guard runs the manual's command, with a token that has only edit.
 func (w *twins) guard(t *testing.T) {
-	apply := exec.Command("bash", "-ec", cnpgPolicy)
+	page, err := os.ReadFile(filepath.Join(root, "docs", "operators.md"))
+	require.NoError(t, err)
+	block := regexp.MustCompile("(?s)\n## CloudNativePG\n.*?```sh\n(.*?)```").FindSubmatch(page)
+	require.NotNil(t, block, "the page has no command below the heading CloudNativePG")
+	apply := exec.Command("bash", "-ec", string(block[1]))
 	apply.Env = append(os.Environ(), "KUBECONFIG="+w.editor(t, t.TempDir()))
 	t.Log(run(t, apply))
 	kubectl(t, "wait", "policies.assent.dev", "--all", "-n", teamNamespace, "--for=condition=Ready", "--timeout="+wait.Limit.String())
