@@ -22,9 +22,11 @@ import (
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/agent"
+	"assent.dev/assent/acm/internal/collect/collecttest"
 	"assent.dev/assent/acm/internal/system/redis/client"
 	"assent.dev/assent/acm/internal/system/redis/redistest"
 	"assent.dev/assent/test/child"
+	"assent.dev/assent/test/e2e/faulty"
 	"assent.dev/assent/test/wait"
 )
 
@@ -51,8 +53,8 @@ func (p *nodes) tell(i int, begins bool, needs ...agent.Need[struct{}]) {
 	require.NoError(p.t, os.Rename(file+".new", file))
 }
 
-// run starts a server and its agent.
-func (p *nodes) run(i int) {
+// run starts a server and its agent. The calls meet faults.
+func (p *nodes) run(i int, calls ...*faulty.Call) *collecttest.Faults {
 	p.Start(i)
 	log := &child.Buffer{}
 	p.logs[i] = log
@@ -62,19 +64,20 @@ func (p *nodes) run(i int) {
 	}
 	loop := agent.Loop{PodInfo: filepath.Join(p.dir, p.Pod(i)), Interval: 100 * time.Millisecond, Clock: clock.RealClock{}, Log: slog.New(slog.NewTextHandler(log, nil))}
 	o := ClusterOptions{Options: Options{Loop: loop, Pod: p.Pod(i), Server: p.server(i)}, Index: i, Peers: peers, Masters: 3, UndoAfter: time.Second}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		RunInCluster(ctx, o)
-	}()
+	faults := collecttest.NewFaults(p.t, peers, calls...)
+	if len(calls) > 0 {
+		o.Secrets.Folder = faults.Secrets()
+	}
 	p.t.Cleanup(func() {
-		cancel()
-		<-done
 		if p.t.Failed() {
 			p.t.Logf("agent of %s:\n%s", p.Pod(i), log)
 		}
 	})
+	faults.Beside(func(ctx context.Context) error {
+		RunInCluster(ctx, o)
+		return nil
+	})
+	return faults
 }
 
 // view is how the node sees the cluster; nil when it does not say.

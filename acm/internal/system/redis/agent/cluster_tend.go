@@ -27,6 +27,8 @@ func (a *clusterAgent) tend(ctx context.Context) (did string, err error) {
 		return a.meet(ctx, v)
 	case idle:
 		return a.follow(ctx, v)
+	case a.forgotten(ctx, v):
+		return a.meetAgain(ctx, v)
 	}
 	if did, err = a.forget(ctx, v); did == "" {
 		return a.spread(ctx, v)
@@ -73,6 +75,28 @@ func (a *clusterAgent) meet(ctx context.Context, v *client.View) (string, error)
 		return "", errors.Join(failed...)
 	}
 	return "meets other nodes", errors.Join(failed...)
+}
+
+// forgotten says whether the node's master does not know it, as after a removal that stopped before the reset. The node itself
+// notices nothing: Redis answers the PING of any node, and takes one in only on its MEET (cluster specification, "Node handshake").
+func (a *clusterAgent) forgotten(ctx context.Context, v *client.View) bool {
+	master := v.Node(v.Self.Master)
+	if master == nil || !master.Linked {
+		return false
+	}
+	m, err := a.look(ctx, master.Address)
+	return err == nil && m.View.Self.ID == master.ID && m.View.Node(v.Self.ID) == nil
+}
+
+// meetAgain introduces the node to each that it knows. Gossip is slower: CLUSTER FORGET bans a node from it for a minute.
+func (a *clusterAgent) meetAgain(ctx context.Context, v *client.View) (string, error) {
+	var failed []error
+	for _, n := range v.Nodes {
+		if ip, port, err := net.SplitHostPort(n.Address); err == nil && n != v.Self && n.Linked {
+			failed = append(failed, a.tell(ctx, a.o.Server, "CLUSTER", "MEET", ip, port))
+		}
+	}
+	return "meets the other nodes again, since its master has forgotten it", errors.Join(failed...)
 }
 
 // follow makes the node a replica. A master is asked how many each has: the node itself has just come and does not know

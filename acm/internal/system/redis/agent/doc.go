@@ -23,6 +23,7 @@
 // Redis forms no cluster by itself, so the agent also keeps its node in the cluster:
 //
 //   - A node that takes no requests meets all other pods, since their addresses may have changed.
+//   - A replica that its master has forgotten meets all nodes again.
 //   - While the application begins, the first nodes share out the slots. No node does so later: an empty disk is no beginning.
 //   - A node without slots follows the master with the fewest replicas. A spare replica moves to a master that has none.
 //   - A dead node without slots is forgotten once another node has its host name: the pod is back with an empty disk.
