@@ -256,15 +256,14 @@ func (o Options) beginning(ctx context.Context, own client.Position) ([]string, 
 // leave. A restored backup has no such file, and is not refused.
 func allowBootstrap(file string, own client.Position) error {
 	text := fmt.Sprintf("# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   -1\nsafe_to_bootstrap: 1\n", own.UUID)
-	info, err := os.Stat(file)
+	_, err := os.Stat(file)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("allowing the member to begin the cluster: %w", err)
+	if err == nil {
+		err = agent.ReplaceFile(file, text) // an empty file would count as no data
 	}
-	// Written in place: it keeps its owner.
-	if err := os.WriteFile(file, []byte(text), info.Mode()); err != nil {
+	if err != nil {
 		return fmt.Errorf("allowing the member to begin the cluster: %w", err)
 	}
 	return nil

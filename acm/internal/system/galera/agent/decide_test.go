@@ -137,6 +137,19 @@ func TestCommandsSayWhereToStartFrom(t *testing.T) {
 	require.NoError(t, err, "a backup was restored")
 }
 
+// An empty grastate.dat counts as no data, so a member with fewer rows would begin the cluster. A second name of the file shows
+// whether it was written in place.
+func TestAllowBootstrapNeverLeavesTheStateHalfWritten(t *testing.T) {
+	const was = "uuid: " + history + "\nseqno: 138\nsafe_to_bootstrap: 0\n"
+	state := filepath.Join(t.TempDir(), stateFile)
+	require.NoError(t, os.WriteFile(state, []byte(was), 0o640))
+	require.NoError(t, os.Link(state, state+".link"))
+	require.NoError(t, allowBootstrap(state, *at(148)))
+	text, err := os.ReadFile(state + ".link")
+	require.NoError(t, err)
+	require.Equal(t, was, string(text))
+}
+
 // What MariaDB 10.11 leaves behind, and what it says when it is started with --wsrep-recover.
 func TestHowFarTheDataIsTheServerTellsUnlessGaleraHasGivenItUp(t *testing.T) {
 	const recovered = `echo "[Note] WSREP: Recovered position: ` + history + `:148" >&2`

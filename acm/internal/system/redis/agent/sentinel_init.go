@@ -201,8 +201,5 @@ func (o *InitOptions) sentinel(learned []string, host, port string) []string {
 }
 
 func writeLines(file string, lines []string) error {
-	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
-		return fmt.Errorf("writing %s: %w", file, err)
-	}
-	return nil
+	return agent.ReplaceFile(file, strings.Join(lines, "\n")+"\n")
 }

@@ -44,6 +44,27 @@ func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
 	}
 }
 
+// An empty redis.conf would start a replica as master. A second name of a file shows whether it was written in place.
+func TestInitNeverLeavesAFileHalfWritten(t *testing.T) {
+	o := InitOptions{Host: "redis-1", First: "redis-0", Index: 1, Voters: 3, Dir: t.TempDir()}
+	require.NoError(t, o.write("redis-0:6379", "redis-1:6379"))
+	was := map[string][]byte{}
+	for _, name := range []string{serverFile, sentinelFile} {
+		file := filepath.Join(o.Dir, name)
+		require.NoError(t, os.Link(file, file+".link"))
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		was[file+".link"] = text
+	}
+	o.Settings = []string{"sentinel down-after-milliseconds redis 5000"}
+	require.NoError(t, o.write("redis-2:6379", "redis-1:6379"))
+	for link, want := range was {
+		text, err := os.ReadFile(link)
+		require.NoError(t, err)
+		require.Equal(t, string(want), string(text))
+	}
+}
+
 func TestSentinelsKeepWhatTheyLearnedAndSettingsHold(t *testing.T) {
 	o := InitOptions{
 		Host: "redis-1", First: "redis-0", Index: 1, Voters: 3, Dir: t.TempDir(), Settings: []string{"sentinel down-after-milliseconds redis 5000"},

@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReplaceFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "state")
+	is := func(t *testing.T, want string, mode os.FileMode) {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Equal(t, want, string(text))
+		info, err := os.Stat(file)
+		require.NoError(t, err)
+		require.Equal(t, mode, info.Mode())
+	}
+	t.Run("a new file is private", func(t *testing.T) {
+		require.NoError(t, ReplaceFile(file, "first"))
+		is(t, "first", 0o600)
+	})
+	t.Run("the mode stays, after a try that was cut off", func(t *testing.T) {
+		require.NoError(t, os.Chmod(file, 0o660))
+		require.NoError(t, os.WriteFile(file+".new", []byte("a longer text"), 0o600))
+		require.NoError(t, ReplaceFile(file, "second"))
+		is(t, "second", 0o660)
+	})
+	t.Run("a failure changes nothing", func(t *testing.T) {
+		require.NoError(t, os.Mkdir(file+".new", 0o700))
+		require.Error(t, ReplaceFile(file, "third"))
+		is(t, "second", 0o660)
+	})
+}
