@@ -24,6 +24,8 @@ const (
 	// askAfter is how long a server waits before it asks to begin the group, and between two tries. Peers that start
 	// with it have answered by then.
 	askAfter = 10 * time.Second
+
+	bootstrapOff = "SET GLOBAL group_replication_bootstrap_group = OFF"
 )
 
 // Options of an agent.
@@ -118,6 +120,9 @@ func (m *member) tend(ctx context.Context, _ []agent.Need[struct{}]) (string, er
 		return "", err
 	case own.Own().State == client.Failed:
 		return "left the group after an error", m.change(ctx, "STOP GROUP_REPLICATION")
+	case own.Own().Votes() && own.Bootstraps:
+		// The last call of start has failed. A START by hand would begin a second group (MySQL's manual, "Bootstrapping the Group").
+		return "turned the bootstrap switch off", m.change(ctx, bootstrapOff)
 	case own.Own().Primary && own.Own().State == client.Online && len(own.Position()) == 0:
 		// Beginning a group is no transaction since MySQL 8.3. Without one, an outage would look like a loss of all data.
 		return "wrote the group's first transaction", m.change(ctx, "FLUSH OPTIMIZER_COSTS")
@@ -185,5 +190,5 @@ func (m *member) start(ctx context.Context, bootstrap bool, peers map[string]pee
 	}
 	// With this login the server fetches from another member what it lacks.
 	err = m.change(ctx, "START GROUP_REPLICATION USER = ?, PASSWORD = ?", user, password)
-	return errors.Join(err, m.change(ctx, "SET GLOBAL group_replication_bootstrap_group = OFF"))
+	return errors.Join(err, m.change(ctx, bootstrapOff))
 }

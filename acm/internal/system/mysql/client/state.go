@@ -26,6 +26,8 @@ type State struct {
 	// GroupAddress is where other members reach it.
 	GroupAddress  string `json:"group_address"`
 	SinglePrimary bool   `json:"single_primary"`
+	// Bootstraps says that START GROUP_REPLICATION would begin a new group. Only the agent reads it.
+	Bootstraps bool `json:"-"`
 	// Transactions are those executed, and those that the group agreed on and that wait in the relay log. Both count
 	// (MySQL's manual, "Restarting a Group").
 	Transactions string `json:"transactions"`
@@ -100,8 +102,8 @@ func read(ctx context.Context, db *sql.DB) (*State, error) {
 	}
 	s := &State{Members: members}
 	err = db.QueryRowContext(ctx, `SELECT @@server_uuid, @@server_id, COALESCE(@@group_replication_local_address, ''), @@group_replication_single_primary_mode,
-		CONCAT_WS(',', @@global.gtid_executed, (SELECT received_transaction_set FROM performance_schema.replication_connection_status
-		WHERE channel_name = 'group_replication_applier'))`).Scan(&s.UUID, &s.ServerID, &s.GroupAddress, &s.SinglePrimary, &s.Transactions)
+		@@group_replication_bootstrap_group, CONCAT_WS(',', @@global.gtid_executed, (SELECT received_transaction_set FROM performance_schema.replication_connection_status
+		WHERE channel_name = 'group_replication_applier'))`).Scan(&s.UUID, &s.ServerID, &s.GroupAddress, &s.SinglePrimary, &s.Bootstraps, &s.Transactions)
 	if err == nil {
 		_, err = ParsePosition(s.Transactions)
 	}
