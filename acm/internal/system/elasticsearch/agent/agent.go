@@ -119,6 +119,7 @@ func (n *node) tidy(ctx context.Context, needs []agent.Need[struct{}]) (string, 
 
 // include takes back the exclusion of a noted node.
 func (n *node) include(ctx context.Context, s *client.Settings, id string) (string, error) {
+	n.registered = false // the need may return before the exclusion is taken back
 	if err := n.shutdown(ctx, http.MethodDelete, id, nil); err != nil {
 		return "", err
 	}

@@ -26,6 +26,8 @@ type cluster struct {
 	// members are the IDs of the nodes. The agent's own is "own", called es-3.
 	members   []string
 	shutdowns map[string]string
+	// refuses changes of the settings.
+	refuses bool
 }
 
 func (c *cluster) handler(t *testing.T) http.Handler {
@@ -42,7 +44,11 @@ func (c *cluster) handler(t *testing.T) http.Handler {
 	mux.HandleFunc("GET /_cluster/settings", func(w http.ResponseWriter, _ *http.Request) {
 		check(json.NewEncoder(w).Encode(c.Settings))
 	})
-	mux.HandleFunc("PUT /_cluster/settings", func(_ http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("PUT /_cluster/settings", func(w http.ResponseWriter, r *http.Request) {
+		if c.refuses {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
 		check(json.NewDecoder(r.Body).Decode(&c.Settings))
 		for _, layer := range []map[string]any{c.Persistent, c.Transient} {
 			maps.DeleteFunc(layer, func(_ string, value any) bool { return value == nil })
@@ -80,9 +86,21 @@ func start(t *testing.T, c *cluster) func(leaves bool) {
 				}
 			}
 			_, err := n.tidy(t.Context(), needs)
-			require.NoError(t, err)
+			require.Equal(t, c.refuses, err != nil, "%v", err)
 		}
 	}
+}
+
+func TestANodeIsRegisteredAgainAfterHalfAnUndo(t *testing.T) {
+	c := &cluster{members: []string{"own"}}
+	rounds := start(t, c)
+	rounds(true)
+	c.refuses = true
+	rounds(false)
+	require.Empty(t, c.shutdowns)
+	c.refuses = false
+	rounds(true)
+	require.Equal(t, map[string]string{"own": "remove"}, c.shutdowns)
 }
 
 func TestALeavingNodeIsExcludedAndRegisteredUntilThatIsCalledOff(t *testing.T) {
