@@ -219,10 +219,10 @@ type ConnectionTLS struct {
 // Conditions of a Policy.
 const (
 	// PolicyReady on a Policy: True (`InForce`) when the current rules decide. False when they are refused (`LastGoodDecides`,
-	// `NothingDecides`). Unknown until the ACM has checked them (`Loading`, `NoAnswer`).
+	// `NothingDecides`). Unknown until the ACM has checked them (`Loading`, `NoAnswer`, `Unsupported`).
 	PolicyReady = "Ready"
 	// PolicyMembersVisible on a Policy: True (`Visible`) when the ACM sees every member of every set. Else False (`NotVisible`), or
-	// Unknown (`NoSets`, `NoneAsked`, `PodsMissing`, `Loading`, `NoAnswer`).
+	// Unknown (`NoSets`, `NoneAsked`, `PodsMissing`, `Loading`, `NoAnswer`, `Unsupported`).
 	PolicyMembersVisible = "MembersVisible"
 )
 

@@ -60,14 +60,16 @@ func (p Policies) Check(ctx context.Context, object *v1alpha1.Policy) (problems,
 // Report asks how a Policy stands, and whether the members of the sets can be seen.
 func (p Policies) Report(ctx context.Context, object *v1alpha1.Policy, sets map[string]string) policy.Report {
 	var r *acmv1.GetPolicyResponse
+	var unsupported bool
 	silent := p.call(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) (err error) {
 		r, err = acm.GetPolicy(ctx, &acmv1.GetPolicyRequest{
 			Cluster: p.Cluster, Namespace: object.Namespace, Name: object.Name, Sets: sets, StoredDigest: policy.StoredDigest(object),
 		})
+		unsupported = status.Code(err) == codes.Unimplemented
 		return err
 	})
 	report := policy.Report{
-		Silent: silent, Current: r.GetUid() == string(object.UID) && r.GetGeneration() == object.Generation,
+		Silent: silent, Unsupported: unsupported, Current: r.GetUid() == string(object.UID) && r.GetGeneration() == object.Generation,
 		Revision: acmv1.CutBundleError(r.GetRevision()), Problem: acmv1.CutBundleError(r.GetProblem()), Floor: acmv1.CutBundleError(r.GetFloor()),
 		Members: map[string][]v1alpha1.PolicyMember{}, LastGood: r.GetLastGood(), LastGoodDigest: r.GetLastGoodDigest(),
 	}

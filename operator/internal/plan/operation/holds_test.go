@@ -81,9 +81,10 @@ func TestNothingIsAskedUntilTheACMHasSeenANewPolicy(t *testing.T) {
 		report policy.Report
 		asked  bool
 	}{
-		"it is loading":      {policy.Report{}, false},
-		"it has loaded":      {policy.Report{Current: true}, true},
-		"it gives no report": {policy.Report{Silent: "unimplemented"}, true},
+		"it is loading":        {policy.Report{}, false},
+		"it has loaded":        {policy.Report{Current: true}, true},
+		"its report fails":     {policy.Report{Silent: "cannot be reached"}, false},
+		"it reads no Policies": {policy.Report{Silent: "unimplemented", Unsupported: true}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := app().set("db", 2, "r2").running("db", "r1", 0, 1)

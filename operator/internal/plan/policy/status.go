@@ -21,8 +21,10 @@ const maxMembers = 16
 
 // Report is what an ACM says of a Policy.
 type Report struct {
-	// Silent says why the ACM has not answered. All else is empty then.
+	// Silent says why the ACM has not answered. All but Unsupported is empty then.
 	Silent string
+	// Unsupported says that the ACM reads no Policies, as an earlier release.
+	Unsupported bool
 	// Current says that it has tried this generation.
 	Current                  bool
 	Revision, Problem, Floor string
@@ -67,12 +69,13 @@ func StoredDigest(p *v1alpha1.Policy) string {
 	return strings.TrimPrefix(p.Status.LastGood, StoredName(p, ""))
 }
 
-const reasonNoAnswer = "NoAnswer"
+const reasonUnsupported = "Unsupported"
 
-// Unseen says whether the ACM may not know of a new Policy yet. One that gives no report may never do so, as an earlier release.
+// Unseen says whether the ACM may not know of a new Policy yet. A failed report changes nothing about that.
+// Only an ACM that reads no Policies is not waited for.
 func Unseen(p *v1alpha1.Policy) bool {
 	ready := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.PolicyReady)
-	return p.Status.ObservedGeneration == 0 && (ready == nil || ready.Reason != reasonNoAnswer)
+	return p.Status.ObservedGeneration == 0 && (ready == nil || ready.Reason != reasonUnsupported)
 }
 
 // Status is the Policy's after a report. Without news the last known revision, floor and members stay.
@@ -85,8 +88,11 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	}
 	if !r.Current {
 		reason := "Loading"
-		if r.Silent != "" {
-			reason = reasonNoAnswer
+		switch {
+		case r.Unsupported:
+			reason = reasonUnsupported
+		case r.Silent != "":
+			reason = "NoAnswer"
 		}
 		for _, kind := range []string{v1alpha1.PolicyReady, v1alpha1.PolicyMembersVisible} {
 			set(kind, metav1.ConditionUnknown, reason, cmp.Or(r.Silent, "the ACM is loading the rules"))
