@@ -2,6 +2,7 @@ package team
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -118,12 +119,16 @@ func (r *Registry) signed(content *bundle.Content, added int) error {
 	return nil
 }
 
+var errLoading = errors.New("is still being loaded")
+
 // extended finds a bundle of the cluster. One that is there and does not load is no mistake of the team.
 func (r *Registry) extended(name string) (*bundle.Loaded, error) {
 	loaded, status := r.o.Bundles.LastGood(name)
 	switch {
 	case loaded != nil:
 		return loaded, nil
+	case status.Policy != "" && len(status.Problems) == 0:
+		return nil, fmt.Errorf("spec.extends: bundle %s %w", name, errLoading)
 	case status.Policy != "":
 		return nil, fmt.Errorf("spec.extends: bundle %s is not in force yet", name)
 	}

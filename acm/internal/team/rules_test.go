@@ -1,6 +1,7 @@
 package team
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,9 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/bundle/bundletest"
+	"assent.dev/assent/acm/internal/evaluator"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/wait"
 )
@@ -61,6 +65,37 @@ func TestModeAndConnectionWaitForNoRules(t *testing.T) {
 
 	<-loading
 	wait.For(t, "the new rules", func() bool { return u.decide("orders") == "approve" })
+}
+
+func TestAPolicyIsLoadingWhileItsBundleIs(t *testing.T) {
+	u, dir, built := newTenant(t, ""), t.TempDir(), make(chan struct{})
+	u.stop()
+	o, gate := cluster.Options, cluster.Gate
+	gate.Build = func(ctx context.Context, b *bundle.Bundle) (evaluator.Policy, error) {
+		select {
+		case <-built:
+		case <-ctx.Done():
+		}
+		return o.Gate.Build(ctx, b)
+	}
+	o.Bundles = bundle.NewManager(bundle.Options{Dir: dir, Gate: gate, Clock: clock.RealClock{}})
+	require.NoError(t, o.Bundles.Scan(t.Context(), false))
+	bundletest.Write(t, dir, "slow", bundleSaying("slow", "platform.slow"))
+	scanned := make(chan error, 1)
+	go func() { scanned <- o.Bundles.Scan(t.Context(), false) }()
+	wait.For(t, "the bundle to be found", func() bool { return len(o.Bundles.Statuses()) == 1 })
+	u.start(o)
+
+	u.apply("{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: orders}, spec: {extends: slow}}")
+	wait.For(t, "the Policy to be seen", func() bool { return u.Object(u.ns, "orders") != nil })
+	_, err := u.namespace(u.ns).policies["orders"].try(t.Context(), u.Object(u.ns, "orders"))
+	require.Error(t, err)
+	require.Empty(t, u.report(nil).GetProblem())
+	require.Zero(t, u.report(nil).GetGeneration())
+
+	close(built)
+	require.NoError(t, <-scanned)
+	u.decides("defer platform.slow")
 }
 
 func TestFloor(t *testing.T) {

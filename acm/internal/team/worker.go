@@ -3,6 +3,7 @@ package team
 import (
 	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"sync/atomic"
 	"time"
@@ -100,7 +101,10 @@ func (w *worker) try(ctx context.Context, p *v1alpha1.Policy) (changes func(cont
 	}
 	if err != nil && ctx.Err() == nil {
 		w.restore(ctx, p)
-		w.publish(p, nil, err)
+		// Rules are not tried until the bundle that they extend is loaded. Steps wait for that, which they must not in Observe mode.
+		if !errors.Is(err, errLoading) || p.Spec.Mode == v1alpha1.PolicyObserve {
+			w.publish(p, nil, err)
+		}
 	}
 	return changes, err
 }
