@@ -6,10 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"net"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/test/e2e/load"
 )
@@ -26,6 +30,35 @@ type copies struct {
 	// leader is the member that last became primary.
 	leader           string
 	failovers, least int
+	// primaryLost is when a primary last stopped being one. kept are the members that were current then, and have answered since.
+	primaryLost time.Time
+	kept        map[string]bool
+	samples     samples
+}
+
+// sample is the number of current copies at one moment.
+type sample struct {
+	current int
+	// withoutWrites is what that number would be, had nobody written since the primary was lost.
+	withoutWrites    int
+	sincePrimaryLost time.Duration
+}
+
+type samples []sample
+
+// least compares runs whose writes resume at different times after a failover. While nobody can write, a replica that follows
+// no primary misses nothing, and counts as current. So a run whose writes resume later cannot show a replica that is slow to
+// follow. For that blind time, each run is judged as if nobody had written. A member that is down, or was behind, never counts.
+func (all samples) least(blind time.Duration) int {
+	least := math.MaxInt
+	for _, s := range all {
+		if s.sincePrimaryLost < blind {
+			least = min(least, s.withoutWrites)
+		} else {
+			least = min(least, s.current)
+		}
+	}
+	return least
 }
 
 func (r *trial) watchCopies(t *testing.T, writer *load.Writer) *copies {
@@ -79,7 +112,7 @@ func (r *trial) watchMember(t *testing.T, pod string, writer *load.Writer, c *co
 				hangUp()
 			}
 		}
-		if c.note(pod, primary, has) {
+		if c.note(time.Now(), pod, m != nil, primary, has) {
 			r.recorder.Say("%s: primary %t, current %t", pod, primary, has)
 		}
 	})
@@ -104,7 +137,7 @@ func (r *trial) slowDown(t *testing.T, pod string) {
 	})
 }
 
-func (c *copies) note(pod string, primary, current bool) (changed bool) {
+func (c *copies) note(now time.Time, pod string, answers, primary, current bool) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if primary && !c.leading[pod] && c.leader != pod {
@@ -112,8 +145,20 @@ func (c *copies) note(pod string, primary, current bool) (changed bool) {
 		c.failovers++
 	}
 	changed = c.leading[pod] != primary || c.current[pod] != current
+	if c.leading[pod] && !primary {
+		c.primaryLost, c.kept = now, maps.Clone(c.current)
+	}
+	if !answers {
+		delete(c.kept, pod)
+	}
 	c.leading[pod], c.current[pod] = primary, current
-	c.least = min(c.least, count(c.current))
+	s := sample{current: count(c.current), sincePrimaryLost: now.Sub(c.primaryLost)}
+	for member, is := range c.current {
+		if is || c.kept[member] {
+			s.withoutWrites++
+		}
+	}
+	c.least, c.samples = min(c.least, s.current), append(c.samples, s)
 	return changed
 }
 
@@ -130,7 +175,7 @@ func count(members map[string]bool) (n int) {
 func (c *copies) begin() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.failovers, c.least = 0, count(c.current)
+	c.failovers, c.least, c.samples = 0, count(c.current), nil
 }
 
 func (c *copies) whole(context.Context) error {
@@ -153,13 +198,43 @@ func (c *copies) primary() string {
 	return c.leader
 }
 
-func (c *copies) result() (failovers, least int) {
+func (c *copies) result() (failovers, least int, all samples) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.failovers, c.least
+	return c.failovers, c.least, c.samples
 }
 
 func (c *copies) String() string {
-	failovers, least := c.result()
+	failovers, least, _ := c.result()
 	return fmt.Sprintf("%d failovers, at least %d current copies", failovers, least)
+}
+
+func TestLeastCopies(t *testing.T) {
+	type event struct {
+		second                    time.Duration
+		pod                       string
+		answers, primary, current bool
+	}
+	failover := []event{{0, "a", true, true, true}, {0, "b", true, false, true}, {0, "c", true, false, true}, {60, "a", false, false, false}, {62, "b", true, true, true}}
+	for name, c := range map[string]struct {
+		then event
+		want int
+	}{
+		"a replica has not followed within the blind time": {event{64, "c", true, false, false}, 2},
+		"it has not followed after that":                   {event{67, "c", true, false, false}, 1},
+		"it is down within the blind time":                 {event{64, "c", false, false, false}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			seen := &copies{current: map[string]bool{}, leading: map[string]bool{}}
+			for i, e := range append(failover, c.then) {
+				if i == 3 {
+					seen.begin()
+				}
+				seen.note(time.Unix(0, 0).Add(e.second*time.Second), e.pod, e.answers, e.primary, e.current)
+			}
+			_, least, all := seen.result()
+			require.Equal(t, 1, least)
+			require.Equal(t, c.want, all.least(6*time.Second))
+		})
+	}
 }

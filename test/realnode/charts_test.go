@@ -51,6 +51,7 @@ type trial struct {
 type outcome struct {
 	load.Report
 	failovers, leastCopies int
+	samples                samples
 	took                   time.Duration
 }
 
@@ -75,6 +76,7 @@ func (f *fixture) tryCharts(t *testing.T) {
 			}
 		}
 	})
+	var compared []string
 	fmt.Fprint(t.Output(), "\nEach cell is plain / labeled.\n\n"+
 		"| chart | catching up | lost writes | seconds without writes | failovers | least current copies | seconds in all |\n|---|---|---|---|---|---|---|\n")
 	for _, c := range f.charts {
@@ -87,11 +89,15 @@ func (f *fixture) tryCharts(t *testing.T) {
 			fmt.Fprintf(t.Output(), "| %s | %s | %d / %d | %.0f / %.0f | %d / %d | %d / %d | %.0f / %.0f |\n", c.name, speed,
 				len(plain.Lost), len(labeled.Lost), plain.Outage.Seconds(), labeled.Outage.Seconds(), plain.failovers, labeled.failovers,
 				plain.leastCopies, labeled.leastCopies, plain.took.Seconds(), labeled.took.Seconds())
-			if len(labeled.Lost) > 0 || labeled.leastCopies < plain.leastCopies { // the other rows are still worth reading
+			blind := max(plain.LongestGap, labeled.LongestGap) + currentWithin
+			without, with := plain.samples.least(blind), labeled.samples.least(blind)
+			compared = append(compared, fmt.Sprintf("%s, %s: %d / %d copies, as if nobody wrote for %.1f s after the loss of a primary", c.name, speed, without, with, blind.Seconds()))
+			if len(labeled.Lost) > 0 || with < without { // the other rows are still worth reading
 				t.Errorf("%s, %s: the label has lost writes, or has left fewer current copies", c.name, speed)
 			}
 		}
 	}
+	fmt.Fprintf(t.Output(), "\n%s\n", strings.Join(compared, "\n"))
 }
 
 // run restarts all pods, and then evicts a replica and the primary, as the drains of two nodes would.
@@ -118,7 +124,7 @@ func (r *trial) run(t *testing.T) outcome {
 	r.await(t, "all members to have the writes", copies.whole)
 
 	o := outcome{took: time.Since(begun)}
-	o.failovers, o.leastCopies = copies.result()
+	o.failovers, o.leastCopies, o.samples = copies.result()
 	var err error
 	o.Report, err = writer.Finish(t.Context())
 	require.NoError(t, err)
