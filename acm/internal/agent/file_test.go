@@ -3,6 +3,7 @@ package agent
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,6 +28,16 @@ func TestReplaceFile(t *testing.T) {
 		require.NoError(t, os.WriteFile(file+".new", []byte("a longer text"), 0o600))
 		require.NoError(t, ReplaceFile(file, "second"))
 		is(t, "second", 0o660)
+	})
+	t.Run("the owner stays", func(t *testing.T) {
+		const nobody = 65534
+		if os.Chown(file, nobody, nobody) != nil {
+			t.Skip("only root can give a file away")
+		}
+		require.NoError(t, ReplaceFile(file, "second"))
+		info, err := os.Stat(file)
+		require.NoError(t, err)
+		require.EqualValues(t, nobody, info.Sys().(*syscall.Stat_t).Uid)
 	})
 	t.Run("a failure changes nothing", func(t *testing.T) {
 		require.NoError(t, os.Mkdir(file+".new", 0o700))
