@@ -3,6 +3,7 @@
 package realnode
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -170,6 +171,19 @@ func (p *postgres) drain(node string, timeout time.Duration) *exec.Cmd {
 	return exec.Command("kubectl", "drain", node, "--pod-selector="+p.selector(), "--delete-emptydir-data", "--timeout="+timeout.String())
 }
 
+// drainFully begins again if the webhook is late, since that ends kubectl drain with an error.
+func (p *postgres) drainFully(t *testing.T, node string) (said string) {
+	err := wait.Within(t.Context(), cnpgPatience, "the drain of "+node, func(context.Context) error {
+		out, err := p.drain(node, cnpgPatience).CombinedOutput()
+		if said += string(out); strings.Contains(string(out), "did not answer") {
+			return err
+		}
+		return wait.Final(err)
+	})
+	require.NoError(t, err, said)
+	return said
+}
+
 // reopen lets the drained instances return to their local volumes.
 func (w *twins) reopen(t *testing.T, node string, instances int) {
 	kubectl(t, "uncordon", node)
@@ -193,7 +207,7 @@ func (w *twins) drainBesideLag(t *testing.T, lagging, drained string) {
 	outcomes := w.part(t, "drain beside a lagging replica", func(t *testing.T, p *postgres) string {
 		pod := p.on(t, drained)
 		if p == w.twin {
-			run(t, p.drain(drained, cnpgPatience))
+			p.drainFully(t, drained)
 			return "evicted during the lag"
 		}
 		// Longer than the metrics are cached, so that the hold outlasts a refresh.
@@ -204,7 +218,7 @@ func (w *twins) drainBesideLag(t *testing.T, lagging, drained string) {
 		require.Equal(t, pod.UID, held.UID)
 		require.Nil(t, held.DeletionTimestamp)
 		p.sql(t, p.on(t, lagging).Name, "SELECT pg_wal_replay_resume()")
-		run(t, p.drain(drained, cnpgPatience))
+		p.drainFully(t, drained)
 		return "held, evicted after the lag"
 	})
 	t.Logf("guarded: %s; twin: %s", outcomes[0], outcomes[1])
@@ -217,9 +231,15 @@ func (w *twins) drainPrimary(t *testing.T, node string) {
 	w.alike(t, "drain of the primary", "switched over, then evicted", func(t *testing.T, p *postgres) string {
 		former := p.withRole(t, "primary")
 		require.Equal(t, node, former.Spec.NodeName)
-		lines := strings.Split(run(t, p.drain(node, cnpgPatience)), "\n")
+		lines := strings.Split(p.drainFully(t, node), "\n")
 		t.Log(strings.Join(slices.Compact(slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "evicting") })), "\n"))
-		require.NotEqual(t, former.Name, p.withRole(t, "primary").Name)
+		// The operator's PDB lets the former primary go before its successor has the label.
+		wait.For(t, "another primary", func() bool {
+			pods, err := p.instances(t.Context())
+			return err == nil && slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
+				return pod.Name != former.Name && pod.Labels["cnpg.io/instanceRole"] == "primary"
+			})
+		})
 		events := kubectl(t, "get", "events", "-n", p.namespace, "--field-selector=involvedObject.kind=Cluster")
 		require.Contains(t, events, "unschedulable node "+node)
 		require.NotContains(t, events, "FailingOver")
@@ -230,6 +250,6 @@ func (w *twins) drainPrimary(t *testing.T, node string) {
 
 // drainOnlyReplica concerns only the guarded Cluster, since the twin's primary may be on that node. The replica has no other to wait for.
 func (w *twins) drainOnlyReplica(t *testing.T) {
-	run(t, w.guarded.drain(w.guarded.withRole(t, "replica").Spec.NodeName, cnpgPatience))
+	w.guarded.drainFully(t, w.guarded.withRole(t, "replica").Spec.NodeName)
 	require.Empty(t, w.guarded.checkWrites(t).Lost)
 }
