@@ -8,7 +8,7 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# Three instances, of which db-1 is the primary.
+# Three instances, of which db-1 is the primary. These facts are written in the form of a recording, and are none.
 steady := testing.recorded(data.apps.cloudnative_pg_test.recorded.steady)
 
 world_of(base, pod, changes) := testing.world(object.union_n(array.concat(

@@ -83,6 +83,10 @@ func (u *onCall) triesLabelsOfBundles() {
 		text, err := os.ReadFile(page)
 		require.NoError(u, err)
 		blocks := commandOrOutput.FindAllStringSubmatch(string(text), -1)
+		if filepath.Base(filepath.Dir(page)) == "cloudnative-pg" { // it has no StatefulSet to label, and test/realnode applies its Policy
+			require.Empty(u, blocks, page)
+			continue
+		}
 		require.Len(u, blocks, 1, page)
 		u.does(blocks[0][1]+" --dry-run=server", done, "db labeled")
 	}
