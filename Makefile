@@ -78,7 +78,7 @@ slowest_first = $(if $(1),$(filter $(1),$(SLOWEST)) $(1),$(SLOWEST) ./...)
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 # What test-all runs: the tiers, and every long target that a document cites as proof.
-ALL = test verify test-integration test-systems e2e test-label-alone test-untidy test-faults race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators $(call unless_off,chaos test-power-cuts test-maintain) test-seeds test-released test-release test-oldest test-next \
+ALL = test verify test-integration test-systems e2e test-label-alone test-untidy test-faults race soak soak-teams test-limits fuzz mutate simulate test-twins test-neighbors test-operators $(call unless_off,chaos test-power-cuts test-maintain test-cloudnative-pg) test-seeds test-released test-release test-oldest test-next \
 	demo tour bench-acm bench-rest bench-evaluation bench-facts bench-planning bench-rollout bench-upgrade bench-labeled bench-fleet bench-failover $(if $(CHARTS),try-charts)
 # REAL_NODES=off is for a machine without cgroups v1.
 unless_off = $(if $(filter off,$(REAL_NODES)),,$(1))

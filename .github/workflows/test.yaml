@@ -63,4 +63,4 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: make test-nodes
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: make --keep-going chaos test-power-cuts test-maintain
+        run: make --keep-going chaos test-power-cuts test-maintain test-cloudnative-pg

@@ -24,8 +24,8 @@ type imitation struct {
 
 const imitated = "labels: {kind: db, cluster: orders}, "
 
-// sets starts StatefulSets under the owner, whose pods only a delete updates.
-func sets(owner string, replicas map[string]int) func(*tenant) func(string) {
+// underOwner starts StatefulSets under the owner, whose pods only a delete updates.
+func underOwner(owner string, replicas map[string]int) func(*tenant) func(string) {
 	return func(u *tenant) func(string) {
 		metadata := imitated + u.owner(owner, "{}")
 		for name, n := range replicas {
@@ -50,11 +50,11 @@ var imitations = map[string]imitation{
 		return create
 	}},
 	// Its rolling upgrade has a StatefulSet for each nodeSet.
-	"ECK": {start: sets("elasticsearch.k8s.elastic.co Elasticsearch orders", map[string]int{"orders-es-data": 2, "orders-es-master": 1}), exact: true},
+	"ECK": {start: underOwner("elasticsearch.k8s.elastic.co Elasticsearch orders", map[string]int{"orders-es-data": 2, "orders-es-master": 1}), exact: true},
 	// rolloutInstances has a StatefulSet for each instance.
-	"Crunchy": {start: sets("postgres-operator.crunchydata.com PostgresCluster orders", map[string]int{"orders-a-x1": 1, "orders-a-x2": 1, "orders-a-x3": 1}), exact: true},
+	"Crunchy": {start: underOwner("postgres-operator.crunchydata.com PostgresCluster orders", map[string]int{"orders-a-x1": 1, "orders-a-x2": 1, "orders-a-x3": 1}), exact: true},
 	// In a version change, the versionhook in each pod deletes that pod.
-	"MongoDB's community operator": {start: sets("mongodbcommunity.mongodb.com MongoDBCommunity orders", map[string]int{"orders": 3}), itself: true},
+	"MongoDB's community operator": {start: underOwner("mongodbcommunity.mongodb.com MongoDBCommunity orders", map[string]int{"orders": 3}), itself: true},
 }
 
 const threeReady = `(?m)(^pod \S+ v1 ready\n){3}3 pods`

@@ -91,7 +91,7 @@ func TestOnlyRealNodesNeedCgroups(t *testing.T) {
 		return output(t, "make", append(args, "--dry-run", "--eval", "print-all: ; @echo $(ALL)", "print-all", "test-integration")...)
 	}
 	with, without := printed("REAL_NODES="), printed("REAL_NODES=off")
-	for _, text := range []string{" chaos ", " test-power-cuts ", " test-maintain ", "./test/realnode"} {
+	for _, text := range []string{" chaos ", " test-power-cuts ", " test-maintain ", " test-cloudnative-pg ", "./test/realnode"} {
 		require.Contains(t, with, text)
 		require.NotContains(t, without, text)
 	}
