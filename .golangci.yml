@@ -69,6 +69,7 @@ linters:
             - github.com/go-logr/logr # for logr.Discard, which Kubernetes' own matching of taints asks for
             - k8s.io/api
             - k8s.io/apimachinery
+            - k8s.io/client-go/util/jsonpath # for an owner's status; it only walks a value
             - k8s.io/utils/ptr
             - sigs.k8s.io/json
             - sigs.k8s.io/yaml

@@ -61,7 +61,7 @@ func (p *postgres) startLoad(t *testing.T) {
 	var secret corev1.Secret
 	require.NoError(t, p.client.Get(t.Context(), client.ObjectKey{Namespace: p.namespace, Name: p.name + "-app"}, &secret))
 	addresses := func() (all []string) {
-		pods, _ := p.instances(t.Context()) // without a list, the writer keeps the last addresses
+		pods, _ := p.instances(t.Context()) //nolint:errcheck // without a list, the writer keeps the last addresses
 		for _, pod := range pods {
 			if pod.Status.PodIP != "" {
 				all = append(all, net.JoinHostPort(pod.Status.PodIP, "5432"))

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -30,14 +31,12 @@ func TestReplaceFile(t *testing.T) {
 		is(t, "second", 0o660)
 	})
 	t.Run("the owner stays", func(t *testing.T) {
-		const nobody = 65534
-		if os.Chown(file, nobody, nobody) != nil {
-			t.Skip("only root can give a file away")
-		}
+		owner := cmp.Or(os.Geteuid(), 65534) // only root can give a file away
+		require.NoError(t, os.Chown(file, owner, -1))
 		require.NoError(t, ReplaceFile(file, "second"))
 		info, err := os.Stat(file)
 		require.NoError(t, err)
-		require.EqualValues(t, nobody, info.Sys().(*syscall.Stat_t).Uid)
+		require.EqualValues(t, owner, info.Sys().(*syscall.Stat_t).Uid)
 	})
 	t.Run("a failure changes nothing", func(t *testing.T) {
 		require.NoError(t, os.Mkdir(file+".new", 0o700))

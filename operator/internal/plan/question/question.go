@@ -10,6 +10,9 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
+// NearDeadline is how long before a node goes anyway the order of nodes gives way, as a policy's preferences do.
+const NearDeadline = acmv1.NearDeadline
+
 // Question is the whole live state of one application: question, heartbeat and release of unused approvals in one.
 type Question struct {
 	// Application is its namespace and name.

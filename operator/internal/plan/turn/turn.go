@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // State is how far a node is.
@@ -89,7 +89,7 @@ func (t *Turn) GoesAt() time.Time {
 
 // IsNear says whether a node that goes at that time is about to. The zero time is never.
 func IsNear(goesAt, now time.Time) bool {
-	return !goesAt.IsZero() && !now.Before(goesAt.Add(-acmv1.NearDeadline))
+	return !goesAt.IsZero() && !now.Before(goesAt.Add(-question.NearDeadline))
 }
 
 // WaitsFor says who holds the node; empty when nobody does.
