@@ -46,6 +46,8 @@ func TestAtLimit(t *testing.T) {
 	canary := map[string]any{"name": "a", "template": map[string]any{}}
 	counted := map[string]any{"count": int64(1), "template": map[string]any{}}
 	pvc := claimTemplates("1Gi")[0].(map[string]any)
+	guards := map[string]any{"kind": "StatefulSet", "generation": int64(1), "revision": "a", "hold": "partial"}
+	step := func(i int) any { return []string{"Drains", "Rollouts", "ScaleIns", "Deletes"}[i%4] }
 	for name, limit := range map[string]struct {
 		// at is the field that is set; empty if that is the name.
 		at    string
@@ -66,6 +68,7 @@ func TestAtLimit(t *testing.T) {
 		"spec.reservedIndices":           {"", 256, listOf(number)},
 		"spec.scaleIn.indices":           {"", 256, listOf(number)},
 		"spec.restart.indices":           {"spec.restart", 256, fieldOf(map[string]any{"id": "a"}, "indices", listOf(number))},
+		"spec.guards.holds":              {"spec.guards", 4, fieldOf(guards, "holds", listOf(step))},
 		"spec.canaries":                  {"", 8, listOf(fieldOf(counted, "name", numbered))},
 		"spec.canaries.name":             {"spec.canaries", 63, onlyItem(fieldOf(counted, "name", letters))},
 		"spec.canaries.indices":          {"spec.canaries", 256, onlyItem(fieldOf(canary, "indices", listOf(number)))},
