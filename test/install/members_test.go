@@ -34,6 +34,7 @@ func TestMembers(t *testing.T) {
 		acm := startACM(t, cp, address, bundles)
 		tell(t, cp, c, map[string]func(*tenant){
 			"password": findsThePassword, "advice": saysWhatToWrite, "outside": namesOutsiders, "actions": actsWithoutAgents, "page": followsGuardPage,
+			"selected": asksSelectedPods,
 		})
 		require.NotContains(t, operator.log.String()+acm.log.String(), podPassword)
 	})
@@ -108,6 +109,18 @@ func findsThePassword(u *tenant) {
 	require.NotContains(u, u.kubectl("get lss,op,events -o yaml"), podPassword)
 	u.kubectl("label statefulset db assent.dev/policy-")
 	u.prints("auth can-i get secret/db"+asACM, "no\n")
+}
+
+// The pods' owner is called db, and their stand-in orders.
+func asksSelectedPods(u *tenant) {
+	u.redisWithPassword(6389, "redis")
+	u.apply(`{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: orders}, spec: {extends: redis_replication, targets: {matchLabels: {app: db}}, holds: [Drains]}}`)
+	u.prints(strings.Replace(visibleIs, "lss db", "lss orders", 1), "each Ready pod answers")
+	before := u.pods()
+	u.kubectl("cordon " + before["db-1"].Spec.NodeName)
+	require.ErrorContains(u, u.evict("db-1"), "db-1")
+	u.awaits("disruption db-1 Succeeded", "set orders 3 Stable")
+	u.requireReplaced(before, "db-1")
 }
 
 func saysWhatToWrite(u *tenant) {

@@ -36,7 +36,7 @@ type Pod struct {
 	Annotations map[string]string `json:"-"`
 	// Ports are the containers' ports by name.
 	Ports map[string]int `json:"-"`
-	// Owned says that the set is the pod's controller. Labels alone are easily copied.
+	// Owned says that the set is the pod's controller, or that a Policy selects the pod. Labels alone are easily copied.
 	Owned bool `json:"-"`
 	// Unasked says why collectors must not ask the pod; empty when they may.
 	Unasked string `json:"-"`

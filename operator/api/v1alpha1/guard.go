@@ -14,6 +14,9 @@ const (
 	LabelGuard = "assent.dev/guard"
 	// LabelHolds on a Pod or PVC: this label lists the steps that are held, with dots between them, unless all are.
 	LabelHolds = "assent.dev/holds"
+	// LabelSelected on a Pod: this label has the Pod's UID while a Policy selects it as a pod. The ACM asks such a pod though its
+	// owner has another name than its stand-in. A template that copies the labels cannot have it.
+	LabelSelected = "assent.dev/selected"
 	// LabelUnguarded on a Pod or PVC: this label frees it, although its StatefulSet names a policy. The value is that policy, so a
 	// corrected name holds at once.
 	LabelUnguarded = "assent.dev/unguarded"

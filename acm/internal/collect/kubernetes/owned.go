@@ -12,7 +12,11 @@ import (
 const byIP = "ip"
 
 // owned says whether the pod's controller is the workload that its label names, or its own StatefulPod.
+// Pods that a Policy selects may have any owner, so there the operator vouches for each.
 func owned(p *corev1.Pod) bool {
+	if uid := p.Labels[labelSelected]; uid != "" && uid == string(p.UID) {
+		return true
+	}
 	owner := metav1.GetControllerOfNoCopy(p)
 	return owner != nil && (owner.Name == p.Labels[labelSet] || owner.Kind == "StatefulPod" && owner.Name == p.Name)
 }

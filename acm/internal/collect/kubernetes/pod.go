@@ -16,6 +16,7 @@ import (
 const (
 	labelApplication = "assent.dev/application"
 	labelSet         = "assent.dev/set"
+	labelSelected    = "assent.dev/selected"
 	labelIndex       = "assent.dev/index"
 	labelIncarnation = "assent.dev/incarnation"
 	labelRevision    = "assent.dev/revision"

@@ -22,7 +22,7 @@ type Relabel struct{ From, To *metav1.ObjectMeta }
 // ourLabels are all that the guard puts on a Pod or a claim.
 var ourLabels = []string{
 	v1alpha1.LabelGuard, v1alpha1.LabelApplication, v1alpha1.LabelSet, v1alpha1.LabelIndex, v1alpha1.LabelIncarnation,
-	v1alpha1.LabelRevision, v1alpha1.LabelRestart, v1alpha1.LabelHolds,
+	v1alpha1.LabelRevision, v1alpha1.LabelRestart, v1alpha1.LabelHolds, v1alpha1.LabelSelected,
 }
 
 // enlist makes the members known to the chain and to the ACM, which both find pods by their labels.
@@ -73,6 +73,9 @@ func (m member) identity(set *v1alpha1.LiStatefulSet) map[string]string {
 func (m member) labels(set *v1alpha1.LiStatefulSet, revision string) map[string]string {
 	all := held(m.pod.Labels, m.identity(set))
 	all[v1alpha1.LabelRevision] = revision
+	if delete(all, v1alpha1.LabelSelected); IsGroup(set) {
+		all[v1alpha1.LabelSelected] = string(m.pod.UID)
+	}
 	if wish := m.wantedRestart(); wish != "" && wish != string(m.pod.UID) { // this Pod is the restart that was wanted
 		all[v1alpha1.LabelRestart] = wish
 	}

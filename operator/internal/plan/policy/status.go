@@ -102,8 +102,8 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	s.ObservedGeneration, s.Revision, s.Floor = p.Generation, r.Revision, r.Floor
 	switch {
 	case r.Problem == "" && p.Spec.Targets != nil && len(sets) == 0:
-		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "SelectsNothing", "spec.targets finds no StatefulSet and no pod that this Policy could decide for; "+
-			"compare it with: kubectl get statefulsets,pods --show-labels -n "+p.Namespace)
+		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "SelectsNothing", "spec.targets finds no StatefulSet and no pod that this Policy could decide for. "+
+			"A pod also needs the label of spec.applicationLabel, and Drains in spec.holds; see: kubectl get statefulsets,pods --show-labels -n "+p.Namespace)
 	case r.Problem == "":
 		set(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides")
 	case r.Revision != "":
