@@ -145,7 +145,7 @@ primary := found[0] if {
 # description: The check budget already waits for those that are down.
 replicas contains pod if {
 	replica_goes
-	some pod in others - {primary}
+	some pod in (others - {primary})
 	is_up(pod)
 }
 
