@@ -116,15 +116,15 @@ type Guards struct {
 	TargetedBy string `json:"targetedBy,omitempty"`
 	// Holds are the steps that wait for the policy. Default: all.
 	// +optional
-	Holds Holds `json:"holds,omitempty"`
+	Holds *Holds `json:"holds,omitempty"`
 	// Pods are the names of the pods that a Policy selects.
 	// +listType=atomic
 	// +optional
-	Pods []string `json:"pods,omitempty"`
+	Pods *[]string `json:"pods,omitempty"`
 	// Owners are those of the workload, or of the selected pods.
 	// +listType=atomic
 	// +optional
-	Owners []metav1.OwnerReference `json:"owners,omitempty"`
+	Owners *[]metav1.OwnerReference `json:"owners,omitempty"`
 	// Veto is why drains wait before the policy is asked: an owner is busy, or tells no size.
 	// +optional
 	Veto *Reason `json:"veto,omitempty"`
@@ -143,6 +143,22 @@ type Guards struct {
 	// Refused is the API server's answer while it refuses to label or create a pod.
 	// +optional
 	Refused string `json:"refused,omitempty"`
+}
+
+// Held is Holds, and nil for all. The lists of Guards are pointers, since released programs may compare a Guards with ==.
+func (g *Guards) Held() Holds {
+	if g.Holds == nil {
+		return nil
+	}
+	return *g.Holds
+}
+
+// OwnedBy is Owners, and nil for none.
+func (g *Guards) OwnedBy() []metav1.OwnerReference {
+	if g.Owners == nil {
+		return nil
+	}
+	return *g.Owners
 }
 
 // StandsIn says whether the set stands in for a guarded workload. A nil set does not.

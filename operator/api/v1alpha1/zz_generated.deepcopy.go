@@ -437,19 +437,31 @@ func (in *Guards) DeepCopyInto(out *Guards) {
 	}
 	if in.Holds != nil {
 		in, out := &in.Holds, &out.Holds
-		*out = make(Holds, len(*in))
-		copy(*out, *in)
+		*out = new(Holds)
+		if **in != nil {
+			in, out := *in, *out
+			*out = make(Holds, len(*in))
+			copy(*out, *in)
+		}
 	}
 	if in.Pods != nil {
 		in, out := &in.Pods, &out.Pods
-		*out = make([]string, len(*in))
-		copy(*out, *in)
+		*out = new([]string)
+		if **in != nil {
+			in, out := *in, *out
+			*out = make([]string, len(*in))
+			copy(*out, *in)
+		}
 	}
 	if in.Owners != nil {
 		in, out := &in.Owners, &out.Owners
-		*out = make([]v1.OwnerReference, len(*in))
-		for i := range *in {
-			(*in)[i].DeepCopyInto(&(*out)[i])
+		*out = new([]v1.OwnerReference)
+		if **in != nil {
+			in, out := *in, *out
+			*out = make([]v1.OwnerReference, len(*in))
+			for i := range *in {
+				(*in)[i].DeepCopyInto(&(*out)[i])
+			}
 		}
 	}
 	if in.Veto != nil {

@@ -62,8 +62,8 @@ func (w *Workload) Owners(set *v1alpha1.LiStatefulSet) (owners []metav1.OwnerRef
 		add(ownerOf(&w.group.pods[i]))
 	}
 	if IsGroup(set) && metav1.IsControlledBy(set, w) && set.Spec.Guards.Generation == w.GetGeneration() { // another selector may be about other pods
-		for i := range set.Spec.Guards.Owners {
-			add(&set.Spec.Guards.Owners[i])
+		for _, owner := range set.Spec.Guards.OwnedBy() {
+			add(&owner)
 		}
 	}
 	slices.SortFunc(owners, func(a, b metav1.OwnerReference) int { return cmp.Compare(a.UID, b.UID) })

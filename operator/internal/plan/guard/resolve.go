@@ -45,10 +45,10 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	}
 	// For the label, config/guards/unlabel.yaml refuses such an end. No admission policy sees all ways to this one.
 	ends := r.observed || Targeted(set) && !w.Asks() || !w.HoldsBack(v1alpha1.HeldScaleIns)
-	if ends && held && set.Spec.Guards.Holds.Has(v1alpha1.HeldScaleIns) && w.dataWouldGo() {
+	if ends && held && set.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) && w.dataWouldGo() {
 		*r = resolution{
 			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, byStandIn: true, keepsData: true,
-			holds: set.Spec.Guards.Holds,
+			holds: set.Spec.Guards.Held(),
 			problem: fmt.Sprintf("no Policy holds scale-ins anymore, but the guard stays: Kubernetes would delete the PVCs of the surplus pods at once; "+
 				"raise spec.replicas to %d, or set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain", w.statefulSet.Status.Replicas),
 		}

@@ -60,8 +60,8 @@ func (m member) identity(set *v1alpha1.LiStatefulSet) map[string]string {
 		v1alpha1.LabelSet: set.Name, v1alpha1.LabelIndex: strconv.Itoa(int(m.index)), v1alpha1.LabelIncarnation: "0",
 	}
 	if g := set.Spec.Guards; g.Hold == v1alpha1.HoldPartial {
-		steps := make([]string, len(g.Holds))
-		for i, step := range g.Holds {
+		steps := make([]string, len(g.Held()))
+		for i, step := range g.Held() {
 			steps[i] = string(step)
 		}
 		identity[v1alpha1.LabelHolds] = strings.Join(steps, ".")

@@ -52,11 +52,11 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	g := &v1alpha1.Guards{
 		Kind: w.GetKind(), Generation: w.GetGeneration(), Indices: indexrange.Format(indexrange.Of(indices)), Revision: w.GetName(),
 		Hold: cmp.Or(w.PolicyHold(), in.Hold, v1alpha1.HoldByPod), PolicyFound: in.Policy.Found || in.hadPolicy(),
-		Holds: w.resolved.holds, Owners: w.Owners(nil),
+		Holds: unlessEmpty(w.resolved.holds), Owners: unlessEmpty(w.Owners(nil)),
 	}
 	addVeto(in, g)
 	if w.group != nil {
-		g.Owners, g.Pods = w.owners, w.group.podNames(in.StatefulPods)
+		g.Owners, g.Pods = unlessEmpty(w.owners), unlessEmpty(w.group.podNames(in.StatefulPods))
 	}
 	set.Spec = spec{Guards: g, Replicas: ptr.To(int32(len(indices))), RevisionHistoryLimit: ptr.To[int32](0)}
 	set.Spec.Template.Raw = []byte("{}")
@@ -88,6 +88,13 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 		}
 	}
 	return set
+}
+
+func unlessEmpty[L ~[]E, E any](list L) *L {
+	if len(list) == 0 {
+		return nil
+	}
+	return &list
 }
 
 // addTarget writes what config/guards/targets.yaml reads. The Policy is a second owner, so that the stand-in outlasts its
@@ -189,8 +196,8 @@ func Maker(standIn *v1alpha1.LiStatefulSet) string {
 	switch g := standIn.Spec.Guards; {
 	case !IsGroup(standIn):
 		return g.Kind + " " + standIn.Name
-	case len(g.Owners) == 1:
-		return g.Owners[0].Kind + " " + g.Owners[0].Name
+	case len(g.OwnedBy()) == 1:
+		return g.OwnedBy()[0].Kind + " " + g.OwnedBy()[0].Name
 	}
 	return "the owner of " + standIn.Name
 }

@@ -100,6 +100,6 @@ func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
 	g := set.Spec.Guards
 	return Facts{
 		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Refused: g.Refused, Problem: g.Problem,
-		Observed: guard.Observes(set), Maker: guard.Maker(set), Owned: len(g.Owners) > 0, Veto: g.Veto,
+		Observed: guard.Observes(set), Maker: guard.Maker(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto,
 	}
 }

@@ -11,7 +11,7 @@ func Holds(set *v1alpha1.LiStatefulSet) v1alpha1.Holds {
 	if !set.StandsIn() {
 		return nil
 	}
-	return set.Spec.Guards.Holds
+	return set.Spec.Guards.Held()
 }
 
 // HoldsBack says whether such steps of the set wait for its policy.
