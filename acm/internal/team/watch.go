@@ -29,7 +29,12 @@ func (paged) IsWatchListSemanticsUnSupported() bool { return true }
 func (r *Registry) Run(ctx context.Context) error {
 	all, synced := r.o.Dynamic.Resource(v1alpha1.GroupVersion.WithResource("policies")), sync.OnceFunc(func() { close(r.synced) })
 	informer := cache.NewSharedInformer(cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
-		ListWithContextFunc:  func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return all.List(ctx, o) },
+		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
+			// An informer first lists at resourceVersion 0, which the API server may answer from a cache of any age. That could
+			// lack a Policy, or its last good rules.
+			o.ResourceVersion = ""
+			return all.List(ctx, o)
+		},
 		WatchFuncWithContext: all.Watch,
 	}, paged{}), &unstructured.Unstructured{}, 0)
 	absent := sync.OnceFunc(func() {
@@ -81,7 +86,7 @@ func (r *Registry) put(ctx context.Context, o any) {
 	n := r.namespaceLocked(p.Namespace)
 	if w := n.policies[p.Name]; w != nil {
 		if was := w.newest.Load(); was.UID == p.UID {
-			if w.newest.Store(p); was.Generation != p.Generation {
+			if w.newest.Store(p); was.Generation != p.Generation || was.Status.LastGood != p.Status.LastGood && w.state.Load().good == nil {
 				w.wake()
 			}
 			return
