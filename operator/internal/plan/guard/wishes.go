@@ -61,7 +61,8 @@ func (d *Delete) Wish(s *v1alpha1.StatefulPod, pods []corev1.Pod, now time.Time)
 // stopped are the pods that are down after a program was refused their delete. Some operators stop a member first, and only the delete
 // starts it again. A policy that waits for that member would wait for ever.
 func stopped(in Input, members []member) (pods []*corev1.Pod) {
-	if !Targeted(in.Set) || in.Workload.statefulSet == nil || in.Workload.Observed() || !in.Workload.HoldsBack(v1alpha1.HeldDeletes) {
+	if !Targeted(in.Set) || in.Workload.statefulSet == nil || in.Workload.Observed() || !in.Workload.HoldsBack(v1alpha1.HeldDeletes) ||
+		in.Set.Spec.Paused == v1alpha1.PausedAll {
 		return nil
 	}
 	for _, m := range members {

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/workload"
@@ -32,6 +33,12 @@ func MarkStops(n *corev1.Node, s *v1alpha1.StatefulPod, tolerations []corev1.Tol
 	}
 	// A guarded pod is deleted once it cannot come straight back.
 	return closed(n) && keepsAway(n, tolerations) && !needsSwap(s, mark)
+}
+
+// Ownerless says whether nothing would recreate a pod that a Policy selects. Only its eviction takes such a pod, never a mark:
+// kubectl drain too leaves a pod without a controller alone, unless it has --force. A nil pod is not ownerless.
+func Ownerless(pod *corev1.Pod) bool {
+	return pod != nil && metav1.HasLabel(pod.ObjectMeta, v1alpha1.LabelSelected) && metav1.GetControllerOfNoCopy(pod) == nil
 }
 
 // CannotSwap says whether the pod's data is lost if its node goes for good: it is on the node's own disks, and no new pod gets a copy first.

@@ -66,8 +66,8 @@ func (h *NodeView) marked(mark *Mark) Answer {
 	left := h.left(mark.Mode == Permanent)
 	a := Answer{State: Waiting, Pods: len(left)}
 	denied, others := h.reasons(left)
-	noSwap, notClosed := h.guarded(mark)
-	denied, others = cmp.Or(denied, noSwap), cmp.Or(others, notClosed)
+	cannotLeave, notClosed := h.guarded(mark)
+	denied, others = cmp.Or(denied, cannotLeave), cmp.Or(others, notClosed)
 	switch {
 	case mark.Mode == "":
 		a.State, a.Reason = Denied, reason(question.CodeMaintenanceInvalid, mark.Problem)
@@ -95,8 +95,8 @@ func (h *NodeView) marked(mark *Mark) Answer {
 }
 
 // guarded says why a guarded pod cannot leave the node, or does not yet.
-func (h *NodeView) guarded(mark *Mark) (noSwap, notClosed string) {
-	bound, all := map[string]bool{}, map[string]bool{}
+func (h *NodeView) guarded(mark *Mark) (denied, notClosed string) {
+	bound, ownerless, all := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for i := range h.StatefulPods {
 		s := &h.StatefulPods[i]
 		if !workload.OfPod(s).Creates() {
@@ -107,8 +107,17 @@ func (h *NodeView) guarded(mark *Mark) (noSwap, notClosed string) {
 		}
 	}
 	if len(bound) > 0 {
-		noSwap = reason(question.CodeMaintenanceInvalid, first(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
+		denied = reason(question.CodeMaintenanceInvalid, first(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
 			"move its data yourself, or run kubectl assent take-over on its StatefulSet")
+	}
+	for i := range h.Pods {
+		if pod := &h.Pods[i]; Ownerless(pod) && !statefulpod.Terminal(pod) {
+			ownerless[pod.Namespace+"/"+pod.Name] = true
+		}
+	}
+	if len(ownerless) > 0 {
+		denied = cmp.Or(denied, reason(question.CodeMaintenanceInvalid, first(ownerless)+": it has no owner that would recreate it, so a mark does not move it; "+
+			"move it yourself, or run kubectl drain --force"))
 	}
 	switch {
 	case len(all) == 0:
@@ -118,7 +127,7 @@ func (h *NodeView) guarded(mark *Mark) (noSwap, notClosed string) {
 		notClosed = reason(question.CodeNotAsked, first(all)+": no Operation asks for it yet; none will if the pod tolerates "+
 			"the cordon and the node's taints, since it would come straight back: add a NoSchedule taint that it does not tolerate, or narrow its tolerations")
 	}
-	return noSwap, notClosed
+	return denied, notClosed
 }
 
 // unmarked answers that the mark is gone.

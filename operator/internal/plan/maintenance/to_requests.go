@@ -250,7 +250,7 @@ func (p *planner) uid(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) str
 // asked is what the node itself wants, by its mark or by being lost, or still wants of a pod that was taken from it.
 func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1alpha1.MaintenanceWish, bool) {
 	n, known := p.Nodes[node]
-	if !known {
+	if !known || Ownerless(p.Pods[s.Name]) {
 		return v1alpha1.MaintenanceWish{}, false
 	}
 	var mark *Mark

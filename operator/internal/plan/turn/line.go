@@ -36,7 +36,7 @@ func due(n *corev1.Node, t *Turn, s *v1alpha1.StatefulPod, pod *corev1.Pod, requ
 	case request != nil && request.Node == n.Name:
 		return Stops(request)
 	case maintenance.MarkOf(n) != nil:
-		return maintenance.MarkStops(n, s, pod.Spec.Tolerations)
+		return maintenance.MarkStops(n, s, pod.Spec.Tolerations) && !maintenance.Ownerless(pod)
 	}
 	return (t == nil || now.Before(t.Began.Add(evictionsCome))) && maintenance.Emptied(n, pod.Spec.Tolerations)
 }
