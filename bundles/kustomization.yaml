@@ -145,6 +145,39 @@ configMapGenerator:
       - cloudnative-pg/policy.rego
       - cloudnative-pg/policy_test.rego
       - recorded.json=cloudnative-pg/apps/cloudnative_pg_test/recorded/data.json
+  # A platform may have mounted bundles of these names before they were shipped. Those keep their ConfigMaps, and go on deciding.
+  - name: assent-shipped-consul
+    files:
+      - consul/.manifest
+      - consul/data.json
+      - consul/policy.rego
+      - consul/policy_test.rego
+      - recordings.json=consul/apps/consul_test/recordings/data.json
+      - collected.json=consul/apps/consul_test/collected/data.json
+  - name: assent-shipped-nats
+    files:
+      - nats/.manifest
+      - nats/data.json
+      - nats/policy.rego
+      - nats/policy_test.rego
+      - recordings.json=nats/apps/nats_test/recordings/data.json
+      - collected.json=nats/apps/nats_test/collected/data.json
+  - name: assent-shipped-prometheus
+    files:
+      - prometheus/.manifest
+      - prometheus/data.json
+      - prometheus/policy.rego
+      - prometheus/policy_test.rego
+      - recordings.json=prometheus/apps/prometheus_test/recordings/data.json
+      - collected.json=prometheus/apps/prometheus_test/collected/data.json
+  - name: assent-shipped-vault
+    files:
+      - vault/.manifest
+      - vault/data.json
+      - vault/policy.rego
+      - vault/policy_test.rego
+      - recordings.json=vault/apps/vault_test/recordings/data.json
+      - collected.json=vault/apps/vault_test/collected/data.json
   - name: assent-bundle-postgresql
     files:
       - postgresql/.manifest

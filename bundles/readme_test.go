@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -63,11 +64,38 @@ func TestEveryCommandOfTheGuidesWorksInOrder(t *testing.T) {
 	environment := newcomer(t, home)
 	// The tutorial gets only what its first block builds and copies.
 	follow(t, "../docs/write-a-policy.md", filepath.Join(home, "my-policies"), environment)
-	follow(t, "../docs/recipes.md", t.TempDir(), environment)
+	for _, page := range []string{"recipes", "test-a-policy", "other-systems"} {
+		follow(t, "../docs/"+page+".md", t.TempDir(), environment)
+	}
+	passesOPA(t, environment)
 	dir := withSources(t)
 	follow(t, "../policies/testdata/examples.md", dir, environment)
 	requireConfigMap(t, dir, "assent-bundle-shop", filepath.Join(dir, "shop"))
 	follow(t, "../docs/contributing/adding-a-system.md", withSources(t), environment)
+}
+
+// passesOPA exports each Policy that the manual shows, and one for each shipped bundle. Stock opa test must pass on them.
+func passesOPA(t *testing.T, environment []string) {
+	var all []string
+	for _, page := range []string{"recipes", "policy"} {
+		text, err := os.ReadFile("../docs/" + page + ".md")
+		require.NoError(t, err)
+		for _, found := range regexp.MustCompile("(?s)\n(apiVersion: \\S+\nkind: Policy\n.*?\n)(?:```|EOT)").FindAllStringSubmatch(string(text), -1) {
+			all = append(all, found[1])
+		}
+	}
+	require.Greater(t, len(all), 6)
+	manifests, err := filepath.Glob("*/.manifest")
+	require.NoError(t, err)
+	for _, file := range manifests {
+		all = append(all, "apiVersion: assent.dev/v1alpha1\nkind: Policy\nmetadata: {name: a}\nspec: {extends: "+strings.ReplaceAll(filepath.Dir(file), "-", "_")+"}\n")
+	}
+	for _, policy := range all {
+		cmd := exec.Command("bash", "-euc", "acm export - folder && opa test --fail-on-empty folder")
+		cmd.Dir, cmd.Env, cmd.Stdin = t.TempDir(), environment, strings.NewReader(policy)
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s\n%s", policy, out)
+	}
 }
 
 // newcomer is the environment of somebody with an empty home folder, whose programs are in ~/bin. What Go has cached and is told

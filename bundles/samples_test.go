@@ -28,8 +28,8 @@ func TestEveryBundleHasAReadmeAndASample(t *testing.T) {
 			policies[policy] = true
 		}
 	}
-	// Plain replication has only a labeled StatefulSet.
-	for _, bundle := range []string{"mysql-replication", "postgresql", "redis-replication"} {
+	// Plain replication and the bundles without Go have only a labeled StatefulSet.
+	for _, bundle := range []string{"consul", "mysql-replication", "nats", "postgresql", "prometheus", "redis-replication", "vault"} {
 		require.FileExists(t, "../config/samples/labeled/"+bundle+".yaml")
 		policies[strings.ReplaceAll(bundle, "-", "_")] = true
 	}

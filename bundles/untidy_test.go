@@ -22,7 +22,12 @@ found := recordings.three_steady if recordings.three_steady
 
 else := recordings.real.green if recordings.real.green
 
-else := recordings.recorded.steady
+else := recordings.recorded.steady if recordings.recorded.steady
+
+else := {"now": spec.now, "facts": object.filter(spec, known)} if {
+	spec := recordings.collected.steady
+	known := {key | some key, value in spec; value != {}}
+}
 
 whole := object.union_n([{"application": "NAME"}, testing.recorded(found), {"election": {"since": found.now - 3600} | found.facts.election}])
 

@@ -70,10 +70,6 @@ spec:
             # A higher value takes more memory: see docs/performance.md.
             - name: GOGC
               value: "200"
-            # OPA's downloader keeps an OCI image in files while it reads it. Every container has a writable /dev/shm, and an
-            # emptyDir would make kubectl drain refuse this pod.
-            - name: TMPDIR
-              value: /dev/shm
           ports:
             - name: grpc
               containerPort: 50051
@@ -131,6 +127,18 @@ spec:
               readOnly: true
             - name: bundle-cloudnative-pg
               mountPath: /bundles/cloudnative-pg
+              readOnly: true
+            - name: shipped-consul
+              mountPath: /bundles/shipped-consul
+              readOnly: true
+            - name: shipped-nats
+              mountPath: /bundles/shipped-nats
+              readOnly: true
+            - name: shipped-prometheus
+              mountPath: /bundles/shipped-prometheus
+              readOnly: true
+            - name: shipped-vault
+              mountPath: /bundles/shipped-vault
               readOnly: true
             - name: bundle-postgresql
               mountPath: /bundles/postgresql
@@ -307,6 +315,78 @@ spec:
                       path: policy_test.rego
                     - key: recorded.json
                       path: apps/cloudnative_pg_test/recorded/data.json
+        - name: shipped-consul
+          projected:
+            sources:
+              - configMap:
+                  name: assent-shipped-consul
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: recordings.json
+                      path: apps/consul_test/recordings/data.json
+                    - key: collected.json
+                      path: apps/consul_test/collected/data.json
+        - name: shipped-nats
+          projected:
+            sources:
+              - configMap:
+                  name: assent-shipped-nats
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: recordings.json
+                      path: apps/nats_test/recordings/data.json
+                    - key: collected.json
+                      path: apps/nats_test/collected/data.json
+        - name: shipped-prometheus
+          projected:
+            sources:
+              - configMap:
+                  name: assent-shipped-prometheus
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: recordings.json
+                      path: apps/prometheus_test/recordings/data.json
+                    - key: collected.json
+                      path: apps/prometheus_test/collected/data.json
+        - name: shipped-vault
+          projected:
+            sources:
+              - configMap:
+                  name: assent-shipped-vault
+                  items:
+                    - key: .manifest
+                      path: .manifest
+                    - key: data.json
+                      path: data.json
+                    - key: policy.rego
+                      path: policy.rego
+                    - key: policy_test.rego
+                      path: policy_test.rego
+                    - key: recordings.json
+                      path: apps/vault_test/recordings/data.json
+                    - key: collected.json
+                      path: apps/vault_test/collected/data.json
         - name: bundle-postgresql
           projected:
             sources:

@@ -43,6 +43,10 @@ var images = map[string]image{
 	"ghcr.io/zalando/spilo-15:3.":                      {notAsRoot: true, data: map[string]string{"PATRONI_POSTGRESQL_DATA_DIR": "/home/postgres/pgdata/pgroot/data"}},
 	"quay.io/prometheus/prometheus:v3.":                {volumes: []string{"/prometheus"}, user: 65534, data: map[string]string{`--storage\.tsdb\.path`: "/prometheus"}},
 
+	"hashicorp/consul:1.": {volumes: []string{"/consul/data"}, data: map[string]string{"-data-dir": "/consul/data"}},
+	"hashicorp/vault:1.":  {volumes: []string{"/vault/logs", "/vault/file"}, data: map[string]string{"-config": "/vault/file"}},
+	"library/nats:2.":     {data: map[string]string{"--store_dir": "/tmp/nats"}},
+
 	"library/mariadb:10.": official("--datadir", "/var/lib/mysql"),
 	"library/mongo:8.":    official("--dbpath", "/data/db", "/data/configdb"),
 	"library/mysql:9.":    official("--datadir", "/var/lib/mysql"),

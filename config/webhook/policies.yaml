@@ -1,7 +1,7 @@
 # The ACM reads what a Policy names, and sends it where the Policy says. So whoever writes a spec must be allowed to read all that
 # it names, also what an earlier author named. The API server checks this itself, even while the operator is away.
 # Each check is an expression of its own: the limit on an expression's cost allows only two.
-# Both rules come with the operator's rights. A removal by label leaves them, as it leaves the Policies.
+# These rules come with the operator's rights. A removal by label leaves those about Policies, as it leaves the Policies.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -23,6 +23,10 @@ spec:
     - {name: login, expression: "string(object.spec.?connection.?secretRef.?name.orValue(''))"}
     - {name: ca, expression: "string(object.spec.?connection.?tls.?caSecretRef.?name.orValue(''))"}
     - {name: client, expression: "string(object.spec.?connection.?tls.?clientSecretRef.?name.orValue(''))"}
+    - {name: server0, expression: "string(object.spec.?connection.?servers[?0].?secretRef.?name.orValue(''))"}
+    - {name: server1, expression: "string(object.spec.?connection.?servers[?1].?secretRef.?name.orValue(''))"}
+    - {name: server2, expression: "string(object.spec.?connection.?servers[?2].?secretRef.?name.orValue(''))"}
+    - {name: server3, expression: "string(object.spec.?connection.?servers[?3].?secretRef.?name.orValue(''))"}
     - {name: source, expression: "string(object.spec.?bundle.?secretRef.?name.orValue(''))"}
     - {name: files, expression: "string(object.spec.?bundle.?configMapRef.?name.orValue(''))"}
   validations:
@@ -35,6 +39,18 @@ spec:
     - expression: variables.client == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.client).check('get').allowed()
       reason: Forbidden
       message: "spec.connection.tls.clientSecretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.server0 == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.server0).check('get').allowed()
+      reason: Forbidden
+      message: "spec.connection.servers[0].secretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.server1 == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.server1).check('get').allowed()
+      reason: Forbidden
+      message: "spec.connection.servers[1].secretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.server2 == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.server2).check('get').allowed()
+      reason: Forbidden
+      message: "spec.connection.servers[2].secretRef: you may not get this Secret; let somebody who may apply the Policy"
+    - expression: variables.server3 == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.server3).check('get').allowed()
+      reason: Forbidden
+      message: "spec.connection.servers[3].secretRef: you may not get this Secret; let somebody who may apply the Policy"
     - expression: variables.source == '' || authorizer.group('').resource('secrets').namespace(request.namespace).name(variables.source).check('get').allowed()
       reason: Forbidden
       message: "spec.bundle.secretRef: you may not get this Secret; let somebody who may apply the Policy"
@@ -49,6 +65,38 @@ metadata:
   labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-policy-authors
+  validationActions: [Deny]
+---
+# A recording has whole answers, which the ACM got with the team's credentials. The role view may create all other Inspections.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  # Refuses a recording to whoever could not write the Policy.
+  name: assent-recordings
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [inspections]
+  matchConditions:
+    - name: records
+      expression: object.spec.call == 'Record'
+  validations:
+    - expression: >-
+        authorizer.group('assent.dev').resource('policies').namespace(request.namespace).check('update').allowed() &&
+        authorizer.group('').resource('secrets').namespace(request.namespace).check('get').allowed()
+      reason: Forbidden
+      message: a recording needs the rights to update Policies and to get Secrets, as the role edit has
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-recordings
+spec:
+  policyName: assent-recordings
   validationActions: [Deny]
 ---
 # The operator may grant what it does not have. This keeps that to reading Secrets by name, and to the ACM's account beside its own.

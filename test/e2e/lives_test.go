@@ -83,7 +83,7 @@ func TestLabelAlone(t *testing.T) {
 func TestUntidy(t *testing.T) {
 	var all []system
 	for _, l := range scenario.LabeledSamples() {
-		if len(chosen(t, []system{{name: l.Name}})) == 0 || l.Name == "zookeeper" { // its sample has no login
+		if len(chosen(t, []system{{name: l.Name}})) == 0 || slices.Contains([]string{"consul", "nats", "prometheus", "vault", "zookeeper"}, l.Name) { // the ACM shows no login
 			continue
 		}
 		if !slices.Contains([]string{"etcd", "redis-replication", "postgresql", "mongodb", "mysql"}, l.Name) {

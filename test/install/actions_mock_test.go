@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -41,7 +42,7 @@ spec:
       podIP: ` + memberNet + `{{ trimPrefix "db-" .metadata.name }}
 `
 
-// recipeServer answers at each pod's address as Vault, PD and Prometheus do.
+// recipeServer answers at each pod's address as Vault, PD, Redpanda and Prometheus do.
 type recipeServer struct {
 	port string
 
@@ -116,10 +117,31 @@ func (s *recipeServer) answer(member int, r *http.Request) (int, string) {
 	case deletes && s.evicted[store]:
 		s.evicted[store], s.changes = false, append(s.changes, "-"+store)
 		return http.StatusOK, "null"
+	case strings.HasPrefix(r.URL.Path, "/v1/"):
+		return s.asRedpanda(member, call)
 	case r.URL.Path == "/api/v1/query":
 		return http.StatusOK, `{"status": "success", "data": {"resultType": "vector", "result": [{"metric": {}, "value": [1, "` + s.errorRatio + `"]}]}}`
 	}
 	return http.StatusNotFound, "not found"
+}
+
+// asRedpanda follows the documents of its admin API (src/v/redpanda/admin/api-doc). Broker 100 is the controller.
+func (s *recipeServer) asRedpanda(member int, call string) (int, string) {
+	id, verb, _ := strings.Cut(strings.TrimPrefix(call, "PUT /v1/brokers/"), "/")
+	switch {
+	case call == "GET /v1/node_config":
+		return http.StatusOK, fmt.Sprintf(`{"node_id": %d}`, 100+member)
+	case call == "GET /v1/cluster/health_overview":
+		all := slices.DeleteFunc([]string{"100", "101", "102"}, func(id string) bool { return s.evicted[id] && !s.slow })
+		return http.StatusOK, `{"is_healthy": true, "controller_id": 100, "all_nodes": [` + strings.Join(all, ",") + `]}`
+	case verb != "decommission" && verb != "recommission":
+		return http.StatusNotFound, "not found"
+	case member != 0:
+		return http.StatusTemporaryRedirect, ""
+	case s.evicted[id] != (verb == "decommission"):
+		s.evicted[id], s.changes = !s.evicted[id], append(s.changes, verb+"-"+id)
+	}
+	return http.StatusOK, ""
 }
 
 func (s *recipeServer) with(change func()) {

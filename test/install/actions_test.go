@@ -3,6 +3,8 @@
 package install_test
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +35,7 @@ func TestActions(t *testing.T) {
 	}
 	require.True(t, withBinaries("recipes", map[string]func(*tenant){
 		"step down": stepsDown, "no downgrade": deniesADowngrade, "stop on errors": letsTheUndoPass, "several prepare": severalPrepare,
+		"decommission":  decommissions,
 		"evict leaders": func(u *tenant) { owesAnUndo(stores.in(u.T), pd) },
 	}))
 	pd.with(func() { pd.broken, pd.slow = "", true })
@@ -62,6 +65,41 @@ func stepsDown(u *tenant) {
 	u.awaitsImage("v2")
 	vault.awaits(u, "step-down-2")
 	require.NotContains(u, u.kubectl("get policy,op,events -o yaml"), vaultToken)
+}
+
+// decommissions follows a team with the role edit: a trial, a recording, and then the recipe of docs/other-systems.md.
+func decommissions(u *tenant) {
+	u.running()
+	redpanda := newRecipeServer(u)
+	u.kubectl("create rolebinding editor --clusterrole=edit --user=editor")
+	u.kubectl("create rolebinding bob --clusterrole=view --user=bob")
+	u.prints("auth can-i create inspections.assent.dev --as=bob", "yes")
+	c := u.editorsShell()
+	c.does("kubectl assent guard db --observe --wait=0", done, "This is a trial")
+	u.prints("get lss db -o jsonpath={.spec.guards.hold}", "none")
+
+	page, err := os.ReadFile(filepath.Join(repository, "docs", "other-systems.md"))
+	require.NoError(u, err)
+	_, recipe, _ := strings.Cut(string(page), "metadata: {name: redpanda}\n")
+	recipe, _, _ = strings.Cut(strings.ReplaceAll(recipe, "9644", redpanda.port), "EOT")
+	recipe = "apiVersion: assent.dev/v1alpha1\nkind: Policy\nmetadata: {name: db-guard}\n" + recipe + "  maxUnavailable: 2\n"
+	u.prints("apply --as=editor -f -", "configured", recipe+"  mode: Observe\n")
+	c.says("kubectl assent record db", done, "^steady:", "node_id: 102", "pod: db-2")
+	c.does("kubectl assent record db --as=bob", failed, "a recording needs the rights")
+
+	u.prints("apply --as=editor -f -", "configured", recipe+"  mode: Enforce\n")
+	u.awaits("set db 3 Stable")
+	u.prints("get lss db -o jsonpath={.spec.maxUnavailable}:{.spec.guards.hold}", "2:by-owner")
+	u.awaitsHold(statefulSetController, "db-2")
+	redpanda.with(func() { redpanda.slow = true })
+	u.kubectl("scale statefulset db --replicas=2")
+	redpanda.awaits(u, "decommission-102")
+	u.kubectl("scale statefulset db --replicas=3")
+	redpanda.awaits(u, "decommission-102 recommission-102")
+	redpanda.with(func() { redpanda.slow = false })
+	u.kubectl("scale statefulset db --replicas=2")
+	u.awaits("set db 2 Stable")
+	redpanda.awaits(u, "decommission-102 recommission-102 decommission-102")
 }
 
 func owesAnUndo(u *tenant, pd *recipeServer) {

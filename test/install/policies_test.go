@@ -142,11 +142,12 @@ func grantsOfSecrets(u *tenant) {
 	u.kubectl("create role author --verb=* --resource=policies.assent.dev")
 	u.kubectl("create rolebinding author --role=author --user=author")
 	for field, spec := range map[string]string{
-		"connection.secretRef":           fmt.Sprintf(login, "a"),
-		"connection.tls.caSecretRef":     "extends: default, connection: {tls: {caSecretRef: {name: a}}}",
-		"connection.tls.clientSecretRef": "extends: default, connection: {tls: {clientSecretRef: {name: a}}}",
-		"bundle.secretRef":               "bundle: {url: 'http://a/b', secretRef: {name: a}}",
-		"bundle.configMapRef":            "bundle: {configMapRef: {name: a}}",
+		"connection.secretRef":            fmt.Sprintf(login, "a"),
+		"connection.tls.caSecretRef":      "extends: default, connection: {tls: {caSecretRef: {name: a}}}",
+		"connection.tls.clientSecretRef":  "extends: default, connection: {tls: {clientSecretRef: {name: a}}}",
+		"connection.servers[0].secretRef": "extends: default, connection: {servers: [{address: 'a:1', secretRef: {name: a}}]}",
+		"bundle.secretRef":                "bundle: {url: 'http://a/b', secretRef: {name: a}}",
+		"bundle.configMapRef":             "bundle: {configMapRef: {name: a}}",
 	} {
 		u.prints("create --as=author --dry-run=server -f -", "spec."+field+": you may not get", "---\n"+fmt.Sprintf(ordersFrom, spec))
 	}

@@ -1,8 +1,6 @@
 package bundle
 
 import (
-	"cmp"
-
 	"assent.dev/assent/acm/internal/collect/httpjson"
 	"assent.dev/assent/acm/internal/collect/objects"
 	"assent.dev/assent/acm/internal/collect/prometheus"
@@ -79,7 +77,8 @@ func (m Manifest) rawShape(collector string) *facts.Shape {
 
 // memberShape is the fields that members will have, or nil if that is unknown. The collector of a system, such as etcd,
 // may fill in any field.
-func (m Manifest) memberShape() (all *facts.Shape) {
+func (m Manifest) memberShape() *facts.Shape {
+	all := shapeOf("unknown")
 	for _, name := range sortedKeys(m.Collectors) {
 		if !AsksMembers(name) {
 			continue
@@ -91,7 +90,20 @@ func (m Manifest) memberShape() (all *facts.Shape) {
 		if next == nil {
 			return nil
 		}
-		all = next.Join(cmp.Or(all, shapeOf("unknown")))
+		all = next.Join(all)
 	}
 	return all
+}
+
+// gives says whether a collector may give "shards", the "election", or a field of the members.
+func (m Manifest) gives(fact string) bool {
+	for name, c := range m.Collectors {
+		switch {
+		case AsksASystem(name), name == "http" && httpjson.Gives(c.Given(), fact):
+			return true
+		case name == "prometheus" && objectIn(c.Settings, "members")[fact] != nil:
+			return true
+		}
+	}
+	return false
 }

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"path"
@@ -23,9 +24,11 @@ const (
 type Extension struct {
 	// Name begins the revision.
 	Name string
-	// Checks and Collectors are JSON objects, or empty.
-	Checks, Collectors []byte
-	Rego, Tests        string
+	// These are JSON objects, or empty.
+	Checks, Collectors, Groups, Recordings []byte
+	// Overrides is a JSON list, or empty.
+	Overrides   []byte
+	Rego, Tests string
 }
 
 // Extended is the bundle with the extension. The bundle's tests are left out: they are about its own thresholds.
@@ -41,7 +44,7 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 			c.Files[name] = []byte(text)
 		}
 	}
-	if e.Rego == "" && e.Tests == "" && len(e.Collectors) == 0 && l.Bundle.Compiler != nil {
+	if e.Rego == "" && e.Tests == "" && len(e.Collectors)+len(e.Groups)+len(e.Recordings) == 0 && l.Bundle.Compiler != nil {
 		c.sameRules = l.Bundle
 	}
 	var manifest map[string]any
@@ -51,32 +54,55 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 	}
 	root := l.Bundle.Manifest.Root
 	manifest["revision"], manifest["roots"] = e.Name, []string{root, root + testFolderSuffix}
-	if c.Files[manifestName], err = overlaid(manifest, e.Collectors, "metadata", "assent", "collectors"); err != nil {
+	manifest, err1 := overlaid(manifest, e.Collectors, "metadata", "assent", "collectors")
+	manifest, err2 := overlaid(manifest, e.Groups, "metadata", "assent", "groups")
+	data, err3 := overlaid(l.Bundle.Data, e.Checks, rootParent, l.Bundle.Manifest.Policy, "config", "checks")
+	data, err4 := withOverrides(data, e.Overrides, rootParent, l.Bundle.Manifest.Policy, "config", "overrides")
+	if err := cmp.Or(err1, err2, err3, err4, checkRecordings(e.Recordings)); err != nil {
 		return nil, err
 	}
-	if c.Files[dataName], err = overlaid(l.Bundle.Data, e.Checks, rootParent, l.Bundle.Manifest.Policy, "config", "checks"); err != nil {
-		return nil, err
+	if len(e.Recordings) > 0 {
+		c.Files[l.Bundle.Manifest.testData(recordingsKey)] = e.Recordings
 	}
+	c.Files[manifestName], err1 = json.Marshal(manifest)
+	c.Files[dataName], err2 = json.Marshal(data)
 	c.Digest = digest(c.Files)
-	return c, nil
+	return c, cmp.Or(err1, err2)
 }
 
 // OnlyThresholds says whether nothing but thresholds differs from a compiled bundle. Then it has no program of a team.
 func (c *Content) OnlyThresholds() bool { return c.sameRules != nil }
 
-// overlaid writes a document with a JSON object merged in at a path.
-func overlaid(doc map[string]any, raw []byte, at ...string) ([]byte, error) {
-	if len(raw) > 0 {
-		var over map[string]any
-		if err := util.UnmarshalJSON(raw, &over); err != nil {
-			return nil, problemsIn("spec."+at[len(at)-1], "want an object")
-		}
-		for _, key := range slices.Backward(at) {
-			over = map[string]any{key: over}
-		}
-		doc = Merge(doc, over)
+// overlaid is a document with a JSON object merged in at a path.
+func overlaid(doc map[string]any, raw []byte, at ...string) (map[string]any, error) {
+	if len(raw) == 0 {
+		return doc, nil
 	}
-	return json.Marshal(doc)
+	var over map[string]any
+	if err := util.UnmarshalJSON(raw, &over); err != nil {
+		return nil, problemsIn("spec."+at[len(at)-1], "want an object")
+	}
+	return Merge(doc, atPath(over, at)), nil
+}
+
+// withOverrides is a document whose list at a path has further entries.
+func withOverrides(doc map[string]any, raw []byte, at ...string) (map[string]any, error) {
+	if len(raw) == 0 {
+		return doc, nil
+	}
+	var added []any
+	if err := util.UnmarshalJSON(raw, &added); err != nil {
+		return nil, problemsIn("spec.overrides", "want a list such as [{match: {type: disruption}, checks: {pace: false}}]")
+	}
+	own, _ := objectIn(doc, at[:len(at)-1]...)[at[len(at)-1]].([]any)
+	return Merge(doc, atPath(slices.Concat([]any{}, own, added), at)), nil
+}
+
+func atPath(value any, at []string) map[string]any {
+	for _, key := range slices.Backward(at) {
+		value = map[string]any{key: value}
+	}
+	return objectIn(value)
 }
 
 // Merge gives a new object: objects merge key by key, anything else of over replaces.
@@ -102,13 +128,21 @@ func Merge(base, over map[string]any) map[string]any {
 func InSpec(found []Problem) Problems {
 	out := slices.Clone(found)
 	for i := range out {
-		switch p := &out[i]; p.File {
-		case inlineTests:
+		switch p := &out[i]; {
+		case p.File == inlineTests:
 			p.File = "spec.tests"
-		case dataName, manifestName:
+		case strings.HasSuffix(p.File, testFolderSuffix+"/"+recordingsKey+"/"+dataName):
+			p.File, p.Line = "spec.recordings", 0
+		case p.File == dataName, p.File == manifestName:
 			field := map[string]string{dataName: "checks", manifestName: "collectors"}[p.File]
-			p.File, p.Line = "spec."+field, 0
-			if below, cause, _ := strings.Cut(strings.TrimPrefix(p.Message, "metadata.assent."), ": "); strings.HasPrefix(below, field+".") && cause != "" {
+			below, cause, _ := strings.Cut(strings.TrimPrefix(p.Message, "metadata.assent."), ": ")
+			switch {
+			case strings.HasPrefix(below, "groups."):
+				field = "groups"
+			case strings.HasPrefix(below, "overrides["): // the index counts the bundle's own too
+				field = "overrides"
+			}
+			if p.File, p.Line = "spec."+field, 0; strings.HasPrefix(below, field+".") && cause != "" {
 				p.File, p.Message = "spec."+below, cause
 			}
 		}
@@ -126,7 +160,9 @@ func (b *Bundle) parseFile(file string, raw []byte) (*ast.Module, error) {
 	name, imports := b.Manifest.Policy, map[ast.Var]ast.Ref{"acm": DataRef(libraryRoot)}
 	if file == inlineTests {
 		imports["testing"], imports["policy"] = DataRef(libraryRoot, "testing"), DataRef(rootParent, name)
-		name += testFolderSuffix
+		if name += testFolderSuffix; b.recordings() != nil {
+			imports[collectedKey] = DataRef(rootParent, name, collectedKey)
+		}
 	}
 	m, err := parse(file, append([]byte("package "+rootParent+"."+name+"\n"), raw...))
 	if err != nil {

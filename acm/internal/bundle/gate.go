@@ -240,6 +240,7 @@ func (l *Library) compiled(data map[string]any, prints bool, parts ...map[string
 		WithSchemas(l.schemas).
 		WithUseTypeCheckAnnotations(true).
 		WithEnablePrintStatements(prints).
+		WithRewriteTestRules(prints). // both sides of a test's comparison get a variable, whose value a failure shows
 		WithPathConflictsCheck(func(p []string) (bool, error) { return exists(data, p), nil })
 	c.Compile(all)
 	if c.Failed() {

@@ -185,9 +185,9 @@ func TestTreacherousRulesPassWithAWarningAtTheirPlace(t *testing.T) {
 	}
 	all := strings.Join(texts, "\n")
 	require.Contains(t, all, "redis/policy.rego:4: `not` before `<=` is silent when what it looks at is unknown")
-	require.Contains(t, all, "redis/policy.rego:5: goes through all of data.facts.pods, O(n)")
+	require.NotContains(t, all, "redis/policy.rego:5", "most applications are small")
 	require.NotContains(t, all, "redis/policy.rego:6", "an absent value equals nothing, so this rule fires")
-	require.NotContains(t, all, "redis/policy.rego:7", "looking up one pod costs the same however many there are")
+	require.NotContains(t, all, "redis/policy.rego:7", "it looks up one pod")
 	require.Contains(t, all, "redis: no tests")
 }
 

@@ -29,9 +29,11 @@ func ContentOf(name string, files map[string][]byte) (*Content, error) {
 }
 
 // Unpack reads a team's bundle from a .tar.gz. The error is a Problems.
-func Unpack(name string, tarball []byte) (*Content, error) {
+func Unpack(name string, tarball []byte) (*Content, error) { return unpackFolder(name, tarball, "") }
+
+func unpackFolder(name string, tarball []byte, folder string) (*Content, error) {
 	c := &Content{Name: name, Files: map[string][]byte{}}
-	if err := c.unpack(bytes.NewReader(tarball)); err != nil {
+	if err := c.unpack(bytes.NewReader(tarball), folder); err != nil {
 		return nil, err
 	}
 	return c.ofTeam()

@@ -17,7 +17,8 @@ type linter struct {
 	// and every declared variable has a unique name.
 	rules []rule
 
-	problems, warnings Problems
+	// silent are the warnings about facts and groups that never exist.
+	problems, warnings, silent Problems
 }
 
 // lint checks a compiled bundle. Problems refuse the bundle, warnings do not.
@@ -36,18 +37,22 @@ func lint(b *Bundle, library *Library) (problems, warnings Problems) {
 	l.names()
 	l.unreadThresholds()
 	l.requiredFacts()
+	l.factsOfChecks()
 	l.absences()
 	l.departures()
 	for _, r := range l.rules {
 		l.values(r)
 		l.units(r)
 		l.quotes(r)
-		l.scans(r)
 		l.reasonKeys(r)
 	}
 	for _, m := range l.written {
 		l.negations(m)
 		l.reasonShapes(m)
+	}
+	for _, p := range l.silent {
+		p.FailsCheck = true
+		l.warnings = append(l.warnings, p)
 	}
 	return l.problems, l.warnings
 }
@@ -55,24 +60,4 @@ func lint(b *Bundle, library *Library) (problems, warnings Problems) {
 // inRoot tells whether a module is in the package that the ACM queries.
 func (b *Bundle) inRoot(m *ast.Module) bool {
 	return slices.Equal(packagePath(m), b.Manifest.Roots[0])
-}
-
-// scans warns of a rule whose time grows with the cluster. Tests are too small to show that, and policy.timeout names
-// no rule.
-func (l *linter) scans(r rule) {
-	known := r.Head.Args.Vars() // A variable that already has a value looks up one row.
-	ast.WalkRefs(r.Rule, func(ref ast.Ref) bool {
-		for _, table := range []string{"pods", "members", "shards"} {
-			if len(ref) < 4 || !ref.HasPrefix(DataRef("facts", table)) || ref[3].IsGround() {
-				continue
-			}
-			key, _ := ref[3].Value.(ast.Var)
-			if !known.Contains(key) && r.bound[key] == nil {
-				l.warnings.add(placeOf(ref), "goes through all of data.facts.%s, O(n) a decision; "+
-					"input.target, input.totals and data.facts.index have what most rules need", table)
-			}
-		}
-		known.Update(ref.OutputVars())
-		return false
-	})
 }

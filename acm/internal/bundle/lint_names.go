@@ -35,15 +35,23 @@ func (l *linter) scopes() []scope {
 		{path: "input.options", shape: l.optionShape(), into: &l.problems, why: "no such check or option: "},
 		{path: "data.facts.raw", shape: shapeOf(Collectors()...), into: &l.problems, why: "no such collector: "},
 		{path: "data.facts", shape: l.library.tableShape(), into: &l.problems},
-		{path: "data.facts.raw", shape: shapeOf(sortedKeys(l.Manifest.Collectors)...), into: &l.warnings, why: "add the collector to metadata.assent.collectors: "},
-		{path: "data.facts.members", shape: &facts.Shape{Rows: member, Open: true}, into: &l.warnings, why: notGiven},
-		{path: "input.target.member", shape: member, into: &l.warnings, why: notGiven},
+		{path: "data.facts.raw", shape: shapeOf(sortedKeys(l.Manifest.Collectors)...), into: &l.silent, why: "add the collector to metadata.assent.collectors: "},
+		{path: "data.facts.members", shape: &facts.Shape{Rows: member, Open: true}, into: &l.silent, why: notGiven},
+		{path: "input.target.member", shape: member, into: &l.silent, why: notGiven},
 		{path: "input.options.own", shape: shapeOf(l.ownThresholds()...), into: &l.warnings, why: "add the threshold to checks.own in data.json: "},
 		// A bundle may leave data out on purpose, until somebody needs it.
 		{path: "data.apps." + l.Manifest.Policy, shape: own, into: &l.warnings, typosOnly: true},
 	}
+	const noGroup = "no such group; a Policy declares it in spec.groups, and a manifest in metadata.assent.groups: "
+	groups := sortedKeys(l.Manifest.Groups)
+	all = append(all,
+		scope{path: "input.target.custom", shape: shapeOf(groups...), into: &l.silent, why: noGroup},
+		scope{path: "input.target.groups", shape: shapeOf(sortedKeys(reservedName)...), into: &l.silent, why: "your own groups are in input.target.custom: "},
+		scope{path: "data.facts.index.groups", shape: shapeOf(append(sortedKeys(reservedName), groups...)...), into: &l.silent, why: noGroup},
+		scope{path: "data.facts.pods", shape: &facts.Shape{Rows: &facts.Shape{Keys: map[string]*facts.Shape{"groups": shapeOf(groups...)}, Open: true}}, into: &l.silent, why: noGroup},
+	)
 	for name := range l.Manifest.Collectors {
-		all = append(all, scope{path: "data.facts.raw." + name, shape: l.Manifest.rawShape(name), into: &l.warnings, why: notGiven})
+		all = append(all, scope{path: "data.facts.raw." + name, shape: l.Manifest.rawShape(name), into: &l.silent, why: notGiven})
 	}
 	return all
 }
@@ -162,7 +170,7 @@ func (l *linter) requiredFacts() {
 		for _, fact := range required {
 			path := strings.Split(strings.ReplaceAll(fmt.Sprint(fact), "{pod}", ""), ".")
 			if i, known := l.Manifest.rawShape(path[0]).Missing(path[1:]); i >= 0 {
-				l.warnings.add(l.dataFile(), "%s.requires.raw: %v: the manifest gives no %s", at, fact, Suggest(path[i+1], known))
+				l.silent.add(l.dataFile(), "%s.requires.raw: %v: the manifest gives no %s", at, fact, Suggest(path[i+1], known))
 			}
 		}
 	})

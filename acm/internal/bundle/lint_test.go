@@ -45,7 +45,7 @@ func linted(t *testing.T, files bundletest.Files) (refused, warned []string) {
 func checked(lines ...string) bundletest.Files {
 	usual := "package apps.redis\n\nimport data.acm\n\ndeny contains r if some r in acm.deny\ndefer contains r if some r in acm.defer\napprove if acm.clear\n"
 	return bundletest.Files{
-		".manifest":   bundletest.Manifest("redis"),
+		".manifest":   strings.Replace(bundletest.Manifest("redis"), `"kubernetes"`, `"redis"`, 1),
 		"data.json":   `{"apps": {"redis": {"limits": {"most": 1}, "config": {"checks": {"operations": {"types": ["deployment"]}}}}}}`,
 		"policy.rego": usual + strings.Join(lines, "\n") + "\n",
 	}
@@ -184,15 +184,35 @@ func TestComparisonsThatNeverHold(t *testing.T) {
 	})
 }
 
-func TestLooksUpOnePod(t *testing.T) {
-	scan := "redis/policy.rego:8: goes through all of data.facts.pods"
+func TestARuleMayReadAllPods(t *testing.T) {
 	lintCases(t, map[string]lintCase{
-		"the one asked about": {files: checked("x if data.facts.pods[input.operation.pod].ready")},
-		"by a variable":       {files: checked("x if {", "\tpod := input.target.pod", "\tdata.facts.pods[pod].ready", "}")},
-		"from a list":         {files: checked("x if { some pod in input.target.peers.examples; data.facts.pods[pod].ready }")},
-		"from a map":          {files: checked("x if { some pod, _ in input.in_flight; data.facts.pods[pod].ready }")},
-		"all":                 {files: checked("x if data.facts.pods[_].ready"), warned: scan},
-		"all by name":         {files: checked(`x if some pod, _ in data.facts.pods`), warned: scan},
+		"all":         {files: checked("x if data.facts.pods[_].ready")},
+		"all by name": {files: checked(`x if some pod, _ in data.facts.pods`)},
+	})
+}
+
+func TestWhatNeverExists(t *testing.T) {
+	with := func(assent, checks string, lines ...string) bundletest.Files {
+		return checked(lines...).With(bundletest.Files{
+			".manifest": `{"roots": ["apps/redis"], "metadata": {"assent": {"contract": "v1", ` + assent + `}}}`,
+			"data.json": `{"apps": {"redis": {"config": {"checks": {` + checks + `}}}}}`,
+		})
+	}
+	http := func(pod string) string {
+		return `"collectors": {"http": {"max_age_seconds": 1, "settings": {"pod": {"path": "/", ` + pod + `}}}}`
+	}
+	const none, rack = `"collectors": {}`, `"groups": {"rack": {"labels": ["rack"]}}`
+	lintCases(t, map[string]lintCase{
+		"a member without a collector": {files: with(none, "", "x if input.target.member.lag < 1"), warned: `input.target.member has no "lag"`},
+		"shards without a mapping":     {files: with(http(`"member": "{lag}"`), "", "x if data.facts.shards.a.leader"), warned: "no collector gives the fact shards"},
+		"merged shards":                {files: with(http(`"member": "{lag}", "shards": "."`), `"shards": true`, "x if data.facts.shards.a.leader")},
+		"a leader without roles":       {files: with(http(`"member": "{lag}"`), `"leader": true`), warned: "checks.leader: it needs the fact election"},
+		"a leader by roles":            {files: with(http(`"member": "{role}"`), `"leader": true, "quorum": false`)},
+		"caught up of stopped pods":    {files: with(http(`"member": "{lag}"`), `"caught_up": true`), warned: "it needs the fact caught_up"},
+		"a limit for no group":         {files: with(rack, `"budget": {"rak": {"max_groups": 1}}`), warned: `checks.budget.rak: no group is called "rak"`},
+		"a limit for a group":          {files: with(rack, `"budget": {"rack": {"max_groups": 1}, "zone": {"max_groups": 1}}`)},
+		"a pod's group":                {files: with(rack, "", `x if data.facts.pods.a.groups.row == "1"`), warned: "no such group"},
+		"the target's group":           {files: with(rack, "", `x if input.target.custom.row[0].size == 1`), warned: "no such group"},
 	})
 }
 

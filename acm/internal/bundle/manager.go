@@ -238,7 +238,10 @@ func identify(f Folder) attempt {
 	return a
 }
 
-// overlaps gives the attempts by policy. If several folders give one policy, all are refused.
+// yieldingPrefix begins the folder of a bundle that was shipped later than a platform may have mounted its own of that name.
+const yieldingPrefix = "shipped-"
+
+// overlaps gives the attempts by policy. If several folders give one policy, all are refused, unless one of two yields.
 func overlaps(tried map[string]attempt) map[string]attempt {
 	byName := map[string][]string{}
 	for _, folder := range sortedKeys(tried) {
@@ -246,6 +249,9 @@ func overlaps(tried map[string]attempt) map[string]attempt {
 	}
 	byPolicy := map[string]attempt{}
 	for policy, folders := range byName {
+		if own := slices.DeleteFunc(slices.Clone(folders), func(name string) bool { return name == yieldingPrefix+policy }); len(own) > 0 {
+			folders = own
+		}
 		a := tried[folders[0]]
 		if len(folders) > 1 {
 			a.loaded = nil

@@ -354,6 +354,17 @@ func TestTwoFoldersOfOnePolicyAreRefusedWithBothNames(t *testing.T) {
 	require.Equal(t, "own.fine", answer(m, "kafka"))
 }
 
+func TestAShippedBundleYieldsToAPlatformsOwn(t *testing.T) {
+	dir := t.TempDir()
+	bundletest.Write(t, dir, "shipped-vault", answering("vault", "vault.shipped"))
+	m, _ := manager(t, dir, clock.RealClock{})
+	require.NoError(t, m.Scan(t.Context(), false))
+	require.Contains(t, answer(m, "vault"), "vault.shipped")
+	bundletest.Write(t, dir, "vault", answering("vault", "vault.own"))
+	require.NoError(t, m.Scan(t.Context(), false))
+	require.Contains(t, answer(m, "vault"), "vault.own")
+}
+
 func TestPoliciesWhoseNamesBeginAlikeDoNotOverlap(t *testing.T) {
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "cat", answering("cat", "one"))

@@ -300,7 +300,7 @@ func (a assentMetadata) checkGroups(into map[string][]string) (texts []string) {
 	for _, name := range sortedKeys(a.Groups) {
 		field := "metadata.assent.groups." + name
 		if reservedName[name] {
-			texts = append(texts, field+": the name is taken by the contract")
+			texts = append(texts, field+": the name is taken by the contract; call it otherwise, such as "+name+"_label")
 		}
 		if !groupName.MatchString(name) {
 			texts = append(texts, field+": want a name of a-z, 0-9 and _ that begins with a letter")

@@ -18,6 +18,8 @@ type Problem struct {
 	// Line counts from 1; 0 when the whole file is meant.
 	Line    int
 	Message string
+	// FailsCheck marks a warning that fails acm test and acm check. A running ACM still takes the bundle, as earlier releases did.
+	FailsCheck bool `json:",omitempty"`
 }
 
 // String gives "file:line: message".

@@ -19,10 +19,11 @@ func (c *Content) readTarball(file string) error {
 		return err
 	}
 	defer f.Close()
-	return c.unpack(f)
+	return c.unpack(f, "")
 }
 
-func (c *Content) unpack(tarball io.Reader) error {
+// unpack takes the names of the files without the prefix folder.
+func (c *Content) unpack(tarball io.Reader, folder string) error {
 	unzipped, err := gzip.NewReader(tarball)
 	if err != nil {
 		return c.corrupt(err)
@@ -32,7 +33,7 @@ func (c *Content) unpack(tarball io.Reader) error {
 	for {
 		header, err := archive.Next()
 		if err == nil {
-			err = c.addEntry(header, archive)
+			err = c.addEntry(header, archive, folder)
 		}
 		var ps Problems
 		switch {
@@ -60,7 +61,7 @@ func (c *Content) checkEnd(rest *io.LimitedReader) error {
 	return nil
 }
 
-func (c *Content) addEntry(h *tar.Header, content io.Reader) error {
+func (c *Content) addEntry(h *tar.Header, content io.Reader, folder string) error {
 	if slices.Contains(strings.Split(h.Name, "/"), "..") {
 		return problemsIn(c.Name, "%q leads out of the tarball; build it with: acm bundle build", h.Name)
 	}
@@ -75,7 +76,11 @@ func (c *Content) addEntry(h *tar.Header, content io.Reader) error {
 	if h.Size > maxBundleBytes {
 		return c.tooLarge()
 	}
-	return c.add(strings.TrimPrefix(path.Clean("/"+h.Name), "/"), func() ([]byte, error) { return io.ReadAll(content) })
+	rel := strings.TrimPrefix(strings.TrimPrefix(path.Clean("/"+h.Name), "/"), folder)
+	if strings.HasPrefix(rel, ExportFolder+"/") {
+		return nil
+	}
+	return c.add(rel, func() ([]byte, error) { return io.ReadAll(content) })
 }
 
 func (c *Content) tooLarge() error {

@@ -78,15 +78,20 @@ func (g Gate) test(ctx context.Context, c *Content, b *Bundle) (Report, error) {
 	if b.Warnings = append(b.Warnings, approves...); err != nil || len(b.tests) == 0 {
 		return Report{}, err
 	}
+	data, err := b.dataOfTests(ctx)
+	if err != nil {
+		return Report{}, err
+	}
 	coverage := cover.New()
 	ctx, steps := g.metered(ctx, coverage)
 	defer steps.stop(nil)
-	results, err := runTests(ctx, b, compiler, steps)
+	results, err := runTests(ctx, b, compiler, data, steps)
 	if err != nil {
 		return Report{}, Problems{{File: b.Folder, Message: "running the tests: " + err.Error()}}
 	}
 	report := summarize(results)
 	report.Steps = steps.taken
+	g.showValues(ctx, b, compiler, data, report.Results)
 	report.cover(coverage.Report(b.modules), b)
 	return report, report.problems()
 }
@@ -100,8 +105,8 @@ func (l *Library) withTesting(b *Bundle, tests map[string]*ast.Module) (*ast.Com
 	return l.compiled(b.allData, true, l.modules, l.testing, b.modules, tests, asking)
 }
 
-func runTests(ctx context.Context, b *Bundle, compiler *ast.Compiler, steps *meter) ([]*tester.Result, error) {
-	store := inmem.NewFromObjectWithOpts(b.allData, inmem.OptRoundTripOnWrite(false))
+func runTests(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, steps *meter) ([]*tester.Result, error) {
+	store := inmem.NewFromObjectWithOpts(data, inmem.OptRoundTripOnWrite(false))
 	txn, err := store.NewTransaction(ctx)
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ func checkOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Fol
 		return false
 	}
 	for _, w := range loaded.Bundle.Warnings {
-		printProblem(out, "warning: ", w, content)
+		printProblem(out, severity(w), w, content)
 	}
 	return conclude(out, f, loaded)
 }

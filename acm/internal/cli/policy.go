@@ -26,10 +26,18 @@ func policyCommand() *cobra.Command {
 		Use:   "policy DIR",
 		Short: "Print a bundle as a Policy, for kubectl apply",
 		Long: `Test the bundle, and print a Policy that holds its files. Nothing is printed for a bundle that is refused.
-With --into, the rest of the Policy comes from that file, such as its name, connection and targets.`,
+With --into, the rest of the Policy comes from that file, such as its name, connection and targets.
+For a folder that acm export wrote, print the Policy that it came from, with the folder's edits.`,
 		Example: "  acm policy ledger | kubectl apply -f -\n  acm policy ledger --into connection.yaml > policy.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if from, base, err := imported(cmd.Context(), args[0]); err != nil {
+				return err
+			} else if from.Policy != nil && (into != "" || withoutTests) {
+				return fmt.Errorf("%s is an exported Policy, which has all its fields; leave out --into and --without-tests", args[0])
+			} else if from.Policy != nil {
+				return printImported(cmd.Context(), cmd.OutOrStdout(), from, base, meta)
+			}
 			p := &v1alpha1.Policy{TypeMeta: metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy"}}
 			if into != "" {
 				if p, err = onlyPolicy(into); err != nil {
@@ -46,6 +54,24 @@ With --into, the rest of the Policy comes from that file, such as its name, conn
 	f.StringVar(&into, "into", "", "file with a Policy whose other fields are kept")
 	f.BoolVar(&withoutTests, "without-tests", false, "leave the tests out of the object, so that it is smaller and loads sooner")
 	return cmd
+}
+
+func printImported(ctx context.Context, out io.Writer, p policyDocument, base *bundle.Content, meta metav1.ObjectMeta) error {
+	gate, err := newGate(0)
+	if err == nil {
+		_, _, err = loadOver(ctx, gate, base, p.Policy)
+	}
+	if err != nil {
+		return invalid(err)
+	}
+	if meta.Name+meta.Namespace != "" {
+		p.Name, p.Namespace, p.text = cmp.Or(meta.Name, p.Name), cmp.Or(meta.Namespace, p.Namespace), ""
+	}
+	text, err := p.yaml()
+	if err == nil {
+		_, err = out.Write(text)
+	}
+	return err
 }
 
 func printPolicy(ctx context.Context, out io.Writer, dir string, p *v1alpha1.Policy, withoutTests bool) error {

@@ -32,14 +32,24 @@ func isPolicyFile(at string) bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(at))) && (err != nil || !info.IsDir())
 }
 
-// readPolicies takes a file as kubectl does: several documents, lists, other kinds among them, perhaps in UTF-16.
-func readPolicies(file string) (all []*v1alpha1.Policy, err error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
+// policyDocument is a Policy with its text.
+type policyDocument struct {
+	*v1alpha1.Policy
+	text string
+}
+
+// readPolicies takes a file as kubectl does: several documents, lists, other kinds among them, perhaps in UTF-16. The file - is stdin,
+// unless that is nil.
+func readPolicies(file string, stdin io.Reader) (all []policyDocument, err error) {
+	if file != "-" || stdin == nil {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		stdin = f
 	}
-	defer f.Close()
-	documents := kubeyaml.NewYAMLReader(bufio.NewReader(transform.NewReader(f, unicode.BOMOverride(transform.Nop))))
+	documents := kubeyaml.NewYAMLReader(bufio.NewReader(transform.NewReader(stdin, unicode.BOMOverride(transform.Nop))))
 	for n := 1; ; n++ {
 		raw, err := documents.Read()
 		if errors.Is(err, io.EOF) {
@@ -58,14 +68,14 @@ func readPolicies(file string) (all []*v1alpha1.Policy, err error) {
 	return all, nil
 }
 
-func appendPolicies(all []*v1alpha1.Policy, raw []byte) (_ []*v1alpha1.Policy, err error) {
+func appendPolicies(all []policyDocument, raw []byte) (_ []policyDocument, err error) {
 	var head struct {
 		metav1.TypeMeta
 		Items []json.RawMessage `json:"items"`
 	}
 	if err = yaml.Unmarshal(raw, &head); err == nil && head.GroupVersionKind() == v1alpha1.GroupVersion.WithKind("Policy") {
 		p := &v1alpha1.Policy{}
-		return append(all, p), yaml.UnmarshalStrict(raw, p)
+		return append(all, policyDocument{p, string(raw)}), yaml.UnmarshalStrict(raw, p)
 	}
 	for i := 0; i < len(head.Items) && err == nil; i++ {
 		all, err = appendPolicies(all, head.Items[i])
@@ -74,36 +84,44 @@ func appendPolicies(all []*v1alpha1.Policy, raw []byte) (_ []*v1alpha1.Policy, e
 }
 
 func onlyPolicy(file string) (*v1alpha1.Policy, error) {
-	all, err := readPolicies(file)
+	p, err := choosePolicy(file, nil, "")
+	return p.Policy, err
+}
+
+// choosePolicy gives the one of that name, or without a name the only one.
+func choosePolicy(file string, stdin io.Reader, name string) (policyDocument, error) {
+	all, err := readPolicies(file, stdin)
 	if err != nil {
-		return nil, err
+		return policyDocument{}, err
 	}
-	if len(all) > 1 {
-		return nil, fmt.Errorf("%s: found %d Policies, want one", file, len(all))
+	var names []string
+	for _, p := range all {
+		if names = append(names, p.Name); p.Name == name || name == "" && len(all) == 1 {
+			return p, nil
+		}
 	}
-	return all[0], nil
+	return policyDocument{}, fmt.Errorf("%s: found %d Policies, want one%s: %s", file, len(all), strings.TrimSuffix(" called "+name, " called "), strings.Join(names, ", "))
 }
 
 // loadObject takes a Policy of a file through the gate. The report counts the tests of its bundle and its own.
-func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
-	var content *bundle.Content
+func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.Policy) (*bundle.Loaded, bundle.Report, error) {
+	if problems := team.CheckFields(&p.Spec); problems != nil {
+		return nil, bundle.Report{}, problems
+	}
+	content, err := baseOf(p, filepath.Dir(file), "")
+	if err != nil {
+		return nil, bundle.Report{}, err
+	}
+	return loadOver(ctx, gate, content, p)
+}
+
+// loadOver is loadObject with the bundle that the Policy extends or has.
+func loadOver(ctx context.Context, gate bundle.Gate, content *bundle.Content, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
 	base := gate
+	base.Untested = base.Untested || p.Spec.Extends != "" // its tests are not the team's
 	extension, size, err := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
-	switch problems := team.CheckFields(&p.Spec); {
-	case err != nil:
-	case problems != nil:
-		err = problems
-	case (p.Spec.Extends == "") == (p.Spec.Bundle == nil):
-		err = errors.New("spec: write either extends or bundle")
-	case !slices.Contains([]v1alpha1.PolicyMode{"", v1alpha1.PolicyEnforce, v1alpha1.PolicyObserve}, p.Spec.Mode):
+	if !slices.Contains([]v1alpha1.PolicyMode{"", v1alpha1.PolicyEnforce, v1alpha1.PolicyObserve}, p.Spec.Mode) {
 		err = fmt.Errorf("spec.mode: %q, want Enforce or Observe", p.Spec.Mode)
-	case p.Spec.Extends != "":
-		base.Untested = true // its tests are not the team's
-		content, err = extendedBundle(filepath.Dir(file), p.Spec.Extends)
-	case p.Spec.Bundle.Files == nil:
-		err = errors.New("spec.bundle: its files are elsewhere; give the bundle's folder or tarball, or run kubectl apply --dry-run=server")
-	default:
-		content, err = team.Inline(p.Spec.Bundle)
 	}
 	if err == nil {
 		loaded, report, err = base.Load(ctx, content)
@@ -146,16 +164,20 @@ func extendedBundle(beside, name string) (*bundle.Content, error) {
 
 // testPolicies prints the failing tests and one line for each Policy of a file, and gives whether all would be put in force.
 func testPolicies(ctx context.Context, out io.Writer, gate bundle.Gate, file string) (bool, error) {
-	all, err := readPolicies(file)
+	all, err := readPolicies(file, nil)
 	good := true
 	for _, p := range all {
-		loaded, report, err := loadObject(ctx, gate, file, p)
+		loaded, report, err := loadObject(ctx, gate, file, p.Policy)
 		if err != nil {
 			good = refused(out, "Policy "+p.Name, err)
 			continue
 		}
 		for _, w := range loaded.Bundle.Warnings {
-			fmt.Fprintf(out, "warning: %s\n", w)
+			fmt.Fprintf(out, "%s%s\n", severity(w), w)
+		}
+		if failsCheck(out, "Policy "+p.Name, loaded) {
+			good = false
+			continue
 		}
 		fmt.Fprintf(out, "Policy %s: ok, %d tests passed\n", p.Name, report.Passed)
 	}

@@ -120,7 +120,7 @@ func command(env Env) *cobra.Command {
 		SilenceErrors: true,
 		Version:       version(),
 	}
-	root.AddCommand(serveCommand(env), newCommand(), checkCommand(), testCommand(), policyCommand(), collectCommand(), evalCommand(), explainCommand(), replayCommand(), previewCommand(), inspectCommand(), bundleCommand(), agentCommand(env), versionCommand())
+	root.AddCommand(serveCommand(env), newCommand(), checkCommand(), testCommand(), policyCommand(), exportCommand(), collectCommand(), evalCommand(), explainCommand(), replayCommand(), previewCommand(), inspectCommand(), bundleCommand(), agentCommand(env), versionCommand())
 	return root
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,7 +13,7 @@ import (
 )
 
 func testCommand() *cobra.Command {
-	var quiet bool
+	var quiet, update bool
 	var key bundle.KeyFile
 	cmd := &cobra.Command{
 		Use:   "test DIR...",
@@ -20,20 +21,19 @@ func testCommand() *cobra.Command {
 		Long: `Take each bundle through the whole load gate: manifest, roots, strict compilation with restricted
 capabilities and schemas, declared outputs, thresholds, one probe decision, and its own tests with failing
 built-ins raised. DIR is a bundle, a tarball, or a folder of both. The exit code is 1 when a bundle is refused, when it
-has no tests, and when its tests reach none of its rules. A tarball may have none: they are not built.
+has no tests, when its tests reach none of its rules, and when it reads facts or groups that never exist.
+A tarball may have none: they are not built.
 DIR may also be a YAML file with Policies, which need no tests.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
-			return runTests(cmd.Context(), cmd.OutOrStdout(), dirs, key, quiet)
+			ctx, out := cmd.Context(), cmd.OutOrStdout()
+			return eachBundle(ctx, out, dirs, key, func(gate bundle.Gate, f bundle.Folder) bool { return testOne(ctx, out, gate, f, quiet, update) })
 		},
 	}
 	keyFlags(cmd.Flags(), &key)
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print failing tests only")
+	cmd.Flags().BoolVar(&update, "update", false, "write the facts that a folder's recordings give, for opa test")
 	return cmd
-}
-
-func runTests(ctx context.Context, out io.Writer, dirs []string, key bundle.KeyFile, quiet bool) error {
-	return eachBundle(ctx, out, dirs, key, func(gate bundle.Gate, f bundle.Folder) bool { return testOne(ctx, out, gate, f, quiet) })
 }
 
 // eachBundle visits the bundles in dirs. The error is errFailed if there are none, or if visit returns false.
@@ -78,11 +78,12 @@ func eachBundle(ctx context.Context, out io.Writer, dirs []string, key bundle.Ke
 }
 
 // testOne prints one bundle's results and gives whether it would be put in force and is tested.
-func testOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder, quiet bool) bool {
+func testOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder, quiet, update bool) bool {
 	content, err := bundle.Read(f)
 	if err != nil {
 		return refused(out, f.Name, err)
 	}
+	current := isCollected(ctx, out, f, content, update)
 	loaded, report, err := gate.Load(ctx, content)
 	for _, t := range report.Results {
 		printTest(out, t, quiet)
@@ -95,15 +96,17 @@ func testOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Fold
 		return refused(out, f.Name, err)
 	}
 	for _, w := range loaded.Bundle.Warnings {
-		fmt.Fprintf(out, "warning: %s\n", w)
+		fmt.Fprintf(out, "%s%s\n", severity(w), w)
 	}
-	return conclude(out, f, loaded)
+	return current && conclude(out, f, loaded)
 }
 
 // conclude prints one line about a bundle that the gate let through, and gives whether it is tested.
 func conclude(out io.Writer, f bundle.Folder, loaded *bundle.Loaded) bool {
 	report := loaded.Tests
 	switch {
+	case failsCheck(out, f.Name, loaded):
+		return false
 	case f.Tarball && len(report.Results) == 0:
 		fmt.Fprintf(out, "%s: ok, built without its tests, revision %s\n", f.Name, loaded.Policy.Revision())
 		return true
@@ -115,6 +118,42 @@ func conclude(out io.Writer, f bundle.Folder, loaded *bundle.Loaded) bool {
 		return false
 	}
 	fmt.Fprintf(out, "%s: ok, %d tests passed, %d skipped, coverage %.1f %%, revision %s\n", f.Name, report.Passed, report.Skipped, report.Coverage, loaded.Policy.Revision())
+	return true
+}
+
+func severity(warning bundle.Problem) string {
+	if warning.FailsCheck {
+		return ""
+	}
+	return "warning: "
+}
+
+// failsCheck prints the last line for a bundle that a running ACM would take, though it reads what never exists.
+func failsCheck(out io.Writer, name string, loaded *bundle.Loaded) bool {
+	fails := slices.ContainsFunc(loaded.Bundle.Warnings, func(w bundle.Problem) bool { return w.FailsCheck })
+	if fails {
+		fmt.Fprintf(out, "%s: FAILED, it reads facts or groups that never exist\n", name)
+	}
+	return fails
+}
+
+// isCollected says whether opa test would see the facts that the recordings give now. With update it writes them.
+func isCollected(ctx context.Context, out io.Writer, f bundle.Folder, c *bundle.Content, update bool) bool {
+	rel, text, err := c.CollectedFile(ctx)
+	switch {
+	case err != nil || rel == "" || f.Tarball: // the gate tells the error
+		return true
+	case !update:
+		fmt.Fprintf(out, "%s: FAILED, %s is not what the collectors make of the recordings, so opa test would mislead; run acm test --update\n", f.Name, rel)
+		return false
+	}
+	if err := writeFile(f.Path, rel, text); err != nil {
+		return refused(out, f.Name, err)
+	}
+	if again, err := bundle.Read(f); err == nil {
+		*c = *again
+	}
+	fmt.Fprintf(out, "%s: wrote %s\n", f.Name, rel)
 	return true
 }
 

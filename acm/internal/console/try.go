@@ -77,7 +77,7 @@ func (c *Console) try(w http.ResponseWriter, r *http.Request) {
 	<-c.trying
 	if problems := (bundle.Problems{}); errors.As(err, &problems) {
 		for _, p := range problems {
-			out.Problems = append(out.Problems, problem(p))
+			out.Problems = append(out.Problems, problem{p.File, p.Line, p.Message})
 		}
 		err = nil
 	}

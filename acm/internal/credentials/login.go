@@ -65,11 +65,14 @@ func (f Folder) exceptAt(address string) Folder {
 	return Folder{Given: own}
 }
 
-// Each is the folder, and those of the pods that have their own.
+// Each is the folder, and those of the pods and servers that have their own.
 func (f Folder) Each() []Folder {
 	all := []Folder{f}
 	for ip := range cmp.Or(f.Given, &Given{}).Except {
 		all = append(all, f.exceptAt(net.JoinHostPort(ip, "0")))
+	}
+	for address := range cmp.Or(f.Given, &Given{}).Servers {
+		all = append(all, f.To(address))
 	}
 	return all
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net"
+	"strings"
 
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
@@ -42,6 +43,8 @@ type Given struct {
 	ServerName string
 	// Except has the pods that get another login, by IP address. Clients find it with Folder.To.
 	Except map[string]Login
+	// Servers have the items that are for one address alone, by HOST:PORT in lower case.
+	Servers map[string]map[string]string
 	// Route is nil where every address may be reached.
 	Route Route
 	// Foreign says whether an address is one that gets no credentials.
@@ -51,15 +54,16 @@ type Given struct {
 // Same says whether two readings of one Team have the same credentials.
 func (f Folder) Same(other Folder) bool {
 	return f.Given == other.Given || f.Given != nil && other.Given != nil &&
-		maps.Equal(f.Given.Items, other.Given.Items) && maps.Equal(f.Given.Except, other.Given.Except)
+		maps.Equal(f.Given.Items, other.Given.Items) && maps.Equal(f.Given.Except, other.Given.Except) &&
+		maps.EqualFunc(f.Given.Servers, other.Given.Servers, maps.Equal)
 }
 
-// Anonymous has no credentials, and the same limits.
+// Anonymous has none of the members' credentials, and the same limits.
 func (f Folder) Anonymous() Folder {
 	if f.Given == nil {
 		return Folder{}
 	}
-	return Folder{Given: &Given{Route: f.Given.Route, Foreign: f.Given.Foreign}}
+	return Folder{Given: &Given{Route: f.Given.Route, Foreign: f.Given.Foreign, Servers: f.Given.Servers}}
 }
 
 // To is what may be shown at an address.
@@ -67,6 +71,8 @@ func (f Folder) To(address string) Folder {
 	switch {
 	case f.Given == nil:
 		return f
+	case f.Given.Servers[strings.ToLower(address)] != nil:
+		return Folder{Given: &Given{Items: f.Given.Servers[strings.ToLower(address)], Alone: true, Route: f.Given.Route}}
 	case f.Given.Foreign != nil && f.Given.Foreign(address):
 		return f.Anonymous()
 	}

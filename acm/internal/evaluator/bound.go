@@ -17,6 +17,14 @@ type Bound struct {
 	Observe bool
 	// Team is nil for a bundle of the cluster that says nothing of connections.
 	Team credentials.Team
+	// Actions is nil unless one takes parameters from the facts.
+	Actions Actions
+}
+
+// Actions are those that a Policy declares.
+type Actions interface {
+	// FactsOf gives paths below data.facts.raw, by the name of the parameter that each becomes.
+	FactsOf(need string) map[string]string
 }
 
 // Revision changes with the floor and the mode too, so that parked denials are looked at again.
@@ -51,7 +59,10 @@ func judge(ctx context.Context, p Policy, q *decision.Question, s *facts.Snapsho
 	j := decision.Combine(q.GiveWay(p.Evaluate(ctx, q, s)), q.Disabled)
 	q.MarkFinal(j.Reasons)
 	b, _ := p.(Bound)
-	if b.Observe {
+	if b.Actions != nil {
+		j = j.WithFacts(b.Actions.FactsOf, q.Operation.Pod, s)
+	}
+	if j = j.WithRefusedLogin(q, s); b.Observe {
 		j = j.Observed()
 	}
 	if b.Floor == nil {

@@ -38,6 +38,12 @@ func (s *Shape) Missing(path []string) (at int, known []string) {
 	return -1, nil
 }
 
+// Has says whether the key may be there.
+func (s *Shape) Has(key string) bool {
+	at, _ := s.Missing([]string{key})
+	return at < 0
+}
+
 // Join is the shape of what may have the keys of both.
 func (s *Shape) Join(other *Shape) *Shape {
 	if s == nil || other == nil {

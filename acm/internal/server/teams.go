@@ -24,6 +24,7 @@ type Teams interface {
 	Check(context.Context, *v1alpha1.Policy) (problems, warnings bundle.Problems)
 	Report(context.Context, *acmv1.GetPolicyRequest) (*acmv1.GetPolicyResponse, error)
 	Members(context.Context, decision.ApplicationRef, []byte) (*acmv1.GetMembersResponse, error)
+	Record(context.Context, decision.ApplicationRef) ([]byte, error)
 	RunAction(context.Context, decision.ApplicationRef, *v1alpha1.ActionRecord) error
 }
 
@@ -112,6 +113,10 @@ func (p policyService) GetPolicy(ctx context.Context, r *acmv1.GetPolicyRequest)
 func (p policyService) GetMembers(ctx context.Context, r *acmv1.GetMembersRequest) (*acmv1.GetMembersResponse, error) {
 	if err := p.server.admit(ctx, r.GetApplication(), true); err != nil {
 		return nil, err
+	}
+	if r.GetRecord() {
+		recording, err := p.server.o.Teams.Record(ctx, applicationOf(r.GetApplication()))
+		return &acmv1.GetMembersResponse{Recording: recording}, err
 	}
 	return p.server.o.Teams.Members(ctx, applicationOf(r.GetApplication()), r.GetPodSpec())
 }

@@ -1,10 +1,13 @@
 package team
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"assent.dev/assent/acm/internal/action"
 	"assent.dev/assent/acm/internal/agent"
@@ -31,6 +34,14 @@ func (r *Registry) RunAction(ctx context.Context, a decision.ApplicationRef, rec
 		return err
 	}
 	return action.Run(ctx, &s.object.Spec, action.Target{Application: a, Credentials: folder, Pods: maps.Collect(pods.All())}, record)
+}
+
+// declaredActions is an evaluator.Actions.
+type declaredActions v1alpha1.PolicySpec
+
+// FactsOf are the parameters of the need's action.
+func (d *declaredActions) FactsOf(need string) map[string]string {
+	return cmp.Or((*v1alpha1.PolicySpec)(d).ActionFor(need), &v1alpha1.Action{}).Parameters
 }
 
 // runShipped has the client of the application's system meet a need.
@@ -82,6 +93,13 @@ func checkActions(actions []v1alpha1.Action, namespace string, reachable func(ad
 	for i := range actions {
 		if check(i, "call", &actions[i].Call); actions[i].Undo != nil {
 			check(i, "undo", actions[i].Undo)
+		}
+		for _, name := range sorted(actions[i].Parameters) {
+			path := actions[i].Parameters[name]
+			if collector, below, _ := strings.Cut(path, "."); below == "" || !slices.Contains(bundle.Collectors(), collector) {
+				problems = append(problems, mistake(fmt.Sprintf("spec.actions[%d].parameters.%.80s", i, name),
+					"%.200q, want a path below data.facts.raw, such as http.{pod}.node_id", path)...)
+			}
 		}
 	}
 	return problems

@@ -1,7 +1,9 @@
 package team
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/url"
 	"reflect"
 	"slices"
@@ -31,6 +33,11 @@ func (r *Registry) Check(ctx context.Context, p *v1alpha1.Policy) (problems, war
 	if problems = checkActions(p.Spec.Actions, n.name, n.reachable); problems != nil {
 		return problems, nil
 	}
+	for i, server := range cmp.Or(p.Spec.Connection, &v1alpha1.PolicyConnection{}).Servers {
+		if err := n.reachable(server.Address); err != nil {
+			return mistake(fmt.Sprintf("spec.connection.servers[%d].address", i), "%v", err), nil
+		}
+	}
 	var last *rules
 	if s := r.stateOf(p.Namespace, p.Name); s != nil {
 		last = s.good
@@ -39,7 +46,7 @@ func (r *Registry) Check(ctx context.Context, p *v1alpha1.Policy) (problems, war
 		var content *bundle.Content
 		if last != nil && isRemote(p.Spec.Bundle) && reflect.DeepEqual(last.spec.Bundle, p.Spec.Bundle) {
 			content = last.own.Content
-		} else if content, _, err = n.fetch(ctx, p.Spec.Bundle, last); err != nil {
+		} else if content, _, err = n.fetch(ctx, p.Spec.Bundle); err != nil {
 			return nil, err
 		}
 		return n.rulesOf(ctx, p.Name, p.Spec.PolicyRules, content, last)
@@ -66,7 +73,7 @@ func (n *namespace) outOfReach(at string, settings map[string]any) (problems bun
 		case map[string]any:
 			problems = append(problems, n.outOfReach(at+"."+key, value)...)
 		case string:
-			u, err := url.Parse(strings.NewReplacer("{namespace}", n.name, "{application}", "application", "{pod}", "pod").Replace(value))
+			u, err := url.Parse(strings.NewReplacer("{namespace}", n.name, "{application}", "application", "{pod}", "pod", "{item}", "item").Replace(value))
 			if key != "url" || err != nil || u.Host == "" {
 				continue
 			}
@@ -88,7 +95,11 @@ func CheckFields(spec *v1alpha1.PolicySpec) (problems bundle.Problems) {
 }
 
 func checkConnection(c *v1alpha1.PolicyConnection) (problems bundle.Problems) {
-	for _, f := range secretFields(c) {
+	fields := secretFields(c)
+	for i := range c.Servers {
+		fields = append(fields, serverField(c, i))
+	}
+	for _, f := range fields {
 		for _, item := range sorted(f.ref.Keys) {
 			if !slices.Contains(f.items, item) {
 				problems = append(problems, mistake(f.name+".keys", "no item is called %s", bundle.Suggest(item, f.items))...)

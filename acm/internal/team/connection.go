@@ -62,6 +62,10 @@ func secretFields(c *v1alpha1.PolicyConnection) (named []secretField) {
 	return named
 }
 
+func serverField(c *v1alpha1.PolicyConnection, i int) secretField {
+	return secretField{fmt.Sprintf("spec.connection.servers[%d].secretRef", i), &c.Servers[i].SecretRef, allItems}
+}
+
 // Folder reads the Secrets. With an error it still has the limits.
 func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (credentials.Folder, error) {
 	named, err := c.named(ctx, a)
@@ -139,6 +143,15 @@ func (c access) named(ctx context.Context, a decision.ApplicationRef) (credentia
 		}
 		maps.Copy(folder.Given.Items, items)
 	}
+	folder.Given.Servers = map[string]map[string]string{}
+	for i := range spec.Servers {
+		f := serverField(spec, i)
+		items, err := n.items(ctx, f.name, f.ref, f.items)
+		if err != nil {
+			return folder, err
+		}
+		folder.Given.Servers[strings.ToLower(spec.Servers[i].Address)] = items
+	}
 	return folder, nil
 }
 
@@ -164,6 +177,9 @@ func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.Secre
 		}
 		switch {
 		case len(items) == 0:
+			if field == sourceSecretField {
+				return nil, mistake(field, "Secret %s has none of the keys password, token, .dockerconfigjson and ca.crt; it has: %.300s", ref.Name, has)
+			}
 			return nil, mistake(field, "Secret %s has no key password or token; write keys: {password: KEY} with one of: %.300s", ref.Name, has)
 		case size > mostItemBytes:
 			return nil, mistake(field, "what is read of Secret %s is larger than %d KiB; name one with only the CA of the members", ref.Name, mostItemBytes>>10)

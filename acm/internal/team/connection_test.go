@@ -126,13 +126,13 @@ func TestConnection(t *testing.T) {
 	require.Zero(t, stray.calls.Load())
 
 	u.policy(strings.Replace(asksPods, "{healthy: true,", `{healthy: ([range(99) | tostring * 99999999] != []),`, 1), ".", fmt.Sprintf(login, "admin"))
-	u.sees("db-0 [a rule or a mapping of this namespace was stopped")
+	u.sees("db-0 [GET " + db.URL + "/: a rule or a mapping of this namespace was stopped")
 }
 
 // newCA returns a Secret's items, and the configuration of a server that has them and wants its clients to have them too.
-func newCA(t *testing.T) (map[string]string, *tls.Config) {
+func newCA(t *testing.T, name string) (map[string]string, *tls.Config) {
 	dir, files := t.TempDir(), map[string]string{}
-	certs.New(t, "team").Issue(dir, "db.example.com")
+	certs.New(t, "team").Issue(dir, name)
 	for _, name := range []string{certs.CA, certs.Certificate, certs.Key} {
 		raw, err := os.ReadFile(filepath.Join(dir, name))
 		require.NoError(t, err)
@@ -149,7 +149,7 @@ const withTLS = "ports: {http: admin}, tls: {caSecretRef: {name: tls}, clientSec
 
 func TestConnectionWithTLS(t *testing.T) {
 	u, db := newTenant(t, ""), newMember(t, "")
-	files, secure := newCA(t)
+	files, secure := newCA(t, "db.example.com")
 	db.TLS, db.Config.ErrorLog = secure, slog.NewLogLogger(slog.DiscardHandler, 0)
 	db.StartTLS()
 	u.pod(0, "db", db.Server)
@@ -234,8 +234,8 @@ func TestAPodIsReachedWithWhatItAccepts(t *testing.T) {
 // As etcd does, the server shows its new certificate at once, and takes clients of the new CA only after a restart.
 func TestAPodIsReachedHalfWayToANewCA(t *testing.T) {
 	u, db := newTenant(t, ""), newMember(t, "")
-	oldFiles, old := newCA(t)
-	newFiles, renewed := newCA(t)
+	oldFiles, old := newCA(t, "db.example.com")
+	newFiles, renewed := newCA(t, "db.example.com")
 	var now atomic.Pointer[tls.Config]
 	now.Store(old)
 	db.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return now.Load(), nil }}

@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/acm/internal/bundle"
 	"assent.dev/assent/acm/internal/collect"
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/recording"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/memory"
@@ -33,8 +34,8 @@ const (
 	reportPatience = 2 * time.Second
 )
 
-// aboutLogin finds the words in which the systems refuse a login.
-var aboutLogin = regexp.MustCompile(`(?i)authentication[ _]?failed|unable to authenticate|WRONGPASS|NOAUTH|invalid password|access denied for user|answers 401`)
+// ofRequest is how the collectors http and prometheus begin a problem.
+var ofRequest = regexp.MustCompile(`GET https?://\S+: `)
 
 // aboutTLS finds a refused certificate, and the ways in which a server with TLS ends a plain connection.
 var aboutTLS = regexp.MustCompile(`(?i)x509|tls|ssl|certificate|https|EOF|connection reset|malformed HTTP`)
@@ -88,6 +89,21 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 	return out, nil
 }
 
+// Record makes the requests of an application's collectors once, and gives the answers as JSON.
+func (r *Registry) Record(ctx context.Context, a decision.ApplicationRef) ([]byte, error) {
+	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	if fault != nil {
+		return nil, fault
+	}
+	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
+	defer end()
+	recorded, err := recording.Make(ask.Patiently(ctx, reportPatience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), r.o.Pods.Pods(a.Namespace, a.Name))
+	if err != nil {
+		return nil, fmt.Errorf("policy %s: %w", a.Policy, err)
+	}
+	return json.Marshal(recorded)
+}
+
 // kindOf reads a collector's words for a member that gave no answer.
 func kindOf(problem string) acmv1.ProblemKind {
 	switch {
@@ -95,7 +111,7 @@ func kindOf(problem string) acmv1.ProblemKind {
 		return acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED
 	case connection.TimedOut(problem):
 		return acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT
-	case aboutLogin.MatchString(problem):
+	case facts.RefusesLogin(problem):
 		return acmv1.ProblemKind_PROBLEM_KIND_LOGIN
 	}
 	return acmv1.ProblemKind_PROBLEM_KIND_OTHER
@@ -127,8 +143,10 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m
 		return "the login is refused; " + c.loginAdvice(a, found, write), true
 	case found.problem != nil:
 		return found.problem.Error(), false
-	case aboutTLS.MatchString(problem):
+	case aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
 		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}", true
+	case ofRequest.MatchString(problem) && !strings.Contains(problem, "answers 403"):
+		return "check the collector's port, path and mapping against that answer; kubectl assent record prints it", false
 	}
 	return c.loginAdvice(a, found, write), true
 }

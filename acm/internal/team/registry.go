@@ -137,6 +137,9 @@ func (r *Registry) own(key string) (evaluator.Bound, *decision.SystemError) {
 		return bound, fault
 	}
 	bound := evaluator.Bound{Team: r.accessOf(s), Observe: s.object.Spec.Mode == v1alpha1.PolicyObserve}
+	if slices.ContainsFunc(s.object.Spec.Actions, func(a v1alpha1.Action) bool { return a.Parameters != nil }) {
+		bound.Actions = (*declaredActions)(&s.object.Spec)
+	}
 	fault := &decision.SystemError{Code: decision.CodeBundleInvalid}
 	switch {
 	case s.good != nil:

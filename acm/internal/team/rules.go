@@ -20,6 +20,8 @@ const (
 	libraryWeight = 60 << 10
 	// mostSettings bounds what the ACM itself works through.
 	mostSettings = 32 << 10
+	// maxRecordings leaves room for kubectl apply, which keeps a copy of the Policy in at most 256 KiB of annotations.
+	maxRecordings = 128 << 10
 )
 
 // rules have passed the gate.
@@ -51,10 +53,15 @@ func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, si
 		return r.Raw
 	}
 	e = bundle.Extension{Name: name, Checks: raw(spec.Checks), Collectors: raw(spec.Collectors), Rego: spec.Rego, Tests: spec.Tests}
-	if len(e.Checks)+len(e.Collectors) > mostSettings {
-		return e, 0, mistake("spec", "checks and collectors are larger than %d KiB together", mostSettings>>10)
+	e.Groups, e.Overrides, e.Recordings = raw(spec.Groups), raw(spec.Overrides), raw(spec.Recordings)
+	settings := len(e.Checks) + len(e.Collectors) + len(e.Groups) + len(e.Overrides)
+	switch {
+	case settings > mostSettings:
+		return e, 0, mistake("spec", "checks and collectors are larger than %d KiB together, with groups and overrides", mostSettings>>10)
+	case len(e.Recordings) > maxRecordings:
+		return e, 0, mistake("spec.recordings", "larger than %d KiB; keep only the fields that the mappings read", maxRecordings>>10)
 	}
-	return e, len(e.Checks) + len(e.Collectors) + len(e.Rego) + len(e.Tests), nil
+	return e, settings + len(e.Recordings) + len(e.Rego) + len(e.Tests), nil
 }
 
 // rulesOf loads what differs from the last good rules, which may be nil. The content is nil for a Policy that extends.
@@ -112,7 +119,7 @@ func (r *Registry) signed(content *bundle.Content, added int) error {
 	case key == nil:
 		return err
 	case added > 0:
-		return mistake("spec", "this ACM takes only rules that the platform has signed; remove checks, collectors, rego and tests")
+		return mistake("spec", "this ACM takes only rules that the platform has signed; remove checks, collectors, rego and tests, and groups, overrides and recordings")
 	case content != nil:
 		return key.Verify(content)
 	}
@@ -140,7 +147,7 @@ func (r *Registry) extended(name string) (*bundle.Loaded, error) {
 }
 
 func weightOf(spec v1alpha1.PolicyRules, content *bundle.Content) (weight int) {
-	if content == nil && spec.Rego == "" && spec.Tests == "" && spec.Collectors == nil {
+	if content == nil && spec.Rego == "" && spec.Tests == "" && spec.Collectors == nil && spec.Groups == nil && spec.Recordings == nil {
 		return 0
 	}
 	if content != nil {

@@ -153,6 +153,12 @@ func TestAtLimit(t *testing.T) {
 			require.Regexp(t, want, problems)
 		}
 	})
+	t.Run("recordings", func(t *testing.T) {
+		for size, want := range map[int]string{maxRecordings: "^$", maxRecordings + 1: "larger than 128 KiB"} {
+			problems, _ := u.check("extends: default, recordings: {a: {answers: [], namespace: %s}}", strings.Repeat("x", size-len(`{"a":{"answers":[],"namespace":""}}`)))
+			require.Regexp(t, want, problems)
+		}
+	})
 	t.Run("bundle", func(t *testing.T) {
 		for size, want := range map[int]string{bundle.MaxTeamBytes: "no .manifest", bundle.MaxTeamBytes + 1: "larger than 512 KiB"} {
 			problems, _ := u.check("bundle: {files: {a.rego: %s}}", strings.Repeat("x", size))

@@ -1,32 +1,24 @@
 package team
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/collect/web"
-	"assent.dev/assent/acm/internal/credentials"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 const (
-	sourceField     = "spec.bundle"
-	downloadTimeout = 15 * time.Second
+	sourceField       = "spec.bundle"
+	sourceSecretField = sourceField + ".secretRef"
+	downloadTimeout   = 15 * time.Second
 	// watchFor ends a watch that may have gone silent.
 	watchFor = 5 * time.Minute
 )
-
-// errUnchanged spares the parsing of a bundle that is in force.
-var errUnchanged = errors.New("the bundle has not changed")
 
 func never(ctx context.Context) { <-ctx.Done() }
 
@@ -43,7 +35,7 @@ func interval(s *v1alpha1.BundleSource) time.Duration {
 }
 
 // fetch gives a team's whole bundle, verified; nil without a source. The function waits until the source may have changed.
-func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource, last *rules) (c *bundle.Content, changes func(context.Context), err error) {
+func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource) (c *bundle.Content, changes func(context.Context), err error) {
 	if s == nil {
 		return nil, never, nil
 	}
@@ -53,16 +45,9 @@ func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource, last *r
 	case s.ConfigMapRef != nil:
 		c, changes, err = n.configMap(ctx, s.ConfigMapRef.Name)
 	case isRemote(s):
-		remote := bundle.Remote{Name: sourceField, OCI: s.OCI, URL: s.URL, Digest: s.Digest, Key: key}
-		remote.Vet = func(c *bundle.Content) error {
-			if last != nil && last.own != nil && last.own.Content.Digest == c.Digest && bytes.Equal(last.own.Content.Signatures, c.Signatures) {
-				return errUnchanged
-			}
-			_, err := n.load(ctx, c, nil)
-			return err
-		}
-		if c, err = n.download(ctx, remote, s.SecretRef); errors.Is(err, errUnchanged) {
-			c, err = last.own.Content, nil
+		remote := bundle.Remote{Name: sourceField, OCI: s.OCI, URL: s.URL, Digest: s.Digest}
+		if c, err = n.download(ctx, remote, s.SecretRef); err == nil && key == nil && c.Signatures != nil {
+			err = mistake(sourceField, "the bundle is signed; write its public key into spec.bundle.verify.publicKey")
 		}
 		if !remote.Pinned() {
 			changes = func(ctx context.Context) { n.registry.sleep(ctx, interval(s)) }
@@ -161,41 +146,4 @@ func (n *namespace) configMap(ctx context.Context, name string) (*bundle.Content
 	}
 	c, err := bundle.ContentOf(sourceField, files)
 	return c, changes, err
-}
-
-// download reaches what collectors reach. The source's credentials go to its own host only.
-func (n *namespace) download(ctx context.Context, remote bundle.Remote, secret *v1alpha1.NameReference) (*bundle.Content, error) {
-	origin, _, err := remote.Origin()
-	if err != nil {
-		return nil, err
-	}
-	if err := n.reachable(web.Address(origin)); err != nil {
-		return nil, mistake(sourceField, "%v", err)
-	}
-	folder := credentials.Folder{Given: &credentials.Given{Route: n.route, Foreign: func(address string) bool { return !strings.EqualFold(address, web.Address(origin)) }}}
-	if secret != nil {
-		if folder.Given.Items, err = n.items(ctx, sourceField+".secretRef", &v1alpha1.SecretKeys{NameReference: *secret}, allItems); err != nil {
-			return nil, err
-		}
-	}
-	transport := &http.Transport{
-		DialContext: folder.DialPlain, MaxResponseHeaderBytes: 64 << 10, DisableCompression: true,
-		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, downloadTimeout) // http.Transport goes on after the request has ended
-			defer cancel()
-			return folder.DialTLS(ctx, network, address, n.name)
-		},
-	}
-	defer transport.CloseIdleConnections()
-	remote.Transport, remote.Prepare = transport, func(r *http.Request) error { return web.Identify(r, folder.To(web.Address(r.URL))) }
-	return holding(ctx, n.downloading, func() (*bundle.Content, error) {
-		if err := n.reads.WaitN(ctx, readsPerSecond/2); err != nil {
-			return nil, errTooManyReads
-		}
-		return holding(ctx, n.registry.downloads, func() (*bundle.Content, error) {
-			ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
-			defer cancel()
-			return remote.Download(ctx)
-		})
-	})
 }

@@ -95,7 +95,7 @@ func (w *worker) try(ctx context.Context, p *v1alpha1.Policy) (changes func(cont
 			_ = w.take(ctx, p, s.good.own.Content) //nolint:errcheck // it is published, and the next one tells again
 		}
 	}
-	content, changes, err := n.fetch(ctx, p.Spec.Bundle, w.state.Load().good)
+	content, changes, err := n.fetch(ctx, p.Spec.Bundle)
 	if err == nil {
 		err = w.take(ctx, p, content)
 	}

@@ -43,12 +43,14 @@ spec:
             description: InspectionSpec is the request.
             properties:
               call:
-                description: Call is Members for roles and zones, Preview for verdicts,
-                  or Explain for the rules and facts of a decision.
+                description: |-
+                  Call is Members for roles and zones, Preview for verdicts, Explain for the rules and facts of a decision, or Record for the
+                  HTTP answers of the pods. Record needs the rights to update Policies and to get Secrets.
                 enum:
                 - Members
                 - Preview
                 - Explain
+                - Record
                 type: string
               operation:
                 description: Operation is the one whose decision Explain is about.

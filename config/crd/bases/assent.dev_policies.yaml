@@ -142,6 +142,14 @@ spec:
                       maxLength: 63
                       pattern: ^[a-z][a-z0-9_.-]*$
                       type: string
+                    parameters:
+                      additionalProperties:
+                        type: string
+                      description: |-
+                        Parameters add facts to the need's parameters. Each value is a path below data.facts.raw, such as http.{pod}.node_id.
+                        {pod} is the step's pod, and {subject} the need's. While one is missing, the step waits and no call is made.
+                      maxProperties: 8
+                      type: object
                     repeatSeconds:
                       description: RepeatSeconds is the pause between two calls, and
                         between two tries of the undo. Default 10.
@@ -240,6 +248,13 @@ spec:
                 maxLength: 317
                 pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                 type: string
+              applicationMaxUnavailable:
+                description: 'ApplicationMaxUnavailable is the same cap over all guarded
+                  sets of an application. Default: the largest of its sets''.'
+                format: int32
+                maximum: 2147483647
+                minimum: 1
+                type: integer
               bundle:
                 description: Bundle is a whole bundle of the team's own, in place
                   of extends.
@@ -282,7 +297,8 @@ spec:
                     type: string
                   secretRef:
                     description: SecretRef names a Secret for the registry or the
-                      server, with username and password or a token, and perhaps ca.crt.
+                      server, with username and password, a token or .dockerconfigjson,
+                      and perhaps ca.crt.
                     properties:
                       name:
                         description: Name of the object.
@@ -413,6 +429,48 @@ spec:
                     required:
                     - name
                     type: object
+                  servers:
+                    description: Servers have credentials of their own, and never
+                      get the members'.
+                    items:
+                      description: PolicyServer is a server that collectors or actions
+                        call, such as a Prometheus.
+                      properties:
+                        address:
+                          description: 'Address is HOST:PORT as in the URL: a Service
+                            of the namespace, or what the platform team lists in the
+                            ACM''s --reach.'
+                          maxLength: 260
+                          pattern: ^[^/@ ]+:[0-9]{1,5}$
+                          type: string
+                        secretRef:
+                          description: SecretRef names a Secret with any of token,
+                            username, password, ca.crt, tls.crt and tls.key.
+                          properties:
+                            keys:
+                              additionalProperties:
+                                type: string
+                              description: 'Keys maps an item to its key in the Secret,
+                                where the two differ: {password: root-password}.'
+                              maxProperties: 16
+                              type: object
+                            name:
+                              description: Name of the object.
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                      required:
+                      - address
+                      - secretRef
+                      type: object
+                    maxItems: 4
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - address
+                    x-kubernetes-list-type: map
                   tls:
                     description: TLS turns on TLS to the members. Without a CA here
                       or in secretRef, the public CAs are trusted.
@@ -466,12 +524,70 @@ spec:
                     maxLength: 253
                     type: string
                 type: object
+              disruption:
+                description: Disruption says how temporary node maintenance is handled
+                  for guarded sets.
+                properties:
+                  nodeGroup:
+                    description: |-
+                      NodeGroup applies when more pods would wait for one node than may be down. Strict (default) lets none of them go. Together counts
+                      them as one. Swap first moves the surplus to other nodes for good.
+                    enum:
+                    - Strict
+                    - Together
+                    - Swap
+                    type: string
+                  return:
+                    description: |-
+                      Return says where a pod comes back. SameNode waits for its node, and AnyNode does not. Auto (default) waits only if the pod's
+                      volumes are bound to the node.
+                    enum:
+                    - Auto
+                    - SameNode
+                    - AnyNode
+                    type: string
+                type: object
+                x-kubernetes-validations:
+                - message: 'nodeGroup: a guarded pod cannot be swapped; write Strict
+                    or Together'
+                  rule: '!has(self.nodeGroup) || self.nodeGroup != ''Swap'''
+                - message: 'return: Assent does not place a guarded pod; write Auto
+                    or SameNode'
+                  rule: '!has(self.__return__) || self.__return__ != ''AnyNode'''
+              eviction:
+                description: Eviction says how the Eviction API is answered for guarded
+                  sets.
+                properties:
+                  pdb:
+                    description: |-
+                      PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
+                      DenyAll allows none, so node autoscalers do not even ask. None creates no PDB.
+                    enum:
+                    - Managed
+                    - DenyAll
+                    - None
+                    type: string
+                  unanswered:
+                    description: |-
+                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse (default) needs config/guards.
+                      PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
+                    enum:
+                    - Refuse
+                    - PDB
+                    type: string
+                type: object
               extends:
                 description: Extends names a bundle of the cluster, such as etcd or
                   redis_cluster.
                 maxLength: 63
                 minLength: 1
                 type: string
+              groups:
+                description: |-
+                  Groups are merged over metadata.assent.groups of the bundle's manifest. Each groups pods by their labels, such as
+                  {partition: {labels: [example.com/shard]}}, and the check budget can limit it.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               holds:
                 description: 'Holds are the steps of the targets that wait for the
                   policy. All others pass, also while Assent is down. Default: all.'
@@ -487,6 +603,20 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: set
+              maxUnavailable:
+                anyOf:
+                - type: integer
+                - type: string
+                description: 'MaxUnavailable is the hard cap of each guarded set,
+                  whatever the rules say: a number, or a percentage of its pods. Default
+                  1.'
+                maximum: 2147483647
+                minimum: -2147483648
+                x-kubernetes-int-or-string: true
+                x-kubernetes-validations:
+                - message: 'maxUnavailable: want a number of at least 1, or 1% to
+                    100%'
+                  rule: 'type(self) == int ? self >= 1 : self.matches(''^([1-9][0-9]?|100)%$'')'
               mode:
                 default: Enforce
                 description: Mode Observe holds nothing, and records what it would
@@ -495,6 +625,31 @@ spec:
                 - Enforce
                 - Observe
                 type: string
+              overrides:
+                description: |-
+                  Overrides is a list that changes checks for some steps, such as [{match: {type: disruption}, checks: {pace: false}}]. They apply
+                  after the bundle's own.
+                x-kubernetes-preserve-unknown-fields: true
+              paused:
+                description: Paused stops new steps of the guarded sets. Rollout stops
+                  updates and restarts, and All stops every step.
+                enum:
+                - Rollout
+                - All
+                type: string
+              progressDeadlineSeconds:
+                description: ProgressDeadlineSeconds is how long a guarded pod may
+                  take to become available before a condition says so. Default 600.
+                format: int32
+                maximum: 2147483647
+                minimum: 1
+                type: integer
+              recordings:
+                description: |-
+                  Recordings are HTTP answers by name, as kubectl assent record prints them. Tests read what the collectors make of each as
+                  collected.NAME.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               rego:
                 description: Rego is further rules of the bundle's package. It needs
                   no package line.

@@ -22,6 +22,12 @@ type Action struct {
 	// Call is an HTTP request that is repeated while a waiting step has the need, so it must be idempotent. Its url, path, header values
 	// and body may use {subject}, {application}, {namespace} and {parameters.NAME}.
 	Call Call `json:"call"`
+	// Parameters add facts to the need's parameters. Each value is a path below data.facts.raw, such as http.{pod}.node_id.
+	// {pod} is the step's pod, and {subject} the need's. While one is missing, the step waits and no call is made.
+	// +kubebuilder:validation:MaxProperties=8
+	// +optional
+	Parameters map[string]string `json:"parameters,omitempty"`
+
 	// Undo is made after the step, or when the step is called off, until it succeeds. The call may never have arrived.
 	// +optional
 	Undo *Call `json:"undo,omitempty"`

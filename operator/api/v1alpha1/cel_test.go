@@ -287,6 +287,8 @@ var refusals = map[string]refusal{
 	"a Policy's name with a dot": {object: "policy", edit: set("metadata.name", "a.b"), field: "metadata.name", advice: "a letter first"},
 	"extends beside bundle":      {object: "policy", edit: set("spec.extends", "etcd"), field: "spec", advice: "write either extends"},
 	"holds without targets":      {object: "policy", edit: set("spec.holds", []any{"Drains"}), field: "spec", advice: "write targets, or remove them"},
+	"a guarded pod's swap":       {object: "policy", edit: set("spec.disruption.nodeGroup", "Swap"), field: "spec.disruption", advice: "cannot be swapped"},
+	"a guarded pod's place":      {object: "policy", edit: set("spec.disruption.return", "AnyNode"), field: "spec.disruption", advice: "write Auto or SameNode"},
 	"two ways to group": {
 		object: "policy", field: "spec", advice: "write either application",
 		edit: both(set("spec.targets.matchLabels.app", "db"), both(set("spec.application", "a"), set("spec.applicationLabel", "b"))),

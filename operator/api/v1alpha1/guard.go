@@ -181,7 +181,7 @@ func (g *Guards) Updates(pod *StatefulPod) bool {
 // PausedBy names what a user removes to end a pause.
 func (s *LiStatefulSet) PausedBy() string {
 	if s.StandsIn() {
-		return "the " + s.Spec.Guards.Kind + "'s annotation assent.dev/paused"
+		return "the " + s.Spec.Guards.Kind + "'s annotation assent.dev/paused (or a Policy's spec.paused)"
 	}
 	return "spec.paused"
 }

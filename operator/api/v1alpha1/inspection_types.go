@@ -27,7 +27,7 @@ type InspectionList struct {
 
 // InspectionCall is what an Inspection asks for.
 //
-// +kubebuilder:validation:Enum=Members;Preview;Explain
+// +kubebuilder:validation:Enum=Members;Preview;Explain;Record
 type InspectionCall string
 
 // Calls of an Inspection.
@@ -35,13 +35,15 @@ const (
 	InspectMembers InspectionCall = "Members"
 	InspectPreview InspectionCall = "Preview"
 	InspectExplain InspectionCall = "Explain"
+	InspectRecord  InspectionCall = "Record"
 )
 
 // InspectionSpec is the request.
 type InspectionSpec struct {
 	// Set names a LiStatefulSet or a guarded StatefulSet. Its application, policy and ACM count.
 	Set string `json:"set"`
-	// Call is Members for roles and zones, Preview for verdicts, or Explain for the rules and facts of a decision.
+	// Call is Members for roles and zones, Preview for verdicts, Explain for the rules and facts of a decision, or Record for the
+	// HTTP answers of the pods. Record needs the rights to update Policies and to get Secrets.
 	Call InspectionCall `json:"call"`
 	// Pods are at most 100 for Preview, and one for Explain.
 	// +listType=atomic

@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"fmt"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -54,7 +56,8 @@ const (
 // +kubebuilder:validation:XValidation:rule="has(self.targets) || !has(self.holds) && !has(self.applicationLabel) && !has(self.size) && !has(self.busyWhen)",message="holds, applicationLabel, size and busyWhen are about what targets selects; write targets, or remove them"
 // +kubebuilder:validation:XValidation:rule="!has(self.application) || !has(self.applicationLabel)",message="write either application, for one, or applicationLabel, for one for each value of that label"
 type PolicySpec struct {
-	PolicyRules `json:",inline"`
+	PolicyRules  `json:",inline"`
+	GuardOptions `json:",inline"`
 	// Mode Observe holds nothing, and records what it would have held. The platform's floor holds in both modes.
 	// +kubebuilder:default=Enforce
 	// +optional
@@ -138,6 +141,27 @@ type PolicyRules struct {
 	// +kubebuilder:validation:Type=object
 	// +optional
 	Collectors *runtime.RawExtension `json:"collectors,omitempty"`
+	// Groups are merged over metadata.assent.groups of the bundle's manifest. Each groups pods by their labels, such as
+	// {partition: {labels: [example.com/shard]}}, and the check budget can limit it.
+	// +kubebuilder:pruning:PreserveUnknownFields
+	// +kubebuilder:validation:Type=object
+	// +optional
+	Groups *runtime.RawExtension `json:"groups,omitempty"`
+
+	// Overrides is a list that changes checks for some steps, such as [{match: {type: disruption}, checks: {pace: false}}]. They apply
+	// after the bundle's own.
+	// +kubebuilder:pruning:PreserveUnknownFields
+	// +kubebuilder:validation:Schemaless
+	// +optional
+	Overrides *runtime.RawExtension `json:"overrides,omitempty"`
+
+	// Recordings are HTTP answers by name, as kubectl assent record prints them. Tests read what the collectors make of each as
+	// collected.NAME.
+	// +kubebuilder:pruning:PreserveUnknownFields
+	// +kubebuilder:validation:Type=object
+	// +optional
+	Recordings *runtime.RawExtension `json:"recordings,omitempty"`
+
 	// Rego is further rules of the bundle's package. It needs no package line.
 	// +kubebuilder:validation:MaxLength=65536
 	// +optional
@@ -175,7 +199,7 @@ type BundleSource struct {
 	// +kubebuilder:validation:Pattern=`^sha256:[0-9a-f]{64}$`
 	// +optional
 	Digest string `json:"digest,omitempty"`
-	// SecretRef names a Secret for the registry or the server, with username and password or a token, and perhaps ca.crt.
+	// SecretRef names a Secret for the registry or the server, with username and password, a token or .dockerconfigjson, and perhaps ca.crt.
 	// +optional
 	SecretRef *NameReference `json:"secretRef,omitempty"`
 	// IntervalSeconds is the time between two downloads. Default 60.
@@ -228,6 +252,24 @@ type PolicyConnection struct {
 	// +kubebuilder:validation:MaxProperties=16
 	// +optional
 	Ports map[string]intstr.IntOrString `json:"ports,omitempty"`
+
+	// Servers have credentials of their own, and never get the members'.
+	// +kubebuilder:validation:MaxItems=4
+	// +listType=map
+	// +listMapKey=address
+	// +optional
+	Servers []PolicyServer `json:"servers,omitempty"`
+}
+
+// PolicyServer is a server that collectors or actions call, such as a Prometheus.
+type PolicyServer struct {
+	// Address is HOST:PORT as in the URL: a Service of the namespace, or what the platform team lists in the ACM's --reach.
+	// +kubebuilder:validation:MaxLength=260
+	// +kubebuilder:validation:Pattern=`^[^/@ ]+:[0-9]{1,5}$`
+	Address string `json:"address"`
+
+	// SecretRef names a Secret with any of token, username, password, ca.crt, tls.crt and tls.key.
+	SecretRef SecretKeys `json:"secretRef"`
 }
 
 // SecretKeys names a Secret of the Policy's namespace. Whoever writes the Policy must be allowed to read it.
@@ -334,6 +376,9 @@ func (s *PolicySpec) Secrets() map[string]string {
 	}
 	if c := s.Connection; c != nil {
 		add("spec.connection.secretRef", c.SecretRef)
+		for i := range c.Servers {
+			add(fmt.Sprintf("spec.connection.servers[%d].secretRef", i), &c.Servers[i].SecretRef)
+		}
 		if c.TLS != nil {
 			add("spec.connection.tls.caSecretRef", c.TLS.CASecretRef)
 			add("spec.connection.tls.clientSecretRef", c.TLS.ClientSecretRef)

@@ -25,6 +25,7 @@ type guarding struct {
 	*plugin
 	policy, application string
 	off, print, dryRun  bool
+	observe             bool
 	wait                time.Duration
 	conn                connection
 }
@@ -35,7 +36,7 @@ func (p *plugin) guard() *cobra.Command {
 		Use: "guard NAME...", Short: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart",
 		Long: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart.\n" +
 			"Without --policy it does what scan says, also for the sets that belong to the named ones.",
-		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off",
+		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --observe\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off",
 		Args:    g.check, RunE: g.run,
 		ValidArgsFunction: func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 			return p.names("", statefulSets)(cmd, nil, typed)
@@ -44,6 +45,7 @@ func (p *plugin) guard() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&g.policy, "policy", "", "policy that decides, such as default, which looks at pods only (without it: the one that scan names)")
 	f.StringVar(&g.application, "application", "", "name shared by sets that have one policy and one cap (default: as scan says; with --policy the set's)")
+	f.BoolVar(&g.observe, "observe", false, "start a trial: a new Policy in mode Observe holds nothing, and records what it would hold")
 	f.BoolVar(&g.off, "off", false, "end the guard")
 	f.BoolVar(&g.print, "print", false, "print the labels or the Policy as YAML, and change nothing")
 	f.BoolVar(&g.dryRun, "dry-run", false, dryRunUsage)
@@ -57,7 +59,7 @@ func (g *guarding) check(cmd *cobra.Command, names []string) error {
 	switch {
 	case len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return len(validation.IsDNS1123Label(name)) > 0 }):
 		return fmt.Errorf("want the names of sets, without their kind, as in: %s db; got %.80q", cmd.CommandPath(), names)
-	case g.off && (g.policy != "" || g.application != "" || g.print):
+	case g.off && (g.policy != "" || g.application != "" || g.print || g.observe):
 		return errors.New("give either --policy, as in --policy default, or --off alone")
 	case g.wait < 0:
 		return fmt.Errorf("--wait: %s is negative; write a duration such as 20s, or 0", g.wait)
@@ -89,6 +91,9 @@ func (g *guarding) run(cmd *cobra.Command, names []string) (err error) {
 		if err != nil {
 			return err
 		}
+		if trial := a.Trial(g.shell(cmd).Kubectl); trial != "" {
+			said += "\n" + trial
+		}
 		if a.System == "" && g.policy == "" && !a.Plan.Done {
 			said += "\nNo system is recognized, so the policy looks at pods only. --policy names another"
 		}
@@ -117,7 +122,7 @@ func (g *guarding) unguard(ctx context.Context, e change.Editor, before string, 
 
 // chosen are the applications of the named sets. With --policy they are those sets alone.
 func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Application, scan.Systems, error) {
-	wish := scan.Wish{Sets: names, Policy: g.policy, Application: g.application}
+	wish := scan.Wish{Sets: names, Policy: g.policy, Application: g.application, Observe: g.observe}
 	made, systems, err := g.scanned(cmd, filenames{}, false, wish)
 	if err != nil {
 		return nil, nil, err

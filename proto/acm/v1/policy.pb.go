@@ -380,7 +380,9 @@ type GetMembersRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Application *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
 	// A PodSpec as JSON. With it no member is asked, and the answer has only the secrets of such a pod.
-	PodSpec       []byte `protobuf:"bytes,2,opt,name=pod_spec,json=podSpec,proto3" json:"pod_spec,omitempty"`
+	PodSpec []byte `protobuf:"bytes,2,opt,name=pod_spec,json=podSpec,proto3" json:"pod_spec,omitempty"`
+	// The answer has only the recording.
+	Record        bool `protobuf:"varint,3,opt,name=record,proto3" json:"record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -429,6 +431,13 @@ func (x *GetMembersRequest) GetPodSpec() []byte {
 	return nil
 }
 
+func (x *GetMembersRequest) GetRecord() bool {
+	if x != nil {
+		return x.Record
+	}
+	return false
+}
+
 type GetMembersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// False when the policy looks at pods only. The call fails while the policy does not decide.
@@ -448,7 +457,9 @@ type GetMembersResponse struct {
 	// The Secret with the password that a member refuses; empty if there is none.
 	RefusedSecret string `protobuf:"bytes,8,opt,name=refused_secret,json=refusedSecret,proto3" json:"refused_secret,omitempty"`
 	// The key in that Secret.
-	RefusedKey    string `protobuf:"bytes,9,opt,name=refused_key,json=refusedKey,proto3" json:"refused_key,omitempty"`
+	RefusedKey string `protobuf:"bytes,9,opt,name=refused_key,json=refusedKey,proto3" json:"refused_key,omitempty"`
+	// What the collectors http and prometheus were answered, as JSON for a Policy's spec.recordings.
+	Recording     []byte `protobuf:"bytes,10,opt,name=recording,proto3" json:"recording,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -544,6 +555,13 @@ func (x *GetMembersResponse) GetRefusedKey() string {
 		return x.RefusedKey
 	}
 	return ""
+}
+
+func (x *GetMembersResponse) GetRecording() []byte {
+	if x != nil {
+		return x.Recording
+	}
+	return nil
 }
 
 // MemberSight says whether the collectors get one pod's answer.
@@ -648,10 +666,11 @@ const file_acm_v1_policy_proto_rawDesc = "" +
 	"\x05floor\x18\x05 \x01(\tR\x05floor\x12-\n" +
 	"\amembers\x18\x06 \x03(\v2\x13.acm.v1.MemberSightR\amembers\x12\x1b\n" +
 	"\tlast_good\x18\a \x01(\fR\blastGood\x12(\n" +
-	"\x10last_good_digest\x18\b \x01(\tR\x0elastGoodDigest\"e\n" +
+	"\x10last_good_digest\x18\b \x01(\tR\x0elastGoodDigest\"}\n" +
 	"\x11GetMembersRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12\x19\n" +
-	"\bpod_spec\x18\x02 \x01(\fR\apodSpec\"\xb4\x02\n" +
+	"\bpod_spec\x18\x02 \x01(\fR\apodSpec\x12\x16\n" +
+	"\x06record\x18\x03 \x01(\bR\x06record\"\xd2\x02\n" +
 	"\x12GetMembersResponse\x12\x12\n" +
 	"\x04asks\x18\x01 \x01(\bR\x04asks\x12-\n" +
 	"\amembers\x18\x02 \x03(\v2\x13.acm.v1.MemberSightR\amembers\x12\x16\n" +
@@ -662,7 +681,9 @@ const file_acm_v1_policy_proto_rawDesc = "" +
 	"\x10connection_helps\x18\a \x01(\bR\x0fconnectionHelps\x12%\n" +
 	"\x0erefused_secret\x18\b \x01(\tR\rrefusedSecret\x12\x1f\n" +
 	"\vrefused_key\x18\t \x01(\tR\n" +
-	"refusedKey\"t\n" +
+	"refusedKey\x12\x1c\n" +
+	"\trecording\x18\n" +
+	" \x01(\fR\trecording\"t\n" +
 	"\vMemberSight\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x10\n" +
 	"\x03pod\x18\x02 \x01(\tR\x03pod\x12\x18\n" +

@@ -30,26 +30,30 @@ const realNodes = "test/realnode"
 // system is a database that has a scenario. .ci/systems has the same names.
 type system struct {
 	name string
-	// folder has its collector and its agents, below acm/internal/system.
+	// folder has its collector and its agents, below acm/internal/system. It is empty for a bundle without Go.
 	folder string
 	// words are in the paths of its files, as the name of the folder is.
 	words []string
 }
 
 var systems = []system{
+	{"consul", "", []string{"consul", "plain_http", "alone_http"}},
 	{"etcd", "etcd", nil},
 	{"galera", "galera", []string{"mariadb", "mysql/client"}},
 	{"kafka", "kafka", nil},
 	{"mongodb", "mongodb", nil},
 	{"mysql", "mysql", []string{"load/sql"}},
 	{"mysql-replication", "mysql", []string{"load/sql", "mariadb"}},
+	{"nats", "", []string{"/nats", "plain_http", "alone_http"}},
 	{"opensearch", "elasticsearch", []string{"opensearch"}},
 	{"patroni", "patroni", []string{"load/sql", "samples/postgres.", "images/postgres"}},
 	{"postgresql", "postgresql", []string{"load/sql", "images/postgres"}},
+	{"prometheus", "", []string{"bundles/prometheus", "labeled/prometheus", "load/prometheus", "plain_http", "alone_http"}},
 	{"rabbitmq", "rabbitmq", nil},
 	{"redis", "redis", nil},
 	{"redis-cluster", "redis", nil},
 	{"redis-replication", "redis", nil},
+	{"vault", "", []string{"vault", "plain_http", "alone_http"}},
 	{"zookeeper", "zookeeper", nil},
 }
 
@@ -64,7 +68,7 @@ func (s system) owns(file string) bool {
 			return false
 		}
 	}
-	return slices.ContainsFunc(append([]string{s.folder}, s.words...), func(word string) bool { return strings.Contains(file, word) })
+	return slices.ContainsFunc(append([]string{s.folder}, s.words...), func(word string) bool { return word != "" && strings.Contains(file, word) })
 }
 
 // The fixed selection has to fit into 50 minutes on two cores.
@@ -140,7 +144,7 @@ func partsOfSystems(r *repository) (servers, scenarios []part, err error) {
 			reads = func(file string) bool { return s.owns(file) || ofScenarios(file) }
 		}
 		scenarios = append(scenarios, part{target: "test-scenario", system: s.name, reads: reads, owns: reads})
-		if i > 0 && systems[i-1].folder == s.folder {
+		if s.folder == "" || i > 0 && systems[i-1].folder == s.folder {
 			continue
 		}
 		folder := paths{"acm/internal/system/" + s.folder: true}

@@ -95,7 +95,7 @@ func TestParts(t *testing.T) {
 		}
 	})
 	t.Run("a system's scenario reads all that its collector imports of other systems", func(t *testing.T) {
-		for _, s := range systems {
+		for _, s := range slices.DeleteFunc(slices.Clone(systems), func(s system) bool { return s.folder == "" }) {
 			imported := map[string]bool{}
 			r.follow(imported, []string{module + "/acm/internal/system/" + s.folder})
 			for name := range imported {

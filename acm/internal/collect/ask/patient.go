@@ -26,6 +26,12 @@ func Patiently(ctx context.Context, length time.Duration) context.Context {
 	return context.WithValue(ctx, patienceKey{}, patience{length, time.Now().Add(length)}) //nolint:forbidigo // contexts run on the real clock
 }
 
+// Within bounds other work of a collection, such as a mapping, and is as patient as its questions.
+func Within(ctx context.Context, least time.Duration) (context.Context, context.CancelFunc) {
+	p, _ := ctx.Value(patienceKey{}).(patience)
+	return context.WithTimeout(ctx, max(least, time.Until(p.end))) //nolint:forbidigo // as above
+}
+
 // limited bounds one question. The function words its time-out.
 func limited(ctx context.Context) (_ context.Context, _ context.CancelFunc, late func() string) {
 	p, patient := ctx.Value(patienceKey{}).(patience)

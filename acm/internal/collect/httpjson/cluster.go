@@ -25,22 +25,22 @@ type leadership struct {
 	InProgress bool   `json:"in_progress"`
 }
 
-func (c *Collector) askCluster(ctx context.Context, q *ClusterQuestion) *cluster {
+func (c *collection) askCluster(ctx context.Context, q *ClusterQuestion) *cluster {
 	told := &cluster{unknown: map[string]any{}}
-	ctx, cancel := context.WithTimeout(ctx, ask.Timeout)
+	ctx, cancel := ask.Within(ctx, ask.Timeout)
 	defer cancel()
-	answer, err := get(ctx, c.web.With(q.Headers), at(q.URL, c.application.Name, c.application.Namespace), q.Status)
+	said, err := c.get(ctx, Question{URL: q.URL, Headers: q.Headers, Status: q.Status, Credentials: true}, "", nil, "")
 	if err != nil {
 		told.unknown["cluster"] = bound.Reason(err)
 		return told
 	}
-	told.raw = read[map[string]any](ctx, told, "raw", q.Raw, answer)
-	told.election = read[*leadership](ctx, told, "election", q.Election, answer)
-	told.shards = read[map[string]*facts.Shard](ctx, told, "shards", q.Shards, answer, withoutNulls)
+	told.raw = read[map[string]any](ctx, told, "raw", q.Raw, said)
+	told.election = read[*leadership](ctx, told, "election", q.Election, said)
+	told.shards = read[map[string]*facts.Shard](ctx, told, "shards", q.Shards, said, withoutNulls)
 	if why := incomplete(told.shards); why != "" {
 		told.shards, told.unknown["shards"] = nil, why
 	}
-	for pod, row := range read[map[string]any](ctx, told, "members", q.Members, answer) {
+	for pod, row := range read[map[string]any](ctx, told, "members", q.Members, said) {
 		if told.members == nil {
 			told.members = map[string]*facts.Member{}
 		}
@@ -54,9 +54,9 @@ func (c *Collector) askCluster(ctx context.Context, q *ClusterQuestion) *cluster
 }
 
 // read maps one fact; its zero value, with the reason in unknown, when the answer does not fit.
-func read[T any](ctx context.Context, told *cluster, name string, m Mapping, answer any, checks ...func(value any) error) T {
+func read[T any](ctx context.Context, told *cluster, name string, m Mapping, said answer, checks ...func(value any) error) T {
 	var fact, none T
-	value, err := m.run(ctx, answer, "")
+	value, err := said.mapped(ctx, m)
 	for _, check := range checks {
 		err = cmp.Or(err, check(value))
 	}

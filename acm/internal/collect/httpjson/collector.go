@@ -51,8 +51,18 @@ func (c *Collector) Close() {
 	c.anonymous.Close()
 }
 
-// Collect asks all pods and all addresses at the same time. It fails when the settings are wrong; who does not
-// answer is unknown.
+// collection is one run of a Collector.
+type collection struct {
+	*Collector
+	pods *facts.Snapshot
+	// addresses are $pods.
+	addresses map[string]any
+	more      further
+	shards    shardReports
+}
+
+// Collect asks all pods and all addresses at the same time, and then for each item of their answers. It fails when the settings are
+// wrong; who does not answer is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	if c.invalid != nil {
 		return nil, c.invalid
@@ -60,23 +70,24 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	if c.ofTeam {
 		ctx = context.WithValue(ctx, teamKey{}, c.application.Namespace)
 	}
+	run := &collection{Collector: c, pods: s, addresses: map[string]any{}, more: further{raw: map[string]any{}, unknown: map[string]any{}}}
+	for name, p := range s.Pods().All() {
+		run.addresses[name] = p.IP
+	}
 	f := &facts.Facts{Replace: true}
 	raw, unknown := map[string]any{}, map[string]any{}
 	var asked panics.Group
 	told := &cluster{}
 	if q := c.settings.Cluster; q != nil {
-		asked.Go(func() { told = c.askCluster(ctx, q) })
+		asked.Go(func() { told = run.askCluster(ctx, q) })
 	}
-	more := &further{raw: map[string]any{}, unknown: map[string]any{}}
 	for name, q := range c.settings.More {
-		if q.Path != "" {
-			asked.Go(func() { c.askEachPod(ctx, name, q, s, more) })
-		} else {
-			asked.Go(func() { c.askURL(ctx, name, q, s, more) })
+		if q.Each == "" {
+			asked.Go(func() { run.askMore(ctx, name) })
 		}
 	}
 	if q := c.settings.Pod; q != nil {
-		f.Members = c.askPods(ctx, q, s, raw, unknown)
+		f.Members = run.askPods(ctx, q, raw, unknown)
 	}
 	asked.Wait()
 	if f.Members == nil {
@@ -87,12 +98,15 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	for name := range c.settings.More {
 		delete(raw, name) // a key of the cluster's answer must not pass for the answer to this question
 	}
-	maps.Copy(raw, more.raw)
-	maps.Copy(unknown, more.unknown)
+	maps.Copy(raw, run.more.raw)
+	maps.Copy(unknown, run.more.unknown)
+	f.Members = run.completeMembers(ctx, f.Members, raw, unknown)
+	if f.Shards = told.shards; c.settings.mergesShards() {
+		f.Shards = run.shards.merged(f.Members, unknown)
+	}
 	if len(unknown) > 0 {
 		raw["unknown"] = unknown
 	}
-	f.Shards, f.Raw = told.shards, raw
-	f.Election = c.observe(f.Members, told, decision.Unix(now))
+	f.Raw, f.Election = raw, c.observe(f.Members, told, decision.Unix(now))
 	return f, nil
 }

@@ -110,17 +110,32 @@ func shapeOfTerm(t *gojq.Term) *facts.Shape {
 // Member is which fields members will have with these settings, as far as they write them out.
 func Member(settings map[string]any) *facts.Shape {
 	s, err := Parse(settings)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil
-	case s.Pod != nil && s.Pod.Member.query != nil:
-		// Of a pod that does not run these two are known whatever the mapping says.
-		own := &facts.Shape{Keys: map[string]*facts.Shape{"healthy": nil, "caught_up": nil}}
-		return own.Join(shapeOf(s.Pod.Member.query))
-	case s.Cluster == nil || s.Cluster.Members.query == nil:
-		return &facts.Shape{}
 	}
-	rows := shapeOf(s.Cluster.Members.query)
+	if s.Pod != nil && s.Pod.Member.query != nil {
+		// Of a pod that does not run these two are known whatever the mapping says.
+		return s.mappedFields().Join(&facts.Shape{Keys: map[string]*facts.Shape{"healthy": nil, "caught_up": nil}})
+	}
+	return s.mappedFields()
+}
+
+// mappedFields are those of members that a mapping gives.
+func (s *Settings) mappedFields() *facts.Shape {
+	all := &facts.Shape{}
+	if s.Pod != nil && s.Pod.Member.query != nil {
+		all = all.Join(shapeOf(s.Pod.Member.query))
+	} else if s.Cluster != nil && s.Cluster.Members.query != nil {
+		all = all.Join(rowShape(s.Cluster.Members.query))
+	}
+	if s.Members.query != nil {
+		all = all.Join(rowShape(s.Members.query))
+	}
+	return all
+}
+
+func rowShape(q *gojq.Query) *facts.Shape {
+	rows := shapeOf(q)
 	if rows == nil || rows.Open {
 		return nil
 	}
@@ -131,6 +146,20 @@ func Member(settings map[string]any) *facts.Shape {
 	return all
 }
 
+// Gives says whether these settings may give "shards", the "election", or a field of the members that run.
+func Gives(settings map[string]any, fact string) bool {
+	s, err := Parse(settings)
+	switch {
+	case err != nil:
+		return true
+	case fact == "shards":
+		return s.mergesShards() || s.Cluster != nil && s.Cluster.Shards.query != nil
+	case fact == "election":
+		return s.Cluster != nil && s.Cluster.Election.query != nil || s.mappedFields().Has("role")
+	}
+	return s.mappedFields().Has(fact)
+}
+
 // Raw is what data.facts.raw.http will have with these settings, as far as they write it out.
 func Raw(settings map[string]any) *facts.Shape {
 	s, err := Parse(settings)
@@ -139,8 +168,14 @@ func Raw(settings map[string]any) *facts.Shape {
 	}
 	raw := &facts.Shape{Keys: map[string]*facts.Shape{"unknown": nil}}
 	for name, q := range s.More {
-		if raw.Keys[name] = shapeOf(q.Raw.query); q.byPod() {
-			raw.Keys[name] = &facts.Shape{Rows: cmp.Or(raw.Keys[name], &facts.Shape{Open: true})}
+		if q.Raw.query == nil {
+			continue
+		}
+		raw.Keys[name] = shapeOf(q.Raw.query)
+		for _, rows := range []bool{q.Each != "", q.byPod()} {
+			if rows {
+				raw.Keys[name] = &facts.Shape{Rows: cmp.Or(raw.Keys[name], &facts.Shape{Open: true})}
+			}
 		}
 	}
 	if s.Cluster != nil && s.Cluster.Raw.query != nil {

@@ -14,12 +14,12 @@ func FuzzMember(f *testing.F) {
 	s, err := Parse(map[string]any{"pod": map[string]any{"path": "/", "member": "."}})
 	require.NoError(f, err)
 	f.Fuzz(func(t *testing.T, text string) {
-		var answer any
-		if json.Unmarshal([]byte(text), &answer) != nil {
+		var value any
+		if json.Unmarshal([]byte(text), &value) != nil {
 			return
 		}
 		c := &Collector{fields: map[string]bool{}}
-		if m, err := c.member(t.Context(), s.Pod, answer, "db-0"); err == nil {
+		if m, err := c.member(t.Context(), s.Pod, answer{value: value}); err == nil {
 			require.True(t, m.Healthy != nil || m.Unknown["healthy"] != "")
 		}
 		for field := range c.fields {

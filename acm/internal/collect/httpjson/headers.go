@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"assent.dev/assent/acm/internal/collect/web"
 )
 
 // Headers are sent with a request.
@@ -17,8 +19,8 @@ func (h Headers) check(at string) error {
 		switch {
 		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(h[name]):
 			return fmt.Errorf(`%s.headers: %q is no header; want one line such as "X-Tenant": "shop"`, at, name)
-		case strings.EqualFold(name, "Authorization"):
-			return fmt.Errorf("%s.headers.%s: everybody may read a bundle; give the ACM a token or a password with --secrets", at, name)
+		case strings.EqualFold(name, "Authorization") && !web.HasSecret(h[name]):
+			return fmt.Errorf("%s.headers.%s: everybody may read a bundle; give the ACM a token or a password with --secrets or a Policy's connection, and write {token} or {password}", at, name)
 		}
 	}
 	return nil

@@ -17,14 +17,14 @@ import (
 const notTold = "the answer does not tell"
 
 // run gives the first value that the program makes of an answer; nil when there is none.
-func (m Mapping) run(ctx context.Context, answer any, pod string) (any, error) {
+func (m Mapping) run(ctx context.Context, answer any, v variables) (any, error) {
 	if m.code == nil {
 		return nil, nil
 	}
 	if namespace, team := ctx.Value(teamKey{}).(string); team {
-		return m.inSandbox(ctx, namespace, answer, pod, false)
+		return m.inSandbox(ctx, namespace, answer, v, false)
 	}
-	return first(ctx, m.code, answer, pod)
+	return first(ctx, m.code, answer, v)
 }
 
 // byField splits a program that ends in an object into one for each key, so that what fails for one says nothing of the
@@ -59,11 +59,11 @@ func byField(source string) (map[string]*gojq.Code, error) {
 
 // runFields is run for an object of which some keys can be told and others not: those have the error in place of a
 // value.
-func (m Mapping) runFields(ctx context.Context, answer any, pod string) (any, error) {
+func (m Mapping) runFields(ctx context.Context, answer any, v variables) (any, error) {
 	if namespace, team := ctx.Value(teamKey{}).(string); team && m.code != nil {
-		return m.inSandbox(ctx, namespace, answer, pod, true)
+		return m.inSandbox(ctx, namespace, answer, v, true)
 	}
-	value, err := m.run(ctx, answer, pod)
+	value, err := m.run(ctx, answer, v)
 	if err == nil {
 		return value, nil
 	}
@@ -73,7 +73,7 @@ func (m Mapping) runFields(ctx context.Context, answer any, pod string) (any, er
 	}
 	found, told := map[string]any{}, false
 	for name, code := range fields {
-		one, failed := first(ctx, code, answer, pod)
+		one, failed := first(ctx, code, answer, v)
 		object, _ := one.(map[string]any)
 		told = told || len(object) > 0
 		maps.Copy(found, object)
@@ -87,8 +87,8 @@ func (m Mapping) runFields(ctx context.Context, answer any, pod string) (any, er
 	return found, nil
 }
 
-func first(ctx context.Context, code *gojq.Code, answer any, pod string) (any, error) {
-	value, some := code.RunWithContext(ctx, answer, pod).Next()
+func first(ctx context.Context, code *gojq.Code, answer any, v variables) (any, error) {
+	value, some := code.RunWithContext(ctx, answer, v.Pod, v.Item, v.Pods).Next()
 	if err, failed := value.(error); failed {
 		return nil, fmt.Errorf("mapping the answer: %w", err)
 	}

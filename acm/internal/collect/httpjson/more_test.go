@@ -26,7 +26,7 @@ func rawOf(t *testing.T, text string, serve http.HandlerFunc) string {
 	pods := map[string]*facts.Pod{"db-0": podAt(t, server.URL), "db-1": {Set: "db", Phase: "Pending", Since: 1}}
 	raw, err := json.Marshal(collected(t, c, facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), 1).Raw)
 	require.NoError(t, err)
-	return string(raw)
+	return strings.ReplaceAll(string(raw), server.URL, "SERVER")
 }
 
 func TestMore(t *testing.T) {
@@ -35,7 +35,8 @@ func TestMore(t *testing.T) {
 			w.WriteHeader(http.StatusConflict)
 			return
 		}
-		_, _ = fmt.Fprintf(w, `{"path": %q, "tenant": %q, "host": %q, "login": %t}`, r.URL.Path, r.Header.Get("X-Tenant"), r.Host, r.Header.Get("Authorization") != "")
+		_, _ = fmt.Fprintf(w, `{"path": %q, "query": %q, "tenant": %q, "host": %q, "login": %t}`,
+			r.URL.Path, r.URL.Query().Get("q"), r.Header.Get("X-Tenant"), r.Host, r.Header.Get("Authorization") != "")
 	}
 	const down = `"Kubernetes does not run the pod"`
 	for name, c := range map[string]struct{ settings, raw string }{
@@ -44,10 +45,15 @@ func TestMore(t *testing.T) {
 		},
 		"a second path":          {`{"more": {"b": {"path": "/b", "raw": "[.path, .login, $pod]"}}}`, `{"b": {"db-0": ["/b", true, "db-0"]}, "unknown": {"b": {"db-1": ` + down + `}}}`},
 		"about each pod":         {`{"more": {"b": {"url": "SERVER/{pod}", "raw": ".path"}}}`, `{"b": {"db-0": "/db-0", "db-1": "/db-1"}}`},
-		"one of them fails":      {`{"more": {"b": {"url": "SERVER/fails/{pod}", "raw": "true"}}}`, `{"b": {"db-0": true}, "unknown": {"b": {"db-1": "answers 409 Conflict"}}}`},
-		"no other answer counts": {`{"cluster": {"url": "SERVER", "raw": "{b: 1}"}, "more": {"b": {"url": "SERVER/fails/db-1", "raw": "2"}}}`, `{"unknown": {"b": "answers 409 Conflict"}}`},
+		"one of them fails":      {`{"more": {"b": {"url": "SERVER/fails/{pod}", "raw": "true"}}}`, `{"b": {"db-0": true}, "unknown": {"b": {"db-1": "GET SERVER/fails/db-1: answers 409 Conflict"}}}`},
+		"no other answer counts": {`{"cluster": {"url": "SERVER", "raw": "{b: 1}"}, "more": {"b": {"url": "SERVER/fails/db-1", "raw": "2"}}}`, `{"unknown": {"b": "GET SERVER/fails/db-1: answers 409 Conflict"}}`},
 		"credentials": {
 			`{"more": {"a": {"url": "SERVER", "raw": ".login"}, "b": {"url": "SERVER", "credentials": true, "raw": ".login"}}}`, `{"a": false, "b": true}`,
+		},
+		"a query as people write it": {`{"more": {"b": {"url": "SERVER/a b/ü%2F?q=SELECT 1 > 0%", "raw": "[.path, .query]"}}}`, `{"b": ["/a b/ü/", "SELECT 1 > 0%"]}`},
+		"a key in its own header": {
+			`{"more": {"a": {"url": "SERVER", "headers": {"X-Tenant": "key {token}"}, "raw": ".tenant"}, "b": {"path": "/", "headers": {"X-Tenant": "key {token}"}, "raw": ".tenant"}}}`,
+			`{"a": "key", "b": {"db-0": "key sesame"}, "unknown": {"b": {"db-1": ` + down + `}}}`,
 		},
 		"headers": {
 			`{"pod": {"path": "/", "headers": {"X-Tenant": "p"}, "raw": ".tenant"}, "cluster": {"url": "SERVER", "headers": {"x-tenant": "c"}, "raw": "{tenant}"},

@@ -3,36 +3,39 @@ package httpjson
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
+	"strconv"
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/bound"
+	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/facts"
 )
 
 // askPods returns the members, or nil without a mapping for them. It puts raw values into raw, and the reasons for
 // missing ones into unknown.
-func (c *Collector) askPods(ctx context.Context, q *PodQuestion, s *facts.Snapshot, raw, unknown map[string]any) map[string]*facts.Member {
-	answers := c.getOfPods(ctx, s, q.Path, q.Headers, q.Status)
-	ctx, cancel := context.WithTimeout(ctx, ask.Timeout)
+func (c *collection) askPods(ctx context.Context, q *PodQuestion, raw, unknown map[string]any) map[string]*facts.Member {
+	answers := c.getOfPods(ctx, Question{Path: q.Path, Headers: q.Headers, Status: q.Status})
+	ctx, cancel := ask.Within(ctx, ask.Timeout)
 	defer cancel()
 	members := map[string]*facts.Member{}
 	for pod, a := range answers {
+		c.shards.add(ctx, q.Shards, pod, a)
 		if a.Value == nil {
 			if q.Member.code == nil { // else the member says why
 				unknown[pod] = a.Refused + a.Failure
 			}
 			continue
 		}
-		if value, err := q.Raw.run(ctx, *a.Value, pod); err != nil {
+		if value, err := a.Value.mapped(ctx, q.Raw); err != nil {
 			unknown[pod] = bound.Reason(err)
 		} else if value != nil {
 			raw[pod] = value
 		}
-		m, err := c.member(ctx, q, *a.Value, pod)
+		m, err := c.member(ctx, q, *a.Value)
 		if err != nil {
-			a.Value, a.Failure = nil, bound.Reason(err)
-			answers[pod] = a
+			answers[pod] = ask.Answer[answer]{Failure: bound.Reason(web.Failed(a.Value.url, err))}
 			continue
 		}
 		members[pod] = m
@@ -48,16 +51,34 @@ func (c *Collector) askPods(ctx context.Context, q *PodQuestion, s *facts.Snapsh
 	return members
 }
 
-func (c *Collector) getOfPods(ctx context.Context, s *facts.Snapshot, path string, headers Headers, means Meanings) map[string]ask.Answer[any] {
-	return ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*any, error) {
-		answer, err := get(ctx, c.web.With(headers), c.web.URL(ask.Address(p, portAnnotation, c.port), path), means)
-		return &answer, err
+func (c *collection) getOfPods(ctx context.Context, q Question) map[string]ask.Answer[answer] {
+	names := map[*facts.Pod]string{}
+	for name, p := range c.pods.Pods().All() {
+		names[p] = name
+	}
+	return ask.Pods(ctx, c.pods, func(ctx context.Context, p *facts.Pod) (*answer, error) {
+		a, err := c.get(ctx, q, names[p], nil, "")
+		return &a, err
 	})
 }
 
+// get makes one request of a question: to the pod, or to its URL.
+func (c *collection) get(ctx context.Context, q Question, pod string, item any, itemText string) (answer, error) {
+	client, address := c.web, c.fill(q.URL, pod, itemText)
+	switch p := c.pods.Pods().Get(pod); {
+	case q.Path != "" && q.Port != 0:
+		address = c.web.URL(net.JoinHostPort(p.IP, strconv.Itoa(q.Port)), c.fill(q.Path, pod, itemText))
+	case q.Path != "":
+		address = c.web.URL(ask.Address(p, portAnnotation, c.port), c.fill(q.Path, pod, itemText))
+	case !q.Credentials:
+		client = c.anonymous
+	}
+	return get(ctx, client.With(q.Headers), address, q.Status, variables{pod, item, c.addresses})
+}
+
 // member maps one answer and remembers which fields it has.
-func (c *Collector) member(ctx context.Context, q *PodQuestion, answer any, pod string) (*facts.Member, error) {
-	value, err := q.Member.runFields(ctx, answer, pod)
+func (c *Collector) member(ctx context.Context, q *PodQuestion, a answer) (*facts.Member, error) {
+	value, err := q.Member.runFields(ctx, a.value, a.knows)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +101,7 @@ func (c *Collector) member(ctx context.Context, q *PodQuestion, answer any, pod 
 }
 
 // silent returns the member of a pod that does not answer. Every field that other pods report is unknown.
-func (c *Collector) silent(a ask.Answer[any]) *facts.Member {
+func (c *Collector) silent(a ask.Answer[answer]) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
 	for field := range c.fields {
 		m.Unknown[field] = a.Refused + a.Failure

@@ -1,6 +1,7 @@
 package httpjson
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,7 +24,7 @@ type mappingJob struct {
 	// Program is a JSON string, as in the settings.
 	Program json.RawMessage
 	Answer  json.RawMessage
-	Pod     string
+	Knows   variables
 	// ByField asks for runFields.
 	ByField bool
 }
@@ -35,8 +36,11 @@ type mappingResult struct {
 }
 
 // inSandbox is run or runFields for a team's mapping.
-func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, pod string, byField bool) (value any, err error) {
-	job := mappingJob{Program: m.source, Pod: pod, ByField: byField}
+func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, v variables, byField bool) (value any, err error) {
+	if !bytes.Contains(m.source, []byte("$pods")) { // else each of n pods would cost n
+		v.Pods = nil
+	}
+	job := mappingJob{Program: m.source, Knows: v, ByField: byField}
 	if job.Answer, err = json.Marshal(answer); err != nil {
 		return nil, err
 	}
@@ -81,7 +85,7 @@ func ServeMapping(_ *sandbox.Call, request json.RawMessage) (any, error) {
 	if job.ByField {
 		run = m.runFields
 	}
-	value, err := run(context.Background(), answer, job.Pod)
+	value, err := run(context.Background(), answer, job.Knows)
 	if err != nil {
 		return nil, errors.New(bound.Reason(err))
 	}

@@ -22,6 +22,8 @@ type Settings struct {
 	Pod     *PodQuestion     `json:"pod"`
 	Cluster *ClusterQuestion `json:"cluster"`
 	More    More             `json:"more"`
+	// Members reads facts.raw.http, and gives further fields of members by pod: those that take several answers, such as a lag.
+	Members Mapping `json:"members"`
 }
 
 // PodQuestion is put to every pod, at its own address. In its mappings $pod is the pod's name.
@@ -32,6 +34,8 @@ type PodQuestion struct {
 	Status Meanings `json:"status"`
 	// Member gives an object with fields of facts.members.<pod>.
 	Member Mapping `json:"member"`
+	// Shards gives what the pod knows of facts.shards.
+	Shards Mapping `json:"shards"`
 	// Raw gives facts.raw.http.<pod>.
 	Raw Mapping `json:"raw"`
 }
@@ -49,6 +53,15 @@ type ClusterQuestion struct {
 	Election Mapping `json:"election"`
 	// Raw gives an object whose keys are put into facts.raw.http.
 	Raw Mapping `json:"raw"`
+}
+
+// variables are what a mapping knows beside the answer.
+type variables struct {
+	// Pod was asked, or asked about. Item is that of a request for each.
+	Pod  string
+	Item any
+	// Pods are the IP addresses by name.
+	Pods map[string]any
 }
 
 // Mapping is a jq program. The zero value gives nothing.
@@ -86,7 +99,7 @@ func parseProgram(source string) (*gojq.Query, error) {
 }
 
 func compile(query *gojq.Query) (*gojq.Code, error) {
-	return gojq.Compile(query, gojq.WithVariables([]string{"$pod"}), gojq.WithFunction(compares, 3, 3, compared))
+	return gojq.Compile(query, gojq.WithVariables([]string{"$pod", "$item", "$pods"}), gojq.WithFunction(compares, 3, 3, compared))
 }
 
 // Parse reads settings as the manifest has them. Keys that it does not know are refused.
@@ -95,7 +108,7 @@ func Parse(settings map[string]any) (*Settings, error) {
 	if err := collect.Read(settings, s); err != nil {
 		return nil, err
 	}
-	return s, cmp.Or(s.check(), s.More.check())
+	return s, cmp.Or(s.check(), s.More.check(), s.checkShards(), s.Members.check("members", true, memberFields))
 }
 
 // Check says what is wrong with settings.
@@ -114,7 +127,7 @@ func Doubts(settings map[string]any) (doubts []string) {
 		doubts = collect.Placeholders("cluster.url", s.Cluster.URL)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.More)) {
-		doubts = append(doubts, collect.Placeholders("more."+name+".url", s.More[name].URL)...)
+		doubts = append(doubts, collect.Placeholders("more."+name+".url", strings.ReplaceAll(s.More[name].URL, "{item}", ""))...)
 	}
 	return doubts
 }
@@ -125,7 +138,7 @@ func (s *Settings) check() error {
 		return errors.New(`want "pod": {"path": "/status", "member": "{healthy: .ok}"}, or "cluster": {"url": ...}, or both`)
 	case s.Pod != nil && !strings.HasPrefix(s.Pod.Path, "/"):
 		return fmt.Errorf(`pod.path: %q, want a path such as "/status"`, s.Pod.Path)
-	case s.Pod != nil && s.Pod.Member.code == nil && s.Pod.Raw.code == nil:
+	case s.Pod != nil && s.Pod.Member.code == nil && s.Pod.Raw.code == nil && s.Pod.Shards.code == nil:
 		return errors.New(`pod: want "member" or "raw", or both`)
 	}
 	if s.Pod != nil {

@@ -1,16 +1,10 @@
 package httpjson
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
-
-	"assent.dev/assent/acm/internal/collect/web"
 )
 
 // Meanings give, by HTTP status, a jq program over an answer that makes of it what an answer with status 200 would have
@@ -25,27 +19,4 @@ func (m Meanings) check(at string) error {
 		}
 	}
 	return nil
-}
-
-// get asks one address. An answer that is no JSON is a text to the program that says what it means.
-func get(ctx context.Context, client *web.Client, url string, means Meanings) (answer any, err error) {
-	code := http.StatusOK
-	err = client.Get(ctx, url, &answer)
-	if text, is := errors.AsType[*web.NotJSON](err); is {
-		answer, err = string(text.Body), fmt.Errorf("%w; the setting status.200 can say what that means", err)
-	} else if said, is := errors.AsType[*web.Status](err); is {
-		if code = said.Code; json.Unmarshal(said.Body, &answer) != nil {
-			answer = string(said.Body)
-		}
-	} else if err != nil {
-		return nil, err
-	}
-	answer = client.Redact(answer)
-	if meaning, some := means[strconv.Itoa(code)]; some {
-		return meaning.run(ctx, answer, "")
-	}
-	if err != nil {
-		return nil, err
-	}
-	return answer, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"assent.dev/assent/acm/internal/collect/ask"
+	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/facts"
 )
 
@@ -19,9 +20,10 @@ const portAnnotation = "assent.dev/prometheus-port"
 func (c *Collector) askPods(ctx context.Context, s *facts.Snapshot, now time.Time) *facts.Facts {
 	wanted := linesOf(c.settings.series)
 	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*page, error) {
-		text, err := c.web.Metrics(ctx, c.web.URL(ask.Address(p, portAnnotation, c.settings.port), c.settings.Path), wanted)
+		address := c.web.URL(ask.Address(p, portAnnotation, c.settings.port), c.settings.Path)
+		text, err := c.web.Metrics(ctx, address, wanted)
 		if err != nil {
-			return nil, err
+			return nil, web.Failed(address, err)
 		}
 		told, err := parse(bytes.NewReader(text), model.UTF8Validation)
 		if err != nil {

@@ -12,7 +12,9 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/bound"
+	"assent.dev/assent/acm/internal/collect/web"
 	"assent.dev/assent/acm/internal/decision"
 	"assent.dev/assent/acm/internal/facts"
 	"assent.dev/assent/acm/internal/panics"
@@ -23,7 +25,7 @@ const queryTimeout = 3 * time.Second
 
 // askServer runs all queries. It fails when Prometheus answers none.
 func (c *Collector) askServer(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := ask.Within(ctx, queryTimeout)
 	defer cancel()
 	members, raw := map[string]*result{}, map[string]*result{}
 	var asked panics.Group
@@ -92,8 +94,9 @@ func (c *Collector) query(ctx context.Context, query string, now time.Time) ([]s
 			Result json.RawMessage `json:"result"`
 		} `json:"data"`
 	}
-	if err := c.web.Get(ctx, strings.TrimSuffix(c.settings.URL, "/")+"/api/v1/query?"+parameters.Encode(), &answer); err != nil {
-		return nil, err
+	address := strings.TrimSuffix(c.settings.URL, "/") + "/api/v1/query"
+	if err := c.web.Get(ctx, address+"?"+parameters.Encode(), &answer); err != nil {
+		return nil, web.Failed(address, err)
 	}
 	if len(answer.Warnings) > 0 || answer.Partial {
 		return nil, fmt.Errorf("the answer is not complete: %s", cmp.Or(strings.Join(answer.Warnings, "; "), "isPartial"))

@@ -159,26 +159,80 @@ func Refusal(err error, codes ...int) *Status {
 }
 
 func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, error) {
-	for name, value := range c.headers {
-		request.Header.Set(name, value)
+	send := func() (int, []byte, error) { return c.send(request, wanted) }
+	if tap, some := request.Context().Value(tapKey{}).(Tap); some {
+		send = func() (int, []byte, error) {
+			return tap(request.URL, func() (int, []byte, error) {
+				code, text, err := c.send(request, wanted)
+				return code, c.redactText(text), err
+			})
+		}
 	}
-	request.Host = cmp.Or(request.Header.Get("Host"), request.Host) // net/http skips that header
-	if err := Identify(request, c.secrets.To(Address(request.URL))); err != nil {
-		return nil, err
-	}
-	response, err := c.http.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = response.Body.Close() }() // all that counts was read, or the error is told
-	text, err := readBody(request.Context(), response, c.mostBody, wanted)
+	code, text, err := send()
 	switch {
 	case err != nil:
 		return nil, err
-	case response.StatusCode != http.StatusOK:
-		return nil, &Status{Code: response.StatusCode, Excerpt: c.beginning(text), Body: text}
+	case code != http.StatusOK:
+		return nil, &Status{Code: code, Excerpt: c.beginning(text), Body: text}
 	}
 	return text, nil
+}
+
+func (c *Client) send(request *http.Request, wanted func([]byte) bool) (code int, text []byte, err error) {
+	secrets := c.secrets.To(Address(request.URL))
+	if err := Identify(request, secrets); err != nil {
+		return 0, nil, err
+	}
+	for name, value := range c.headers {
+		if value, err = withSecrets(value, secrets); err != nil {
+			return 0, nil, err
+		}
+		request.Header.Set(name, value)
+	}
+	request.Host = cmp.Or(request.Header.Get("Host"), request.Host) // net/http skips that header
+	response, err := c.http.Do(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer func() { _ = response.Body.Close() }() // all that counts was read, or the error is told
+	text, err = readBody(request.Context(), response, c.mostBody, wanted)
+	return response.StatusCode, text, err
+}
+
+// withSecrets fills {token} and {password} into a header's value, for servers that want their key in a header of their own.
+func withSecrets(value string, secrets credentials.Folder) (string, error) {
+	if !HasSecret(value) {
+		return value, nil
+	}
+	token, err1 := secrets.Text("token")
+	password, err2 := secrets.Text("password")
+	return strings.NewReplacer("{token}", token, "{password}", password).Replace(value), errors.Join(err1, err2)
+}
+
+// HasSecret says whether a header's value has a placeholder for a credential.
+func HasSecret(value string) bool {
+	return strings.Contains(value, "{token}") || strings.Contains(value, "{password}")
+}
+
+// late is context.DeadlineExceeded in plain words.
+type late struct{}
+
+func (late) Error() string { return "no answer in time" }
+
+func (late) Unwrap() error { return context.DeadlineExceeded }
+
+// Failed names the request in its error, once.
+func Failed(address string, err error) error {
+	if named, is := err.(*url.Error); is { //nolint:errorlint // only net/http's own prefix is dropped
+		err = named.Err
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, context.DeadlineExceeded):
+		err = late{}
+	}
+	return fmt.Errorf("GET %.300s: %w", address, err)
 }
 
 // Address is the HOST:PORT that net/http dials for a URL.

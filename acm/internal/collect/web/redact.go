@@ -1,6 +1,9 @@
 package web
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 )
@@ -18,6 +21,22 @@ func (c *Client) Redact(value any) any {
 		return value
 	}
 	return redacted(value, hide)
+}
+
+// redactText is Redact for a whole answer. JSON may have a credential with escapes.
+func (c *Client) redactText(text []byte) []byte {
+	hide, err := c.hider(shortestRedacted)
+	if err != nil || hide == nil {
+		return text
+	}
+	var value any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	if decoder.UseNumber(); json.Valid(text) && decoder.Decode(&value) == nil {
+		if clean, err := json.Marshal(redacted(value, hide)); err == nil {
+			text = clean
+		}
+	}
+	return []byte(hide.Replace(string(text)))
 }
 
 func redacted(value any, hide *strings.Replacer) any {
@@ -58,8 +77,12 @@ func (c *Client) hider(shortest int) (*strings.Replacer, error) {
 			return nil, err
 		}
 		_, header, _ := strings.Cut(sent.Header.Get("Authorization"), " ")
-		_, password, _ := sent.BasicAuth()
-		for _, secret := range []string{header, password} {
+		password, err1 := folder.Text("password")
+		token, err2 := folder.Text("token")
+		if err := errors.Join(err1, err2); err != nil {
+			return nil, err
+		}
+		for _, secret := range []string{header, password, token} {
 			if len(secret) >= shortest {
 				pairs = append(pairs, secret, "***")
 			}

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -19,9 +20,10 @@ type answer struct {
 	Members     map[string]Member `json:"members,omitempty"`
 	Verdicts    []Verdict         `json:"verdicts,omitempty"`
 	Explanation Explanation       `json:"explanation,omitzero"`
+	Recording   json.RawMessage   `json:"recording,omitempty"`
 }
 
-// request makes one of the three calls.
+// request makes one call.
 func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Application, spec v1alpha1.InspectionSpec) (answer, error) {
 	switch spec.Call {
 	case v1alpha1.InspectMembers:
@@ -36,8 +38,14 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 		}
 		response, err := acmv1.NewInspectServiceClient(conn).Explain(ctx, &acmv1.ExplainRequest{Application: a, Pod: spec.Pods[0], Operation: spec.Operation})
 		return answer{Explanation: explanationOf(response)}, err
+	case v1alpha1.InspectRecord:
+		response, err := acmv1.NewPolicyServiceClient(conn).GetMembers(ctx, &acmv1.GetMembersRequest{Application: a, Record: true})
+		if err == nil && response.GetRecording() == nil {
+			err = errors.New("this ACM makes no recordings")
+		}
+		return answer{Recording: response.GetRecording()}, err
 	}
-	return answer{}, fmt.Errorf("spec.call: %.40q is unknown; write Members, Preview or Explain", spec.Call)
+	return answer{}, fmt.Errorf("spec.call: %.40q is unknown; write Members, Preview, Explain or Record", spec.Call)
 }
 
 func previewRequest(a *acmv1.Application, spec v1alpha1.InspectionSpec) *acmv1.PreviewRequest {
@@ -64,6 +72,12 @@ type Member struct {
 func (c *Client) Members(ctx context.Context, set *v1alpha1.LiStatefulSet) (map[string]Member, error) {
 	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectMembers})
 	return got.Members, err
+}
+
+// Record gives the HTTP answers that the collectors of the set's application get, as JSON. The ACM tells them only to the operator.
+func (c *Client) Record(ctx context.Context, set *v1alpha1.LiStatefulSet) (json.RawMessage, error) {
+	got, err := c.throughOperator(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectRecord})
+	return got.Recording, err
 }
 
 // These stand in for the role of a member that is not healthy, and of a Ready one that does not answer while another is healthy.

@@ -171,8 +171,8 @@ func riskOf(code string) string {
 }
 
 // shipped are the prefixes of the shipped bundles' own codes. Their rules judge the members' health too.
-var shipped = strings.Fields(`cloudnative_pg elasticsearch etcd galera kafka mongodb mysql patroni postgresql rabbitmq redis redis_cluster
-	redis_replication zookeeper`)
+var shipped = strings.Fields(`cloudnative_pg elasticsearch etcd galera kafka mongodb mysql nats patroni postgresql prometheus rabbitmq redis
+	redis_cluster redis_replication zookeeper`)
 
 func aboutHealth(code string) bool {
 	prefix, _, _ := strings.Cut(code, ".")

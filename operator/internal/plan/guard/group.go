@@ -144,7 +144,7 @@ func (g Groups) Workload(p *v1alpha1.Policy, name string, pods []corev1.Pod, set
 	}
 	w.resolved = resolution{
 		policy: p.Name, acm: p.Spec.ACM, targetedBy: p.Name, targetedUID: p.UID, found: true, holds: v1alpha1.Holds{v1alpha1.HeldDrains}, busyWhen: p.Spec.BusyWhen,
-		observed: holdsNothing(p, IsGroup(set) && !Observes(set)),
+		observed: holdsNothing(p, IsGroup(set) && !Observes(set)), options: p.Spec.GuardOptions,
 	}
 	ofStatefulSet := slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return g.free[cmp.Or(ownerOf(&pod), &metav1.OwnerReference{}).UID] })
 	if len(p.Spec.Holds) > 1 || len(p.Spec.Holds) == 0 && ofStatefulSet {

@@ -23,6 +23,8 @@ type resolution struct {
 	// holds is nil for all steps, and busyWhen for the defaults.
 	holds    v1alpha1.Holds
 	busyWhen []v1alpha1.OwnerStatus
+	// options are the Policy's, and count where no annotation names them.
+	options v1alpha1.GuardOptions
 	// found: the policy is a Policy, so no ACM need be asked whether it exists.
 	found bool
 	// observed: nothing is held.
@@ -36,6 +38,9 @@ type resolution struct {
 func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	w.resolved = w.byTargets(policies, set)
 	r, held := &w.resolved, set.StandsIn() && !Observes(set)
+	if p := policies.named(w.Policy()); p != nil {
+		r.options = p.Spec.GuardOptions
+	}
 	// A Policy's status tells only of its own ACM's floor.
 	if p := policies.named(w.Policy()); p != nil && w.Options().ACMName() == (&v1alpha1.LiStatefulSet{Spec: spec{ACM: p.Spec.ACM}}).ACMName() {
 		r.found, r.observed = true, holdsNothing(p, held || w.labeled() && !Observes(set))
@@ -48,7 +53,7 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	if ends && held && set.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) && w.dataWouldGo() {
 		*r = resolution{
 			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, byStandIn: true, keepsData: true,
-			holds: set.Spec.Guards.Held(),
+			holds: set.Spec.Guards.Held(), options: r.options,
 			problem: fmt.Sprintf("no Policy holds scale-ins anymore, but the guard stays: Kubernetes would delete the PVCs of the surplus pods at once; "+
 				"raise spec.replicas to %d, or set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain", w.statefulSet.Status.Replicas),
 		}
@@ -130,6 +135,9 @@ func (w *Workload) PolicyHold() v1alpha1.Hold {
 
 // readOptions is ReadOptions with what a Policy adds.
 func (w *Workload) readOptions(into *spec) (problems []string) {
+	o := w.resolved.options.DeepCopy()
+	into.MaxUnavailable, into.ApplicationMaxUnavailable, into.ProgressDeadlineSeconds = o.MaxUnavailable, o.ApplicationMaxUnavailable, o.ProgressDeadlineSeconds
+	into.Paused, into.Disruption, into.Eviction = o.Paused, o.Disruption, o.Eviction
 	problems = ReadOptions(w, into)
 	into.Policy, into.ACM, into.Application = w.Policy(), cmp.Or(into.ACM, w.resolved.acm), cmp.Or(into.Application, w.resolved.application)
 	if w.resolved.observed {

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -165,4 +166,24 @@ func TestARestoredStandInWaits(t *testing.T) {
 	holds("with its StatefulSet")
 	under(t, &in, targeting("a"))
 	require.True(t, metav1.IsControlledBy(in.Set, in.Workload))
+}
+
+func TestPolicyOptions(t *testing.T) {
+	policy := targeting("a", func(p *v1alpha1.Policy) {
+		p.Spec.MaxUnavailable, p.Spec.Paused, p.Spec.Eviction = new(intstr.FromInt32(2)), v1alpha1.PausedRollout, &v1alpha1.Eviction{PDB: v1alpha1.PDBNone}
+	})
+	for name, change := range map[string]func(*appsv1.StatefulSet){"targets": func(*appsv1.StatefulSet) {}, "label": withLabel} {
+		t.Run(name, func(t *testing.T) {
+			w := selected(t, func(s *appsv1.StatefulSet) {
+				change(s)
+				s.Annotations = map[string]string{"assent.dev/paused": "All", "assent.dev/eviction.unanswered": "PDB"}
+			})
+			w.Resolve(Policies{policy}, nil)
+			options := w.Options().Spec
+			require.Equal(t, "2", options.MaxUnavailable.String())
+			require.Equal(t, v1alpha1.PausedAll, options.Paused, "the annotation comes first")
+			require.Equal(t, &v1alpha1.Eviction{PDB: v1alpha1.PDBNone, Unanswered: v1alpha1.UnansweredPDB}, options.Eviction)
+			require.Empty(t, policy.Spec.Eviction.Unanswered, "the cache's Policy is not changed")
+		})
+	}
 }

@@ -111,6 +111,8 @@ type Wish struct {
 	// Policy goes into the label of exactly those sets. For other pods, a new Policy extends it.
 	Policy      string
 	Application string
+	// Observe asks for a trial.
+	Observe bool
 }
 
 // groups are those that the wish is about.
@@ -139,12 +141,19 @@ func Make(in Input, systems Systems, shell cause.Shell, wish Wish) *Report {
 			g := &group{members: members, system: members[0].system, Namespace: n, in: &in, shell: shell}
 			own := g.applicationName(taken)
 			g.name, g.shared, taken[own] = cmp.Or(wish.Application, own), len(members) > 1 || wish.Application != "", true
+			var a Application
 			switch {
 			case wish.Policy != "":
-				r.Applications = append(r.Applications, g.labeled(systems, wish))
+				a = g.labeled(systems, wish)
 			case len(wish.Sets) == 0 || slices.ContainsFunc(wish.Sets, g.has):
-				r.Applications = append(r.Applications, g.application())
+				a = g.application()
+			default:
+				continue
 			}
+			if wish.Observe {
+				g.toTrial(&a.Plan)
+			}
+			r.Applications = append(r.Applications, a)
 		}
 	}
 	if in.Everywhere {

@@ -1,0 +1,126 @@
+package bundle
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/open-policy-agent/opa/v1/util"
+)
+
+// An exported Policy is a folder that opa test takes as it is.
+const (
+	// ExportFolder has what is no part of the bundle. OPA reads hidden folders, and the ACM does not.
+	ExportFolder = ".assent"
+	// extendedFolder has the rules that the Policy extends.
+	extendedFolder = "extends"
+	ownRules       = "policy.rego"
+	ownTests       = "policy" + testSuffix
+)
+
+// firstTests are for a Policy without tests. They stay out of it until somebody edits them.
+const firstTests = `# The Policy has no tests yet. If you edit this file, it becomes its spec.tests.
+test_options if acm.option_errors(data.apps.%[1]s.config) == set()
+
+test_never_approves_blind if {
+	every w in testing.blind("%[1]s") {
+		d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
+		d.verdict != "approve"
+	}
+}
+`
+
+// TestLibrary are the library's rules and test helpers, by their paths in an exported folder. Its own tests are left out.
+func TestLibrary(library fs.FS) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	return files, fs.WalkDir(library, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != regoSuffix {
+			return err
+		}
+		raw, err := fs.ReadFile(library, name)
+		if !strings.HasSuffix(name, testSuffix) || bytes.Contains(raw, []byte("package acm.testing\n")) {
+			files[path.Join(ExportFolder, "library", name)] = raw
+		}
+		return err
+	})
+}
+
+// Exported are the files of a folder for a bundle with an extension. It compiles nothing, so that a Policy with a mistake can be debugged.
+func (c *Content) Exported(ctx context.Context, e Extension) (map[string][]byte, error) {
+	base, err := c.Uncompiled()
+	if err != nil {
+		return nil, err
+	}
+	if e.Tests == "" {
+		e.Tests = fmt.Sprintf(firstTests, base.Manifest.Policy)
+	}
+	whole, err := (&Loaded{Bundle: base, Content: c}).Extended(e)
+	if err != nil {
+		return nil, err
+	}
+	b, err := whole.Uncompiled()
+	if err != nil {
+		return nil, InSpec(ProblemsOf(err))
+	}
+	files := map[string][]byte{}
+	for rel, raw := range whole.Files {
+		switch {
+		case rel == inlineRules || rel == inlineTests:
+		case strings.HasSuffix(rel, regoSuffix):
+			files[path.Join(extendedFolder, strings.TrimPrefix(rel, c.Name+"/"))] = raw
+		default:
+			if files[rel], err = indented(json.RawMessage(raw)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	files[ownRules], files[ownTests] = b.withHeader(inlineRules, e.Rego), b.withHeader(inlineTests, e.Tests)
+	rel, collected, err := whole.CollectedFile(ctx)
+	if err != nil {
+		return nil, InSpec(ProblemsOf(err))
+	} else if rel != "" {
+		files[rel] = collected
+	}
+	return files, nil
+}
+
+func indented(value any) ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	if raw, is := value.(json.RawMessage); is { // it may have escapes that nobody wants to read
+		if err := util.UnmarshalJSON(raw, &value); err != nil {
+			return nil, err
+		}
+	}
+	err := encoder.Encode(value)
+	return text.Bytes(), err
+}
+
+// withHeader writes out the package line and the imports that a Policy's field may leave out.
+func (b *Bundle) withHeader(file, text string) []byte {
+	if packageLine.MatchString(text) {
+		return []byte(text)
+	}
+	header := "package " + rootParent + "." + b.Manifest.Policy
+	if file == inlineTests {
+		header += testFolderSuffix
+	}
+	var imports []string
+	if m, err := b.parseFile(file, []byte(text)); err == nil {
+		for _, i := range m.Imports {
+			if i.Location == m.Package.Location {
+				imports = append(imports, strings.TrimSuffix("import "+i.Path.String()+" as "+string(i.Alias), " as "+path.Ext(i.Path.String())[1:])+"\n")
+			}
+		}
+	}
+	slices.Sort(imports)
+	parts := slices.DeleteFunc([]string{header + "\n", strings.Join(imports, ""), text}, func(part string) bool { return part == "" })
+	return []byte(strings.Join(parts, "\n"))
+}

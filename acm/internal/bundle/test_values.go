@@ -1,0 +1,78 @@
+package bundle
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+	"github.com/open-policy-agent/opa/v1/rego"
+	"github.com/open-policy-agent/opa/v1/storage/inmem"
+	"github.com/open-policy-agent/opa/v1/topdown"
+)
+
+// maxShown failing tests run a second time, for their values.
+const maxShown = 5
+
+// showValues gives a message to failing tests that have printed nothing.
+func (g Gate) showValues(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, results []TestResult) {
+	shown := 0
+	for i := range results {
+		t := &results[i]
+		if t.Pass || t.Skip || t.Message != "" || shown == maxShown {
+			continue
+		}
+		shown++
+		last := &lastFailure{tests: b.tests}
+		ctx, steps := g.metered(ctx, last)
+		store := inmem.NewFromObjectWithOpts(data, inmem.OptRoundTripOnWrite(false))
+		if _, err := rego.New(rego.Query(t.Name), rego.Compiler(compiler), rego.Store(store), rego.QueryTracer(steps)).Eval(ctx); err == nil {
+			t.Message = last.String()
+		}
+		steps.stop(nil)
+	}
+}
+
+// lastFailure is a tracer that keeps the last expression of a test file that has failed, and the last comparison.
+type lastFailure struct {
+	tests                  map[string]*ast.Module
+	expression, comparison string
+}
+
+// Enabled is always true.
+func (*lastFailure) Enabled() bool { return true }
+
+// Config asks for nothing: only failures need values.
+func (*lastFailure) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
+
+// TraceEvent reads the values while the variables have them.
+func (l *lastFailure) TraceEvent(e topdown.Event) {
+	expr, is := e.Node.(*ast.Expr)
+	if !is || expr.Location == nil || l.tests[expr.Location.File] == nil {
+		return
+	}
+	if e.Op == topdown.EvalOp { // an earlier failure was in a part that has held
+		l.expression, l.comparison = "", ""
+	}
+	if e.Op != topdown.FailOp {
+		return
+	}
+	place := fmt.Sprintf("line %d: %.200s", expr.Location.Row, strings.Join(strings.Fields(string(expr.Location.Text)), " "))
+	if l.expression == "" {
+		l.expression = place + " is false or undefined"
+	}
+	if !expr.IsCall() || len(expr.Operands()) != 2 || expr.Negated {
+		return
+	}
+	left, right := e.Plug(expr.Operand(0)), e.Plug(expr.Operand(1))
+	if builtin := ast.BuiltinMap[expr.Operator().String()]; builtin != nil && builtin.Infix != "" && left.IsGround() && right.IsGround() {
+		l.comparison = fmt.Sprintf("%s does not hold: the left side is %.300s, and the right side is %.300s", place, left, right)
+	}
+}
+
+func (l *lastFailure) String() string {
+	if l.comparison != "" {
+		return l.comparison
+	}
+	return l.expression
+}

@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/bundle/bundletest"
+)
+
+const exportable = `# What the shop team wants.
+apiVersion: assent.dev/v1alpha1
+kind: Policy
+metadata: {name: orders}
+spec:
+  extends: default
+  maxUnavailable: 2
+  groups: {rack: {labels: [rack]}}
+  checks: {guard: true, pace: {soak_seconds: 5}, budget: {rack: {max_groups: 1}}}
+  overrides: [{match: {type: disruption}, checks: {pace: false}}]
+  collectors:
+    http: {max_age_seconds: 5, settings: {pod: {path: /, member: '{healthy: (.errors == "0")}'}}}
+  recordings:
+    steady: {answers: [{pod: db-0, path: /, body: {errors: "0"}}]}
+  rego: |
+    warn contains {"code": "orders.clear", "message": "clear"} if acm.clear
+  tests: |
+    test_well if collected.steady.members["db-0"].healthy == true
+`
+
+// exportedFolder returns the folder, and a function that edits one of its files.
+func exportedFolder(t *testing.T, policy string) (string, func(file, was, is string)) {
+	dir := filepath.Join(t.TempDir(), "orders")
+	code, out := acm("export", write(t, "policy.yaml", policy), dir)
+	require.Zero(t, code, out)
+	return dir, func(file, was, is string) {
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		require.NoError(t, err)
+		require.Contains(t, string(text), was)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(strings.Replace(string(text), was, is, 1)), 0o644))
+	}
+}
+
+func requireOutput(t *testing.T, wantCode int, want string, args ...string) string {
+	t.Helper()
+	code, out := acm(args...)
+	require.Contains(t, out, want)
+	require.Equal(t, wantCode, code, out)
+	return out
+}
+
+func TestExport(t *testing.T) {
+	t.Parallel()
+	t.Run("the round trip changes nothing", func(t *testing.T) {
+		own := requireOutput(t, 0, "files:", "policy", bundletest.Write(t, t.TempDir(), "orders", bundletest.Bundle("orders")))
+		for _, policy := range []string{exportable, own, own + "  checks: {own: {x: 1}}\n", exportable[:strings.Index(exportable, "  maxUnavailable")]} {
+			dir, _ := exportedFolder(t, policy)
+			require.Equal(t, policy, requireOutput(t, 0, "", "policy", dir))
+		}
+	})
+	t.Run("edits go back", func(t *testing.T) {
+		dir, edit := exportedFolder(t, exportable)
+		edit("policy.rego", `"message": "clear"`, `"message": "free"`)
+		edit("data.json", `"soak_seconds": 5`, `"soak_seconds": 6`)
+		edit("data.json", ",\n          \"restart\": true", "")
+		edit(".manifest", `"max_age_seconds": 5`, `"max_age_seconds": 7`)
+		out := strings.Join(strings.Fields(requireOutput(t, 0, "", "policy", dir)), " ")
+		for _, want := range []string{
+			"checks: budget: rack: max_groups: 1 guard: true pace: soak_seconds: 6 restart: false collectors: http: max_age_seconds: 7",
+			"extends: default", "maxUnavailable: 2", `rego: | warn contains {"code": "orders.clear", "message": "free"}`, "tests: | test_well",
+		} {
+			require.Contains(t, out, want)
+		}
+	})
+	t.Run("an edit that would be lost is refused", func(t *testing.T) {
+		dir, edit := exportedFolder(t, exportable)
+		edit("data.json", `"hold_departures": true`, "")
+		requireOutput(t, 1, "orders/data.json: a Policy cannot say this change", "policy", dir)
+		edit("extends/policy.rego", "approve if", "approve  if")
+		requireOutput(t, 1, "orders/extends/policy.rego: a Policy cannot say this change", "policy", dir)
+	})
+	t.Run("a changed mapping meets the recording", func(t *testing.T) {
+		dir, edit := exportedFolder(t, exportable)
+		edit(".manifest", `\"0\"`, "0")
+		out := requireOutput(t, 1, "run acm test --update", "test", dir)
+		require.Contains(t, out, "the left side is false, and the right side is true")
+		require.NotContains(t, requireOutput(t, 1, "wrote apps/default_test/collected/data.json", "test", "--update", dir), "--update")
+	})
+	t.Run("it overwrites nothing", func(t *testing.T) {
+		dir, _ := exportedFolder(t, exportable)
+		requireOutput(t, 1, "is not empty", "export", write(t, "policy.yaml", exportable), dir)
+	})
+}
+
+func TestPolicyFileFails(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ was, is, want string }{
+		"a mapping compares a text with a number": {`== "0")`, `== 0)`, `spec.tests:1: test data.apps.default_test.test_well failed: line 1: `},
+		"a path is not recorded":                  {"pod: {path: /,", "pod: {path: /status,", "spec.recordings: steady: no answer is recorded for /status of pod db-0"},
+		"a group does not exist":                  {"budget: {rack", "budget: {row", `spec.checks.budget.row: no group is called "row"`},
+		"a fact is not given":                     {"if acm.clear", "if input.target.member.lag > 1", "Policy orders: FAILED, it reads facts or groups that never exist"},
+		"a group's name is taken":                 {"groups: {rack", "groups: {shard", "spec.groups.shard: the name is taken"},
+		"overrides are no list":                   {"overrides: [{match: {type: disruption}, checks: {pace: false}}]", "overrides: {a: b}", "spec.overrides: want a list"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Contains(t, exportable, c.was)
+			requireOutput(t, 1, c.want, "test", write(t, "policy.yaml", strings.Replace(exportable, c.was, c.is, 1)))
+		})
+	}
+}

@@ -1,0 +1,30 @@
+# METADATA
+# title: Consul servers
+# description: >
+#   One server at a time, the next once autopilot calls it a healthy voter again, and the leader last.
+#   Thresholds are in data.json; what the checks do is in docs/reference/checks.md.
+# related_resources:
+#   - ref: https://developer.hashicorp.com/consul/docs/upgrade/instructions/general
+package apps.consul
+
+import data.acm
+
+# METADATA
+# title: Why not in this form
+# description: What the checks deny.
+deny contains r if some r in acm.deny
+
+# METADATA
+# title: Why not now
+# description: What the checks defer.
+defer contains r if some r in acm.defer
+
+# METADATA
+# title: Go
+# description: Every check has answered and none objects.
+approve if acm.clear
+
+# METADATA
+# title: What is worth knowing
+# description: Notes of the checks.
+warn contains r if some r in acm.warn

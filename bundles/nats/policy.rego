@@ -1,0 +1,43 @@
+# METADATA
+# title: NATS with JetStream
+# description: >
+#   One server at a time, the next once /healthz is ok, and the meta leader last.
+#   Thresholds are in data.json; what the checks do is in docs/reference/checks.md.
+# related_resources:
+#   - ref: https://docs.nats.io/learn/deployment/rolling-upgrades
+package apps.nats
+
+import data.acm
+
+# METADATA
+# title: Why not in this form
+# description: What the checks deny.
+deny contains r if some r in acm.deny
+
+# METADATA
+# title: Why not now
+# description: What the checks defer.
+defer contains r if some r in acm.defer
+
+# METADATA
+# title: Go
+# description: Every check has answered and none objects.
+approve if acm.clear
+
+# METADATA
+# title: What is worth knowing
+# description: Notes of the checks.
+warn contains r if some r in acm.warn
+
+# METADATA
+# title: A stream with one replica stays
+# description: No other server has its messages, and JetStream does not move them by itself.
+# custom:
+#   codes: [nats.only_replica] # The server is scaled in, and has the only replica of a stream.
+# related_resources:
+#   - ref: https://docs.nats.io/running-a-nats-service/configuration/clustering/jetstream_clustering/administration
+defer contains r if {
+	input.operation.type == "scale-in"
+	stream := min({shard.name | some shard in input.target.groups.shard; shard.size == 1})
+	r := {"code": "nats.only_replica", "message": sprintf("only %s has stream %s; give it more replicas, or delete it", [input.operation.pod, stream])}
+}

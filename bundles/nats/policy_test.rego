@@ -1,0 +1,53 @@
+package apps.nats_test
+
+import data.acm
+import data.acm.testing
+import data.apps.nats as policy
+import data.apps.nats_test.collected
+
+judge(w) := d if {
+	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
+}
+
+# The recordings are answers of real servers, without the fields that no mapping reads.
+step(recording, type, pod, changes) := judge(testing.world(object.union_n([recording, {"operation": {"type": type, "pod": pod}}, changes])))
+
+codes(decision) := {r.code | some r in decision.reasons}
+
+test_options if acm.option_errors(data.apps.nats.config) == set()
+
+test_never_approves_blind if {
+	every w in testing.blind("nats") { judge(w).verdict != "approve" }
+}
+
+test_denials_and_notes_of_the_library_are_passed_on if {
+	r := {"code": "stop.part", "message": "a part"}
+	policy.deny == {r} with acm.deny as {r}
+	r in policy.warn with acm.warn as {r}
+}
+
+test_a_follower_goes if testing.expect(step(collected.steady, "deployment", "nats-1", {}), "approve", set())
+
+test_the_meta_leader_goes_last if {
+	testing.expect(step(collected.steady, "deployment", "nats-0", {"waiting": ["nats-1"]}), "defer", {"leader.last"})
+	testing.expect(step(collected.steady, "deployment", "nats-0", {}), "approve", set())
+}
+
+# The leader still calls the server that is gone "current", and Kubernetes still calls its pod Ready.
+test_an_offline_replica_holds_the_others if {
+	collected.one_down.shards["$G/orders"].in_sync == ["nats-0", "nats-1"]
+	"shards.min_in_sync" in codes(step(collected.one_down, "disruption", "nats-1", {}))
+	testing.expect(step(collected.one_down, "disruption", "nats-2", {}), "approve", set())
+}
+
+# Followers call each other "not current", since only a leader hears from all.
+test_only_the_leader_judges if collected.steady.shards["$G/orders"].in_sync == ["nats-0", "nats-1", "nats-2"]
+
+test_the_only_replica_of_a_stream_stays if {
+	"nats.only_replica" in codes(step(collected.steady, "scale-in", "nats-0", {}))
+	testing.expect(step(collected.steady, "scale-in", "nats-2", {}), "approve", set())
+}
+
+test_servers_without_jetstream_go_too if {
+	every pod in ["nats-0", "nats-2"] { testing.expect(step(collected.no_jetstream, "deployment", pod, {}), "approve", set()) }
+}

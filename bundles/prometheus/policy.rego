@@ -1,0 +1,42 @@
+# METADATA
+# title: Prometheus replicas
+# description: >
+#   Replicas share nothing, so one must scrape while the other is away. The pause is one default scrape_interval.
+#   Thresholds are in data.json; what the checks do is in docs/reference/checks.md.
+# related_resources:
+#   - ref: https://prometheus.io/docs/introduction/faq/#can-prometheus-be-made-highly-available
+package apps.prometheus
+
+import data.acm
+
+# METADATA
+# title: Why not in this form
+# description: What the checks deny.
+deny contains r if some r in acm.deny
+
+# METADATA
+# title: Why not now
+# description: What the checks defer.
+defer contains r if some r in acm.defer
+
+# METADATA
+# title: Go
+# description: Every check has answered and none objects.
+approve if acm.clear
+
+# METADATA
+# title: What is worth knowing
+# description: Notes of the checks.
+warn contains r if some r in acm.warn
+
+# METADATA
+# title: A configuration that was not reloaded
+# description: A running server keeps its last good configuration, and a starting one exits. The step may well bring the fix.
+# custom:
+#   codes: [prometheus.bad_config] # The server's last reload failed, so it may not start again.
+# related_resources:
+#   - ref: https://prometheus.io/docs/prometheus/latest/configuration/configuration/
+warn contains r if {
+	data.facts.raw.http[input.operation.pod].reloaded == false
+	r := {"code": "prometheus.bad_config", "message": sprintf("the last reload of %s failed, so it may not start again", [input.operation.pod])}
+}

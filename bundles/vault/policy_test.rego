@@ -1,0 +1,41 @@
+package apps.vault_test
+
+import data.acm
+import data.acm.testing
+import data.apps.vault as policy
+import data.apps.vault_test.collected
+
+judge(w) := d if {
+	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
+}
+
+# The recordings are answers of real servers, without the fields that no mapping reads.
+step(recording, type, pod, changes) := judge(testing.world(object.union_n([recording, {"operation": {"type": type, "pod": pod}}, changes])))
+
+codes(decision) := {r.code | some r in decision.reasons}
+
+test_options if acm.option_errors(data.apps.vault.config) == set()
+
+test_never_approves_blind if {
+	every w in testing.blind("vault") { judge(w).verdict != "approve" }
+}
+
+test_denials_and_notes_of_the_library_are_passed_on if {
+	r := {"code": "stop.part", "message": "a part"}
+	policy.deny == {r} with acm.deny as {r}
+	r in policy.warn with acm.warn as {r}
+}
+
+test_a_standby_goes if testing.expect(step(collected.steady, "deployment", "vault-1", {}), "approve", set())
+
+test_the_active_server_goes_last if {
+	testing.expect(step(collected.steady, "deployment", "vault-0", {"waiting": ["vault-1"]}), "defer", {"leader.last"})
+	testing.expect(step(collected.steady, "deployment", "vault-0", {}), "approve", set())
+}
+
+# Many probes call a sealed server Ready, so that a person can reach it to unseal it.
+test_a_sealed_server_holds_the_others if {
+	collected.one_sealed.pods["vault-2"].ready
+	"caught_up.lagging" in codes(step(collected.one_sealed, "disruption", "vault-1", {}))
+	testing.expect(step(collected.one_sealed, "disruption", "vault-2", {}), "approve", set())
+}
