@@ -64,8 +64,8 @@ func TestEveryCommandOfTheGuidesWorksInOrder(t *testing.T) {
 	environment := newcomer(t, home)
 	// The tutorial gets only what its first block builds and copies.
 	follow(t, "../docs/write-a-policy.md", filepath.Join(home, "my-policies"), environment)
-	for _, page := range []string{"recipes", "test-a-policy", "other-systems"} {
-		follow(t, "../docs/"+page+".md", t.TempDir(), environment)
+	for _, page := range []string{"../docs/recipes.md", "../docs/test-a-policy.md", "../docs/other-systems.md"} {
+		follow(t, page, t.TempDir(), environment)
 	}
 	passesOPA(t, environment)
 	dir := withSources(t)
@@ -77,8 +77,8 @@ func TestEveryCommandOfTheGuidesWorksInOrder(t *testing.T) {
 // passesOPA exports each Policy that the manual shows, and one for each shipped bundle. Stock opa test must pass on them.
 func passesOPA(t *testing.T, environment []string) {
 	var all []string
-	for _, page := range []string{"recipes", "policy"} {
-		text, err := os.ReadFile("../docs/" + page + ".md")
+	for _, page := range []string{"../docs/recipes.md", "../docs/policy.md"} {
+		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		for _, found := range regexp.MustCompile("(?s)\n(apiVersion: \\S+\nkind: Policy\n.*?\n)(?:```|EOT)").FindAllStringSubmatch(string(text), -1) {
 			all = append(all, found[1])

@@ -195,7 +195,7 @@ func TestWhatNeverExists(t *testing.T) {
 	with := func(assent, checks string, lines ...string) bundletest.Files {
 		return checked(lines...).With(bundletest.Files{
 			".manifest": `{"roots": ["apps/redis"], "metadata": {"assent": {"contract": "v1", ` + assent + `}}}`,
-			"data.json": `{"apps": {"redis": {"config": {"checks": {` + checks + `}}}}}`,
+			"data.json": `{"apps": {"redis": {"config": {"checks": {"operations": {"types": ["deployment"]}` + strings.TrimSuffix(", "+checks, ", ") + `}}}}}`,
 		})
 	}
 	http := func(pod string) string {

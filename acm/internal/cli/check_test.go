@@ -39,7 +39,7 @@ func TestCheckTellsABeginnerWhereAndWhatToWriteInstead(t *testing.T) {
 			`data.facts.pods.* has no "raedy"; did you mean "ready"? Known: `, " | pod.raedy == false"}},
 		"the misspelled one of several fields": {"policy.rego", last, last + "\n\na if data.facts.pods.x.raedy\n\nb if data.facts.pods.x.ready", 1, []string{
 			`ledger/policy.rego:13: data.facts.pods.x has no "raedy"`, "    13 | a if data.facts.pods.x.raedy"}},
-		"a misspelled threshold of one's own": {"policy.rego", last, own("input.target.member.lag > input.options.own.most_lag"), 0, []string{
+		"a misspelled threshold of one's own": {"policy.rego", last, own("input.target.since > input.options.own.most_lag"), 0, []string{
 			`warning: ledger/policy.rego:13: add the threshold to checks.own in data.json: input.options.own has no "most_lag"; known: none`, "ledger: ok, 7 tests passed"}},
 		"no import":                  {"policy.rego", "import data.acm\n", "", 1, []string{"var acm is unsafe: it is not imported; write below the package: import data.acm"}},
 		"a comma too few in data":    {"data.json", "]},", "]}", 1, []string{"ledger/data.json:4: invalid character '\"' after object key:value pair", `     4 | "budget": `}},
@@ -50,7 +50,7 @@ func TestCheckTellsABeginnerWhereAndWhatToWriteInstead(t *testing.T) {
 		"a misspelled rule":      {"policy.rego", "acm.clear", "acm.cleer", 1, []string{`no such rule in the library: data.acm has no "cleer"; did you mean "clear"?`, " | approve if acm.cleer"}},
 		"a reason that is text":  {"policy.rego", last, last + "\n\ndefer contains \"busy\" if input.now > 1", 1, []string{"policy.malformed - malformed defer: busy"}},
 		"a set written as value": {"policy.rego", last, last + "\n\ndeny := {\"code\": \"ledger.x\"}", 1, []string{"ledger/policy.rego:"}},
-		"a negated comparison": {"policy.rego", last, own("not input.target.member.lag <= 10"), 0, []string{
+		"a negated comparison": {"policy.rego", last, own("not input.operation.deadline <= 10"), 0, []string{
 			"warning: ledger/policy.rego:", "`not` before `<=` is silent when what it looks at is unknown", "write a helper rule for the good case, `good if ...`, and here `not good`", "ledger: ok, 7 tests passed"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -56,7 +56,7 @@ func withFacts(n Need, paths map[string]string, pod string, s *facts.Snapshot) (
 // the Operation's status. Other causes are left to explain: their words change from one request to the next.
 func (j Judgement) WithRefusedLogin(q *Question, s *facts.Snapshot) Judgement {
 	at := slices.IndexFunc(j.Reasons, func(r Reason) bool { return r.UnknownFact || strings.HasSuffix(r.Code, "unknown") })
-	if at < 0 {
+	if at < 0 || s == nil { // a replay has only what the rules have read
 		return j
 	}
 	for _, pod := range slices.Concat(cmp.Or(q.Target.Others, &Others{}).Unknown.Examples, []string{q.Operation.Pod}) {

@@ -59,7 +59,7 @@ func judge(ctx context.Context, p Policy, q *decision.Question, s *facts.Snapsho
 	j := decision.Combine(q.GiveWay(p.Evaluate(ctx, q, s)), q.Disabled)
 	q.MarkFinal(j.Reasons)
 	b, _ := p.(Bound)
-	if b.Actions != nil {
+	if b.Actions != nil && s != nil {
 		j = j.WithFacts(b.Actions.FactsOf, q.Operation.Pod, s)
 	}
 	if j = j.WithRefusedLogin(q, s); b.Observe {

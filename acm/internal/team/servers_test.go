@@ -40,7 +40,7 @@ func TestServers(t *testing.T) {
 	require.NotContains(t, recorded(), "of-the-")
 }
 
-func TestAdvice(t *testing.T) {
+func TestAdviceAboutARequest(t *testing.T) {
 	u := newTenant(t, "")
 	db := httptest.NewServer(http.NotFoundHandler())
 	defer db.Close()

@@ -13,7 +13,7 @@ import (
 
 var (
 	// helpers are words in the names of what only serves a database, or imitates one, such as redis-exporter.
-	helpers = strings.Fields(`exporter metrics operator agent sidecar ui dashboards kibana insight commander express connect maker backup
+	helpers = strings.Fields(`exporter reloader metrics operator agent sidecar ui dashboards kibana insight commander express connect maker backup
 		xtrabackup proxy haproxy proxysql maxscale router pgpool pgbouncer pooler redpanda dragonfly keydb kvrocks ferretdb`)
 	// editions are words that leave an image what it is, such as those of percona-server-mongodb.
 	editions = strings.Fields(`server cluster ha sentinel repmgr stack community enterprise distribution oss native alpine ubi rhel

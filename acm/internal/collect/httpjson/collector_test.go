@@ -129,7 +129,7 @@ func TestOneAddressTellsOfTheWholeApplication(t *testing.T) {
 
 	answers["/default/db"] = ""
 	f = collected(t, c, s, 3)
-	require.Contains(t, f.Raw.(map[string]any)["unknown"].(map[string]any)["cluster"], "deadline exceeded")
+	require.Contains(t, f.Raw.(map[string]any)["unknown"].(map[string]any)["cluster"], "no answer in time")
 	require.Nil(t, f.Shards)
 	require.Nil(t, f.Members)
 }
@@ -149,14 +149,14 @@ func TestAMappingThatNeverEndsIsCutOff(t *testing.T) {
 	defer c.Close()
 	f, err := c.Collect(t.Context(), pods(map[string]string{"a": "127.0.90.1"}), time.Unix(1, 0))
 	require.NoError(t, err)
-	require.Contains(t, f.Members["a"].Unknown["healthy"], "deadline exceeded")
+	require.Contains(t, f.Members["a"].Unknown["healthy"], "no answer in time")
 }
 
 func TestSettingsThatCannotWorkAreRefusedWithAdvice(t *testing.T) {
 	for text, want := range map[string]string{
 		`{}`:                    `want "pod": {"path": "/status"`,
 		`{"pods": {}}`:          "pods: no such setting; known: cluster, more, pod",
-		`{"pod": {"pth": "/"}}`: "pod.pth: no such setting; known: headers, member, path, raw, status",
+		`{"pod": {"pth": "/"}}`: "pod.pth: no such setting; known: headers, member, path, raw, shards, status",
 		`{"pod": {"path": "/", "raw": ".", "status": {"4xx": "."}}}`:            `pod.status.4xx: want an HTTP status such as "404"`,
 		`{"cluster": {"url": "http://db", "raw": ".", "status": {"199": "."}}}`: `cluster.status.199: want`,
 		`{"cluster": {"url": "http://db", "raw": ".", "status": {"404": "{"}}}`: `the jq program "{"`,

@@ -7,10 +7,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/test/wait"
 )
 
 func TestEach(t *testing.T) {
@@ -64,7 +66,16 @@ func TestEach(t *testing.T) {
 			}
 			_, _ = fmt.Fprint(w, `["x"]`)
 		}
-		require.Contains(t, rawOf(t, `{"more": {"a": {"url": "SERVER", "raw": "."}, "b": {"each": "a", "url": "SERVER/{item}", "raw": "."}}}`, hang), `"b":"GET SERVER/x: no answer in time"`)
+		server := httptest.NewServer(http.HandlerFunc(hang))
+		defer server.Close()
+		c := Kind("")(db, settings(t, fmt.Sprintf(`{"more": {"a": {"url": %q, "raw": "."}, "b": {"each": "a", "url": "%[1]s/{item}", "raw": "."}}}`, server.URL)))
+		defer c.Close()
+		wait.For(t, "a collection whose first request is in time", func() bool {
+			began := time.Now()
+			f, err := c.Collect(t.Context(), facts.NewStore(nil).Snapshot(), began)
+			require.NoError(t, err)
+			return strings.Contains(fmt.Sprint(f.Raw), "b:GET "+server.URL+"/x: no answer in time") && time.Since(began) >= eachTimeout
+		})
 	})
 	t.Run("mistakes", func(t *testing.T) {
 		for b, want := range map[string]string{

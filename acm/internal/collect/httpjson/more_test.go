@@ -98,5 +98,5 @@ func TestMore(t *testing.T) {
 func TestAnEmptyAnswerMeansWhatTheSettingsSay(t *testing.T) {
 	empty := func(http.ResponseWriter, *http.Request) {}
 	require.Contains(t, rawOf(t, `{"pod": {"path": "/", "status": {"200": "{ok: (. == \"\")}"}, "raw": "."}}`, empty), `"db-0":{"ok":true}`)
-	require.Regexp(t, `^{"unknown":{"db-0":"want JSON.*the setting status.200`, rawOf(t, `{"pod": {"path": "/", "raw": "length"}}`, empty))
+	require.Regexp(t, `^{"unknown":{"db-0":"GET SERVER/: want JSON.*the setting status.200`, rawOf(t, `{"pod": {"path": "/", "raw": "length"}}`, empty))
 }

@@ -82,7 +82,7 @@ func TestMake(t *testing.T) {
 	}
 	t.Run("gives the same facts", func(t *testing.T) {
 		m := asking(t)
-		m.Collectors["prometheus"] = evaluator.CollectorSpec{Settings: decoded(t, `{port: 9100, raw: {keys: keys}}`)}
+		m.Collectors["prometheus"] = evaluator.CollectorSpec{Settings: map[string]any{"port": 9100, "raw": map[string]any{"keys": "keys"}}}
 		text, err := record(m, `{"ok": true}`)
 		require.NoError(t, err)
 		require.Contains(t, text, `"text":"keys 7\n"`)

@@ -74,7 +74,7 @@ func TestRelay(t *testing.T) {
 	})
 	t.Run("bad requests", func(t *testing.T) {
 		require.Contains(t, explain(t, nil).Message, "spec.pods: name one pod")
-		require.Contains(t, over(&hung{}).Answer(t.Context(), set, v1alpha1.InspectionSpec{Call: "Evaluate"}).Message, "write Members, Preview or Explain")
+		require.Contains(t, over(&hung{}).Answer(t.Context(), set, v1alpha1.InspectionSpec{Call: "Evaluate"}).Message, "write Members, Preview, Explain or Record")
 		require.Contains(t, Relay{}.Answer(t.Context(), set, v1alpha1.InspectionSpec{}).Message, `no --acm named "default"`)
 	})
 	t.Run("size of the answer", func(t *testing.T) {
