@@ -1,4 +1,4 @@
-// Package limits holds docs/limits.md to the code.
+// Package limits holds docs/reference/limits.md to the code.
 //
 // Each row of a table with the column "limit" ends in a comment: <!-- SOURCE...; FOLDER TEST...; FOLDER TEST... -->.
 // A source is FOLDER.CONSTANT, flag:FOLDER:NAME for a flag's default, or crd:FIELD for a field of LiStatefulSet.
@@ -24,7 +24,7 @@ import (
 
 const (
 	root = "../.."
-	page = root + "/docs/limits.md"
+	page = root + "/docs/reference/limits.md"
 )
 
 // row is one limit.
