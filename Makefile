@@ -257,7 +257,7 @@ soak-teams: controlplane ## One team sends bad input of every kind while another
 	@$(OFFLINE) go test -tags soak -count=1 -v -timeout 0 -run '^TestTeams$$' ./test/install $(TESTFLAGS) -soak='$(TEAMS_SOAK)'
 
 .PHONY: test-limits
-test-limits: controlplane ## Each limit of docs/limits.md at its value and just past it, under a cap on memory and time: a line for each
+test-limits: controlplane ## Each limit of docs/reference/limits.md at its value and just past it, under a cap on memory and time: a line for each
 	$(call say,the limits)
 	@$(OFFLINE) go test -tags limits -count=1 -v -timeout 60m $(TESTFLAGS) ./test/limits
 
