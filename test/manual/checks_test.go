@@ -29,6 +29,8 @@ func TestChecks(t *testing.T) {
 		"no test":               {"docs/a.md", shell, "commands"},
 		"missing test":          {"docs/a.md", shell + "<!-- run by: x/x_test.go, x/no_test.go -->\n", "commands"},
 		"test of another page":  {"docs/a.md", shell + "<!-- run by: y/y_test.go -->\n", "commands"},
+		"expected failure":      {"README.md", "```sh\n! ls\n```\n", "test code"},
+		"polling loop":          {"README.md", "```sh\nsh -c 'until ls; do sleep 1; done'\n```\n", "test code"},
 		"algorithm is no id":    {"y/y_test.go", "func TestES256(t *testing.T) {", ""},
 		"id in Go":              {"y/y_test.go", "func TestOP01_Scale(t *testing.T) {", "test names"},
 		"id in a case":          {"y/y_test.go", `t.Run("DI08 drain", f)`, "test names"},

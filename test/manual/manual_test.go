@@ -20,6 +20,7 @@ var checks = map[string]func(repository) []string{
 	"index":      unreachablePages,
 	"commands":   untestedCommands,
 	"test names": namesWithIDs,
+	"test code":  testCodeInPages,
 }
 
 func TestManual(t *testing.T) {
@@ -195,6 +196,21 @@ func (r repository) runs(test, page string) bool {
 		}
 	}
 	return false
+}
+
+// forATest matches a command that expects a failure, or that polls.
+var forATest = regexp.MustCompile(`(?m)^! .*|^.*\b(until|while) .*; do\b.*`)
+
+func testCodeInPages(r repository) (problems []string) {
+	for file := range r.pages {
+		if file != "README.md" && !strings.HasPrefix(file, "docs/") {
+			continue
+		}
+		for _, line := range forATest.FindAllString(r.texts[file], -1) {
+			problems = append(problems, fmt.Sprintf("%s: move the retry or the expected failure into the test: %s", file, line))
+		}
+	}
+	return problems
 }
 
 // withID matches the name of a Go test, a case or a Rego test that has two letters and two digits: an id of a list that readers lack.

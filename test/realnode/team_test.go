@@ -33,6 +33,9 @@ func (f *fixture) shipPolicy(t *testing.T) {
 	require.NoError(t, err)
 	steps, err := tour.Parse(string(page), "kustomize")
 	require.NoError(t, err)
+	// The misspelled option must be refused. The operator needs a moment to see the rollout, and why exits with an error while a step waits.
+	require.NoError(t, tour.Wrap(steps, "kubectl patch -f policy.yaml", "! %s"))
+	require.NoError(t, tour.Wrap(steps, "kubectl assent why", "timeout 90 sh -c 'until %s | grep -B9 -A9 spec.rego; do sleep 1; done'"))
 	kubectl(t, "create", "namespace", teamNamespace)
 	terminal := f.terminal(t)
 	terminal.Env = append(terminal.Env, "KUBECONFIG="+f.editor(t, terminal.Dir))

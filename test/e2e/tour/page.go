@@ -41,6 +41,26 @@ func Parse(page, install string) ([]Step, error) {
 	return steps, nil
 }
 
+// Wrap puts the one command that begins with prefix in place of the format's %s.
+// So a test can expect a failure, or retry, while the page shows only what a person types.
+func Wrap(steps []Step, prefix, format string) error {
+	var found []*string
+	for _, step := range steps {
+		for _, block := range step.Blocks {
+			for i, command := range block.Commands {
+				if strings.HasPrefix(command, prefix) {
+					found = append(found, &block.Commands[i])
+				}
+			}
+		}
+	}
+	if len(found) != 1 {
+		return fmt.Errorf("%d commands begin with %q, want one", len(found), prefix)
+	}
+	*found[0] = fmt.Sprintf(format, *found[0])
+	return nil
+}
+
 func blocksOf(text, install string) ([]Block, error) {
 	pieces := strings.Split(text, "```")
 	if len(pieces)%2 == 0 {

@@ -55,3 +55,26 @@ func TestAWrongPageFailsTheTour(t *testing.T) {
 	_, err := Parse("", "olm")
 	require.ErrorContains(t, err, `"olm"; write kustomize or helm`)
 }
+
+func TestWrap(t *testing.T) {
+	for name, c := range map[string]struct{ commands, want string }{
+		"expected failure":   {"true\nexpr 0", ""},
+		"unexpected success": {"expr 1", "! expr 1: exit status 1"},
+		"no command":         {"true", "0 commands begin"},
+		"two commands":       {"expr 0\nexpr 0", "2 commands begin"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			steps, err := Parse(page("~~~sh\n"+c.commands+"\n~~~\n"), "helm")
+			require.NoError(t, err)
+			if err = Wrap(steps, "expr", "! %s"); err == nil {
+				terminal := &Terminal{Dir: t.TempDir(), Env: []string{"PATH=" + os.Getenv("PATH")}, Out: t.Output()}
+				err = terminal.Play(t.Context(), steps)
+			}
+			if c.want == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.want)
+			}
+		})
+	}
+}
