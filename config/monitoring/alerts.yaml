@@ -198,7 +198,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: No replica of the operator leads.
-            description: Lost pods of LiStatefulSets do not come back, updates and drains wait, and no alert tells of them.
+            description: Lost pods of LiStatefulSets do not come back, updates wait, drains fail, and no alert tells of them.
             command: kubectl describe pods --all-namespaces --selector app.kubernetes.io/name=assent-operator
             runbook_url: https://assent.dev/docs/runbook.md#assentoperatordown
 
