@@ -322,7 +322,7 @@ test-e2e: servers released-modules controlplane ## The demo's scenarios and a sh
 	@$(OFFLINE) go test -tags integration,systems -parallel 2 -count=1 -timeout 60m -skip 'WholeLife|^TestReleased|^TestLabelAlone|^TestUntidy|UnderFaults' $(TESTFLAGS) ./test/e2e
 
 .PHONY: e2e
-e2e: test-servers ## One real system through its whole scenario under load, told as it happens, with a table at the end (APP=etcd, galera, kafka, mongodb, mysql, mysql-replication, opensearch, patroni, postgresql, rabbitmq, redis, redis-cluster, redis-replication, zookeeper or all)
+e2e: test-servers ## One real system through its whole scenario under load, told as it happens, with a table at the end (APP=consul, nats, prometheus, vault, etcd, galera, kafka, mongodb, mysql, mysql-replication, opensearch, patroni, postgresql, rabbitmq, redis, redis-cluster, redis-replication, zookeeper or all)
 	$(call say,end to end: $(APP))
 	@.ci/systems whole '$(APP)' $(TESTFLAGS)
 

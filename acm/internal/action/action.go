@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"reflect"
 	"strconv"
@@ -86,7 +87,9 @@ func (t Target) call(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) 
 	if err != nil {
 		return err
 	}
-	if err = client.Call(request, c.Accept); err == nil {
+	secret := maps.Clone(c.Headers)
+	maps.DeleteFunc(secret, func(_, value string) bool { return !web.HasSecret(value) })
+	if err = client.With(secret).Call(request, c.Accept); err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {

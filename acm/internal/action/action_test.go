@@ -87,21 +87,23 @@ func (f *fixture) requireRun(t *testing.T, sent, failure string) {
 
 func TestRun(t *testing.T) {
 	for name, c := range map[string]struct{ call, parameters, sent, failure string }{
-		"named port":         {`port: admin, path: /202, headers: {X-Pod: "{subject}"}`, ``, "POST /202 db-0", ""},
-		"service":            {`method: PUT, url: "http://pd.{namespace}.svc/{application}"`, ``, "PUT /db", ""},
-		"accepted status":    {`port: 80, path: /404, accept: [404]`, ``, "POST /404", ""},
-		"echoed token":       {`port: 80, path: /500`, ``, "POST /500", "answers 500 Internal Server Error: Bearer ***"},
-		"redirect":           {`port: 80, path: /307`, ``, "POST /307", "answers 307"},
-		"out of reach":       {`url: "http://pd.bank.svc/"`, ``, "", "out of reach"},
-		"unknown port":       {`port: web, path: /`, ``, "", `no port named "web"`},
-		"missing parameter":  {`port: 80, path: "/{parameters.a}"`, ``, "", "no such parameter"},
-		"text in a URL":      {`port: 80, path: "/{parameters.a}?b={parameters.a}"`, `"a": "/ &#"`, "POST /%2F%20%26%23?b=%2F%20%26%23", ""},
-		"dot segment":        {`port: 80, path: "/a/{parameters.a}"`, `"a": ".."`, "", "cannot be part of a URL"},
-		"list in a URL":      {`port: 80, path: "/{parameters.a}"`, `"a": [1]`, "", "is a list or an object"},
-		"text in a host":     {`url: "http://{parameters.a}.x/"`, `"a": "pd.shop.svc/"`, "", "cannot be part of a host"},
-		"line in a header":   {`port: 80, path: /, headers: {X-Pod: "{parameters.a}"}`, `"a": "1\r\nB: 2"`, "", "is no header"},
-		"text in a body":     {`port: 80, path: /, body: {a: ["x{parameters.a}"]}`, `"a": "\"{subject}"`, `POST / {"a":["x\"{subject}"]}`, ""},
-		"number stays whole": {`port: 80, path: "/s{parameters.a}", body: {a: "{parameters.a}"}`, `"a": 123456789`, `POST /s123456789 {"a":123456789}`, ""},
+		"named port":          {`port: admin, path: /202, headers: {X-Pod: "{subject}"}`, ``, "POST /202 db-0", ""},
+		"token in a header":   {`port: 80, path: /202, headers: {X-Pod: "{token}"}`, ``, "POST /202 s3cret", ""},
+		"no token by a value": {`port: 80, path: /202, headers: {X-Pod: "{parameters.a}"}`, `"a": "{token}"`, "POST /202 {token}", ""},
+		"service":             {`method: PUT, url: "http://pd.{namespace}.svc/{application}"`, ``, "PUT /db", ""},
+		"accepted status":     {`port: 80, path: /404, accept: [404]`, ``, "POST /404", ""},
+		"echoed token":        {`port: 80, path: /500`, ``, "POST /500", "answers 500 Internal Server Error: Bearer ***"},
+		"redirect":            {`port: 80, path: /307`, ``, "POST /307", "answers 307"},
+		"out of reach":        {`url: "http://pd.bank.svc/"`, ``, "", "out of reach"},
+		"unknown port":        {`port: web, path: /`, ``, "", `no port named "web"`},
+		"missing parameter":   {`port: 80, path: "/{parameters.a}"`, ``, "", "no such parameter"},
+		"text in a URL":       {`port: 80, path: "/{parameters.a}?b={parameters.a}"`, `"a": "/ &#"`, "POST /%2F%20%26%23?b=%2F%20%26%23", ""},
+		"dot segment":         {`port: 80, path: "/a/{parameters.a}"`, `"a": ".."`, "", "cannot be part of a URL"},
+		"list in a URL":       {`port: 80, path: "/{parameters.a}"`, `"a": [1]`, "", "is a list or an object"},
+		"text in a host":      {`url: "http://{parameters.a}.x/"`, `"a": "pd.shop.svc/"`, "", "cannot be part of a host"},
+		"line in a header":    {`port: 80, path: /, headers: {X-Pod: "{parameters.a}"}`, `"a": "1\r\nB: 2"`, "", "is no header"},
+		"text in a body":      {`port: 80, path: /, body: {a: ["x{parameters.a}"]}`, `"a": "\"{subject}"`, `POST / {"a":["x\"{subject}"]}`, ""},
+		"number stays whole":  {`port: 80, path: "/s{parameters.a}", body: {a: "{parameters.a}"}`, `"a": 123456789`, `POST /s123456789 {"a":123456789}`, ""},
 	} {
 		t.Run(name, func(t *testing.T) { newFixture(t, "call: {"+c.call+"}", c.parameters).requireRun(t, c.sent, c.failure) })
 	}

@@ -65,11 +65,16 @@ func newRequest(ctx context.Context, c *v1alpha1.Call, v values, podOrigin func(
 		request.Header.Set("Content-Type", "application/json")
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Headers)) {
-		switch value, err := v.fill(c.Headers[name], asItIs); {
+		value, err := v.fill(c.Headers[name], asItIs)
+		if web.HasSecret(c.Headers[name]) { // the client fills those in. No parameter stands beside them, since it could name one too
+			value, err = c.Headers[name], nil
+		}
+		switch {
 		case err != nil:
 			return nil, fmt.Errorf("headers: %w", err)
 		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
 			return nil, fmt.Errorf("headers: %.80q is no header; want one line such as X-Tenant: shop", name)
+		case web.HasSecret(c.Headers[name]):
 		case strings.EqualFold(name, "Authorization"):
 			return nil, errors.New("headers: every viewer reads a Policy; put the token or the password into spec.connection.secretRef")
 		default:

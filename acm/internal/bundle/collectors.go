@@ -1,6 +1,8 @@
 package bundle
 
 import (
+	"strings"
+
 	"assent.dev/assent/acm/internal/collect/httpjson"
 	"assent.dev/assent/acm/internal/collect/objects"
 	"assent.dev/assent/acm/internal/collect/prometheus"
@@ -73,6 +75,18 @@ func (m Manifest) rawShape(collector string) *facts.Shape {
 		return nil
 	}
 	return collectors[collector].raw(m.Collectors[collector].Given())
+}
+
+// MissingRaw says why a path below data.facts.raw is never there; empty if it may be. A key in braces stands for any.
+func (m Manifest) MissingRaw(path string) string {
+	keys := strings.Split(strings.NewReplacer("{pod}", "", "{subject}", "").Replace(path), ".")
+	if _, declared := m.Collectors[keys[0]]; !declared {
+		return "no collector " + Suggest(keys[0], sortedKeys(m.Collectors))
+	}
+	if i, known := m.rawShape(keys[0]).Missing(keys[1:]); i >= 0 {
+		return "no " + Suggest(keys[i+1], known)
+	}
+	return ""
 }
 
 // memberShape is the fields that members will have, or nil if that is unknown. The collector of a system, such as etcd,

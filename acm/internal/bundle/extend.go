@@ -137,7 +137,7 @@ func InSpec(found []Problem) Problems {
 			field := map[string]string{dataName: "checks", manifestName: "collectors"}[p.File]
 			below, cause, _ := strings.Cut(strings.TrimPrefix(p.Message, "metadata.assent."), ": ")
 			switch {
-			case strings.HasPrefix(below, "groups."):
+			case strings.HasPrefix(below, "groups"):
 				field = "groups"
 			case strings.HasPrefix(below, "overrides["): // the index counts the bundle's own too
 				field = "overrides"

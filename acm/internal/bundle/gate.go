@@ -3,6 +3,7 @@ package bundle
 import (
 	"context"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -108,6 +109,9 @@ func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {
 		return &Loaded{Bundle: b, Policy: policy, Tests: earlier, Content: c}, earlier, nil
 	}
 	report, err := g.test(ctx, c, b)
+	if report.Failed > 0 { // a fact that never exists may well be the cause
+		err = append(slices.DeleteFunc(Problems(b.Warnings), func(p Problem) bool { return !p.FailsCheck }), ProblemsOf(err)...)
+	}
 	if err != nil {
 		return nil, report, err
 	}

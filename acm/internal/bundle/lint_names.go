@@ -168,9 +168,8 @@ func (l *linter) requiredFacts() {
 	l.eachChecks(func(at string, checks map[string]any) {
 		required, _ := objectIn(checks, "requires")["raw"].([]any)
 		for _, fact := range required {
-			path := strings.Split(strings.ReplaceAll(fmt.Sprint(fact), "{pod}", ""), ".")
-			if i, known := l.Manifest.rawShape(path[0]).Missing(path[1:]); i >= 0 {
-				l.silent.add(l.dataFile(), "%s.requires.raw: %v: the manifest gives no %s", at, fact, Suggest(path[i+1], known))
+			if missing := l.Manifest.MissingRaw(fmt.Sprint(fact)); missing != "" {
+				l.silent.add(l.dataFile(), "%s.requires.raw: %v: the manifest gives %s", at, fact, missing)
 			}
 		}
 	})

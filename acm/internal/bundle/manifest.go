@@ -156,6 +156,7 @@ func manifestProblem(file string, raw []byte, err error) Problem {
 	case errors.As(err, &typed):
 		p.Line = lineAt(raw, typed.Offset)
 		p.Message = fmt.Sprintf("%s: %s, want %s", typed.Field, typed.Value, typed.Type)
+		p.Message = strings.Replace(p.Message, "bundle.groupFile", `{"labels": [LABEL]}`, 1)
 	case strings.HasPrefix(p.Message, "unknown field "):
 		key := strings.TrimPrefix(p.Message, "unknown field ")
 		p.Line = lineAt(raw, int64(bytes.Index(raw, []byte(key))))

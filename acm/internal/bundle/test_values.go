@@ -26,7 +26,11 @@ func (g Gate) showValues(ctx context.Context, b *Bundle, compiler *ast.Compiler,
 		last := &lastFailure{tests: b.tests}
 		ctx, steps := g.metered(ctx, last)
 		store := inmem.NewFromObjectWithOpts(data, inmem.OptRoundTripOnWrite(false))
-		if _, err := rego.New(rego.Query(t.Name), rego.Compiler(compiler), rego.Store(store), rego.QueryTracer(steps)).Eval(ctx); err == nil {
+		query, err := rego.New(rego.Query(t.Name), rego.Compiler(compiler), rego.Store(store)).PrepareForEval(ctx)
+		if err == nil { // the index would skip a test that compares a constant, without an event
+			_, err = query.Eval(ctx, rego.EvalQueryTracer(steps), rego.EvalRuleIndexing(false))
+		}
+		if err == nil {
 			t.Message = last.String()
 		}
 		steps.stop(nil)

@@ -15,6 +15,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
@@ -216,6 +218,9 @@ func (p policyDocument) yaml() ([]byte, error) {
 	if p.text != "" {
 		return []byte(p.text), nil
 	}
+	// What the API server has added would make a later apply conflict.
+	delete(p.Annotations, corev1.LastAppliedConfigAnnotation)
+	p.ObjectMeta = metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace, Labels: p.Labels, Annotations: p.Annotations}
 	p.Status = v1alpha1.PolicyStatus{}
 	return yaml.Marshal(p.Policy)
 }

@@ -97,12 +97,19 @@ func TestExport(t *testing.T) {
 
 func TestPolicyFileFails(t *testing.T) {
 	t.Parallel()
+	const action = "  actions: [{need: leave, parameters: {id: http.id}, call: {port: 80, path: '/{parameters.idd}'}}]\n  rego:"
 	for name, c := range map[string]struct{ was, is, want string }{
 		"a mapping compares a text with a number": {`== "0")`, `== 0)`, `spec.tests:1: test data.apps.default_test.test_well failed: line 1: `},
 		"a path is not recorded":                  {"pod: {path: /,", "pod: {path: /status,", "spec.recordings: steady: no answer is recorded for /status of pod db-0"},
 		"a group does not exist":                  {"budget: {rack", "budget: {row", `spec.checks.budget.row: no group is called "row"`},
 		"a fact is not given":                     {"if acm.clear", "if input.target.member.lag > 1", "Policy orders: FAILED, it reads facts or groups that never exist"},
 		"a group's name is taken":                 {"groups: {rack", "groups: {shard", "spec.groups.shard: the name is taken"},
+		"a constant is compared":                  {`members["db-0"].healthy == true`, `application == "cache"`, `the left side is "db", and the right side is "cache"`},
+		"a recording is misspelled":               {"collected.steady", "collected.stedy", `collected.stedy.members["db-0"].healthy == true is false or undefined`},
+		"a cap is no number":                      {"maxUnavailable: 2", "maxUnavailable: banana", `spec.maxUnavailable: "banana"`},
+		"an action's fact is not given":           {"  rego:", action, `spec.actions[0].parameters.id: the collectors give no "id"`},
+		"an action's need is not named":           {"  rego:", action, `warning: spec.actions[0].need: no rule names "leave"`},
+		"an action's parameter is not given":      {"  rego:", action, "neither its parameters nor a rule give {parameters.idd}"},
 		"overrides are no list":                   {"overrides: [{match: {type: disruption}, checks: {pace: false}}]", "overrides: {a: b}", "spec.overrides: want a list"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -36,7 +36,7 @@ For a folder that acm export wrote, print the Policy that it came from, with the
 			} else if from.Policy != nil && (into != "" || withoutTests) {
 				return fmt.Errorf("%s is an exported Policy, which has all its fields; leave out --into and --without-tests", args[0])
 			} else if from.Policy != nil {
-				return printImported(cmd.Context(), cmd.OutOrStdout(), from, base, meta)
+				return printImported(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), from, base, meta)
 			}
 			p := &v1alpha1.Policy{TypeMeta: metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy"}}
 			if into != "" {
@@ -45,7 +45,7 @@ For a folder that acm export wrote, print the Policy that it came from, with the
 				}
 			}
 			p.Name, p.Namespace = cmp.Or(meta.Name, p.Name), cmp.Or(meta.Namespace, p.Namespace)
-			return printPolicy(cmd.Context(), cmd.OutOrStdout(), args[0], p, withoutTests)
+			return printPolicy(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), args[0], p, withoutTests)
 		},
 	}
 	f := cmd.Flags()
@@ -56,14 +56,16 @@ For a folder that acm export wrote, print the Policy that it came from, with the
 	return cmd
 }
 
-func printImported(ctx context.Context, out io.Writer, p policyDocument, base *bundle.Content, meta metav1.ObjectMeta) error {
+func printImported(ctx context.Context, out, notes io.Writer, p policyDocument, base *bundle.Content, meta metav1.ObjectMeta) error {
 	gate, err := newGate(0)
-	if err == nil {
-		_, _, err = loadOver(ctx, gate, base, p.Policy)
+	if err != nil {
+		return err
 	}
+	loaded, _, err := loadOver(ctx, gate, base, p.Policy)
 	if err != nil {
 		return invalid(err)
 	}
+	warnOfSilence(notes, loaded)
 	if meta.Name+meta.Namespace != "" {
 		p.Name, p.Namespace, p.text = cmp.Or(meta.Name, p.Name), cmp.Or(meta.Namespace, p.Namespace), ""
 	}
@@ -74,7 +76,16 @@ func printImported(ctx context.Context, out io.Writer, p policyDocument, base *b
 	return err
 }
 
-func printPolicy(ctx context.Context, out io.Writer, dir string, p *v1alpha1.Policy, withoutTests bool) error {
+// warnOfSilence tells what would fail acm test. A cluster takes such a Policy, so it is printed.
+func warnOfSilence(notes io.Writer, loaded *bundle.Loaded) {
+	for _, w := range loaded.Bundle.Warnings {
+		if w.FailsCheck {
+			fmt.Fprintf(notes, "warning: %s\n", w)
+		}
+	}
+}
+
+func printPolicy(ctx context.Context, out, notes io.Writer, dir string, p *v1alpha1.Policy, withoutTests bool) error {
 	gate, err := newGate(0)
 	if err != nil {
 		return err
@@ -83,6 +94,7 @@ func printPolicy(ctx context.Context, out io.Writer, dir string, p *v1alpha1.Pol
 	if err != nil {
 		return err
 	}
+	warnOfSilence(notes, loaded)
 	p.Name = cmp.Or(p.Name, strings.ReplaceAll(loaded.Bundle.Manifest.Policy, "_", "-"))
 	if len(validation.IsDNS1035Label(p.Name)) > 0 {
 		return fmt.Errorf("%q is no name of a Policy; give --name at most 63 lower-case letters, digits and '-', a letter first", p.Name)

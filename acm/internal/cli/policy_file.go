@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,6 +26,9 @@ import (
 	builtin "assent.dev/assent/bundles"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
+
+// validCap is the CRD's rule for maxUnavailable.
+var validCap = regexp.MustCompile(`^([1-9][0-9]*|([1-9][0-9]?|100)%)$`)
 
 // isPolicyFile says whether a path names manifests, and no bundle.
 func isPolicyFile(at string) bool {
@@ -75,12 +79,24 @@ func appendPolicies(all []policyDocument, raw []byte) (_ []policyDocument, err e
 	}
 	if err = yaml.Unmarshal(raw, &head); err == nil && head.GroupVersionKind() == v1alpha1.GroupVersion.WithKind("Policy") {
 		p := &v1alpha1.Policy{}
-		return append(all, policyDocument{p, string(raw)}), yaml.UnmarshalStrict(raw, p)
+		return append(all, policyDocument{p, string(raw)}), inPlainWords(yaml.UnmarshalStrict(raw, p))
 	}
 	for i := 0; i < len(head.Items) && err == nil; i++ {
 		all, err = appendPolicies(all, head.Items[i])
 	}
 	return all, err
+}
+
+// inPlainWords drops the decoder's account of its own steps.
+func inPlainWords(err error) error {
+	if err == nil {
+		return nil
+	}
+	text := strings.TrimPrefix(err.Error(), "error unmarshaling JSON: while decoding JSON: json: ")
+	if strings.HasPrefix(text, "unknown field ") {
+		text += "; docs/reference/crds.md lists those of a Policy"
+	}
+	return errors.New(text)
 }
 
 func onlyPolicy(file string) (*v1alpha1.Policy, error) {
@@ -112,7 +128,11 @@ func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.
 	if err != nil {
 		return nil, bundle.Report{}, err
 	}
-	return loadOver(ctx, gate, content, p)
+	loaded, report, err := loadOver(ctx, gate, content, p)
+	if err == nil {
+		loaded.Bundle.Warnings = append(loaded.Bundle.Warnings, team.ActionDoubts(p.Spec.Actions, loaded)...)
+	}
+	return loaded, report, err
 }
 
 // loadOver is loadObject with the bundle that the Policy extends or has.
@@ -122,6 +142,9 @@ func loadOver(ctx context.Context, gate bundle.Gate, content *bundle.Content, p 
 	extension, size, err := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if !slices.Contains([]v1alpha1.PolicyMode{"", v1alpha1.PolicyEnforce, v1alpha1.PolicyObserve}, p.Spec.Mode) {
 		err = fmt.Errorf("spec.mode: %q, want Enforce or Observe", p.Spec.Mode)
+	}
+	if most := p.Spec.MaxUnavailable; most != nil && !validCap.MatchString(most.String()) {
+		err = fmt.Errorf("spec.maxUnavailable: %.40q, want a number of at least 1, or 1%% to 100%%", most)
 	}
 	if err == nil {
 		loaded, report, err = base.Load(ctx, content)

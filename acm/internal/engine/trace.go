@@ -239,6 +239,11 @@ func (t *trace) origin(code, message string) *given {
 			return g
 		}
 	}
+	for _, g := range t.given { // the ACM may have added a cause
+		if g.code == code && strings.HasPrefix(message, g.message+"; ") {
+			return g
+		}
+	}
 	return nil
 }
 

@@ -63,7 +63,7 @@ func (r *Registry) Check(ctx context.Context, p *v1alpha1.Policy) (problems, war
 	for _, name := range sorted(collectors) {
 		problems = append(problems, n.outOfReach("collectors."+name+".settings", collectors[name].Settings)...)
 	}
-	return problems, good.warnings
+	return problems, slices.Concat(good.warnings, ActionDoubts(p.Spec.Actions, good.loaded))
 }
 
 // outOfReach tells early of URLs that the dialer would refuse.

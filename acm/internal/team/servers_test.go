@@ -35,8 +35,8 @@ func TestServers(t *testing.T) {
 		text, err := u.Record(t.Context(), u.application())
 		return fmt.Sprint(string(text), err)
 	}
-	u.soon(`{"pod":"db-0","path":"/","port":`, recorded)
-	u.soon(`{"url":"`+metrics.URL+`","body":{"right":true,"sent":"Bearer ***"}}`, recorded)
+	u.soon(`"body":{"got":"***"}`, recorded)
+	u.soon(`"body":{"right":true,"sent":"Bearer ***"}`, recorded)
 	require.NotContains(t, recorded(), "of-the-")
 }
 

@@ -74,7 +74,7 @@ func TestEachPodIsMappedOntoItsMember(t *testing.T) {
 	none := map[string]string{}
 	require.Equal(t, &facts.Member{Role: "leader", Healthy: is(true), CaughtUp: is(true), Lag: at(0), Unknown: none}, f.Members["db-0"])
 	require.Equal(t, &facts.Member{Role: "follower", Healthy: is(true), CaughtUp: is(false), Lag: at(9), Unknown: none}, f.Members["db-1"])
-	const silent = "no answer within 1s"
+	const silent = "GET http://127.0.90.3:8090/status: no answer within 1s"
 	require.Equal(t, map[string]string{"healthy": silent, "lag": silent, "caught_up": silent, "role": silent}, f.Members["hangs"].Unknown)
 	require.Nil(t, f.Members["hangs"].Healthy)
 	require.False(t, *f.Members["refuses"].Healthy)
@@ -155,7 +155,7 @@ func TestAMappingThatNeverEndsIsCutOff(t *testing.T) {
 func TestSettingsThatCannotWorkAreRefusedWithAdvice(t *testing.T) {
 	for text, want := range map[string]string{
 		`{}`:                    `want "pod": {"path": "/status"`,
-		`{"pods": {}}`:          "pods: no such setting; known: cluster, more, pod",
+		`{"pods": {}}`:          "pods: no such setting; known: cluster, members, more, pod",
 		`{"pod": {"pth": "/"}}`: "pod.pth: no such setting; known: headers, member, path, raw, shards, status",
 		`{"pod": {"path": "/", "raw": ".", "status": {"4xx": "."}}}`:            `pod.status.4xx: want an HTTP status such as "404"`,
 		`{"cluster": {"url": "http://db", "raw": ".", "status": {"199": "."}}}`: `cluster.status.199: want`,

@@ -3,6 +3,7 @@ package httpjson
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -24,4 +25,17 @@ func (h Headers) check(at string) error {
 		}
 	}
 	return nil
+}
+
+var wordInBraces = regexp.MustCompile(`\{\w+\}`)
+
+func (h Headers) doubts(at string) (doubts []string) {
+	for _, name := range slices.Sorted(maps.Keys(h)) {
+		for _, found := range wordInBraces.FindAllString(h[name], -1) {
+			if !web.HasSecret(found) {
+				doubts = append(doubts, fmt.Sprintf("%s.headers.%s: %s stays as it is; a header knows {token} and {password}", at, name, found))
+			}
+		}
+	}
+	return doubts
 }

@@ -52,8 +52,9 @@ func TestMore(t *testing.T) {
 		},
 		"a query as people write it": {`{"more": {"b": {"url": "SERVER/a b/ü%2F?q=SELECT 1 > 0%", "raw": "[.path, .query]"}}}`, `{"b": ["/a b/ü/", "SELECT 1 > 0%"]}`},
 		"a key in its own header": {
-			`{"more": {"a": {"url": "SERVER", "headers": {"X-Tenant": "key {token}"}, "raw": ".tenant"}, "b": {"path": "/", "headers": {"X-Tenant": "key {token}"}, "raw": ".tenant"}}}`,
-			`{"a": "key", "b": {"db-0": "key sesame"}, "unknown": {"b": {"db-1": ` + down + `}}}`,
+			`{"more": {"a": {"url": "SERVER", "headers": {"X-Tenant": "key {token}"}, "raw": ".tenant"}, "b": {"path": "/", "headers": {"X-Tenant": "key {token}"}, "raw": "[.tenant, .login]"}}}`,
+			`{"b": {"db-0": ["key sesame", false]}, "unknown": {"b": {"db-1": ` + down + `},
+			  "a": "GET SERVER: header X-Tenant: the credentials for this address lack what it names; check the Secret's keys"}}`,
 		},
 		"headers": {
 			`{"pod": {"path": "/", "headers": {"X-Tenant": "p"}, "raw": ".tenant"}, "cluster": {"url": "SERVER", "headers": {"x-tenant": "c"}, "raw": "{tenant}"},

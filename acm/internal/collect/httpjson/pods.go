@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"assent.dev/assent/acm/internal/collect/ask"
 	"assent.dev/assent/acm/internal/collect/bound"
@@ -56,24 +57,38 @@ func (c *collection) getOfPods(ctx context.Context, q Question) map[string]ask.A
 	for name, p := range c.pods.Pods().All() {
 		names[p] = name
 	}
-	return ask.Pods(ctx, c.pods, func(ctx context.Context, p *facts.Pod) (*answer, error) {
+	answers := ask.Pods(ctx, c.pods, func(ctx context.Context, p *facts.Pod) (*answer, error) {
 		a, err := c.get(ctx, q, names[p], nil, "")
 		return &a, err
 	})
+	for pod, a := range answers {
+		if strings.HasPrefix(a.Failure, "no answer within") { // ask words a timeout itself
+			a.Failure = web.Failed(c.urlOf(q, pod, ""), errors.New(a.Failure)).Error()
+			answers[pod] = a
+		}
+	}
+	return answers
 }
 
-// get makes one request of a question: to the pod, or to its URL.
-func (c *collection) get(ctx context.Context, q Question, pod string, item any, itemText string) (answer, error) {
-	client, address := c.web, c.fill(q.URL, pod, itemText)
+// urlOf is where a question goes: to the pod, or to its URL.
+func (c *collection) urlOf(q Question, pod, item string) string {
 	switch p := c.pods.Pods().Get(pod); {
-	case q.Path != "" && q.Port != 0:
-		address = c.web.URL(net.JoinHostPort(p.IP, strconv.Itoa(q.Port)), c.fill(q.Path, pod, itemText))
-	case q.Path != "":
-		address = c.web.URL(ask.Address(p, portAnnotation, c.port), c.fill(q.Path, pod, itemText))
-	case !q.Credentials:
+	case q.Path == "":
+		return c.fill(q.URL, pod, item)
+	case q.Port != 0:
+		return c.web.URL(net.JoinHostPort(p.IP, strconv.Itoa(q.Port)), c.fill(q.Path, pod, item))
+	default:
+		return c.web.URL(ask.Address(p, portAnnotation, c.port), c.fill(q.Path, pod, item))
+	}
+}
+
+// get makes one request of a question.
+func (c *collection) get(ctx context.Context, q Question, pod string, item any, itemText string) (answer, error) {
+	client := c.web
+	if q.Path == "" && !q.Credentials {
 		client = c.anonymous
 	}
-	return get(ctx, client.With(q.Headers), address, q.Status, variables{pod, item, c.addresses})
+	return get(ctx, client.With(q.Headers), c.urlOf(q, pod, itemText), q.Status, variables{pod, item, c.addresses})
 }
 
 // member maps one answer and remembers which fields it has.

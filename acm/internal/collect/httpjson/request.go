@@ -37,6 +37,9 @@ func get(ctx context.Context, client *web.Client, address string, means Meanings
 		if code = said.Code; json.Unmarshal(said.Body, &a.value) != nil {
 			a.value = string(said.Body)
 		}
+		if (code == http.StatusUnauthorized || code == http.StatusForbidden) && !client.SendsCredentials(a.url) {
+			err = fmt.Errorf("%w; no credentials were sent", err)
+		}
 	} else if err != nil {
 		return a, web.Failed(a.url, err)
 	}

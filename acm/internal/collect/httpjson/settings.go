@@ -126,7 +126,9 @@ func Doubts(settings map[string]any) (doubts []string) {
 	if s.Cluster != nil {
 		doubts = collect.Placeholders("cluster.url", s.Cluster.URL)
 	}
+	doubts = slices.Concat(doubts, cmp.Or(s.Pod, &PodQuestion{}).Headers.doubts("pod"), cmp.Or(s.Cluster, &ClusterQuestion{}).Headers.doubts("cluster"))
 	for _, name := range slices.Sorted(maps.Keys(s.More)) {
+		doubts = append(doubts, s.More[name].Headers.doubts("more."+name)...)
 		doubts = append(doubts, collect.Placeholders("more."+name+".url", strings.ReplaceAll(s.More[name].URL, "{item}", ""))...)
 	}
 	return doubts

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -180,14 +181,18 @@ func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, er
 
 func (c *Client) send(request *http.Request, wanted func([]byte) bool) (code int, text []byte, err error) {
 	secrets := c.secrets.To(Address(request.URL))
-	if err := Identify(request, secrets); err != nil {
-		return 0, nil, err
-	}
+	ownHeader := false
 	for name, value := range c.headers {
+		ownHeader = ownHeader || HasSecret(value)
 		if value, err = withSecrets(value, secrets); err != nil {
-			return 0, nil, err
+			return 0, nil, fmt.Errorf("header %s: %w", name, err)
 		}
 		request.Header.Set(name, value)
+	}
+	if !ownHeader {
+		if err := Identify(request, secrets); err != nil {
+			return 0, nil, err
+		}
 	}
 	request.Host = cmp.Or(request.Header.Get("Host"), request.Host) // net/http skips that header
 	response, err := c.http.Do(request)
@@ -206,7 +211,18 @@ func withSecrets(value string, secrets credentials.Folder) (string, error) {
 	}
 	token, err1 := secrets.Text("token")
 	password, err2 := secrets.Text("password")
+	if token == "" && strings.Contains(value, "{token}") || password == "" && strings.Contains(value, "{password}") {
+		return "", cmp.Or(err1, err2, errors.New("the credentials for this address lack what it names; check the Secret's keys"))
+	}
 	return strings.NewReplacer("{token}", token, "{password}", password).Replace(value), errors.Join(err1, err2)
+}
+
+// SendsCredentials says whether a request to the URL shows a login or a token.
+func (c *Client) SendsCredentials(address string) bool {
+	u, err := url.Parse(address)
+	sent := &http.Request{Header: http.Header{}}
+	return err != nil || Identify(sent, c.secrets.To(Address(u))) != nil || len(sent.Header) > 0 ||
+		slices.ContainsFunc(slices.Collect(maps.Values(c.headers)), HasSecret)
 }
 
 // HasSecret says whether a header's value has a placeholder for a credential.
