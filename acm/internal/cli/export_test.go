@@ -56,7 +56,7 @@ func TestExport(t *testing.T) {
 	t.Parallel()
 	t.Run("the round trip changes nothing", func(t *testing.T) {
 		own := requireOutput(t, 0, "files:", "policy", bundletest.Write(t, t.TempDir(), "orders", bundletest.Bundle("orders")))
-		for _, policy := range []string{exportable, own, own + "  checks: {own: {x: 1}}\n", exportable[:strings.Index(exportable, "  maxUnavailable")]} {
+		for _, policy := range []string{exportable, own, own + "  checks: {operations: {types: [deployment]}}\n", exportable[:strings.Index(exportable, "  maxUnavailable")]} {
 			dir, _ := exportedFolder(t, policy)
 			require.Equal(t, policy, requireOutput(t, 0, "", "policy", dir))
 		}
@@ -105,7 +105,7 @@ func TestPolicyFileFails(t *testing.T) {
 		"a fact is not given":                     {"if acm.clear", "if input.target.member.lag > 1", "Policy orders: FAILED, it reads facts or groups that never exist"},
 		"a group's name is taken":                 {"groups: {rack", "groups: {shard", "spec.groups.shard: the name is taken"},
 		"a constant is compared":                  {`members["db-0"].healthy == true`, `application == "cache"`, `the left side is "db", and the right side is "cache"`},
-		"a recording is misspelled":               {"collected.steady", "collected.stedy", `collected.stedy.members["db-0"].healthy == true is false or undefined`},
+		"a recording is misspelled":               {"collected.steady", "collected.stedy", `collected.stedy.members["db-0"].healthy is false or undefined`},
 		"a cap is no number":                      {"maxUnavailable: 2", "maxUnavailable: banana", `spec.maxUnavailable: "banana"`},
 		"an action's fact is not given":           {"  rego:", action, `spec.actions[0].parameters.id: the collectors give no "id"`},
 		"an action's need is not named":           {"  rego:", action, `warning: spec.actions[0].need: no rule names "leave"`},

@@ -129,7 +129,7 @@ func TestOneAddressTellsOfTheWholeApplication(t *testing.T) {
 
 	answers["/default/db"] = ""
 	f = collected(t, c, s, 3)
-	require.Contains(t, f.Raw.(map[string]any)["unknown"].(map[string]any)["cluster"], "no answer in time")
+	require.Contains(t, f.Raw.(map[string]any)["unknown"].(map[string]any)["cluster"], "no answer within the time limit")
 	require.Nil(t, f.Shards)
 	require.Nil(t, f.Members)
 }
@@ -149,7 +149,7 @@ func TestAMappingThatNeverEndsIsCutOff(t *testing.T) {
 	defer c.Close()
 	f, err := c.Collect(t.Context(), pods(map[string]string{"a": "127.0.90.1"}), time.Unix(1, 0))
 	require.NoError(t, err)
-	require.Contains(t, f.Members["a"].Unknown["healthy"], "no answer in time")
+	require.Contains(t, f.Members["a"].Unknown["healthy"], "no answer within the time limit")
 }
 
 func TestSettingsThatCannotWorkAreRefusedWithAdvice(t *testing.T) {

@@ -74,7 +74,7 @@ func TestEach(t *testing.T) {
 			began := time.Now()
 			f, err := c.Collect(t.Context(), facts.NewStore(nil).Snapshot(), began)
 			require.NoError(t, err)
-			return strings.Contains(fmt.Sprint(f.Raw), "b:GET "+server.URL+"/x: no answer in time") && time.Since(began) >= eachTimeout
+			return strings.Contains(fmt.Sprint(f.Raw), "b:GET "+server.URL+"/x: no answer within the time limit") && time.Since(began) >= eachTimeout
 		})
 	})
 	t.Run("mistakes", func(t *testing.T) {

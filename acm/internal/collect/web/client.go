@@ -233,7 +233,7 @@ func HasSecret(value string) bool {
 // late is context.DeadlineExceeded in plain words.
 type late struct{}
 
-func (late) Error() string { return "no answer in time" }
+func (late) Error() string { return "no answer within the time limit" }
 
 func (late) Unwrap() error { return context.DeadlineExceeded }
 
