@@ -131,20 +131,20 @@ func (w *world) compareOperationPlans(at string) (blocks, steps int) {
 		Pods: all(w, &corev1.PodList{}).Items, Session: w.session, Now: w.clock.Now(),
 	}
 	whole := operation.Make(in)
-	if len(whole.Resting) == 0 {
+	if len(whole.Idle) == 0 {
 		return 0, 0
 	}
-	in.Resting = slices.Collect(maps.Values(whole.Resting))
-	in.Indexes, in.Operations = awake(in.Indexes, whole.Resting), awake(in.Operations, whole.Resting)
-	in.StatefulPods, in.Pods = awake(in.StatefulPods, whole.Resting), awake(in.Pods, whole.Resting)
+	in.Idle = slices.Collect(maps.Values(whole.Idle))
+	in.Indexes, in.Operations = awake(in.Indexes, whole.Idle), awake(in.Operations, whole.Idle)
+	in.StatefulPods, in.Pods = awake(in.StatefulPods, whole.Idle), awake(in.Pods, whole.Idle)
 	part := operation.Make(in)
 
-	want, got := whole.Question.State, part.Question.State
+	want, got := whole.Request.State, part.Request.State
 	steps = len(want.Instances) - len(got.Instances)
 	require.ElementsMatch(w, stepsOf(want), stepsOf(got), at)
 	require.Subset(w, want.Pods, got.Pods, at)
 	require.Subset(w, want.Instances, got.Instances, at)
-	require.Equal(w, operation.Make(in).Resting, whole.Resting, at)
+	require.Equal(w, operation.Make(in).Idle, whole.Idle, at)
 	for _, q := range []*acmv1.EvaluateRequest{want, got} {
 		q.Instances, q.Pods, q.Omitted = nil, nil, nil
 		slices.SortFunc(q.Operations, func(a, b *acmv1.OperationSummary) int { return strings.Compare(a.Name, b.Name) })
@@ -152,9 +152,9 @@ func (w *world) compareOperationPlans(at string) (blocks, steps int) {
 	require.True(w, proto.Equal(want, got), "%s:\n%v\n%v", at, want, got)
 	require.Subset(w, whole.LastDecisions, part.LastDecisions, at)
 	require.Subset(w, whole.About, part.About, at)
-	part.Question, part.LastDecisions, part.About = whole.Question, whole.LastDecisions, whole.About
+	part.Request, part.LastDecisions, part.About = whole.Request, whole.LastDecisions, whole.About
 	require.Equal(w, whole, part, at)
-	return len(whole.Resting), steps
+	return len(whole.Idle), steps
 }
 
 // stepsOf are the pods of a request's instances and of its backlog.

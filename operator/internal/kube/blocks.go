@@ -36,22 +36,22 @@ func inBlock(o client.Object) bool {
 	return false
 }
 
-// Blocks remembers a summary T of each block in which nothing goes on, until a watch tells of a change there. Such a block
-// rests: a look need not read it. The zero value knows no block. Safe for concurrent use.
+// Blocks remembers a summary T of each idle block, until a watch reports a change there. A reconcile need not read an idle block. The
+// zero value knows no block. Safe for concurrent use.
 type Blocks[T any] struct {
 	mu sync.Mutex
 	// basis is what all summaries depend on besides their blocks.
-	basis   string
-	resting map[string]T
+	basis string
+	idle  map[string]T
 	// changes are counted for every block that has had an object.
 	changes   map[string]uint64
 	newestPod uint64
 }
 
-// Look is what one look has to read, and what it may leave out.
-type Look[T any] struct {
-	// Resting are in the order of their names.
-	Resting []T
+// Selection is which blocks one reconcile has to read, and which it may skip.
+type Selection[T any] struct {
+	// Idle are in the order of their names.
+	Idle []T
 	// NewestPod is the resourceVersion up to which the watch of Pods had told of every change.
 	NewestPod uint64
 
@@ -73,7 +73,7 @@ func (b *Blocks[T]) Changed(o client.Object) {
 	}
 }
 
-// Wake has the next look read these blocks.
+// Wake makes the next reconcile read these blocks.
 func (b *Blocks[T]) Wake(names ...string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -82,7 +82,7 @@ func (b *Blocks[T]) Wake(names ...string) {
 	}
 }
 
-// WakeAll has the next look read everything.
+// WakeAll makes the next reconcile read all blocks.
 func (b *Blocks[T]) WakeAll() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,20 +96,20 @@ func (b *Blocks[T]) wake(name string) {
 		b.changes = map[string]uint64{}
 	}
 	b.changes[name]++
-	delete(b.resting, name)
+	delete(b.idle, name)
 }
 
-// Look begins a look. Call it before anything of the blocks is read. Nothing rests on another basis.
-func (b *Blocks[T]) Look(basis string) Look[T] {
+// Select begins a reconcile. Call it before anything of the blocks is read. No block is idle if the basis has changed.
+func (b *Blocks[T]) Select(basis string) Selection[T] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	l := Look[T]{NewestPod: b.newestPod, basis: basis, changes: maps.Clone(b.changes)}
-	if basis != b.basis || len(b.resting) == 0 {
+	l := Selection[T]{NewestPod: b.newestPod, basis: basis, changes: maps.Clone(b.changes)}
+	if basis != b.basis || len(b.idle) == 0 {
 		return l
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.changes)) {
-		if summary, rests := b.resting[name]; rests {
-			l.Resting = append(l.Resting, summary)
+		if summary, idle := b.idle[name]; idle {
+			l.Idle = append(l.Idle, summary)
 		} else {
 			l.awake = append(l.awake, name)
 		}
@@ -117,23 +117,23 @@ func (b *Blocks[T]) Look(basis string) Look[T] {
 	return l
 }
 
-// Keep lets those blocks rest that have not changed since the look began, and wakes all others. A controller's workers start
-// after its watches have told of every object, so no block is unknown by then.
-func (b *Blocks[T]) Keep(l Look[T], resting map[string]T) {
+// Keep marks as idle those of the given blocks that have not changed since Select, and wakes all others. A controller's workers start
+// after its watches have reported every object, so no block is unknown by then.
+func (b *Blocks[T]) Keep(l Selection[T], idle map[string]T) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.basis, b.resting = l.basis, maps.Clone(resting)
-	maps.DeleteFunc(b.resting, func(name string, _ T) bool { return l.changes[name] == 0 || l.changes[name] != b.changes[name] })
+	b.basis, b.idle = l.basis, maps.Clone(idle)
+	maps.DeleteFunc(b.idle, func(name string, _ T) bool { return l.changes[name] == 0 || l.changes[name] != b.changes[name] })
 }
 
-// Reads says whether the look reads the object's block.
-func (l Look[T]) Reads(o client.Object) bool {
-	return len(l.Resting) == 0 || slices.Contains(l.awake, BlockOf(o))
+// Reads says whether the reconcile reads the object's block.
+func (l Selection[T]) Reads(o client.Object) bool {
+	return len(l.Idle) == 0 || slices.Contains(l.awake, BlockOf(o))
 }
 
-// Within is a reader whose lists leave out the resting blocks. It is only for the kinds that belong to a block.
-func (l Look[T]) Within(r client.Reader) client.Reader {
-	if len(l.Resting) == 0 {
+// Within is a reader whose lists leave out the idle blocks. It is only for the kinds that belong to a block.
+func (l Selection[T]) Within(r client.Reader) client.Reader {
+	if len(l.Idle) == 0 {
 		return r
 	}
 	return within{r, l.awake}

@@ -13,9 +13,9 @@ type Object[T any] interface {
 	client.Object
 }
 
-// ByName reads the named objects live, at most parallel at once, in the order of their names given. One that does not exist is left
-// out. A live list of a kind that rests can take the API server 100 ms, in which it waits to hear from etcd that nothing has
-// changed; reads by name take none of that.
+// ByName reads the named objects live, at most parallel at once, and returns them in the given order. One that does not exist is left
+// out. A live list of a resource without recent changes can take 100 ms, while the API server waits for etcd to confirm that nothing
+// has changed. Reads by name do not wait.
 func ByName[T any, P Object[T]](ctx context.Context, live client.Reader, parallel int, keys []client.ObjectKey) ([]T, error) {
 	found := make([]*T, len(keys))
 	err := Each(len(keys), parallel, func(i int) error {

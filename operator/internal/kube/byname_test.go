@@ -13,7 +13,7 @@ func node(name string, unschedulable bool) corev1.Node {
 	return corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.NodeSpec{Unschedulable: unschedulable}}
 }
 
-func TestWhatIsKnownIsReadAsItIsNow(t *testing.T) {
+func TestByName(t *testing.T) {
 	a, c := node("a", true), node("c", true)
 	live := fake.NewClientBuilder().WithObjects(&c, &a).Build()
 	known := []corev1.Node{node("a", false), node("b", false), node("c", false)}

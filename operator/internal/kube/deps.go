@@ -38,7 +38,7 @@ type Deps struct {
 	Targets *Targets
 	// Marks tell how new the cached Pods are.
 	Marks *Marks
-	// WholeUpTo is the size up to which every look reads all pods of a set or an application. In larger ones, blocks rest.
+	// WholeUpTo is the size up to which every reconcile reads all pods of a set or an application. In larger ones it skips idle blocks.
 	WholeUpTo int
 	// Nodes may be read; otherwise nothing is known of any.
 	Nodes bool

@@ -17,7 +17,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-func TestNewPodsGoBeforeRolloutsAndThoseBeforeWhatAStartFinds(t *testing.T) {
+func TestQueuePriority(t *testing.T) {
 	q := priorityqueue.New[reconcile.Request]("test")
 	defer q.ShutDown()
 	h := Coalesce(0, func(o client.Object) []reconcile.Request { return []reconcile.Request{Request("ns", o.GetName())} })
@@ -32,14 +32,14 @@ func TestNewPodsGoBeforeRolloutsAndThoseBeforeWhatAStartFinds(t *testing.T) {
 	require.Greater(t, priority(v1alpha1.Deployment, false), priority(v1alpha1.ScaleOut, true))
 }
 
-func TestInACrowdEachKeyWaitsLongerButGetsItsTurn(t *testing.T) {
+func TestRateLimiterGlobalLimit(t *testing.T) {
 	clock := clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))
 	limiter, key := NewRateLimiter(clock, time.Second), types.NamespacedName{Name: "db"}
 	limiter.Take(key)
 	for _, want := range []time.Duration{crowdedRetry, 0} {
 		clock.SetTime(clock.Now().Add(crowdedInterval / 2))
 		require.Zero(t, limiter.Wait(key, 0), "alone")
-		for other := range allAtOnce {
+		for other := range globalBurst {
 			limiter.Take(types.NamespacedName{Name: strconv.Itoa(other)})
 		}
 		require.Equal(t, want, limiter.Wait(key, 0))

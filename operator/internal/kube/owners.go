@@ -34,8 +34,8 @@ import (
 // +kubebuilder:rbac:groups=cassandra.datastax.com,resources=cassandradatacenters,verbs=get
 // +kubebuilder:rbac:groups=scylla.scylladb.com,resources=scyllaclusters;scylladbdatacenters,verbs=get
 
-// deepestOwner is how many owners are followed from a pod or a StatefulSet.
-const deepestOwner = 3
+// maxOwnerDepth is how many owners are followed from a pod or a StatefulSet.
+const maxOwnerDepth = 3
 
 // ReadOwners lets a workload learn its size and its owners' status. No watch could cover kinds that are installed later, so it reads live.
 // The set of its name may be nil.
@@ -61,7 +61,7 @@ func (t *Targets) ReadOwners(ctx context.Context, w *guard.Workload, set *v1alph
 
 func (t *Targets) readChain(ctx context.Context, w *guard.Workload, first metav1.OwnerReference) (guard.Owner, error) {
 	owner := guard.Owner{OwnerReference: first}
-	for ref := &first; ref != nil && len(owner.Chain) < deepestOwner; {
+	for ref := &first; ref != nil && len(owner.Chain) < maxOwnerDepth; {
 		kind := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
 		o := OfKind(kind)
 		switch err := t.Live.Get(ctx, types.NamespacedName{Namespace: w.GetNamespace(), Name: ref.Name}, o); {

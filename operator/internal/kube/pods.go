@@ -14,17 +14,17 @@ import (
 	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
-// Pods is the narrow seam through which Pods and claims change. Every verb sends one request. All but the creating ones
+// Pods is the narrow seam through which Pods and PVCs change. Every verb sends one request. All but the creating ones
 // change exactly the object that was read: a conflict means that nothing was changed.
 type Pods struct {
 	client client.Client
 }
 
-// NewPods makes the seam over a client.
+// NewPods creates the seam over a client.
 func NewPods(c client.Client) *Pods { return &Pods{client: c} }
 
-// CreatePod creates a Pod. After a nil error it exists as answered, in pod. AlreadyExists is an error: the caller looks
-// who owns the one that is there.
+// CreatePod creates a Pod. After a nil error it exists as answered, in pod. AlreadyExists is an error: the caller checks who owns the
+// existing Pod.
 func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod, fields unknown.Fields) error {
 	if err := Create(ctx, p.client, pod, fields); err != nil {
 		return fmt.Errorf("creating pod %s: %w", pod.Name, err)
@@ -74,7 +74,7 @@ func (p *Pods) ChangePod(ctx context.Context, pod, next *corev1.Pod, part Part) 
 	return nil
 }
 
-// Abandon marks the Pod or claim that was read, so that an act on it that is still on its way fails its precondition. After a
+// Abandon marks the Pod or PVC that was read, so that an act on it that is still on its way fails its precondition. After a
 // nil error no act of the given decision can happen to it anymore.
 func (p *Pods) Abandon(ctx context.Context, o client.Object, decision string) error {
 	marked, ok := o.DeepCopyObject().(client.Object)
@@ -93,40 +93,40 @@ func (p *Pods) Abandon(ctx context.Context, o client.Object, decision string) er
 	return nil
 }
 
-// CreateClaim creates a claim. AlreadyExists is an error: the caller looks whose the one is that is there.
-func (p *Pods) CreateClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim, fields unknown.Fields) error {
-	if err := Create(ctx, p.client, claim, fields); err != nil {
-		return fmt.Errorf("creating PVC %s: %w", claim.Name, err)
+// CreatePVC creates a PVC. AlreadyExists is an error: the caller checks who owns the existing PVC.
+func (p *Pods) CreatePVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim, fields unknown.Fields) error {
+	if err := Create(ctx, p.client, pvc, fields); err != nil {
+		return fmt.Errorf("creating PVC %s: %w", pvc.Name, err)
 	}
 	return nil
 }
 
-// GrowClaim asks for as much storage as the given claim does; the rest of it is as read. After a nil error that is asked for,
+// GrowPVC asks for as much storage as the given PVC does; the rest of it is as read. After a nil error that is asked for,
 // not yet there.
-func (p *Pods) GrowClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
+func (p *Pods) GrowPVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
 	patch := fmt.Sprintf(`{"metadata":{"uid":%q,"resourceVersion":%q},"spec":{"resources":{"requests":{"storage":%q}}}}`,
-		claim.UID, claim.ResourceVersion, claim.Spec.Resources.Requests.Storage())
-	if err := p.client.Patch(ctx, claim.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
-		return fmt.Errorf("growing PVC %s to %s: %w", claim.Name, claim.Spec.Resources.Requests.Storage(), err)
+		pvc.UID, pvc.ResourceVersion, pvc.Spec.Resources.Requests.Storage())
+	if err := p.client.Patch(ctx, pvc.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
+		return fmt.Errorf("growing PVC %s to %s: %w", pvc.Name, pvc.Spec.Resources.Requests.Storage(), err)
 	}
 	return nil
 }
 
-// NoteFilled takes the note off the claim that was read that its index's data is still elsewhere.
-func (p *Pods) NoteFilled(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
-	next := claim.DeepCopy()
+// NoteFilled removes, from the PVC that was read, the annotation that says its index's data is still elsewhere.
+func (p *Pods) NoteFilled(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
+	next := pvc.DeepCopy()
 	delete(next.Annotations, v1alpha1.AnnotationFilling)
-	if err := p.client.Patch(ctx, next, client.MergeFromWithOptions(claim, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("noting on PVC %s that it has its index's data: %w", claim.Name, err)
+	if err := p.client.Patch(ctx, next, client.MergeFromWithOptions(pvc, client.MergeFromWithOptimisticLock{})); err != nil {
+		return fmt.Errorf("noting on PVC %s that it has its index's data: %w", pvc.Name, err)
 	}
 	return nil
 }
 
-// DeleteClaim deletes exactly the claim that was read: same UID, same resourceVersion. After a nil error, NotFound included,
+// DeletePVC deletes exactly the PVC that was read: same UID, same resourceVersion. After a nil error, NotFound included,
 // it is going or gone.
-func (p *Pods) DeleteClaim(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
-	if err := p.client.Delete(ctx, claim, exactly(claim)); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("deleting PVC %s: %w", claim.Name, err)
+func (p *Pods) DeletePVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
+	if err := p.client.Delete(ctx, pvc, exactly(pvc)); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("deleting PVC %s: %w", pvc.Name, err)
 	}
 	return nil
 }
@@ -142,10 +142,10 @@ type StatefulPods struct {
 	client client.Client
 }
 
-// NewStatefulPods makes the seam over a client.
+// NewStatefulPods creates the seam over a client.
 func NewStatefulPods(c client.Client) *StatefulPods { return &StatefulPods{client: c} }
 
-// Create makes a StatefulPod with its first grant. After a nil error it is stored as answered, in pod.
+// Create creates a StatefulPod with its first grant. After a nil error it is stored as answered, in pod.
 func (i *StatefulPods) Create(ctx context.Context, pod *v1alpha1.StatefulPod) error {
 	if err := i.client.Create(ctx, pod); err != nil {
 		return fmt.Errorf("creating StatefulPod %s: %w", pod.Name, err)

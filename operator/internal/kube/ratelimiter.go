@@ -13,11 +13,11 @@ import (
 // millisecond, which it needs for the pods during a large rollout.
 const entryInterval = 20 * time.Millisecond
 
-// All keys together have allAtOnce turns, and then allASecond. Without one a key asks again after crowdedRetry, and waits for
+// All keys share a token bucket of globalBurst and globalQPS. A key that gets no token retries after crowdedRetry, and waits for
 // crowdedInterval at most. Otherwise hundreds of sets that roll would write nine statuses for each pod.
 const (
-	allAtOnce       = 200
-	allASecond      = 2
+	globalBurst     = 200
+	globalQPS       = 2
 	crowdedRetry    = 5 * time.Second
 	crowdedInterval = time.Minute
 )
@@ -34,7 +34,7 @@ type RateLimiter struct {
 
 // NewRateLimiter allows one event for each key and interval.
 func NewRateLimiter(c clock.PassiveClock, interval time.Duration) *RateLimiter {
-	return &RateLimiter{clock: c, interval: interval, all: rate.NewLimiter(allASecond, allAtOnce), last: map[types.NamespacedName]time.Time{}}
+	return &RateLimiter{clock: c, interval: interval, all: rate.NewLimiter(globalQPS, globalBurst), last: map[types.NamespacedName]time.Time{}}
 }
 
 // Sooner is the smaller of two waits, of which one that is not positive does not count.

@@ -18,7 +18,7 @@ import (
 // Rule is the setting of the admission policy assent-guarded-pods: the users who may not delete a guarded Pod.
 type Rule struct {
 	StatefulSetControllers, OtherControllers []string
-	// Old: it came with no rules for claims and evictions.
+	// Old: it came with no rules for PVCs and evictions.
 	Old bool
 }
 

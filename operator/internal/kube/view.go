@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Watched are the kinds in the View. What depends on the account's rights is cached beside them.
+// Watched are the resources in the View. What depends on the account's rights is cached beside them.
 func Watched() []client.Object {
 	return []client.Object{
 		&v1alpha1.LiStatefulSet{}, &v1alpha1.Revision{}, &v1alpha1.PodIndex{}, &v1alpha1.Operation{}, &v1alpha1.StatefulPod{},

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Trusted is how long an own write counts though the cache does not show the object: a cache takes milliseconds to show it,
-// and to look live for every object of a large set while it is being made would take longer than to make it.
+// Trusted is how long an own write counts although the cache does not show the object. A cache takes milliseconds to show it. Reading
+// every object of a large new set live would take longer than creating the set.
 const Trusted = time.Second
 
 // Written remembers what this process wrote or read live, until the cache shows it. So no controller decides on a state
@@ -32,7 +32,7 @@ type written[T client.Object] struct {
 	at     time.Time
 }
 
-// NewWritten makes an empty memory.
+// NewWritten creates an empty memory.
 func NewWritten[T client.Object](c clock.PassiveClock) *Written[T] {
 	return &Written[T]{clock: c, objects: map[types.NamespacedName]written[T]{}}
 }
@@ -97,8 +97,8 @@ func (w *Written[T]) Latest(cached T) (T, bool) {
 	return cached, true
 }
 
-// Missing lists the remembered objects that belong and are not in the cache. Those written a moment ago are there. For
-// older ones only a live read can tell. Objects remembered as gone are forgotten, since the cache agrees.
+// Missing lists the remembered objects that match and are not in the cache. Those written a moment ago count as existing. For older
+// ones only a live read can tell. Objects remembered as gone are forgotten, since the cache agrees.
 func (w *Written[T]) Missing(seen map[types.NamespacedName]bool, belongs func(T) bool) (there, unsure []T) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -116,7 +116,7 @@ func (t *Traces) Answered(asked *operation.Asked, answer *question.Answer, appro
 	if end.IsZero() {
 		end = t.clock.Now()
 	}
-	for _, i := range asked.Question.State.GetInstances() {
+	for _, i := range asked.Request.State.GetInstances() {
 		ref := operation.Ref{Operation: i.Operation, Pod: i.Pod}
 		old := before[ref]
 		var heard []attribute.KeyValue
@@ -128,10 +128,10 @@ func (t *Traces) Answered(asked *operation.Asked, answer *question.Answer, appro
 		default:
 			continue
 		}
-		change := tracing.Change{Namespace: asked.Question.Application.Namespace, Operation: i.Operation, UID: tracing.UIDOf(i.Key), Index: int(i.Index)}
+		change := tracing.Change{Namespace: asked.Request.Application.Namespace, Operation: i.Operation, UID: tracing.UIDOf(i.Key), Index: int(i.Index)}
 		t.tracer.Child(change, tracing.Span{
 			Name: "question", Start: asked.SentAt, End: end, Pod: i.Pod, Failure: answer.Failure,
-			Attributes: append(heard, tracing.Stage.String(i.Stage.Code()), tracing.Request.Int64(int64(asked.Question.Number))),
+			Attributes: append(heard, tracing.Stage.String(i.Stage.Code()), tracing.Request.Int64(int64(asked.Request.Number))),
 		})
 	}
 }

@@ -18,9 +18,9 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// hearDeletion records that somebody who is held wants to delete a guarded Pod. The admission policy refuses that next: the API
+// reviewDeletion records that somebody who is held wants to delete a guarded Pod. The admission policy refuses that next: the API
 // server calls mutating webhooks first. If this webhook is away, the Pod stays and the controller's next try is heard.
-func (o Options) hearDeletion(ctx context.Context, req admission.Request) admission.Response {
+func (o Options) reviewDeletion(ctx context.Context, req admission.Request) admission.Response {
 	pod := &corev1.Pod{}
 	if err := json.Unmarshal(req.OldObject.Raw, pod); err != nil {
 		return pass(ctx, fmt.Errorf("reading the Pod: %w", err))
@@ -45,14 +45,14 @@ func (o Options) hearDeletion(ctx context.Context, req admission.Request) admiss
 	return admission.Allowed("")
 }
 
-// recordDeletion writes the wish, if the user is held. everybody: that goes for more users than the listed controllers.
+// recordDeletion writes the request, if the user is held. everybody: that goes for more users than the listed controllers.
 func (o Options) recordDeletion(ctx context.Context, d guard.Delete, everybody bool) error {
 	reads, spod := &kube.Reads{From: o.Cached, Namespace: d.Pod.Namespace}, &v1alpha1.StatefulPod{}
 	if !reads.Get(ctx, d.Pod.Name, spod) {
 		return reads.Err
 	}
 	pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabels{v1alpha1.LabelApplication: spod.Spec.Application}).Items
-	next := d.Wish(spod, pods, o.Clock.Now())
+	next := d.RecordDeletionRequest(spod, pods, o.Clock.Now())
 	if next == nil || reads.Err != nil {
 		return reads.Err
 	}

@@ -51,7 +51,7 @@ func (e *evictions) obstacle(ctx context.Context, reads *kube.Reads, set *v1alph
 		Indexes:      kube.List(ctx, reads, &v1alpha1.PodIndexList{}, of).Items,
 		StatefulPods: kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, of).Items,
 		Pods:         kube.List(ctx, reads, &corev1.PodList{}, of).Items,
-		Budgets:      kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items,
+		PDBs:         kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items,
 	}
 	for _, step := range suppose.Drain(in, map[string]bool{r.Pod.Spec.NodeName: true}) {
 		if step.Pod == r.Pod.Name && step.Type == v1alpha1.Disrupt {

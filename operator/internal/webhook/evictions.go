@@ -46,7 +46,7 @@ type subject struct {
 
 func (s subject) ours() bool { return s.statefulPod != nil || s.workload.Asks() || s.targeted != "" }
 
-// Handle lets pass what is not ours, at the cost of a look into the caches.
+// Handle lets evictions of other pods pass, at the cost of a cache read.
 func (e *evictions) Handle(ctx context.Context, req admission.Request) admission.Response {
 	ctx, cancel := context.WithTimeout(ctx, evictionLimit)
 	defer cancel()
@@ -121,9 +121,9 @@ func (e *evictions) remember(ctx context.Context, request plan.EvictionRequest, 
 	var err error
 	switch {
 	case refusal == nil, refusal.Gone:
-		err = e.told(ctx, request)
+		err = e.markEnded(ctx, request)
 	case refusal.Record != nil:
-		taken, err = e.wish(ctx, request, refusal)
+		taken, err = e.recordEviction(ctx, request, refusal)
 	}
 	if err != nil {
 		log.FromContext(ctx).Error(err, "the next attempt will be recorded")
@@ -131,8 +131,8 @@ func (e *evictions) remember(ctx context.Context, request plan.EvictionRequest, 
 	return taken
 }
 
-// answered lets an eviction pass, with the mark that config/guards/evictions.yaml looks for. The API server reads the pod anew, by
-// name. So an answer about one Pod is bound to it, and cannot hit a successor.
+// answered lets an eviction pass, with the mark that config/guards/evictions.yaml looks for. The API server reads the pod again, by
+// name. So an answer about one Pod is bound to its UID, and cannot hit a successor.
 func answered(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response {
 	metav1.SetMetaDataAnnotation(&eviction.ObjectMeta, v1alpha1.AnnotationAnswered, "true")
 	patches := []jsonpatch.Operation{jsonpatch.NewOperation("add", "/metadata/annotations", eviction.Annotations)}

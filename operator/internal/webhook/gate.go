@@ -107,8 +107,8 @@ func (c Callers) Roots() (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// notBelieved is all that a stranger hears.
-const notBelieved = "the Assent operator does not know this call as the API server's; ask again. " +
+// untrustedMessage is the only answer that an unauthenticated caller gets.
+const untrustedMessage = "the Assent operator does not know this call as the API server's; ask again. " +
 	"If it lasts, the operator's log says why its webhooks lack their token"
 
 // serveStranger writes nothing, and reads only the caches. The stranger may be an API server that lacks the token for a moment. To
@@ -116,15 +116,15 @@ const notBelieved = "the Assent operator does not know this call as the API serv
 func (e *evictions) serveStranger(w http.ResponseWriter, r *http.Request) {
 	review := admissionv1.AdmissionReview{}
 	if json.NewDecoder(r.Body).Decode(&review) != nil || review.Request == nil || review.Request.SubResource != "eviction" {
-		http.Error(w, notBelieved, http.StatusForbidden)
+		http.Error(w, untrustedMessage, http.StatusForbidden)
 		return
 	}
 	s, err := e.find(r.Context(), types.NamespacedName{Namespace: review.Request.Namespace, Name: review.Request.Name})
 	if err != nil || !s.ours() || guard.Observes(s.set) {
-		http.Error(w, notBelieved, http.StatusForbidden)
+		http.Error(w, untrustedMessage, http.StatusForbidden)
 		return
 	}
-	answer := refuse(&plan.Refusal{Text: notBelieved}).AdmissionResponse
+	answer := refuse(&plan.Refusal{Text: untrustedMessage}).AdmissionResponse
 	answer.UID = review.Request.UID
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: &answer}) //nolint:errcheck // the caller has gone

@@ -58,7 +58,7 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	// A weakness may be a choice, so each is told once.
 	warnings = append(warnings, slices.DeleteFunc(w.Weaknesses(), func(s string) bool { return slices.Contains(old.Weaknesses(), s) })...)
 	if old == nil || old.GetLabels()[v1alpha1.LabelPolicy] != set.Spec.Policy {
-		warnings = append(warnings, o.tellSecrets(ctx, w, set)...)
+		warnings = append(warnings, o.warnOfSecrets(ctx, w, set)...)
 	}
 	if old != nil && !old.Asks() {
 		warnings = slices.Concat(warnings, besideHelm(w, req), o.tryLabel(ctx, w))
@@ -66,8 +66,8 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	return admission.Allowed("").WithWarnings(warnings...)
 }
 
-// tellSecrets lets nobody be surprised by what the label gives the ACM.
-func (o Options) tellSecrets(ctx context.Context, w *guard.Workload, set *v1alpha1.LiStatefulSet) []string {
+// warnOfSecrets tells the user which Secrets the label lets the ACM read.
+func (o Options) warnOfSecrets(ctx context.Context, w *guard.Workload, set *v1alpha1.LiStatefulSet) []string {
 	if o.PodSecrets == nil || w.PodSpec() == nil {
 		return nil
 	}

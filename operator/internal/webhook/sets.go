@@ -29,8 +29,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
-// dryRunLimit is how long trying out a template may take; what is not known by then is known when the first Pod is
-// made.
+// dryRunLimit bounds the dry run of a template. A problem that it misses shows when the first Pod is created.
 const dryRunLimit = 3 * time.Second
 
 // stamp records the author beside an override. An unchanged override keeps its author. It writes nothing else: a set
@@ -79,7 +78,7 @@ func annotations(raw []byte) (map[string]string, error) {
 	return o.Annotations, nil
 }
 
-// pass lets a request go on that could not be looked at.
+// pass allows a request that could not be reviewed.
 func pass(ctx context.Context, err error) admission.Response {
 	log.FromContext(ctx).Error(err, "a request passes unseen")
 	return admission.Allowed("").WithWarnings("the operator could not look at this: " + err.Error())
@@ -162,10 +161,10 @@ func (s *sets) try(ctx context.Context, set *v1alpha1.LiStatefulSet, v *plan.Ver
 		judge(ctx, v, path, "pod", kube.Create(ctx, s.Writer, pod, t.Unknown, client.DryRunAll))
 	}
 	for _, path := range slices.Sorted(maps.Keys(v.Claims)) {
-		claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{GenerateName: set.Name + "-", Namespace: set.Namespace}, Spec: v.Claims[path].Spec}
+		pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{GenerateName: set.Name + "-", Namespace: set.Namespace}, Spec: v.Claims[path].Spec}
 		fields, err := unknown.OfClaim(v.Claims[path])
 		if err == nil {
-			err = kube.Create(ctx, s.Writer, claim, fields, client.DryRunAll)
+			err = kube.Create(ctx, s.Writer, pvc, fields, client.DryRunAll)
 		}
 		judge(ctx, v, path, "PVC", err)
 	}

@@ -75,7 +75,7 @@ func Register(s webhook.Server, o Options) {
 		PathEviction:  &evictions{o},
 		PathGuard:     admission.HandlerFunc(o.reviewGuard),
 		PathGuardEnd:  admission.HandlerFunc(o.reviewGuardEnd),
-		PathDeletion:  admission.HandlerFunc(o.hearDeletion),
+		PathDeletion:  admission.HandlerFunc(o.reviewDeletion),
 		PathSuccessor: admission.HandlerFunc(o.labelSuccessor),
 	} {
 		// A panic that is recovered is a refusal; one that breaks the connection lets the request pass.

@@ -38,7 +38,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	if p.Ended != "" {
 		c.tellEnd(in, p.Ended)
 	}
-	if err := c.relabel(ctx, p.Wishes, func(m metav1.ObjectMeta) client.Object { return &v1alpha1.StatefulPod{ObjectMeta: m} }); err != nil {
+	if err := c.relabel(ctx, p.ExpiredRequests, func(m metav1.ObjectMeta) client.Object { return &v1alpha1.StatefulPod{ObjectMeta: m} }); err != nil {
 		return err
 	}
 	if err := c.delete(ctx, in, p); err != nil {
@@ -47,7 +47,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	if p.StandIn != nil {
 		return c.store(ctx, in, p.StandIn)
 	}
-	claims := slices.Concat(p.Rescued, p.Claims)
+	claims := slices.Concat(p.Detached, p.PVCs)
 	if err := c.relabel(ctx, claims, func(m metav1.ObjectMeta) client.Object { return &corev1.PersistentVolumeClaim{ObjectMeta: m} }); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	return errors.Join(
 		c.enlist(ctx, p),
 		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], nil) }),
-		kube.Each(len(p.Remakes), c.deps.Parallel, func(i int) error { return c.remake(ctx, in.Workload, p.Remakes[i]) }),
+		kube.Each(len(p.Recreations), c.deps.Parallel, func(i int) error { return c.remake(ctx, in.Workload, p.Recreations[i]) }),
 	)
 }
 

@@ -45,7 +45,7 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 	if pods, isGroup := in.Workload.GroupPods(); isGroup {
 		in.Pods = append(slices.DeleteFunc(in.Pods, func(p corev1.Pod) bool { return in.Workload.Has(&p) }), pods...)
 	}
-	in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet, guarded).Items
+	in.PVCs = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet, guarded).Items
 	if in.Workload.Asks() && in.Set.StandsIn() {
 		in.Policy.Found, in.Hold = in.KnowsPolicy(), in.Set.Spec.Guards.Hold
 	}
@@ -107,13 +107,13 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 	pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !metav1.IsControlledBy(&p, w) })
 	in.Pods = append(slices.DeleteFunc(in.Pods, func(p corev1.Pod) bool { return metav1.IsControlledBy(&p, w) }), pods...)
 	known := map[string]bool{}
-	for i := range in.Claims {
-		known[in.Claims[i].Name] = true
+	for i := range in.PVCs {
+		known[in.PVCs[i].Name] = true
 	}
 	for i := range pods {
-		for _, name := range w.ClaimNames(pods[i].Name) {
+		for _, name := range w.PVCNames(pods[i].Name) {
 			if claim := (&corev1.PersistentVolumeClaim{}); !known[name] && reads.Get(ctx, name, claim) {
-				in.Claims = append(in.Claims, *claim)
+				in.PVCs = append(in.PVCs, *claim)
 			}
 		}
 	}

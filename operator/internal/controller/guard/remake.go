@@ -20,7 +20,7 @@ import (
 // +kubebuilder:rbac:groups="",resources=persistentvolumeclaims,verbs=create
 
 // remake makes a Pod in the StatefulSet controller's place. If that was faster, its Pod is as good.
-func (c *Controller) remake(ctx context.Context, w *plan.Workload, m plan.Remake) error {
+func (c *Controller) remake(ctx context.Context, w *plan.Workload, m plan.Recreation) error {
 	revision, err := c.revision(ctx, w, m.Revision)
 	if err != nil {
 		return err
@@ -63,8 +63,8 @@ func (c *Controller) revision(ctx context.Context, w *plan.Workload, name string
 }
 
 func (c *Controller) createClaims(ctx context.Context, w *plan.Workload, pod string) error {
-	for n := range w.ClaimNames(pod) {
-		claim, fields, err := w.ToClaim(n, pod)
+	for n := range w.PVCNames(pod) {
+		claim, fields, err := w.ToPVC(n, pod)
 		if err == nil {
 			err = client.IgnoreAlreadyExists(kube.Create(ctx, c.deps.Writer, claim, fields))
 		}

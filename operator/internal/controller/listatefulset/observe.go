@@ -22,7 +22,7 @@ import (
 // It returns false if the set is gone or going: then nothing is done, garbage collection does the rest.
 func (c *Controller) observe(
 	ctx context.Context, r client.Reader, atOnce int, key types.NamespacedName, blocks *kube.Blocks[*plan.Block],
-) (in plan.Input, look kube.Look[*plan.Block], ok bool, err error) {
+) (in plan.Input, look kube.Selection[*plan.Block], ok bool, err error) {
 	in = plan.Input{Set: &v1alpha1.LiStatefulSet{}, Marked: c.memoryOf(key).marked, WholeUpTo: c.deps.WholeUpTo, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
 	if !reads.Get(ctx, key.Name, in.Set) || !in.Set.DeletionTimestamp.IsZero() {
@@ -36,8 +36,8 @@ func (c *Controller) observe(
 		func(reads *kube.Reads) { in.Services = services(ctx, reads, in.Set) },
 		func(reads *kube.Reads) { in.Budgets = budgets(ctx, reads, in.Set) },
 	)
-	look = blocks.Look(plan.Basis(in))
-	in.Resting, reads.From = look.Resting, look.Within(r)
+	look = blocks.Select(plan.Basis(in))
+	in.Resting, reads.From = look.Idle, look.Within(r)
 	in.Indexes, in.Found.Indexes = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items, in.Set.UID)
 	in.StatefulPods, in.Found.StatefulPods = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items, in.Set.UID)
 	var owners []types.UID

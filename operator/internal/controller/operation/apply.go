@@ -20,8 +20,8 @@ import (
 	"assent.dev/assent/operator/internal/session"
 )
 
-// apply carries out what changes StatefulPods, in the plan's order. It says whether anything was written or found to be
-// different, so that a second look is due, and when to try again what was put off.
+// apply writes the plan's changes to StatefulPods, in order. It returns whether anything was written or found to differ, which calls
+// for a second plan, and when to retry what was postponed.
 func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) (again bool, wait time.Duration, err error) {
 	for _, decision := range p.Recorded {
 		c.deps.Approvals.Record(decision)
@@ -33,7 +33,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) (aga
 		c.deps.Approvals.Forget(decision)
 	}
 	for i := range p.Returns {
-		did, err := c.takeBack(ctx, &p.Returns[i])
+		did, err := c.revert(ctx, &p.Returns[i])
 		if err != nil {
 			return again, 0, err
 		}
@@ -87,11 +87,11 @@ func putOff(did bool) time.Duration {
 	if did {
 		return 0
 	}
-	return putOffRetry
+	return postponedRetry
 }
 
-// takeBack stores what was approved before a grant that nobody can act on anymore.
-func (c *Controller) takeBack(ctx context.Context, r *plan.Return) (bool, error) {
+// revert restores the StatefulPod's spec from before a grant that can no longer be acted on.
+func (c *Controller) revert(ctx context.Context, r *plan.Return) (bool, error) {
 	if r.WithoutPod || r.EvaluatedUID != "" {
 		pod, err := c.podOf(ctx, r.StatefulPod)
 		if err != nil || pod != nil && (r.WithoutPod || pod.UID == r.EvaluatedUID) {
@@ -211,8 +211,8 @@ func (c *Controller) confirmAbsent(ctx context.Context, app types.NamespacedName
 	return true, nil
 }
 
-// refresh looks live at a StatefulPod whose write was not clearly accepted, so that the next plan starts from what is.
-// A clear refusal because it changed is no error.
+// refresh reads a StatefulPod live after a write with an unclear outcome, so that the next plan starts from the stored state. A
+// conflict is no error.
 func (c *Controller) refresh(ctx context.Context, s *v1alpha1.StatefulPod, cause error) error {
 	if kube.IsNamespaceTerminating(cause) {
 		return nil

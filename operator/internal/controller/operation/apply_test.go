@@ -85,55 +85,93 @@ func (b *bench) makePod() {
 	}}))
 }
 
-func TestAGrantWhoseActBeganSinceThePlanWasMadeIsNotTakenBack(t *testing.T) {
-	b := newBench(t)
-	r := b.back()
-	_, ok := b.c.deps.Approvals.Begin("d1")
-	require.True(t, ok)
-	did, err := b.c.takeBack(t.Context(), r)
-	require.NoError(t, err)
-	require.False(t, did)
-	require.NotNil(t, b.stored().Spec.Grant)
-}
+func TestApply(t *testing.T) {
+	t.Run("grant stays once its act has begun", func(t *testing.T) {
+		b := newBench(t)
+		r := b.back()
+		_, ok := b.c.deps.Approvals.Begin("d1")
+		require.True(t, ok)
+		did, err := b.c.revert(t.Context(), r)
+		require.NoError(t, err)
+		require.False(t, did)
+		require.NotNil(t, b.stored().Spec.Grant)
+	})
 
-func TestAGrantThatIsTakenBackCanNotBeActedOn(t *testing.T) {
-	b := newBench(t)
-	did, err := b.c.takeBack(t.Context(), b.back())
-	require.NoError(t, err)
-	require.True(t, did)
-	require.Nil(t, b.stored().Spec.Grant)
-	_, ok := b.c.deps.Approvals.Begin("d1")
-	require.False(t, ok)
-}
+	t.Run("reverted grant cannot be acted on", func(t *testing.T) {
+		b := newBench(t)
+		did, err := b.c.revert(t.Context(), b.back())
+		require.NoError(t, err)
+		require.True(t, did)
+		require.Nil(t, b.stored().Spec.Grant)
+		_, ok := b.c.deps.Approvals.Begin("d1")
+		require.False(t, ok)
+	})
 
-func TestTheFirstPodsGrantIsNotTakenBackWhileALiveReadShowsThePod(t *testing.T) {
-	b := newBench(t)
-	b.makePod()
-	r := b.back()
-	r.WithoutPod = true
-	did, err := b.c.takeBack(t.Context(), r)
-	require.NoError(t, err)
-	require.False(t, did)
-	require.NotNil(t, b.stored().Spec.Grant)
-}
+	t.Run("grant stays while a live read shows the Pod", func(t *testing.T) {
+		b := newBench(t)
+		b.makePod()
+		r := b.back()
+		r.WithoutPod = true
+		did, err := b.c.revert(t.Context(), r)
+		require.NoError(t, err)
+		require.False(t, did)
+		require.NotNil(t, b.stored().Spec.Grant)
+	})
 
-func TestAStatefulPodWhosePodALiveReadShowsIsNotDeleted(t *testing.T) {
-	b := newBench(t)
-	b.makePod()
-	did, err := b.c.remove(t.Context(), &plan.Removal{StatefulPod: b.stored()})
-	require.NoError(t, err)
-	require.False(t, did)
-	require.NotNil(t, b.stored())
-}
+	t.Run("StatefulPod with a Pod is not deleted", func(t *testing.T) {
+		b := newBench(t)
+		b.makePod()
+		did, err := b.c.remove(t.Context(), &plan.Removal{StatefulPod: b.stored()})
+		require.NoError(t, err)
+		require.False(t, did)
+		require.NotNil(t, b.stored())
+	})
 
-func TestAStatefulPodThatChangedSinceThePlanWasMadeIsNotDeleted(t *testing.T) {
-	b := newBench(t)
-	r := &plan.Removal{StatefulPod: b.stored()}
-	b.s.Spec.Revision = "r3"
-	require.NoError(t, b.Update(t.Context(), b.s))
-	_, err := b.c.remove(t.Context(), r)
-	require.NoError(t, err)
-	require.Equal(t, "r3", b.stored().Spec.Revision)
+	t.Run("changed StatefulPod is not deleted", func(t *testing.T) {
+		b := newBench(t)
+		r := &plan.Removal{StatefulPod: b.stored()}
+		b.s.Spec.Revision = "r3"
+		require.NoError(t, b.Update(t.Context(), b.s))
+		_, err := b.c.remove(t.Context(), r)
+		require.NoError(t, err)
+		require.Equal(t, "r3", b.stored().Spec.Revision)
+	})
+
+	t.Run("lost response does not repeat the grant", func(t *testing.T) {
+		b := newBench(t)
+		b.c.deps.Approvals.Receive(approval.Approval{Decision: "d2", Application: app, Deadline: noon.Add(time.Minute)})
+		b.server.Hooks.Stored = func(apiserver.Write) error { return apiserver.ErrLost }
+		_, err := b.c.grant(t.Context(), plan.Input{}, b.regrant())
+		require.ErrorIs(t, err, apiserver.ErrLost)
+		held, _ := b.c.deps.Approvals.Get("d2")
+		require.Equal(t, approval.Received, held.Phase, "it is held until it is seen")
+		stale := &v1alpha1.StatefulPod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "db-0", UID: b.s.UID, ResourceVersion: "1"}}
+		seen, _ := b.c.deps.StatefulPods.Latest(stale)
+		require.Equal(t, "d2", seen.Spec.Grant.Decision, "the next plan starts from what a live read found")
+	})
+
+	t.Run("conflicting grant is planned again", func(t *testing.T) {
+		b := newBench(t)
+		b.c.deps.Approvals.Receive(approval.Approval{Decision: "d2", Application: app, Deadline: noon.Add(time.Minute)})
+		g := b.regrant()
+		b.s.Spec.Revision = "r3"
+		require.NoError(t, b.Update(t.Context(), b.s))
+		did, err := b.c.grant(t.Context(), plan.Input{}, g)
+		require.NoError(t, err, "a conflict is no error")
+		require.True(t, did)
+		held, _ := b.c.deps.Approvals.Get("d2")
+		require.Equal(t, approval.Received, held.Phase)
+		seen, _ := b.c.deps.StatefulPods.Latest(&v1alpha1.StatefulPod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "db-0", ResourceVersion: "1"}})
+		require.Equal(t, "r3", seen.Spec.Revision)
+	})
+
+	t.Run("other errors are reported", func(t *testing.T) {
+		b := newBench(t)
+		refused := errors.New("the API server is away")
+		b.server.Hooks.Admit = func(apiserver.Write) error { return refused }
+		_, err := b.c.grant(t.Context(), plan.Input{}, b.regrant())
+		require.ErrorIs(t, err, refused)
+	})
 }
 
 // regrant is a plan to grant d2 on the StatefulPod as stored.
@@ -145,43 +183,7 @@ func (b *bench) regrant() *plan.Grant {
 	}
 }
 
-func TestAGrantWhoseAnswerWasLostIsSeenAndNotWrittenAgain(t *testing.T) {
-	b := newBench(t)
-	b.c.deps.Approvals.Receive(approval.Approval{Decision: "d2", Application: app, Deadline: noon.Add(time.Minute)})
-	b.server.Hooks.Stored = func(apiserver.Write) error { return apiserver.ErrLost }
-	_, err := b.c.grant(t.Context(), plan.Input{}, b.regrant())
-	require.ErrorIs(t, err, apiserver.ErrLost)
-	held, _ := b.c.deps.Approvals.Get("d2")
-	require.Equal(t, approval.Received, held.Phase, "it is held until it is seen")
-	stale := &v1alpha1.StatefulPod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "db-0", UID: b.s.UID, ResourceVersion: "1"}}
-	seen, _ := b.c.deps.StatefulPods.Latest(stale)
-	require.Equal(t, "d2", seen.Spec.Grant.Decision, "the next plan starts from what a live read found")
-}
-
-func TestAGrantThatConflictsIsHeldAndPlannedAgainFromWhatIs(t *testing.T) {
-	b := newBench(t)
-	b.c.deps.Approvals.Receive(approval.Approval{Decision: "d2", Application: app, Deadline: noon.Add(time.Minute)})
-	g := b.regrant()
-	b.s.Spec.Revision = "r3"
-	require.NoError(t, b.Update(t.Context(), b.s))
-	did, err := b.c.grant(t.Context(), plan.Input{}, g)
-	require.NoError(t, err, "a conflict is no error")
-	require.True(t, did)
-	held, _ := b.c.deps.Approvals.Get("d2")
-	require.Equal(t, approval.Received, held.Phase)
-	seen, _ := b.c.deps.StatefulPods.Latest(&v1alpha1.StatefulPod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "db-0", ResourceVersion: "1"}})
-	require.Equal(t, "r3", seen.Spec.Revision)
-}
-
-func TestAnErrorThatIsNoConflictIsReported(t *testing.T) {
-	b := newBench(t)
-	refused := errors.New("the API server is away")
-	b.server.Hooks.Admit = func(apiserver.Write) error { return refused }
-	_, err := b.c.grant(t.Context(), plan.Input{}, b.regrant())
-	require.ErrorIs(t, err, refused)
-}
-
-func TestEachObjectConcernsItsApplication(t *testing.T) {
+func TestRequests(t *testing.T) {
 	want := app
 	for _, o := range []client.Object{
 		&v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "app"}},

@@ -10,22 +10,22 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
-// listen takes the result of the outstanding question, and says whether it approves anything. Approvals go to the register;
+// receiveAnswer takes the result of the outstanding request, and says whether it approves anything. Approvals go to the register;
 // other decisions are remembered.
-func (c *Controller) listen(name types.NamespacedName, app *application) bool {
+func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) bool {
 	now := c.deps.Clock.Now()
 	answer, arrived := c.asker.Answer(name)
 	var end *question.Answer
-	if arrived { // it is not late for having waited until this controller had written a large application's statuses
+	if arrived { // time spent here on a large application's statuses does not make the answer late
 		end = app.requestState.Receive(answer, cmp.Or(answer.ArrivedAt, now), c.timeout)
 	}
 	if end == nil {
 		end = app.requestState.GiveUp(now, c.timeout)
 	}
 	if end != nil && end.Failure == "" && !end.NotDeciding() {
-		app.policyStatus = &question.PolicyStatus{Policy: app.requestState.Asked.Question.Policy, Problem: end.Problem}
+		app.policyStatus = &question.PolicyStatus{Policy: app.requestState.Asked.Request.Policy, Problem: end.Problem}
 	}
-	// What is told with a change comes after the answer that did not know it.
+	// A status that the ACM has pushed is newer than the answer, so it is applied last.
 	if policyStatus, told := c.asker.PolicyStatus(name); told {
 		app.policyStatus = &policyStatus
 	}
@@ -33,9 +33,9 @@ func (c *Controller) listen(name types.NamespacedName, app *application) bool {
 		return false
 	}
 	if end.Failure == "" {
-		app.takesOmitted = end.TakesOmitted
-		if !end.TakesOmitted && app.requestState.Asked.Question.State.GetOmitted() != nil {
-			app.blocks.WakeAll() // it has decided without knowing of the other steps
+		app.acceptsOmitted = end.TakesOmitted
+		if !end.TakesOmitted && app.requestState.Asked.Request.State.GetOmitted() != nil {
+			app.blocks.WakeAll() // the ACM decided without knowing of the omitted steps
 			return false
 		}
 	}
@@ -43,7 +43,7 @@ func (c *Controller) listen(name types.NamespacedName, app *application) bool {
 		app.lifted = lifted
 	}
 	approvals, lastDecisions := plan.Take(app.requestState.Asked, *end, app.lastDecisions, now)
-	app.blocks.Wake(plan.Stirred(app.requestState.Asked, lastDecisions)...)
+	app.blocks.Wake(plan.BlocksToReload(app.requestState.Asked, lastDecisions)...)
 	c.deps.Traces.Answered(&app.requestState.Asked, end, approvals, app.lastDecisions, lastDecisions)
 	for _, a := range approvals {
 		c.deps.Approvals.Receive(a)
@@ -54,43 +54,43 @@ func (c *Controller) listen(name types.NamespacedName, app *application) bool {
 	return len(approvals) > 0
 }
 
-// ask asks if it is time to, and returns when it will be. While nothing is open it asks once more, so that the ACM sees
-// the last end, and then only listens: people want to know of a policy that is refused before it is needed.
-// A preview makes it ask once more.
-func (c *Controller) ask(name types.NamespacedName, app *application, p plan.Plan) time.Duration {
-	if p.Question.Policy == "" {
+// requestDecisions sends a request to the ACM if one is due, and returns when the next one is. Once nothing is open it sends one last
+// request, so that the ACM sees the last step end. After that it only listens, since users want to know of a refused policy before it
+// is needed. A preview causes one more request.
+func (c *Controller) requestDecisions(name types.NamespacedName, app *application, p plan.Plan) time.Duration {
+	if p.Request.Policy == "" {
 		c.asker.Unfollow(name)
 		return 0
 	}
 	// The stream stays open for an idle application too, so that a refused policy shows before the next rollout.
 	// Polling instead would make the ACM collect facts for every idle application.
-	c.asker.Follow(name, p.Question.Policy, p.Question.ACM)
+	c.asker.Follow(name, p.Request.Policy, p.Request.ACM)
 	if a, ok := c.asker.(previewAsker); ok && a.StateWanted(name) {
 		app.requestState.Wanted = true
 	}
-	if !p.Open && app.requestState.Told(p.Question) {
+	if !p.Open && app.requestState.EndReported(p.Request) {
 		return 0
 	}
-	if p.Question.State.GetOmitted() != nil && !app.takesOmitted {
-		return conflictRetry // the next look is whole
+	if p.Request.State.GetOmitted() != nil && !app.acceptsOmitted {
+		return conflictRetry // the next reconcile reads all blocks
 	}
 	now := c.deps.Clock.Now()
 	app.requestState.Notified = c.asker.Notified(name) || app.requestState.Notified
-	due, at := app.requestState.Due(p.Question, now, c.timeout)
+	due, at := app.requestState.Due(p.Request, now, c.timeout)
 	if !due {
 		return at.Sub(now)
 	}
-	// A leader that was replaced could not use the answer, and its question would not tell of its successor's approvals.
+	// A leader that was replaced could not use the answer, and its request would not tell of its successor's approvals.
 	if !c.deps.Session.Leads() {
-		return putOffRetry
+		return postponedRetry
 	}
-	// The ACM counts only what the question holds, and may approve another step instead. What stands against an approval in this
-	// look may be over in the next.
+	// The ACM counts only the approvals that the request lists as held, and may approve another step instead. What blocks an approval in
+	// this reconcile may be gone in the next.
 	for _, decision := range p.Void {
 		if !c.deps.Approvals.Revoke(decision) {
-			return conflictRetry // its act has begun since this look; the next one tells the ACM
+			return conflictRetry // its act has begun since this plan; the next reconcile tells the ACM
 		}
 	}
-	c.asker.Ask(app.requestState.Ask(p.Question, p.About, now))
+	c.asker.Ask(app.requestState.Ask(p.Request, p.About, now))
 	return c.timeout + time.Millisecond
 }

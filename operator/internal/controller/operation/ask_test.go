@@ -36,7 +36,7 @@ func (*ear) Notified(types.NamespacedName) bool                                 
 func (*ear) PolicyStatus(types.NamespacedName) (s question.PolicyStatus, ok bool) { return s, false }
 func (*ear) Changed() <-chan event.TypedGenericEvent[types.NamespacedName]        { return nil }
 
-// fleet is a set of running pods that are all to be replaced, and an ACM that hears the questions.
+// fleet is a set of running pods that are all to be replaced, and an ACM that hears the requests.
 func (b *bench) fleet(n int32) *ear {
 	b.Helper()
 	heard := &ear{}
@@ -101,10 +101,10 @@ func (b *bench) ready(name string, yes bool) {
 	require.NoError(b, b.Status().Update(b.Context(), pod))
 }
 
-// reconcile looks, whether or not the application rests.
+// reconcile ignores the delay between reconciles.
 func (b *bench) reconcile() {
 	b.Helper()
-	b.c.application(app).pace.look()
+	b.c.application(app).pace.resetCounts()
 	_, err := b.c.Reconcile(b.Context(), reconcile.Request{NamespacedName: app})
 	require.NoError(b, err)
 }
@@ -117,34 +117,154 @@ func (b *bench) approvalOf(pod string) approval.Approval {
 	}
 }
 
-// An ACM releases what a question does not name as held. Whatever happens between the look that grants and the one that asks, an
-// approval that it was not told of must not be acted on: it may have approved another step meanwhile.
-func TestAnApprovalThatAQuestionDoesNotHoldIsVoid(t *testing.T) {
-	b := newBench(t)
-	acm := b.fleet(3)
-	b.c.deps.Approvals.Forget("d1")
-	b.reconcile()
-	require.Len(t, acm.asked, 1)
-	b.c.deps.Approvals.Receive(b.approvalOf("db-2"))
-	b.c.application(app).requestState.Outstanding = false
-	// The grant meets a newer version of the StatefulPod, and at that moment another pod fails.
-	struck := false
-	b.server.Hooks.Admit = func(w apiserver.Write) error {
-		if struck || w.Kind != "StatefulPod" {
-			return nil
+func TestRequestDecisions(t *testing.T) {
+	// An ACM releases what a request does not name as held. Whatever happens between the reconcile that grants and the one that asks, an
+	// approval that it was not told of must not be acted on: it may have approved another step meanwhile.
+	t.Run("approval that is not reported as held is void", func(t *testing.T) {
+		b := newBench(t)
+		acm := b.fleet(3)
+		b.c.deps.Approvals.Forget("d1")
+		b.reconcile()
+		require.Len(t, acm.asked, 1)
+		b.c.deps.Approvals.Receive(b.approvalOf("db-2"))
+		b.c.application(app).requestState.Outstanding = false
+		// The grant meets a newer version of the StatefulPod, and at that moment another pod fails.
+		struck := false
+		b.server.Hooks.Admit = func(w apiserver.Write) error {
+			if struck || w.Kind != "StatefulPod" {
+				return nil
+			}
+			struck = true
+			b.ready("db-0", false)
+			return apierrors.NewConflict(schema.GroupResource{Resource: "statefulpods"}, "db-2", errors.New("it changed"))
 		}
-		struck = true
-		b.ready("db-0", false)
-		return apierrors.NewConflict(schema.GroupResource{Resource: "statefulpods"}, "db-2", errors.New("it changed"))
-	}
-	b.reconcile()
-	require.True(t, struck)
-	require.Len(t, acm.asked, 2)
-	require.Empty(t, acm.asked[1].State.Holding, "it cannot be acted on while db-0 is down")
+		b.reconcile()
+		require.True(t, struck)
+		require.Len(t, acm.asked, 2)
+		require.Empty(t, acm.asked[1].State.Holding, "it cannot be acted on while db-0 is down")
 
-	b.ready("db-0", true)
-	b.reconcile()
-	require.Nil(t, b.statefulPodNamed("db-2").Spec.Grant, "the ACM has released it")
+		b.ready("db-0", true)
+		b.reconcile()
+		require.Nil(t, b.statefulPodNamed("db-2").Spec.Grant, "the ACM has released it")
+	})
+
+	// The answer to the grant's write was lost, and who acts on it has seen it first. An ACM that is not told may approve another step.
+	t.Run("approval in use is not released", func(t *testing.T) {
+		b := newBench(t)
+		acm := b.fleet(3)
+		b.c.deps.Approvals.Forget("d1")
+		b.reconcile()
+		require.Len(t, acm.asked, 1)
+		b.c.application(app).requestState.Outstanding = false
+		b.ready("db-0", false)
+		b.c.deps.Approvals.Receive(b.approvalOf("db-2"))
+		b.c.deps.Cached = &reader{b.c.deps.Cached, func() { b.c.deps.Approvals.Begin("d2") }}
+		b.reconcile()
+		require.Len(t, acm.asked, 1)
+	})
+
+	// A cache that lags shows the Pod that was there before the one that was evaluated. That one's grant is not void for
+	// it: a delete of the Pod that is there now may be on its way.
+	t.Run("stale cache does not revert a grant", func(t *testing.T) {
+		b := newBench(t)
+		b.fleet(3)
+		b.c.deps.Approvals.Forget("d1")
+		stale, err := wrap.NewStale(t.Context(), b.Client, "ns", &corev1.PodList{})
+		require.NoError(t, err)
+		old := b.podNamed("db-2")
+		require.NoError(t, b.Delete(t.Context(), old, client.GracePeriodSeconds(0)))
+		next := old.DeepCopy()
+		next.ResourceVersion, next.UID, next.DeletionTimestamp = "", "", nil
+		require.NoError(t, b.Create(t.Context(), next))
+		b.ready("db-2", true)
+		require.NotEqual(t, old.UID, b.podNamed("db-2").UID)
+		b.reconcile()
+
+		s := b.statefulPodNamed("db-2")
+		s.Spec.Revision = "r3"
+		s.Spec.Grant = &v1alpha1.Grant{
+			Operation: "op", Type: v1alpha1.Deployment, Stage: v1alpha1.StageRemove, Decision: "d2", Session: "s1", PodUID: string(b.podNamed("db-2").UID),
+			Previous: &v1alpha1.Approved{Revision: "r2", State: v1alpha1.Running},
+		}
+		require.NoError(t, b.Update(t.Context(), s))
+		b.c.deps.StatefulPods.Note(s)
+		b.c.deps.Approvals.Receive(approval.Approval{Decision: "d2", Application: app, Deadline: noon.Add(30 * time.Second)})
+		_, begun := b.c.deps.Approvals.Begin("d2")
+		require.True(t, begun)
+		b.c.deps.Cached = stale
+		b.reconcile()
+		require.NotNil(t, b.statefulPodNamed("db-2").Spec.Grant)
+		held, _ := b.c.deps.Approvals.Get("d2")
+		require.Equal(t, approval.Begun, held.Phase)
+	})
+
+	// A step that a person forces begins while the ACM thinks. What it approves then, it approves without knowing of that step.
+	t.Run("answer from before a forced step approves nothing", func(t *testing.T) {
+		b := newBench(t)
+		acm := &voice{ear: b.fleet(5)}
+		b.c.asker = acm
+		b.c.deps.Approvals.Forget("d1")
+		b.editSet(func(s *v1alpha1.LiStatefulSet) { s.Spec.MaxUnavailable = ptr.To(intstr.FromInt32(2)) })
+		b.reconcile()
+		require.Len(t, acm.asked, 1)
+
+		b.editSet(func(s *v1alpha1.LiStatefulSet) {
+			s.Annotations = map[string]string{
+				v1alpha1.AnnotationBreakGlass:   `{"force":"op","indices":[2],"reason":"night","until":"2026-01-05T13:00:00Z"}`,
+				v1alpha1.AnnotationBreakGlassBy: "eve",
+			}
+		})
+		b.reconcile()
+		acm.answer = &question.Answer{Session: "s1", Number: 1, Decisions: []question.Decision{{
+			ID: "d3", Operation: "op", Pod: "db-0", Stage: v1alpha1.StageRemove, Verdict: question.Approve, ExpiresAfter: 30 * time.Second,
+		}}}
+		for range 3 {
+			b.reconcile()
+		}
+		require.NotNil(t, b.statefulPodNamed("db-2").Spec.Grant)
+		require.Nil(t, b.statefulPodNamed("db-0").Spec.Grant)
+		require.Len(t, acm.asked, 2, "it is asked anew at once")
+		require.Equal(t, "db-2", acm.asked[1].State.Holding[0].Pod)
+	})
+
+	t.Run("lateness counts from arrival", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			arrives, taken time.Duration
+			granted        bool
+		}{
+			"the controller was busy":  {time.Second, 10 * time.Second, true},
+			"the ACM was slow":         {3 * time.Second, 3 * time.Second, false},
+			"the approval has expired": {time.Second, 30 * time.Second, false},
+		} {
+			b := newBench(t)
+			acm := b.fleet(3)
+			b.reconcile()
+			b.c.asker = &answering{acm, question.Answer{Session: "s1", Number: 1, ArrivedAt: noon.Add(c.arrives), Decisions: []question.Decision{
+				{ID: "d2", Operation: "op", Pod: "db-2", Stage: v1alpha1.StageRemove, Verdict: question.Approve, ExpiresAfter: 30 * time.Second},
+			}}}
+			b.pass(c.taken)
+			b.reconcile()
+			require.Equal(t, c.granted, b.statefulPodNamed("db-2").Spec.Grant != nil, name)
+		}
+	})
+
+	t.Run("idle application is reported for a preview", func(t *testing.T) {
+		b := newBench(t)
+		acm := b.fleet(3)
+		b.c.deps.Approvals.Forget("d1")
+		require.NoError(t, b.Delete(t.Context(), &v1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "op"}}))
+		set := &v1alpha1.LiStatefulSet{}
+		require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "db"}, set))
+		set.Spec.MaxUnavailable = ptr.To(intstr.FromInt32(2))
+		require.NoError(t, b.Update(t.Context(), set))
+		b.reconcile()
+		require.Empty(t, acm.asked)
+
+		b.c.asker = previewing{acm}
+		b.reconcile()
+		require.Len(t, acm.asked, 1)
+		require.EqualValues(t, 2, acm.asked[0].State.GetSets()[0].GetMaxUnavailable())
+	})
 }
 
 // reader has something happen while objects are listed.
@@ -158,60 +278,10 @@ func (r *reader) List(ctx context.Context, list client.ObjectList, opts ...clien
 	return r.Reader.List(ctx, list, opts...)
 }
 
-// The answer to the grant's write was lost, and who acts on it has seen it first. An ACM that is not told may approve another step.
-func TestNoQuestionReleasesAnApprovalWhoseActHasBegunMeanwhile(t *testing.T) {
-	b := newBench(t)
-	acm := b.fleet(3)
-	b.c.deps.Approvals.Forget("d1")
-	b.reconcile()
-	require.Len(t, acm.asked, 1)
-	b.c.application(app).requestState.Outstanding = false
-	b.ready("db-0", false)
-	b.c.deps.Approvals.Receive(b.approvalOf("db-2"))
-	b.c.deps.Cached = &reader{b.c.deps.Cached, func() { b.c.deps.Approvals.Begin("d2") }}
-	b.reconcile()
-	require.Len(t, acm.asked, 1)
-}
-
 func (b *bench) statefulPodNamed(name string) *v1alpha1.StatefulPod {
 	s := &v1alpha1.StatefulPod{}
 	require.NoError(b, b.Get(b.Context(), client.ObjectKey{Namespace: "ns", Name: name}, s))
 	return s
-}
-
-// A cache that lags shows the Pod that was there before the one that was evaluated. That one's grant is not void for
-// it: a delete of the Pod that is there now may be on its way.
-func TestAGrantIsNotTakenBackForAPodThatOnlyTheCacheStillShows(t *testing.T) {
-	b := newBench(t)
-	b.fleet(3)
-	b.c.deps.Approvals.Forget("d1")
-	stale, err := wrap.NewStale(t.Context(), b.Client, "ns", &corev1.PodList{})
-	require.NoError(t, err)
-	old := b.podNamed("db-2")
-	require.NoError(t, b.Delete(t.Context(), old, client.GracePeriodSeconds(0)))
-	next := old.DeepCopy()
-	next.ResourceVersion, next.UID, next.DeletionTimestamp = "", "", nil
-	require.NoError(t, b.Create(t.Context(), next))
-	b.ready("db-2", true)
-	require.NotEqual(t, old.UID, b.podNamed("db-2").UID)
-	b.reconcile()
-
-	s := b.statefulPodNamed("db-2")
-	s.Spec.Revision = "r3"
-	s.Spec.Grant = &v1alpha1.Grant{
-		Operation: "op", Type: v1alpha1.Deployment, Stage: v1alpha1.StageRemove, Decision: "d2", Session: "s1", PodUID: string(b.podNamed("db-2").UID),
-		Previous: &v1alpha1.Approved{Revision: "r2", State: v1alpha1.Running},
-	}
-	require.NoError(t, b.Update(t.Context(), s))
-	b.c.deps.StatefulPods.Note(s)
-	b.c.deps.Approvals.Receive(approval.Approval{Decision: "d2", Application: app, Deadline: noon.Add(30 * time.Second)})
-	_, begun := b.c.deps.Approvals.Begin("d2")
-	require.True(t, begun)
-	b.c.deps.Cached = stale
-	b.reconcile()
-	require.NotNil(t, b.statefulPodNamed("db-2").Spec.Grant)
-	held, _ := b.c.deps.Approvals.Get("d2")
-	require.Equal(t, approval.Begun, held.Phase)
 }
 
 // voice is an ACM whose answer the test gives.
@@ -229,35 +299,6 @@ func (v *voice) Answer(types.NamespacedName) (question.Answer, bool) {
 	return a, true
 }
 
-// A step that a person forces begins while the ACM thinks. What it approves then, it approves without knowing of that step.
-func TestAnAnswerThatDoesNotKnowOfAForcedStepApprovesNothing(t *testing.T) {
-	b := newBench(t)
-	acm := &voice{ear: b.fleet(5)}
-	b.c.asker = acm
-	b.c.deps.Approvals.Forget("d1")
-	b.editSet(func(s *v1alpha1.LiStatefulSet) { s.Spec.MaxUnavailable = ptr.To(intstr.FromInt32(2)) })
-	b.reconcile()
-	require.Len(t, acm.asked, 1)
-
-	b.editSet(func(s *v1alpha1.LiStatefulSet) {
-		s.Annotations = map[string]string{
-			v1alpha1.AnnotationBreakGlass:   `{"force":"op","indices":[2],"reason":"night","until":"2026-01-05T13:00:00Z"}`,
-			v1alpha1.AnnotationBreakGlassBy: "eve",
-		}
-	})
-	b.reconcile()
-	acm.answer = &question.Answer{Session: "s1", Number: 1, Decisions: []question.Decision{{
-		ID: "d3", Operation: "op", Pod: "db-0", Stage: v1alpha1.StageRemove, Verdict: question.Approve, ExpiresAfter: 30 * time.Second,
-	}}}
-	for range 3 {
-		b.reconcile()
-	}
-	require.NotNil(t, b.statefulPodNamed("db-2").Spec.Grant)
-	require.Nil(t, b.statefulPodNamed("db-0").Spec.Grant)
-	require.Len(t, acm.asked, 2, "it is asked anew at once")
-	require.Equal(t, "db-2", acm.asked[1].State.Holding[0].Pod)
-}
-
 func (b *bench) editSet(change func(*v1alpha1.LiStatefulSet)) {
 	s := &v1alpha1.LiStatefulSet{}
 	require.NoError(b, b.Get(b.Context(), client.ObjectKey{Namespace: "ns", Name: "db"}, s))
@@ -273,46 +314,7 @@ type answering struct {
 
 func (a *answering) Answer(types.NamespacedName) (question.Answer, bool) { return a.answer, true }
 
-func TestAnAnswerIsLateByWhenItArrivedNotByWhenItIsTaken(t *testing.T) {
-	for name, c := range map[string]struct {
-		arrives, taken time.Duration
-		granted        bool
-	}{
-		"the controller was busy":  {time.Second, 10 * time.Second, true},
-		"the ACM was slow":         {3 * time.Second, 3 * time.Second, false},
-		"the approval has expired": {time.Second, 30 * time.Second, false},
-	} {
-		b := newBench(t)
-		acm := b.fleet(3)
-		b.reconcile()
-		b.c.asker = &answering{acm, question.Answer{Session: "s1", Number: 1, ArrivedAt: noon.Add(c.arrives), Decisions: []question.Decision{
-			{ID: "d2", Operation: "op", Pod: "db-2", Stage: v1alpha1.StageRemove, Verdict: question.Approve, ExpiresAfter: 30 * time.Second},
-		}}}
-		b.pass(c.taken)
-		b.reconcile()
-		require.Equal(t, c.granted, b.statefulPodNamed("db-2").Spec.Grant != nil, name)
-	}
-}
-
 // previewing is an ACM at which a preview waits.
 type previewing struct{ *ear }
 
 func (previewing) StateWanted(types.NamespacedName) bool { return true }
-
-func TestAnIdleApplicationIsReportedForAPreview(t *testing.T) {
-	b := newBench(t)
-	acm := b.fleet(3)
-	b.c.deps.Approvals.Forget("d1")
-	require.NoError(t, b.Delete(t.Context(), &v1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "op"}}))
-	set := &v1alpha1.LiStatefulSet{}
-	require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "db"}, set))
-	set.Spec.MaxUnavailable = ptr.To(intstr.FromInt32(2))
-	require.NoError(t, b.Update(t.Context(), set))
-	b.reconcile()
-	require.Empty(t, acm.asked)
-
-	b.c.asker = previewing{acm}
-	b.reconcile()
-	require.Len(t, acm.asked, 1)
-	require.EqualValues(t, 2, acm.asked[0].State.GetSets()[0].GetMaxUnavailable())
-}

@@ -8,12 +8,12 @@ import (
 )
 
 // Asker asks an ACM. No method blocks; what comes back waits until it is taken, and the application's name on Changed
-// tells that something did. At most one question of an application is under way: a further one replaces it, and the
+// tells that something did. At most one request of an application is under way: a further one replaces it, and the
 // answer to the replaced one is dropped.
 type Asker interface {
-	// Ask sends a question. Its end, with an answer or a failure, comes by Answer.
+	// Ask sends a request. Its end, with an answer or a failure, comes by Answer.
 	Ask(q question.Question)
-	// Answer takes the end of the last question, once.
+	// Answer takes the end of the last request, once.
 	Answer(application types.NamespacedName) (question.Answer, bool)
 	// Follow listens for notifications about an application and for how its policy stands, from the named ACM, until
 	// Unfollow. Repeating it changes nothing.

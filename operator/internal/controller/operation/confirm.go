@@ -16,11 +16,11 @@ import (
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
-// Up to fewPods are listed live before every grant: one more that is down may be the quorum. The cache of a larger application
-// may be behind by lagForPod for each pod, and by kube.MarksLast at most.
+// An application of up to fewPods is listed live before every grant, since one more pod down may cost the quorum. The cache of a
+// larger application may lag by lagPerPod for each pod, and by kube.MarksLast at most.
 const (
 	fewPods   = 64
-	lagForPod = 2 * time.Millisecond
+	lagPerPod = 2 * time.Millisecond
 )
 
 // lag is how old the count of an application's pods may be.
@@ -28,27 +28,27 @@ func lag(in plan.Input) time.Duration {
 	if in.Size() <= fewPods {
 		return 0
 	}
-	return min(time.Duration(in.Size())*lagForPod, kube.MarksLast)
+	return min(time.Duration(in.Size())*lagPerPod, kube.MarksLast)
 }
 
-// confirm proves once, for all grants of a look, that the cache was as new as the API server. If it was not, confirm corrects
-// the input and returns false. StatefulPods and Operations need no proof: this process writes them.
+// confirm proves once, for all grants of a reconcile, that the cache was as new as the API server. If it was not, confirm corrects the
+// input and returns false. StatefulPods and Operations need no proof: this process writes them.
 func (c *Controller) confirm(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) (bool, error) {
 	sets, err := kube.ByName[v1alpha1.LiStatefulSet](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.Sets))
 	if err != nil {
 		return false, err
 	}
-	if len(in.Resting) > 0 && plan.Basis(sets) != plan.Basis(in.Sets) {
+	if len(in.Idle) > 0 && plan.Basis(sets) != plan.Basis(in.Sets) {
 		return false, errReadAll
 	}
 	same := kube.Same(in.Sets, sets)
 	in.Sets = sets
 	blocks, err := c.confirmBlocks(ctx, in)
 	switch {
-	case err != nil, c.podsProven(in, app):
+	case err != nil, c.podCacheIsFresh(in, app):
 		app.touched = time.Time{}
 		return same && blocks, err
-	case len(in.Resting) > 0:
+	case len(in.Idle) > 0:
 		return false, c.sendEcho(ctx, in, grants, app)
 	}
 	pods, err := c.confirmPods(ctx, in)
@@ -81,8 +81,8 @@ func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, e
 	return kube.Same(unsure, live), err
 }
 
-// podsProven says whether the cached Pods are new enough. That takes no request while the operator's own writes of Pods come back through the cache.
-func (c *Controller) podsProven(in *plan.Input, app *application) bool {
+// podCacheIsFresh says whether the cached Pods are new enough. That takes no request while the operator's own writes of Pods come back through the cache.
+func (c *Controller) podCacheIsFresh(in *plan.Input, app *application) bool {
 	allowed := lag(*in)
 	return in.Size() == 0 || allowed > 0 && (onlyAdds(in) || c.deps.Marks.Prove(app.newestPod, c.deps.Clock.Now().Add(-allowed)))
 }

@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/test/wrap"
 )
 
-// approvedFleet has been looked at once, and holds an approval for db-2.
+// approvedFleet has been reconciled once, and holds an approval for db-2.
 func approvedFleet(t *testing.T, pods int32) *bench {
 	t.Helper()
 	b := newBench(t)
@@ -46,41 +46,43 @@ func (b *bench) pass(d time.Duration) {
 	b.c.deps.Clock.(*clocktesting.FakePassiveClock).SetTime(b.c.deps.Clock.Now().Add(d))
 }
 
-func TestNothingIsGrantedOnACacheThatHidesALostPod(t *testing.T) {
-	for name, c := range map[string]struct {
-		pods          int32
-		before, after func(*bench)
-	}{
-		"few pods, whatever was written":        {fewPods, (*bench).writesPod, func(*bench) {}},
-		"many, nothing written":                 {fewPods + 1, func(*bench) {}, func(*bench) {}},
-		"many, the write is not in the cache":   {fewPods + 1, func(*bench) {}, (*bench).writesPod},
-		"many, the write in the cache is older": {fewPods + 1, (*bench).writesPod, func(b *bench) { b.pass((fewPods + 2) * lagForPod) }},
-	} {
-		b := approvedFleet(t, c.pods)
-		c.before(b)
+func TestConfirm(t *testing.T) {
+	t.Run("cache hides a lost pod", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			pods          int32
+			before, after func(*bench)
+		}{
+			"few pods, whatever was written":        {fewPods, (*bench).writesPod, func(*bench) {}},
+			"many, nothing written":                 {fewPods + 1, func(*bench) {}, func(*bench) {}},
+			"many, the write is not in the cache":   {fewPods + 1, func(*bench) {}, (*bench).writesPod},
+			"many, the write in the cache is older": {fewPods + 1, (*bench).writesPod, func(b *bench) { b.pass((fewPods + 2) * lagPerPod) }},
+		} {
+			b := approvedFleet(t, c.pods)
+			c.before(b)
+			b.freeze()
+			b.ready("db-0", false)
+			c.after(b)
+			b.reconcile()
+			require.Nil(t, b.statefulPodNamed("db-2").Spec.Grant, name)
+		}
+	})
+
+	t.Run("cache hides a pause", func(t *testing.T) {
+		b := approvedFleet(t, 3)
 		b.freeze()
-		b.ready("db-0", false)
-		c.after(b)
+		set := &v1alpha1.LiStatefulSet{}
+		require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "db"}, set))
+		set.Spec.Paused = v1alpha1.PausedAll
+		require.NoError(t, b.Update(t.Context(), set))
 		b.reconcile()
-		require.Nil(t, b.statefulPodNamed("db-2").Spec.Grant, name)
-	}
-}
+		require.Nil(t, b.statefulPodNamed("db-2").Spec.Grant)
+	})
 
-func TestNothingIsGrantedOnACacheThatHidesAPause(t *testing.T) {
-	b := approvedFleet(t, 3)
-	b.freeze()
-	set := &v1alpha1.LiStatefulSet{}
-	require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "db"}, set))
-	set.Spec.Paused = v1alpha1.PausedAll
-	require.NoError(t, b.Update(t.Context(), set))
-	b.reconcile()
-	require.Nil(t, b.statefulPodNamed("db-2").Spec.Grant)
-}
-
-func TestAnOwnWriteInTheCacheSparesTheListOfManyPods(t *testing.T) {
-	b := approvedFleet(t, fewPods+1)
-	b.writesPod()
-	b.c.deps.Live = &reader{Reader: b.Client, meanwhile: func() { require.Fail(t, "a live list") }}
-	b.reconcile()
-	require.NotNil(t, b.statefulPodNamed("db-2").Spec.Grant)
+	t.Run("own write saves the live list", func(t *testing.T) {
+		b := approvedFleet(t, fewPods+1)
+		b.writesPod()
+		b.c.deps.Live = &reader{Reader: b.Client, meanwhile: func() { require.Fail(t, "a live list") }}
+		b.reconcile()
+		require.NotNil(t, b.statefulPodNamed("db-2").Spec.Grant)
+	})
 }

@@ -39,12 +39,12 @@ import (
 const (
 	// statusInterval is the least time between two writes of one Operation's status that are not urgent.
 	statusInterval = time.Second
-	// conflictRetry is when to look again after somebody else wrote first.
+	// conflictRetry is when to reconcile again after somebody else wrote first.
 	conflictRetry = 20 * time.Millisecond
-	// putOffRetry is when to look again at what a live read did not agree to.
-	putOffRetry = 100 * time.Millisecond
-	// coalesceFor gathers the changes of pods, of which one step causes several.
-	coalesceFor = 20 * time.Millisecond
+	// postponedRetry is when to retry a write that a live read did not confirm.
+	postponedRetry = 100 * time.Millisecond
+	// coalesceDelay gathers the changes of pods, of which one step causes several.
+	coalesceDelay = 20 * time.Millisecond
 	// always is longer than any approval lasts.
 	always = 365 * 24 * time.Hour
 	// workers serve different applications.
@@ -68,24 +68,24 @@ type Controller struct {
 
 // application is what the controller remembers about one application. Losing it costs only time.
 type application struct {
-	// looks is held while the application is read. It guards live, gone and count.
-	looks sync.Mutex
+	// readMu is held while the application is read. It protects live, gone and count.
+	readMu sync.Mutex
 	// live: it was read live once in this leadership term.
 	live  bool
-	count count
+	count capCount
 	// gone are Operations that live reads proved gone. Never changed, but replaced.
 	gone map[string]bool
-	// beganHere: this leadership term has seen it without StatefulPods, so no earlier leader holds an approval about
-	// those of today.
-	beganHere bool
+	// createdInTerm: this leadership term has seen the application without StatefulPods, so no earlier leader holds an approval for the
+	// present ones.
+	createdInTerm bool
 
-	// blocks are those at rest. newestPod is how far the watch of Pods was when the last look began.
+	// blocks are the idle blocks. newestPod is how far the watch of Pods was when the last reconcile began.
 	blocks    kube.Blocks[*plan.Block]
 	newestPod uint64
 	// lifted has, by set, an event that is still to be emitted: see plan.Lifted.
 	lifted map[string]string
-	// takesOmitted: the ACM's last answer said so.
-	takesOmitted bool
+	// acceptsOmitted: the ACM's last answer said so.
+	acceptsOmitted bool
 	// touched is when a Pod was written to whose echo is awaited; zero when none is.
 	touched time.Time
 
@@ -94,15 +94,15 @@ type application struct {
 	lastDecisions map[plan.Ref]plan.LastDecision
 	// policyStatus as last heard in this leadership term; nil before.
 	policyStatus *question.PolicyStatus
-	// swept: no placeholder of an earlier release is left.
-	swept bool
-	// dryRuns by Revision, for the targets of open deployments.
+	// placeholdersDeleted: no placeholder of an earlier release is left.
+	placeholdersDeleted bool
+	// dryRuns by Revision, for the targets of open updates.
 	dryRuns map[string]dryRun
-	// templates by revision, for open deployments. Never changed, but replaced.
+	// templates by revision, for open updates. Never changed, but replaced.
 	templates map[string]plan.Template
 }
 
-// New makes the controller. Answers that take longer than timeout are dropped.
+// New creates the controller. Answers that take longer than timeout are dropped.
 func New(deps kube.Deps, asker Asker, timeout time.Duration) *Controller {
 	return &Controller{
 		deps: deps, asker: asker, timeout: timeout, pods: kube.NewPods(deps.Writer), statefulPods: kube.NewStatefulPods(deps.Writer),
@@ -114,14 +114,14 @@ func New(deps kube.Deps, asker Asker, timeout time.Duration) *Controller {
 // Reconcile brings one application, named by the request, one step on.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	app := c.application(req.NamespacedName)
-	approved := c.listen(req.NamespacedName, app)
+	approved := c.receiveAnswer(req.NamespacedName, app)
 	if left := app.pace.left(c.deps.Clock.Now(), app.requestState.Asked.SentAt); left > 0 && !approved {
 		return reconcile.Result{RequeueAfter: left}, nil
 	}
-	app.pace.look()
+	app.pace.resetCounts()
 	in, p, err := c.decide(ctx, req.NamespacedName, app)
 	if errors.Is(err, errAwaitEcho) || errors.Is(err, errPolicyChanged) {
-		return reconcile.Result{RequeueAfter: putOffRetry}, nil
+		return reconcile.Result{RequeueAfter: postponedRetry}, nil
 	}
 	if err != nil {
 		return reconcile.Result{}, err
@@ -131,24 +131,24 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return reconcile.Result{}, nil
 	}
 	if len(p.Forced) > 0 {
-		app.requestState.Outstanding = false // who answers without knowing of a forced step may approve what does not go with it
+		app.requestState.Outstanding = false // an answer that does not know of a forced step may approve a conflicting one
 	}
-	app.counted(in, p)
+	app.storeCapCount(in, p)
 	again, wait, err := c.apply(ctx, in, p)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	app.pace.rest(c.deps.Clock.Now(), in, p)
+	app.pace.startDelay(c.deps.Clock.Now(), in, p)
 	if left := app.pace.left(c.deps.Clock.Now(), app.requestState.Asked.SentAt); left > 0 && c.recorded(p.Grants) {
-		return reconcile.Result{RequeueAfter: left}, nil // the next look tells of these steps, or of their end
+		return reconcile.Result{RequeueAfter: left}, nil // the next reconcile tells of these steps, or of their end
 	}
 	if again {
-		if in, p, err = c.look(ctx, req.NamespacedName, app); errors.Is(err, errPolicyChanged) {
-			return reconcile.Result{RequeueAfter: putOffRetry}, nil
+		if in, p, err = c.observeAndPlan(ctx, req.NamespacedName, app); errors.Is(err, errPolicyChanged) {
+			return reconcile.Result{RequeueAfter: postponedRetry}, nil
 		} else if err != nil {
 			return reconcile.Result{}, err
 		}
-		app.pace.rest(c.deps.Clock.Now(), in, p)
+		app.pace.startDelay(c.deps.Clock.Now(), in, p)
 		if pending(p) {
 			wait = kube.Sooner(wait, conflictRetry)
 		}
@@ -157,10 +157,10 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: kube.Sooner(wait, next)}, err
 }
 
-// report asks the ACM, and tells people and pods what a look has found. It returns when to look again.
+// report sends the request to the ACM, and publishes statuses and preconditions. It returns when to reconcile again.
 func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan, app *application) (time.Duration, error) {
-	// The ACM thinks while the statuses are written.
-	wait := c.ask(in.Application, app, p)
+	// The ACM decides while the statuses are written.
+	wait := c.requestDecisions(in.Application, app, p)
 	retry, err := c.writeStatuses(ctx, p)
 	if err != nil {
 		return 0, err
@@ -181,10 +181,10 @@ func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan, app
 	return kube.Sooner(kube.Sooner(wait, told), shown), err
 }
 
-// decide looks, and confirms the look before anything is granted: a pod that a lagging cache still shows as available would be
-// a hole in the hard cap.
+// decide plans, and confirms the plan's input before anything is granted. Otherwise a pod that a lagging cache still shows as
+// available would let the plan exceed the hard cap.
 func (c *Controller) decide(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
-	in, p, err := c.look(ctx, name, app)
+	in, p, err := c.observeAndPlan(ctx, name, app)
 	if err != nil || len(p.Grants) == 0 {
 		return in, p, err
 	}
@@ -203,11 +203,11 @@ func (c *Controller) decide(ctx context.Context, name types.NamespacedName, app 
 	return in, p, nil
 }
 
-// look observes and plans.
-func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
-	app.looks.Lock()
-	in, look, err := c.observe(ctx, name, app)
-	app.looks.Unlock()
+// observeAndPlan reads the application and plans for it.
+func (c *Controller) observeAndPlan(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
+	app.readMu.Lock()
+	in, selection, err := c.observe(ctx, name, app)
+	app.readMu.Unlock()
 	if err != nil {
 		return in, plan.Plan{}, err
 	}
@@ -217,34 +217,34 @@ func (c *Controller) look(ctx context.Context, name types.NamespacedName, app *a
 	if err := c.recordPolicyChanges(ctx, in); err != nil {
 		return in, plan.Plan{}, err
 	}
-	c.tellLifted(in, app)
-	if err := c.tryOut(ctx, &in, app); err != nil {
+	c.emitLifted(in, app)
+	if err := c.dryRunRevisions(ctx, &in, app); err != nil {
 		return in, plan.Plan{}, err
 	}
 	if err := c.readTemplates(ctx, &in, app); err != nil {
 		return in, plan.Plan{}, err
 	}
-	if !app.swept {
+	if !app.placeholdersDeleted {
 		if err := c.deletePlaceholders(ctx, name); err != nil {
 			return in, plan.Plan{}, err
 		}
-		app.swept = true
+		app.placeholdersDeleted = true
 	}
 	in.LastDecisions, in.PolicyStatus = app.lastDecisions, app.policyStatus
 	in.ExclusiveFor = in.Age + c.deps.Session.Inherited
-	if app.beganHere = app.beganHere || in.Size() == 0; app.beganHere {
+	if app.createdInTerm = app.createdInTerm || in.Size() == 0; app.createdInTerm {
 		in.ExclusiveFor += always
 	}
 	p := plan.Make(in)
-	app.lastDecisions, app.newestPod = p.LastDecisions, look.NewestPod
-	if !app.takesOmitted && (p.Open || app.requestState.Wanted || app.requestState.Number > 0) { // the next question has to be whole
-		p.Resting = nil
+	app.lastDecisions, app.newestPod = p.LastDecisions, selection.NewestPod
+	if !app.acceptsOmitted && (p.Open || app.requestState.Wanted || app.requestState.Number > 0) { // the next request must cover all blocks
+		p.Idle = nil
 	}
-	app.blocks.Keep(look, p.Resting)
+	app.blocks.Keep(selection, p.Idle)
 	return in, p, nil
 }
 
-// pending says whether a second look found more to write.
+// pending says whether a second plan found more to write.
 func pending(p plan.Plan) bool { return len(p.Returns)+len(p.Removals)+len(p.Grants) > 0 }
 
 func (c *Controller) application(name types.NamespacedName) *application {
@@ -267,9 +267,9 @@ func (c *Controller) forget(name types.NamespacedName, p plan.Plan) {
 		c.deps.Approvals.Forget(h.Decision)
 	}
 	app := c.application(name)
-	app.looks.Lock()
+	app.readMu.Lock()
 	app.gone = map[string]bool{}
-	app.looks.Unlock()
+	app.readMu.Unlock()
 	app.lastDecisions, app.policyStatus = map[plan.Ref]plan.LastDecision{}, nil
 	app.requestState = plan.RequestState{Number: app.requestState.Number}
 }
@@ -316,7 +316,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 			q.Add(reconcile.Request{NamespacedName: e.Object})
 		},
 	}
-	counted := builder.WithPredicates(c.counting())
+	counted := builder.WithPredicates(c.countChanges())
 	b := builder.ControllerManagedBy(mgr)
 	if c.deps.Actions {
 		b = b.Watches(&v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.applicationsOfPolicy))
@@ -330,7 +330,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&v1alpha1.PodIndex{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.StatefulPod{}, kube.Coalesce(0, c.Requests), counted).
-		Watches(&corev1.Pod{}, kube.Coalesce(coalesceFor, c.Requests), counted).
+		Watches(&corev1.Pod{}, kube.Coalesce(coalesceDelay, c.Requests), counted).
 		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.underPDB), builder.WithPredicates(allowsMore)).
 		WatchesRawSource(source.Channel(c.asker.Changed(), announced)).
 		Complete(c)

@@ -14,8 +14,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// counting lets every event pass, and counts those that shorten an application's rest.
-func (c *Controller) counting() predicate.Predicate {
+// countChanges lets every event pass, and counts those that shorten the delay between an application's reconciles.
+func (c *Controller) countChanges() predicate.Predicate {
 	return predicate.Funcs{
 		CreateFunc: func(e event.CreateEvent) bool { c.changed(nil, e.Object); return true },
 		UpdateFunc: func(e event.UpdateEvent) bool { c.changed(e.ObjectOld, e.ObjectNew); return true },
@@ -29,7 +29,7 @@ func (c *Controller) changed(before, now client.Object) {
 	for _, r := range Requests(o) {
 		app := c.application(r.NamespacedName)
 		if before != nil && now != nil && before.GetResourceVersion() == now.GetResourceVersion() {
-			app.blocks.WakeAll() // a watch that begins anew tells of all objects, in any order
+			app.blocks.WakeAll() // a watch that begins again tells of all objects, in any order
 		}
 		p := &app.pace
 		switch o.(type) {
@@ -39,11 +39,11 @@ func (c *Controller) changed(before, now client.Object) {
 			}
 		case *corev1.Pod:
 			if ready(before) && (!ready(now) || now.GetUID() != before.GetUID()) && !c.mayGoDown(before) {
-				p.surprises.Add(1)
+				p.unplanned.Add(1)
 			}
 		default:
 			if before == nil || now == nil || before.GetGeneration() != now.GetGeneration() {
-				p.surprises.Add(1)
+				p.unplanned.Add(1)
 			}
 		}
 	}

@@ -26,8 +26,8 @@ import (
 const (
 	// dryRunLimit is for one dry run: longer than the API server waits for most webhooks.
 	dryRunLimit = 10 * time.Second
-	// dryRunHolds is how long a Revision that was taken is not tried out again.
-	dryRunHolds = 10 * time.Minute
+	// dryRunTTL is how long a successful dry run of a Revision is reused.
+	dryRunTTL = 10 * time.Minute
 	// firstDryRunRetry and lastDryRunRetry bound the pause after a refusal.
 	firstDryRunRetry = time.Second
 	lastDryRunRetry  = time.Minute
@@ -39,9 +39,9 @@ type dryRun struct {
 	wait time.Duration
 }
 
-// tryOut asks the API server about a Pod of each Revision for which pods are to be replaced. Found out later, it would be after the
-// first of them was taken down. The answer may take seconds, so it comes before the look is confirmed.
-func (c *Controller) tryOut(ctx context.Context, in *plan.Input, app *application) error {
+// dryRunRevisions creates, in a dry run, a Pod of each Revision for which pods are to be replaced. Otherwise a refusal would show only
+// after the first pod was taken down. A dry run may take seconds, so it comes before the input is confirmed.
+func (c *Controller) dryRunRevisions(ctx context.Context, in *plan.Input, app *application) error {
 	wanted := plan.Successors(*in)
 	maps.DeleteFunc(app.dryRuns, func(revision string, _ dryRun) bool { return wanted[revision] == nil })
 	in.Refused = map[string]statefulpod.Refusal{}
@@ -64,14 +64,14 @@ func (c *Controller) tryOut(ctx context.Context, in *plan.Input, app *applicatio
 
 func (t dryRun) next(text string, now time.Time) dryRun {
 	if text == "" {
-		return dryRun{Refusal: statefulpod.Refusal{Until: now.Add(dryRunHolds)}}
+		return dryRun{Refusal: statefulpod.Refusal{Until: now.Add(dryRunTTL)}}
 	}
 	wait := min(max(firstDryRunRetry, 2*t.wait), lastDryRunRetry)
 	return dryRun{statefulpod.Refusal{Text: text, Until: now.Add(wait)}, wait}
 }
 
-// refusal says why the API server would not take the StatefulPod's Pod; empty when it would, and when only the Pod that
-// is there stands against it.
+// refusal says why the API server would reject the StatefulPod's Pod. It is empty if the Pod would be accepted, or if only the
+// existing Pod is in the way.
 func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, pods []corev1.Pod) (string, error) {
 	revision, err := c.revisionOf(ctx, types.NamespacedName{Namespace: spod.Namespace, Name: spod.Spec.Revision})
 	if apierrors.IsNotFound(err) {
@@ -90,7 +90,7 @@ func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, po
 	defer cancel()
 	err = kube.Create(ctx, c.deps.Writer, pod, fields, client.DryRunAll)
 	switch {
-	case err == nil, apierrors.IsAlreadyExists(err): // whoever admits Pods is asked before the name is looked up
+	case err == nil, apierrors.IsAlreadyExists(err): // admission runs before the name is checked
 	case kube.IsOverQuota(err): // the old Pod gives its share back
 	case apierrors.IsBadRequest(err) && strings.Contains(err.Error(), "does not support dry run"): // a webhook cannot be asked
 	default:

@@ -33,103 +33,105 @@ func (b *bench) rollout() plan.Input {
 	return plan.Input{Operations: []v1alpha1.Operation{op}, StatefulPods: []v1alpha1.StatefulPod{*b.stored()}, Now: noon}
 }
 
-func TestWhatKeepsAPodFromBeingTakenDownForItsSuccessor(t *testing.T) {
-	forbidden := func(text string) error {
-		return apierrors.NewForbidden(schema.GroupResource{Resource: "pods"}, "db-0", errors.New(text))
-	}
-	for name, c := range map[string]struct {
-		says error
-		want string
-	}{
-		"nothing":                             {nil, ""},
-		"a policy":                            {forbidden("violates PodSecurity"), `pods "db-0" is forbidden: violates PodSecurity`},
-		"a webhook that does not answer":      {apierrors.NewInternalError(errors.New("failed calling webhook")), "Internal error occurred: failed calling webhook"},
-		"no quota: the old Pod has its share": {forbidden("exceeded quota: small"), ""},
-		"a webhook that cannot be asked":      {apierrors.NewBadRequest(`admission webhook "x" does not support dry run`), ""},
-	} {
+func TestDryRun(t *testing.T) {
+	t.Run("refusals that hold a pod", func(t *testing.T) {
+		forbidden := func(text string) error {
+			return apierrors.NewForbidden(schema.GroupResource{Resource: "pods"}, "db-0", errors.New(text))
+		}
+		for name, c := range map[string]struct {
+			says error
+			want string
+		}{
+			"nothing":                             {nil, ""},
+			"a policy":                            {forbidden("violates PodSecurity"), `pods "db-0" is forbidden: violates PodSecurity`},
+			"a webhook that does not answer":      {apierrors.NewInternalError(errors.New("failed calling webhook")), "Internal error occurred: failed calling webhook"},
+			"no quota: the old Pod has its share": {forbidden("exceeded quota: small"), ""},
+			"a webhook that cannot be asked":      {apierrors.NewBadRequest(`admission webhook "x" does not support dry run`), ""},
+		} {
+			b := newBench(t)
+			in := b.rollout()
+			b.server.Hooks.Policy = func(o client.Object) error {
+				require.Equal(t, "r3", o.GetLabels()[v1alpha1.LabelRevision])
+				return c.says
+			}
+			require.NoError(t, b.c.dryRunRevisions(t.Context(), &in, b.c.application(app)), name)
+			require.Equal(t, c.want, in.Refused["r3"].Text, name)
+		}
+	})
+
+	t.Run("result is reused", func(t *testing.T) {
 		b := newBench(t)
 		in := b.rollout()
-		b.server.Hooks.Policy = func(o client.Object) error {
-			require.Equal(t, "r3", o.GetLabels()[v1alpha1.LabelRevision])
-			return c.says
+		tries, says := 0, errors.New("no")
+		b.server.Hooks.Policy = func(client.Object) error { tries++; return says }
+		after := func(d time.Duration) int {
+			in.Now = in.Now.Add(d)
+			tries = 0
+			require.NoError(t, b.c.dryRunRevisions(t.Context(), &in, b.c.application(app)))
+			return tries
 		}
-		require.NoError(t, b.c.tryOut(t.Context(), &in, b.c.application(app)), name)
-		require.Equal(t, c.want, in.Refused["r3"].Text, name)
-	}
-}
-
-func TestASuccessorIsTriedOutSeldom(t *testing.T) {
-	b := newBench(t)
-	in := b.rollout()
-	tries, says := 0, errors.New("no")
-	b.server.Hooks.Policy = func(client.Object) error { tries++; return says }
-	after := func(d time.Duration) int {
-		in.Now = in.Now.Add(d)
-		tries = 0
-		require.NoError(t, b.c.tryOut(t.Context(), &in, b.c.application(app)))
-		return tries
-	}
-	require.Equal(t, 1, after(0))
-	require.Zero(t, after(time.Second-1))
-	require.Equal(t, 1, after(1))
-	require.Zero(t, after(time.Second), "the pause grows")
-	require.Equal(t, 1, after(time.Second))
-	for range 10 {
+		require.Equal(t, 1, after(0))
+		require.Zero(t, after(time.Second-1))
+		require.Equal(t, 1, after(1))
+		require.Zero(t, after(time.Second), "the pause grows")
+		require.Equal(t, 1, after(time.Second))
+		for range 10 {
+			after(time.Minute)
+		}
+		require.Equal(t, 1, after(time.Minute), "up to a minute")
+		says = nil
 		after(time.Minute)
-	}
-	require.Equal(t, 1, after(time.Minute), "up to a minute")
-	says = nil
-	after(time.Minute)
-	require.Empty(t, in.Refused)
-	require.Zero(t, after(9*time.Minute), "one that was taken is believed for a while")
-	require.Equal(t, 1, after(time.Minute))
-	in.Operations = nil
-	after(0)
-	require.Empty(t, b.c.application(app).dryRuns)
-}
+		require.Empty(t, in.Refused)
+		require.Zero(t, after(9*time.Minute), "one that was taken is believed for a while")
+		require.Equal(t, 1, after(time.Minute))
+		in.Operations = nil
+		after(0)
+		require.Empty(t, b.c.application(app).dryRuns)
+	})
 
-// A webhook that hangs takes ten seconds. Pods that were read live before that are no ground for a grant after it.
-func TestNothingIsGrantedOnPodsFromBeforeADryRun(t *testing.T) {
-	b := newBench(t)
-	b.fleet(3)
-	b.c.deps.Approvals.Forget("d1")
-	other := &v1alpha1.Operation{}
-	require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "op"}, other))
-	other.Name, other.UID, other.ResourceVersion, other.Spec.Target.Revision = "other", "", "", "r4"
-	other.Spec.Instances = other.Spec.Instances[1:2]
-	require.NoError(t, b.Create(t.Context(), other))
-	block := &v1alpha1.PodIndex{}
-	require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "db-0"}, block))
-	block.Spec.Indices[1].Revision = "r4"
-	require.NoError(t, b.Update(t.Context(), block))
-	r4 := &v1alpha1.Revision{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "r4"}, Spec: v1alpha1.RevisionSpec{Template: wrap.Template("db:4")}}
-	require.NoError(t, b.Create(t.Context(), r4))
+	// A webhook that hangs takes ten seconds. Pods that were read live before that are no ground for a grant after it.
+	t.Run("pods are read again afterwards", func(t *testing.T) {
+		b := newBench(t)
+		b.fleet(3)
+		b.c.deps.Approvals.Forget("d1")
+		other := &v1alpha1.Operation{}
+		require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "op"}, other))
+		other.Name, other.UID, other.ResourceVersion, other.Spec.Target.Revision = "other", "", "", "r4"
+		other.Spec.Instances = other.Spec.Instances[1:2]
+		require.NoError(t, b.Create(t.Context(), other))
+		block := &v1alpha1.PodIndex{}
+		require.NoError(t, b.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "db-0"}, block))
+		block.Spec.Indices[1].Revision = "r4"
+		require.NoError(t, b.Update(t.Context(), block))
+		r4 := &v1alpha1.Revision{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "r4"}, Spec: v1alpha1.RevisionSpec{Template: wrap.Template("db:4")}}
+		require.NoError(t, b.Create(t.Context(), r4))
 
-	clock, tries, up := b.c.deps.Clock.(*clocktesting.FakePassiveClock), 0, true
-	b.server.Hooks.Policy = func(o client.Object) error {
-		if o.GetLabels()[v1alpha1.LabelRevision] != "r4" {
+		clock, tries, up := b.c.deps.Clock.(*clocktesting.FakePassiveClock), 0, true
+		b.server.Hooks.Policy = func(o client.Object) error {
+			if o.GetLabels()[v1alpha1.LabelRevision] != "r4" {
+				return nil
+			}
+			clock.SetTime(clock.Now().Add(dryRunLimit))
+			if tries++; tries == 3 {
+				b.ready("db-0", false)
+				up = false
+			}
+			return errors.New("failed calling webhook")
+		}
+		b.reconcile()
+		require.Equal(t, 1, tries)
+		a := b.approvalOf("db-2")
+		a.Deadline = noon.Add(time.Hour)
+		b.c.deps.Approvals.Receive(a)
+		granted := false
+		b.server.Hooks.Stored = func(w apiserver.Write) error {
+			if w.Kind == "StatefulPod" {
+				require.True(t, up, "one is down already")
+				granted = true
+			}
 			return nil
 		}
-		clock.SetTime(clock.Now().Add(dryRunLimit))
-		if tries++; tries == 3 {
-			b.ready("db-0", false)
-			up = false
-		}
-		return errors.New("failed calling webhook")
-	}
-	b.reconcile()
-	require.Equal(t, 1, tries)
-	a := b.approvalOf("db-2")
-	a.Deadline = noon.Add(time.Hour)
-	b.c.deps.Approvals.Receive(a)
-	granted := false
-	b.server.Hooks.Stored = func(w apiserver.Write) error {
-		if w.Kind == "StatefulPod" {
-			require.True(t, up, "one is down already")
-			granted = true
-		}
-		return nil
-	}
-	b.reconcile()
-	require.True(t, granted)
+		b.reconcile()
+		require.True(t, granted)
+	})
 }

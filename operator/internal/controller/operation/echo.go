@@ -14,15 +14,15 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
 
-// The two ways on for a look that left blocks out and cannot be confirmed.
+// The two ways to continue when a reconcile has skipped idle blocks and its input cannot be confirmed.
 var (
 	errAwaitEcho = errors.New("a write is on its way to the cache")
 	errReadAll   = errors.New("the whole application has to be read")
 )
 
-// sendEcho gets a mark for a look that left blocks out. A live list would cost as much as the application is large. So
-// it writes to a Pod that is about to go, and waits until the watch tells of that write. The list is the last resort.
-// It returns errAwaitEcho or errReadAll.
+// sendEcho proves that the cache is fresh, for a reconcile that skipped idle blocks. The cost of a live list grows with the
+// application. So sendEcho writes to a Pod that is about to go, and waits until the watch reports that write. The list is the last
+// resort. It returns errAwaitEcho or errReadAll.
 func (c *Controller) sendEcho(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) error {
 	now, touched := c.deps.Clock.Now(), app.touched
 	app.touched = time.Time{}

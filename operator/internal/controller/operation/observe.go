@@ -19,30 +19,30 @@ import (
 
 // observe reads an application from the cache, including this process's own writes. The first read of a leadership term is live,
 // since the cache may lack the last leader's writes. What it lacks is remembered, so that later reads do not go back in time.
-func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Look[*plan.Block], error) {
-	cached, look, err := c.read(ctx, name, app)
+func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Selection[*plan.Block], error) {
+	cached, selection, err := c.read(ctx, name, app)
 	in := cached
 	if err == nil && !app.live {
 		err = c.readLive(ctx, &in)
 	}
 	if err == nil {
-		err = c.readMore(ctx, &in, look)
+		err = c.readMore(ctx, &in, selection)
 	}
 	if err != nil {
-		return in, look, err
+		return in, selection, err
 	}
 	belongs := func(application string, o client.Object) bool {
-		return application == name.Name && o.GetNamespace() == name.Namespace && look.Reads(o)
+		return application == name.Name && o.GetNamespace() == name.Namespace && selection.Reads(o)
 	}
 	in.StatefulPods, err = kube.WithOwn(ctx, c.deps.Live, c.deps.StatefulPods, in.StatefulPods,
 		func(s *v1alpha1.StatefulPod) bool { return belongs(s.Spec.Application, s) })
 	if err != nil {
-		return in, look, err
+		return in, selection, err
 	}
 	in.Operations, err = kube.WithOwn(ctx, c.deps.Live, c.operationsWritten, in.Operations,
 		func(o *v1alpha1.Operation) bool { return belongs(o.Spec.Application, o) })
 	if err != nil {
-		return in, look, err
+		return in, selection, err
 	}
 	if !app.live { // after WithOwn, which forgets what it is shown
 		noteNewer(c.deps.StatefulPods, in.StatefulPods, cached.StatefulPods)
@@ -50,9 +50,9 @@ func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app
 		app.live = true
 	}
 	if err := c.proveAbsent(ctx, &in); err != nil {
-		return in, look, err
+		return in, selection, err
 	}
-	return in, look, c.proveGone(ctx, &in, app)
+	return in, selection, c.proveGone(ctx, &in, app)
 }
 
 // noteNewer remembers what a live read has and the cache has not.
@@ -65,21 +65,21 @@ func noteNewer[T any, P kube.Object[T]](w *kube.Written[P], live, cached []T) {
 	}
 }
 
-// read lists an application from the cache, without the blocks at rest.
-func (c *Controller) read(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Look[*plan.Block], error) {
+// read lists an application from the cache, without the idle blocks.
+func (c *Controller) read(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Selection[*plan.Block], error) {
 	in := plan.Input{
 		Application: name, Session: c.deps.Session.ID, Term: c.deps.Session.Term, Age: c.deps.Session.Age(),
 		Held: c.deps.Approvals.Of(name), Now: c.deps.Clock.Now(), Absent: map[string]bool{}, WholeUpTo: c.deps.WholeUpTo,
 	}
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: name.Namespace}
 	in.Sets = kube.SetsOf(ctx, reads, name.Name)
-	look := app.blocks.Look(plan.Basis(in.Sets))
+	selection := app.blocks.Select(plan.Basis(in.Sets))
 	if reads.Err != nil {
-		return in, look, reads.Err
+		return in, selection, reads.Err
 	}
-	in.Resting = look.Resting
-	err := list(ctx, look.Within(c.deps.Cached), 1, &in)
-	return in, look, err
+	in.Idle = selection.Idle
+	err := list(ctx, selection.Within(c.deps.Cached), 1, &in)
+	return in, selection, err
 }
 
 // readLive reads again from the API server. It has no index of an application's sets, so those are read by name.
@@ -112,9 +112,9 @@ func list(ctx context.Context, from client.Reader, parallel int, in *plan.Input)
 	return err
 }
 
-// readMore reads what only some applications need, from the cache: Revisions never change, and the age of old claims is only
-// told.
-func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Look[*plan.Block]) error {
+// readMore reads what only some applications need. The cache is enough: Revisions never change, and the age of old PVCs is only
+// reported.
+func (c *Controller) readMore(ctx context.Context, in *plan.Input, selection kube.Selection[*plan.Block]) error {
 	inPlace := slices.ContainsFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Spec.Update == v1alpha1.UpdateInPlaceIfPossible })
 	adds := slices.ContainsFunc(in.Operations, func(o v1alpha1.Operation) bool {
 		return (o.Spec.Type == v1alpha1.ScaleOut || o.Spec.Type == v1alpha1.SwapPods) && !o.Ended()
@@ -128,13 +128,13 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Loo
 		in.Revisions = revisions.Items
 	}
 	if adds {
-		claims := &corev1.PersistentVolumeClaimList{}
-		if err := look.Within(c.deps.Cached).List(ctx, claims, here, labels, kube.Shared); err != nil {
+		pvcs := &corev1.PersistentVolumeClaimList{}
+		if err := selection.Within(c.deps.Cached).List(ctx, pvcs, here, labels, kube.Shared); err != nil {
 			return fmt.Errorf("listing PVCs: %w", err)
 		}
-		in.Claims = claims.Items
+		in.PVCs = pvcs.Items
 	}
-	if c.deps.Nodes && plan.LooksAtNodes(*in) {
+	if c.deps.Nodes && plan.NeedsNodes(*in) {
 		nodes := &corev1.NodeList{}
 		if err := c.deps.Cached.List(ctx, nodes, kube.Shared); err != nil {
 			return fmt.Errorf("listing nodes: %w", err)
@@ -142,13 +142,13 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, look kube.Loo
 		in.Nodes, in.Turns = nodes.Items, c.deps.NoTurns != nil && !c.deps.NoTurns.Load()
 	}
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: in.Application.Namespace}
-	if plan.LooksAtNodes(*in) {
-		in.Budgets = kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items
+	if plan.NeedsNodes(*in) {
+		in.PDBs = kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items
 	}
 	return reads.Err
 }
 
-// proveAbsent looks live for StatefulPods that live instances are about to change or remove and that are not seen.
+// proveAbsent checks by live reads the uncached StatefulPods that live instances are about to change or remove.
 func (c *Controller) proveAbsent(ctx context.Context, in *plan.Input) error {
 	have := make(map[string]bool, len(in.StatefulPods))
 	for i := range in.StatefulPods {
@@ -179,7 +179,7 @@ func (c *Controller) proveAbsent(ctx context.Context, in *plan.Input) error {
 	return nil
 }
 
-// proveGone looks live for Operations that grants name and that are not seen. Names never come back, so once is enough.
+// proveGone checks by live reads the uncached Operations that grants name. Names never come back, so once is enough.
 func (c *Controller) proveGone(ctx context.Context, in *plan.Input, app *application) error {
 	have := make(map[string]bool, len(in.Operations))
 	for i := range in.Operations {

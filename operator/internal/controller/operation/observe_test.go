@@ -9,8 +9,8 @@ import (
 	"assent.dev/assent/test/wrap"
 )
 
-// What a live look has shown is not forgotten by it: a cache that lags behind must not bring back what was before.
-func TestALookAtTheCacheDoesNotGoBackBehindALiveOne(t *testing.T) {
+// A lagging cache must not bring back a state older than a live read has shown.
+func TestObserveKeepsLiveReads(t *testing.T) {
 	b := newBench(t)
 	s := b.stored()
 	s.Labels = map[string]string{v1alpha1.LabelApplication: "app"}
@@ -22,10 +22,10 @@ func TestALookAtTheCacheDoesNotGoBackBehindALiveOne(t *testing.T) {
 	require.NoError(t, b.Update(t.Context(), s))
 
 	a := b.c.application(app)
-	for look := range 3 {
+	for attempt := range 3 {
 		in, _, err := b.c.observe(t.Context(), app, a)
 		require.NoError(t, err)
 		require.Len(t, in.StatefulPods, 1)
-		require.Equal(t, "r3", in.StatefulPods[0].Spec.Revision, "look %d", look)
+		require.Equal(t, "r3", in.StatefulPods[0].Spec.Revision, "look %d", attempt)
 	}
 }

@@ -8,37 +8,39 @@ import (
 )
 
 const (
-	// An application rests between two looks for restForPod each index beyond the first smallApplication.
+	// The minimum delay between reconciles is delayPerPod for each index beyond the first smallApplication.
 	smallApplication = 100
-	restForPod       = 200 * time.Microsecond
-	// While its caps are full it rests fullTimes as long, and fullRest more.
-	fullTimes = 20
-	fullRest  = 200 * time.Millisecond
-	// The rest is over once one pod in lookShare has ended its step, or half of those in flight have.
-	lookShare = 20
+	delayPerPod      = 200 * time.Microsecond
+	// While the caps are full, the delay is fullDelayFactor times as long, plus fullDelay.
+	fullDelayFactor = 20
+	fullDelay       = 200 * time.Millisecond
+	// The delay ends early once one pod in progressDivisor has ended its step, or half of those in flight have.
+	progressDivisor = 20
 )
 
-// pace decides when an application is looked at. A look reads every block that does not rest. So the change of one
-// pod only moves a count, and a look comes once a share of the application has moved, or half of those in flight.
+// pace decides when an application is reconciled. A reconcile reads every block that is not idle, which is costly. So a change of one
+// pod only increments a counter. The reconcile comes once a share of the application's pods, or half of those in flight, have ended
+// their steps.
 type pace struct {
-	// The watches count ended steps since the last look began, and surprises: edits, and pods that go down without a grant.
-	ended, surprises atomic.Int64
-	// known is how many surprises there were when the last look began.
-	known int64
+	// The watches count the steps that ended since the last reconcile began, and unplanned changes: edits, and pods that go down without a
+	// grant.
+	ended, unplanned atomic.Int64
+	// unplannedAtStart is the count of unplanned changes when the last reconcile began.
+	unplannedAtStart int64
 
 	began time.Time
-	// soonest is the end of the rest after a surprise, latest without one. So many ended steps end it at once.
+	// The delay ends at soonest after an unplanned change, and else at latest. It ends at once when awaited steps have ended.
 	soonest, latest time.Time
 	awaited         int64
 }
 
-// left is what remains of the rest. It does not put off the heartbeat that follows the last question.
+// left is the remaining delay. It never postpones the heartbeat that follows the last request.
 func (p *pace) left(now, asked time.Time) time.Duration {
 	end := p.latest
 	switch {
 	case p.ended.Load() >= p.awaited:
 		return 0
-	case p.surprises.Load() != p.known:
+	case p.unplanned.Load() != p.unplannedAtStart:
 		end = p.soonest
 	}
 	if beat := asked.Add(plan.Heartbeat); beat.After(p.began) && beat.Before(end) {
@@ -47,18 +49,18 @@ func (p *pace) left(now, asked time.Time) time.Duration {
 	return max(0, end.Sub(now))
 }
 
-// look starts the counts anew.
-func (p *pace) look() {
+// resetCounts is called when a reconcile begins.
+func (p *pace) resetCounts() {
 	p.ended.Store(0)
-	p.known, p.awaited = p.surprises.Load(), 0
+	p.unplannedAtStart, p.awaited = p.unplanned.Load(), 0
 }
 
-// rest begins the rest after a look.
-func (p *pace) rest(now time.Time, in plan.Input, planned plan.Plan) {
-	p.began, p.soonest = now, now.Add(rest(in))
+// startDelay is called when a reconcile ends.
+func (p *pace) startDelay(now time.Time, in plan.Input, planned plan.Plan) {
+	p.began, p.soonest = now, now.Add(minDelay(in))
 	p.latest = p.soonest
 	if planned.Full {
-		p.latest = now.Add(min(fullRest+fullTimes*rest(in), plan.Heartbeat))
+		p.latest = now.Add(min(fullDelay+fullDelayFactor*minDelay(in), plan.Heartbeat))
 	}
 	inFlight := len(planned.Grants)
 	for kind, n := range planned.Count {
@@ -66,12 +68,12 @@ func (p *pace) rest(now time.Time, in plan.Input, planned plan.Plan) {
 			inFlight += n
 		}
 	}
-	p.awaited = int64(max(1, min(size(in)/lookShare, inFlight/2)))
+	p.awaited = int64(max(1, min(size(in)/progressDivisor, inFlight/2)))
 }
 
-// rest is the shortest time between two looks that no ended step asks for.
-func rest(in plan.Input) time.Duration {
-	return min(restForPod*time.Duration(max(0, size(in)-smallApplication)), plan.Heartbeat)
+// minDelay is the minimum time between two reconciles, unless enough steps have ended.
+func minDelay(in plan.Input) time.Duration {
+	return min(delayPerPod*time.Duration(max(0, size(in)-smallApplication)), plan.Heartbeat)
 }
 
 func size(in plan.Input) int {

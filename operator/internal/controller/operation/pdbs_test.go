@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 )
 
-func TestAPDBThatAllowsMoreWakesThoseWhoWaitForIt(t *testing.T) {
+func TestPDBWatch(t *testing.T) {
 	scheme := runtime.NewScheme()
 	require.NoError(t, corev1.AddToScheme(scheme))
 	require.NoError(t, v1alpha1.AddToScheme(scheme))

@@ -15,7 +15,7 @@ import (
 // +kubebuilder:rbac:groups="",resources=pods,verbs=list;delete
 
 // deletePlaceholders removes the Pods with which an earlier release kept room on a node. After an upgrade in the middle of a
-// drain they would keep it for ever. None of their containers ever ran.
+// drain they would keep it forever. None of their containers ever ran.
 func (c *Controller) deletePlaceholders(ctx context.Context, name types.NamespacedName) error {
 	left := &corev1.PodList{}
 	if err := c.deps.Live.List(ctx, left, client.InNamespace(name.Namespace), client.MatchingLabels{v1alpha1.LabelPlaceFor: name.Name}); err != nil {

@@ -52,8 +52,8 @@ func (c *Controller) recordPolicyChanges(ctx context.Context, in plan.Input) err
 	return nil
 }
 
-// tellLifted comes before the grant of a step that a change of the rules has freed.
-func (c *Controller) tellLifted(in plan.Input, app *application) {
+// emitLifted comes before the grant of a step that a change of the rules has freed.
+func (c *Controller) emitLifted(in plan.Input, app *application) {
 	for i := range in.Sets {
 		if note := app.lifted[in.Sets[i].Name]; note != "" {
 			event.Emit(c.deps.Events, &in.Sets[i], event.ReasonHoldLifted, note)

@@ -17,8 +17,8 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=patch
 
-// publishPreconditions tells the application, on its own Pods, what would make the steps safe that wait. It returns
-// when to look again at a Pod that changed meanwhile.
+// publishPreconditions annotates the application's Pods with what would make the waiting steps safe. It returns when to retry a Pod
+// that changed meanwhile.
 func (c *Controller) publishPreconditions(ctx context.Context, in plan.Input, p plan.Plan) (time.Duration, error) {
 	var wait time.Duration
 	for _, n := range plan.Notices(in, p.LastDecisions) {

@@ -33,38 +33,40 @@ func (b *bench) needy() (plan.Input, plan.Plan) {
 	}}}
 }
 
-func TestANeedIsPublishedOnThePodAndGoesWithTheInstance(t *testing.T) {
-	b := newBench(t)
-	in, p := b.needy()
-	wait, err := b.c.publishPreconditions(t.Context(), in, p)
-	require.NoError(t, err)
-	require.Zero(t, wait)
-	require.JSONEq(t, `[{"operation":"op","pod":"db-0","action":"leader.transfer","subject":"db-0"}]`, b.seen().Annotations[v1alpha1.AnnotationNeeds])
-	in.Pods[0] = *b.seen()
-	before := b.seen().ResourceVersion
-	_, err = b.c.publishPreconditions(t.Context(), in, p)
-	require.NoError(t, err)
-	require.Equal(t, before, b.seen().ResourceVersion, "nothing is written twice")
-	_, err = b.c.publishPreconditions(t.Context(), in, plan.Plan{})
-	require.NoError(t, err)
-	require.NotContains(t, b.seen().Annotations, v1alpha1.AnnotationNeeds)
-}
+func TestPublishPreconditions(t *testing.T) {
+	t.Run("published and removed with the instance", func(t *testing.T) {
+		b := newBench(t)
+		in, p := b.needy()
+		wait, err := b.c.publishPreconditions(t.Context(), in, p)
+		require.NoError(t, err)
+		require.Zero(t, wait)
+		require.JSONEq(t, `[{"operation":"op","pod":"db-0","action":"leader.transfer","subject":"db-0"}]`, b.seen().Annotations[v1alpha1.AnnotationNeeds])
+		in.Pods[0] = *b.seen()
+		before := b.seen().ResourceVersion
+		_, err = b.c.publishPreconditions(t.Context(), in, p)
+		require.NoError(t, err)
+		require.Equal(t, before, b.seen().ResourceVersion, "nothing is written twice")
+		_, err = b.c.publishPreconditions(t.Context(), in, plan.Plan{})
+		require.NoError(t, err)
+		require.NotContains(t, b.seen().Annotations, v1alpha1.AnnotationNeeds)
+	})
 
-func TestAPodThatChangedSinceItWasReadIsLookedAtAgain(t *testing.T) {
-	b := newBench(t)
-	in, p := b.needy()
-	changed := b.seen()
-	changed.Annotations = map[string]string{"theirs": "kept"}
-	require.NoError(t, b.Update(t.Context(), changed))
-	wait, err := b.c.publishPreconditions(t.Context(), in, p)
-	require.NoError(t, err)
-	require.Equal(t, conflictRetry, wait)
-	require.NotContains(t, b.seen().Annotations, v1alpha1.AnnotationNeeds)
-	in.Pods[0] = *b.seen()
-	_, err = b.c.publishPreconditions(t.Context(), in, p)
-	require.NoError(t, err)
-	require.Equal(t, "kept", b.seen().Annotations["theirs"], "only that one annotation is touched")
-	require.NoError(t, b.Delete(t.Context(), b.seen()))
-	_, err = b.c.publishPreconditions(t.Context(), in, plan.Plan{LastDecisions: p.LastDecisions})
-	require.NoError(t, err, "a Pod that is gone needs nothing")
+	t.Run("changed Pod is retried", func(t *testing.T) {
+		b := newBench(t)
+		in, p := b.needy()
+		changed := b.seen()
+		changed.Annotations = map[string]string{"theirs": "kept"}
+		require.NoError(t, b.Update(t.Context(), changed))
+		wait, err := b.c.publishPreconditions(t.Context(), in, p)
+		require.NoError(t, err)
+		require.Equal(t, conflictRetry, wait)
+		require.NotContains(t, b.seen().Annotations, v1alpha1.AnnotationNeeds)
+		in.Pods[0] = *b.seen()
+		_, err = b.c.publishPreconditions(t.Context(), in, p)
+		require.NoError(t, err)
+		require.Equal(t, "kept", b.seen().Annotations["theirs"], "only that one annotation is touched")
+		require.NoError(t, b.Delete(t.Context(), b.seen()))
+		_, err = b.c.publishPreconditions(t.Context(), in, plan.Plan{LastDecisions: p.LastDecisions})
+		require.NoError(t, err, "a Pod that is gone needs nothing")
+	})
 }

@@ -12,8 +12,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
 
-// writeSets stores this controller's part of the sets' status. It returns when to look again at a set that changed
-// meanwhile.
+// writeSets stores this controller's part of the sets' status. It returns when to retry a set that changed meanwhile.
 func (c *Controller) writeSets(ctx context.Context, p plan.Plan) (time.Duration, error) {
 	var wait time.Duration
 	for _, w := range p.Sets {

@@ -38,13 +38,13 @@ func (c *Controller) writeStatuses(ctx context.Context, p plan.Plan) (time.Durat
 }
 
 const (
-	// Beyond smallOperation instances, an Operation whose pods finish is written progressTimes less often.
+	// Beyond smallOperation instances, an Operation whose pods finish is written progressFactor less often.
 	smallOperation = 50
-	progressTimes  = 3
-	// One late answer changes the reason of every waiting pod. So one look writes only waitingEntries instances of Operations
-	// without progress. Each Operation counts as leastEntries at least.
-	waitingEntries = v1alpha1.BlockSize
-	leastEntries   = 16
+	progressFactor = 3
+	// One late answer changes the reason of every waiting pod. So one reconcile writes at most maxWaitingEntries instances of Operations
+	// without progress. Each Operation counts as at least minEntries.
+	maxWaitingEntries = v1alpha1.BlockSize
+	minEntries        = 16
 )
 
 // dueStatuses are those to write now, and when the next one is due.
@@ -55,13 +55,13 @@ func (c *Controller) dueStatuses(p plan.Plan) (due []*plan.StatusWrite, wait tim
 		entries := len(s.Operation.Spec.Instances)
 		moves := s.Operation.Status.Progress != s.Before.Progress && !strings.HasPrefix(s.Operation.Status.Progress, "0/")
 		if moves && entries > smallOperation {
-			entries *= progressTimes
+			entries *= progressFactor
 		}
 		switch left := c.limiter.Wait(client.ObjectKeyFromObject(s.Operation), entries); {
 		case s.Urgent, left == 0 && moves:
 			due = append(due, s)
-		case left == 0 && waiting < waitingEntries:
-			due, waiting = append(due, s), waiting+max(entries, leastEntries)
+		case left == 0 && waiting < maxWaitingEntries:
+			due, waiting = append(due, s), waiting+max(entries, minEntries)
 		default:
 			wait = kube.Sooner(wait, cmp.Or(left, statusInterval))
 		}
@@ -88,13 +88,13 @@ func (c *Controller) writeStatus(ctx context.Context, s *plan.StatusWrite) (time
 		return 0, fmt.Errorf("writing the status of Operation %s: %w", s.Operation.Name, err)
 	}
 	c.operationsWritten.Note(s.Operation)
-	c.tell(s)
+	c.emitEvents(s)
 	c.deps.Traces.Stored(s.Operation, &s.Before)
 	return 0, nil
 }
 
-// tell emits what the stored status newly says: changed verdicts and codes, and ends.
-func (c *Controller) tell(s *plan.StatusWrite) {
+// emitEvents reports what is new in the stored status: changed verdicts and codes, and steps that ended.
+func (c *Controller) emitEvents(s *plan.StatusWrite) {
 	before := map[string]v1alpha1.InstanceStatus{}
 	for _, i := range s.Before.Instances {
 		before[i.Pod] = i

@@ -32,7 +32,7 @@ func (s slowStatus) Update(ctx context.Context, o client.Object, options ...clie
 	return s.SubResourceWriter.Update(ctx, o, options...)
 }
 
-func TestAStatusUsesUpItsTurnBeforeTheAPIServerAnswers(t *testing.T) {
+func TestStatusRateLimit(t *testing.T) {
 	b := newBench(t)
 	op := &v1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "op"}}
 	require.NoError(t, b.Create(t.Context(), op))

@@ -24,7 +24,7 @@ var turnChanged = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 func (c *Controller) leaving(n *corev1.Node) (requests []reconcile.Request) {
 	operations := &v1alpha1.OperationList{}
 	if turn.Of(n) == nil || c.deps.Cached.List(context.Background(), operations, kube.AboutNode(n.Name), kube.Shared) != nil {
-		return nil // a step that waits for a turn looks again by itself
+		return nil // a step that waits for a turn is requeued anyway
 	}
 	for i := range operations.Items {
 		op := &operations.Items[i]

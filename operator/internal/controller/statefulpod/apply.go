@@ -36,7 +36,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		if err != nil {
 			return fmt.Errorf("reading the template of PVC %s: %w", claim.Name, err)
 		}
-		if err := c.count("create-claim", c.pods.CreateClaim(ctx, claim, fields)); err != nil {
+		if err := c.count("create-claim", c.pods.CreatePVC(ctx, claim, fields)); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) err
 	case plan.ResizePod:
 		return change(kube.PodResources)
 	case plan.DeleteClaims:
-		return each(c.pods.DeleteClaim)
+		return each(c.pods.DeletePVC)
 	case plan.AbandonClaimDeletion:
 		return each(func(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
 			return c.pods.Abandon(ctx, claim, p.Decision)
@@ -128,7 +128,7 @@ func (c *Controller) noting(pod *corev1.Pod, write func(context.Context) error) 
 func (c *Controller) grow(ctx context.Context, in plan.Input, claims []*corev1.PersistentVolumeClaim) error {
 	key := client.ObjectKeyFromObject(in.StatefulPod)
 	for _, claim := range claims {
-		err := c.count("grow-claim", c.pods.GrowClaim(ctx, claim))
+		err := c.count("grow-claim", c.pods.GrowPVC(ctx, claim))
 		switch {
 		case kube.IsRefused(err):
 			c.growth.note(key, fmt.Sprintf("PVC %s cannot grow to %s: %v", claim.Name, claim.Spec.Resources.Requests.Storage(), err), c.deps.Clock.Now())

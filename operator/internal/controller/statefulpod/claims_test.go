@@ -170,7 +170,7 @@ func TestAClaimDeletionOfAnEarlierTermIsMadeToFailAndTold(t *testing.T) {
 	w.restart()
 	w.rest()
 	require.Equal(t, d, w.statefulPod().Status.Impossible)
-	require.Error(t, kube.NewPods(w.Client).DeleteClaim(t.Context(), late), "the earlier session's call comes too late")
+	require.Error(t, kube.NewPods(w.Client).DeletePVC(t.Context(), late), "the earlier session's call comes too late")
 	require.Nil(t, w.claim("data-db-0").DeletionTimestamp)
 }
 

@@ -179,7 +179,7 @@ func aboutHealth(code string) bool {
 	return healthRisks[prefix] != "" || slices.Contains(shipped, prefix)
 }
 
-// needsText words a policy's preconditions.
+// needsText describes a policy's preconditions.
 func needsText(needs []v1alpha1.Need) string {
 	var parts []string
 	for _, n := range needs {

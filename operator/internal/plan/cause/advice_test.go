@@ -13,7 +13,7 @@ import (
 )
 
 // A system code without advice would be taken for a policy's, and the answer would offer an override that cannot skip it.
-func TestEverySystemCodeSaysWhatEndsIt(t *testing.T) {
+func TestAdviceCoversAllCodes(t *testing.T) {
 	for number := range acmv1.ReasonCode_name {
 		if code := acmv1.ReasonCode(number).Code(); code != "" {
 			require.NotEmpty(t, byCode[code].endsWhen, code)
@@ -21,7 +21,7 @@ func TestEverySystemCodeSaysWhatEndsIt(t *testing.T) {
 	}
 }
 
-func TestAShellReadsAQuotedWordAsItWas(t *testing.T) {
+func TestQuote(t *testing.T) {
 	for _, word := range []string{"", "db-0", "--check=a.b", "it's", `$(echo x) "y" \z`, "a b;c", "*", "~", "=x", "`echo`", "{a,b}", "#"} {
 		out, err := exec.CommandContext(t.Context(), "bash", "-c", "printf '[%s]' "+quote(word)).Output()
 		require.NoError(t, err)

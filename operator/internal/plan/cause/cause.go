@@ -1,8 +1,8 @@
 // Package cause finds what holds a set up, and the commands that end the wait. The operator writes the result into status.cause,
 // where the console and the alerts read it. The kubectl plugin calls the same code for a single pod, Operation or node.
 //
-// A policy gives every reason that applies. One dead member therefore shows as a missing majority, a spent budget and a full cap,
-// on all other pods. Such reasons are traced to the member, and are never offered for an override.
+// A policy gives every reason that applies. One dead member therefore shows as a missing majority, a failed check `budget` and a full
+// cap, on all other pods. Such reasons are traced to the member, and are never offered for an override.
 package cause
 
 import (
@@ -92,8 +92,8 @@ func (c Cause) rank() rank {
 // Compare puts the cause first that explains most.
 func Compare(a, b Cause) int { return cmp.Compare(a.rank(), b.rank()) }
 
-// graver keeps a on a tie.
-func graver(a, b Cause) Cause {
+// moreSevere returns a on a tie.
+func moreSevere(a, b Cause) Cause {
 	if Compare(b, a) < 0 {
 		return b
 	}
@@ -106,7 +106,7 @@ func (c Cause) NeedsPerson() bool { return c.advice.person }
 // EndsWhen completes the sentence "The wait ends when".
 func (c Cause) EndsWhen() string { return c.advice.endsWhen }
 
-// Pod is the pod that the cause strikes first, and Operation that of its step. Either may be empty.
+// Pod is the first pod that the cause affects, and Operation that of its step. Either may be empty.
 func (c Cause) Pod() (pod, operation string) {
 	if c.at.op != nil {
 		operation = c.at.op.Name

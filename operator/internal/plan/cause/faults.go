@@ -24,7 +24,7 @@ func (s situation) fault(p *v1alpha1.StatefulPod, pod *corev1.Pod) Cause {
 	if s.step != nil && s.step.State == v1alpha1.Holding {
 		return s.underWay()
 	}
-	if c := graver(s.faultOfNode(), s.faultOfStatus()); c.Subject != "" {
+	if c := moreSevere(s.faultOfNode(), s.faultOfStatus()); c.Subject != "" {
 		return c
 	}
 	failure, message := FailureOf(p, pod), cmp.Or(p.Status.Message, "not available")

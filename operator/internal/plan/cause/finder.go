@@ -24,7 +24,7 @@ type Step struct {
 // Finder traces the waits of one set. Its cost is linear in the set's open steps.
 type Finder struct {
 	in *Input
-	// faults has each pod that is down or in flight, by name. obstacles has them for the whole application, the gravest first.
+	// faults has each pod that is down or in flight, by name. obstacles has them for the whole application, the most severe first.
 	faults    map[string]Cause
 	obstacles []Cause
 	// blind is set while the ACM sees none of the set's members.
@@ -174,7 +174,7 @@ func obstaclesOf(sibling *Input) []Cause {
 	return []Cause{c}
 }
 
-// Own is what the pod itself says that it waits for: its step's first reason, or why it is down. It is none for a pod at rest.
+// Own is what the pod itself says that it waits for: its step's first reason, or why it is down. It is none for an idle pod.
 func (f *Finder) Own(pod string, step Step) Cause {
 	switch {
 	case step.Operation == nil, step.State.InFlight():
@@ -193,7 +193,7 @@ func (f *Finder) Root(pod string, step Step) Cause {
 	root := f.trace(step)
 	if root.rank() == rankInLine && root.Code != question.CodeNotAsked { // those before it in the line wait for something
 		for _, other := range f.samples {
-			root = graver(root, f.trace(other))
+			root = moreSevere(root, f.trace(other))
 		}
 	}
 	if root.at.step != step.InstanceStatus {
@@ -202,7 +202,7 @@ func (f *Finder) Root(pod string, step Step) Cause {
 	return root
 }
 
-// trace picks the gravest among a waiting step's own reasons, and what these follow from.
+// trace picks the most severe among a waiting step's own reasons, and what these follow from.
 func (f *Finder) trace(step Step) Cause {
 	if len(step.Reasons) == 0 {
 		return f.Own(step.Pod, step)
@@ -215,7 +215,7 @@ func (f *Finder) trace(step Step) Cause {
 		if c.advice.follows && at.unwell && (!c.advice.person || behind.rank() == rankBlind || r.Code == tooFewUp && behind.advice.down) {
 			c = behind
 		}
-		root = graver(root, c)
+		root = moreSevere(root, c)
 	}
 	return root
 }
@@ -223,7 +223,7 @@ func (f *Finder) trace(step Step) Cause {
 // tooFewUp is the library's only denial that counts who is up. It is decided again every 30 seconds.
 const tooFewUp = "quorum.scale_in"
 
-// Obstacles are the application's pods that are down or in flight, the gravest first.
+// Obstacles are the application's pods that are down or in flight, the most severe first.
 func (f *Finder) Obstacles() []Cause { return f.obstacles }
 
 // behind is what makes the application unwell, as seen from one pod. The pod's own fault counts last: its step may be the repair.
@@ -240,17 +240,17 @@ func (f *Finder) behind(pod string) Cause {
 	return Cause{}
 }
 
-// Status is status.cause. It is nil at rest and while steps only await their turn.
+// Status is status.cause. It is nil for an idle set, and while steps only await their turn.
 func (f *Finder) Status() *v1alpha1.RootCause {
 	var first Cause
 	for _, s := range f.samples {
-		first = graver(first, f.Root(s.Pod, s))
+		first = moreSevere(first, f.Root(s.Pod, s))
 	}
 	if i := slices.IndexFunc(f.obstacles, func(c Cause) bool { return c.at.Input == f.in }); i >= 0 {
-		first = graver(first, f.obstacles[i])
+		first = moreSevere(first, f.obstacles[i])
 	}
 	for _, c := range f.OfSet() {
-		first = graver(first, c)
+		first = moreSevere(first, c)
 	}
 	if first.Subject == "" || first.rank() >= rankUnderWay && !stalled(f.in.Set) {
 		return nil

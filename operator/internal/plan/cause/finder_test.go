@@ -149,48 +149,50 @@ func TestStuck(t *testing.T) {
 	}
 }
 
-func TestOnlyTheACMsAdviceNamesASecret(t *testing.T) {
-	s := situation{Input: rollout(), message: "db-0: the login is refused; the password is from key pw of Secret db; check it, said the member"}
-	require.Empty(t, correctSecret(s).Command)
-	s.Set.Status.Unseen = v1alpha1.Unseen{RefusedSecret: "db", RefusedKey: "pw"}
-	require.Contains(t, correctSecret(s).Command, "patch secret db")
+func TestWays(t *testing.T) {
+	t.Run("only the ACM names a Secret", func(t *testing.T) {
+		s := situation{Input: rollout(), message: "db-0: the login is refused; the password is from key pw of Secret db; check it, said the member"}
+		require.Empty(t, correctSecret(s).Command)
+		s.Set.Status.Unseen = v1alpha1.Unseen{RefusedSecret: "db", RefusedKey: "pw"}
+		require.Contains(t, correctSecret(s).Command, "patch secret db")
+	})
+
+	t.Run("offered Policy hides no bundle", func(t *testing.T) {
+		s := situation{Input: rollout()}
+		s.Set.Spec.Policy, s.Set.Status.Unseen.ConnectionHelps = s.Set.Name, true
+		require.Contains(t, createPolicy(s).Command, `metadata: {name: "db-login"}`)
+	})
+
+	t.Run("member that catches up is awaited", func(t *testing.T) {
+		s := New(*rollout("caught_up.lagging").with(halfDone)).Status()
+		require.Contains(t, s.EndsWhen, "by itself")
+		require.Regexp(t, "^wait; ", s.WaysOut[0].Does)
+		require.NotEmpty(t, s.WaysOut[0].Risk)
+	})
+
+	t.Run("no delete beside a fault in another set", func(t *testing.T) {
+		in := rollout().with(down(""))
+		in.Siblings = []Input{*rollout().with(frozen)}
+		first := New(*in).Obstacles()[0]
+		require.Equal(t, CodeMemberDown, first.Code)
+		require.Len(t, first.Ways(), 1)
+		require.Contains(t, first.Ways()[0].Command, "assent restart")
+	})
+
+	t.Run("final hold offers a Policy", func(t *testing.T) {
+		for own, want := range map[bool]string{true: "patch policies.assent.dev", false: "kind: Policy"} {
+			in := rollout("quorum.majority").with(halfDone)
+			in.OwnPolicy, in.Operations[0].Status.Instances[0].Reasons[0].Kind = own, v1alpha1.KindFinal
+			s := New(*in).Status()
+			require.True(t, s.Stuck)
+			require.Contains(t, s.EndsWhen, "waiting does not help")
+			require.Contains(t, s.WaysOut[0].Command, want)
+			require.Contains(t, s.WaysOut[0].Command, OutageAccepted)
+		}
+	})
 }
 
-func TestAnOfferedPolicyHidesNoBundle(t *testing.T) {
-	s := situation{Input: rollout()}
-	s.Set.Spec.Policy, s.Set.Status.Unseen.ConnectionHelps = s.Set.Name, true
-	require.Contains(t, createPolicy(s).Command, `metadata: {name: "db-login"}`)
-}
-
-func TestAMemberThatCatchesUpIsWaitedFor(t *testing.T) {
-	s := New(*rollout("caught_up.lagging").with(halfDone)).Status()
-	require.Contains(t, s.EndsWhen, "by itself")
-	require.Regexp(t, "^wait; ", s.WaysOut[0].Does)
-	require.NotEmpty(t, s.WaysOut[0].Risk)
-}
-
-func TestNoDeleteIsOfferedInOneSetBesideAFaultInAnother(t *testing.T) {
-	in := rollout().with(down(""))
-	in.Siblings = []Input{*rollout().with(frozen)}
-	first := New(*in).Obstacles()[0]
-	require.Equal(t, CodeMemberDown, first.Code)
-	require.Len(t, first.Ways(), 1)
-	require.Contains(t, first.Ways()[0].Command, "assent restart")
-}
-
-func TestAFinalHoldOffersThePolicyThatAcceptsIt(t *testing.T) {
-	for own, want := range map[bool]string{true: "patch policies.assent.dev", false: "kind: Policy"} {
-		in := rollout("quorum.majority").with(halfDone)
-		in.OwnPolicy, in.Operations[0].Status.Instances[0].Reasons[0].Kind = own, v1alpha1.KindFinal
-		s := New(*in).Status()
-		require.True(t, s.Stuck)
-		require.Contains(t, s.EndsWhen, "waiting does not help")
-		require.Contains(t, s.WaysOut[0].Command, want)
-		require.Contains(t, s.WaysOut[0].Command, OutageAccepted)
-	}
-}
-
-func TestARuleMayUseAnyCode(t *testing.T) {
+func TestPolicyCodes(t *testing.T) {
 	for code := range byCode {
 		in := rollout(code)
 		in.Operations[0].Status.Instances[0].Reasons[0].Author = v1alpha1.AuthorPolicy
@@ -202,7 +204,7 @@ func TestARuleMayUseAnyCode(t *testing.T) {
 	}
 }
 
-func TestARemovedMemberIsNamed(t *testing.T) {
+func TestRemovedMember(t *testing.T) {
 	in := rollout().with(down("CreateContainerError"))
 	in.Set.Spec.Replicas, in.Set.Status.RemovedMembers = new(int32(3)), []v1alpha1.RemovedMember{{Pod: "db-2"}}
 	told := New(*in).Status()

@@ -26,7 +26,7 @@ func (s Shell) Kubectl(namespace string, args ...string) string {
 	return s.Words(append(words, s.ClusterFlags...)...)
 }
 
-// Words reach a program as they are.
+// Words quotes arguments so that the shell passes them on unchanged.
 func (Shell) Words(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {

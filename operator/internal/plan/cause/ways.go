@@ -138,7 +138,7 @@ func editPolicy(s situation) Way {
 	return offer("correct the Policy", s.kubectl("edit", policies, s.Set.Spec.Policy), s.may("patch", policies, s.Set.Spec.Policy))
 }
 
-// correctSecret keeps the password out of every program's arguments.
+// correctSecret keeps the password out of every command's arguments.
 func correctSecret(s situation) Way {
 	from := s.Set.Status.Unseen
 	if from.RefusedSecret == "" {

@@ -15,8 +15,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
-// vetoLasts is how long a busy owner holds drains. Any status can get stuck, and then the policy decides alone.
-const vetoLasts = time.Hour
+// vetoTTL is how long a busy owner holds drains. Any status can get stuck, and then the policy decides alone.
+const vetoTTL = time.Hour
 
 func sign(path string, values ...string) v1alpha1.OwnerStatus {
 	return v1alpha1.OwnerStatus{Path: ".status." + path, Values: values}
@@ -56,7 +56,7 @@ func addVeto(in Input, g *v1alpha1.Guards) {
 	if g.BusySince = new(metav1.NewTime(in.Now.Truncate(time.Second))); in.Set != nil && in.Set.Spec.Guards.BusySince != nil {
 		g.BusySince = in.Set.Spec.Guards.BusySince
 	}
-	if in.Now.Sub(g.BusySince.Time) >= vetoLasts {
+	if in.Now.Sub(g.BusySince.Time) >= vetoTTL {
 		g.Veto = nil
 	}
 }

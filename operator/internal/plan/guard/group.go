@@ -27,8 +27,8 @@ var PolicyKind = v1alpha1.GroupVersion.WithKind("Policy")
 const (
 	// maxGroup pods form one group. Its stand-in lists their names.
 	maxGroup = 1000
-	// longestName is that of a LiStatefulSet.
-	longestName = 52
+	// maxNameLength is that of a LiStatefulSet.
+	maxNameLength = 52
 )
 
 // IsGroup says whether the set stands in for pods that a Policy selects. A nil set does not.
@@ -109,13 +109,13 @@ func applicationOf(p *v1alpha1.Policy, o metav1.Object) string {
 
 // asName makes a set's name of a label's value. Different values stay different.
 func asName(value string) string {
-	if len(value) <= longestName && len(validation.IsDNS1123Label(value)) == 0 {
+	if len(value) <= maxNameLength && len(validation.IsDNS1123Label(value)) == 0 {
 		return value
 	}
 	hash := fnv.New32a()
 	hash.Write([]byte(value))
 	name := strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(value))
-	return fmt.Sprintf("%.*s-%08x", longestName-9, name, hash.Sum32())
+	return fmt.Sprintf("%.*s-%08x", maxNameLength-9, name, hash.Sum32())
 }
 
 // group is what a workload of the kind Policy consists of.

@@ -61,7 +61,7 @@ func TestGroupOfAPod(t *testing.T) {
 		})
 	}
 	long := asName(strings.Repeat("a", 63))
-	require.Len(t, long, longestName)
+	require.Len(t, long, maxNameLength)
 	require.Empty(t, validation.IsDNS1123Label(long))
 }
 
@@ -85,7 +85,7 @@ func groupWith(t *testing.T, spec v1alpha1.PolicySpec, owners ...string) *Worklo
 	return w
 }
 
-func TestWhatOwnersTell(t *testing.T) {
+func TestOwners(t *testing.T) {
 	const one, backup = `"spec": {"instances": 1}`, `, "status": {"conditions": [{"type": "LastBackupSucceeded", "reason": "BackupStarted"}]}`
 	for name, c := range map[string]struct {
 		spec    v1alpha1.PolicySpec
@@ -115,13 +115,13 @@ func TestWhatOwnersTell(t *testing.T) {
 	}
 }
 
-func TestAStatusThatSticksHoldsForAnHour(t *testing.T) {
+func TestBusyTimeout(t *testing.T) {
 	w := groupWith(t, v1alpha1.PolicySpec{}, `"spec": {"instances": 1}, "status": {"phase": "Failing over"}`)
 	in := Input{Workload: w, Pods: w.group.pods, Now: time.Unix(1e9, 0)}
 	for _, step := range []struct {
 		after time.Duration
 		holds bool
-	}{{0, true}, {vetoLasts - time.Second, true}, {time.Second, false}, {vetoLasts, false}} {
+	}{{0, true}, {vetoTTL - time.Second, true}, {time.Second, false}, {vetoTTL, false}} {
 		in.Now = in.Now.Add(step.after)
 		in.Set = toStandIn(in, toMembers(in))
 		require.Equal(t, step.holds, in.Set.Spec.Guards.Veto != nil)

@@ -19,7 +19,7 @@ import (
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
 
-// scaledToTwo is a guarded set with a claim for each pod, whose scale-in waits.
+// scaledToTwo is a guarded set with a PVC for each pod, whose scale-in waits.
 func scaledToTwo(t *testing.T, management appsv1.PodManagementPolicyType) Input {
 	workload := func(replicas int32) *Workload {
 		return statefulSet(t, func(s *appsv1.StatefulSet) {
@@ -33,14 +33,14 @@ func scaledToTwo(t *testing.T, management appsv1.PodManagementPolicyType) Input 
 	for i := range in.Pods {
 		in.Pods[i].Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		labels := in.StatefulPods[i].DeepCopy().Labels
-		in.Claims = append(in.Claims, corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("data-db-", i), Labels: labels}})
+		in.PVCs = append(in.PVCs, corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("data-db-", i), Labels: labels}})
 	}
 	in.Workload = workload(2)
 	settle(t, &in)
 	return in
 }
 
-func TestRemake(t *testing.T) {
+func TestRecreate(t *testing.T) {
 	lose := func(i int) func(*Input) { return func(in *Input) { in.Pods = slices.Delete(in.Pods, i, i+1) } }
 	for name, c := range map[string]struct {
 		management appsv1.PodManagementPolicyType
@@ -52,13 +52,13 @@ func TestRemake(t *testing.T) {
 		"a wanted pod behind a held one":          {"Parallel", lose(0), []int32{0}},
 		"the controller gets to a lower pod":      {"OrderedReady", lose(0), nil},
 		"a pod whose scale-in is approved is not": {"Parallel", func(in *Input) { lose(2)(in); in.StatefulPods[2].Spec.State = v1alpha1.Stopped }, nil},
-		"a held pod without its data is not":      {"Parallel", func(in *Input) { lose(2)(in); in.Claims = in.Claims[:2] }, nil},
+		"a held pod without its data is not":      {"Parallel", func(in *Input) { lose(2)(in); in.PVCs = in.PVCs[:2] }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := scaledToTwo(t, c.management)
 			c.change(&in)
 			var made []int32
-			for _, m := range settle(t, &in).Remakes {
+			for _, m := range settle(t, &in).Recreations {
 				if !m.DryRun {
 					made = append(made, m.Index)
 				}
@@ -70,7 +70,7 @@ func TestRemake(t *testing.T) {
 		in := scaledToTwo(t, "Parallel")
 		had := in.Pods[2].Labels
 		lose(2)(&in)
-		labels := settle(t, &in).Remakes[0].Labels
+		labels := settle(t, &in).Recreations[0].Labels
 		require.Subset(t, had, labels)
 		require.Equal(t, "2", labels[v1alpha1.LabelIndex])
 	})
@@ -83,15 +83,15 @@ func TestRemake(t *testing.T) {
 	})
 }
 
-func TestRescue(t *testing.T) {
+func TestDetachPVCs(t *testing.T) {
 	in := scaledToTwo(t, "Parallel")
-	for i := range in.Claims {
-		in.Claims[i].OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: fmt.Sprint("db-", i)}}
+	for i := range in.PVCs {
+		in.PVCs[i].OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: fmt.Sprint("db-", i)}}
 	}
-	require.Len(t, Make(in).Rescued, 3)
-	require.Empty(t, Make(in).Rescued[2].To.OwnerReferences)
+	require.Len(t, Make(in).Detached, 3)
+	require.Empty(t, Make(in).Detached[2].To.OwnerReferences)
 	in.OldRules = true
-	require.Len(t, settle(t, &in).Rescued, 2, "the controller would hand the surplus pod's claim over again and again")
+	require.Len(t, settle(t, &in).Detached, 2, "the controller would hand the surplus pod's claim over again and again")
 	require.Equal(t, OldRules, in.Set.Spec.Guards.Problem)
 	require.Empty(t, in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
 }
@@ -111,7 +111,7 @@ func TestGuarded(t *testing.T) {
 
 func TestToPod(t *testing.T) {
 	w := scaledToTwo(t, "Parallel").Workload
-	pod, fields, err := w.ToPod(Remake{Index: 2}, &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: "db-a"}, Data: runtime.RawExtension{Raw: []byte(
+	pod, fields, err := w.ToPod(Recreation{Index: 2}, &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: "db-a"}, Data: runtime.RawExtension{Raw: []byte(
 		`{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"db"}},"spec":{"future":1,"volumes":[{"name":"data"},{"name":"tmp"}]}}}}`)}})
 	require.NoError(t, err)
 	require.Equal(t, []string{"spec.future"}, fields.Paths)
@@ -120,12 +120,12 @@ func TestToPod(t *testing.T) {
 	}, pod.Labels)
 	require.Len(t, pod.Spec.Volumes, 2)
 	require.Equal(t, "data-db-2", pod.Spec.Volumes[1].PersistentVolumeClaim.ClaimName)
-	claim, _, err := w.ToClaim(0, pod.Name)
+	pvc, _, err := w.ToPVC(0, pod.Name)
 	require.NoError(t, err)
-	require.Equal(t, metav1.ObjectMeta{Name: "data-db-2", Labels: map[string]string{"app": "db"}}, claim.ObjectMeta)
+	require.Equal(t, metav1.ObjectMeta{Name: "data-db-2", Labels: map[string]string{"app": "db"}}, pvc.ObjectMeta)
 }
 
-func TestGuardedIsSaidOnceEveryPodIsHeld(t *testing.T) {
+func TestGuardedCondition(t *testing.T) {
 	in := running(statefulSet(t, nil))
 	for i := range in.Pods {
 		in.Pods[i].Labels[v1alpha1.LabelUnguarded] = "etcd"
@@ -137,22 +137,22 @@ func TestGuardedIsSaidOnceEveryPodIsHeld(t *testing.T) {
 	require.Equal(t, "etcd", in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
 }
 
-func TestADeletionWishExpires(t *testing.T) {
+func TestDeletionRequestExpires(t *testing.T) {
 	in, try := scaledToTwo(t, "Parallel"), Delete{Pod: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "uid"}}}
 	for i := range in.StatefulPods {
-		in.StatefulPods[i] = *try.Wish(&in.StatefulPods[i], in.Pods, noon)
+		in.StatefulPods[i] = *try.RecordDeletionRequest(&in.StatefulPods[i], in.Pods, noon)
 	}
-	require.Empty(t, Make(in).Wishes)
-	require.Nil(t, try.Wish(&in.StatefulPods[0], in.Pods, noon))
-	require.NotNil(t, try.Wish(&in.StatefulPods[0], in.Pods, noon.Add(wishLasts/2)), "a repeated try is recorded in time")
-	require.NotNil(t, try.Wish(&in.StatefulPods[0], in.Pods[1:], noon), "and at once among other pods")
-	in.Now = noon.Add(wishLasts)
-	expired := Make(in).Wishes
+	require.Empty(t, Make(in).ExpiredRequests)
+	require.Nil(t, try.RecordDeletionRequest(&in.StatefulPods[0], in.Pods, noon))
+	require.NotNil(t, try.RecordDeletionRequest(&in.StatefulPods[0], in.Pods, noon.Add(deletionRequestTTL/2)), "a repeated try is recorded in time")
+	require.NotNil(t, try.RecordDeletionRequest(&in.StatefulPods[0], in.Pods[1:], noon), "and at once among other pods")
+	in.Now = noon.Add(deletionRequestTTL)
+	expired := Make(in).ExpiredRequests
 	require.Len(t, expired, 2, "the pod too many is still to go")
 	require.Empty(t, expired[0].To.Annotations)
 }
 
-func TestAListOfPodsSaysWhichOnesAreWanted(t *testing.T) {
+func TestListedPods(t *testing.T) {
 	for want, names := range map[string][]string{"0,2": {"db-0", "db-2"}, "0-3,7": {"db-0", "db-1", "db-2", "db-7", "other"}, "": {}} {
 		pods := []any{}
 		for _, name := range names {

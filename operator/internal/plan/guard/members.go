@@ -22,8 +22,8 @@ type member struct {
 	statefulPod *v1alpha1.StatefulPod
 }
 
-// deletionWish is the UID of the last Pod of this name that its controller wanted to delete.
-func (m member) deletionWish() string {
+// deletionRequest is the UID of the last Pod of this name that its controller wanted to delete.
+func (m member) deletionRequest() string {
 	if m.statefulPod == nil {
 		return ""
 	}
@@ -127,7 +127,7 @@ func wantedIndices(in Input, members []member) []int32 {
 	for _, m := range members {
 		switch {
 		case m.pod.DeletionTimestamp != nil:
-		case m.deletionWish() == string(m.pod.UID):
+		case m.deletionRequest() == string(m.pod.UID):
 			rank[m.index] = asked
 		default:
 			rank[m.index] = stays

@@ -52,7 +52,7 @@ var options = map[string]option{
 	"eviction.unanswered":       choice(func(s *spec) *v1alpha1.UnansweredMode { return &made(&s.Eviction).Unanswered }, "Refuse", "PDB"),
 }
 
-// ownPodsOnly are the fields that work only where Assent makes the pods.
+// ownPodsOnly are the fields that work only where Assent creates the pods.
 var ownPodsOnly = []string{"canaries", "swap", "reservedIndices", "scaleIn", "update", "identity", "restore", "trafficDrain"}
 
 func number(field func(*spec) **int32) option {

@@ -8,42 +8,44 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func TestOptionsComeBackAsTheyWereWritten(t *testing.T) {
-	all := map[string]string{
-		"assent.dev/acm": "ours", "assent.dev/maxUnavailable": "25%", "assent.dev/applicationMaxUnavailable": "3",
-		"assent.dev/progressDeadlineSeconds": "60", "assent.dev/paused": "All", "assent.dev/disruption.nodeGroup": "Together",
-		"assent.dev/disruption.return": "SameNode", "assent.dev/eviction.pdb": "DenyAll", "assent.dev/eviction.unanswered": "PDB",
-	}
-	require.Len(t, all, len(options))
-	manual, err := os.ReadFile("../../../../docs/guard-a-database.md")
-	require.NoError(t, err)
-	for name := range all {
-		require.Contains(t, string(manual), "`"+name+"`")
-	}
-	for _, annotations := range []map[string]string{all, nil} {
-		from := metav1.ObjectMeta{Labels: map[string]string{"assent.dev/policy": "etcd", "assent.dev/application": "shop"}, Annotations: annotations}
-		s, back := &spec{}, metav1.ObjectMeta{}
-		require.Empty(t, ReadOptions(&from, s))
-		WriteOptions(s, &back)
-		require.Equal(t, from, back)
-	}
-}
+func TestOptions(t *testing.T) {
+	t.Run("round trip", func(t *testing.T) {
+		all := map[string]string{
+			"assent.dev/acm": "ours", "assent.dev/maxUnavailable": "25%", "assent.dev/applicationMaxUnavailable": "3",
+			"assent.dev/progressDeadlineSeconds": "60", "assent.dev/paused": "All", "assent.dev/disruption.nodeGroup": "Together",
+			"assent.dev/disruption.return": "SameNode", "assent.dev/eviction.pdb": "DenyAll", "assent.dev/eviction.unanswered": "PDB",
+		}
+		require.Len(t, all, len(options))
+		manual, err := os.ReadFile("../../../../docs/guard-a-database.md")
+		require.NoError(t, err)
+		for name := range all {
+			require.Contains(t, string(manual), "`"+name+"`")
+		}
+		for _, annotations := range []map[string]string{all, nil} {
+			from := metav1.ObjectMeta{Labels: map[string]string{"assent.dev/policy": "etcd", "assent.dev/application": "shop"}, Annotations: annotations}
+			s, back := &spec{}, metav1.ObjectMeta{}
+			require.Empty(t, ReadOptions(&from, s))
+			WriteOptions(s, &back)
+			require.Equal(t, from, back)
+		}
+	})
 
-func TestABadOptionIsIgnoredAndSaysWhatToWrite(t *testing.T) {
-	for _, c := range [][3]string{
-		{"maxUnavailable", "0", `write a number of at least 1, or 1% to 100%, not "0"`},
-		{"applicationMaxUnavailable", "99999999999", "write a number of at least 1"},
-		{"paused", "true", "write Rollout or All"},
-		{"disruption.nodeGroup", "Swap", "write Strict or Together"},
-		{"max-unavailable", "2", "the options are acm, applicationMaxUnavailable"},
-		{"canaries", "[]", "kubectl assent take-over db"},
-		{"scaleIn.indices", "0", "scaleIn needs pods that Assent creates itself"},
-		{"break-glass", "{}", "kubectl annotate lss db"},
-	} {
-		s := &spec{}
-		problems := ReadOptions(&metav1.ObjectMeta{Name: "db", Annotations: map[string]string{optionPrefix + c[0]: c[1]}}, s)
-		require.Len(t, problems, 1)
-		require.Contains(t, problems[0], c[2])
-		require.Zero(t, *s)
-	}
+	t.Run("bad value is ignored with advice", func(t *testing.T) {
+		for _, c := range [][3]string{
+			{"maxUnavailable", "0", `write a number of at least 1, or 1% to 100%, not "0"`},
+			{"applicationMaxUnavailable", "99999999999", "write a number of at least 1"},
+			{"paused", "true", "write Rollout or All"},
+			{"disruption.nodeGroup", "Swap", "write Strict or Together"},
+			{"max-unavailable", "2", "the options are acm, applicationMaxUnavailable"},
+			{"canaries", "[]", "kubectl assent take-over db"},
+			{"scaleIn.indices", "0", "scaleIn needs pods that Assent creates itself"},
+			{"break-glass", "{}", "kubectl annotate lss db"},
+		} {
+			s := &spec{}
+			problems := ReadOptions(&metav1.ObjectMeta{Name: "db", Annotations: map[string]string{optionPrefix + c[0]: c[1]}}, s)
+			require.Len(t, problems, 1)
+			require.Contains(t, problems[0], c[2])
+			require.Zero(t, *s)
+		}
+	})
 }

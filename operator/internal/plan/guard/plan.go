@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// podRetry is when to look again for a new Pod. No watch announces it before it has our labels.
+	// podRetry is when to check again for a new Pod. No watch announces it before it has our labels.
 	podRetry = time.Second
-	// problemRetry is when to look again for a policy or an admission policy that was not found.
+	// problemRetry is when to check again for a policy or an admission policy that was not found.
 	problemRetry = 10 * time.Second
 )
 
-// Input is one look at a name. Nothing in it is changed.
+// Input is what one reconcile has read under a workload's name. Nothing in it is changed.
 type Input struct {
 	// Workload and Set of that name; nil when there is none.
 	Workload *Workload
@@ -31,22 +31,22 @@ type Input struct {
 	// Indexes and StatefulPods with the set's label, whoever owns them. Only a workload that asks needs them, and Indexes only with a Set.
 	Indexes      []v1alpha1.PodIndex
 	StatefulPods []v1alpha1.StatefulPod
-	// Pods and Claims of the workload, and those that still have the guard's labels for its name.
-	Pods   []corev1.Pod
-	Claims []corev1.PersistentVolumeClaim
+	// Pods and PVCs of the workload, and those that still have the guard's labels for its name.
+	Pods []corev1.Pod
+	PVCs []corev1.PersistentVolumeClaim
 	// Policies of the namespace.
 	Policies Policies
 	// Policy is the ACM's answer about the policy that the workload names.
 	Policy question.PolicyLookup
 	// Hold is how the API server would hold the pods; empty when the admission policy is not installed.
 	Hold v1alpha1.Hold
-	// OldRules: the admission policies are of a release that held neither claims nor evictions.
+	// OldRules: the admission policies are of a release that held neither PVCs nor evictions.
 	OldRules bool
 	// NoPolicyRules: they know neither targets nor mode Observe.
 	NoPolicyRules bool
 	// EvictionProblem is why evictions would not wait for the policy; empty when they would.
 	EvictionProblem string
-	// Refused is why the API server does not take the stand-in, and PodsRefused why it did not just now let a pod be labeled or made.
+	// Refused is why the API server rejects the stand-in. PodsRefused is why it has just refused to label or create a pod.
 	Refused, PodsRefused string
 	Now                  time.Time
 }
@@ -55,45 +55,45 @@ type Input struct {
 type Plan struct {
 	// Annotation is the new value of the workload's AnnotationObserved. The empty one removes it.
 	Annotation *string
-	// Remove the stand-in. Garbage collection removes what it owns, which is no Pod and no claim.
+	// Remove the stand-in. Garbage collection removes what it owns, which is no Pod and no PVC.
 	Remove bool
 	// Ended says that the pods go on unguarded, and why.
 	Ended string
-	// Wishes are StatefulPods whose deletion wish has expired.
-	Wishes []Relabel
+	// ExpiredRequests are StatefulPods whose deletion request has expired.
+	ExpiredRequests []Relabel
 	// Removed are StatefulPods to delete, since the workload has removed their members.
 	Removed []*v1alpha1.StatefulPod
-	// Stopped are Pods to delete without an approval: they are down, and a program was refused their delete.
+	// Stopped are Pods to delete without an approval: they are down, and a controller's delete of them was refused.
 	Stopped []*corev1.Pod
 	// StandIn to store; without a resourceVersion it is new.
 	StandIn *v1alpha1.LiStatefulSet
-	// Rescued are claims whose owners change. Claims and Pods are those whose labels do.
-	Rescued, Claims, Pods []Relabel
+	// Detached are PVCs that lose their Pod as an owner. PVCs and Pods are those whose labels change.
+	Detached, PVCs, Pods []Relabel
 	// StatefulPods to create.
 	StatefulPods []v1alpha1.StatefulPod
-	// Clear are Pods that have ended, and Remakes those that are missing.
-	Clear   []*corev1.Pod
-	Remakes []Remake
+	// Clear are Pods that have ended, and Recreations those that are missing.
+	Clear       []*corev1.Pod
+	Recreations []Recreation
 	// NotGuarded says why the workload does not get the guard that it asks for.
 	NotGuarded string
-	// Again is when to look again; zero for never.
+	// Again is when to reconcile again; zero for never.
 	Again time.Duration
 	// OnlyWaits: there is nothing to write, and of all that no cache has, only a Pod without our labels could change that.
 	OnlyWaits bool
 }
 
-// Idle says whether there is nothing to write and nothing to look for.
+// Idle says whether there is nothing to write and nothing to wait for.
 func (p *Plan) Idle() bool { return !p.writes() && p.Again == 0 }
 
 func (p *Plan) writes() bool {
-	return p.Annotation != nil || p.Remove || p.StandIn != nil || len(p.Wishes)+len(p.Removed)+len(p.Stopped) > 0 || p.enlists() || p.remakes()
+	return p.Annotation != nil || p.Remove || p.StandIn != nil || len(p.ExpiredRequests)+len(p.Removed)+len(p.Stopped) > 0 || p.addsMembers() || p.recreates()
 }
 
-func (p *Plan) enlists() bool {
-	return len(p.Rescued)+len(p.Claims)+len(p.Pods)+len(p.StatefulPods) > 0
+func (p *Plan) addsMembers() bool {
+	return len(p.Detached)+len(p.PVCs)+len(p.Pods)+len(p.StatefulPods) > 0
 }
 
-func (p *Plan) remakes() bool { return len(p.Clear)+len(p.Remakes) > 0 }
+func (p *Plan) recreates() bool { return len(p.Clear)+len(p.Recreations) > 0 }
 
 func (p *Plan) again(in time.Duration) {
 	if p.Again == 0 || in < p.Again {
@@ -143,10 +143,10 @@ func step(in Input) Plan {
 // labeled StatefulSet of the namespace.
 func NeedsProbes(in Input) bool {
 	p := Make(in)
-	return p.StandIn != nil || p.remakes() || in.Hold == v1alpha1.HoldByPod
+	return p.StandIn != nil || p.recreates() || in.Hold == v1alpha1.HoldByPod
 }
 
-// keep plans for a workload that is guarded. The stand-in comes first: everything else is made from it.
+// keep plans for a workload that is guarded. The stand-in comes first: everything else is derived from it.
 func keep(in Input, members []member) Plan {
 	var p Plan
 	expire(in, members, &p)
@@ -160,18 +160,18 @@ func keep(in Input, members []member) Plan {
 	if in.Workload.Observed() {
 		return onlyLabel(in, members)
 	}
-	enlist(in, members, &p)
-	p.Rescued = rescue(in)
-	remake(in, members, &p)
+	labelMembers(in, members, &p)
+	p.Detached = detachPVCs(in)
+	recreate(in, members, &p)
 	unknown := slices.ContainsFunc(members, func(m member) bool { return m.isNew(in.Set) })
 	g := set.Spec.Guards
-	if g.Refused = cmp.Or(in.PodsRefused, g.Refused); !p.enlists() && !p.remakes() {
+	if g.Refused = cmp.Or(in.PodsRefused, g.Refused); !p.addsMembers() && !p.recreates() {
 		g.Refused = ""
 	}
 	switch {
 	case in.missingPart() != "":
 		delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
-	case !p.enlists() && !unknown:
+	case !p.addsMembers() && !unknown:
 		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.AnnotationGuardedBy, set.Spec.Policy)
 	}
 	if g.Refused != in.Set.Spec.Guards.Refused || !maps.Equal(set.Annotations, in.Set.Annotations) {
@@ -183,7 +183,7 @@ func keep(in Input, members []member) Plan {
 	switch {
 	case g.Refused != "":
 		p.Again = problemRetry
-	case !g.PolicyFound, g.Problem != "", in.Workload.statefulSet != nil && g.Hold == v1alpha1.HoldByPod, lacksClaims(in, members):
+	case !g.PolicyFound, g.Problem != "", in.Workload.statefulSet != nil && g.Hold == v1alpha1.HoldByPod, lacksPVCs(in, members):
 		p.again(problemRetry)
 	default:
 		p.OnlyWaits = !unknown
@@ -230,10 +230,10 @@ func noPolicy(in Input) string {
 	return ""
 }
 
-// Refusal words the API server's refusal of what was planned. Of several answers, one line each, the first will do.
+// Refusal describes the API server's refusal of what was planned. Of several answers, one line each, the first will do.
 func Refusal(planned Plan, answer string) string {
 	answer, _, _ = strings.Cut(answer, "\n")
-	if !planned.enlists() && planned.remakes() {
+	if !planned.addsMembers() && planned.recreates() {
 		return "the API server refuses: " + answer
 	}
 	return "its pods are neither updated nor evicted, because the API server refuses: " + answer +

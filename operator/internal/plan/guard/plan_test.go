@@ -67,63 +67,76 @@ func settle(t *testing.T, in *Input) Plan {
 	return Plan{}
 }
 
-func TestTheGuardBeginsAndEndsThroughACrashAfterEveryWrite(t *testing.T) {
-	in := running(statefulSet(t, nil))
-	require.Zero(t, settle(t, &in))
-	require.Equal(t, "0-2", in.Set.Spec.Guards.Indices)
-	require.Len(t, in.StatefulPods, 3)
-	require.Equal(t, "db-a", in.StatefulPods[2].Spec.Revision)
+func TestPlan(t *testing.T) {
+	t.Run("crash after every write", func(t *testing.T) {
+		in := running(statefulSet(t, nil))
+		require.Zero(t, settle(t, &in))
+		require.Equal(t, "0-2", in.Set.Spec.Guards.Indices)
+		require.Len(t, in.StatefulPods, 3)
+		require.Equal(t, "db-a", in.StatefulPods[2].Spec.Revision)
 
-	in.Workload = statefulSet(t, func(s *appsv1.StatefulSet) { s.Labels = nil })
-	require.Zero(t, settle(t, &in))
-	require.Nil(t, in.Set)
-	require.Equal(t, running(in.Workload).Pods, in.Pods)
+		in.Workload = statefulSet(t, func(s *appsv1.StatefulSet) { s.Labels = nil })
+		require.Zero(t, settle(t, &in))
+		require.Nil(t, in.Set)
+		require.Equal(t, running(in.Workload).Pods, in.Pods)
+	})
+
+	t.Run("only a policy that was never found frees the pods", func(t *testing.T) {
+		away, missing, found := question.PolicyLookup{}, question.PolicyLookup{Missing: "no such bundle"}, question.PolicyLookup{Found: true}
+		in := running(statefulSet(t, nil))
+		for i, step := range []struct {
+			answer  question.PolicyLookup
+			guarded bool
+		}{{away, true}, {missing, false}, {away, false}, {found, true}, {missing, true}, {away, true}} {
+			in.Policy = step.answer
+			p := settle(t, &in)
+			require.Equal(t, step.guarded, in.Set != nil, i)
+			require.Equal(t, step.guarded, in.Pods[0].Labels[v1alpha1.LabelUnguarded] == "", i)
+			require.Equal(t, step.guarded, p.NotGuarded == "", i)
+		}
+	})
+
+	t.Run("unfit workload is reported and not held", func(t *testing.T) {
+		for want, change := range map[string]func(*appsv1.StatefulSet){
+			"write RollingUpdate or OnDelete": func(s *appsv1.StatefulSet) { s.Spec.UpdateStrategy.Type = "Recreate" },
+			"spec.selector: would not match":  func(s *appsv1.StatefulSet) { s.Spec.Selector.MatchLabels[v1alpha1.LabelApplication] = "other" },
+			"spec.ordinals.start":             func(s *appsv1.StatefulSet) { s.Spec.Ordinals = &appsv1.StatefulSetOrdinals{Start: 1<<31 - 1} },
+			"at most 100000 pods":             func(s *appsv1.StatefulSet) { s.Spec.Replicas = ptr.To[int32](1 << 30) },
+		} {
+			in := running(statefulSet(t, change))
+			require.Contains(t, settle(t, &in).NotGuarded, want)
+			require.Equal(t, "etcd", in.Pods[2].Labels[v1alpha1.LabelUnguarded])
+		}
+	})
+
+	t.Run("LiStatefulSet of the same name is untouched", func(t *testing.T) {
+		for _, w := range []*Workload{nil, statefulSet(t, nil)} {
+			p := Make(Input{Workload: w, Set: &v1alpha1.LiStatefulSet{}})
+			require.False(t, p.Remove)
+			require.Nil(t, p.StandIn)
+		}
+	})
+
+	t.Run("new pod waits for its PodIndex", func(t *testing.T) {
+		in := running(statefulSet(t, nil))
+		in.Indexes = []v1alpha1.PodIndex{{Spec: v1alpha1.PodIndexSpec{SetGeneration: -1}}}
+		require.Equal(t, podRetry, settle(t, &in).Again)
+		require.Empty(t, in.StatefulPods)
+	})
+
+	// The API server is asked about a pod's successor with this template. Without its source, the variable would be refused.
+	t.Run("unknown template fields are kept", func(t *testing.T) {
+		w := statefulSet(t, nil)
+		variable := map[string]any{"name": "A", "valueFrom": map[string]any{"future": "x"}}
+		containers := []any{map[string]any{"name": "main", "env": []any{variable}}}
+		require.NoError(t, unstructured.SetNestedSlice(w.Object, containers, "spec", "template", "spec", "containers"))
+		in := running(w)
+		settle(t, &in)
+		require.Contains(t, string(in.Set.Spec.Template.Raw), `"valueFrom":{"future":"x"}`)
+	})
 }
 
-func TestOnlyAPolicyThatWasNeverFoundFreesThePods(t *testing.T) {
-	away, missing, found := question.PolicyLookup{}, question.PolicyLookup{Missing: "no such bundle"}, question.PolicyLookup{Found: true}
-	in := running(statefulSet(t, nil))
-	for i, step := range []struct {
-		answer  question.PolicyLookup
-		guarded bool
-	}{{away, true}, {missing, false}, {away, false}, {found, true}, {missing, true}, {away, true}} {
-		in.Policy = step.answer
-		p := settle(t, &in)
-		require.Equal(t, step.guarded, in.Set != nil, i)
-		require.Equal(t, step.guarded, in.Pods[0].Labels[v1alpha1.LabelUnguarded] == "", i)
-		require.Equal(t, step.guarded, p.NotGuarded == "", i)
-	}
-}
-
-func TestWhatCannotBeGuardedIsToldAndNotHeld(t *testing.T) {
-	for want, change := range map[string]func(*appsv1.StatefulSet){
-		"write RollingUpdate or OnDelete": func(s *appsv1.StatefulSet) { s.Spec.UpdateStrategy.Type = "Recreate" },
-		"spec.selector: would not match":  func(s *appsv1.StatefulSet) { s.Spec.Selector.MatchLabels[v1alpha1.LabelApplication] = "other" },
-		"spec.ordinals.start":             func(s *appsv1.StatefulSet) { s.Spec.Ordinals = &appsv1.StatefulSetOrdinals{Start: 1<<31 - 1} },
-		"at most 100000 pods":             func(s *appsv1.StatefulSet) { s.Spec.Replicas = ptr.To[int32](1 << 30) },
-	} {
-		in := running(statefulSet(t, change))
-		require.Contains(t, settle(t, &in).NotGuarded, want)
-		require.Equal(t, "etcd", in.Pods[2].Labels[v1alpha1.LabelUnguarded])
-	}
-}
-
-func TestAUsersLiStatefulSetOfTheSameNameIsNeverTouched(t *testing.T) {
-	for _, w := range []*Workload{nil, statefulSet(t, nil)} {
-		p := Make(Input{Workload: w, Set: &v1alpha1.LiStatefulSet{}})
-		require.False(t, p.Remove)
-		require.Nil(t, p.StandIn)
-	}
-}
-
-func TestANewPodWaitsForAPodIndexThatWantsIt(t *testing.T) {
-	in := running(statefulSet(t, nil))
-	in.Indexes = []v1alpha1.PodIndex{{Spec: v1alpha1.PodIndexSpec{SetGeneration: -1}}}
-	require.Equal(t, podRetry, settle(t, &in).Again)
-	require.Empty(t, in.StatefulPods)
-}
-
-func TestADeleteMustStillDoWhatWasApproved(t *testing.T) {
+func TestDoesAsGranted(t *testing.T) {
 	edited := func(s *appsv1.StatefulSet) { s.Generation, s.Status.ObservedGeneration = 2, 2 }
 	for name, c := range map[string]struct {
 		change           func(*appsv1.StatefulSet)
@@ -146,17 +159,6 @@ func TestADeleteMustStillDoWhatWasApproved(t *testing.T) {
 		pod.Spec.State = v1alpha1.Stopped
 		require.Equal(t, c.scaleIn, DoesAsGranted(in.Workload, in.Set, pod, &in.Pods[2]), name)
 	}
-}
-
-// The API server is asked about a pod's successor with this template. Without its source, the variable would be refused.
-func TestTheStandInKeepsUnknownFieldsOfTheTemplate(t *testing.T) {
-	w := statefulSet(t, nil)
-	variable := map[string]any{"name": "A", "valueFrom": map[string]any{"future": "x"}}
-	containers := []any{map[string]any{"name": "main", "env": []any{variable}}}
-	require.NoError(t, unstructured.SetNestedSlice(w.Object, containers, "spec", "template", "spec", "containers"))
-	in := running(w)
-	settle(t, &in)
-	require.Contains(t, string(in.Set.Spec.Template.Raw), `"valueFrom":{"future":"x"}`)
 }
 
 func TestNeedsProbes(t *testing.T) {

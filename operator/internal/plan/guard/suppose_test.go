@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-func TestSupposeReusesARevisionAsKubernetesDoes(t *testing.T) {
+func TestSuppose(t *testing.T) {
 	of := func(image string) *Workload {
 		return statefulSet(t, func(s *appsv1.StatefulSet) {
 			s.Spec.Template.Spec.Containers = []corev1.Container{{Name: "main", Image: image}}

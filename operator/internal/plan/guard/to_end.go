@@ -12,7 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/explain"
 )
 
-// left words why the stand-in's policy no longer decides; empty if it never held the pods. The API server holds their deletes, and
+// left describes why the stand-in's policy no longer decides; empty if it never held the pods. The API server holds their deletes, and
 // the policy may deny them, before the guard is complete and says so.
 func left(in Input, why string) string {
 	if !in.Set.StandsIn() || Observes(in.Set) || in.Set.Annotations[v1alpha1.AnnotationGuardedBy] == "" && in.Set.Spec.Guards.Hold == "" {
@@ -65,7 +65,7 @@ func leftWithItsOwner(in Input) string {
 		in.Set.Spec.Guards.Kind, now.Spec.Policy, now.ACMName(), now.ApplicationName()))
 }
 
-// Interrupted words that the workload with this UID lacked its label, and has it again; empty if it is another, or still lacks it.
+// Interrupted describes that the workload with this UID lacked its label, and has it again; empty if it is another, or still lacks it.
 func Interrupted(in Input, unlabeled types.UID) string {
 	if !in.Workload.Asks() || in.Workload.GetUID() != unlabeled || !in.Workload.labeled() || Targeted(in.Set) {
 		return ""
@@ -73,7 +73,7 @@ func Interrupted(in Input, unlabeled types.UID) string {
 	return left(in, "the label "+v1alpha1.LabelPolicy+" was gone for a moment, and is back"+explain.WrittenBy(in.Workload, v1alpha1.LabelPolicy))
 }
 
-// StandInDeleted words that somebody has deleted in.Set; empty if its workload goes too. Nothing else would tell of a label that
+// StandInDeleted describes that somebody has deleted in.Set; empty if its workload goes too. Nothing else would tell of a label that
 // changes before the next stand-in holds the pods.
 func StandInDeleted(in Input) string {
 	if in.Workload == nil && Targeted(in.Set) {

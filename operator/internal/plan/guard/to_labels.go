@@ -19,25 +19,25 @@ import (
 // Relabel is an object's metadata as it was read, and as it is to be.
 type Relabel struct{ From, To *metav1.ObjectMeta }
 
-// ourLabels are all that the guard puts on a Pod or a claim.
+// ourLabels are all that the guard puts on a Pod or a PVC.
 var ourLabels = []string{
 	v1alpha1.LabelGuard, v1alpha1.LabelApplication, v1alpha1.LabelSet, v1alpha1.LabelIndex, v1alpha1.LabelIncarnation,
 	v1alpha1.LabelRevision, v1alpha1.LabelRestart, v1alpha1.LabelHolds, v1alpha1.LabelSelected,
 }
 
-// enlist makes the members known to the chain and to the ACM, which both find pods by their labels.
-func enlist(in Input, members []member, p *Plan) {
-	claims := map[string]*corev1.PersistentVolumeClaim{}
-	for i := range in.Claims {
-		claims[in.Claims[i].Name] = &in.Claims[i]
+// labelMembers makes the members known to the chain and to the ACM, which both find pods by their labels.
+func labelMembers(in Input, members []member, p *Plan) {
+	pvcs := map[string]*corev1.PersistentVolumeClaim{}
+	for i := range in.PVCs {
+		pvcs[in.PVCs[i].Name] = &in.PVCs[i]
 	}
 	// An older PodIndex may still call a new pod's index absent, which would begin a scale-in.
 	staged := !slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return x.Spec.SetGeneration != in.Set.Generation })
 	for _, m := range members {
 		identity := m.identity(in.Set)
-		for _, name := range in.Workload.ClaimNames(m.pod.Name) {
-			if c := claims[name]; c != nil {
-				p.Claims = relabel(p.Claims, &c.ObjectMeta, held(c.Labels, identity))
+		for _, name := range in.Workload.PVCNames(m.pod.Name) {
+			if c := pvcs[name]; c != nil {
+				p.PVCs = relabel(p.PVCs, &c.ObjectMeta, held(c.Labels, identity))
 			}
 		}
 		next := m.labels(in.Set, in.Workload.revisionOf(m.pod))
@@ -53,7 +53,7 @@ func enlist(in Input, members []member, p *Plan) {
 	}
 }
 
-// identity are the labels that a member's Pod and claims share.
+// identity are the labels that a member's Pod and PVCs share.
 func (m member) identity(set *v1alpha1.LiStatefulSet) map[string]string {
 	identity := map[string]string{
 		v1alpha1.LabelGuard: string(set.Spec.Guards.Hold), v1alpha1.LabelApplication: set.ApplicationName(),
@@ -76,13 +76,13 @@ func (m member) labels(set *v1alpha1.LiStatefulSet, revision string) map[string]
 	if delete(all, v1alpha1.LabelSelected); IsGroup(set) {
 		all[v1alpha1.LabelSelected] = string(m.pod.UID)
 	}
-	if wish := m.wantedRestart(); wish != "" && wish != string(m.pod.UID) { // this Pod is the restart that was wanted
-		all[v1alpha1.LabelRestart] = wish
+	if requested := m.wantedRestart(); requested != "" && requested != string(m.pod.UID) { // this Pod is the restart that was wanted
+		all[v1alpha1.LabelRestart] = requested
 	}
 	return all
 }
 
-// SuccessorLabels are all labels of a Pod that a StatefulSet is creating, or nil if that is left to enlist. It must be the Pod
+// SuccessorLabels are all labels of a Pod that a StatefulSet is creating, or nil if that is left to labelMembers. It must be the Pod
 // that an open grant waits for. Any other may follow from an edit, which the stand-in has to show first.
 func SuccessorLabels(standIn *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, pod *corev1.Pod) map[string]string {
 	workload, holds := Held(standIn)
@@ -96,17 +96,17 @@ func SuccessorLabels(standIn *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, p
 	return member{pod: pod, index: s.Spec.Index, statefulPod: s}.labels(standIn, revision)
 }
 
-// lacksClaims says whether a member mounts a claim of the workload that the input does not have. A Pod may have our labels from its
-// creation on, while its new claim has none, and so is in no cache.
-func lacksClaims(in Input, members []member) bool {
-	known := make(map[string]bool, len(in.Claims))
-	for i := range in.Claims {
-		known[in.Claims[i].Name] = true
+// lacksPVCs says whether a member mounts a PVC of the workload that the input does not have. A Pod may have our labels from its
+// creation on, while its new PVC has none, and so is in no cache.
+func lacksPVCs(in Input, members []member) bool {
+	known := make(map[string]bool, len(in.PVCs))
+	for i := range in.PVCs {
+		known[in.PVCs[i].Name] = true
 	}
 	for _, m := range members {
 		for i := range m.pod.Spec.Volumes {
 			c := m.pod.Spec.Volumes[i].PersistentVolumeClaim
-			if c != nil && !known[c.ClaimName] && slices.Contains(in.Workload.ClaimNames(m.pod.Name), c.ClaimName) {
+			if c != nil && !known[c.ClaimName] && slices.Contains(in.Workload.PVCNames(m.pod.Name), c.ClaimName) {
 				return true
 			}
 		}
@@ -114,7 +114,7 @@ func lacksClaims(in Input, members []member) bool {
 	return false
 }
 
-// held are the labels of a Pod or a claim under the guard.
+// held are the labels of a Pod or a PVC under the guard.
 func held(have, identity map[string]string) map[string]string {
 	next := maps.Clone(have)
 	delete(next, v1alpha1.LabelUnguarded)
@@ -122,8 +122,8 @@ func held(have, identity map[string]string) map[string]string {
 	return labels.Merge(next, identity)
 }
 
-// ClaimNames are the claims that a StatefulSet makes for the Pod.
-func (w *Workload) ClaimNames(pod string) []string {
+// PVCNames are the PVCs that a StatefulSet creates for the Pod.
+func (w *Workload) PVCNames(pod string) []string {
 	if w.statefulSet == nil {
 		return nil
 	}
@@ -150,7 +150,7 @@ func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels ma
 	}
 }
 
-// release gives everything back. With a reason the workload may still have its label, so its Pods and claims need one that frees them.
+// release gives everything back. With a reason the workload may still have its label, so its Pods and PVCs need one that frees them.
 func release(in Input, why string) Plan {
 	p := Plan{Remove: in.Set.StandsIn(), Ended: ended(in, why)}
 	var own map[string]string
@@ -167,8 +167,8 @@ func release(in Input, why string) Plan {
 		}
 		return next
 	}
-	for i := range in.Claims {
-		p.Claims = relabel(p.Claims, &in.Claims[i].ObjectMeta, freed(in.Claims[i].Labels))
+	for i := range in.PVCs {
+		p.PVCs = relabel(p.PVCs, &in.PVCs[i].ObjectMeta, freed(in.PVCs[i].Labels))
 	}
 	for i := range in.Pods {
 		p.Pods = relabel(p.Pods, &in.Pods[i].ObjectMeta, freed(in.Pods[i].Labels))

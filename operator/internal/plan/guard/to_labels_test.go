@@ -46,7 +46,7 @@ func TestSuccessorLabels(t *testing.T) {
 	}
 }
 
-func TestAGuardOnlyWaitsWhileItHasNoProblem(t *testing.T) {
+func TestOnlyWaits(t *testing.T) {
 	in := restarted(t)
 	require.False(t, Make(in).OnlyWaits, "a Pod is to be labeled")
 	in.Pods, in.StatefulPods[0].Status.Available = in.Pods[1:], true
@@ -55,7 +55,7 @@ func TestAGuardOnlyWaitsWhileItHasNoProblem(t *testing.T) {
 	require.Equal(t, Plan{Again: podRetry}, settle(t, &in))
 }
 
-func TestTheNewClaimOfALabeledPodIsLookedFor(t *testing.T) {
+func TestUnlabeledPVC(t *testing.T) {
 	in := running(statefulSet(t, func(s *appsv1.StatefulSet) {
 		s.Spec.VolumeClaimTemplates = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}}}
 	}))
@@ -64,6 +64,6 @@ func TestTheNewClaimOfALabeledPodIsLookedFor(t *testing.T) {
 	require.Zero(t, settle(t, &in), "that claim is not the set's")
 	mounted.ClaimName = "data-db-0"
 	require.Equal(t, Plan{Again: problemRetry}, Make(in))
-	in.Claims = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data-db-0"}}}
-	require.Len(t, Make(in).Claims, 1)
+	in.PVCs = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data-db-0"}}}
+	require.Len(t, Make(in).PVCs, 1)
 }

@@ -10,10 +10,10 @@ import (
 // StatefulPods, so the chain has nothing that it could open an Operation for, or delete.
 func onlyLabel(in Input, members []member) Plan {
 	var p Plan
-	enlist(in, members, &p)
+	labelMembers(in, members, &p)
 	p.StatefulPods = nil
 	refused := ""
-	if p.enlists() {
+	if p.addsMembers() {
 		refused = cmp.Or(in.PodsRefused, in.Set.Spec.Guards.Refused)
 	}
 	switch g := in.Set.Spec.Guards; {

@@ -16,8 +16,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
-// ToPod is the missing Pod, made of a ControllerRevision, with the fields that its Go type lacks.
-func (w *Workload) ToPod(m Remake, revision *appsv1.ControllerRevision) (*corev1.Pod, unknown.Fields, error) {
+// ToPod is the missing Pod, built from a ControllerRevision, with the fields that its Go type lacks.
+func (w *Workload) ToPod(m Recreation, revision *appsv1.ControllerRevision) (*corev1.Pod, unknown.Fields, error) {
 	var patch struct {
 		Spec struct {
 			Template map[string]json.RawMessage `json:"template"`
@@ -38,7 +38,8 @@ func (w *Workload) ToPod(m Remake, revision *appsv1.ControllerRevision) (*corev1
 	return pod, fields, err
 }
 
-// Successor is the Pod that a StatefulSet would make of a stand-in's Revision. Any other Pod of the set tells its owner and Service.
+// Successor is the Pod that a StatefulSet would create from a stand-in's Revision. Its owner and Service are copied from any other Pod
+// of the set.
 func Successor(s *v1alpha1.StatefulPod, revision *v1alpha1.Revision, sibling *corev1.Pod) (*corev1.Pod, unknown.Fields, error) {
 	from := podSource{set: s.Spec.Set, namespace: s.Namespace, service: sibling.Spec.Subdomain}
 	if owner := metav1.GetControllerOf(sibling); owner != nil {
@@ -55,7 +56,7 @@ func Successor(s *v1alpha1.StatefulPod, revision *v1alpha1.Revision, sibling *co
 type podSource struct {
 	set, namespace, service string
 	owners                  []metav1.OwnerReference
-	// volumes are the names of its claim templates.
+	// volumes are the names of its PVC templates.
 	volumes []string
 }
 
@@ -83,19 +84,19 @@ func (s podSource) toPod(index int32, revision string, template any) (*corev1.Po
 	return pod, fields, nil
 }
 
-// ToClaim is the claim that the StatefulSet controller makes of its nth template (getPersistentVolumeClaims in Kubernetes).
-func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, unknown.Fields, error) {
-	claim, fields := &corev1.PersistentVolumeClaim{}, unknown.Fields{}
+// ToPVC is the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
+func (w *Workload) ToPVC(n int, pod string) (*corev1.PersistentVolumeClaim, unknown.Fields, error) {
+	pvc, fields := &corev1.PersistentVolumeClaim{}, unknown.Fields{}
 	templates, _, err := unstructured.NestedSlice(w.Object, "spec", "volumeClaimTemplates")
 	if err == nil {
-		fields, err = decode(templates[n], claim)
+		fields, err = decode(templates[n], pvc)
 	}
 	if err != nil {
 		return nil, fields, fmt.Errorf("reading the PVC templates of %s: %w", w.GetName(), err)
 	}
-	claim.Name, claim.Namespace = v1alpha1.ClaimName(claim.Name, pod), w.GetNamespace()
-	claim.Labels = labels.Merge(claim.Labels, w.statefulSet.Spec.Selector.MatchLabels)
-	return claim, fields, nil
+	pvc.Name, pvc.Namespace = v1alpha1.ClaimName(pvc.Name, pod), w.GetNamespace()
+	pvc.Labels = labels.Merge(pvc.Labels, w.statefulSet.Spec.Selector.MatchLabels)
+	return pvc, fields, nil
 }
 
 func decode(written, into any) (unknown.Fields, error) {

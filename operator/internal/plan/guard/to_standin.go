@@ -131,8 +131,8 @@ func (w *Workload) AsOwner() metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: w.GetAPIVersion(), Kind: w.GetKind(), Name: w.Edited().GetName(), UID: w.GetUID(), Controller: ptr.To(true)}
 }
 
-// fromStatefulSet adds what only a StatefulSet tells. No pod or claim is made from the templates. They serve to ask the API
-// server about a pod's successor before the pod is deleted.
+// fromStatefulSet adds what only a StatefulSet tells. No pod or PVC is created from the templates. They serve for a dry run of a pod's
+// successor before the pod is deleted.
 func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index int32) string) {
 	g := into.Guards
 	g.Revision, g.OnDelete = s.Status.UpdateRevision, s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType

@@ -40,14 +40,14 @@ func untilSuccessor(in Input) Plan {
 }
 
 // replace removes a stand-in that cannot follow its workload, so that the next plan creates another. In between, only their own
-// label holds the Pods and PVCs of a targeted set. So all get it first, and the next stand-in must be ready to be made.
+// label holds the Pods and PVCs of a targeted set. So all get it first, and the next stand-in must be ready to be created.
 func replace(in Input, ended string) Plan {
 	w := in.Workload
 	if w.PolicyHold() != v1alpha1.HoldByTarget || in.Set.Spec.Guards.Hold != v1alpha1.HoldByTarget {
 		return Plan{Remove: true, Ended: ended}
 	}
 	var p Plan
-	enlist(in, toMembers(in), &p)
+	labelMembers(in, toMembers(in), &p)
 	switch {
 	case !w.statusIsCurrent():
 		return Plan{}
@@ -55,8 +55,8 @@ func replace(in Input, ended string) Plan {
 		return stalled(in, w.resolved.problem)
 	case in.PodsRefused != "":
 		return stalled(in, in.PodsRefused)
-	case len(p.Pods)+len(p.Claims) > 0:
-		return Plan{Pods: p.Pods, Claims: p.Claims, Again: podRetry}
+	case len(p.Pods)+len(p.PVCs) > 0:
+		return Plan{Pods: p.Pods, PVCs: p.PVCs, Again: podRetry}
 	}
 	return Plan{Remove: true, Ended: ended}
 }

@@ -26,7 +26,7 @@ const (
 	maxFirstOrdinal = 100000
 )
 
-// Workload is an object whose controller makes pods and brings deleted ones back.
+// Workload is an object whose controller creates pods and recreates deleted ones.
 type Workload struct {
 	*unstructured.Unstructured
 	// Selector finds its pods. It may find others too.
@@ -126,7 +126,7 @@ func (w *Workload) Unfit() string {
 	if s := w.statefulSet; s != nil && firstOrdinal(s) > maxFirstOrdinal {
 		return fmt.Sprintf("spec.ordinals.start: write at most %d", maxFirstOrdinal)
 	}
-	// Under Recreate the controller makes no pod while an old one exists (recreateDeleteAndWait in Kubernetes).
+	// Under Recreate the controller creates no pod while an old one exists (recreateDeleteAndWait in Kubernetes).
 	if s := w.statefulSet; s != nil && s.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType {
 		return "spec.updateStrategy.type: Recreate stops all pods at once; write RollingUpdate or OnDelete"
 	}
@@ -194,7 +194,7 @@ func firstOrdinal(s *appsv1.StatefulSet) int32 {
 	return s.Spec.Ordinals.Start
 }
 
-// nextRevision is the one at which a StatefulSet makes the pod, once so many of its old pods have been deleted.
+// nextRevision is the one at which a StatefulSet creates the pod, once so many of its old pods have been deleted.
 func nextRevision(s *appsv1.StatefulSet, index, deleted int32) string {
 	if index < partition(s, deleted) {
 		return s.Status.CurrentRevision

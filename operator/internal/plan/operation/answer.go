@@ -11,25 +11,25 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// denialHolds is how long a denial stands when it does not say.
-const denialHolds = 10 * time.Minute
+// defaultDenialTTL is how long a denial without retry_after is valid.
+const defaultDenialTTL = 10 * time.Minute
 
-// Asked is a question that was sent.
+// Asked is a request that was sent.
 type Asked struct {
-	Question question.Question
-	About    map[Ref]About
-	SentAt   time.Time
+	Request question.Question
+	About   map[Ref]About
+	SentAt  time.Time
 }
 
 // Take turns an answer into approvals, and into the last decisions about the other instances. A decision that is
 // missing, malformed, duplicated or not asked for approves nothing. The caller has checked that the answer belongs to
-// this question.
+// this request.
 func Take(asked Asked, answer question.Answer, lastDecisions map[Ref]LastDecision, now time.Time) ([]approval.Approval, map[Ref]LastDecision) {
 	decisions := strictest(answer.Decisions)
 	var approvals []approval.Approval
 	said := map[Ref]LastDecision{}
 	seen := map[string]bool{}
-	for _, i := range asked.Question.State.GetInstances() {
+	for _, i := range asked.Request.State.GetInstances() {
 		ref := Ref{i.Operation, i.Pod}
 		about, waits := asked.About[ref]
 		if !waits {
@@ -64,7 +64,7 @@ func Take(asked Asked, answer question.Answer, lastDecisions map[Ref]LastDecisio
 	return approvals, said
 }
 
-// strictest keeps one decision an instance; of several, the one that allows least.
+// strictest keeps one decision per instance: the one that allows least.
 func strictest(all []question.Decision) map[Ref]question.Decision {
 	rank := map[question.Verdict]int{question.Deny: 0, question.Defer: 1, question.Approve: 2}
 	byRef := map[Ref]question.Decision{}
@@ -91,7 +91,7 @@ func approve(asked Asked, i *acmv1.Instance, d question.Decision, about About, n
 		return approval.Approval{}, reasonOf(question.CodeGrantExpired)
 	}
 	return approval.Approval{
-		Decision: d.ID, Application: asked.Question.Application, Policy: asked.Question.Policy, ACM: asked.Question.ACM,
+		Decision: d.ID, Application: asked.Request.Application, Policy: asked.Request.Policy, ACM: asked.Request.ACM,
 		Operation: i.Operation, Type: v1alpha1.OperationType(i.Type.Code()), Stage: d.Stage, Set: i.Set, Pod: i.Pod, Index: i.Index, Incarnation: i.Incarnation,
 		Parameters: d.Parameters, Needs: clip(d.Needs), Warnings: d.Warnings,
 		PodUID: about.PodUID, PodDown: about.Down, At: asked.SentAt, Deadline: deadline, WouldHold: d.WouldHold,
@@ -111,7 +111,7 @@ func refuse(old LastDecision, d question.Decision, about About, now time.Time) L
 	}
 	if d.Verdict == question.Deny {
 		last.DecisionID, last.Key, last.DenialToken = d.ID, about.Key, d.DenialToken
-		last.RetryAt = now.Add(cmp.Or(max(0, d.RetryAfter), denialHolds))
+		last.RetryAt = now.Add(cmp.Or(max(0, d.RetryAfter), defaultDenialTTL))
 	}
 	return last
 }

@@ -16,12 +16,12 @@ import (
 
 const op1 = "db-0-dep-1"
 
-// asked is a question about db-0 to db-2: waiting, waiting and denied; db-3 is in flight.
+// asked is a request about db-0 to db-2: waiting, waiting and denied; db-3 is in flight.
 func asked() Asked {
-	a := Asked{About: map[Ref]About{}, SentAt: noon, Question: question.Question{Session: "s1", Number: 1, State: &acmv1.EvaluateRequest{}}}
+	a := Asked{About: map[Ref]About{}, SentAt: noon, Request: question.Question{Session: "s1", Number: 1, State: &acmv1.EvaluateRequest{}}}
 	for i, state := range []v1alpha1.InstanceState{v1alpha1.Waiting, v1alpha1.Waiting, v1alpha1.Denied, v1alpha1.Verifying} {
 		pod := v1alpha1.PodName("db", int32(i), 0)
-		a.Question.State.Instances = append(a.Question.State.Instances, &acmv1.Instance{
+		a.Request.State.Instances = append(a.Request.State.Instances, &acmv1.Instance{
 			Operation: op1, Type: acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, Stage: acmv1.Stage_STAGE_REMOVE, Set: "db", Pod: pod, Index: int32(i),
 			State: acmv1.InstanceStateOf(string(state)),
 		})
@@ -43,77 +43,135 @@ func says(pod string, v question.Verdict, change ...func(*question.Decision)) qu
 	return d
 }
 
-func TestAnAnswerGivesApprovalsAndLastDecisions(t *testing.T) {
-	approvals, lastDecisions := Take(asked(), question.Answer{Decisions: []question.Decision{
-		says("db-0", question.Approve, func(d *question.Decision) { d.Parameters = map[string]string{"a": "b"} }),
-		says("db-1", question.Defer), says("db-2", question.Deny, func(d *question.Decision) { d.RetryAfter = time.Minute }),
-	}}, map[Ref]LastDecision{{op1, "db-1"}: {WaitingSince: noon.Add(-time.Hour)}}, noon.Add(time.Second))
-	require.Len(t, approvals, 1)
-	require.Equal(t, "d-db-0", approvals[0].Decision)
-	require.Equal(t, noon.Add(30*time.Second), approvals[0].Deadline, "counted from the send")
-	require.Equal(t, "uid-db-0", approvals[0].PodUID)
-	require.Equal(t, map[string]string{"a": "b"}, approvals[0].Parameters)
-	require.Equal(t, LastDecision{
-		Stage:   v1alpha1.StageRemove,
-		Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: "check.code", Message: "because"}}, WaitingSince: noon.Add(-time.Hour),
-	}, lastDecisions[Ref{op1, "db-1"}])
-	require.Equal(t, "key", lastDecisions[Ref{op1, "db-2"}].Key)
-	require.Equal(t, noon.Add(61*time.Second), lastDecisions[Ref{op1, "db-2"}].RetryAt)
-}
+func TestAnswer(t *testing.T) {
+	t.Run("approvals and last decisions", func(t *testing.T) {
+		approvals, lastDecisions := Take(asked(), question.Answer{Decisions: []question.Decision{
+			says("db-0", question.Approve, func(d *question.Decision) { d.Parameters = map[string]string{"a": "b"} }),
+			says("db-1", question.Defer), says("db-2", question.Deny, func(d *question.Decision) { d.RetryAfter = time.Minute }),
+		}}, map[Ref]LastDecision{{op1, "db-1"}: {WaitingSince: noon.Add(-time.Hour)}}, noon.Add(time.Second))
+		require.Len(t, approvals, 1)
+		require.Equal(t, "d-db-0", approvals[0].Decision)
+		require.Equal(t, noon.Add(30*time.Second), approvals[0].Deadline, "counted from the send")
+		require.Equal(t, "uid-db-0", approvals[0].PodUID)
+		require.Equal(t, map[string]string{"a": "b"}, approvals[0].Parameters)
+		require.Equal(t, LastDecision{
+			Stage:   v1alpha1.StageRemove,
+			Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: "check.code", Message: "because"}}, WaitingSince: noon.Add(-time.Hour),
+		}, lastDecisions[Ref{op1, "db-1"}])
+		require.Equal(t, "key", lastDecisions[Ref{op1, "db-2"}].Key)
+		require.Equal(t, noon.Add(61*time.Second), lastDecisions[Ref{op1, "db-2"}].RetryAt)
+	})
 
-func TestWhatIsNotClearlyAnApprovalIsNone(t *testing.T) {
-	for name, c := range map[string]struct {
-		decisions []question.Decision
-		code      string
-	}{
-		"nothing said":           {nil, question.CodeMalformed},
-		"no decision id":         {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ID = "" })}, question.CodeMalformed},
-		"no expiry":              {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ExpiresAfter = 0 })}, question.CodeMalformed},
-		"expired on arrival":     {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ExpiresAfter = time.Millisecond })}, question.CodeGrantExpired},
-		"another stage":          {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.Stage = v1alpha1.StageAdd })}, question.CodeMalformed},
-		"an unknown verdict":     {[]question.Decision{says("db-0", "yes", func(d *question.Decision) { d.Reasons = nil })}, question.CodeMalformed},
-		"no reason":              {[]question.Decision{says("db-0", question.Defer, func(d *question.Decision) { d.Reasons = nil })}, question.CodeMalformed},
-		"approved and deferred":  {[]question.Decision{says("db-0", question.Approve), says("db-0", question.Defer)}, "check.code"},
-		"deferred and approved":  {[]question.Decision{says("db-0", question.Defer), says("db-0", question.Approve)}, "check.code"},
-		"a pod nobody asked for": {[]question.Decision{says("db-9", question.Approve)}, question.CodeMalformed},
-		"a pod in flight":        {[]question.Decision{says("db-3", question.Approve)}, question.CodeMalformed},
-		"a failure":              {[]question.Decision{says("db-0", question.Approve)}, question.CodeTimeout},
-	} {
-		a := question.Answer{Decisions: c.decisions}
-		if name == "a failure" {
-			a.Failure, a.Message = question.CodeTimeout, "too late"
+	t.Run("unclear decision approves nothing", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			decisions []question.Decision
+			code      string
+		}{
+			"nothing said":           {nil, question.CodeMalformed},
+			"no decision id":         {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ID = "" })}, question.CodeMalformed},
+			"no expiry":              {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ExpiresAfter = 0 })}, question.CodeMalformed},
+			"expired on arrival":     {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ExpiresAfter = time.Millisecond })}, question.CodeGrantExpired},
+			"another stage":          {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.Stage = v1alpha1.StageAdd })}, question.CodeMalformed},
+			"an unknown verdict":     {[]question.Decision{says("db-0", "yes", func(d *question.Decision) { d.Reasons = nil })}, question.CodeMalformed},
+			"no reason":              {[]question.Decision{says("db-0", question.Defer, func(d *question.Decision) { d.Reasons = nil })}, question.CodeMalformed},
+			"approved and deferred":  {[]question.Decision{says("db-0", question.Approve), says("db-0", question.Defer)}, "check.code"},
+			"deferred and approved":  {[]question.Decision{says("db-0", question.Defer), says("db-0", question.Approve)}, "check.code"},
+			"a pod nobody asked for": {[]question.Decision{says("db-9", question.Approve)}, question.CodeMalformed},
+			"a pod in flight":        {[]question.Decision{says("db-3", question.Approve)}, question.CodeMalformed},
+			"a failure":              {[]question.Decision{says("db-0", question.Approve)}, question.CodeTimeout},
+		} {
+			a := question.Answer{Decisions: c.decisions}
+			if name == "a failure" {
+				a.Failure, a.Message = question.CodeTimeout, "too late"
+			}
+			approvals, lastDecisions := Take(asked(), a, nil, noon.Add(time.Second))
+			require.Empty(t, approvals, name)
+			require.Equal(t, c.code, lastDecisions[Ref{op1, "db-0"}].Code(), name)
+			require.Equal(t, question.Defer, lastDecisions[Ref{op1, "db-0"}].Verdict, name)
+			require.NotContains(t, lastDecisions, Ref{op1, "db-2"}, "what was denied stays denied: "+name)
+			require.NotContains(t, lastDecisions, Ref{op1, "db-3"}, name)
 		}
-		approvals, lastDecisions := Take(asked(), a, nil, noon.Add(time.Second))
-		require.Empty(t, approvals, name)
-		require.Equal(t, c.code, lastDecisions[Ref{op1, "db-0"}].Code(), name)
-		require.Equal(t, question.Defer, lastDecisions[Ref{op1, "db-0"}].Verdict, name)
-		require.NotContains(t, lastDecisions, Ref{op1, "db-2"}, "what was denied stays denied: "+name)
-		require.NotContains(t, lastDecisions, Ref{op1, "db-3"}, name)
-	}
-}
+	})
 
-func TestOneDecisionIDApprovesOnePod(t *testing.T) {
-	same := func(d *question.Decision) { d.ID = "d" }
-	approvals, lastDecisions := Take(asked(), question.Answer{Decisions: []question.Decision{
-		says("db-0", question.Approve, same), says("db-1", question.Approve, same),
-	}}, nil, noon)
-	require.Len(t, approvals, 1)
-	require.Equal(t, question.CodeMalformed, lastDecisions[Ref{op1, "db-1"}].Code())
-}
+	t.Run("one decision ID approves one pod", func(t *testing.T) {
+		same := func(d *question.Decision) { d.ID = "d" }
+		approvals, lastDecisions := Take(asked(), question.Answer{Decisions: []question.Decision{
+			says("db-0", question.Approve, same), says("db-1", question.Approve, same),
+		}}, nil, noon)
+		require.Len(t, approvals, 1)
+		require.Equal(t, question.CodeMalformed, lastDecisions[Ref{op1, "db-1"}].Code())
+	})
 
-// TestNoErrorPathApproves goes over every failure code.
-func TestNoErrorPathApproves(t *testing.T) {
-	for _, code := range []string{
-		question.CodeUnavailable, question.CodeTimeout, question.CodeNotDeciding, question.CodeMalformed, question.CodeRefused,
-	} {
-		approvals, lastDecisions := Take(asked(), question.Answer{Failure: code}, nil, noon)
-		require.Empty(t, approvals)
-		require.Equal(t, code, lastDecisions[Ref{op1, "db-0"}].Code())
-	}
+	// This covers every failure code.
+	t.Run("no error path approves", func(t *testing.T) {
+		for _, code := range []string{
+			question.CodeUnavailable, question.CodeTimeout, question.CodeNotDeciding, question.CodeMalformed, question.CodeRefused,
+		} {
+			approvals, lastDecisions := Take(asked(), question.Answer{Failure: code}, nil, noon)
+			require.Empty(t, approvals)
+			require.Equal(t, code, lastDecisions[Ref{op1, "db-0"}].Code())
+		}
+	})
+
+	t.Run("late answer is a timeout", func(t *testing.T) {
+		d, q := requestState()
+		require.Nil(t, d.GiveUp(noon.Add(answerTimeout), answerTimeout))
+		end := d.Receive(answerTo(q), noon.Add(answerTimeout+1), answerTimeout)
+		require.Equal(t, question.CodeTimeout, end.Failure)
+		require.Empty(t, end.Decisions)
+
+		d, q = requestState()
+		require.Equal(t, question.CodeTimeout, d.GiveUp(noon.Add(answerTimeout+1), answerTimeout).Failure)
+		require.Nil(t, d.Receive(answerTo(q), noon.Add(30*time.Second), answerTimeout), "given up already")
+	})
+
+	t.Run("only the last request counts", func(t *testing.T) {
+		d, first := requestState()
+		require.NotNil(t, d.GiveUp(noon.Add(3*time.Second), answerTimeout))
+		second := d.Ask(asked().Request, asked().About, noon.Add(4*time.Second))
+		require.EqualValues(t, 2, second.Number)
+		require.Nil(t, d.Receive(answerTo(first), noon.Add(4*time.Second), answerTimeout))
+		foreign := answerTo(second)
+		foreign.Session = "s0"
+		require.Nil(t, d.Receive(foreign, noon.Add(4*time.Second), answerTimeout))
+		require.Empty(t, d.Receive(answerTo(second), noon.Add(5*time.Second), answerTimeout).Failure)
+		require.Nil(t, d.Receive(answerTo(second), noon.Add(5*time.Second), answerTimeout), "the same again")
+	})
+
+	t.Run("never used twice or late", func(t *testing.T) {
+		property.Check(t, func(t *rapid.T) {
+			d := &RequestState{}
+			now := noon
+			var sent []question.Question
+			sentAt, used := map[uint64]time.Time{}, map[uint64]bool{}
+			for range rapid.IntRange(1, 30).Draw(t, "steps") {
+				now = now.Add(time.Duration(rapid.IntRange(0, 1500).Draw(t, "ms")) * time.Millisecond)
+				switch rapid.IntRange(0, 2).Draw(t, "what") {
+				case 0:
+					if yes, _ := d.Due(asked().Request, now, answerTimeout); yes {
+						q := d.Ask(asked().Request, asked().About, now)
+						sent, sentAt[q.Number] = append(sent, q), now
+					}
+				case 1:
+					if len(sent) > 0 {
+						q := rapid.SampledFrom(sent).Draw(t, "answers")
+						if end := d.Receive(answerTo(q), now, answerTimeout); end != nil && end.Failure == "" {
+							require.False(t, used[q.Number])
+							require.Equal(t, sent[len(sent)-1].Number, q.Number)
+							require.LessOrEqual(t, now.Sub(sentAt[q.Number]), answerTimeout)
+							used[q.Number] = true
+						}
+					}
+				case 2:
+					d.GiveUp(now, answerTimeout)
+				}
+			}
+		})
+	})
 }
 
 func requestState() (*RequestState, question.Question) {
-	d, q := &RequestState{}, asked().Question
+	d, q := &RequestState{}, asked().Request
 	return d, d.Ask(q, asked().About, noon)
 }
 
@@ -123,152 +181,98 @@ func answerTo(q question.Question) question.Answer {
 
 const answerTimeout = 2 * time.Second
 
-func TestALateAnswerIsATimeoutWhateverItSays(t *testing.T) {
-	d, q := requestState()
-	require.Nil(t, d.GiveUp(noon.Add(answerTimeout), answerTimeout))
-	end := d.Receive(answerTo(q), noon.Add(answerTimeout+1), answerTimeout)
-	require.Equal(t, question.CodeTimeout, end.Failure)
-	require.Empty(t, end.Decisions)
-
-	d, q = requestState()
-	require.Equal(t, question.CodeTimeout, d.GiveUp(noon.Add(answerTimeout+1), answerTimeout).Failure)
-	require.Nil(t, d.Receive(answerTo(q), noon.Add(30*time.Second), answerTimeout), "given up already")
-}
-
-func TestOnlyTheAnswerToTheLastQuestionCounts(t *testing.T) {
-	d, first := requestState()
-	require.NotNil(t, d.GiveUp(noon.Add(3*time.Second), answerTimeout))
-	second := d.Ask(asked().Question, asked().About, noon.Add(4*time.Second))
-	require.EqualValues(t, 2, second.Number)
-	require.Nil(t, d.Receive(answerTo(first), noon.Add(4*time.Second), answerTimeout))
-	foreign := answerTo(second)
-	foreign.Session = "s0"
-	require.Nil(t, d.Receive(foreign, noon.Add(4*time.Second), answerTimeout))
-	require.Empty(t, d.Receive(answerTo(second), noon.Add(5*time.Second), answerTimeout).Failure)
-	require.Nil(t, d.Receive(answerTo(second), noon.Add(5*time.Second), answerTimeout), "the same again")
-}
-
-func TestASignOfTheACMEndsTheBackOffOfAnOutage(t *testing.T) {
-	d, q := requestState()
-	d.Fails = 10
-	d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeUnavailable}, noon, answerTimeout)
-	_, at := d.Due(q, noon, answerTimeout)
-	require.Equal(t, noon.Add(lastRetry), at)
-	d.Notified = true
-	_, at = d.Due(q, noon, answerTimeout)
-	require.Equal(t, noon.Add(firstRetry), at)
-}
-
-func TestAskingHappensOnChangeOnNotificationAndByHeartbeat(t *testing.T) {
-	d, q := requestState()
-	due := func(d *RequestState, q question.Question, after time.Duration) bool {
-		yes, at := d.Due(q, noon.Add(after), answerTimeout)
-		require.True(t, yes || at.After(noon.Add(after)), "either now or at a time to come")
-		return yes
-	}
-	require.False(t, due(d, q, time.Second), "one question at a time")
-	d.Receive(answerTo(q), noon, answerTimeout)
-	require.False(t, due(d, q, Heartbeat-1))
-	require.True(t, due(d, q, Heartbeat))
-	_, next := d.Due(q, noon, answerTimeout)
-	require.Less(t, next.Sub(noon), 5*time.Second, "the protocol wants a request at least every 5 s")
-	require.True(t, due(d, q, next.Sub(noon)), "the time to wake up is the time to ask")
-
-	aged := asked().Question
-	aged.State.Session, aged.Number = &acmv1.Session{Age: durationpb.New(time.Hour)}, 77
-	aged.State.Pods = []*acmv1.PodVersion{}
-	require.False(t, due(d, aged, time.Second), "ages change no answer")
-	changed := asked().Question
-	changed.State.Pods = []*acmv1.PodVersion{{Name: "db-0", Uid: "u"}}
-	require.True(t, due(d, changed, time.Second))
-	d.Notified = true
-	require.True(t, due(d, q, time.Second))
-	d.Ask(q, nil, noon)
-	require.False(t, d.Notified)
-}
-
-func TestWhatOnlyAPersonCanMendIsNotAskedEveryFewSeconds(t *testing.T) {
-	d, q := requestState()
-	end := d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeRefused}, noon, answerTimeout)
-	require.Equal(t, question.CodeRefused, end.Failure)
-	yes, at := d.Due(q, noon, answerTimeout)
-	require.False(t, yes)
-	require.Equal(t, noon.Add(time.Minute), at)
-}
-
-func TestAfterAFailureTheBackOffHoldsWhateverChanges(t *testing.T) {
-	d, q := requestState()
-	var last time.Duration
-	now := noon
-	for range 10 {
-		d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeTimeout}, now, answerTimeout)
+func TestRequestState(t *testing.T) {
+	t.Run("notification ends the backoff", func(t *testing.T) {
+		d, q := requestState()
+		d.Fails = 10
+		d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeUnavailable}, noon, answerTimeout)
+		_, at := d.Due(q, noon, answerTimeout)
+		require.Equal(t, noon.Add(lastRetry), at)
 		d.Notified = true
-		changed := asked().Question
-		changed.State.ApplicationMaxUnavailable++
-		yes, at := d.Due(changed, now, answerTimeout)
-		require.False(t, yes)
-		require.GreaterOrEqual(t, at.Sub(now), last)
-		last, now = at.Sub(now), at
-		yes, _ = d.Due(q, now, answerTimeout)
-		require.True(t, yes)
-		q = d.Ask(q, nil, now)
-	}
-	require.Equal(t, 5*time.Second, last)
-	notMe := question.Answer{Session: q.Session, Number: q.Number, Decisions: []question.Decision{says("db-0", question.Defer, func(d *question.Decision) {
-		d.Reasons[0].Code = question.CodeNotDeciding
-	})}}
-	d.Fails = 0
-	require.Empty(t, d.Receive(notMe, now, answerTimeout).Failure)
-	yes, at := d.Due(q, now, answerTimeout)
-	require.False(t, yes)
-	require.Equal(t, 200*time.Millisecond, at.Sub(now), "another replica is asked soon")
-}
+		_, at = d.Due(q, noon, answerTimeout)
+		require.Equal(t, noon.Add(firstRetry), at)
+	})
 
-func TestTheEndIsToldOnce(t *testing.T) {
-	d := &RequestState{}
-	q := asked().Question
-	q.Policy = "etcd"
-	require.True(t, d.Told(q), "nothing was ever open")
-	q = d.Ask(q, nil, noon)
-	require.False(t, d.Told(q))
-	d.Receive(answerTo(q), noon, answerTimeout)
-	ended := q
-	ended.State = nil
-	require.False(t, d.Told(ended))
-	ended = d.Ask(ended, nil, noon)
-	d.Receive(answerTo(ended), noon, answerTimeout)
-	require.True(t, d.Told(ended))
-	ended.State = &acmv1.EvaluateRequest{Disabled: []*acmv1.DisabledCheck{{Set: "db", Name: "quorum"}}}
-	require.False(t, d.Told(ended), "a preview needs an override that is set at rest")
-}
-
-func TestNoAnswerIsEverUsedTwiceOrLate(t *testing.T) {
-	property.Check(t, func(t *rapid.T) {
-		d := &RequestState{}
-		now := noon
-		var sent []question.Question
-		sentAt, used := map[uint64]time.Time{}, map[uint64]bool{}
-		for range rapid.IntRange(1, 30).Draw(t, "steps") {
-			now = now.Add(time.Duration(rapid.IntRange(0, 1500).Draw(t, "ms")) * time.Millisecond)
-			switch rapid.IntRange(0, 2).Draw(t, "what") {
-			case 0:
-				if yes, _ := d.Due(asked().Question, now, answerTimeout); yes {
-					q := d.Ask(asked().Question, asked().About, now)
-					sent, sentAt[q.Number] = append(sent, q), now
-				}
-			case 1:
-				if len(sent) > 0 {
-					q := rapid.SampledFrom(sent).Draw(t, "answers")
-					if end := d.Receive(answerTo(q), now, answerTimeout); end != nil && end.Failure == "" {
-						require.False(t, used[q.Number])
-						require.Equal(t, sent[len(sent)-1].Number, q.Number)
-						require.LessOrEqual(t, now.Sub(sentAt[q.Number]), answerTimeout)
-						used[q.Number] = true
-					}
-				}
-			case 2:
-				d.GiveUp(now, answerTimeout)
-			}
+	t.Run("due on change notification and heartbeat", func(t *testing.T) {
+		d, q := requestState()
+		due := func(d *RequestState, q question.Question, after time.Duration) bool {
+			yes, at := d.Due(q, noon.Add(after), answerTimeout)
+			require.True(t, yes || at.After(noon.Add(after)), "either now or at a time to come")
+			return yes
 		}
+		require.False(t, due(d, q, time.Second), "one question at a time")
+		d.Receive(answerTo(q), noon, answerTimeout)
+		require.False(t, due(d, q, Heartbeat-1))
+		require.True(t, due(d, q, Heartbeat))
+		_, next := d.Due(q, noon, answerTimeout)
+		require.Less(t, next.Sub(noon), 5*time.Second, "the protocol wants a request at least every 5 s")
+		require.True(t, due(d, q, next.Sub(noon)), "the time to wake up is the time to ask")
+
+		aged := asked().Request
+		aged.State.Session, aged.Number = &acmv1.Session{Age: durationpb.New(time.Hour)}, 77
+		aged.State.Pods = []*acmv1.PodVersion{}
+		require.False(t, due(d, aged, time.Second), "ages change no answer")
+		changed := asked().Request
+		changed.State.Pods = []*acmv1.PodVersion{{Name: "db-0", Uid: "u"}}
+		require.True(t, due(d, changed, time.Second))
+		d.Notified = true
+		require.True(t, due(d, q, time.Second))
+		d.Ask(q, nil, noon)
+		require.False(t, d.Notified)
+	})
+
+	t.Run("refusal is retried slowly", func(t *testing.T) {
+		d, q := requestState()
+		end := d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeRefused}, noon, answerTimeout)
+		require.Equal(t, question.CodeRefused, end.Failure)
+		yes, at := d.Due(q, noon, answerTimeout)
+		require.False(t, yes)
+		require.Equal(t, noon.Add(time.Minute), at)
+	})
+
+	t.Run("backoff outlasts changes", func(t *testing.T) {
+		d, q := requestState()
+		var last time.Duration
+		now := noon
+		for range 10 {
+			d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeTimeout}, now, answerTimeout)
+			d.Notified = true
+			changed := asked().Request
+			changed.State.ApplicationMaxUnavailable++
+			yes, at := d.Due(changed, now, answerTimeout)
+			require.False(t, yes)
+			require.GreaterOrEqual(t, at.Sub(now), last)
+			last, now = at.Sub(now), at
+			yes, _ = d.Due(q, now, answerTimeout)
+			require.True(t, yes)
+			q = d.Ask(q, nil, now)
+		}
+		require.Equal(t, 5*time.Second, last)
+		notMe := question.Answer{Session: q.Session, Number: q.Number, Decisions: []question.Decision{says("db-0", question.Defer, func(d *question.Decision) {
+			d.Reasons[0].Code = question.CodeNotDeciding
+		})}}
+		d.Fails = 0
+		require.Empty(t, d.Receive(notMe, now, answerTimeout).Failure)
+		yes, at := d.Due(q, now, answerTimeout)
+		require.False(t, yes)
+		require.Equal(t, 200*time.Millisecond, at.Sub(now), "another replica is asked soon")
+	})
+
+	t.Run("end is reported once", func(t *testing.T) {
+		d := &RequestState{}
+		q := asked().Request
+		q.Policy = "etcd"
+		require.True(t, d.EndReported(q), "nothing was ever open")
+		q = d.Ask(q, nil, noon)
+		require.False(t, d.EndReported(q))
+		d.Receive(answerTo(q), noon, answerTimeout)
+		ended := q
+		ended.State = nil
+		require.False(t, d.EndReported(ended))
+		ended = d.Ask(ended, nil, noon)
+		d.Receive(answerTo(ended), noon, answerTimeout)
+		require.True(t, d.EndReported(ended))
+		ended.State = &acmv1.EvaluateRequest{Disabled: []*acmv1.DisabledCheck{{Set: "db", Name: "quorum"}}}
+		require.False(t, d.EndReported(ended), "a preview needs an override that is set at rest")
 	})
 }

@@ -186,7 +186,7 @@ func (w *store) operation(name string) *v1alpha1.Operation {
 	return nil
 }
 
-// approve receives an approval as the plan's question would have got it.
+// approve receives an approval as the plan's request would have got it.
 func (w *store) approve(decision, operation, pod string) *store {
 	op := w.operation(operation)
 	a := approval.Approval{
@@ -200,7 +200,7 @@ func (w *store) approve(decision, operation, pod string) *store {
 	}
 	p := Make(w.Input)
 	about := p.About[Ref{operation, pod}]
-	a.PodUID, a.PodDown, a.Policy, a.ACM = about.PodUID, about.Down, p.Question.Policy, p.Question.ACM
+	a.PodUID, a.PodDown, a.Policy, a.ACM = about.PodUID, about.Down, p.Request.Policy, p.Request.ACM
 	w.Held = append(w.Held, approval.Held{Approval: a, Phase: approval.Received})
 	return w
 }
@@ -312,10 +312,10 @@ func maxUnavailable(v string) func(*v1alpha1.LiStatefulSetSpec) {
 	return func(s *v1alpha1.LiStatefulSetSpec) { s.MaxUnavailable = &parsed }
 }
 
-// asks lists the pods that the question asks about.
+// asks lists the pods that the request asks about.
 func asks(p Plan) []string {
 	list := []string{}
-	for _, i := range p.Question.State.Instances {
+	for _, i := range p.Request.State.Instances {
 		if i.State == acmv1.InstanceState_INSTANCE_STATE_WAITING {
 			list = append(list, i.Pod)
 		}

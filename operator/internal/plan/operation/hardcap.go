@@ -21,8 +21,8 @@ type indexKey struct {
 	index int32
 }
 
-// budget is the operator's own hard cap, over one set or over the whole application. It does not know of policies.
-type budget struct {
+// hardCap is the operator's own limit of unavailable pods, for one set or for the whole application. It does not depend on policies.
+type hardCap struct {
 	// max is how many may be unavailable; at least 1.
 	max int32
 	// unavailable are the indices that have been available once and are not now, united with the removals in flight,
@@ -30,12 +30,12 @@ type budget struct {
 	unavailable map[indexKey]bool
 }
 
-func newBudget(limit int32) *budget {
-	return &budget{max: max(limit, 1), unavailable: map[indexKey]bool{}}
+func newHardCap(limit int32) *hardCap {
+	return &hardCap{max: max(limit, 1), unavailable: map[indexKey]bool{}}
 }
 
 // allows says whether the index may be down too. One that counts already costs nothing more, as long as no more are down than may be.
-func (b *budget) allows(i indexKey) bool {
+func (b *hardCap) allows(i indexKey) bool {
 	n := int32(len(b.unavailable))
 	if !b.unavailable[i] {
 		n++
@@ -43,11 +43,11 @@ func (b *budget) allows(i indexKey) bool {
 	return n <= b.max
 }
 
-// caps are the budgets that a removal has to pass together.
+// caps are the hard caps that a removal has to pass together.
 type caps struct {
-	sets        map[string]*budget
-	application *budget
-	// together stands, for an index that leaves a node with others and counts as one with them, for all of them.
+	sets        map[string]*hardCap
+	application *hardCap
+	// together maps each index that leaves a node with others, and counts as one with them, to the index that represents the group.
 	together map[indexKey]indexKey
 	// uncountedLoss is the latest time at which a pod may have gone down that waits for its scale-in. No cap counts such a pod,
 	// yet it may vote.
@@ -89,29 +89,29 @@ func (c *caps) miss(i indexKey) {
 }
 
 // countCaps counts what is unavailable and in flight now.
-func (w *world) countCaps() *caps {
-	c := &caps{sets: map[string]*budget{}, application: newBudget(w.applicationMaxUnavailable()), together: w.together()}
-	for _, n := range w.names {
-		c.sets[n] = newBudget(w.maxUnavailable(n))
-		counted := w.everAvailable(n, w.wanted[n])
-		w.uncreated[n] = len(w.wanted[n]) - len(counted)
+func (snap *snapshot) countCaps() *caps {
+	c := &caps{sets: map[string]*hardCap{}, application: newHardCap(snap.applicationMaxUnavailable()), together: snap.together()}
+	for _, n := range snap.names {
+		c.sets[n] = newHardCap(snap.maxUnavailable(n))
+		counted := snap.everAvailable(n, snap.wanted[n])
+		snap.uncreated[n] = len(snap.wanted[n]) - len(counted)
 		for _, i := range counted {
-			if !w.available(indexKey{n, i}) {
+			if !snap.available(indexKey{n, i}) {
 				c.miss(indexKey{n, i})
 			}
 		}
 	}
-	for place, list := range w.byIndex {
+	for place, list := range snap.byIndex {
 		for _, s := range list {
-			if statefulpod.Removing(s.Spec.Grant) && w.inFlight(s) {
+			if statefulpod.Removing(s.Spec.Grant) && snap.inFlight(s) {
 				c.miss(place)
-			} else if at := w.lossOfUnwanted(s); at.After(c.uncountedLoss) {
+			} else if at := snap.lossOfUnwanted(s); at.After(c.uncountedLoss) {
 				c.uncountedLoss = at
 			}
 		}
 	}
-	// What the question reports in flight counts too, also where only the StatefulPod is left to delete.
-	for _, i := range w.instances {
+	// What the request reports in flight counts too, also where only the StatefulPod is left to delete.
+	for _, i := range snap.instances {
 		if i.status.state.InFlight() && costs(i.status.stage) {
 			c.miss(i.indexKey())
 		}
@@ -120,69 +120,69 @@ func (w *world) countCaps() *caps {
 }
 
 // lossOfUnwanted is the latest time at which a pod that waits for its scale-in may have gone down; zero for any other pod.
-func (w *world) lossOfUnwanted(s *v1alpha1.StatefulPod) time.Time {
-	unwanted := w.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Absent
-	if !unwanted || s.Spec.State != v1alpha1.Running || s.Status.Since == nil || !w.down(s) {
+func (snap *snapshot) lossOfUnwanted(s *v1alpha1.StatefulPod) time.Time {
+	unwanted := snap.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Absent
+	if !unwanted || s.Spec.State != v1alpha1.Running || s.Status.Since == nil || !snap.down(s) {
 		return time.Time{}
 	}
 	if s.Status.Available { // the status has not noticed yet
-		return w.in.Now.Add(time.Second)
+		return snap.in.Now.Add(time.Second)
 	}
 	return s.Status.Since.Add(time.Second) // it is stored in whole seconds
 }
 
 // predatesLoss says whether an approval to take a pod down was asked for before such a loss, so that the policy may not have seen it.
-func (w *world) predatesLoss(h *approval.Held, down bool) bool {
-	return h != nil && costs(h.Stage) && !down && h.At.Before(w.caps.uncountedLoss)
+func (snap *snapshot) predatesLoss(h *approval.Held, down bool) bool {
+	return h != nil && costs(h.Stage) && !down && h.At.Before(snap.caps.uncountedLoss)
 }
 
 // inFlight says whether the StatefulPod's grant counts: it is not finished, and its instance neither waits for another
 // stage nor has ended otherwise. Of an Operation that somebody deleted the ACM hears nothing anymore, so its grant
 // counts only until the Pod is gone that it was for. What comes after shows in who is available, to both alike.
-func (w *world) inFlight(s *v1alpha1.StatefulPod) bool {
+func (snap *snapshot) inFlight(s *v1alpha1.StatefulPod) bool {
 	if !statefulpod.Open(s) {
 		return false
 	}
-	g, pod := s.Spec.Grant, w.pods[s.Name]
-	if i := w.instanceOf(g.Operation, s.Name); i != nil {
+	g, pod := s.Spec.Grant, snap.pods[s.Name]
+	if i := snap.instanceOf(g.Operation, s.Name); i != nil {
 		return i.status.state.InFlight()
 	}
-	return !w.in.OperationsGone[g.Operation] || statefulpod.EvidenceOf(s, pod) == statefulpod.NotActed || pod != nil && string(pod.UID) == g.PodUID
+	return !snap.in.OperationsGone[g.Operation] || statefulpod.EvidenceOf(s, pod) == statefulpod.NotActed || pod != nil && string(pod.UID) == g.PodUID
 }
 
 // lostFor is how long a pod must have been unavailable before it is repaired although more are down than may be. A probe that fails
 // everywhere for a moment is no reason to restart everything.
 const lostFor = 30 * time.Second
 
-// hasNothingToLose says that of a pod that is down: it is not there, or has been down for a while.
-func (w *world) hasNothingToLose(s *v1alpha1.StatefulPod) bool {
-	if s == nil || w.pods[s.Name] == nil || w.pods[s.Name].DeletionTimestamp != nil {
+// hasNothingToLose says whether a pod that is down is missing, or has been down for lostFor.
+func (snap *snapshot) hasNothingToLose(s *v1alpha1.StatefulPod) bool {
+	if s == nil || snap.pods[s.Name] == nil || snap.pods[s.Name].DeletionTimestamp != nil {
 		return true
 	}
 	seen := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionAvailable)
-	return seen == nil || seen.Status != metav1.ConditionTrue && w.in.Now.Sub(seen.LastTransitionTime.Time) >= lostFor
+	return seen == nil || seen.Status != metav1.ConditionTrue && snap.in.Now.Sub(seen.LastTransitionTime.Time) >= lostFor
 }
 
-// exempt says whether the instance may go on though the caps are full. What is down costs nobody anything when it is
-// repaired, however many are: members that need each other come up together or not at all. Nor does anybody lose a pod that is down and
-// not wanted: it must not wait for another that will never be up.
-func (w *world) exempt(i *instance, down bool) bool {
+// exempt says whether the instance may go on although the caps are full. Repairing pods that are down costs no availability, however
+// many they are, and members that need each other can only come up together. Removing an unwanted pod that is down costs none either,
+// so it must not wait for another pod that may never come up.
+func (snap *snapshot) exempt(i *instance, down bool) bool {
 	if i.op.Spec.Type == v1alpha1.ScaleIn {
-		return down || w.makesRoom(i)
+		return down || snap.makesRoom(i)
 	}
-	return down && w.hasNothingToLose(i.statefulPod())
+	return down && snap.hasNothingToLose(i.statefulPod())
 }
 
 // makesRoom says whether all other pods that are down wait for quota. They cannot come back before this scale-in frees some.
-func (w *world) makesRoom(i *instance) bool {
+func (snap *snapshot) makesRoom(i *instance) bool {
 	found := false
-	for place := range w.caps.application.unavailable {
+	for place := range snap.caps.application.unavailable {
 		if place == i.indexKey() {
 			continue
 		}
-		list := w.byIndex[place]
-		if len(list) != 1 || w.pods[list[0].Name] != nil || list[0].Spec.State != v1alpha1.Running ||
-			!statefulpod.OverQuota(cmp.Or(statefulpod.Refused(list[0]), workload.FactsOf(w.sets[place.set]).Refused)) {
+		list := snap.byIndex[place]
+		if len(list) != 1 || snap.pods[list[0].Name] != nil || list[0].Spec.State != v1alpha1.Running ||
+			!statefulpod.OverQuota(cmp.Or(statefulpod.Refused(list[0]), workload.FactsOf(snap.sets[place.set]).Refused)) {
 			return false
 		}
 		found = true
@@ -191,45 +191,45 @@ func (w *world) makesRoom(i *instance) bool {
 }
 
 // full says why the caps do not allow a stage of the instance now; empty when they do.
-func (w *world) full(i *instance, stage v1alpha1.Stage, down bool) string {
-	if !costs(stage) || w.exempt(i, down) {
+func (snap *snapshot) full(i *instance, stage v1alpha1.Stage, down bool) string {
+	if !costs(stage) || snap.exempt(i, down) {
 		return ""
 	}
-	_, why := w.caps.allows(w.counts(i))
+	_, why := snap.caps.allows(snap.counts(i))
 	return why
 }
 
 // capsFull says whether steps are asked about, the caps allow none of them, and no approval waits to be recorded.
-func (w *world) capsFull(p *Plan) bool {
-	for _, i := range w.instances {
+func (snap *snapshot) capsFull(p *Plan) bool {
+	for _, i := range snap.instances {
 		if !i.asks {
 			continue
 		}
-		unit := w.caps.unit(w.counts(i))
-		if !costs(i.status.stage) || w.down(i.statefulPod()) || w.caps.sets[unit.set].allows(unit) && w.caps.application.allows(unit) {
+		unit := snap.caps.unit(snap.counts(i))
+		if !costs(i.status.stage) || snap.down(i.statefulPod()) || snap.caps.sets[unit.set].allows(unit) && snap.caps.application.allows(unit) {
 			return false
 		}
 	}
-	unused, _ := w.unused(p)
+	unused, _ := snap.unused(p)
 	return len(p.About) > 0 && len(unused) <= len(p.Grants)
 }
 
 // overtaken says why the instance's grant, which is not acted on, may not be acted on anymore: others have gone down since. Empty when it may.
-func (w *world) overtaken(i *instance) string {
+func (snap *snapshot) overtaken(i *instance) string {
 	g := grantOf(i.statefulPod())
 	if i.status.state != v1alpha1.Granted || i.status.todo != todoNothing || g == nil || g.Operation != i.op.Name || i.set == nil {
 		return ""
 	}
-	if w.predatesLoss(i.side().approval, g.Repair) {
+	if snap.predatesLoss(i.side().approval, g.Repair) {
 		return texts[question.CodeCapFull]
 	}
-	return w.full(i, g.Stage, g.Repair)
+	return snap.full(i, g.Stage, g.Repair)
 }
 
-// callBack takes one grant back that the caps do not allow anymore. If that was not enough, the next look finds another.
-func (w *world) callBack() {
-	for _, i := range w.instances {
-		if a := i.side().approval; a != nil && a.Revocable() && w.overtaken(i) != "" {
+// revertOvertaken reverts one grant that the caps no longer allow. If that was not enough, the next reconcile finds another.
+func (snap *snapshot) revertOvertaken() {
+	for _, i := range snap.instances {
+		if a := i.side().approval; a != nil && a.Revocable() && snap.overtaken(i) != "" {
 			i.status.todo, i.status.code = todoReturn, question.CodeCapFull
 			return
 		}
@@ -237,12 +237,12 @@ func (w *world) callBack() {
 }
 
 // Overtaken are the decisions whose grants the caps do not allow anymore.
-func Overtaken(in Input) map[string]bool { return newWorld(in).allOvertaken() }
+func Overtaken(in Input) map[string]bool { return newSnapshot(in).allOvertaken() }
 
-func (w *world) allOvertaken() map[string]bool {
+func (snap *snapshot) allOvertaken() map[string]bool {
 	decisions := map[string]bool{}
-	for _, i := range w.instances {
-		if w.overtaken(i) != "" {
+	for _, i := range snap.instances {
+		if snap.overtaken(i) != "" {
 			decisions[i.statefulPod().Spec.Grant.Decision] = true
 		}
 	}

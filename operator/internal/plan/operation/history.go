@@ -15,36 +15,38 @@ import (
 // takesDown says whether a stage counts in the history. A pod that is out of service counts since an earlier stage.
 func takesDown(stage v1alpha1.Stage, outOfService bool) bool { return costs(stage) && !outOfService }
 
-func (w *world) recent(t metav1.MicroTime) bool { return w.in.Now.Sub(t.Time) < acmv1.HistoryLength }
+func (snap *snapshot) recent(t metav1.MicroTime) bool {
+	return snap.in.Now.Sub(t.Time) < acmv1.HistoryLength
+}
 
 func newest[T any](list []T) []T { return list[max(0, len(list)-acmv1.HistoryLimit):] }
 
 // withTakeDown adds a time to a StatefulPod's, and drops those that no policy reads anymore.
-func (w *world) withTakeDown(times []metav1.MicroTime, at time.Time) []metav1.MicroTime {
-	times = slices.DeleteFunc(times, func(t metav1.MicroTime) bool { return !w.recent(t) })
+func (snap *snapshot) withTakeDown(times []metav1.MicroTime, at time.Time) []metav1.MicroTime {
+	times = slices.DeleteFunc(times, func(t metav1.MicroTime) bool { return !snap.recent(t) })
 	return newest(append(times, metav1.NewMicroTime(at.Truncate(time.Microsecond))))
 }
 
 // keepHistory says whether the StatefulPod can be deleted without a loss to the history. If not, it plans to store its times in the set.
-func (w *world) keepHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
-	set := w.sets[s.Spec.Set]
+func (snap *snapshot) keepHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
+	set := snap.sets[s.Spec.Set]
 	kept := func(r v1alpha1.RemovedPod) bool { return r.UID == string(s.UID) }
-	if !slices.ContainsFunc(s.Spec.TakenDownAt, w.recent) || slices.ContainsFunc(set.Status.RemovedPods, kept) {
+	if !slices.ContainsFunc(s.Spec.TakenDownAt, snap.recent) || slices.ContainsFunc(set.Status.RemovedPods, kept) {
 		return true
 	}
 	if !slices.ContainsFunc(p.Sets, func(write SetWrite) bool { return write.Set.Name == set.Name }) {
 		set = set.DeepCopy()
-		list := slices.DeleteFunc(set.Status.RemovedPods, func(r v1alpha1.RemovedPod) bool { return !slices.ContainsFunc(r.TakenDownAt, w.recent) })
+		list := slices.DeleteFunc(set.Status.RemovedPods, func(r v1alpha1.RemovedPod) bool { return !slices.ContainsFunc(r.TakenDownAt, snap.recent) })
 		set.Status.RemovedPods = newest(append(list, v1alpha1.RemovedPod{UID: string(s.UID), TakenDownAt: slices.Clone(s.Spec.TakenDownAt)}))
 		p.Sets = append(p.Sets, SetWrite{Set: set})
 	}
 	return false
 }
 
-// withResting adds the times after since of the resting blocks to an ascending list, and keeps the newest.
-// The latest blocks come first, so that the others mostly have nothing to add.
-func (w *world) withResting(times []int64, since int64) []int64 {
-	blocks := slices.DeleteFunc(slices.Clone(w.in.Resting), func(b *Block) bool { return len(b.takenDown) == 0 })
+// withIdle adds the idle blocks' times after since to an ascending list, and keeps the newest. The latest blocks come first, so that
+// the others mostly have nothing to add.
+func (snap *snapshot) withIdle(times []int64, since int64) []int64 {
+	blocks := slices.DeleteFunc(slices.Clone(snap.in.Idle), func(b *Block) bool { return len(b.takenDown) == 0 })
 	slices.SortFunc(blocks, func(a, b *Block) int {
 		return cmp.Compare(b.takenDown[len(b.takenDown)-1], a.takenDown[len(a.takenDown)-1])
 	})
@@ -62,33 +64,33 @@ func (w *world) withResting(times []int64, since int64) []int64 {
 }
 
 // history is when pods were allowed to go: as recorded, and by the approvals that are still to be recorded.
-func (w *world) history(held []*approval.Held) *acmv1.History {
+func (snap *snapshot) history(held []*approval.Held) *acmv1.History {
 	byUID := map[string][]metav1.MicroTime{}
-	for _, set := range w.sets {
+	for _, set := range snap.sets {
 		for _, r := range set.Status.RemovedPods {
 			byUID[r.UID] = r.TakenDownAt
 		}
 	}
-	for _, s := range w.statefulPods {
+	for _, s := range snap.statefulPods {
 		if len(s.Spec.TakenDownAt) > 0 {
 			byUID[string(s.UID)] = s.Spec.TakenDownAt
 		}
 	}
-	h := &acmv1.History{Since: w.in.Now.Add(-acmv1.HistoryLength).UnixMicro()}
+	h := &acmv1.History{Since: snap.in.Now.Add(-acmv1.HistoryLength).UnixMicro()}
 	for _, times := range byUID {
 		for _, t := range times {
-			if w.recent(t) {
+			if snap.recent(t) {
 				h.Approved = append(h.Approved, t.UnixMicro())
 			}
 		}
 	}
 	for _, a := range held {
-		if s := w.statefulPods[a.Pod]; a.Phase == approval.Received && s != nil && takesDown(a.Stage, s.Spec.OutOfService) {
+		if s := snap.statefulPods[a.Pod]; a.Phase == approval.Received && s != nil && takesDown(a.Stage, s.Spec.OutOfService) {
 			h.Approved = append(h.Approved, a.At.UnixMicro())
 		}
 	}
 	slices.Sort(h.Approved)
-	if h.Approved = w.withResting(newest(h.Approved), h.Since); len(h.Approved) == acmv1.HistoryLimit {
+	if h.Approved = snap.withIdle(newest(h.Approved), h.Since); len(h.Approved) == acmv1.HistoryLimit {
 		h.Since = h.Approved[0]
 	}
 	slices.Reverse(h.Approved)

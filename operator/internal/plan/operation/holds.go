@@ -31,22 +31,22 @@ func (h Hold) liftedBy(d question.Decision) bool {
 		!slices.ContainsFunc(d.Reasons, func(r v1alpha1.Reason) bool { return r.Code == h.Code })
 }
 
-// Lifted words, by set, a step that the answer frees of a rule. That catches each way to change the rules: an edit of the
-// Policy, of its ConfigMap or its download, of a mounted bundle, or of the floor.
+// Lifted describes, by set, a step that a rule held and that the answer frees. That catches each way to change the rules: an edit of
+// the Policy, of its ConfigMap or its download, of a mounted bundle, or of the floor.
 func Lifted(asked Asked, answer question.Answer, lastDecisions map[Ref]LastDecision) map[string]string {
 	lifted := map[string]string{}
 	for _, d := range answer.Decisions {
 		ref := Ref{d.Operation, d.Pod}
 		if h := lastDecisions[ref].Hold; h.liftedBy(d) {
 			lifted[setOf(asked, ref)] = fmt.Sprintf("%s held %s of Operation %s, and does not in revision %s of policy %s",
-				h.Code, d.Pod, d.Operation, d.Revision, asked.Question.Policy)
+				h.Code, d.Pod, d.Operation, d.Revision, asked.Request.Policy)
 		}
 	}
 	return lifted
 }
 
 func setOf(asked Asked, ref Ref) string {
-	for _, i := range asked.Question.State.GetInstances() {
+	for _, i := range asked.Request.State.GetInstances() {
 		if ref == (Ref{i.Operation, i.Pod}) {
 			return i.Set
 		}
@@ -55,14 +55,14 @@ func setOf(asked Asked, ref Ref) string {
 }
 
 // policyMissing keeps a bundle from deciding in place of a Policy of its name that is deleted, or that the ACM has not seen yet.
-func (w *world) policyMissing(i *instance) v1alpha1.Reason {
-	if i.set == nil || !i.set.Status.PolicyObject || w.in.Policy != nil && !policy.Unseen(w.in.Policy) || !w.in.RunsActions || w.forced(i) {
+func (snap *snapshot) policyMissing(i *instance) v1alpha1.Reason {
+	if i.set == nil || !i.set.Status.PolicyObject || snap.in.Policy != nil && !policy.Unseen(snap.in.Policy) || !snap.in.RunsActions || snap.forced(i) {
 		return v1alpha1.Reason{}
 	}
 	if was := i.set.Status.DecidedBy; was == nil || was.Policy != i.set.Spec.Policy {
 		return v1alpha1.Reason{}
 	}
-	if w.in.Policy != nil {
+	if snap.in.Policy != nil {
 		return v1alpha1.Reason{Code: question.CodeNotAsked, Message: fmt.Sprintf("the Policy called %q is new; asked once the ACM has loaded it", i.set.Spec.Policy)}
 	}
 	return v1alpha1.Reason{Code: question.CodeNoBundle, Message: fmt.Sprintf(

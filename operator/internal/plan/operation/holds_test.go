@@ -76,7 +76,7 @@ func TestPolicyDeleted(t *testing.T) {
 }
 
 // The operator may see a Policy before the ACM does, which would answer with the bundle of that name.
-func TestNothingIsAskedUntilTheACMHasSeenANewPolicy(t *testing.T) {
+func TestNewPolicyNotYetSeen(t *testing.T) {
 	for name, c := range map[string]struct {
 		report policy.Report
 		asked  bool

@@ -26,7 +26,7 @@ type LastDecision struct {
 	DecisionID string
 	Reasons    []v1alpha1.Reason
 	Needs      []v1alpha1.Need
-	// Key that a denial holds for, and when it is looked at again.
+	// Key that a denial is valid for, and when the ACM is asked again.
 	Key     string
 	RetryAt time.Time
 	// DenialToken is the ACM's, of a denial.
@@ -56,8 +56,8 @@ func (w LastDecision) systemCode() string {
 	return question.SystemCode(w.Reasons[0])
 }
 
-// Input is one look at an application. Nothing in it is changed. Objects that belong to none of the sets by owner
-// references, such as left-overs of a deleted set of the same name, are ignored.
+// Input is what one reconcile has read of an application. Nothing in it is changed. Objects that belong to none of the sets by owner
+// references, such as leftovers of a deleted set of the same name, are ignored.
 type Input struct {
 	Application  types.NamespacedName
 	Sets         []v1alpha1.LiStatefulSet
@@ -65,24 +65,24 @@ type Input struct {
 	Operations   []v1alpha1.Operation
 	StatefulPods []v1alpha1.StatefulPod
 	Pods         []corev1.Pod
-	// Resting are blocks as an earlier plan on the same Basis left them. The lists have nothing of those.
-	Resting []*Block
-	// WholeUpTo is the Size up to which no block rests.
+	// Idle are summaries of blocks from an earlier plan with the same Basis. The lists omit the objects of those blocks.
+	Idle []*Block
+	// WholeUpTo is the Size up to which no block is idle.
 	WholeUpTo int
-	// Revisions of sets that update in place, and Claims while there are scale-outs to ask about; others do not matter.
+	// Revisions of sets that update in place, and PVCs while there are scale-outs to ask about; others do not matter.
 	Revisions []v1alpha1.Revision
-	Claims    []corev1.PersistentVolumeClaim
+	PVCs      []corev1.PersistentVolumeClaim
 	// Templates are what is known of the RevisionsInUse, by name.
 	Templates map[string]Template
 	// Policy is the object that the sets name; nil for a bundle of the cluster.
 	Policy *v1alpha1.Policy
 	// RunsActions: the action controller runs.
 	RunsActions bool
-	// Budgets of the namespace, while LooksAtNodes.
-	Budgets []policyv1.PodDisruptionBudget
+	// PDBs of the namespace, while NeedsNodes.
+	PDBs []policyv1.PodDisruptionBudget
 	// Refused says, by Revision, why the API server would not take a Pod of it, and until when that holds.
 	Refused map[string]statefulpod.Refusal
-	// Nodes of the cluster, while LooksAtNodes; none where they may not be read.
+	// Nodes of the cluster, while NeedsNodes; none where they may not be read.
 	Nodes []corev1.Node
 	// Turns: the Nodes are given their turns.
 	Turns bool
@@ -125,7 +125,7 @@ type Plan struct {
 	Statuses []StatusWrite
 	// Sets whose status changes: the condition PolicyAccepted, or removedPods.
 	Sets []SetWrite
-	// LastDecisions for the next look.
+	// LastDecisions for the next reconcile.
 	LastDecisions map[Ref]LastDecision
 	// Count of live instances by type and state.
 	Count map[Kind]int
@@ -135,14 +135,14 @@ type Plan struct {
 	Overtaken map[string]bool
 	// Full: the caps allow none of the steps that wait, so nothing begins before a pod is back.
 	Full bool
-	// Question to ask, without its number.
-	Question question.Question
-	// About is what the question says of the pods it asks for.
+	// Request to ask, without its number.
+	Request question.Question
+	// About is what the request says of the pods that it asks about.
 	About map[Ref]About
-	// Resting are the blocks that the next look may leave out unless they change, by name. Woken: it has to ask about more of them.
-	Resting map[string]*Block
-	Woken   bool
-	// Wake is when to look again if nothing happens; zero for never.
+	// Idle are the blocks that the next reconcile may skip unless they change, by name. Woken: it has to ask about more of them.
+	Idle  map[string]*Block
+	Woken bool
+	// Wake is when to reconcile again if nothing happens; zero for never.
 	Wake time.Time
 }
 
@@ -221,7 +221,7 @@ type SetWrite struct {
 	Problem string
 }
 
-// About is what a question says of a pod.
+// About is what a request says of a pod.
 type About struct {
 	PodUID string
 	Down   bool

@@ -27,7 +27,7 @@ type instance struct {
 	ref          Ref
 	lastDecision LastDecision
 	key          string
-	// asks: the question asks for it.
+	// asks: the request asks for a decision about it.
 	asks bool
 }
 
@@ -69,24 +69,24 @@ func (i *instance) incarnation() int32 {
 }
 
 // deriveStatus derives where the instance is.
-func (w *world) deriveStatus(i *instance) {
+func (snap *snapshot) deriveStatus(i *instance) {
 	v := view{
 		side: i.old, next: i.next, operation: i.op.Name, kind: i.op.Spec.Type, target: i.op.Spec.Target,
 		restore: i.op.Spec.Cause == v1alpha1.CauseRestore, before: i.before.State, beforeStage: i.before.Stage, desiredChange: i.desiredChange,
-		rules: w.rulesOf(i), session: w.in.Session, now: w.in.Now,
+		rules: snap.rulesOf(i), session: snap.in.Session, now: snap.in.Now,
 	}
 	v.parked = func(stage v1alpha1.Stage, next bool) bool {
-		last := w.lastDecisionOf(i, stage, next)
-		return last.Verdict == question.Deny && last.Key == keyOf(i.op, i.spec, stage) && w.in.Now.Before(last.RetryAt)
+		last := snap.lastDecisionOf(i, stage, next)
+		return last.Verdict == question.Deny && last.Key == keyOf(i.op, i.spec, stage) && snap.in.Now.Before(last.RetryAt)
 	}
 	i.status = project(v)
 	i.ref = Ref{i.op.Name, i.named(i.status.next)}
 	i.key = keyOf(i.op, i.spec, i.status.stage)
-	i.lastDecision = w.lastDecisionOf(i, i.status.stage, i.status.next)
+	i.lastDecision = snap.lastDecisionOf(i, i.status.stage, i.status.next)
 }
 
 // rulesOf is what the instance's set says of it.
-func (w *world) rulesOf(i *instance) rules {
+func (snap *snapshot) rulesOf(i *instance) rules {
 	if i.set == nil {
 		return rules{}
 	}
@@ -94,42 +94,42 @@ func (w *world) rulesOf(i *instance) rules {
 	r := rules{leavesService: s.TrafficDrain != nil, removeFirst: removesFirst(i.set)}
 	r.elsewhere = i.old.statefulPod != nil && !maintenance.WaitsForNode(i.set, i.old.statefulPod)
 	deletes := s.Retention != nil && s.Retention.WhenScaled == v1alpha1.RetentionDelete
-	r.deletesClaims = deletes && i.old.statefulPod != nil && len(i.old.statefulPod.Spec.Claims) > 0 && !(i.op.Spec.Type == v1alpha1.SwapPods && reattaches(i.set, i.old.statefulPod))
+	r.deletesPVCs = deletes && i.old.statefulPod != nil && len(i.old.statefulPod.Spec.Claims) > 0 && !(i.op.Spec.Type == v1alpha1.SwapPods && reattaches(i.set, i.old.statefulPod))
 	if i.op.Spec.Type == v1alpha1.Deployment && s.Update == v1alpha1.UpdateInPlaceIfPossible && i.old.statefulPod != nil {
-		r.inPlace = w.inPlace(i.old.statefulPod, i.op.Spec.Target)
+		r.inPlace = snap.inPlace(i.old.statefulPod, i.op.Spec.Target)
 	}
 	return r
 }
 
 // inPlace says whether the pod can become the target without being replaced.
-func (w *world) inPlace(s *v1alpha1.StatefulPod, target v1alpha1.Target) bool {
-	from, to := w.revisions[s.Spec.Revision], w.revisions[target.Revision]
+func (snap *snapshot) inPlace(s *v1alpha1.StatefulPod, target v1alpha1.Target) bool {
+	from, to := snap.revisions[s.Spec.Revision], snap.revisions[target.Revision]
 	if from == nil || to == nil || s.Spec.Restart != target.Restart {
 		return false
 	}
 	change := [2]string{from.Name, to.Name}
-	if _, known := w.possible[change]; !known {
-		w.possible[change], _ = inplace.Possible(from.Spec.Template, to.Spec.Template)
+	if _, known := snap.possible[change]; !known {
+		snap.possible[change], _ = inplace.Possible(from.Spec.Template, to.Spec.Template)
 	}
-	return w.possible[change]
+	return snap.possible[change]
 }
 
 func removesFirst(s *v1alpha1.LiStatefulSet) bool {
 	return s.Spec.Identity == v1alpha1.IdentityIndex || s.Spec.Swap != nil && s.Spec.Swap.Order == v1alpha1.RemoveFirst
 }
 
-// reattaches says whether a replacement takes over the old pod's claims. Node-local volumes are never taken over.
+// reattaches says whether a replacement takes over the old pod's PVCs. Node-local volumes are never taken over.
 func reattaches(s *v1alpha1.LiStatefulSet, old *v1alpha1.StatefulPod) bool {
 	return s.Spec.Swap != nil && s.Spec.Swap.Volumes == v1alpha1.Reattach && old != nil && !old.Status.NodeLocal
 }
 
 // desiredChangeOf compares the instance with the PodIndex, if that is at least as new as the instance's reservation.
-func (w *world) desiredChangeOf(i *instance) desiredChange {
-	x := w.indexes[i.op.Spec.PodIndex]
+func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
+	x := snap.indexes[i.op.Spec.PodIndex]
 	if x == nil || x.Generation < i.op.Spec.Generation {
 		return changeUnknown
 	}
-	e, known := w.desired[i.indexKey()]
+	e, known := snap.desired[i.indexKey()]
 	present := known && e.Presence == v1alpha1.Present
 	target := &i.op.Spec.Target
 	var same bool
@@ -148,13 +148,13 @@ func (w *world) desiredChangeOf(i *instance) desiredChange {
 	case v1alpha1.Deployment:
 		same = present && e.Revision == target.Revision && e.Restart == target.Restart
 	case v1alpha1.Disrupt:
-		same = present && w.maintained(x, i, maintenance.Temporary)
+		same = present && snap.maintained(x, i, maintenance.Temporary)
 	case v1alpha1.SwapPods:
 		// A replacement that cannot come up at its revision must not stand in the way of one that can.
 		stale := target.Revision != e.Revision && i.old.statefulPod != nil && target.Revision != i.old.statefulPod.Spec.Revision
-		// Nobody begins anew with empty volumes for a lost node whose pod still has its data.
+		// A pod of a lost node does not restart with empty volumes while it still has its data.
 		kept := i.op.Spec.Cause == v1alpha1.CauseNodeLost && i.old.statefulPod != nil && !i.old.statefulPod.Status.NodeLocal
-		same = present && !stale && !kept && !i.stranded() && w.maintained(x, i, maintenance.Permanent)
+		same = present && !stale && !kept && !i.stranded() && snap.maintained(x, i, maintenance.Permanent)
 	}
 	if same {
 		return changeDesired
@@ -163,9 +163,9 @@ func (w *world) desiredChangeOf(i *instance) desiredChange {
 }
 
 // maintained says whether the pod is still to leave its node, in the way that the instance is for.
-func (w *world) maintained(x *v1alpha1.PodIndex, i *instance, mode string) bool {
+func (snap *snapshot) maintained(x *v1alpha1.PodIndex, i *instance, mode string) bool {
 	return slices.ContainsFunc(x.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool {
-		surplus := mode == maintenance.Permanent && w.sets[i.op.Spec.Set] != nil && NodeGroupOf(w.sets[i.op.Spec.Set]) == v1alpha1.NodeGroupSwap
+		surplus := mode == maintenance.Permanent && snap.sets[i.op.Spec.Set] != nil && NodeGroupOf(snap.sets[i.op.Spec.Set]) == v1alpha1.NodeGroupSwap
 		return m.Index == i.spec.Index && m.Node == i.op.Spec.Target.Node && (m.Mode == mode || surplus)
 	})
 }
@@ -185,10 +185,10 @@ func keyOf(op *v1alpha1.Operation, spec v1alpha1.OperationInstance, stage v1alph
 }
 
 // lastDecisionOf is the last decision about a stage of the instance: remembered, or else as recorded.
-func (w *world) lastDecisionOf(i *instance, stage v1alpha1.Stage, next bool) LastDecision {
+func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, next bool) LastDecision {
 	b := &i.before
-	if last, ok := w.in.LastDecisions[Ref{i.op.Name, i.named(next)}]; ok && (last.Stage == stage || last.Stage == "") {
-		if last.WaitingSince.IsZero() && b.Stage == stage && b.WaitingSince != nil { // the answer came while its block rested
+	if last, ok := snap.in.LastDecisions[Ref{i.op.Name, i.named(next)}]; ok && (last.Stage == stage || last.Stage == "") {
+		if last.WaitingSince.IsZero() && b.Stage == stage && b.WaitingSince != nil { // the answer came while its block was idle
 			last.WaitingSince = b.WaitingSince.Time
 		}
 		return last
@@ -212,7 +212,7 @@ func (w *world) lastDecisionOf(i *instance, stage v1alpha1.Stage, next bool) Las
 	return last
 }
 
-// since is when the instance came to where it stands.
+// since is when the instance entered its state.
 func (i *instance) since(now time.Time) time.Time {
 	if i.before.State == i.status.state && i.before.Stage == i.status.stage && i.before.Since != nil {
 		return i.before.Since.Time

@@ -22,22 +22,22 @@ type lock struct {
 
 // holder is the holder of the index's lock; nil when the lock is free. A swap holds it while the index has two
 // StatefulPods. Otherwise the grant on the oldest StatefulPod holds it, until that grant's instance has ended.
-func (w *world) holder(place indexKey) *lock {
-	list := w.byIndex[place]
+func (snap *snapshot) holder(place indexKey) *lock {
+	list := snap.byIndex[place]
 	if len(list) == 0 {
 		return nil
 	}
-	for _, i := range w.swaps[place] {
+	for _, i := range snap.swaps[place] {
 		if len(list) > 1 && !i.status.state.Ended() && i.next.statefulPod != nil {
 			return &lock{i.op.Name, v1alpha1.SwapPods, i.spec.Pod, i}
 		}
 	}
 	s := list[0]
 	g := s.Spec.Grant
-	if g == nil || w.over(g.Operation) && !statefulpod.Open(s) {
+	if g == nil || snap.over(g.Operation) && !statefulpod.Open(s) {
 		return nil
 	}
-	held := &lock{g.Operation, g.Type, s.Name, w.instanceOf(g.Operation, s.Name)}
+	held := &lock{g.Operation, g.Type, s.Name, snap.instanceOf(g.Operation, s.Name)}
 	switch {
 	case held.by != nil && held.by.status.state.Ended():
 		return nil
@@ -45,7 +45,7 @@ func (w *world) holder(place indexKey) *lock {
 		return held
 	case !statefulpod.Open(s):
 		return nil
-	case w.in.OperationsGone[g.Operation] && statefulpod.EvidenceOf(s, w.pods[s.Name]) == statefulpod.Acted:
+	case snap.in.OperationsGone[g.Operation] && statefulpod.EvidenceOf(s, snap.pods[s.Name]) == statefulpod.Acted:
 		return nil
 	}
 	return held
@@ -53,7 +53,7 @@ func (w *world) holder(place indexKey) *lock {
 
 // yields says whether an instance that holds the lock gives way to another that is approved: where going on would mean to
 // wait for a Pod that may never be available, and never while an act is under way.
-func (w *world) yields(held, to *instance) bool {
+func (snap *snapshot) yields(held, to *instance) bool {
 	kind := to.op.Spec.Type
 	forever := kind == v1alpha1.SwapPods || kind == v1alpha1.ScaleIn
 	switch {
@@ -61,7 +61,7 @@ func (w *world) yields(held, to *instance) bool {
 		return false
 	case held.status.state == v1alpha1.Holding:
 		return forever
-	case held.status.state == v1alpha1.Verifying && !w.up(held.old.statefulPod):
+	case held.status.state == v1alpha1.Verifying && !snap.up(held.old.statefulPod):
 		s, target := &held.old.statefulPod.Spec, &to.op.Spec.Target
 		asItWas := held.op.Spec.Type == v1alpha1.Disrupt || held.op.Spec.Cause == v1alpha1.CauseRestore
 		repairs := kind == v1alpha1.Deployment && asItWas && (s.Revision != target.Revision || s.Restart != target.Restart)
@@ -77,45 +77,45 @@ func restores(i *instance, held *lock) bool {
 
 // replaceable says whether an instance may overwrite the StatefulPod's grant. The grant must be the instance's own, or
 // yield to it, or belong to an instance whose end is recorded. Until that record, the grant is the only evidence.
-func (w *world) replaceable(s *v1alpha1.StatefulPod, by *instance) bool {
+func (snap *snapshot) replaceable(s *v1alpha1.StatefulPod, by *instance) bool {
 	g := s.Spec.Grant
 	if g == nil {
 		return true
 	}
-	if i := w.instanceOf(g.Operation, s.Name); i != nil {
+	if i := snap.instanceOf(g.Operation, s.Name); i != nil {
 		lockElsewhere := i.old.statefulPod != s && !statefulpod.Open(s)
-		return i == by || lockElsewhere || i.before.State.Ended() || w.yields(i, by)
+		return i == by || lockElsewhere || i.before.State.Ended() || snap.yields(i, by)
 	}
-	return w.in.OperationsGone[g.Operation]
+	return snap.in.OperationsGone[g.Operation]
 }
 
 // obstacle says what keeps a waiting instance from being asked about or granted, whatever the ACM says.
-func (w *world) obstacle(i *instance) v1alpha1.Reason {
-	if why := w.inTheWay(i); why.Code != "" {
+func (snap *snapshot) obstacle(i *instance) v1alpha1.Reason {
+	if why := snap.inTheWay(i); why.Code != "" {
 		return why
 	}
-	if why := w.policyMissing(i); why.Code != "" {
+	if why := snap.policyMissing(i); why.Code != "" {
 		return why
 	}
-	if w.evictionLapsed(i) {
+	if snap.evictionLapsed(i) {
 		return reasonOf(question.CodeStateChanged)
 	}
-	if why := cmp.Or(w.vetoed(i), w.wishOutdated(i), w.doesAsAsked(i)); why.Code != "" {
+	if why := cmp.Or(snap.vetoed(i), snap.deletionRequestOutdated(i), snap.doesAsAsked(i)); why.Code != "" {
 		return why
 	}
-	if why := w.outOfTurn(i); why.Code != "" {
+	if why := snap.outOfTurn(i); why.Code != "" {
 		return why
 	}
-	if why := w.mayEvict(i); why.Code != "" {
+	if why := snap.mayEvict(i); why.Code != "" {
 		return why
 	}
-	return w.hasPlace(i)
+	return snap.hasPlace(i)
 }
 
 // inTheWay is what the application itself puts in the way.
-func (w *world) inTheWay(i *instance) v1alpha1.Reason {
-	if w.conflict != "" {
-		return v1alpha1.Reason{Code: question.CodeConflict, Message: w.conflict}
+func (snap *snapshot) inTheWay(i *instance) v1alpha1.Reason {
+	if snap.conflict != "" {
+		return v1alpha1.Reason{Code: question.CodeConflict, Message: snap.conflict}
 	}
 	if i.set != nil {
 		paused := i.set.Spec.Paused
@@ -123,41 +123,41 @@ func (w *world) inTheWay(i *instance) v1alpha1.Reason {
 			return v1alpha1.Reason{Code: question.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, paused, i.set.PausedBy())}
 		}
 	}
-	if held := w.holder(i.indexKey()); held != nil && held.operation != i.op.Name && !w.yields(held.by, i) && !restores(i, held) {
+	if held := snap.holder(i.indexKey()); held != nil && held.operation != i.op.Name && !snap.yields(held.by, i) && !restores(i, held) {
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("Operation %s has the pod; asked once that has ended", held.operation)}
 	}
-	if name := i.named(i.status.next); i.statefulPod() == nil && w.others[name] {
+	if name := i.named(i.status.next); i.statefulPod() == nil && snap.others[name] {
 		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
 			"StatefulPod %s exists and is not this set's; asked once it is, or is gone", name)}
 	}
 	switch i.op.Spec.Type {
 	case v1alpha1.ScaleOut:
-		return w.lowerFirst(i)
+		return snap.lowerFirst(i)
 	case v1alpha1.ScaleIn:
-		return w.oneLeaves(i)
+		return snap.oneLeaves(i)
 	case v1alpha1.Deployment:
 		if why := keepsData(i); why.Code != "" {
 			return why
 		}
-		return w.hasSuccessor(i)
+		return snap.hasSuccessor(i)
 	case v1alpha1.Disrupt:
 		if why := keepsData(i); why.Code != "" {
 			return why
 		}
-		return w.wholeNode(i)
+		return snap.wholeNode(i)
 	case v1alpha1.SwapPods:
 		if !i.status.next && i.set != nil && reattaches(i.set, i.old.statefulPod) {
 			if why := keepsData(i); why.Code != "" {
 				return why
 			}
 		}
-		return w.fewSwaps(i)
+		return snap.fewSwaps(i)
 	}
 	return v1alpha1.Reason{}
 }
 
-// keepsData: a pod that is to come back, or its successor, finds its volumes again. Somebody may have deleted a claim, which the
-// running Pod alone keeps alive. An update in place does not stop the Pod. An operator replaces a member that way: first the claim, then the pod.
+// keepsData: a pod that is to come back, or its successor, finds its volumes again. Somebody may have deleted a PVC, which the
+// running Pod alone keeps alive. An update in place does not stop the Pod. An operator replaces a member that way: first the PVC, then the pod.
 func keepsData(i *instance) v1alpha1.Reason {
 	s := i.statefulPod()
 	if s == nil || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate || workload.FactsOf(i.set).Owned {
@@ -170,21 +170,21 @@ func keepsData(i *instance) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: question.CodeClaimDeleted, Message: terminating + "; " + explain.ClaimDeletedAdvice}
 }
 
-func (w *world) noteScaleIn(s *v1alpha1.StatefulPod) {
+func (snap *snapshot) noteScaleIn(s *v1alpha1.StatefulPod) {
 	if g := s.Spec.Grant; g != nil && g.Type == v1alpha1.ScaleIn {
-		w.scaledIn = append(w.scaledIn, indexKey{s.Spec.Set, s.Spec.Index})
+		snap.scaledIn = append(snap.scaledIn, indexKey{s.Spec.Set, s.Spec.Index})
 	}
 }
 
 // oneLeaves: a set loses one pod at a time.
-func (w *world) oneLeaves(i *instance) v1alpha1.Reason {
-	for _, place := range w.scaledIn {
+func (snap *snapshot) oneLeaves(i *instance) v1alpha1.Reason {
+	for _, place := range snap.scaledIn {
 		if place.set != i.op.Spec.Set || place.index == i.spec.Index {
 			continue
 		}
-		if held := w.holder(place); held != nil && held.kind == v1alpha1.ScaleIn {
+		if held := snap.holder(place); held != nil && held.kind == v1alpha1.ScaleIn {
 			message := fmt.Sprintf("Operation %s removes %s; a set loses one pod at a time, so this is asked once that has ended", held.operation, held.pod)
-			if s := i.statefulPod(); s != nil && w.down(s) {
+			if s := i.statefulPod(); s != nil && snap.down(s) {
 				// The policy may hold the other one because this pod is down, and nobody repairs a pod that is not wanted.
 				message += "; to have this pod repaired first, scale out again"
 			}

@@ -13,29 +13,29 @@ import (
 type group struct{ set, node string }
 
 // groupNodes groups the pods that leave a node together.
-func (w *world) groupNodes() {
-	w.groups, w.denied = map[group][]*instance{}, map[string]*instance{}
-	for _, i := range w.instances {
+func (snap *snapshot) groupNodes() {
+	snap.groups, snap.denied = map[group][]*instance{}, map[string]*instance{}
+	for _, i := range snap.instances {
 		node := i.op.Spec.Target.Node
 		if node == "" || i.status.state.Ended() {
 			continue
 		}
 		if i.op.Spec.Type == v1alpha1.Disrupt {
 			g := group{i.op.Spec.Set, node}
-			w.groups[g] = append(w.groups[g], i)
+			snap.groups[g] = append(snap.groups[g], i)
 		}
 		if i.status.state == v1alpha1.Denied {
-			w.denied[node] = i
+			snap.denied[node] = i
 		}
 	}
-	w.countWaiting()
+	snap.countWaiting()
 }
 
 // together maps the indices whose pods are taken from a node, of sets that count those as one.
-func (w *world) together() map[indexKey]indexKey {
+func (snap *snapshot) together() map[indexKey]indexKey {
 	units := map[indexKey]indexKey{}
-	for g, list := range w.groups {
-		if s := w.sets[g.set]; s == nil || NodeGroupOf(s) != v1alpha1.NodeGroupTogether {
+	for g, list := range snap.groups {
+		if s := snap.sets[g.set]; s == nil || NodeGroupOf(s) != v1alpha1.NodeGroupTogether {
 			continue
 		}
 		for _, i := range list {
@@ -48,35 +48,35 @@ func (w *world) together() map[indexKey]indexKey {
 }
 
 // counts is the index that a step's pod counts as: with the others of its node only if it is the node that it is to leave.
-func (w *world) counts(i *instance) indexKey {
+func (snap *snapshot) counts(i *instance) indexKey {
 	if i.op.Spec.Type == v1alpha1.Disrupt && NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether {
-		return w.groups[group{i.op.Spec.Set, i.op.Spec.Target.Node}][0].indexKey()
+		return snap.groups[group{i.op.Spec.Set, i.op.Spec.Target.Node}][0].indexKey()
 	}
 	return i.indexKey()
 }
 
 // surplus is how many more pods of a set may be down than maxUnavailable says, because those of one node count as one.
-func (w *world) surplus(set string) int32 {
-	var most int32
-	for g, list := range w.groups {
-		if s := w.sets[set]; g.set == set && s != nil && NodeGroupOf(s) == v1alpha1.NodeGroupTogether {
-			most = max(most, int32(len(list))-1)
+func (snap *snapshot) surplus(set string) int32 {
+	var peak int32
+	for g, list := range snap.groups {
+		if s := snap.sets[set]; g.set == set && s != nil && NodeGroupOf(s) == v1alpha1.NodeGroupTogether {
+			peak = max(peak, int32(len(list))-1)
 		}
 	}
-	return most
+	return peak
 }
 
-// wholeNode: what cannot leave a node together does not leave it at all, since half a drain helps nobody.
-func (w *world) wholeNode(i *instance) v1alpha1.Reason {
+// wholeNode holds all pods of a node if they cannot leave together, since half a drain is of no use.
+func (snap *snapshot) wholeNode(i *instance) v1alpha1.Reason {
 	node := i.op.Spec.Target.Node
-	if d := w.denied[node]; d != nil && d != i {
+	if d := snap.denied[node]; d != nil && d != i {
 		return v1alpha1.Reason{Code: question.CodeNodeDenied, Message: fmt.Sprintf(
 			"%s may not leave node %s (%s); half a drain helps nobody, so this one stays until that changes", d.spec.Pod, node, d.lastDecision.Code())}
 	}
-	if i.set == nil || NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether || !w.emptied(i) {
+	if i.set == nil || NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether || !snap.emptied(i) {
 		return v1alpha1.Reason{}
 	}
-	size, limit := w.waiting[group{i.set.Name, node}], w.maxUnavailable(i.set.Name)
+	size, limit := snap.waiting[group{i.set.Name, node}], snap.maxUnavailable(i.set.Name)
 	if size <= limit {
 		return v1alpha1.Reason{}
 	}
@@ -86,33 +86,33 @@ func (w *world) wholeNode(i *instance) v1alpha1.Reason {
 }
 
 // emptied says whether all pods are to leave the instance's node, and not this one alone.
-func (w *world) emptied(i *instance) bool {
-	x := w.indexes[i.op.Spec.PodIndex]
+func (snap *snapshot) emptied(i *instance) bool {
+	x := snap.indexes[i.op.Spec.PodIndex]
 	return x != nil && slices.ContainsFunc(x.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == i.spec.Index && m.Emptied })
 }
 
 // countWaiting counts, for each group, the set's pods that are down together once the node is emptied: those that come back nowhere
 // else. Whether somebody has asked for them yet does not matter: kubectl drain comes for each in its own time.
-func (w *world) countWaiting() {
-	w.waiting = map[group]int32{}
-	for _, s := range w.statefulPods {
+func (snap *snapshot) countWaiting() {
+	snap.waiting = map[group]int32{}
+	for _, s := range snap.statefulPods {
 		g := group{s.Spec.Set, s.Status.Node}
-		wanted := w.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Present
-		if len(w.groups[g]) > 0 && wanted && maintenance.On(s, g.node) && maintenance.WaitsForNode(w.sets[g.set], s) {
-			w.waiting[g]++
+		wanted := snap.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Present
+		if len(snap.groups[g]) > 0 && wanted && maintenance.On(s, g.node) && maintenance.WaitsForNode(snap.sets[g.set], s) {
+			snap.waiting[g]++
 		}
 	}
-	for g := range w.groups {
-		for _, b := range w.in.Resting {
+	for g := range snap.groups {
+		for _, b := range snap.in.Idle {
 			if b.set == g.set {
-				w.waiting[g] += b.waitsFor[g.node]
+				snap.waiting[g] += b.waitsFor[g.node]
 			}
 		}
 	}
 }
 
 // fewSwaps: two copies of many pods at once would be too much for a cluster to hold or to fill.
-func (w *world) fewSwaps(i *instance) v1alpha1.Reason {
+func (snap *snapshot) fewSwaps(i *instance) v1alpha1.Reason {
 	limit := int32(1)
 	if i.set != nil && i.set.Spec.Swap != nil && i.set.Spec.Swap.MaxOpen != nil {
 		limit = *i.set.Spec.Swap.MaxOpen
@@ -123,7 +123,7 @@ func (w *world) fewSwaps(i *instance) v1alpha1.Reason {
 	var open int32
 	first := ""
 	before := true
-	for _, o := range w.instances {
+	for _, o := range snap.instances {
 		if o == i {
 			before = false
 		}

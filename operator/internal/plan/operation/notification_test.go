@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
-func TestAnACMThatNotifiesWithoutEndIsNotAskedWithoutEnd(t *testing.T) {
+func TestNotificationGap(t *testing.T) {
 	now, d, q, asked := time.Unix(1_000, 0), RequestState{}, question.Question{Policy: "etcd"}, 0
 	for end := now.Add(time.Second); now.Before(end); now = now.Add(time.Millisecond) {
 		d.Notified = true

@@ -9,32 +9,32 @@ import (
 )
 
 // vetoed keeps a serving pod on its node while its owner is busy, or while nobody knows how many pods there should be.
-func (w *world) vetoed(i *instance) v1alpha1.Reason {
+func (snap *snapshot) vetoed(i *instance) v1alpha1.Reason {
 	veto := workload.FactsOf(i.set).Veto
-	if veto == nil || !w.evicts(i) || w.down(i.statefulPod()) {
+	if veto == nil || !snap.evicts(i) || snap.down(i.statefulPod()) {
 		return v1alpha1.Reason{}
 	}
 	return *veto
 }
 
-// wishOutdated keeps a refused delete from being carried out later, in another situation. Its sender has chosen the pod by what it saw
-// then, and may have tried the next one at once: all would go in a row, each before the last has caught up.
-func (w *world) wishOutdated(i *instance) v1alpha1.Reason {
+// deletionRequestOutdated keeps a refused delete from being carried out later, in another situation. Its sender chose the pod by what
+// it saw then, and may have tried the next pod at once. All would then go in a row, each before the previous one has caught up.
+func (snap *snapshot) deletionRequestOutdated(i *instance) v1alpha1.Reason {
 	s, pod := i.statefulPod(), i.pod()
 	if s == nil || pod == nil || i.op.Spec.Type != v1alpha1.Deployment || s.Annotations[v1alpha1.AnnotationDeletionWish] != string(pod.UID) {
 		return v1alpha1.Reason{}
 	}
 	rolls := workload.Of(i.set).RollsOut(i.set, i.spec.Index) && i.op.Spec.Target.Revision != s.Spec.Revision
-	if rolls || w.leavesNode(i) || w.forced(i) || w.down(s) || !w.changedSinceWish(s) {
+	if rolls || snap.leavesNode(i) || snap.forced(i) || snap.down(s) || !snap.changedSinceRequest(s) {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: question.CodePodBusy, Message: "another pod has changed since this one's delete was refused; asked once that is tried again"}
 }
 
-func (w *world) changedSinceWish(s *v1alpha1.StatefulPod) bool {
-	for _, list := range w.byIndex {
+func (snap *snapshot) changedSinceRequest(s *v1alpha1.StatefulPod) bool {
+	for _, list := range snap.byIndex {
 		for _, other := range list {
-			g, pod := other.Spec.Grant, w.pods[other.Name]
+			g, pod := other.Spec.Grant, snap.pods[other.Name]
 			if other.Name != s.Name && statefulpod.Open(other) && pod != nil && pod.DeletionTimestamp == nil && g.PodUID == string(pod.UID) {
 				return true // it is about to go
 			}
@@ -42,8 +42,8 @@ func (w *world) changedSinceWish(s *v1alpha1.StatefulPod) bool {
 	}
 	// An earlier release has recorded nothing, and of a large application not all pods are read.
 	then := s.Annotations[v1alpha1.AnnotationDeletionWishAmong]
-	if then == "" || len(w.in.Resting) > 0 {
+	if then == "" || len(snap.in.Idle) > 0 {
 		return false
 	}
-	return then != guard.Among(w.in.Pods, s.Name)
+	return then != guard.Among(snap.in.Pods, s.Name)
 }

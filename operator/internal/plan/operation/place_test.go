@@ -26,36 +26,77 @@ func (w *store) closeAll() {
 
 func (w *store) open(node int) { w.Nodes[node].Spec.Unschedulable = false }
 
-func TestNobodyIsStoppedWhileNoNodeTakesHim(t *testing.T) {
-	for name, c := range map[string]struct {
-		mode, kind string
-		change     []func(*v1alpha1.LiStatefulSetSpec)
-	}{
-		"maintenance":                         {maintenance.Temporary, string(v1alpha1.Disrupt), nil},
-		"a move for good, the old one first":  {maintenance.Permanent, string(v1alpha1.SwapPods), []func(*v1alpha1.LiStatefulSetSpec){fixedNames}},
-		"it is taken out of service first":    {maintenance.Temporary, string(v1alpha1.Disrupt), []func(*v1alpha1.LiStatefulSetSpec){leavesService}},
-		"its set lets it come back elsewhere": {maintenance.Temporary, string(v1alpha1.Disrupt), []func(*v1alpha1.LiStatefulSetSpec){anyNode}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := marked(c.mode, c.change...)
-			uid := w.pod("db-0").UID
-			l := follow(t, w, w.leaveNode(v1alpha1.OperationType(c.kind)))
-			w.closeAll()
-			l.turns(100)
-			require.Equal(t, uid, w.pod("db-0").UID)
-			require.False(t, w.statefulPod("db-0").Spec.OutOfService)
-			op := w.operation(l.op)
-			require.Equal(t, "node.no_place", op.Status.Reason)
-			require.Contains(t, op.Status.Message, "db-0: all other nodes are cordoned, tainted or marked; it stays until one is open")
-			p := Make(w.Input)
-			require.Empty(t, asks(p), "the ACM is free to let others go")
-			require.Empty(t, p.Question.State.Holding)
+func TestPlacement(t *testing.T) {
+	t.Run("no stop while all nodes are closed", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			mode, kind string
+			change     []func(*v1alpha1.LiStatefulSetSpec)
+		}{
+			"maintenance":                         {maintenance.Temporary, string(v1alpha1.Disrupt), nil},
+			"a move for good, the old one first":  {maintenance.Permanent, string(v1alpha1.SwapPods), []func(*v1alpha1.LiStatefulSetSpec){fixedNames}},
+			"it is taken out of service first":    {maintenance.Temporary, string(v1alpha1.Disrupt), []func(*v1alpha1.LiStatefulSetSpec){leavesService}},
+			"its set lets it come back elsewhere": {maintenance.Temporary, string(v1alpha1.Disrupt), []func(*v1alpha1.LiStatefulSetSpec){anyNode}},
+		} {
+			t.Run(name, func(t *testing.T) {
+				w := marked(c.mode, c.change...)
+				uid := w.pod("db-0").UID
+				l := follow(t, w, w.leaveNode(v1alpha1.OperationType(c.kind)))
+				w.closeAll()
+				l.turns(100)
+				require.Equal(t, uid, w.pod("db-0").UID)
+				require.False(t, w.statefulPod("db-0").Spec.OutOfService)
+				op := w.operation(l.op)
+				require.Equal(t, "node.no_place", op.Status.Reason)
+				require.Contains(t, op.Status.Message, "db-0: all other nodes are cordoned, tainted or marked; it stays until one is open")
+				p := Make(w.Input)
+				require.Empty(t, asks(p), "the ACM is free to let others go")
+				require.Empty(t, p.Request.State.Holding)
 
-			w.open(1)
-			l.turns(12)
-			require.True(t, w.operation(l.op).Ended(), "%v", l.said)
-		})
-	}
+				w.open(1)
+				l.turns(12)
+				require.True(t, w.operation(l.op).Ended(), "%v", l.said)
+			})
+		}
+	})
+
+	t.Run("forced Operation does not wait", func(t *testing.T) {
+		w := marked(maintenance.Temporary)
+		op := w.leaveNode(v1alpha1.Disrupt)
+		w.closeAll()
+		w.step()
+		require.Equal(t, "node.no_place", w.operation(op).Status.Reason)
+		w.Sets[0].Annotations = map[string]string{
+			v1alpha1.AnnotationBreakGlass:   `{"force": "` + op + `", "reason": "the disk burns", "until": "2026-01-05T13:00:00Z"}`,
+			v1alpha1.AnnotationBreakGlassBy: "eve",
+		}
+		p := w.step()
+		require.Len(t, p.Forced, 1)
+		w.Held = append(w.Held, approval.Held{Approval: p.Forced[0].Approval, Phase: approval.Received})
+		require.Len(t, w.step().Grants, 1)
+	})
+
+	// Its node is closed: what comes back cannot come back there.
+	t.Run("rollout waits on a draining node", func(t *testing.T) {
+		w := marked(maintenance.Temporary)
+		w.index("db").Spec.Maintenance[0].Emptied = true
+		w.stage("db", "r2")
+		uid := w.pod("db-0").UID
+		l := follow(t, w, w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0))
+		w.closeAll()
+		l.turns(20)
+		require.Equal(t, uid, w.pod("db-0").UID)
+		require.Equal(t, "node.no_place", w.operation(l.op).Status.Reason)
+		w.open(1)
+		l.turns(8)
+		require.True(t, w.operation(l.op).Ended(), "%v", l.said)
+
+		w = marked(maintenance.Temporary)
+		w.index("db").Spec.Maintenance[0].Emptied = true
+		w.stage("db", "r2").pod("db-0").Status.Conditions[0].Status = corev1.ConditionFalse
+		w.approve("d1", w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0), "db-0")
+		w.closeAll()
+		require.Len(t, w.step().Grants, 1, "a repair does not wait")
+	})
 }
 
 func leavesService(s *v1alpha1.LiStatefulSetSpec) { s.TrafficDrain = &v1alpha1.TrafficDrain{} }
@@ -115,43 +156,4 @@ func TestHasPlace(t *testing.T) {
 		w.operation(op).CreationTimestamp.Time = w.Now.Add(-time.Hour)
 		require.Empty(t, asks(w.step()))
 	})
-}
-
-func TestAForcedOperationGoesOnWithoutAPlace(t *testing.T) {
-	w := marked(maintenance.Temporary)
-	op := w.leaveNode(v1alpha1.Disrupt)
-	w.closeAll()
-	w.step()
-	require.Equal(t, "node.no_place", w.operation(op).Status.Reason)
-	w.Sets[0].Annotations = map[string]string{
-		v1alpha1.AnnotationBreakGlass:   `{"force": "` + op + `", "reason": "the disk burns", "until": "2026-01-05T13:00:00Z"}`,
-		v1alpha1.AnnotationBreakGlassBy: "eve",
-	}
-	p := w.step()
-	require.Len(t, p.Forced, 1)
-	w.Held = append(w.Held, approval.Held{Approval: p.Forced[0].Approval, Phase: approval.Received})
-	require.Len(t, w.step().Grants, 1)
-}
-
-// Its node is closed: what comes back cannot come back there.
-func TestARolloutStopsNobodyWhoseNodeIsEmptiedWhileNoOtherTakesHim(t *testing.T) {
-	w := marked(maintenance.Temporary)
-	w.index("db").Spec.Maintenance[0].Emptied = true
-	w.stage("db", "r2")
-	uid := w.pod("db-0").UID
-	l := follow(t, w, w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0))
-	w.closeAll()
-	l.turns(20)
-	require.Equal(t, uid, w.pod("db-0").UID)
-	require.Equal(t, "node.no_place", w.operation(l.op).Status.Reason)
-	w.open(1)
-	l.turns(8)
-	require.True(t, w.operation(l.op).Ended(), "%v", l.said)
-
-	w = marked(maintenance.Temporary)
-	w.index("db").Spec.Maintenance[0].Emptied = true
-	w.stage("db", "r2").pod("db-0").Status.Conditions[0].Status = corev1.ConditionFalse
-	w.approve("d1", w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0), "db-0")
-	w.closeAll()
-	require.Len(t, w.step().Grants, 1, "a repair does not wait")
 }

@@ -14,48 +14,48 @@ import (
 
 // Make plans. The same input gives the same plan, whatever the order of its lists.
 func Make(in Input) Plan {
-	w := newWorld(in)
+	snap := newSnapshot(in)
 	p := Plan{LastDecisions: make(map[Ref]LastDecision, len(in.LastDecisions)), Count: map[Kind]int{}, About: map[Ref]About{}}
-	p.Overtaken = w.allOvertaken()
-	w.takeBack(&p)
-	w.remove(&p)
-	w.adjust(&p)
-	w.grant(&p)
-	w.force(&p)
-	w.sayWhy(&p)
-	w.forget(&p)
-	w.show(&p)
-	w.showPolicy(&p)
-	w.ask(&p)
-	p.Full = w.capsFull(&p)
-	w.rest(&p)
-	w.wake(&p)
+	p.Overtaken = snap.allOvertaken()
+	snap.planReturns(&p)
+	snap.remove(&p)
+	snap.adjust(&p)
+	snap.grant(&p)
+	snap.force(&p)
+	snap.assignReasons(&p)
+	snap.forget(&p)
+	snap.show(&p)
+	snap.showPolicy(&p)
+	snap.buildRequest(&p)
+	p.Full = snap.capsFull(&p)
+	snap.planIdleBlocks(&p)
+	snap.wake(&p)
 	return p
 }
 
-// takeBack plans the returns, those of grants whose Operation is gone included.
-func (w *world) takeBack(p *Plan) {
-	w.callBack()
-	for _, i := range w.instances {
+// planReturns plans the returns, those of grants whose Operation is gone included.
+func (snap *snapshot) planReturns(p *Plan) {
+	snap.revertOvertaken()
+	for _, i := range snap.instances {
 		if i.status.todo == todoReturn {
 			why := reasonOf(i.status.code)
 			if why.Code == question.CodeEvictionRefused {
 				why = i.statefulPod().Status.EvictionRefused.Reason
 			}
-			p.Returns = append(p.Returns, w.giveBack(i.returns(), i.status, i.ref, why))
+			p.Returns = append(p.Returns, snap.giveBack(i.returns(), i.status, i.ref, why))
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 		}
 	}
-	for _, s := range w.inOrder(statefulpod.Open) {
+	for _, s := range snap.inOrder(statefulpod.Open) {
 		g := s.Spec.Grant
-		if w.ops[g.Operation] != nil || !w.in.OperationsGone[g.Operation] {
+		if snap.ops[g.Operation] != nil || !snap.in.OperationsGone[g.Operation] {
 			continue
 		}
-		v := view{operation: g.Operation, kind: g.Type, desiredChange: changeCalledOff, side: w.sideOf(s.Name), session: w.in.Session, now: w.in.Now}
+		v := view{operation: g.Operation, kind: g.Type, desiredChange: changeCalledOff, side: snap.sideOf(s.Name), session: snap.in.Session, now: snap.in.Now}
 		if st := single(v); st.todo == todoReturn || g.Replacement != "" {
 			st.certain = st.certain || g.Replacement != ""
 			why := v1alpha1.Reason{Code: question.CodeStateChanged, Message: fmt.Sprintf("Operation %s is gone", g.Operation)}
-			p.Returns = append(p.Returns, w.giveBack(s, st, Ref{g.Operation, s.Name}, why))
+			p.Returns = append(p.Returns, snap.giveBack(s, st, Ref{g.Operation, s.Name}, why))
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (i *instance) returns() *v1alpha1.StatefulPod {
 	return i.statefulPod()
 }
 
-func (w *world) giveBack(s *v1alpha1.StatefulPod, st status, ref Ref, why v1alpha1.Reason) Return {
+func (snap *snapshot) giveBack(s *v1alpha1.StatefulPod, st status, ref Ref, why v1alpha1.Reason) Return {
 	next := s.DeepCopy()
 	g := next.Spec.Grant
 	goBack(next)
@@ -84,9 +84,9 @@ func (w *world) giveBack(s *v1alpha1.StatefulPod, st status, ref Ref, why v1alph
 }
 
 // remove plans to delete StatefulPods whose removal was acted on, or which a withdrawn scale-out had prepared.
-func (w *world) remove(p *Plan) {
-	for _, i := range w.instances {
-		if i.status.todo == todoRemove && w.keepHistory(p, i.statefulPod()) {
+func (snap *snapshot) remove(p *Plan) {
+	for _, i := range snap.instances {
+		if i.status.todo == todoRemove && snap.keepHistory(p, i.statefulPod()) {
 			why := fmt.Sprintf("%s of Operation %s", i.op.Spec.Type, i.op.Name)
 			p.Removals = append(p.Removals, Removal{StatefulPod: i.statefulPod(), Why: why})
 		}
@@ -94,20 +94,20 @@ func (w *world) remove(p *Plan) {
 }
 
 // forget drops approvals that cannot be acted on anymore and that no open grant names.
-func (w *world) forget(p *Plan) {
-	open := w.openDecisions()
-	for i := range w.in.Held {
-		h := &w.in.Held[i]
-		if h.Phase != approval.Received && !open[h.Decision] && h.Expired(w.in.Now) {
+func (snap *snapshot) forget(p *Plan) {
+	open := snap.openDecisions()
+	for i := range snap.in.Held {
+		h := &snap.in.Held[i]
+		if h.Phase != approval.Received && !open[h.Decision] && h.Expired(snap.in.Now) {
 			p.Forget = append(p.Forget, h.Decision)
 		}
 	}
 }
 
 // openDecisions are those whose grants are not finished.
-func (w *world) openDecisions() map[string]bool {
+func (snap *snapshot) openDecisions() map[string]bool {
 	open := map[string]bool{}
-	for _, s := range w.statefulPods {
+	for _, s := range snap.statefulPods {
 		if statefulpod.Open(s) {
 			open[s.Spec.Grant.Decision] = true
 		}
@@ -116,42 +116,42 @@ func (w *world) openDecisions() map[string]bool {
 }
 
 // wake finds the next moment at which time alone changes the plan.
-func (w *world) wake(p *Plan) {
+func (snap *snapshot) wake(p *Plan) {
 	consider := func(t time.Time) {
-		if t.After(w.in.Now) && (p.Wake.IsZero() || t.Before(p.Wake)) {
+		if t.After(snap.in.Now) && (p.Wake.IsZero() || t.Before(p.Wake)) {
 			p.Wake = t
 		}
 	}
-	for _, t := range w.mend {
+	for _, t := range snap.refreshAt {
 		consider(t)
 	}
-	for _, r := range w.in.Refused {
+	for _, r := range snap.in.Refused {
 		consider(r.Until)
 	}
-	for i := range w.in.Held {
-		if h := &w.in.Held[i]; h.Phase != approval.Acted {
+	for i := range snap.in.Held {
+		if h := &snap.in.Held[i]; h.Phase != approval.Acted {
 			consider(h.Deadline)
 		}
 	}
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		if i.status.state == v1alpha1.Denied {
 			consider(i.lastDecision.RetryAt)
 		}
 		if i.status.state == v1alpha1.Waiting && i.lastDecision.systemCode() == question.CodeNoPlace {
-			consider(w.in.Now.Add(placeRetry))
+			consider(snap.in.Now.Add(placeRetry))
 		}
-		w.wakeForEviction(i, consider)
-		w.wakeForTurn(i, consider)
+		snap.wakeForEviction(i, consider)
+		snap.wakeForTurn(i, consider)
 		if s := i.statefulPod(); s != nil && s.Spec.OutOfService {
-			consider(i.since(w.in.Now).Add(drainFor(i.set)))
+			consider(i.since(snap.in.Now).Add(drainFor(i.set)))
 		}
 	}
-	for _, s := range w.statefulPods {
+	for _, s := range snap.statefulPods {
 		if s.Spec.MinReadySeconds == 0 && !statefulpod.Open(s) {
 			continue // time alone does not make it available
 		}
-		if in := statefulpod.AvailabilityOf(s, w.pods[s.Name], w.in.Now).In; in > 0 {
-			consider(w.in.Now.Add(in))
+		if in := statefulpod.AvailabilityOf(s, snap.pods[s.Name], snap.in.Now).In; in > 0 {
+			consider(snap.in.Now.Add(in))
 		}
 	}
 }

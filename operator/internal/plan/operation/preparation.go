@@ -21,9 +21,9 @@ func (w LastDecision) withheld() bool {
 }
 
 // needsSince adds the last decision's needs to those that the step had before.
-func (w *world) needsSince(i *instance) map[string]metav1.Time {
+func (snap *snapshot) needsSince(i *instance) map[string]metav1.Time {
 	var since map[string]metav1.Time
-	if last, remembered := w.in.LastDecisions[i.ref]; remembered {
+	if last, remembered := snap.in.LastDecisions[i.ref]; remembered {
 		since = last.NeedsSince
 	} else if (i.before.Stage == v1alpha1.StageAdd) == (i.status.stage == v1alpha1.StageAdd) { // a swap adds one pod, and removes another
 		since = i.before.NeedsSince
@@ -36,7 +36,7 @@ func (w *world) needsSince(i *instance) map[string]metav1.Time {
 	for _, n := range i.lastDecision.Needs {
 		name := acmv1.CutText(n.Action, maxActionName)
 		if _, known := next[name]; !known && len(next) < acmv1.MaxNeeds {
-			next[name] = *seconds(w.in.Now)
+			next[name] = *seconds(snap.in.Now)
 		}
 	}
 	return next
@@ -57,8 +57,8 @@ func (i *instance) prepares() bool {
 
 // concernsActions says whether a step begins or stops to prepare, or has other needs. The action controller learns
 // only from the status what to call and what to undo.
-func (w *world) concernsActions(before, next *v1alpha1.OperationStatus) bool {
-	if !w.in.RunsActions {
+func (snap *snapshot) concernsActions(before, next *v1alpha1.OperationStatus) bool {
+	if !snap.in.RunsActions {
 		return false
 	}
 	if len(before.Instances) != len(next.Instances) { // no status is stored yet
@@ -71,11 +71,11 @@ func (w *world) concernsActions(before, next *v1alpha1.OperationStatus) bool {
 
 // preparationDiffers compares two statuses with the same instances. The CRD of an earlier release drops needsSince, so its
 // absence alone is worth a write only where Policies show that the CRDs are new.
-func (w *world) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {
+func (snap *snapshot) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {
 	for n := range stored.Instances {
 		a, b := &stored.Instances[n], &next.Instances[n]
 		same := a.MaxPreparing == b.MaxPreparing && maps.EqualFunc(a.NeedsSince, b.NeedsSince, func(x, y metav1.Time) bool { return x.Equal(&y) })
-		if !same && (len(a.NeedsSince) > 0 || w.in.Policy != nil || w.in.RunsActions) {
+		if !same && (len(a.NeedsSince) > 0 || snap.in.Policy != nil || snap.in.RunsActions) {
 			return true
 		}
 	}
@@ -83,19 +83,19 @@ func (w *world) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool 
 }
 
 // records are the sets', and the Policy's of all its applications.
-func (w *world) records() (all []v1alpha1.ActionRecord) {
-	if w.in.Policy != nil {
-		all = slices.Clip(w.in.Policy.Status.Actions)
+func (snap *snapshot) records() (all []v1alpha1.ActionRecord) {
+	if snap.in.Policy != nil {
+		all = slices.Clip(snap.in.Policy.Status.Actions)
 	}
-	for _, name := range w.names {
-		all = append(all, w.sets[name].Status.Actions...)
+	for _, name := range snap.names {
+		all = append(all, snap.sets[name].Status.Actions...)
 	}
 	return all
 }
 
 // recordsOf are the calls for the instance's present needs.
-func (w *world) recordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
-	all := w.records()
+func (snap *snapshot) recordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
+	all := snap.records()
 	for n := range all {
 		if r := &all[n]; r.Operation == i.op.Name && r.Pod == i.spec.Pod && action.Stands(r, i.lastDecision.NeedsSince) {
 			own = append(own, r)
@@ -104,13 +104,13 @@ func (w *world) recordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
 	return own
 }
 
-func (w *world) questionNeeds(i *instance) map[string]*acmv1.NeedStatus {
+func (snap *snapshot) requestNeeds(i *instance) map[string]*acmv1.NeedStatus {
 	if len(i.lastDecision.NeedsSince) == 0 {
 		return nil
 	}
 	needs := map[string]*acmv1.NeedStatus{}
 	for name, since := range i.lastDecision.NeedsSince {
-		needs[name] = &acmv1.NeedStatus{Since: wireTime(since.Time), CalledAt: wireTime(action.CalledAt(w.recordsOf(i), name))}
+		needs[name] = &acmv1.NeedStatus{Since: wireTime(since.Time), CalledAt: wireTime(action.CalledAt(snap.recordsOf(i), name))}
 	}
 	return needs
 }
@@ -125,17 +125,17 @@ func calledNeeds(i *acmv1.Instance) (called int) {
 }
 
 // preparing lists the pods that prepare for going down, and those whose undo is still owed.
-func (w *world) preparing() (list []*acmv1.Preparing) {
-	for _, i := range w.instances {
-		if len(i.lastDecision.NeedsSince) > 0 && i.set != nil && costs(i.status.stage) && !w.down(i.statefulPod()) {
-			list = append(list, &acmv1.Preparing{Set: i.set.Name, Pod: i.ref.Pod, CapUnit: wireUnit(w.caps.unit(w.counts(i)))})
+func (snap *snapshot) preparing() (list []*acmv1.Preparing) {
+	for _, i := range snap.instances {
+		if len(i.lastDecision.NeedsSince) > 0 && i.set != nil && costs(i.status.stage) && !snap.down(i.statefulPod()) {
+			list = append(list, &acmv1.Preparing{Set: i.set.Name, Pod: i.ref.Pod, CapUnit: wireUnit(snap.caps.unit(snap.counts(i)))})
 		}
 	}
-	for _, r := range w.records() {
-		if r.Application != w.in.Application.Name || !r.OwesUndo() {
+	for _, r := range snap.records() {
+		if r.Application != snap.in.Application.Name || !r.OwesUndo() {
 			continue
 		}
-		if i := w.byRef[Ref{r.Operation, r.Pod}]; i == nil || !action.Stands(&r, i.lastDecision.NeedsSince) {
+		if i := snap.byRef[Ref{r.Operation, r.Pod}]; i == nil || !action.Stands(&r, i.lastDecision.NeedsSince) {
 			list = append(list, &acmv1.Preparing{Set: r.Set, Pod: r.Pod, CapUnit: wireUnit(indexKey{r.Set, r.Index})})
 		}
 	}
@@ -143,13 +143,13 @@ func (w *world) preparing() (list []*acmv1.Preparing) {
 }
 
 // reasonsOf puts a failure first that keeps the step waiting: of its own call, or of an undo that comes before.
-func (w *world) reasonsOf(i *instance) []v1alpha1.Reason {
+func (snap *snapshot) reasonsOf(i *instance) []v1alpha1.Reason {
 	last := i.lastDecision
 	if i.status.state != v1alpha1.Waiting || len(last.NeedsSince) == 0 && !last.withheld() {
 		return last.Reasons
 	}
-	for _, r := range w.records() {
-		if r.Failure != "" && r.Application == w.in.Application.Name && (r.Pod == i.spec.Pod || r.UndoingSince != nil && last.withheld()) {
+	for _, r := range snap.records() {
+		if r.Failure != "" && r.Application == snap.in.Application.Name && (r.Pod == i.spec.Pod || r.UndoingSince != nil && last.withheld()) {
 			failed := v1alpha1.Reason{Code: question.CodeActionFailed, Message: action.Describe(&r), Author: v1alpha1.AuthorOperator}
 			return append([]v1alpha1.Reason{failed}, last.Reasons...)
 		}

@@ -58,7 +58,7 @@ func TestPreparation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := begin()
 			c.then(w)
-			q, stored, sent := w.step().Question.State, times{}, times{}
+			q, stored, sent := w.step().Request.State, times{}, times{}
 			for action, since := range w.Operations[0].Status.Instances[0].NeedsSince {
 				stored[action], sent[action] = since.Time, q.Instances[0].Needs[action].Since.AsTime()
 			}
@@ -100,11 +100,11 @@ func TestPreparation(t *testing.T) {
 		r.Failure, r.CalledAt, w.LastDecisions = "", seconds(w.Now), nil
 		p := w.step()
 		require.Equal(t, []string{"db-1 Waiting etcd.not_yet"}, states(p, w, ref.Operation))
-		require.Equal(t, w.Now, p.Question.State.Instances[0].Needs["evict"].CalledAt.AsTime())
+		require.Equal(t, w.Now, p.Request.State.Instances[0].Needs["evict"].CalledAt.AsTime())
 
 		answer(w, said(question.Defer, "leader.last"))
-		require.Len(t, w.step().Question.State.Preparing, 1, "the undo is owed")
+		require.Len(t, w.step().Request.State.Preparing, 1, "the undo is owed")
 		answer(w, needing("evict", "db-1"))
-		require.Nil(t, w.step().Question.State.Instances[0].Needs["evict"].CalledAt, "that call is being undone")
+		require.Nil(t, w.step().Request.State.Instances[0].Needs["evict"].CalledAt, "that call is being undone")
 	})
 }

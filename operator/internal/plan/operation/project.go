@@ -45,8 +45,8 @@ type rules struct {
 	leavesService bool
 	// inPlace: the change can be made without replacing the Pod.
 	inPlace bool
-	// deletesClaims: claims are deleted with their StatefulPod.
-	deletesClaims bool
+	// deletesPVCs: PVCs are deleted with their StatefulPod.
+	deletesPVCs bool
 	// removeFirst: of a swap, the old StatefulPod goes before the new one comes.
 	removeFirst bool
 	// elsewhere: a pod that is taken from its node can run on another one.
@@ -191,7 +191,7 @@ func (v *view) left() bool {
 	return g.Type == v1alpha1.ScaleIn && g.Stage == v1alpha1.StageRemove && v.pod == nil && v.statefulPod.Spec.State == v1alpha1.Stopped
 }
 
-// yieldedFor says whether what took the pod over only interrupts the instance: a deployment goes on after a disruption.
+// yieldedFor says whether what took the pod over only interrupts the instance: an update goes on after a disruption.
 func (v *view) yieldedFor() bool {
 	return v.kind == v1alpha1.Deployment && v.statefulPod.Spec.Grant.Type == v1alpha1.Disrupt
 }
@@ -251,15 +251,15 @@ func already(v view) bool {
 	case v1alpha1.ScaleOut:
 		return !v.restore
 	case v1alpha1.Deployment:
-		// One that was asked to deregister and is down has to join anew, though nothing else about it changes.
+		// A pod that was asked to deregister and is down has to rejoin, though nothing else about it changes.
 		needsToRejoin := s.AskedToLeave != "" && !statefulpod.AvailabilityOf(v.statefulPod, v.pod, v.now).Available
 		return atTarget(&v) && !needsToRejoin
 	}
 	return false
 }
 
-// atTarget says whether the StatefulPod is approved as a deployment wants it, and its Pod, if it has one, is made like
-// that: one that an earlier leader made late may be behind.
+// atTarget says whether the StatefulPod is approved as an update wants it, and its Pod, if any, matches. A Pod that an earlier leader
+// created late may be outdated.
 func atTarget(v *view) bool {
 	made := v.pod == nil || statefulpod.AtApproved(v.statefulPod, v.pod)
 	return made && v.statefulPod.Spec.Revision == v.target.Revision && v.statefulPod.Spec.Restart == v.target.Restart
@@ -303,9 +303,9 @@ func stopped(v view) status {
 			st.todo = todoResume
 		}
 		return st
-	case v.rules.deletesClaims && v.desiredChange == changeDesired:
+	case v.rules.deletesPVCs && v.desiredChange == changeDesired:
 		return v.wait(v1alpha1.StageRelease, false)
-	case v.rules.deletesClaims && v.desiredChange == changeUnknown:
+	case v.rules.deletesPVCs && v.desiredChange == changeUnknown:
 		return st
 	}
 	st.todo = todoRemove
@@ -318,7 +318,7 @@ func notActed(v view) status {
 	granted := status{state: v1alpha1.Granted}
 	back := status{state: v1alpha1.Granted, todo: todoReturn, code: question.CodeGrantExpired}
 	abandoned := v.pod != nil && v.pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision
-	// What disturbs nobody when it comes late: a Pod that is made is found and asked about, one that goes out of service is put
+	// These acts are harmless when they come late: a Pod that is created is found and asked about, and one that goes out of service is put
 	// back.
 	harmless := g.Stage == v1alpha1.StageAdd || g.Stage == v1alpha1.StageDrain
 	switch {

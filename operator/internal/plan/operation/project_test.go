@@ -120,7 +120,7 @@ func (s scene) thePod(approved string) *corev1.Pod {
 	return p
 }
 
-func TestEveryStateFollowsFromGrantPodAndDesiredChange(t *testing.T) {
+func TestInstanceStates(t *testing.T) {
 	const (
 		dep, in, out = v1alpha1.Deployment, v1alpha1.ScaleIn, v1alpha1.ScaleOut
 		w, d, g, a   = v1alpha1.Waiting, v1alpha1.Denied, v1alpha1.Granted, v1alpha1.Acting
@@ -220,7 +220,7 @@ func TestEveryStateFollowsFromGrantPodAndDesiredChange(t *testing.T) {
 }
 
 // Once another Operation has put a lost Pod back, finished or not, nothing is left to approve.
-func TestARestoreEndsOnceThePodIsThere(t *testing.T) {
+func TestRestoreEnds(t *testing.T) {
 	for _, grant := range []string{"", "other", "done"} {
 		for pod, want := range map[string]v1alpha1.InstanceState{
 			"": v1alpha1.Waiting, "terminating": v1alpha1.Waiting, "new": v1alpha1.Withdrawn, "up": v1alpha1.Withdrawn, "evaluated": v1alpha1.Withdrawn,

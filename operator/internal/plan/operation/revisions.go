@@ -43,7 +43,7 @@ func ReadTemplate(raw []byte, created time.Time) Template {
 	return Template{Images: images, Created: created}
 }
 
-// RevisionsInUse are those that open deployments come from or go to, each with its set.
+// RevisionsInUse are those that open updates come from or go to, each with its set.
 func RevisionsInUse(in Input) map[string]*v1alpha1.LiStatefulSet {
 	used := map[string]*v1alpha1.LiStatefulSet{}
 	for o := range in.Operations {
@@ -61,9 +61,9 @@ func RevisionsInUse(in Input) map[string]*v1alpha1.LiStatefulSet {
 	return used
 }
 
-func (w *world) images() map[string]*acmv1.Images {
+func (snap *snapshot) images() map[string]*acmv1.Images {
 	var all map[string]*acmv1.Images
-	for revision, t := range w.in.Templates {
+	for revision, t := range snap.in.Templates {
 		if len(t.Images) == 0 {
 			continue
 		}
@@ -75,8 +75,8 @@ func (w *world) images() map[string]*acmv1.Images {
 	return all
 }
 
-func (w *world) rollback(i *instance) bool {
-	return i.op.Spec.Type == v1alpha1.Deployment && i.set != nil && Rollback(i.set, w.in.Templates, i.spec.RevisionFrom, i.op.Spec.Target.Revision)
+func (snap *snapshot) rollback(i *instance) bool {
+	return i.op.Spec.Type == v1alpha1.Deployment && i.set != nil && Rollback(i.set, snap.in.Templates, i.spec.RevisionFrom, i.op.Spec.Target.Revision)
 }
 
 // Rollback says whether an update calls off a rollout, or goes to an older revision. An equal template reuses its Revision.

@@ -44,7 +44,7 @@ func TestRollback(t *testing.T) {
 			w.Sets[0].Status.CurrentRevision = c.current
 			w.StatefulPods[0].Spec.Restart = "earlier" // so that an equal revision is a step too
 			w.Templates = map[string]Template{"r1": {Created: noon}, "r2": {Created: noon.Add(time.Second)}}
-			require.Equal(t, c.want, Make(w.Input).Question.State.Instances[0].Rollback)
+			require.Equal(t, c.want, Make(w.Input).Request.State.Instances[0].Rollback)
 		})
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
-// Successors are, by Revision, pods as open deployments want them, one of each: the API server is asked about their Pods before any
+// Successors are, by Revision, pods as open updates want them, one of each: the API server is asked about their Pods before any
 // is taken down for them.
 func Successors(in Input) map[string]*v1alpha1.StatefulPod {
 	wanted := map[string]*v1alpha1.StatefulPod{}
@@ -35,8 +35,8 @@ func Successors(in Input) map[string]*v1alpha1.StatefulPod {
 }
 
 // hasSuccessor: no Pod is taken down for one that the API server would not take in its place.
-func (w *world) hasSuccessor(i *instance) v1alpha1.Reason {
-	refusal := w.in.Refused[i.op.Spec.Target.Revision]
+func (snap *snapshot) hasSuccessor(i *instance) v1alpha1.Reason {
+	refusal := snap.in.Refused[i.op.Spec.Target.Revision]
 	if refusal.Text == "" || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate {
 		return v1alpha1.Reason{}
 	}

@@ -33,14 +33,14 @@ func swap(v view) status {
 	case g.Stage == v1alpha1.StageDrain && !statefulpod.Open(v.statefulPod):
 		return v.leave()
 	case !statefulpod.Open(v.statefulPod):
-		// Its claims are deleted, or it runs again because the swap was called off before the replacement was added.
+		// Its PVCs are deleted, or it runs again because the swap was called off before the replacement was added.
 		return single(v)
 	}
 	return swapLeaving(v)
 }
 
 // maxStranded limits the replacements that are tried for one pod. The storage may have no other place, and each try
-// leaves claims behind.
+// leaves PVCs behind.
 const maxStranded = 5
 
 // stranded says whether the replacement can never run: its volumes are usable only on nodes that it avoids. That
@@ -102,9 +102,9 @@ func (v *view) leave() status {
 	return v.wait(v1alpha1.StageRemove, false)
 }
 
-// retire clears away the old StatefulPod once its Pod is gone: first its claims, if the set deletes them.
+// retire clears away the old StatefulPod once its Pod is gone: first its PVCs, if the set deletes them.
 func (v *view) retire() status {
-	if v.rules.deletesClaims {
+	if v.rules.deletesPVCs {
 		return v.wait(v1alpha1.StageRelease, false)
 	}
 	return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, todo: todoRemove}
@@ -130,7 +130,7 @@ func (v *view) undo() status {
 func (v *view) about(h side, kind v1alpha1.OperationType) view {
 	part := *v
 	part.side, part.kind, part.desiredChange, part.before, part.next = h, kind, changeDesired, "", side{}
-	part.rules.deletesClaims = false
+	part.rules.deletesPVCs = false
 	return part
 }
 
@@ -168,7 +168,7 @@ func swapComing(v view) status {
 	return coming
 }
 
-// mayBring says whether the approval that the lock rests on can still be acted on.
+// mayBring says whether the approval behind the lock can still be acted on.
 func (v *view) mayBring() bool {
 	g := v.statefulPod.Spec.Grant
 	return g.Session == v.session && v.desiredChange == changeDesired && v.approval != nil && v.approval.Revocable() && !v.approval.Expired(v.now)

@@ -9,7 +9,7 @@ import (
 )
 
 // A leader that does not know of its end yet may write the replacement after the next leader has taken the lock back.
-func TestAReplacementThatAFormerLeaderWroteLateIsNotApprovedOverItsGrant(t *testing.T) {
+func TestSwapWithLateReplacement(t *testing.T) {
 	w := app().set("db", 2, "r1").running("db", "r1", 0, 1).fail("db-1")
 	late := w.statefulPod("db-1")
 	late.Status = v1alpha1.StatefulPodStatus{}

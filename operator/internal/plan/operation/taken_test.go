@@ -8,8 +8,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// To ask would be in vain: the StatefulPod could not be made under that name.
-func TestNobodyIsAskedForAPodWhoseNameAnotherStatefulPodHas(t *testing.T) {
+// Asking would be useless: the StatefulPod could not be created under that name.
+func TestNameTaken(t *testing.T) {
 	w := app().set("db", 2, "r1").running("db", "r1", 0)
 	w.StatefulPods[0].OwnerReferences = nil
 	op := w.addOperation("db", v1alpha1.ScaleOut, 1, "r1", 0, 1)

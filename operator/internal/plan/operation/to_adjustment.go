@@ -13,8 +13,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// drainLasts is how long a pod may be out of service and wait, unless its set says otherwise.
-const drainLasts = 5 * time.Minute
+// defaultDrainTimeout is how long a pod may be out of service and wait, unless its set says otherwise.
+const defaultDrainTimeout = 5 * time.Minute
 
 // change is what one StatefulPod becomes, and why; nil for nothing.
 type change struct {
@@ -23,18 +23,18 @@ type change struct {
 }
 
 // adjust plans what StatefulPods may become without asking: nothing is taken away by it.
-func (w *world) adjust(p *Plan) {
-	resumed, leaving := w.resumed(), w.leaving()
+func (snap *snapshot) adjust(p *Plan) {
+	resumed, leaving := snap.resumed(), snap.leaving()
 	changeOf := func(s *v1alpha1.StatefulPod) *change {
-		return cmp.Or(resumed[s.Name], leaving[s.Name], w.follow(s), w.backInService(s), w.free(s))
+		return cmp.Or(resumed[s.Name], leaving[s.Name], snap.follow(s), snap.backInService(s), snap.free(s))
 	}
-	for _, s := range w.inOrder(func(s *v1alpha1.StatefulPod) bool { return len(s.Spec.Claims) > 0 || changeOf(s) != nil }) {
+	for _, s := range snap.inOrder(func(s *v1alpha1.StatefulPod) bool { return len(s.Spec.Claims) > 0 || changeOf(s) != nil }) {
 		c := changeOf(s)
 		if c == nil {
-			c = w.resize(s)
+			c = snap.resize(s)
 		}
 		if c == nil {
-			c = w.followUnknown(s)
+			c = snap.followUnknown(s)
 		}
 		if c != nil {
 			next := s.DeepCopy()
@@ -45,14 +45,14 @@ func (w *world) adjust(p *Plan) {
 }
 
 // resumed are pods that were stopped while their node was out, and may run again.
-func (w *world) resumed() map[string]*change {
+func (snap *snapshot) resumed() map[string]*change {
 	changes := map[string]*change{}
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		s := i.old.statefulPod
 		if i.status.todo != todoResume || s == nil || s.Spec.State == v1alpha1.Running {
 			continue
 		}
-		free := w.lost(i) || i.set != nil && maintenance.ReturnMode(i.set) != v1alpha1.ReturnSameNode
+		free := snap.lost(i) || i.set != nil && maintenance.ReturnMode(i.set) != v1alpha1.ReturnSameNode
 		node, why := i.op.Spec.Target.Node, "maintenance of node %s is over or called off"
 		if i.desiredChange == changeDesired {
 			why = "another node than %s can use its volumes by now"
@@ -75,9 +75,9 @@ func (w *world) resumed() map[string]*change {
 
 // leaving are pods that are to go for good and need something first. That is recorded before anybody is asked for it, since nobody
 // can tell later whether it was done.
-func (w *world) leaving() map[string]*change {
+func (snap *snapshot) leaving() map[string]*change {
 	changes := map[string]*change{}
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		if !asksToDeregister(i.op, i.old.statefulPod, i.lastDecision.Needs) || i.status.state.Ended() {
 			continue
 		}
@@ -102,8 +102,8 @@ func asksToDeregister(op *v1alpha1.Operation, s *v1alpha1.StatefulPod, needs []v
 }
 
 // lost says whether the instance's node is proven to be gone for good.
-func (w *world) lost(i *instance) bool {
-	x := w.indexes[i.op.Spec.PodIndex]
+func (snap *snapshot) lost(i *instance) bool {
+	x := snap.indexes[i.op.Spec.PodIndex]
 	for m := range x.Spec.Maintenance {
 		if request := &x.Spec.Maintenance[m]; request.Index == i.spec.Index && request.Node == i.op.Spec.Target.Node && request.NodeGone {
 			return true
@@ -113,16 +113,16 @@ func (w *world) lost(i *instance) bool {
 }
 
 // backInService puts a pod back that nobody wants to stop anymore, or that has waited too long to be stopped.
-func (w *world) backInService(s *v1alpha1.StatefulPod) *change {
+func (snap *snapshot) backInService(s *v1alpha1.StatefulPod) *change {
 	if !s.Spec.OutOfService {
 		return nil
 	}
 	why := "nothing is to be done to it anymore"
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		if i.status.state.Ended() || i.statefulPod() != s || i.old.own(i.op.Name) == nil {
 			continue
 		}
-		if i.status.state.InFlight() || w.in.Now.Before(i.since(w.in.Now).Add(drainFor(i.set))) {
+		if i.status.state.InFlight() || snap.in.Now.Before(i.since(snap.in.Now).Add(drainFor(i.set))) {
 			return nil
 		}
 		why = fmt.Sprintf("nobody allowed Operation %s to stop it within %s; it is asked about again", i.op.Name, drainFor(i.set))
@@ -132,7 +132,7 @@ func (w *world) backInService(s *v1alpha1.StatefulPod) *change {
 
 func drainFor(s *v1alpha1.LiStatefulSet) time.Duration {
 	if s == nil || s.Spec.TrafficDrain == nil || s.Spec.TrafficDrain.TimeoutSeconds == nil {
-		return drainLasts
+		return defaultDrainTimeout
 	}
 	return time.Duration(*s.Spec.TrafficDrain.TimeoutSeconds) * time.Second
 }
@@ -145,10 +145,10 @@ func (h side) own(operation string) *v1alpha1.Grant {
 	return nil
 }
 
-// free lifts where a pod may be, once it is available and nothing is open for it: the next time it is made it may go
-// wherever there is room.
-func (w *world) free(s *v1alpha1.StatefulPod) *change {
-	if s.Spec.Node == "" && len(s.Spec.AvoidNodes) == 0 || statefulpod.Open(s) || !w.up(s) || w.holder(indexKey{s.Spec.Set, s.Spec.Index}) != nil {
+// free drops a pod's placement constraints once it is available and has no open step. When it is next recreated, it may run on any
+// node.
+func (snap *snapshot) free(s *v1alpha1.StatefulPod) *change {
+	if s.Spec.Node == "" && len(s.Spec.AvoidNodes) == 0 || statefulpod.Open(s) || !snap.up(s) || snap.holder(indexKey{s.Spec.Set, s.Spec.Index}) != nil {
 		return nil
 	}
 	return &change{"it has come back; where it runs next is up to the scheduler again", func(s *v1alpha1.StatefulPodSpec) {
@@ -156,20 +156,20 @@ func (w *world) free(s *v1alpha1.StatefulPod) *change {
 	}}
 }
 
-// resize takes over the sizes of claims from the set: larger ones of as many pods at a time as may be down, since some volumes only
+// resize takes over the sizes of PVCs from the set: larger ones of as many pods at a time as may be down, since some volumes only
 // grow with a restart; smaller ones at once, since they only call off what has not grown.
-func (w *world) resize(s *v1alpha1.StatefulPod) *change {
-	set := w.sets[s.Spec.Set]
+func (snap *snapshot) resize(s *v1alpha1.StatefulPod) *change {
+	set := snap.sets[s.Spec.Set]
 	if set == nil {
 		return nil
 	}
 	other, grows := otherSizes(set, s)
-	if len(other) == 0 || grows && w.growing(set.Name) >= w.maxUnavailable(set.Name) {
+	if len(other) == 0 || grows && snap.growing(set.Name) >= snap.maxUnavailable(set.Name) {
 		return nil
 	}
 	why := "the set wants no larger PVCs anymore"
 	if grows {
-		w.grows[set.Name]++
+		snap.grows[set.Name]++
 		why = "the set wants larger PVCs"
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) {
@@ -179,7 +179,7 @@ func (w *world) resize(s *v1alpha1.StatefulPod) *change {
 	}}
 }
 
-// otherSizes are the templates that want another size than the StatefulPod's claims, by claim, and whether one wants more.
+// otherSizes are the templates that want another size than the StatefulPod's PVCs, by PVC, and whether one wants more.
 func otherSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (other map[int]*v1alpha1.VolumeClaimTemplate, grows bool) {
 	other = map[int]*v1alpha1.VolumeClaimTemplate{}
 	for c := range s.Spec.Claims {
@@ -196,10 +196,10 @@ func otherSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (other map
 	return other, grows
 }
 
-// followUnknown takes over the unknown fields of claims from the set, for claims that are still to be made. No rule keeps
-// a typo out while the webhook is down, so its correction has to arrive.
-func (w *world) followUnknown(s *v1alpha1.StatefulPod) *change {
-	set := w.sets[s.Spec.Set]
+// followUnknown copies the unknown fields of PVCs from the set, for PVCs that are still to be created. No rule keeps a typo out while
+// the webhook is down, so its correction has to arrive.
+func (snap *snapshot) followUnknown(s *v1alpha1.StatefulPod) *change {
+	set := snap.sets[s.Spec.Set]
 	if set == nil {
 		return nil
 	}
@@ -213,15 +213,15 @@ func (w *world) followUnknown(s *v1alpha1.StatefulPod) *change {
 	return nil
 }
 
-// growing counts the StatefulPods of a set whose claims are on their way to a larger size.
-func (w *world) growing(set string) int32 {
-	if _, counted := w.grows[set]; !counted {
-		w.grows[set] = 0
-		for _, s := range w.statefulPods {
+// growing counts the StatefulPods of a set whose PVCs are on their way to a larger size.
+func (snap *snapshot) growing(set string) int32 {
+	if _, counted := snap.grows[set]; !counted {
+		snap.grows[set] = 0
+		for _, s := range snap.statefulPods {
 			if s.Spec.Set == set && s.Spec.State == v1alpha1.Running && meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionClaimsReady) {
-				w.grows[set]++
+				snap.grows[set]++
 			}
 		}
 	}
-	return w.grows[set]
+	return snap.grows[set]
 }

@@ -11,17 +11,17 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// forcedFor is how long a forced approval lasts. It is given anew after that.
-const forcedFor = 30 * time.Second
+// forcedTTL is how long a forced approval lasts. It is renewed after that.
+const forcedTTL = 30 * time.Second
 
 // overrideOf is the set's override while it is in force; nil when there is none or it cannot be read.
-func (w *world) overrideOf(set string) *v1alpha1.Override {
-	s := w.sets[set]
+func (snap *snapshot) overrideOf(set string) *v1alpha1.Override {
+	s := snap.sets[set]
 	if s == nil {
 		return nil
 	}
 	o, err := override.Read(s.Annotations)
-	if err != nil || !override.InForce(o, w.in.Now) {
+	if err != nil || !override.InForce(o, snap.in.Now) {
 		return nil
 	}
 	return o
@@ -29,26 +29,26 @@ func (w *world) overrideOf(set string) *v1alpha1.Override {
 
 // force approves the instances that an override names. The override replaces only the ACM: lock, caps and the Pod's UID
 // are checked as for every approval.
-func (w *world) force(p *Plan) {
-	if !slices.ContainsFunc(w.names, func(set string) bool { return w.overrideOf(set) != nil }) {
+func (snap *snapshot) force(p *Plan) {
+	if !slices.ContainsFunc(snap.names, func(set string) bool { return snap.overrideOf(set) != nil }) {
 		return
 	}
-	for _, i := range w.instances {
-		o := w.overrideOf(i.op.Spec.Set)
+	for _, i := range snap.instances {
+		o := snap.overrideOf(i.op.Spec.Set)
 		waits := i.status.state == v1alpha1.Waiting || i.status.state == v1alpha1.Denied
-		if !w.forced(i) || !waits || i.status.todo != todoNothing || i.desiredChange != changeDesired || w.hasApproval(i) {
+		if !snap.forced(i) || !waits || i.status.todo != todoNothing || i.desiredChange != changeDesired || snap.hasApproval(i) {
 			continue
 		}
 		a := approval.Approval{
-			Decision:    fmt.Sprintf("override/%s/%s/%s/%d", i.op.Name, i.ref.Pod, i.status.stage, w.in.Now.UnixMilli()),
-			Application: w.in.Application, Policy: i.set.Spec.Policy, ACM: i.set.ACMName(),
+			Decision:    fmt.Sprintf("override/%s/%s/%s/%d", i.op.Name, i.ref.Pod, i.status.stage, snap.in.Now.UnixMilli()),
+			Application: snap.in.Application, Policy: i.set.Spec.Policy, ACM: i.set.ACMName(),
 			Operation: i.op.Name, Type: i.op.Spec.Type, Stage: i.status.stage, Set: i.op.Spec.Set, Pod: i.ref.Pod,
-			Index: i.spec.Index, Incarnation: i.incarnation(), PodDown: w.down(i.statefulPod()), At: w.in.Now, Deadline: w.in.Now.Add(forcedFor),
+			Index: i.spec.Index, Incarnation: i.incarnation(), PodDown: snap.down(i.statefulPod()), At: snap.in.Now, Deadline: snap.in.Now.Add(forcedTTL),
 		}
 		if pod := i.pod(); pod != nil {
 			a.PodUID = string(pod.UID)
 		}
-		if why := w.against(i, &approval.Held{Approval: a, Phase: approval.Received}); why.Code != "" {
+		if why := snap.against(i, &approval.Held{Approval: a, Phase: approval.Received}); why.Code != "" {
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 			continue
 		}
@@ -56,9 +56,9 @@ func (w *world) force(p *Plan) {
 	}
 }
 
-func (w *world) hasApproval(i *instance) bool {
-	for h := range w.in.Held {
-		if held := &w.in.Held[h]; held.Operation == i.op.Name && held.Pod == i.ref.Pod && held.Phase == approval.Received {
+func (snap *snapshot) hasApproval(i *instance) bool {
+	for h := range snap.in.Held {
+		if held := &snap.in.Held[h]; held.Operation == i.op.Name && held.Pod == i.ref.Pod && held.Phase == approval.Received {
 			return true
 		}
 	}
@@ -66,16 +66,16 @@ func (w *world) hasApproval(i *instance) bool {
 }
 
 // overrides tells the ACM which checks are switched off, and which steps go on without it.
-func (w *world) overrides(q *acmv1.EvaluateRequest) {
-	for _, n := range w.names {
-		o := w.overrideOf(n)
+func (snap *snapshot) overrides(q *acmv1.EvaluateRequest) {
+	for _, n := range snap.names {
+		o := snap.overrideOf(n)
 		if o == nil {
 			continue
 		}
 		for _, check := range o.Checks {
 			q.Disabled = append(q.Disabled, &acmv1.DisabledCheck{Set: n, Indices: wireRanges(o.Indices), Name: check, Until: wireTime(o.Until.Time), By: o.By, Why: o.Reason})
 		}
-		for _, i := range w.instances {
+		for _, i := range snap.instances {
 			g := grantOf(i.statefulPod())
 			if o.Force != i.op.Name || g == nil || g.Operation != i.op.Name || !i.status.state.InFlight() {
 				continue

@@ -17,31 +17,31 @@ import (
 const maxPending = 100
 
 // grant plans to record the approvals that were received: each once, if it still fits what is seen.
-func (w *world) grant(p *Plan) {
+func (snap *snapshot) grant(p *Plan) {
 	pending := 0
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		if i.status.state == v1alpha1.Granted {
 			pending++
 		}
 		if i.status.todo == todoBring {
-			p.Grants = append(p.Grants, w.bring(i))
+			p.Grants = append(p.Grants, snap.bring(i))
 		}
 	}
 	var held []approval.Held
-	for i := range w.in.Held {
-		if w.in.Held[i].Phase == approval.Received {
-			held = append(held, w.in.Held[i])
+	for i := range snap.in.Held {
+		if snap.in.Held[i].Phase == approval.Received {
+			held = append(held, snap.in.Held[i])
 		}
 	}
 	slices.SortFunc(held, func(a, b approval.Held) int { return strings.Compare(a.Decision, b.Decision) })
 	for i := range held {
 		h := &held[i]
-		inst := w.instanceOf(h.Operation, h.Pod)
+		inst := snap.instanceOf(h.Operation, h.Pod)
 		if inst == nil || inst.status.state.Ended() {
 			p.Void = append(p.Void, h.Decision)
 			continue
 		}
-		if w.recorded(inst, h) {
+		if snap.recorded(inst, h) {
 			p.Recorded = append(p.Recorded, h.Decision)
 			continue
 		}
@@ -49,21 +49,21 @@ func (w *world) grant(p *Plan) {
 			p.Void = append(p.Void, h.Decision)
 			continue
 		}
-		if w.putOff(p, inst, h) {
+		if snap.putOff(p, inst, h) {
 			continue
 		}
-		if s := inst.carrier(); s != nil && !w.replaceable(s, inst) || pending+len(p.Grants) >= maxPending {
+		if s := inst.carrier(); s != nil && !snap.replaceable(s, inst) || pending+len(p.Grants) >= maxPending {
 			continue
 		}
-		p.Grants = append(p.Grants, w.record(inst, h))
+		p.Grants = append(p.Grants, snap.record(inst, h))
 	}
 }
 
 // putOff voids or keeps an approval that cannot be recorded now, and says whether it did.
-func (w *world) putOff(p *Plan, i *instance, h *approval.Held) bool {
-	why, keep := w.against(i, h), false
+func (snap *snapshot) putOff(p *Plan, i *instance, h *approval.Held) bool {
+	why, keep := snap.against(i, h), false
 	if why.Code == "" {
-		why, keep = w.tooEarly(i, h)
+		why, keep = snap.tooEarly(i, h)
 	}
 	if why.Code == "" {
 		return false
@@ -86,22 +86,22 @@ func (i *instance) carrier() *v1alpha1.StatefulPod {
 }
 
 // recorded says whether the approval is seen to be stored.
-func (w *world) recorded(i *instance, h *approval.Held) bool {
+func (snap *snapshot) recorded(i *instance, h *approval.Held) bool {
 	for _, s := range []*v1alpha1.StatefulPod{i.old.statefulPod, i.next.statefulPod} {
 		g := grantOf(s)
-		if g != nil && g.Decision == h.Decision && g.Session == w.in.Session && statefulpod.Open(s) {
+		if g != nil && g.Decision == h.Decision && g.Session == snap.in.Session && statefulpod.Open(s) {
 			return true
 		}
 	}
 	return false
 }
 
-// against says what stands against an approval: everything that has to be as it was when it was asked for.
-func (w *world) against(i *instance, h *approval.Held) v1alpha1.Reason {
+// against says why an approval no longer fits. Everything has to be as it was when the approval was requested.
+func (snap *snapshot) against(i *instance, h *approval.Held) v1alpha1.Reason {
 	s, pod := i.statefulPod(), i.pod()
 	undoes := i.status.next && h.Stage == v1alpha1.StageRemove
 	switch {
-	case h.Expired(w.in.Now):
+	case h.Expired(snap.in.Now):
 		return reasonOf(question.CodeGrantExpired)
 	case i.desiredChange != changeDesired && !undoes && !i.arrived(), h.Stage != i.status.stage, h.Pod != i.ref.Pod, i.set == nil:
 		return reasonOf(question.CodeStateChanged)
@@ -112,17 +112,17 @@ func (w *world) against(i *instance, h *approval.Held) v1alpha1.Reason {
 	case s != nil && used(s, h.Decision), i.carrier() != nil && used(i.carrier(), h.Decision):
 		return v1alpha1.Reason{Code: question.CodeMalformed, Message: fmt.Sprintf("the ACM used decision id %s twice", h.Decision)}
 	}
-	if why := w.obstacle(i); why.Code != "" {
+	if why := snap.obstacle(i); why.Code != "" {
 		return why
 	}
-	down := w.down(s)
+	down := snap.down(s)
 	if h.PodDown && !down {
 		return reasonOf(question.CodeStateChanged)
 	}
-	if why := w.full(i, h.Stage, down); why != "" {
+	if why := snap.full(i, h.Stage, down); why != "" {
 		return v1alpha1.Reason{Code: question.CodeCapFull, Message: why}
 	}
-	if w.predatesLoss(h, down) {
+	if snap.predatesLoss(h, down) {
 		return reasonOf(question.CodeCapFull)
 	}
 	return v1alpha1.Reason{}
@@ -141,8 +141,8 @@ func costs(s v1alpha1.Stage) bool {
 
 // down says whether the StatefulPod does not serve, for another reason than that it was taken out of service. A Pod
 // that is Ready does, whether or not it counts as available yet.
-func (w *world) down(s *v1alpha1.StatefulPod) bool {
-	return s == nil || !s.Spec.OutOfService && !statefulpod.Ready(w.pods[s.Name])
+func (snap *snapshot) down(s *v1alpha1.StatefulPod) bool {
+	return s == nil || !s.Spec.OutOfService && !statefulpod.Ready(snap.pods[s.Name])
 }
 
 func grantOf(s *v1alpha1.StatefulPod) *v1alpha1.Grant {
@@ -158,22 +158,22 @@ func used(s *v1alpha1.StatefulPod, decision string) bool {
 	return s.Status.Acted == decision || s.Status.Finished == decision || g != nil && g.Decision == decision
 }
 
-// record makes the grant and spends the budget, so that the next approval sees it. The lock is taken by marking the
+// record creates the grant and counts it against the caps, so that the next approval sees it. The lock is taken by marking the
 // instance: a second approval for the same index finds it busy.
-func (w *world) record(i *instance, h *approval.Held) Grant {
+func (snap *snapshot) record(i *instance, h *approval.Held) Grant {
 	s := i.carrier()
 	if s == nil {
 		s = newStatefulPod(i)
 	} else {
 		s = s.DeepCopy()
 	}
-	down := w.down(i.statefulPod())
+	down := snap.down(i.statefulPod())
 	g := &v1alpha1.Grant{
-		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: h.Stage, Decision: h.Decision, Session: w.in.Session, Previous: previous(s),
+		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: h.Stage, Decision: h.Decision, Session: snap.in.Session, Previous: previous(s),
 	}
-	s.Spec.Grant, g.Evicts = g, h.Stage == v1alpha1.StageRemove && w.evicts(i)
+	s.Spec.Grant, g.Evicts = g, h.Stage == v1alpha1.StageRemove && snap.evicts(i)
 	if takesDown(h.Stage, s.Spec.OutOfService) {
-		s.Spec.TakenDownAt = w.withTakeDown(s.Spec.TakenDownAt, h.At)
+		s.Spec.TakenDownAt = snap.withTakeDown(s.Spec.TakenDownAt, h.At)
 	}
 	if h.Stage == v1alpha1.StageAdd && i.status.next {
 		g.Replacement = i.nextName()
@@ -183,12 +183,12 @@ func (w *world) record(i *instance, h *approval.Held) Grant {
 	}
 	if costs(h.Stage) {
 		g.Repair = down
-		w.caps.miss(w.counts(i))
+		snap.caps.miss(snap.counts(i))
 	}
 	if pod := i.pod(); pod != nil && h.Stage != v1alpha1.StageAdd {
 		g.PodUID = string(pod.UID)
 	}
-	w.take(i, s)
+	snap.take(i, s)
 	return Grant{
 		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: h.Stage, Decision: h.Decision, Deadline: h.Deadline,
 		ConfirmAbsent: i.op.Spec.Type == v1alpha1.ScaleIn, ConfirmLost: i.op.Spec.Cause == v1alpha1.CauseRestore,
@@ -197,20 +197,20 @@ func (w *world) record(i *instance, h *approval.Held) Grant {
 }
 
 // take lets what is planned next see the lock.
-func (w *world) take(i *instance, s *v1alpha1.StatefulPod) {
-	w.noteScaleIn(s)
-	list := slices.Clone(w.byIndex[i.indexKey()])
+func (snap *snapshot) take(i *instance, s *v1alpha1.StatefulPod) {
+	snap.noteScaleIn(s)
+	list := slices.Clone(snap.byIndex[i.indexKey()])
 	at := slices.IndexFunc(list, func(o *v1alpha1.StatefulPod) bool { return o.Name == s.Name })
 	if at < 0 {
-		w.byIndex[i.indexKey()] = append(list, s)
+		snap.byIndex[i.indexKey()] = append(list, s)
 		return
 	}
 	list[at] = s
-	w.byIndex[i.indexKey()] = list
+	snap.byIndex[i.indexKey()] = list
 }
 
 // bring writes a swap's replacement, under the approval recorded on the old StatefulPod.
-func (w *world) bring(i *instance) Grant {
+func (snap *snapshot) bring(i *instance) Grant {
 	lock, h := i.old.statefulPod.Spec.Grant, i.old.approval
 	s := i.next.statefulPod
 	if s == nil {
@@ -219,7 +219,7 @@ func (w *world) bring(i *instance) Grant {
 		s = s.DeepCopy()
 	}
 	s.Spec.Grant = &v1alpha1.Grant{
-		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Session: w.in.Session, Previous: previous(s),
+		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Session: snap.in.Session, Previous: previous(s),
 	}
 	s.Spec.Parameters = maps.Clone(h.Parameters)
 	i.become(s, v1alpha1.StageAdd)

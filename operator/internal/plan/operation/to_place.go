@@ -24,8 +24,8 @@ const (
 	placeRetry = 3 * time.Second
 )
 
-// LooksAtNodes says whether the plan needs Input.Nodes.
-func LooksAtNodes(in Input) bool {
+// NeedsNodes says whether the plan needs Input.Nodes.
+func NeedsNodes(in Input) bool {
 	return slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return len(x.Spec.Maintenance) > 0 })
 }
 
@@ -34,12 +34,12 @@ func LooksAtNodes(in Input) bool {
 //
 // A placeholder Pod could not test for room. With the pod's labels, Services and PDBs would select it; without them, anti-affinity
 // would miss it. It would also compete with the real Pod, and stay Pending where the only place is the pod's own.
-func (w *world) hasPlace(i *instance) v1alpha1.Reason {
-	if !w.moves(i) || w.forced(i) || turn.IsNear(w.goesAt(i), w.in.Now) {
+func (snap *snapshot) hasPlace(i *instance) v1alpha1.Reason {
+	if !snap.moves(i) || snap.forced(i) || turn.IsNear(snap.goesAt(i), snap.in.Now) {
 		return v1alpha1.Reason{}
 	}
-	until := w.askedToLeave(i).Add(placeWait)
-	if !w.in.Now.Before(until) || !allClosed(w.in.Nodes, i.old.pod) {
+	until := snap.askedToLeave(i).Add(placeWait)
+	if !snap.in.Now.Before(until) || !allClosed(snap.in.Nodes, i.old.pod) {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: question.CodeNoPlace, Message: fmt.Sprintf(
@@ -48,15 +48,15 @@ func (w *world) hasPlace(i *instance) v1alpha1.Reason {
 
 // moves says whether the instance stops a serving Pod that the operator then creates on another node. A guarded workload's pods
 // leave whenever Kubernetes would let them.
-func (w *world) moves(i *instance) bool {
+func (snap *snapshot) moves(i *instance) bool {
 	s := i.old.statefulPod
-	if i.set == nil || !workload.Of(i.set).Creates() || i.old.pod == nil || w.down(s) || w.lost(i) {
+	if i.set == nil || !workload.Of(i.set).Creates() || i.old.pod == nil || snap.down(s) || snap.lost(i) {
 		return false
 	}
 	elsewhere := !maintenance.WaitsForNode(i.set, s) && !s.Status.NodeBound
 	switch i.op.Spec.Type {
 	case v1alpha1.Deployment:
-		return elsewhere && i.status.stage != v1alpha1.StageUpdate && w.emptied(i)
+		return elsewhere && i.status.stage != v1alpha1.StageUpdate && snap.emptied(i)
 	case v1alpha1.Disrupt:
 		return elsewhere
 	case v1alpha1.SwapPods:
@@ -66,9 +66,9 @@ func (w *world) moves(i *instance) bool {
 }
 
 // askedToLeave is when the pod was asked to leave its node. A rollout may have begun long before the drain.
-func (w *world) askedToLeave(i *instance) time.Time {
+func (snap *snapshot) askedToLeave(i *instance) time.Time {
 	at := i.op.CreationTimestamp.Time
-	for _, o := range w.groups[group{i.op.Spec.Set, i.old.pod.Spec.NodeName}] {
+	for _, o := range snap.groups[group{i.op.Spec.Set, i.old.pod.Spec.NodeName}] {
 		if o.spec.Index == i.spec.Index && o.op.CreationTimestamp.After(at) {
 			at = o.op.CreationTimestamp.Time
 		}
@@ -91,7 +91,7 @@ func allClosed(nodes []corev1.Node, pod *corev1.Pod) bool {
 }
 
 // forced says whether an override forces the instance.
-func (w *world) forced(i *instance) bool {
-	o := w.overrideOf(i.op.Spec.Set)
+func (snap *snapshot) forced(i *instance) bool {
+	o := snap.overrideOf(i.op.Spec.Set)
 	return o != nil && o.Force == i.op.Name && override.Covers(o, i.spec.Index)
 }

@@ -16,13 +16,13 @@ const reasonPolicyRefused = "Refused"
 
 // showPolicy plans the condition PolicyAccepted. It is there only while the policy is refused, so that a set whose
 // policy is in order costs no write. What an earlier leadership term has heard stands until this one hears something.
-func (w *world) showPolicy(p *Plan) {
-	said := w.in.PolicyStatus
+func (snap *snapshot) showPolicy(p *Plan) {
+	said := snap.in.PolicyStatus
 	if said == nil {
 		return
 	}
-	for _, name := range w.names {
-		set := w.sets[name]
+	for _, name := range snap.names {
+		set := snap.sets[name]
 		if set.Spec.Policy != said.Policy {
 			continue
 		}
@@ -39,7 +39,7 @@ func (w *world) showPolicy(p *Plan) {
 		} else {
 			meta.SetStatusCondition(&next.Status.Conditions, metav1.Condition{
 				Type: v1alpha1.ConditionPolicyAccepted, Status: metav1.ConditionFalse, Reason: reasonPolicyRefused, Message: message,
-				ObservedGeneration: set.Generation, LastTransitionTime: metav1.NewTime(w.in.Now.Truncate(1e9)),
+				ObservedGeneration: set.Generation, LastTransitionTime: metav1.NewTime(snap.in.Now.Truncate(1e9)),
 			})
 			slices.SortFunc(next.Status.Conditions, func(a, b metav1.Condition) int { return strings.Compare(a.Type, b.Type) })
 		}

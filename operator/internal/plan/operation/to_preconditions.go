@@ -161,7 +161,7 @@ func (b *annotations) open(ref Ref) []Precondition {
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.shown)) {
 		for _, n := range b.shown[name] {
-			if n.Pod != ref.Pod || n.Operation != ref.Operation && b.lives(n) {
+			if n.Pod != ref.Pod || n.Operation != ref.Operation && b.isLive(n) {
 				continue
 			}
 			n.Operation = ref.Operation
@@ -173,7 +173,7 @@ func (b *annotations) open(ref Ref) []Precondition {
 	return list
 }
 
-func (b *annotations) lives(n Precondition) bool {
+func (b *annotations) isLive(n Precondition) bool {
 	_, ok := b.lastDecisions[Ref{n.Operation, n.Pod}]
 	return ok
 }

@@ -123,7 +123,7 @@ func (i *instance) run(s *v1alpha1.StatefulPod) {
 func (i *instance) clearNode(s *v1alpha1.StatefulPod) {
 	node := i.op.Spec.Target.Node
 	s.Spec.Gated = i.set.Spec.TrafficDrain != nil
-	if maintenance.WaitsForNode(i.set, s) && workload.OfPod(s).Creates() { // a guarded Pod is made again at once, and waits as Pending
+	if maintenance.WaitsForNode(i.set, s) && workload.OfPod(s).Creates() { // a guarded Pod is recreated at once, and waits as Pending
 		s.Spec.State, s.Spec.Node = v1alpha1.Stopped, node
 		return
 	}

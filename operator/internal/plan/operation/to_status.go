@@ -22,33 +22,33 @@ const maxReasons = 8
 const stateComplete = "Complete"
 
 // show plans the statuses, and keeps the last decisions of the live instances.
-func (w *world) show(p *Plan) {
-	for _, i := range w.instances {
-		w.noteApproval(i)
-		i.lastDecision.NeedsSince = w.needsSince(i)
+func (snap *snapshot) show(p *Plan) {
+	for _, i := range snap.instances {
+		snap.noteApproval(i)
+		i.lastDecision.NeedsSince = snap.needsSince(i)
 		if !i.status.state.Ended() {
 			p.LastDecisions[i.ref] = i.lastDecision
 			p.Count[Kind{i.op.Spec.Type, i.status.state}]++
 		}
 	}
-	for _, b := range w.in.Resting {
+	for _, b := range snap.in.Idle {
 		if b.waiting > 0 {
 			p.Count[Kind{v1alpha1.Deployment, v1alpha1.Waiting}] += b.waiting
 		}
 	}
-	for o := range w.in.Operations {
-		op := w.ops[w.in.Operations[o].Name]
-		if op == nil || w.over(op.Name) {
+	for o := range snap.in.Operations {
+		op := snap.ops[snap.in.Operations[o].Name]
+		if op == nil || snap.over(op.Name) {
 			continue
 		}
-		next := w.statusOf(op, w.byOperation[op.Name])
-		if !differs(&op.Status, &next) && !w.preparationDiffers(&op.Status, &next) && !w.outOfDate(&op.Status, &next) {
+		next := snap.statusOf(op, snap.byOperation[op.Name])
+		if !differs(&op.Status, &next) && !snap.preparationDiffers(&op.Status, &next) && !snap.outOfDate(&op.Status, &next) {
 			continue
 		}
-		if w.fleeting(op, &next) {
+		if snap.fleeting(op, &next) {
 			continue
 		}
-		write := StatusWrite{Operation: new(*op), Before: op.Status, Urgent: w.urgent(op, &next)}
+		write := StatusWrite{Operation: new(*op), Before: op.Status, Urgent: snap.urgent(op, &next)}
 		write.Operation.Status = next
 		p.Statuses = append(p.Statuses, write)
 	}
@@ -59,9 +59,9 @@ func (w *world) show(p *Plan) {
 const fleetingFor = 2 * time.Second
 
 // fleeting says whether a drain's status would be outdated before anybody reads it. It is written only if it lasts.
-func (w *world) fleeting(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
-	list := w.byOperation[op.Name]
-	if w.line == nil || op.Spec.Type != v1alpha1.Disrupt || len(list) != 1 || w.urgent(op, next) {
+func (snap *snapshot) fleeting(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
+	list := snap.byOperation[op.Name]
+	if snap.line == nil || op.Spec.Type != v1alpha1.Disrupt || len(list) != 1 || snap.urgent(op, next) {
 		return false
 	}
 	var until time.Time
@@ -70,25 +70,25 @@ func (w *world) fleeting(op *v1alpha1.Operation, next *v1alpha1.OperationStatus)
 	} else if len(op.Status.Instances) == 0 && list[0].lastDecision.systemCode() == question.CodeNotAsked {
 		until = op.CreationTimestamp.Add(fleetingFor)
 	}
-	w.mend = append(w.mend, until)
-	return w.in.Now.Before(until) && until.Sub(w.in.Now) <= fleetingFor // the API server's clock may be ahead
+	snap.refreshAt = append(snap.refreshAt, until)
+	return snap.in.Now.Before(until) && until.Sub(snap.in.Now) <= fleetingFor // the API server's clock may be ahead
 }
 
 // outOfDateFor is how long a text may be behind what a pod under way waits for: most are through by then, at no cost.
 const outOfDateFor = 5 * time.Second
 
 // outOfDate says whether what is shown of a pod under way was true once and is not anymore.
-func (w *world) outOfDate(old, next *v1alpha1.OperationStatus) bool {
+func (snap *snapshot) outOfDate(old, next *v1alpha1.OperationStatus) bool {
 	if old.Message == next.Message || next.Since == nil || !v1alpha1.InstanceState(next.State).InFlight() {
 		return false
 	}
 	at := next.Since.Add(outOfDateFor)
-	w.mend = append(w.mend, at)
-	return !w.in.Now.Before(at)
+	snap.refreshAt = append(snap.refreshAt, at)
+	return !snap.in.Now.Before(at)
 }
 
 // noteApproval makes the approval the last decision of an instance in flight.
-func (w *world) noteApproval(i *instance) {
+func (snap *snapshot) noteApproval(i *instance) {
 	g := i.side().own(i.op.Name)
 	if g == nil {
 		g = i.old.own(i.op.Name)
@@ -117,7 +117,7 @@ func (i *instance) preconditionsUnder(decision string) []v1alpha1.Need {
 	return nil
 }
 
-func (w *world) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha1.OperationStatus {
+func (snap *snapshot) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha1.OperationStatus {
 	next := op.Status
 	next.Conditions = slices.Clone(next.Conditions)
 	next.ObservedGeneration = op.Generation
@@ -130,24 +130,24 @@ func (w *world) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha1.Oper
 		if i.status.state == v1alpha1.Succeeded {
 			succeeded++
 		}
-		next.Instances = append(next.Instances, w.instanceStatus(i))
+		next.Instances = append(next.Instances, snap.instanceStatus(i))
 	}
 	next.Progress = fmt.Sprintf("%d/%d", succeeded, len(list))
 	if ended == len(list) {
-		w.complete(op, &next)
+		snap.complete(op, &next)
 		return next
 	}
-	shown := mostTelling(list)
+	shown := instanceToShow(list)
 	next.State = string(shown.status.state)
-	next.Reason, next.Message = "", w.tell(shown)
+	next.Reason, next.Message = "", snap.describeWait(shown)
 	switch refusal := refused(shown); {
 	case refusal != "":
 		next.Reason, next.Message = question.CodePodRefused, shown.spec.Pod+": "+refusal
 	case !shown.status.state.InFlight():
-		next.Reason = LastDecision{Reasons: w.reasonsOf(shown)}.Code()
+		next.Reason = LastDecision{Reasons: snap.reasonsOf(shown)}.Code()
 	}
-	w.sinceOf(op, &next)
-	setComplete(&next, metav1.ConditionFalse, next.State, next.Message, w.in.Now)
+	snap.sinceOf(op, &next)
+	setComplete(&next, metav1.ConditionFalse, next.State, next.Message, snap.in.Now)
 	return next
 }
 
@@ -159,7 +159,7 @@ func refused(i *instance) string {
 	return statefulpod.Refused(i.statefulPod())
 }
 
-func (w *world) complete(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
+func (snap *snapshot) complete(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
 	next.State, next.Reason, next.Message = stateComplete, "", ""
 	ends := func(state v1alpha1.InstanceState) bool {
 		return slices.ContainsFunc(next.Instances, func(s v1alpha1.InstanceStatus) bool { return s.State == state })
@@ -171,16 +171,16 @@ func (w *world) complete(op *v1alpha1.Operation, next *v1alpha1.OperationStatus)
 	default:
 		next.State, next.Message = string(v1alpha1.Withdrawn), "called off, or not needed anymore"
 	}
-	w.sinceOf(op, next)
+	snap.sinceOf(op, next)
 	if next.CompletedAt == nil {
-		next.CompletedAt = seconds(w.in.Now)
+		next.CompletedAt = seconds(snap.in.Now)
 	}
-	setComplete(next, metav1.ConditionTrue, next.State, "every instance has ended", w.in.Now)
+	setComplete(next, metav1.ConditionTrue, next.State, "every instance has ended", snap.in.Now)
 }
 
-func (w *world) sinceOf(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
+func (snap *snapshot) sinceOf(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
 	if next.Since == nil || next.State != op.Status.State || next.Reason != op.Status.Reason {
-		next.Since = seconds(w.in.Now)
+		next.Since = seconds(snap.in.Now)
 	}
 }
 
@@ -192,18 +192,18 @@ func setComplete(s *v1alpha1.OperationStatus, status metav1.ConditionStatus, rea
 }
 
 // instanceStatus keeps what an ended instance ended with.
-func (w *world) instanceStatus(i *instance) v1alpha1.InstanceStatus {
+func (snap *snapshot) instanceStatus(i *instance) v1alpha1.InstanceStatus {
 	if i.before.State.Ended() {
 		return i.before
 	}
 	s := v1alpha1.InstanceStatus{
 		Index: i.spec.Index, Pod: i.spec.Pod, Stage: i.status.stage, State: i.status.state,
-		Since: seconds(i.since(w.in.Now)), Verdict: string(i.lastDecision.Verdict), DecisionID: i.lastDecision.DecisionID,
-		Reasons: clip(w.reasonsOf(i)), Needs: clip(i.lastDecision.Needs), SupersededBy: i.status.by,
+		Since: seconds(i.since(snap.in.Now)), Verdict: string(i.lastDecision.Verdict), DecisionID: i.lastDecision.DecisionID,
+		Reasons: clip(snap.reasonsOf(i)), Needs: clip(i.lastDecision.Needs), SupersededBy: i.status.by,
 		NeedsSince: i.lastDecision.NeedsSince, MaxPreparing: i.lastDecision.MaxPreparing,
 	}
 	if i.status.state == v1alpha1.Superseded && s.SupersededBy == "" {
-		s.SupersededBy = w.successor(i)
+		s.SupersededBy = snap.successor(i)
 	}
 	if i.lastDecision.Verdict == question.Deny {
 		s.Key, s.DenialToken, s.RetryAt = i.lastDecision.Key, i.lastDecision.DenialToken, seconds(i.lastDecision.RetryAt)
@@ -218,11 +218,11 @@ func (w *world) instanceStatus(i *instance) v1alpha1.InstanceStatus {
 }
 
 // successor names what takes over from a superseded instance: another Operation that has the pod, or what is wanted now.
-func (w *world) successor(i *instance) string {
-	if next := w.nextFor(i); next != "" {
+func (snap *snapshot) successor(i *instance) string {
+	if next := snap.nextFor(i); next != "" {
 		return next
 	}
-	if e := w.desired[i.indexKey()]; e.Presence == v1alpha1.Present {
+	if e := snap.desired[i.indexKey()]; e.Presence == v1alpha1.Present {
 		return "revision " + e.Revision
 	}
 	return "removal of the index"
@@ -235,17 +235,17 @@ func seconds(t time.Time) *metav1.Time {
 	return &at
 }
 
-// furthest orders live states for people: the one furthest on its way first.
-var furthest = map[v1alpha1.InstanceState]int{
+// stateOrder orders live states for people: the one furthest on its way first.
+var stateOrder = map[v1alpha1.InstanceState]int{
 	v1alpha1.Verifying: 0, v1alpha1.Holding: 1, v1alpha1.Acting: 2, v1alpha1.Granted: 3, v1alpha1.Waiting: 4, v1alpha1.Denied: 5,
 }
 
-// mostTelling is the live instance to show: one that only a person can help, else the furthest on its way, and among waiting ones the first that a policy
-// speaks about.
-func mostTelling(list []*instance) *instance {
+// instanceToShow picks the live instance for the summary: one that only a person can help, or else the most advanced. Among waiting
+// instances it picks the first with a reason from the policy.
+func instanceToShow(list []*instance) *instance {
 	var best *instance
 	rank := func(i *instance) int {
-		r := furthest[i.status.state] * 2
+		r := stateOrder[i.status.state] * 2
 		if refused(i) != "" {
 			return -1
 		}
@@ -265,32 +265,32 @@ func mostTelling(list []*instance) *instance {
 	return best
 }
 
-// tell says who waits, for what, and since when.
-func (w *world) tell(i *instance) string {
-	status, unavailable := w.instanceStatus(i), ""
+// describeWait says who waits, for what, and since when.
+func (snap *snapshot) describeWait(i *instance) string {
+	status, unavailable := snap.instanceStatus(i), ""
 	status.Pod = i.ref.Pod // in a swap, the stage may concern the replacement
 	if s := i.statefulPod(); s != nil {
-		unavailable = statefulpod.AvailabilityOf(s, i.pod(), w.in.Now).Message
+		unavailable = statefulpod.AvailabilityOf(s, i.pod(), snap.in.Now).Message
 	}
 	return explain.ForOperation(i.op, &status, unavailable)
 }
 
 // urgent says whether a status may not be delayed: it completes the Operation, concerns an action or a node's turn, or records an
 // end that another instance of the same pod waits for.
-func (w *world) urgent(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
-	if next.CompletedAt != nil || w.concernsActions(&op.Status, next) || concernsTurn(&op.Status, next) {
+func (snap *snapshot) urgent(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
+	if next.CompletedAt != nil || snap.concernsActions(&op.Status, next) || concernsTurn(&op.Status, next) {
 		return true
 	}
-	return slices.ContainsFunc(w.byOperation[op.Name], func(i *instance) bool {
-		return i.status.state.Ended() && !i.before.State.Ended() && w.nextFor(i) != ""
+	return slices.ContainsFunc(snap.byOperation[op.Name], func(i *instance) bool {
+		return i.status.state.Ended() && !i.before.State.Ended() && snap.nextFor(i) != ""
 	})
 }
 
 // nextFor names the first other Operation that is open for the instance's pod; empty when there is none.
-func (w *world) nextFor(i *instance) string {
+func (snap *snapshot) nextFor(i *instance) string {
 	first := ""
-	for name := range w.byOperation {
-		o := w.byRef[Ref{name, i.spec.Pod}]
+	for name := range snap.byOperation {
+		o := snap.byRef[Ref{name, i.spec.Pod}]
 		if o != nil && o.op != i.op && o.spec.Pod == i.spec.Pod && !o.status.state.Ended() && (first == "" || name < first) {
 			first = name
 		}

@@ -14,24 +14,24 @@ import (
 const (
 	// turnRetry is when to read the turns again. A watch tells only of the nodes that an Operation is about.
 	turnRetry = 5 * time.Second
-	// keptFor is how old an approval may be when the others on its node have theirs. An older one is asked for again.
-	keptFor = 3 * time.Second
+	// maxKeptAge is how old an approval may be when the others on its node have theirs. An older one is asked for again.
+	maxKeptAge = 3 * time.Second
 )
 
 // lineUp finds the node that the application empties now.
-func (w *world) lineUp() {
-	if !w.in.Turns || len(w.in.Nodes) == 0 {
+func (snap *snapshot) lineUp() {
+	if !snap.in.Turns || len(snap.in.Nodes) == 0 {
 		return
 	}
-	w.line = turn.NewLine(w.in.Nodes, w.in.Now)
-	for _, s := range w.statefulPods {
-		w.line.Add(s, w.pods[s.Name], w.requestFor(indexKey{s.Spec.Set, s.Spec.Index}))
+	snap.line = turn.NewLine(snap.in.Nodes, snap.in.Now)
+	for _, s := range snap.statefulPods {
+		snap.line.Add(s, snap.pods[s.Name], snap.requestFor(indexKey{s.Spec.Set, s.Spec.Index}))
 	}
 }
 
 // requestFor is the index's maintenance request; nil without one.
-func (w *world) requestFor(place indexKey) *v1alpha1.MaintenanceWish {
-	x := w.indexes[v1alpha1.PodIndexName(place.set, place.index/v1alpha1.BlockSize)]
+func (snap *snapshot) requestFor(place indexKey) *v1alpha1.MaintenanceWish {
+	x := snap.indexes[v1alpha1.PodIndexName(place.set, place.index/v1alpha1.BlockSize)]
 	if x == nil {
 		return nil
 	}
@@ -44,8 +44,8 @@ func (w *world) requestFor(place indexKey) *v1alpha1.MaintenanceWish {
 
 // goesAt is when the instance's node goes anyway; zero for never. It may be set or moved while the Operation runs. An update has it too,
 // since a guarded pod may have to be updated in order to leave.
-func (w *world) goesAt(i *instance) time.Time {
-	request := w.requestFor(i.indexKey())
+func (snap *snapshot) goesAt(i *instance) time.Time {
+	request := snap.requestFor(i.indexKey())
 	switch {
 	case request == nil && i.op.Spec.Deadline != nil:
 		return i.op.Spec.Deadline.Time
@@ -53,22 +53,22 @@ func (w *world) goesAt(i *instance) time.Time {
 		return time.Time{}
 	case request.Deadline != nil:
 		return request.Deadline.Time
-	case w.line == nil:
+	case snap.line == nil:
 		return time.Time{}
 	}
-	return w.line.Turn(request.Node).GoesAt()
+	return snap.line.Turn(request.Node).GoesAt()
 }
 
 // takesTurn names the node for whose turn the instance has to wait; empty for none. An update stops the pod just as well.
-func (w *world) takesTurn(i *instance) string {
+func (snap *snapshot) takesTurn(i *instance) string {
 	stops := i.op.Spec.Type == v1alpha1.Disrupt || i.op.Spec.Type == v1alpha1.Deployment && i.status.stage != v1alpha1.StageUpdate
-	if w.line == nil || !stops || i.statefulPod() == nil {
+	if snap.line == nil || !stops || i.statefulPod() == nil {
 		return ""
 	}
-	s, request := i.statefulPod(), w.requestFor(i.indexKey())
+	s, request := i.statefulPod(), snap.requestFor(i.indexKey())
 	node, left := turn.Whereabouts(s, i.pod())
 	// A pod that has been down for a while may need another node to get well, and the earlier nodes may wait for just that.
-	if left || !turn.Stops(request) || request.Node != node || s.Spec.OutOfService || w.exempt(i, w.down(s)) || w.forced(i) || turn.IsNear(w.goesAt(i), w.in.Now) {
+	if left || !turn.Stops(request) || request.Node != node || s.Spec.OutOfService || snap.exempt(i, snap.down(s)) || snap.forced(i) || turn.IsNear(snap.goesAt(i), snap.in.Now) {
 		return ""
 	}
 	return node
@@ -79,15 +79,15 @@ func waitsForTurn(node string) v1alpha1.Reason {
 }
 
 // outOfTurn keeps a step from being asked about. One that has held its node is still asked: that is how the hold's end is noticed.
-func (w *world) outOfTurn(i *instance) v1alpha1.Reason {
-	node := w.takesTurn(i)
+func (snap *snapshot) outOfTurn(i *instance) v1alpha1.Reason {
+	node := snap.takesTurn(i)
 	if node == "" {
 		return v1alpha1.Reason{}
 	}
-	t, last := w.line.Turn(node), i.lastDecision
+	t, last := snap.line.Turn(node), i.lastDecision
 	held := last.Code() != "" && !turn.InLine(last.systemCode())
 	switch {
-	case !t.HasTicket() && held, t.HasTicket() && w.line.First == node:
+	case !t.HasTicket() && held, t.HasTicket() && snap.line.First == node:
 		return v1alpha1.Reason{}
 	case t == nil:
 		return v1alpha1.Reason{Code: question.CodeNotAsked, Message: fmt.Sprintf("asked once node %s has its place among the nodes that are emptied", node)}
@@ -96,26 +96,26 @@ func (w *world) outOfTurn(i *instance) v1alpha1.Reason {
 }
 
 // tooEarly says why an approval that fits may not be recorded yet, and whether it is kept meanwhile.
-func (w *world) tooEarly(i *instance, h *approval.Held) (why v1alpha1.Reason, keep bool) {
-	node := w.takesTurn(i)
+func (snap *snapshot) tooEarly(i *instance, h *approval.Held) (why v1alpha1.Reason, keep bool) {
+	node := snap.takesTurn(i)
 	if node == "" {
 		return why, false
 	}
-	switch t := w.line.Turn(node); {
+	switch t := snap.line.Turn(node); {
 	case !t.HasTicket():
 		return waitsForTurn(node), false
 	case t.State == turn.Asking:
 		return v1alpha1.Reason{Code: question.CodeNodeOthers, Message: fmt.Sprintf("approved; it stops once the other applications on node %s are approved too", node)}, true
-	case h.At.Before(t.Since.Add(-keptFor)):
+	case h.At.Before(t.Since.Add(-maxKeptAge)):
 		return reasonOf(question.CodeStateChanged), false
 	}
 	return why, false
 }
 
-// wakeForTurn names when a step that waits for its node's turn is worth another look.
-func (w *world) wakeForTurn(i *instance, consider func(time.Time)) {
-	if i.status.state == v1alpha1.Waiting && !i.asks && w.takesTurn(i) != "" {
-		consider(w.in.Now.Add(turnRetry))
+// wakeForTurn schedules the next reconcile for a step that waits for its node's turn.
+func (snap *snapshot) wakeForTurn(i *instance, consider func(time.Time)) {
+	if i.status.state == v1alpha1.Waiting && !i.asks && snap.takesTurn(i) != "" {
+		consider(snap.in.Now.Add(turnRetry))
 	}
 }
 

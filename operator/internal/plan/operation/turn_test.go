@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-func TestWhatANodeWaitsForIsWrittenAtOnce(t *testing.T) {
+func TestTurnStatusIsUrgent(t *testing.T) {
 	with := func(code string) *v1alpha1.OperationStatus {
 		if code == "" {
 			return &v1alpha1.OperationStatus{}

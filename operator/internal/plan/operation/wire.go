@@ -34,7 +34,7 @@ func wireRanges(indices []int32, more ...indexrange.Range) []*acmv1.IndexRange {
 
 func wireUnit(unit indexKey) string { return unit.set + "/" + strconv.Itoa(int(unit.index)) }
 
-func wireCap(set string, b *budget) *acmv1.Cap {
+func wireCap(set string, b *hardCap) *acmv1.Cap {
 	c := &acmv1.Cap{Set: set, Limit: b.max}
 	for unit := range b.unavailable {
 		c.Taken = append(c.Taken, wireUnit(unit))

@@ -180,7 +180,7 @@ func (r *Reporter) plannersInput(ctx context.Context, set *look.Set) (operation.
 	); err != nil {
 		return in, fmt.Errorf("reading application %s: %w", set.ApplicationKey(), err)
 	}
-	in.Revisions, in.StatefulPods, in.Indexes, in.Pods, in.Budgets = revisions.Items, statefulPods.Items, indexes.Items, pods.Items, budgets.Items
+	in.Revisions, in.StatefulPods, in.Indexes, in.Pods, in.PDBs = revisions.Items, statefulPods.Items, indexes.Items, pods.Items, budgets.Items
 	for _, s := range set.Application {
 		in.Sets = append(in.Sets, *s.LiStatefulSet)
 	}

@@ -13,27 +13,27 @@ import (
 const (
 	// Heartbeat is how often the state is reported while anything is open; the protocol wants 5 s at most.
 	Heartbeat = 4 * time.Second
-	// notificationGap is the least time before a question that only a notification causes. It protects against an ACM
+	// notificationGap is the least time before a request that only a notification causes. It protects against an ACM
 	// that notifies without end.
 	notificationGap = 20 * time.Millisecond
-	// firstRetry and lastRetry bound the back-off after a question without a usable answer.
+	// firstRetry and lastRetry bound the back-off after a request without a usable answer.
 	firstRetry = 200 * time.Millisecond
 	lastRetry  = 5 * time.Second
 	// refusedRetry is the pause after a refusal, which only a person can end.
 	refusedRetry = time.Minute
 )
 
-// RequestState tracks the questions about one application. The zero value has asked nothing.
+// RequestState tracks the requests about one application. The zero value has asked nothing.
 type RequestState struct {
-	// Number of the last question.
+	// Number of the last request.
 	Number uint64
-	// Outstanding: the last question has no end yet.
+	// Outstanding: the last request has no end yet.
 	Outstanding bool
 	Asked       Asked
-	// Fails counts questions in a row without a usable answer; RetryAt is when to ask again after one.
+	// Fails counts requests in a row without a usable answer; RetryAt is when to ask again after one.
 	Fails   int
 	RetryAt time.Time
-	// Unreachable: the last question found no ACM.
+	// Unreachable: the last request found no ACM.
 	Unreachable bool
 	// Fingerprint of what was asked last.
 	Fingerprint uint64
@@ -43,10 +43,10 @@ type RequestState struct {
 	Wanted bool
 }
 
-// Receive takes the end of a question. It is nil if the answer is for another question, or came later than timeout after
-// the question was sent: that one has been given up, whatever it says.
+// Receive takes the end of a request. It is nil if the answer is for another request, or came later than timeout after
+// the request was sent: that one has been given up, whatever it says.
 func (d *RequestState) Receive(a question.Answer, now time.Time, timeout time.Duration) *question.Answer {
-	if !d.Outstanding || a.Number != d.Number || a.Session != d.Asked.Question.Session {
+	if !d.Outstanding || a.Number != d.Number || a.Session != d.Asked.Request.Session {
 		return nil
 	}
 	d.Outstanding = false
@@ -66,7 +66,7 @@ func (d *RequestState) Receive(a question.Answer, now time.Time, timeout time.Du
 	return &a
 }
 
-// GiveUp ends a question whose answer is overdue; nil while it is not.
+// GiveUp ends a request whose answer is overdue; nil while it is not.
 func (d *RequestState) GiveUp(now time.Time, timeout time.Duration) *question.Answer {
 	if !d.Outstanding || !now.After(d.Asked.SentAt.Add(timeout)) {
 		return nil
@@ -85,7 +85,7 @@ func backoff(fails int) time.Duration {
 	return min(firstRetry<<min(fails-1, 10), lastRetry)
 }
 
-// Due says whether to ask now, and otherwise when to look again: on a change or a notification at once, else by
+// Due says whether to ask now, and otherwise when to reconcile again: on a change or a notification at once, else by
 // heartbeat, and after a failure only when its back-off has passed.
 func (d *RequestState) Due(q question.Question, now time.Time, timeout time.Duration) (bool, time.Time) {
 	if d.Outstanding {
@@ -107,26 +107,26 @@ func (d *RequestState) Due(q question.Question, now time.Time, timeout time.Dura
 	return !now.Before(next), next
 }
 
-// Told says, for an application of which nothing is open anymore, whether the ACM knows: the same was said last, or it
-// cannot be reached and will forget by itself.
-func (d *RequestState) Told(q question.Question) bool {
+// EndReported says whether an application with nothing open needs no further request: the last request said the same, or the ACM is
+// unreachable and will forget by itself.
+func (d *RequestState) EndReported(q question.Question) bool {
 	if d.Wanted {
 		return false
 	}
 	return d.Number == 0 || !d.Outstanding && (d.Fails > 0 || d.Fingerprint == fingerprintOf(q))
 }
 
-// Ask numbers the question and notes it as sent.
+// Ask numbers the request and notes it as sent.
 func (d *RequestState) Ask(q question.Question, about map[Ref]About, now time.Time) question.Question {
 	d.Number++
 	d.Fingerprint = fingerprintOf(q)
 	q.Number = d.Number
 	d.Outstanding, d.Notified, d.Wanted, d.Unreachable = true, false, false, false
-	d.Asked = Asked{Question: q, About: about, SentAt: now}
+	d.Asked = Asked{Request: q, About: about, SentAt: now}
 	return q
 }
 
-// fingerprintOf hashes the parts of a question that may change the answer. It leaves out ages, and Pod versions that do
+// fingerprintOf hashes the parts of a request that may change the answer. It leaves out ages, and Pod versions that do
 // not change readiness.
 func fingerprintOf(q question.Question) uint64 {
 	h := fnv.New64a()

@@ -47,28 +47,28 @@ var served struct {
 	err error
 }
 
-// world is a namespace on an API server that asks the webhooks, without anybody who acts on pods but the test.
-type world struct {
+// fixture is a namespace on an API server that asks the webhooks, without anybody who acts on pods but the test.
+type fixture struct {
 	*testing.T
 	client.Client
 	cp *controlplane.ControlPlane
 	ns string
 }
 
-func newWorld(t *testing.T) *world {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	cp, c := live.Cluster(t)
 	served.Do(func() { served.err = serve(cp, c) })
 	require.NoError(t, served.err)
-	w := &world{T: t, Client: c, cp: cp, ns: live.Namespace(t, c)}
+	fx := &fixture{T: t, Client: c, cp: cp, ns: live.Namespace(t, c)}
 	wait.For(t, "the API server to call the webhooks of both configurations", func() bool {
-		bad := wrap.LiStatefulSet(w.ns, "probe").Edit(func(s *v1alpha1.LiStatefulSetSpec) { s.ACM = "nobody" }).Obj()
-		overridden := wrap.LiStatefulSet(w.ns, "probe").Obj()
+		bad := wrap.LiStatefulSet(fx.ns, "probe").Edit(func(s *v1alpha1.LiStatefulSetSpec) { s.ACM = "nobody" }).Obj()
+		overridden := wrap.LiStatefulSet(fx.ns, "probe").Obj()
 		overridden.Annotations = map[string]string{v1alpha1.AnnotationBreakGlass: override("quorum")}
 		return c.Create(t.Context(), bad, client.DryRunAll) != nil && c.Create(t.Context(), overridden, client.DryRunAll) == nil &&
 			overridden.Annotations[v1alpha1.AnnotationBreakGlassBy] != ""
 	})
-	return w
+	return fx
 }
 
 // serve starts the webhooks as the operator does, but reads everything live. They end with the process.
@@ -133,16 +133,16 @@ func (s pausing) Register(path string, hook http.Handler) {
 }
 
 // evictOvertaken evicts a pod. Between the webhook's answer and the API server's own read of the pod, meanwhile runs.
-func (w *world) evictOvertaken(p *corev1.Pod, o *metav1.DeleteOptions, meanwhile func()) error {
+func (fx *fixture) evictOvertaken(p *corev1.Pod, o *metav1.DeleteOptions, meanwhile func()) error {
 	answered, ended := make(chan struct{}), make(chan error, 1)
-	held, release := context.WithCancel(w.Context())
+	held, release := context.WithCancel(fx.Context())
 	defer release()
 	pause.Store(ptr.To(func() { close(answered); <-held.Done() }))
-	go func() { ended <- w.evict(p, o) }()
-	wait.Receive(w.T, "the webhook's answer", answered)
+	go func() { ended <- fx.evict(p, o) }()
+	wait.Receive(fx.T, "the webhook's answer", answered)
 	meanwhile()
 	release()
-	return wait.Receive(w.T, "the API server's answer", ended)
+	return wait.Receive(fx.T, "the API server's answer", ended)
 }
 
 // fault speaks for an ACM that has no bundle of one name.
@@ -159,55 +159,55 @@ type warned []string
 func (w *warned) HandleWarningHeader(_ int, _, text string) { *w = append(*w, text) }
 
 // listening is a client that hears warnings.
-func (w *world) listening() (client.Client, *warned) {
-	config, heard := rest.CopyConfig(w.cp.Config()), &warned{}
+func (fx *fixture) listening() (client.Client, *warned) {
+	config, heard := rest.CopyConfig(fx.cp.Config()), &warned{}
 	config.WarningHandler = heard
-	c, err := client.New(config, client.Options{Scheme: live.Scheme(w)})
-	require.NoError(w, err)
+	c, err := client.New(config, client.Options{Scheme: live.Scheme(fx)})
+	require.NoError(fx, err)
 	return c, heard
 }
 
-// node makes one, under a name of this world's own.
-func (w *world) node(short string) string {
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: short + "." + w.ns}}
-	require.NoError(w, w.Create(w.Context(), n))
-	w.Cleanup(func() { require.NoError(w, w.Delete(context.Background(), n)) })
+// node makes one, under a name of this fixture's own.
+func (fx *fixture) node(short string) string {
+	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: short + "." + fx.ns}}
+	require.NoError(fx, fx.Create(fx.Context(), n))
+	fx.Cleanup(func() { require.NoError(fx, fx.Delete(context.Background(), n)) })
 	return n.Name
 }
 
 // pod makes one on a node, for a StatefulPod unless that is nil.
-func (w *world) pod(name, node string, spod *v1alpha1.StatefulPod) *corev1.Pod {
+func (fx *fixture) pod(name, node string, spod *v1alpha1.StatefulPod) *corev1.Pod {
 	p := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: fx.ns, Name: name},
 		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "app:1"}}},
 	}
 	if spod != nil {
 		p.Labels = map[string]string{v1alpha1.LabelSet: spod.Spec.Set}
 		p.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(spod, v1alpha1.GroupVersion.WithKind("StatefulPod"))}
 	}
-	require.NoError(w, w.Create(w.Context(), p))
+	require.NoError(fx, fx.Create(fx.Context(), p))
 	p.Status.Phase = corev1.PodRunning
-	require.NoError(w, w.Status().Update(w.Context(), p))
+	require.NoError(fx, fx.Status().Update(fx.Context(), p))
 	return p
 }
 
-func (w *world) statefulPod(name string) *v1alpha1.StatefulPod {
+func (fx *fixture) statefulPod(name string) *v1alpha1.StatefulPod {
 	s := &v1alpha1.StatefulPod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: fx.ns, Name: name},
 		Spec:       v1alpha1.StatefulPodSpec{Set: "db", Application: "db", Revision: "db-1", State: v1alpha1.Running},
 	}
-	require.NoError(w, w.Create(w.Context(), s))
+	require.NoError(fx, fx.Create(fx.Context(), s))
 	return s
 }
 
-func (w *world) evict(p *corev1.Pod, o *metav1.DeleteOptions) error {
+func (fx *fixture) evict(p *corev1.Pod, o *metav1.DeleteOptions) error {
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name}, DeleteOptions: o}
-	return w.SubResource("eviction").Create(w.Context(), p, eviction)
+	return fx.SubResource("eviction").Create(fx.Context(), p, eviction)
 }
 
 // recorded is the eviction on a StatefulPod; empty when there is none.
-func (w *world) recorded(name string) string {
+func (fx *fixture) recorded(name string) string {
 	s := &v1alpha1.StatefulPod{}
-	require.NoError(w, w.Get(w.Context(), client.ObjectKey{Namespace: w.ns, Name: name}, s))
+	require.NoError(fx, fx.Get(fx.Context(), client.ObjectKey{Namespace: fx.ns, Name: name}, s))
 	return s.Annotations[v1alpha1.AnnotationEvictionWish]
 }

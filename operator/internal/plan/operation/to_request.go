@@ -24,20 +24,20 @@ var obstacles = map[string]bool{
 	question.CodeNodeTurn: true,
 }
 
-// maxAdded is how many approvals of new pods may be asked for and held at once. Nothing else bounds them, and those that are
-// not used before they run out were thought over for nothing.
+// maxAdded is how many approvals of new pods may be requested and held at once. Nothing else bounds them, and an approval that expires
+// unused has wasted an evaluation.
 const maxAdded = 2 * maxPending
 
-// sayWhy decides which instances are asked about and gives every other one that waits its reason.
-func (w *world) sayWhy(p *Plan) {
-	pending, added := w.unused(p)
+// assignReasons decides which instances are asked about and gives every other one that waits its reason.
+func (snap *snapshot) assignReasons(p *Plan) {
+	pending, added := snap.unused(p)
 	later := fmt.Sprintf("asked about once some of the %d before it are created", maxAdded)
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		state := i.status.state
 		if state != v1alpha1.Waiting && state != v1alpha1.Denied {
 			continue
 		}
-		why := w.obstacle(i)
+		why := snap.obstacle(i)
 		switch {
 		case state == v1alpha1.Waiting && why.Code != "", why.Code == question.CodeNoBundle: // a denial goes with its Policy
 			i.status.state, i.lastDecision = v1alpha1.Waiting, systemDeferral(i.lastDecision, why)
@@ -54,21 +54,21 @@ func (w *world) sayWhy(p *Plan) {
 			i.asks = !pending[i.ref]
 			i.sayNotAsked(texts[question.CodeNotAsked])
 			if i.lastDecision.WaitingSince.IsZero() {
-				i.lastDecision.WaitingSince = w.firstAsked()
+				i.lastDecision.WaitingSince = snap.firstAsked()
 			}
 		}
 	}
 }
 
 // unused are the approvals that are held and not recorded, and how many of them are for new pods.
-func (w *world) unused(p *Plan) (pending map[Ref]bool, added int) {
+func (snap *snapshot) unused(p *Plan) (pending map[Ref]bool, added int) {
 	pending = map[Ref]bool{}
 	void := map[string]bool{}
 	for _, decision := range p.Void {
 		void[decision] = true
 	}
-	for i := range w.in.Held {
-		if h := &w.in.Held[i]; h.Phase == approval.Received && !void[h.Decision] {
+	for i := range snap.in.Held {
+		if h := &snap.in.Held[i]; h.Phase == approval.Received && !void[h.Decision] {
 			pending[Ref{h.Operation, h.Pod}] = true
 			if h.Type == v1alpha1.ScaleOut {
 				added++
@@ -93,35 +93,35 @@ func (i *instance) forward() bool {
 	return i.op.Spec.Type == v1alpha1.SwapPods && (i.arrived() || i.status.next && i.status.stage == v1alpha1.StageRemove)
 }
 
-// ask makes the question from everything that lives.
-func (w *world) ask(p *Plan) {
-	q := &acmv1.EvaluateRequest{Session: &acmv1.Session{Term: w.in.Term, Age: durationpb.New(w.in.Age), ExclusiveFor: durationpb.New(w.in.ExclusiveFor)}}
-	p.Question = question.Question{Application: w.in.Application, Session: w.in.Session, State: q}
-	if len(w.names) > 0 && w.conflict == "" {
-		first := w.sets[w.names[0]]
-		p.Question.Policy, p.Question.ACM = first.Spec.Policy, first.ACMName()
+// buildRequest builds the request to the ACM from all live instances.
+func (snap *snapshot) buildRequest(p *Plan) {
+	q := &acmv1.EvaluateRequest{Session: &acmv1.Session{Term: snap.in.Term, Age: durationpb.New(snap.in.Age), ExclusiveFor: durationpb.New(snap.in.ExclusiveFor)}}
+	p.Request = question.Question{Application: snap.in.Application, Session: snap.in.Session, State: q}
+	if len(snap.names) > 0 && snap.conflict == "" {
+		first := snap.sets[snap.names[0]]
+		p.Request.Policy, p.Request.ACM = first.Spec.Policy, first.ACMName()
 	}
-	held := w.holding(p)
+	held := snap.holding(p)
 	for _, h := range held {
-		q.Holding = append(q.Holding, w.hold(h))
+		q.Holding = append(q.Holding, snap.hold(h))
 	}
-	q.Caps, q.History = []*acmv1.Cap{wireCap("", w.caps.application)}, w.history(held)
-	for _, n := range w.names {
-		q.ApplicationMaxUnavailable = max(q.ApplicationMaxUnavailable, w.caps.application.max+w.surplus(n))
-		q.Sets, q.Caps = append(q.Sets, w.questionSet(n)), append(q.Caps, wireCap(n, w.caps.sets[n]))
+	q.Caps, q.History = []*acmv1.Cap{wireCap("", snap.caps.application)}, snap.history(held)
+	for _, n := range snap.names {
+		q.ApplicationMaxUnavailable = max(q.ApplicationMaxUnavailable, snap.caps.application.max+snap.surplus(n))
+		q.Sets, q.Caps = append(q.Sets, snap.requestSet(n)), append(q.Caps, wireCap(n, snap.caps.sets[n]))
 	}
-	p.Question.Term, p.Question.Age, p.Question.MaxUnavailable = w.in.Term, w.in.Age, q.ApplicationMaxUnavailable
+	p.Request.Term, p.Request.Age, p.Request.MaxUnavailable = snap.in.Term, snap.in.Age, q.ApplicationMaxUnavailable
 	live := map[string]bool{}
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		if i.status.state.Ended() {
 			continue
 		}
 		live[i.op.Name] = true
 		if i.status.state.InFlight() || i.asks {
-			q.Instances = append(q.Instances, w.questionInstance(i))
+			q.Instances = append(q.Instances, snap.requestInstance(i))
 		}
 		if i.asks {
-			about := About{Key: i.key, Down: w.down(i.statefulPod())}
+			about := About{Key: i.key, Down: snap.down(i.statefulPod())}
 			if pod := i.pod(); pod != nil {
 				about.PodUID = string(pod.UID)
 			}
@@ -129,55 +129,55 @@ func (w *world) ask(p *Plan) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(live)) {
-		q.Operations = append(q.Operations, w.summary(name))
+		q.Operations = append(q.Operations, snap.summary(name))
 	}
-	q.Pods, q.Images, q.Preparing = w.questionPods(), w.images(), w.preparing()
-	q.RunsActions = w.in.RunsActions
-	w.omit(q)
-	w.overrides(q)
+	q.Pods, q.Images, q.Preparing = snap.requestPods(), snap.images(), snap.preparing()
+	q.RunsActions = snap.in.RunsActions
+	snap.omit(q)
+	snap.overrides(q)
 	// An observed step gives no notice. The heartbeat keeps the ACM collecting facts, and tells it the wanted pods and the caps.
-	observed := slices.ContainsFunc(w.names, func(n string) bool { return workload.FactsOf(w.sets[n]).Observed })
-	p.Open = p.Question.Policy != "" && (observed || len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
+	observed := slices.ContainsFunc(snap.names, func(n string) bool { return workload.FactsOf(snap.sets[n]).Observed })
+	p.Open = p.Request.Policy != "" && (observed || len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
 }
 
-func (w *world) questionSet(name string) *acmv1.PodSet {
-	s := w.sets[name]
-	wanted := w.wanted[name]
+func (snap *snapshot) requestSet(name string) *acmv1.PodSet {
+	s := snap.sets[name]
+	wanted := snap.wanted[name]
 	known := slices.Clone(wanted)
-	for place := range w.byIndex { // an application does not begin anew while those that are to go have its data
+	for place := range snap.byIndex { // an application is not new while pods that are to go have its data
 		if place.set == name {
 			known = append(known, place.index)
 		}
 	}
-	resting, _ := w.atRest(name)
+	idle, _ := snap.idleIndices(name)
 	set := &acmv1.PodSet{
-		Name: name, Wanted: wireRanges(wanted, resting...), EverAvailable: wireRanges(w.everAvailable(name, known), resting...),
-		MaxUnavailable: w.maxUnavailable(name) + w.surplus(name), Revision: s.Status.UpdateRevision,
+		Name: name, Wanted: wireRanges(wanted, idle...), EverAvailable: wireRanges(snap.everAvailable(name, known), idle...),
+		MaxUnavailable: snap.maxUnavailable(name) + snap.surplus(name), Revision: s.Status.UpdateRevision,
 	}
 	// A status of before the last edit may tell of other canaries.
 	if done := s.Status.CanariesDoneAt; done != nil && s.Status.ObservedGeneration == s.Generation {
 		set.CanariesDoneAt = wireTime(done.Time)
 	}
 	if set.Revision == "" && len(wanted) > 0 {
-		set.Revision = w.desired[indexKey{name, wanted[0]}].Revision
+		set.Revision = snap.desired[indexKey{name, wanted[0]}].Revision
 	}
 	return set
 }
 
-func (w *world) questionInstance(i *instance) *acmv1.Instance {
-	down := w.down(i.statefulPod())
+func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
+	down := snap.down(i.statefulPod())
 	q := &acmv1.Instance{
 		Operation: i.op.Name, Type: wireType(i.op.Spec.Type), Stage: wireStage(i.status.stage), Set: i.op.Spec.Set, Pod: i.ref.Pod,
 		Index: i.spec.Index, Incarnation: i.incarnation(),
 		State: acmv1.InstanceStateOf(string(i.status.state)), Cause: i.op.Spec.Cause, RevisionFrom: i.spec.RevisionFrom,
 		RevisionTo: i.op.Spec.Target.Revision, Node: i.op.Spec.Target.Node, Canary: i.spec.Canary != "",
-		WaitingSince: wireTime(i.lastDecision.WaitingSince), StateSince: wireTime(i.since(w.in.Now)), Key: i.key, DeletesData: w.rulesOf(i).deletesClaims,
-		Down: down && i.statefulPod() != nil, DenialToken: i.lastDecision.DenialToken, Rollback: w.rollback(i), Needs: w.questionNeeds(i),
+		WaitingSince: wireTime(i.lastDecision.WaitingSince), StateSince: wireTime(i.since(snap.in.Now)), Key: i.key, DeletesData: snap.rulesOf(i).deletesPVCs,
+		Down: down && i.statefulPod() != nil, DenialToken: i.lastDecision.DenialToken, Rollback: snap.rollback(i), Needs: snap.requestNeeds(i),
 	}
 	if i.asks && costs(i.status.stage) {
-		q.CapUnit, q.CapExempt = wireUnit(w.caps.unit(w.counts(i))), w.exempt(i, down)
+		q.CapUnit, q.CapExempt = wireUnit(snap.caps.unit(snap.counts(i))), snap.exempt(i, down)
 	}
-	q.Deadline = wireTime(w.goesAt(i))
+	q.Deadline = wireTime(snap.goesAt(i))
 	if i.op.Spec.Type == v1alpha1.SwapPods {
 		q.Counterpart = i.named(!i.status.next)
 	}
@@ -185,7 +185,7 @@ func (w *world) questionInstance(i *instance) *acmv1.Instance {
 		q.OutOfService = s.Spec.OutOfService && !i.status.state.InFlight()
 	}
 	if i.status.stage == v1alpha1.StageAdd && !i.status.state.InFlight() {
-		q.OldClaims = w.oldClaims(i)
+		q.OldClaims = snap.oldPVCs(i)
 	}
 	if g := i.old.own(i.op.Name); g != nil && i.status.state.InFlight() {
 		q.DecisionId = g.Decision
@@ -196,30 +196,30 @@ func (w *world) questionInstance(i *instance) *acmv1.Instance {
 	return q
 }
 
-// oldClaims are those that exist under the names that the instance's pod would use.
-func (w *world) oldClaims(i *instance) []*acmv1.OldClaim {
-	if i.set == nil || len(w.in.Claims) == 0 {
+// oldPVCs are those that exist under the names that the instance's pod would use.
+func (snap *snapshot) oldPVCs(i *instance) []*acmv1.OldClaim {
+	if i.set == nil || len(snap.in.PVCs) == 0 {
 		return nil
 	}
 	var old []*acmv1.OldClaim
 	for _, t := range i.set.Spec.VolumeClaimTemplates {
 		name := v1alpha1.ClaimName(t.Name, i.ref.Pod)
-		if c := w.claims[name]; c != nil && !madeFor(i, c) {
+		if c := snap.pvcs[name]; c != nil && !createdFor(i, c) {
 			old = append(old, &acmv1.OldClaim{Name: name, Created: wireTime(c.CreationTimestamp.Time)})
 		}
 	}
 	return old
 }
 
-// madeFor says whether an earlier try of the instance made the claim, and was cut off before the Pod. Such a claim is empty.
-func madeFor(i *instance, claim *corev1.PersistentVolumeClaim) bool {
+// createdFor says whether an earlier try of the instance created the PVC, and was interrupted before the Pod. Such a PVC is empty.
+func createdFor(i *instance, pvc *corev1.PersistentVolumeClaim) bool {
 	s := i.statefulPod()
-	return s != nil && !s.Status.EverAvailable && !claim.CreationTimestamp.Before(&s.CreationTimestamp)
+	return s != nil && !s.Status.EverAvailable && !pvc.CreationTimestamp.Before(&s.CreationTimestamp)
 }
 
-func (w *world) summary(name string) *acmv1.OperationSummary {
-	s := &acmv1.OperationSummary{Name: name, Type: wireType(w.ops[name].Spec.Type)}
-	for _, i := range w.byOperation[name] {
+func (snap *snapshot) summary(name string) *acmv1.OperationSummary {
+	s := &acmv1.OperationSummary{Name: name, Type: wireType(snap.ops[name].Spec.Type)}
+	for _, i := range snap.byOperation[name] {
 		s.Total++
 		switch state := i.status.state; {
 		case state.Ended():
@@ -237,11 +237,11 @@ func (w *world) summary(name string) *acmv1.OperationSummary {
 
 // holding lists the approvals that are neither voided nor seen as grants, and the acts of unknown outcome, as long as their
 // grants are open: once what they were for has ended, the outcome is known.
-func (w *world) holding(p *Plan) []*approval.Held {
-	open := w.openDecisions()
+func (snap *snapshot) holding(p *Plan) []*approval.Held {
+	open := snap.openDecisions()
 	var list []*approval.Held
-	for i := range w.in.Held {
-		h := &w.in.Held[i]
+	for i := range snap.in.Held {
+		h := &snap.in.Held[i]
 		received := h.Phase == approval.Received && !slices.Contains(p.Void, h.Decision) && !slices.Contains(p.Recorded, h.Decision)
 		if received || h.Phase == approval.Unknown && open[h.Decision] {
 			list = append(list, h)
@@ -252,43 +252,43 @@ func (w *world) holding(p *Plan) []*approval.Held {
 }
 
 // hold tells of an approval that is held, and counts it against the caps. The grants of this plan are made by now.
-func (w *world) hold(h *approval.Held) *acmv1.Holding {
+func (snap *snapshot) hold(h *approval.Held) *acmv1.Holding {
 	told := &acmv1.Holding{
 		DecisionId: h.Decision, Operation: h.Operation, Type: wireType(h.Type), Stage: wireStage(h.Stage), Set: h.Set, Pod: h.Pod,
 		Index: h.Index, Incarnation: h.Incarnation, OutcomeUnknown: h.Phase == approval.Unknown, ApprovedAt: wireTime(h.At),
 	}
 	unit := indexKey{h.Set, h.Index}
-	if i := w.instanceOf(h.Operation, h.Pod); i != nil && !i.status.state.Ended() {
-		told.Cause, told.DeletesData, unit = i.op.Spec.Cause, w.rulesOf(i).deletesClaims, w.counts(i)
+	if i := snap.instanceOf(h.Operation, h.Pod); i != nil && !i.status.state.Ended() {
+		told.Cause, told.DeletesData, unit = i.op.Spec.Cause, snap.rulesOf(i).deletesPVCs, snap.counts(i)
 	}
 	if costs(h.Stage) {
-		w.caps.miss(unit)
+		snap.caps.miss(unit)
 	}
 	return told
 }
 
-func (w *world) questionPods() []*acmv1.PodVersion {
-	list := make([]*acmv1.PodVersion, 0, len(w.pods))
-	for _, p := range w.pods {
-		list = append(list, w.questionPod(p))
+func (snap *snapshot) requestPods() []*acmv1.PodVersion {
+	list := make([]*acmv1.PodVersion, 0, len(snap.pods))
+	for _, p := range snap.pods {
+		list = append(list, snap.requestPod(p))
 	}
 	slices.SortFunc(list, func(a, b *acmv1.PodVersion) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 
-func (w *world) questionPod(p *corev1.Pod) *acmv1.PodVersion {
+func (snap *snapshot) requestPod(p *corev1.Pod) *acmv1.PodVersion {
 	shown := &acmv1.PodVersion{Name: p.Name, Uid: string(p.UID), ResourceVersion: p.ResourceVersion, Ready: statefulpod.Ready(p)}
-	if spod := w.statefulPods[p.Name]; spod != nil && spod.Spec.MinReadySeconds > 0 {
-		a := statefulpod.AvailabilityOf(spod, p, w.in.Now)
+	if spod := snap.statefulPods[p.Name]; spod != nil && spod.Spec.MinReadySeconds > 0 {
+		a := statefulpod.AvailabilityOf(spod, p, snap.in.Now)
 		shown.Settling = a.Ready && !a.Available
 	}
 	return shown
 }
 
 // inOrder lists the StatefulPods that match, by name.
-func (w *world) inOrder(match func(*v1alpha1.StatefulPod) bool) []*v1alpha1.StatefulPod {
+func (snap *snapshot) inOrder(match func(*v1alpha1.StatefulPod) bool) []*v1alpha1.StatefulPod {
 	var list []*v1alpha1.StatefulPod
-	for _, s := range w.statefulPods {
+	for _, s := range snap.statefulPods {
 		if match(s) {
 			list = append(list, s)
 		}

@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// GoesWithItsPod says whether the garbage collector deletes the claim once its Pod is gone.
+// GoesWithItsPod says whether the garbage collector deletes the PVC once its Pod is gone.
 func GoesWithItsPod(c *corev1.PersistentVolumeClaim) bool {
 	return slices.ContainsFunc(c.OwnerReferences, itsPod(c))
 }
@@ -20,12 +20,12 @@ func itsPod(c *corev1.PersistentVolumeClaim) func(metav1.OwnerReference) bool {
 	return func(o metav1.OwnerReference) bool { return o.Kind == "Pod" && strings.HasSuffix(c.Name, "-"+o.Name) }
 }
 
-// rescue takes claims back from their Pods. The StatefulSet controller may have handed them over before config/guards/claims.yaml
-// held them. Without that rule it would hand a surplus pod's claims over again at once.
-func rescue(in Input) (list []Relabel) {
+// detachPVCs removes Pods from the owners of their PVCs. The StatefulSet controller may have set those owners before
+// config/guards/claims.yaml prevented it. Without that rule it would set them again at once for a surplus pod.
+func detachPVCs(in Input) (list []Relabel) {
 	w := in.Workload
-	for i := range in.Claims {
-		c := &in.Claims[i]
+	for i := range in.PVCs {
+		c := &in.PVCs[i]
 		index, labeled := v1alpha1.IndexOf(c.Labels)
 		if w.statefulSet == nil || !w.HoldsBack(v1alpha1.HeldScaleIns) || !labeled || !GoesWithItsPod(c) || !in.holdsPVCs() && !w.wants(index) {
 			continue

@@ -34,26 +34,26 @@ func (b beforeTheCordon) Get(ctx context.Context, key client.ObjectKey, o client
 	return err
 }
 
-func TestWish(t *testing.T) {
-	evictOnce := func(w *world, cached, writer client.Client) string {
-		e := &evictions{Options{Cached: cached, Live: w.Client, Writer: writer, Clock: clock.RealClock{}, Nodes: true}}
-		request := admissionv1.AdmissionRequest{Namespace: w.ns, Name: "db-0", Object: runtime.RawExtension{Raw: []byte("{}")}}
-		require.False(w, e.Handle(w.Context(), admission.Request{AdmissionRequest: request}).Allowed)
-		return w.recorded("db-0")
+func TestEvictionRequest(t *testing.T) {
+	evictOnce := func(fx *fixture, cached, writer client.Client) string {
+		e := &evictions{Options{Cached: cached, Live: fx.Client, Writer: writer, Clock: clock.RealClock{}, Nodes: true}}
+		request := admissionv1.AdmissionRequest{Namespace: fx.ns, Name: "db-0", Object: runtime.RawExtension{Raw: []byte("{}")}}
+		require.False(fx, e.Handle(fx.Context(), admission.Request{AdmissionRequest: request}).Allowed)
+		return fx.recorded("db-0")
 	}
 	t.Run("lapses although its write had no answer", func(t *testing.T) {
-		w := newWorld(t)
-		w.pod("db-0", w.node("n1"), w.statefulPod("db-0"))
-		require.Contains(t, evictOnce(w, w.Client, unanswered{w.Client}), `"lapsed":true`)
+		fx := newFixture(t)
+		fx.pod("db-0", fx.node("n1"), fx.statefulPod("db-0"))
+		require.Contains(t, evictOnce(fx, fx.Client, unanswered{fx.Client}), `"lapsed":true`)
 	})
 	t.Run("holds after a cordon that the cache lacks", func(t *testing.T) {
-		w := newWorld(t)
+		fx := newFixture(t)
 		node := &corev1.Node{}
-		node.Name = w.node("n1")
-		w.pod("db-0", node.Name, w.statefulPod("db-0"))
-		require.NoError(t, w.Patch(t.Context(), node, client.RawPatch(client.Merge.Type(), []byte(`{"spec":{"unschedulable":true}}`))))
-		wish := evictOnce(w, beforeTheCordon{w.Client}, w.Client)
-		require.Contains(t, wish, `"emptied":true`)
-		require.NotContains(t, wish, "lapsed")
+		node.Name = fx.node("n1")
+		fx.pod("db-0", node.Name, fx.statefulPod("db-0"))
+		require.NoError(t, fx.Patch(t.Context(), node, client.RawPatch(client.Merge.Type(), []byte(`{"spec":{"unschedulable":true}}`))))
+		eviction := evictOnce(fx, beforeTheCordon{fx.Client}, fx.Client)
+		require.Contains(t, eviction, `"emptied":true`)
+		require.NotContains(t, eviction, "lapsed")
 	})
 }

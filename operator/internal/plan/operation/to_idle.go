@@ -21,8 +21,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// Block is all that a look needs of a block at rest. Its pods are available, and nothing is to be written there.
-// Its only live steps are updates that wait for a cap or a pause. Nobody changes a Block once it is made.
+// Block summarizes an idle block, so that a reconcile need not read it. Its pods are available, and nothing is to be written there.
+// Its only live steps are updates that wait for a cap or a pause. A Block is immutable.
 type Block struct {
 	name, set string
 	number    int32
@@ -39,7 +39,7 @@ type Block struct {
 	// operations are the live ones, with so many steps that wait.
 	operations []*acmv1.OperationSummary
 	waiting    int
-	// backlog are the steps that wait for a cap: so many, the first of them since then.
+	// backlog are the steps that wait for a cap: their number, and since when the first has waited.
 	backlog *acmv1.Backlog
 	queued  int
 	since   time.Time
@@ -56,22 +56,22 @@ func Basis(sets []v1alpha1.LiStatefulSet) string {
 	return strings.Join(parts, "\n")
 }
 
-// Size is the number of StatefulPods, with those at rest.
+// Size is the number of StatefulPods, including those of idle blocks.
 func (in Input) Size() int {
 	n := len(in.StatefulPods)
-	for _, b := range in.Resting {
+	for _, b := range in.Idle {
 		n += b.pods
 	}
 	return n
 }
 
-// firstAsked is when a step begins to wait. After a rest that is read from the status, in whole seconds. So where blocks
-// may rest it is whole from the start, and the order of the steps stays.
-func (w *world) firstAsked() time.Time {
-	if w.in.Size() > w.in.WholeUpTo {
-		return w.in.Now.Truncate(time.Second)
+// firstAsked is when a step begins to wait. After a block was idle, that time is read from the status, in whole seconds. So where
+// blocks may be idle it is rounded from the start, which keeps the order of the steps.
+func (snap *snapshot) firstAsked() time.Time {
+	if snap.in.Size() > snap.in.WholeUpTo {
+		return snap.in.Now.Truncate(time.Second)
 	}
-	return w.in.Now
+	return snap.in.Now
 }
 
 // queued says whether a step is only waiting for its turn. Facts that are behind come within moments.
@@ -79,10 +79,10 @@ func (w LastDecision) queued() bool {
 	return w.Verdict == question.Defer && len(w.Needs) == 0 && (w.systemCode() == question.CodeCapFull || w.systemCode() == question.CodeFactsBehind)
 }
 
-// Stirred are the blocks of which an answer says more than that a step waits for its turn.
-func Stirred(asked Asked, said map[Ref]LastDecision) []string {
+// BlocksToReload are the blocks with a decision other than waiting for a turn: see queued.
+func BlocksToReload(asked Asked, said map[Ref]LastDecision) []string {
 	blocks := map[indexKey]bool{}
-	for _, i := range asked.Question.State.GetInstances() {
+	for _, i := range asked.Request.State.GetInstances() {
 		if !said[Ref{i.Operation, i.Pod}].queued() {
 			blocks[indexKey{i.Set, i.Index / v1alpha1.BlockSize}] = true
 		}
@@ -94,37 +94,37 @@ func Stirred(asked Asked, said map[Ref]LastDecision) []string {
 	return names
 }
 
-// rest plans which blocks the next look may leave out. An override may name any step, and any pod may have to hear of a
-// precondition. So nothing rests beside those.
-func (w *world) rest(p *Plan) {
-	overridden := slices.ContainsFunc(w.names, func(set string) bool { return w.overrideOf(set) != nil })
-	if w.in.Size() <= w.in.WholeUpTo || overridden || anyPreconditions(w.in, p.LastDecisions) {
+// planIdleBlocks plans which blocks the next reconcile may skip. An override may name any step, and any pod may have to show a
+// precondition. So no block is idle while either exists.
+func (snap *snapshot) planIdleBlocks(p *Plan) {
+	overridden := slices.ContainsFunc(snap.names, func(set string) bool { return snap.overrideOf(set) != nil })
+	if snap.in.Size() <= snap.in.WholeUpTo || overridden || anyPreconditions(snap.in, p.LastDecisions) {
 		return
 	}
-	p.Resting = make(map[string]*Block, len(w.in.Resting))
-	for _, b := range w.in.Resting {
-		p.Resting[b.name] = b
+	p.Idle = make(map[string]*Block, len(snap.in.Idle))
+	for _, b := range snap.in.Idle {
+		p.Idle[b.name] = b
 	}
-	busy, live := w.busy(p), map[string][]*instance{}
-	for _, i := range w.instances {
+	busy, live := snap.busy(p), map[string][]*instance{}
+	for _, i := range snap.instances {
 		live[i.op.Spec.PodIndex] = append(live[i.op.Spec.PodIndex], i)
 	}
-	for name, x := range w.indexes {
+	for name, x := range snap.indexes {
 		if busy[name] || len(x.Spec.Maintenance) > 0 {
 			continue
 		}
 		b := &Block{name: name, set: x.Spec.Set, number: x.Spec.Block, waitsFor: map[string]int32{}}
-		if w.stepsRest(b, live[name]) && w.podsRest(b, x) {
-			p.Resting[name] = b
+		if snap.stepsIdle(b, live[name]) && snap.podsIdle(b, x) {
+			p.Idle[name] = b
 		}
 	}
-	for _, set := range w.names {
-		w.keepQueue(p, set)
+	for _, set := range snap.names {
+		snap.keepQueue(p, set)
 	}
 }
 
 // busy are the blocks with a write to come, an approval that is not used up, or a StatefulPod that is not simply wanted.
-func (w *world) busy(p *Plan) map[string]bool {
+func (snap *snapshot) busy(p *Plan) map[string]bool {
 	busy := map[string]bool{}
 	at := func(set string, index int32) { busy[v1alpha1.PodIndexName(set, index/v1alpha1.BlockSize)] = true }
 	for i := range p.Statuses {
@@ -133,21 +133,21 @@ func (w *world) busy(p *Plan) map[string]bool {
 	for _, a := range p.Adjustments {
 		at(a.StatefulPod.Spec.Set, a.StatefulPod.Spec.Index)
 	}
-	for i := range w.in.Held {
-		if h := &w.in.Held[i]; h.Phase != approval.Acted {
+	for i := range snap.in.Held {
+		if h := &snap.in.Held[i]; h.Phase != approval.Acted {
 			at(h.Set, h.Index)
 		}
 	}
-	for place, list := range w.byIndex {
-		if len(list) > 1 || w.desired[place].Presence != v1alpha1.Present || statefulpod.Open(list[0]) {
+	for place, list := range snap.byIndex {
+		if len(list) > 1 || snap.desired[place].Presence != v1alpha1.Present || statefulpod.Open(list[0]) {
 			at(place.set, place.index)
 		}
 	}
 	return busy
 }
 
-// stepsRest sums up the instances of a block's open Operations, and says whether they may rest.
-func (w *world) stepsRest(b *Block, list []*instance) bool {
+// stepsIdle summarizes the instances of a block's open Operations, and says whether they are idle.
+func (snap *snapshot) stepsIdle(b *Block, list []*instance) bool {
 	var indices []int32
 	var others []string
 	live := map[string]bool{}
@@ -176,20 +176,20 @@ func (w *world) stepsRest(b *Block, list []*instance) bool {
 		b.backlog = &acmv1.Backlog{Set: b.set, Indices: wireRanges(indices), Pods: others}
 	}
 	for _, name := range slices.Sorted(maps.Keys(live)) {
-		b.operations = append(b.operations, w.summary(name))
+		b.operations = append(b.operations, snap.summary(name))
 	}
 	return true
 }
 
-// podsRest sums up a block's pods, and says whether they may rest.
-func (w *world) podsRest(b *Block, x *v1alpha1.PodIndex) bool {
+// podsIdle summarizes a block's pods, and says whether they are idle.
+func (snap *snapshot) podsIdle(b *Block, x *v1alpha1.PodIndex) bool {
 	var wanted []int32
 	for _, e := range x.Spec.Indices {
 		if e.Presence != v1alpha1.Present {
 			continue
 		}
-		list := w.byIndex[indexKey{b.set, e.Index}]
-		if len(list) != 1 || !w.settled(list[0]) {
+		list := snap.byIndex[indexKey{b.set, e.Index}]
+		if len(list) != 1 || !snap.settled(list[0]) {
 			return false
 		}
 		wanted = append(wanted, e.Index)
@@ -197,16 +197,16 @@ func (w *world) podsRest(b *Block, x *v1alpha1.PodIndex) bool {
 	b.wanted, b.pods = indexrange.Of(wanted), len(wanted)
 	digest := fnv.New64a()
 	for _, index := range wanted {
-		s := w.byIndex[indexKey{b.set, index}][0]
-		pod := w.pods[s.Name]
+		s := snap.byIndex[indexKey{b.set, index}][0]
+		pod := snap.pods[s.Name]
 		digest.Write([]byte(pod.UID))
 		if b.newest == nil || newer(pod.ResourceVersion, b.newest.ResourceVersion) {
-			b.newest = w.questionPod(pod)
+			b.newest = snap.requestPod(pod)
 		}
 		for _, t := range s.Spec.TakenDownAt {
 			b.takenDown = append(b.takenDown, t.UnixMicro())
 		}
-		if maintenance.On(s, s.Status.Node) && maintenance.WaitsForNode(w.sets[b.set], s) {
+		if maintenance.On(s, s.Status.Node) && maintenance.WaitsForNode(snap.sets[b.set], s) {
 			b.waitsFor[s.Status.Node]++
 		}
 	}
@@ -221,17 +221,18 @@ func newer(a, b string) bool {
 }
 
 // settled says whether a pod serves, and neither time nor the other blocks can bring a write for it.
-func (w *world) settled(s *v1alpha1.StatefulPod) bool {
-	other, _ := otherSizes(w.sets[s.Spec.Set], s)
-	return w.up(s) && s.Status.EverAvailable && s.Spec.State == v1alpha1.Running && !s.Spec.OutOfService &&
+func (snap *snapshot) settled(s *v1alpha1.StatefulPod) bool {
+	other, _ := otherSizes(snap.sets[s.Spec.Set], s)
+	return snap.up(s) && s.Status.EverAvailable && s.Spec.State == v1alpha1.Running && !s.Spec.OutOfService &&
 		len(other) == 0 && !meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionClaimsReady)
 }
 
-// keepQueue wakes blocks until more steps of the set are asked about than its cap could allow at once. It takes them as the ACM
-// does: the oldest first, then the highest. If none of those asked about waits for a cap, a resting one might go, so all wake.
-func (w *world) keepQueue(p *Plan, set string) {
+// keepQueue wakes blocks until more steps of the set are asked about than its cap could allow at once. It takes them in the ACM's
+// order: the oldest first, then the highest. If no step that is asked about waits for a cap, a step of an idle block might be
+// approved, so all blocks wake.
+func (snap *snapshot) keepQueue(p *Plan, set string) {
 	var waiting []*Block
-	for _, b := range p.Resting {
+	for _, b := range p.Idle {
 		if b.set == set && b.queued > 0 {
 			waiting = append(waiting, b)
 		}
@@ -240,37 +241,37 @@ func (w *world) keepQueue(p *Plan, set string) {
 		return
 	}
 	asked, queued, awake := 0, 0, 0
-	for _, i := range w.instances {
+	for _, i := range snap.instances {
 		if !i.asks || i.op.Spec.Set != set || i.op.Spec.Type != v1alpha1.Deployment {
 			continue
 		}
 		if asked++; i.lastDecision.queued() {
 			queued++
-			if p.Resting[i.op.Spec.PodIndex] == nil {
+			if p.Idle[i.op.Spec.PodIndex] == nil {
 				awake++
 			}
 		}
 	}
 	slices.SortFunc(waiting, func(a, b *Block) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.number, a.number)) })
 	for _, b := range waiting {
-		if awake > int(w.maxUnavailable(set)) && (queued > 0 || asked == 0) {
+		if awake > int(snap.maxUnavailable(set)) && (queued > 0 || asked == 0) {
 			return
 		}
-		delete(p.Resting, b.name)
+		delete(p.Idle, b.name)
 		awake += b.queued
-		if w.indexes[b.name] == nil { // this look has left it out
+		if snap.indexes[b.name] == nil { // this reconcile has skipped it
 			p.Woken = true
 		}
 	}
 }
 
-// omit tells in a question of the blocks at rest.
-func (w *world) omit(q *acmv1.EvaluateRequest) {
-	if len(w.in.Resting) == 0 {
+// omit adds the summary of the idle blocks to a request.
+func (snap *snapshot) omit(q *acmv1.EvaluateRequest) {
+	if len(snap.in.Idle) == 0 {
 		return
 	}
 	q.Omitted = &acmv1.Omitted{}
-	for _, b := range w.in.Resting {
+	for _, b := range snap.in.Idle {
 		q.Omitted.Digest += b.digest
 		q.Operations = append(q.Operations, b.operations...)
 		if b.newest != nil {
@@ -282,9 +283,9 @@ func (w *world) omit(q *acmv1.EvaluateRequest) {
 	}
 }
 
-// atRest are the wanted indices of a set's resting blocks, and their number. All have been available.
-func (w *world) atRest(set string) (wanted []indexrange.Range, pods int) {
-	for _, b := range w.in.Resting {
+// idleIndices are the wanted indices of a set's idle blocks, and their number. All have been available.
+func (snap *snapshot) idleIndices(set string) (wanted []indexrange.Range, pods int) {
+	for _, b := range snap.in.Idle {
 		if b.set == set {
 			wanted, pods = append(wanted, b.wanted...), pods+b.pods
 		}

@@ -18,8 +18,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
-// world is the input, joined and sorted.
-type world struct {
+// snapshot is the input, joined and sorted.
+type snapshot struct {
 	in Input
 	// sets that exist and are not being deleted, by name; names in order.
 	sets  map[string]*v1alpha1.LiStatefulSet
@@ -56,9 +56,9 @@ type world struct {
 	caps    *caps
 	// line is nil where nodes take no turns.
 	line *turn.Line
-	// mend are the times at which a status that is out of date is worth a write.
-	mend []time.Time
-	// grows counts, by set, the StatefulPods whose claims grow.
+	// refreshAt are the times at which an outdated status is worth a write.
+	refreshAt []time.Time
+	// grows counts, by set, the StatefulPods whose PVCs grow.
 	grows map[string]int32
 	// limits caches maxUnavailable by set.
 	limits map[string]int32
@@ -68,103 +68,103 @@ type world struct {
 	missing map[string][]int32
 	// uncreated counts, by set, the wanted indices that no cap counts yet.
 	uncreated map[string]int
-	claims    map[string]*corev1.PersistentVolumeClaim
+	pvcs      map[string]*corev1.PersistentVolumeClaim
 	// conflict says in what the sets differ; empty when they agree.
 	conflict string
 }
 
-func newWorld(in Input) *world {
+func newSnapshot(in Input) *snapshot {
 	n := len(in.StatefulPods)
-	w := &world{
+	snap := &snapshot{
 		in: in, sets: map[string]*v1alpha1.LiStatefulSet{}, indexes: map[string]*v1alpha1.PodIndex{},
 		desired: make(map[indexKey]v1alpha1.StagedIndex, n), wanted: map[string][]int32{}, ops: map[string]*v1alpha1.Operation{},
 		statefulPods: make(map[string]*v1alpha1.StatefulPod, n), byIndex: make(map[indexKey][]*v1alpha1.StatefulPod, n), others: map[string]bool{},
 		pods: make(map[string]*corev1.Pod, n), held: make(map[string]*approval.Held, len(in.Held)),
 		byRef: make(map[Ref]*instance, len(in.LastDecisions)), byOperation: map[string][]*instance{},
 		revisions: map[string]*v1alpha1.Revision{}, swaps: map[indexKey][]*instance{}, grows: map[string]int32{}, limits: map[string]int32{},
-		possible: map[[2]string]bool{}, claims: make(map[string]*corev1.PersistentVolumeClaim, len(in.Claims)), missing: map[string][]int32{},
+		possible: map[[2]string]bool{}, pvcs: make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs)), missing: map[string][]int32{},
 		uncreated: map[string]int{},
 	}
-	for i := range in.Claims {
-		w.claims[in.Claims[i].Name] = &in.Claims[i]
+	for i := range in.PVCs {
+		snap.pvcs[in.PVCs[i].Name] = &in.PVCs[i]
 	}
-	uids := w.joinSets()
+	uids := snap.joinSets()
 	for i := range in.Indexes {
 		x := &in.Indexes[i]
 		if uid, ok := uids[x.Spec.Set]; ok && ownedBy(x.OwnerReferences, uid) {
-			w.indexes[x.Name] = x
+			snap.indexes[x.Name] = x
 			for _, e := range x.Spec.Indices {
-				w.desired[indexKey{x.Spec.Set, e.Index}] = e
+				snap.desired[indexKey{x.Spec.Set, e.Index}] = e
 				if e.Presence == v1alpha1.Present {
-					w.wanted[x.Spec.Set] = append(w.wanted[x.Spec.Set], e.Index)
+					snap.wanted[x.Spec.Set] = append(snap.wanted[x.Spec.Set], e.Index)
 				}
 			}
 		}
 	}
-	for _, indices := range w.wanted {
+	for _, indices := range snap.wanted {
 		slices.Sort(indices)
 	}
-	w.joinStatefulPods(uids)
+	snap.joinStatefulPods(uids)
 	for i := range in.Held {
-		w.held[in.Held[i].Decision] = &in.Held[i]
+		snap.held[in.Held[i].Decision] = &in.Held[i]
 	}
 	for i := range in.Revisions {
-		w.revisions[in.Revisions[i].Name] = &in.Revisions[i]
+		snap.revisions[in.Revisions[i].Name] = &in.Revisions[i]
 	}
-	w.conflict = conflictOf(w)
-	w.joinOperations()
-	w.groupNodes()
-	w.caps = w.countCaps()
-	w.lineUp()
-	return w
+	snap.conflict = conflictOf(snap)
+	snap.joinOperations()
+	snap.groupNodes()
+	snap.caps = snap.countCaps()
+	snap.lineUp()
+	return snap
 }
 
-func (w *world) joinSets() map[string]types.UID {
+func (snap *snapshot) joinSets() map[string]types.UID {
 	uids := map[string]types.UID{}
-	for i := range w.in.Sets {
-		s := &w.in.Sets[i]
+	for i := range snap.in.Sets {
+		s := &snap.in.Sets[i]
 		if s.DeletionTimestamp == nil {
-			w.sets[s.Name] = s
-			w.names = append(w.names, s.Name)
+			snap.sets[s.Name] = s
+			snap.names = append(snap.names, s.Name)
 			uids[s.Name] = s.UID
 		}
 	}
-	slices.Sort(w.names)
+	slices.Sort(snap.names)
 	return uids
 }
 
-func (w *world) joinStatefulPods(uids map[string]types.UID) {
-	for i := range w.in.StatefulPods {
-		s := &w.in.StatefulPods[i]
+func (snap *snapshot) joinStatefulPods(uids map[string]types.UID) {
+	for i := range snap.in.StatefulPods {
+		s := &snap.in.StatefulPods[i]
 		uid, ok := uids[s.Spec.Set]
 		if !ok || !ownedBy(s.OwnerReferences, uid) {
-			w.others[s.Name] = true
+			snap.others[s.Name] = true
 			continue
 		}
-		w.statefulPods[s.Name] = s
+		snap.statefulPods[s.Name] = s
 		place := indexKey{s.Spec.Set, s.Spec.Index}
-		w.byIndex[place] = append(w.byIndex[place], s)
-		w.noteScaleIn(s)
+		snap.byIndex[place] = append(snap.byIndex[place], s)
+		snap.noteScaleIn(s)
 	}
-	for _, list := range w.byIndex {
+	for _, list := range snap.byIndex {
 		slices.SortFunc(list, func(a, b *v1alpha1.StatefulPod) int {
 			return cmp.Compare(a.Spec.Incarnation, b.Spec.Incarnation)
 		})
 	}
-	for i := range w.in.Pods {
-		p := &w.in.Pods[i]
-		if s := w.statefulPods[p.Name]; s != nil && statefulpod.Owned(s, p) {
-			w.pods[p.Name] = p
+	for i := range snap.in.Pods {
+		p := &snap.in.Pods[i]
+		if s := snap.statefulPods[p.Name]; s != nil && statefulpod.Owned(s, p) {
+			snap.pods[p.Name] = p
 		}
 	}
 }
 
-func (w *world) joinOperations() {
-	sorted := make([]*v1alpha1.Operation, 0, len(w.in.Operations))
-	for i := range w.in.Operations {
-		op := &w.in.Operations[i]
-		if x := w.indexes[op.Spec.PodIndex]; x != nil && ownedBy(op.OwnerReferences, x.UID) {
-			w.ops[op.Name] = op
+func (snap *snapshot) joinOperations() {
+	sorted := make([]*v1alpha1.Operation, 0, len(snap.in.Operations))
+	for i := range snap.in.Operations {
+		op := &snap.in.Operations[i]
+		if x := snap.indexes[op.Spec.PodIndex]; x != nil && ownedBy(op.OwnerReferences, x.UID) {
+			snap.ops[op.Name] = op
 			if op.Status.CompletedAt == nil || !op.Ended() {
 				sorted = append(sorted, op)
 			}
@@ -174,56 +174,56 @@ func (w *world) joinOperations() {
 	for _, op := range sorted {
 		all := make([]instance, len(op.Spec.Instances))
 		for n := range all {
-			inst := w.join(&all[n], op, n)
-			w.instances = append(w.instances, inst)
+			inst := snap.join(&all[n], op, n)
+			snap.instances = append(snap.instances, inst)
 			if op.Spec.Type == v1alpha1.SwapPods {
-				w.swaps[inst.indexKey()] = append(w.swaps[inst.indexKey()], inst)
+				snap.swaps[inst.indexKey()] = append(snap.swaps[inst.indexKey()], inst)
 			}
 		}
-		w.byOperation[op.Name] = w.instances[len(w.instances)-len(all):]
+		snap.byOperation[op.Name] = snap.instances[len(snap.instances)-len(all):]
 	}
 }
 
 // join fills in the Operation's nth instance.
-func (w *world) join(inst *instance, op *v1alpha1.Operation, n int) *instance {
+func (snap *snapshot) join(inst *instance, op *v1alpha1.Operation, n int) *instance {
 	inst.op, inst.spec, inst.before = op, op.Spec.Instances[n], recordedStatus(op, n)
-	inst.set, inst.old = w.sets[op.Spec.Set], w.sideOf(inst.spec.Pod)
+	inst.set, inst.old = snap.sets[op.Spec.Set], snap.sideOf(inst.spec.Pod)
 	if name := inst.nextName(); name != "" {
-		inst.next = w.sideOf(name)
-		w.byRef[Ref{op.Name, name}] = inst
+		inst.next = snap.sideOf(name)
+		snap.byRef[Ref{op.Name, name}] = inst
 	}
-	inst.desiredChange = w.desiredChangeOf(inst)
-	w.deriveStatus(inst)
-	w.byRef[Ref{op.Name, inst.spec.Pod}] = inst
+	inst.desiredChange = snap.desiredChangeOf(inst)
+	snap.deriveStatus(inst)
+	snap.byRef[Ref{op.Name, inst.spec.Pod}] = inst
 	return inst
 }
 
 // instanceOf is an Operation's instance for a pod; nil when it is not seen. Complete Operations hold up to ten times as many
 // instances as there are pods, so theirs are joined only here.
-func (w *world) instanceOf(operation, pod string) *instance {
-	if i := w.byRef[Ref{operation, pod}]; i != nil || !w.over(operation) {
+func (snap *snapshot) instanceOf(operation, pod string) *instance {
+	if i := snap.byRef[Ref{operation, pod}]; i != nil || !snap.over(operation) {
 		return i
 	}
-	op := w.ops[operation]
+	op := snap.ops[operation]
 	for n := range op.Spec.Instances {
 		spec := &op.Spec.Instances[n]
 		if spec.Pod == pod || op.Spec.Type == v1alpha1.SwapPods && v1alpha1.PodName(op.Spec.Set, spec.Index, spec.Replacement) == pod {
-			return w.join(&instance{}, op, n)
+			return snap.join(&instance{}, op, n)
 		}
 	}
 	return nil
 }
 
 // over says whether the Operation is seen, and recorded as complete.
-func (w *world) over(operation string) bool {
-	return w.ops[operation] != nil && w.byOperation[operation] == nil
+func (snap *snapshot) over(operation string) bool {
+	return snap.ops[operation] != nil && snap.byOperation[operation] == nil
 }
 
 // sideOf is the StatefulPod of that name with its Pod and what is known of its approval.
-func (w *world) sideOf(name string) side {
-	h := side{statefulPod: w.statefulPods[name], absent: w.in.Absent[name], pod: w.pods[name]}
+func (snap *snapshot) sideOf(name string) side {
+	h := side{statefulPod: snap.statefulPods[name], absent: snap.in.Absent[name], pod: snap.pods[name]}
 	if h.statefulPod != nil && h.statefulPod.Spec.Grant != nil {
-		h.approval = w.held[h.statefulPod.Spec.Grant.Decision]
+		h.approval = snap.held[h.statefulPod.Spec.Grant.Decision]
 	}
 	return h
 }
@@ -240,9 +240,9 @@ func recordedStatus(op *v1alpha1.Operation, n int) v1alpha1.InstanceStatus {
 }
 
 // conflictOf says in what the sets of the application differ though they must agree.
-func conflictOf(w *world) string {
-	for _, n := range w.names[:max(0, len(w.names)-1)] {
-		a, b := w.sets[n], w.sets[w.names[len(w.names)-1]]
+func conflictOf(snap *snapshot) string {
+	for _, n := range snap.names[:max(0, len(snap.names)-1)] {
+		a, b := snap.sets[n], snap.sets[snap.names[len(snap.names)-1]]
 		if a.Spec.Policy != b.Spec.Policy {
 			return fmt.Sprintf("sets %s and %s of the application name different policies (%s, %s); nothing is granted until they agree",
 				a.Name, b.Name, a.Spec.Policy, b.Spec.Policy)
@@ -256,39 +256,39 @@ func conflictOf(w *world) string {
 }
 
 // everAvailable keeps the indices that have been available once.
-func (w *world) everAvailable(set string, indices []int32) []int32 {
-	return hardcap.EverAvailable(w.sets[set], indices, w.served(set))
+func (snap *snapshot) everAvailable(set string, indices []int32) []int32 {
+	return hardcap.EverAvailable(snap.sets[set], indices, snap.served(set))
 }
 
 // served says, for an index of the set, whether one of its StatefulPods has been available.
-func (w *world) served(set string) func(int32) bool {
+func (snap *snapshot) served(set string) func(int32) bool {
 	return func(index int32) bool {
-		return slices.ContainsFunc(w.byIndex[indexKey{set, index}], hardcap.Served)
+		return slices.ContainsFunc(snap.byIndex[indexKey{set, index}], hardcap.Served)
 	}
 }
 
 // available says whether an index has an available StatefulPod.
-func (w *world) available(i indexKey) bool {
-	return slices.ContainsFunc(w.byIndex[i], func(s *v1alpha1.StatefulPod) bool { return w.up(s) })
+func (snap *snapshot) available(i indexKey) bool {
+	return slices.ContainsFunc(snap.byIndex[i], func(s *v1alpha1.StatefulPod) bool { return snap.up(s) })
 }
 
-func (w *world) up(s *v1alpha1.StatefulPod) bool {
-	return statefulpod.AvailabilityOf(s, w.pods[s.Name], w.in.Now).Available
+func (snap *snapshot) up(s *v1alpha1.StatefulPod) bool {
+	return statefulpod.AvailabilityOf(s, snap.pods[s.Name], snap.in.Now).Available
 }
 
 // maxUnavailable is the set's hard cap as a number.
-func (w *world) maxUnavailable(set string) int32 {
-	if w.limits[set] == 0 {
-		_, resting := w.atRest(set)
-		w.limits[set] = hardcap.MaxUnavailable(w.sets[set], w.wanted[set], resting, w.served(set))
+func (snap *snapshot) maxUnavailable(set string) int32 {
+	if snap.limits[set] == 0 {
+		_, idle := snap.idleIndices(set)
+		snap.limits[set] = hardcap.MaxUnavailable(snap.sets[set], snap.wanted[set], idle, snap.served(set))
 	}
-	return w.limits[set]
+	return snap.limits[set]
 }
 
-func (w *world) applicationMaxUnavailable() int32 {
+func (snap *snapshot) applicationMaxUnavailable() int32 {
 	var a hardcap.Application
-	for _, n := range w.names {
-		a = a.With(w.sets[n], w.maxUnavailable(n))
+	for _, n := range snap.names {
+		a = a.With(snap.sets[n], snap.maxUnavailable(n))
 	}
 	return a.MaxUnavailable()
 }
