@@ -38,11 +38,11 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 	answer := u.says("kubectl assent scan --as editor", done, u.ns+"/shop-redis +redis_replication", `shop-redis-master \(3 pods\), shop-redis-replicas \(3 pods\)`,
 		"tight lets no pod go", "no PodDisruptionBudget for shop-redis-replicas", "several members on one node", `Secret +shop-redis \(pass\)`,
 		"kubectl assent guard shop-redis-master shop-redis-replicas -n "+u.ns+" --as=editor\n", "Assent is not installed")
-	require.NotContains(t, answer, "Lacking")
-	require.NotContains(t, u.does("kubectl assent scan -A --as editor", done, "shop-redis", "Lacking other namespaces than "+u.ns), "foreign")
+	require.NotContains(t, answer, "Could not get")
+	require.NotContains(t, u.does("kubectl assent scan -A --as editor", done, "shop-redis", "Could not get other namespaces than "+u.ns), "foreign")
 	u.does("kubectl assent scan -A", done, "shop-redis", other.ns+"/foreign +no system recognized")
 	u.does("kubectl assent scan --as editor -n "+other.ns, failed, "ask for the ClusterRole view")
-	answer = u.says("kubectl assent scan --as lister", done, "redis_replication", "Lacking pods: you may not", "Lacking poddisruptionbudgets")
+	answer = u.says("kubectl assent scan --as lister", done, "redis_replication", "Could not get pods: you may not", "Could not get poddisruptionbudgets")
 	require.NotContains(t, answer, "no PodDisruptionBudget")
 
 	other.apply(instancePods(""))

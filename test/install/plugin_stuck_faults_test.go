@@ -38,7 +38,7 @@ func memberIsDead(u *onCall) {
 	u.awaits("set db 3 ")
 	before := u.pods()
 	node, drain := u.drains("db-0")
-	require.NotContains(u, u.asksWhy("node/"+node, waits, "member.down", "pod/db-2: member.down", "Folded .*quorum.majority"), "override")
+	require.NotContains(u, u.asksWhy("node/"+node, waits, "member.down", "pod/db-2: member.down", "More codes .*quorum.majority"), "override")
 	answer := u.asksWhy("db-0"+u.editor(), waits, "member.down", "Ask +someone who may patch nodes")
 	require.NotContains(u, answer, "kubectl uncordon")
 	u.comesBack("db-2", "v1", func() { u.takesFirstWay(answer, "restart db --pod=db-2") })
@@ -74,7 +74,7 @@ func portIsWrong(u *onCall) {
 	u.awaitsHold(statefulSetController, "db-0")
 	u.asksWhy("db --as=editor", waits, "NotVisible")
 	u.kubectl("set image statefulset db main=v2")
-	answer := u.asksWhy("db-1 --as=editor", waits, "NotVisible", "cannot see 3 of 3 members", "the pod's ports are: client", "Folded ", "Way out +correct the Policy")
+	answer := u.asksWhy("db-1 --as=editor", waits, "NotVisible", "cannot see 3 of 3 members", "the pod's ports are: client", "More codes ", "Way out +correct the Policy")
 	require.NotRegexp(u, "override|voters", answer)
 	u.takesFirstWay(answer, "edit policies.assent.dev orders", `export KUBE_EDITOR="sed -i /etcd:/s/2401/client/"`)
 	u.awaits(updated, "set db 3 Stable")
@@ -87,7 +87,7 @@ func (u *onCall) withWrongPassword(port int) string {
 	u.kubectl("label statefulset db assent.dev/policy=redis_replication")
 	u.awaitsHold(statefulSetController, "db-0")
 	u.kubectl("set image statefulset db main=v2")
-	return u.asksWhy("db-1 --as=editor", waits, "NotVisible", "the password is from key redis-password of Secret db", "Folded ")
+	return u.asksWhy("db-1 --as=editor", waits, "NotVisible", "the password is from key redis-password of Secret db", "More codes ")
 }
 
 func passwordIsWrong(u *onCall) {

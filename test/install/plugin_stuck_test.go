@@ -61,8 +61,8 @@ func policyDefers(u *onCall) {
 		`Cause +ledger.backup: backup nightly\\x1b\[2J runs`, `Rule +Not during a backup \(\S*policy.rego:\d+\)\n +A backup reads from all members.`,
 		`data.facts.raw.http.backup = "nightly.*"  \(http, [\d.]+s old\)`, "Ends when +the policy no longer objects")
 	require.NotContains(u, answer, "\x1b")
-	require.NotContains(u, answer, "Lacking")
-	u.says("kubectl assent why db-0-dep-2", waits, "pod/db-0 in", "Likewise +db-1, db-2", "Not during a backup")
+	require.NotContains(u, answer, "Could not get")
+	u.says("kubectl assent why db-0-dep-2", waits, "pod/db-0 in", "Same cause +db-1, db-2", "Not during a backup")
 
 	skip := u.command(answer, "override")
 	u.does(skip, failed, "--reason: say why")
@@ -97,7 +97,7 @@ func noACMAnswers(u *onCall) {
 	u.newImage()
 	u.awaits("deployment db-1 Waiting acm.unavailable")
 	answer := u.asksWhy("db-1", waits, "acm.unavailable", "Ends when +an ACM answers")
-	u.says("kubectl assent status db", waits, "db-1 +Waiting", `Lacking roles: the operator asked the ACM: .*set db has the ACM "gone"; give its address with --acm`)
+	u.says("kubectl assent status db", waits, "db-1 +Waiting", `Could not get roles: the operator asked the ACM: .*set db has the ACM "gone"; give its address with --acm`)
 	u.does(u.command(answer, "get pods"), done, "assent-acm-")
 	u.does("WHY=urgent; "+u.command(answer, "--force"), done, "admin forces db-0-dep-2 for db-1")
 	u.awaits("pod db-0 v1 ready\npod db-1 v2 ready\npod db-2 v1 ready")
@@ -127,7 +127,7 @@ func onePodIsDown(u *onCall) {
 	next := u.says("kubectl assent why db-0", waits, `pod/db-0 in \w+: Unavailable`, "Ends when +its Pod is available")
 	u.does(u.command(next, "describe pod db-0"), done)
 	before := u.pods()
-	u.takesFirstWay(u.asksWhy("db-2"+u.editor(), waits, "pod.not_ready", "pod/db-0: ", "Folded .*cap.full"), "restart db --pod=db-0")
+	u.takesFirstWay(u.asksWhy("db-2"+u.editor(), waits, "pod.not_ready", "pod/db-0: ", "More codes .*cap.full"), "restart db --pod=db-0")
 	u.awaits("deployment db-2 Succeeded")
 	u.requireReplaced(before, "db-0", "db-2")
 }
@@ -205,7 +205,7 @@ func nodeHasTooMany(u *onCall) {
 	u.kubectl("cordon " + node)
 	u.kubectl("annotate node " + node + " assent.dev/maintenance=temporary")
 	u.awaits("disruption db-2 Waiting cap.node_group")
-	answer := u.asksWhy(node, needsPerson, "cap.node_group", "is under maintenance: Waiting, with 3 of", "cap.node_group: 3 pods of set db", "Likewise +db-1, db-2")
+	answer := u.asksWhy(node, needsPerson, "cap.node_group", "is under maintenance: Waiting, with 3 of", "cap.node_group: 3 pods of set db", "Same cause +db-1, db-2")
 	u.does(u.command(answer, "Together")+" --dry-run=server", done)
 	u.takesFirstWay(answer, "uncordon")
 	u.says("kubectl assent why "+node, done, "has 3 of Assent's pods, and none of them waits")

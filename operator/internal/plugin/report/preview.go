@@ -124,7 +124,7 @@ func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*look.Set,
 		known[z] = true
 	}
 	delete(known, "")
-	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; lacking ")
+	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; could not get ")
 	switch {
 	case len(nodes) > 0:
 		return nodes, nil

@@ -74,7 +74,7 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 		return nil, fmt.Errorf("StatefulSet %s is not guarded, so Assent holds none of its pods; to guard it: %s",
 			workload, r.Shell.Kubectl(r.Namespace, "assent", "guard", workload))
 	}
-	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; lacking ")
+	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; could not get ")
 	return nil, fmt.Errorf("%s is none of Assent's pods, Operations and sets in namespace %s, and no node; see: %s%s",
 		subject, r.Namespace, r.Shell.Kubectl(r.Namespace, "assent", "status"), lacks)
 }

@@ -77,7 +77,7 @@ func TestTenThousandPodsFitOnAScreenWithWhatWaitsFirst(t *testing.T) {
 	text = Why(why, Style{Now: noon})
 	require.Less(t, strings.Count(text, "\n"), 24, text)
 	require.Regexp(t, `(?s)pod/db-9000.*Cause +db.audit.*Also +pod/db-7000.*no such image`, text)
-	require.Regexp(t, `(?s)pod/db-7000.*Likewise +db-1000.*db-1004 and 8993 more`, Why(why, Style{Now: noon, Wide: true}))
+	require.Regexp(t, `(?s)pod/db-7000.*Same cause +db-1000.*db-1004 and 8993 more`, Why(why, Style{Now: noon, Wide: true}))
 }
 
 const hostile = "a\x1b[2J\r\n\u009b\u202e\x7f\u2028\U000e0001é"

@@ -160,7 +160,7 @@ func (p *page) lacks(lines []string) {
 		p.line()
 	}
 	for _, l := range lines {
-		p.prose(span{"Lacking ", yellow}, "        ", span{text: l})
+		p.prose(span{"Could not get ", yellow}, "  ", span{text: l})
 	}
 }
 

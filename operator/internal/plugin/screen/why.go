@@ -107,7 +107,7 @@ func (p *page) cause(c *report.Cause) {
 	}
 }
 
-// heldUp says what the cause holds up. Other reasons than the cause are folded into their codes.
+// heldUp says what the cause holds up. Of other reasons than the cause it shows only the codes.
 func (p *page) heldUp(c *report.Cause) {
 	if c.Operation != "" {
 		p.labeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s (%s), stage %s", c.Operation, c.Type, c.Cause, c.Stage), ", stage "))
@@ -117,24 +117,24 @@ func (p *page) heldUp(c *report.Cause) {
 		if more := len(c.Alike) - mostAlike; more > 0 {
 			alike += fmt.Sprintf(" and %d more", more)
 		}
-		p.labeled("Likewise", alike)
+		p.labeled("Same cause", alike)
 	}
 	if c.Verdict != "" && (c.Rule != nil || p.Wide) {
 		p.line(label("Decision"), state(c.Verdict), span{text: p.decided(c)})
 	}
-	var folded []string
+	var codes []string
 	for _, r := range c.Reasons {
 		switch {
 		case r.Code == "", r.Code == c.Root.Code && (r.Message == c.Root.Message || !p.Wide):
 		case p.Wide:
 			p.labeled("Reason", strings.Trim(r.Code+": "+r.Message, ": "))
 			p.rule(r)
-		case !slices.Contains(folded, r.Code):
-			folded = append(folded, r.Code)
+		case !slices.Contains(codes, r.Code):
+			codes = append(codes, r.Code)
 		}
 	}
-	if len(folded) > 0 {
-		p.labeled("Folded", strings.Join(folded, ", ")+" (-o wide)")
+	if len(codes) > 0 {
+		p.labeled("More codes", strings.Join(codes, ", ")+" (-o wide)")
 	}
 	if p.Wide {
 		for i, o := range c.InTheWay {
