@@ -120,7 +120,7 @@ func watchesARollout(u *onCall) {
 	u.reportsThat(`{"backup": "nightly"}`, waits, "ledger.backup")
 	u.newImage()
 	u.awaits("deployment db-1 Waiting ledger.backup")
-	u.says("kubectl assent status", waits, "0 of 2 steps, no estimate", `db-0-dep-\d +deployment \(rollout\) +0/2 +Waiting`,
+	u.says("kubectl assent status", waits, "0 of 2 steps, no estimate", `db-0-dep-\d +update \(rollout\) +0/2 +Waiting`,
 		`db-1 +Waiting +follower +\S+ +defer +ledger.backup +\d\w+\n`, "backup nightly runs", "ends when the", "why: kubectl assent why set/db -n "+u.ns)
 	for format, read := range map[string]func([]byte, any) error{"json": json.Unmarshal, "yaml": func(b []byte, into any) error { return yaml.Unmarshal(b, into) }} {
 		var status struct {
@@ -189,7 +189,7 @@ func previewsOwnSet(u *onCall) {
 	u.manifest(ownSet("db", "ledger"))
 	u.says(previewUpdate, done, "no pod would be touched")
 	u.manifest(ownSet("db", "ledger"), "image: v1", "image: v2")
-	u.says(previewUpdate, done, `1 +db-[12] +follower +deployment +approve\n +2 +db-[12] +follower +deployment +approve\n +3 +db-0 +leader +deployment +approve`)
+	u.says(previewUpdate, done, `1 +db-[12] +follower +update +approve\n +2 +db-[12] +follower +update +approve\n +3 +db-0 +leader +update +approve`)
 	u.manifest(ownSet("db", "ledger", "paused: Rollout"), "image: v1", "image: v2")
 	u.says(previewUpdate, needsPerson, "db-1 .*defer +set.paused")
 	u.manifest(ownSet("db", "ledger"), "image: v1", "imgae: v2")
@@ -215,9 +215,9 @@ func previewsGuardedSet(u *onCall) {
 	u.manifest("kind: ConfigMap\napiVersion: v1\n---" + workload("StatefulSet", "db", claims, "updateStrategy: {type: RollingUpdate}"))
 	u.says(previewUpdate, done, "no pod would be touched")
 	u.manifest(workload("StatefulSet", "db", claims, "updateStrategy: {type: RollingUpdate}"), "image: v1", "image: v2")
-	u.says("kubectl assent preview update -f - < db.yaml", done, `1 +db-2 +deployment +approve\n +2 +db-1 .*\n +3 +db-0 `)
+	u.says("kubectl assent preview update -f - < db.yaml", done, `1 +db-2 +update +approve\n +2 +db-1 .*\n +3 +db-0 `)
 	u.manifest(workload("StatefulSet", "db", claims, "updateStrategy: {rollingUpdate: {partition: 2}}"), "image: v1", "image: v2")
-	u.says(previewUpdate, done, `1 +db-2 +deployment +approve\nexit`)
+	u.says(previewUpdate, done, `1 +db-2 +update +approve\nexit`)
 	u.says("kubectl assent preview scale db --replicas 1", done, `1 +db-2 +scale-in +approve\n +2 +db-1 +scale-in +approve\nexit`)
 
 	u.kubectl("label node -l tenant=" + u.ns + " --overwrite topology.kubernetes.io/zone=" + u.ns)

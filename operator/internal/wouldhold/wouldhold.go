@@ -15,6 +15,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/event"
+	"assent.dev/assent/operator/internal/plan/explain"
 	"assent.dev/assent/operator/internal/plan/question"
 )
 
@@ -50,7 +51,7 @@ func (r Recorder) Record(ctx context.Context, key client.ObjectKey, steps ...v1a
 	}
 	for _, s := range added {
 		event.Emit(r.Events, set, event.ReasonWouldHold,
-			fmt.Sprintf("%s: policy %s would %s the %s: %s: %s", s.Pod, set.Spec.Policy, s.Verdict, s.Type, s.Reason.Code, s.Reason.Message))
+			fmt.Sprintf("%s: policy %s would %s the %s: %s: %s", s.Pod, set.Spec.Policy, s.Verdict, explain.Type(s.Type, ""), s.Reason.Code, s.Reason.Message))
 	}
 }
 

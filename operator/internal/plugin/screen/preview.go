@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/explain"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
@@ -100,5 +102,6 @@ func (p *page) step(s report.Step) []span {
 	if p.Wide {
 		node = s.Node
 	}
-	return []span{{text: turn}, {text: s.Pod}, {text: s.Role}, {text: node}, {text: string(s.Type)}, state(s.Verdict), {text: cmp.Or(strings.Join(reasons, "; "), s.Note)}}
+	step := explain.Type(s.Type, v1alpha1.CauseRollout) // a preview is of an edit
+	return []span{{text: turn}, {text: s.Pod}, {text: s.Role}, {text: node}, {text: step}, state(s.Verdict), {text: cmp.Or(strings.Join(reasons, "; "), s.Note)}}
 }

@@ -151,7 +151,7 @@ func (p *page) branches(s *report.Set) {
 	}
 	for _, o := range s.Operations {
 		operations = append(operations, []span{
-			{text: o.Name}, text("%s (%s)", o.Type, strings.TrimSpace(o.Cause+" "+o.Node)), {text: o.Progress}, state(o.State), {text: o.Reason}, {text: p.age(o.Since)},
+			{text: o.Name}, {text: typeAndCause(o.Type, o.Cause, o.Node)}, {text: o.Progress}, state(o.State), {text: o.Reason}, {text: p.age(o.Since)},
 		})
 	}
 	p.branch("revisions", revisions)

@@ -110,7 +110,7 @@ func (p *page) cause(c *report.Cause) {
 // heldUp says what the cause holds up. Of other reasons than the cause it shows only the codes.
 func (p *page) heldUp(c *report.Cause) {
 	if c.Operation != "" {
-		p.labeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s (%s), stage %s", c.Operation, c.Type, c.Cause, c.Stage), ", stage "))
+		p.labeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s, stage %s", c.Operation, typeAndCause(c.Type, c.Cause, ""), c.Stage), ", stage "))
 	}
 	if len(c.Alike) > 0 {
 		alike := strings.Join(c.Alike[:min(len(c.Alike), mostAlike)], ", ")
