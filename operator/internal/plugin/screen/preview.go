@@ -67,7 +67,7 @@ func (p *page) application(a *report.Application) {
 	})
 	rows := [][]span{heading("TURN", "POD", "ROLE", "NODE", "STEP", "VERDICT", "REASON")}
 	for _, s := range shown {
-		rows = append(rows, p.step(s))
+		rows = append(rows, p.step(a.Policy, s))
 	}
 	if len(shown) > 0 {
 		for _, line := range aligned(rows) {
@@ -90,7 +90,7 @@ func (p *page) application(a *report.Application) {
 	}
 }
 
-func (p *page) step(s report.Step) []span {
+func (p *page) step(policy string, s report.Step) []span {
 	var reasons []string
 	for _, r := range s.Reasons {
 		reasons = append(reasons, strings.TrimSuffix(r.Code+": "+r.Message, ": "))
@@ -103,5 +103,5 @@ func (p *page) step(s report.Step) []span {
 		node = s.Node
 	}
 	step := explain.Type(s.Type, v1alpha1.CauseRollout) // a preview is of an edit
-	return []span{{text: turn}, {text: s.Pod}, {text: s.Role}, {text: node}, {text: step}, state(s.Verdict), {text: cmp.Or(strings.Join(reasons, "; "), s.Note)}}
+	return []span{{text: turn}, {text: s.Pod}, {text: roleName(policy, s.Role)}, {text: node}, {text: step}, state(s.Verdict), {text: cmp.Or(strings.Join(reasons, "; "), s.Note)}}
 }

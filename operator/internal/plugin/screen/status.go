@@ -116,7 +116,7 @@ func (p *page) set(s *report.Set) {
 	if s.Unheld {
 		p.line(span{"└─ ", faint}, text("Kubernetes alone updates, scales in and evicts its pods"))
 	} else {
-		p.pods(s.Pods)
+		p.pods(s.Policy, s.Pods)
 	}
 	if s.Why != "" {
 		p.line(span{"why: ", faint}, span{text: s.Why})
@@ -179,7 +179,7 @@ func (p *page) branch(name string, rows [][]span) {
 
 func twig(last bool) string { return map[bool]string{false: "├─ ", true: "└─ "}[last] }
 
-func (p *page) pods(all []report.Pod) {
+func (p *page) pods(policy string, all []report.Pod) {
 	if len(all) == 0 {
 		p.line(span{"└─ ", faint}, text("no pods"))
 		return
@@ -188,7 +188,7 @@ func (p *page) pods(all []report.Pod) {
 	rows := [][]span{append([]span{{text: "pods"}}, heading("STATE", "ROLE", "ZONE", "VERDICT", "REASON", "SINCE", "NODE", "REVISION", "OPERATION")...)}
 	for i, pod := range shown {
 		row := []span{
-			{text: twig(i == len(shown)-1 && rest == "") + pod.Name}, state(pod.State), {text: pod.Role}, {text: pod.Zone}, state(pod.Verdict),
+			{text: twig(i == len(shown)-1 && rest == "") + pod.Name}, state(pod.State), {text: roleName(policy, pod.Role)}, {text: pod.Zone}, state(pod.Verdict),
 			{text: pod.Reason}, {text: p.age(pod.Since)}, {}, {}, {},
 		}
 		if p.Wide {

@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -15,3 +16,19 @@ func typeAndCause(t v1alpha1.OperationType, cause, node string) string {
 	}
 	return name + " (" + why + ")"
 }
+
+// roleNames are the words of the shipped policies' databases for the roles leader and follower.
+var roleNames = map[string]map[string]string{
+	"cloudnative_pg":    {"leader": "primary", "follower": "replica"},
+	"mongodb":           {"leader": "primary", "follower": "secondary"},
+	"mysql":             {"leader": "primary", "follower": "secondary"},
+	"mysql_replication": {"leader": "primary", "follower": "replica"},
+	"patroni":           {"leader": "primary", "follower": "replica"},
+	"postgresql":        {"leader": "primary", "follower": "replica"},
+	"redis":             {"leader": "master", "follower": "replica"},
+	"redis_cluster":     {"leader": "master", "follower": "replica"},
+	"redis_replication": {"leader": "primary", "follower": "replica"},
+}
+
+// roleName is a member's role as its database calls it.
+func roleName(policy, role string) string { return cmp.Or(roleNames[policy][role], role) }
