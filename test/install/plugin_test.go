@@ -120,7 +120,7 @@ func watchesARollout(u *onCall) {
 	u.reportsThat(`{"backup": "nightly"}`, waits, "ledger.backup")
 	u.newImage()
 	u.awaits("deployment db-1 Waiting ledger.backup")
-	u.says("kubectl assent status", waits, "0 of 2 steps, no estimate", `db-0-dep-\d +deployment \(rollout\) +0/2 +Waiting`,
+	u.says("kubectl assent status", waits, "0 of 2 steps, no estimate", `db-0-dep-\d +update \(rollout\) +0/2 +Waiting`,
 		`db-1 +Waiting +follower +\S+ +defer +ledger.backup +\d\w+\n`, "backup nightly runs", "ends when the", "why: kubectl assent why set/db -n "+u.ns)
 	for format, read := range map[string]func([]byte, any) error{"json": json.Unmarshal, "yaml": func(b []byte, into any) error { return yaml.Unmarshal(b, into) }} {
 		var status struct {
@@ -189,7 +189,7 @@ func previewsOwnSet(u *onCall) {
 	u.manifest(ownSet("db", "ledger"))
 	u.says(previewUpdate, done, "no pod would be touched")
 	u.manifest(ownSet("db", "ledger"), "image: v1", "image: v2")
-	u.says(previewUpdate, done, `1 +db-[12] +follower +deployment +approve\n +2 +db-[12] +follower +deployment +approve\n +3 +db-0 +leader +deployment +approve`)
+	u.says(previewUpdate, done, `1 +db-[12] +follower +update +approve\n +2 +db-[12] +follower +update +approve\n +3 +db-0 +leader +update +approve`)
 	u.manifest(ownSet("db", "ledger", "paused: Rollout"), "image: v1", "image: v2")
 	u.says(previewUpdate, needsPerson, "db-1 .*defer +set.paused")
 	u.manifest(ownSet("db", "ledger"), "image: v1", "imgae: v2")
@@ -203,7 +203,7 @@ func previewsOwnSet(u *onCall) {
 	u.says("kubectl assent preview drain zone="+u.ns, done, "2 +db-[12] ", "3 +db-0 +leader")
 	u.does("kubectl assent preview drain zone=nowhere", failed, "the zones are .*"+u.ns)
 	u.does("kubectl assent preview drain nowhere", failed, `no node "nowhere"`)
-	u.says("kubectl assent preview scale db --replicas 2 --acm "+freeAddress(u.T), failed, "db-2 +scale-in +not asked", "Lacking verdicts: the ACM at", "incomplete")
+	u.says("kubectl assent preview scale db --replicas 2 --acm "+freeAddress(u.T), failed, "db-2 +scale-in +not asked", "Could not get verdicts: the ACM at", "incomplete")
 	u.requireReplaced(before)
 	require.Equal(u, "1", u.kubectl("get lss db -o jsonpath={.metadata.generation}"))
 }
@@ -215,9 +215,9 @@ func previewsGuardedSet(u *onCall) {
 	u.manifest("kind: ConfigMap\napiVersion: v1\n---" + workload("StatefulSet", "db", claims, "updateStrategy: {type: RollingUpdate}"))
 	u.says(previewUpdate, done, "no pod would be touched")
 	u.manifest(workload("StatefulSet", "db", claims, "updateStrategy: {type: RollingUpdate}"), "image: v1", "image: v2")
-	u.says("kubectl assent preview update -f - < db.yaml", done, `1 +db-2 +deployment +approve\n +2 +db-1 .*\n +3 +db-0 `)
+	u.says("kubectl assent preview update -f - < db.yaml", done, `1 +db-2 +update +approve\n +2 +db-1 .*\n +3 +db-0 `)
 	u.manifest(workload("StatefulSet", "db", claims, "updateStrategy: {rollingUpdate: {partition: 2}}"), "image: v1", "image: v2")
-	u.says(previewUpdate, done, `1 +db-2 +deployment +approve\nexit`)
+	u.says(previewUpdate, done, `1 +db-2 +update +approve\nexit`)
 	u.says("kubectl assent preview scale db --replicas 1", done, `1 +db-2 +scale-in +approve\n +2 +db-1 +scale-in +approve\nexit`)
 
 	u.kubectl("label node -l tenant=" + u.ns + " --overwrite topology.kubernetes.io/zone=" + u.ns)
@@ -235,15 +235,15 @@ func onlyReads(u *onCall) {
 	u.awaits("deployment db-1 Waiting ledger.backup")
 	u.kubectl("create rolebinding reader --clusterrole=view --user=" + u.ns)
 	as, node := " --as "+u.ns, u.pods()["db-1"].Spec.NodeName
-	require.NotContains(u, u.says("kubectl assent status"+as, waits, `db-1 +Waiting +follower +\w+-[ab] +defer +ledger.backup`), "Lacking")
-	require.NotContains(u, u.says("kubectl assent why db-1"+as, waits, "Not during a backup", `raw.http.backup = "nightly" +\(http, `, "someone who may patch listatefulsets: call the rollout off"), "Lacking")
+	require.NotContains(u, u.says("kubectl assent status"+as, waits, `db-1 +Waiting +follower +\w+-[ab] +defer +ledger.backup`), "Could not get")
+	require.NotContains(u, u.says("kubectl assent why db-1"+as, waits, "Not during a backup", `raw.http.backup = "nightly" +\(http, `, "someone who may patch listatefulsets: call the rollout off"), "Could not get")
 	u.says("kubectl assent preview drain "+node+as, waits, "db-1 +follower +disruption +defer +ledger.backup")
 	u.says("kubectl assent preview scale db --replicas 2"+as, waits, "db-2 +follower +scale-in +defer +ledger.backup")
 	write(u.T, u.dir, "ask.yaml", "apiVersion: assent.dev/v1alpha1\nkind: Inspection\nmetadata: {name: db}\nspec: {set: db, call: Members}")
 	u.does("kubectl create -f ask.yaml"+as, failed, "never stored")
 	u.does("kubectl create -f ask.yaml --dry-run=server -n default"+as, failed, `cannot create resource "inspections"`)
 	u.says("kubectl create -f ask.yaml --dry-run=server -n default -o json", done, "the operator knows no set")
-	u.says("kubectl assent why "+node+as, waits, "pod/db-1", "you may not read nodes", "Lacking other namespaces")
+	u.says("kubectl assent why "+node+as, waits, "pod/db-1", "you may not read nodes", "Could not get other namespaces")
 	u.says("ASSENT_TLS="+u.certificate+" kubectl assent why db-1 --acm "+u.acm+as, waits, "Not during a backup")
 	u.does("kubectl assent pause db"+as, failed, `cannot patch resource "listatefulsets"`)
 	u.does("kubectl assent status -n default"+as, failed, "ask for the ClusterRole view")
@@ -253,11 +253,11 @@ func onlyReads(u *onCall) {
 	u.kubectl("create rolebinding lists --role=lists --user=" + u.ns)
 	u.kubectl("delete rolebinding reader")
 	const mayNot = ".*cannot create.*you may not reach the ACM in namespace assent-system; ask for the Role assent-ask"
-	u.says("kubectl assent status"+as, waits, "db-1 +Waiting +defer +ledger.backup", "Lacking roles: "+mayNot, "Lacking zones")
-	answer := u.says("kubectl assent why db-1"+as, waits, "ledger.backup: backup nightly runs", "Lacking rules and facts: "+mayNot)
-	require.Equal(u, 1, strings.Count(answer, "Lacking"))
+	u.says("kubectl assent status"+as, waits, "db-1 +Waiting +defer +ledger.backup", "Could not get roles: "+mayNot, "Could not get zones")
+	answer := u.says("kubectl assent why db-1"+as, waits, "ledger.backup: backup nightly runs", "Could not get rules and facts: "+mayNot)
+	require.Equal(u, 1, strings.Count(answer, "Could not get"))
 	u.kubectl("create rolebinding -n " + namespace + " " + u.ns + " --role=assent-ask --user=" + u.ns)
-	require.NotContains(u, u.says("kubectl assent status"+as, waits, `db-0 +Waiting +leader +\w+-[ab]`), "Lacking")
+	require.NotContains(u, u.says("kubectl assent status"+as, waits, `db-0 +Waiting +leader +\w+-[ab]`), "Could not get")
 	u.says("kubectl assent why db-1"+as, waits, "Not during a backup")
 	u.says("kubectl assent preview drain "+node+as, waits, "db-1 +follower +disruption +defer +ledger.backup")
 	u.manifest(ownSet("db", "ledger"), "replicas: 3", "replicas: 2")

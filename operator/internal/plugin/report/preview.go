@@ -124,7 +124,7 @@ func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*look.Set,
 		known[z] = true
 	}
 	delete(known, "")
-	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; lacking ")
+	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; could not get ")
 	switch {
 	case len(nodes) > 0:
 		return nodes, nil
@@ -180,7 +180,7 @@ func (r *Reporter) plannersInput(ctx context.Context, set *look.Set) (operation.
 	); err != nil {
 		return in, fmt.Errorf("reading application %s: %w", set.ApplicationKey(), err)
 	}
-	in.Revisions, in.StatefulPods, in.Indexes, in.Pods, in.Budgets = revisions.Items, statefulPods.Items, indexes.Items, pods.Items, budgets.Items
+	in.Revisions, in.StatefulPods, in.Indexes, in.Pods, in.PDBs = revisions.Items, statefulPods.Items, indexes.Items, pods.Items, budgets.Items
 	for _, s := range set.Application {
 		in.Sets = append(in.Sets, *s.LiStatefulSet)
 	}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/explain"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
@@ -65,7 +67,7 @@ func (p *page) application(a *report.Application) {
 	})
 	rows := [][]span{heading("TURN", "POD", "ROLE", "NODE", "STEP", "VERDICT", "REASON")}
 	for _, s := range shown {
-		rows = append(rows, p.step(s))
+		rows = append(rows, p.step(a.Policy, s))
 	}
 	if len(shown) > 0 {
 		for _, line := range aligned(rows) {
@@ -88,7 +90,7 @@ func (p *page) application(a *report.Application) {
 	}
 }
 
-func (p *page) step(s report.Step) []span {
+func (p *page) step(policy string, s report.Step) []span {
 	var reasons []string
 	for _, r := range s.Reasons {
 		reasons = append(reasons, strings.TrimSuffix(r.Code+": "+r.Message, ": "))
@@ -100,5 +102,6 @@ func (p *page) step(s report.Step) []span {
 	if p.Wide {
 		node = s.Node
 	}
-	return []span{{text: turn}, {text: s.Pod}, {text: s.Role}, {text: node}, {text: string(s.Type)}, state(s.Verdict), {text: cmp.Or(strings.Join(reasons, "; "), s.Note)}}
+	step := explain.Type(s.Type, v1alpha1.CauseRollout) // a preview is of an edit
+	return []span{{text: turn}, {text: s.Pod}, {text: roleName(policy, s.Role)}, {text: node}, {text: step}, state(s.Verdict), {text: cmp.Or(strings.Join(reasons, "; "), s.Note)}}
 }

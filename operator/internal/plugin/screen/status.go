@@ -116,7 +116,7 @@ func (p *page) set(s *report.Set) {
 	if s.Unheld {
 		p.line(span{"└─ ", faint}, text("Kubernetes alone updates, scales in and evicts its pods"))
 	} else {
-		p.pods(s.Pods)
+		p.pods(s.Policy, s.Pods)
 	}
 	if s.Why != "" {
 		p.line(span{"why: ", faint}, span{text: s.Why})
@@ -151,7 +151,7 @@ func (p *page) branches(s *report.Set) {
 	}
 	for _, o := range s.Operations {
 		operations = append(operations, []span{
-			{text: o.Name}, text("%s (%s)", o.Type, strings.TrimSpace(o.Cause+" "+o.Node)), {text: o.Progress}, state(o.State), {text: o.Reason}, {text: p.age(o.Since)},
+			{text: o.Name}, {text: typeAndCause(o.Type, o.Cause, o.Node)}, {text: o.Progress}, state(o.State), {text: o.Reason}, {text: p.age(o.Since)},
 		})
 	}
 	p.branch("revisions", revisions)
@@ -179,7 +179,7 @@ func (p *page) branch(name string, rows [][]span) {
 
 func twig(last bool) string { return map[bool]string{false: "├─ ", true: "└─ "}[last] }
 
-func (p *page) pods(all []report.Pod) {
+func (p *page) pods(policy string, all []report.Pod) {
 	if len(all) == 0 {
 		p.line(span{"└─ ", faint}, text("no pods"))
 		return
@@ -188,7 +188,7 @@ func (p *page) pods(all []report.Pod) {
 	rows := [][]span{append([]span{{text: "pods"}}, heading("STATE", "ROLE", "ZONE", "VERDICT", "REASON", "SINCE", "NODE", "REVISION", "OPERATION")...)}
 	for i, pod := range shown {
 		row := []span{
-			{text: twig(i == len(shown)-1 && rest == "") + pod.Name}, state(pod.State), {text: pod.Role}, {text: pod.Zone}, state(pod.Verdict),
+			{text: twig(i == len(shown)-1 && rest == "") + pod.Name}, state(pod.State), {text: roleName(policy, pod.Role)}, {text: pod.Zone}, state(pod.Verdict),
 			{text: pod.Reason}, {text: p.age(pod.Since)}, {}, {}, {},
 		}
 		if p.Wide {
