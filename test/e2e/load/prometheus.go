@@ -41,7 +41,7 @@ func Prometheus(members []string) (Store, error) {
 	}
 	e := &exporter{rotation: rotation{members: members}}
 	e.server = &http.Server{Handler: e, ReadHeaderTimeout: time.Second}
-	go func() { _ = e.server.Serve(listener) }() // it ends with Close
+	go func() { _ = e.server.Serve(listener) }() //nolint:errcheck // it ends with Close
 	return e, e.awaitScrapes(context.Background())
 }
 

@@ -33,12 +33,12 @@ func (v *Vault) Unseal(network string) (stop func(), _ error) {
 		}
 		for tick := time.Tick(time.Second); ctx.Err() == nil; <-tick {
 			if made.Keys == nil {
-				_, _ = record.JSON(ctx, http.MethodPut, "http://"+network+".0.1:8200/v1/sys/init", `{"secret_shares": 1, "secret_threshold": 1}`, &made) // it is tried again
+				_, _ = record.JSON(ctx, http.MethodPut, "http://"+network+".0.1:8200/v1/sys/init", `{"secret_shares": 1, "secret_threshold": 1}`, &made) //nolint:errcheck // it is tried again
 				continue
 			}
 			v.token.Store(made.Token)
 			for i := range 3 { // an unsealed server ignores it
-				_, _ = record.JSON(ctx, http.MethodPut, fmt.Sprintf("http://%s.0.%d:8200/v1/sys/unseal", network, i+1), fmt.Sprintf(`{"key": %q}`, made.Keys[0]), nil)
+				_, _ = record.JSON(ctx, http.MethodPut, fmt.Sprintf("http://%s.0.%d:8200/v1/sys/unseal", network, i+1), fmt.Sprintf(`{"key": %q}`, made.Keys[0]), nil) //nolint:errcheck // so is this
 			}
 		}
 	})
