@@ -76,6 +76,6 @@ func TestRequiredFactsThatTheManifestDoesNotGive(t *testing.T) {
 		"misspelled":      {files: with("http.{pod}.laod"), warned: `redis/data.json:2: overrides[0].checks.requires.raw: http.{pod}.laod: the manifest gives no "laod"; did you mean "load"? Known: disk, load`},
 		"given":           {files: with("http.{pod}.load")},
 		"all of a source": {files: with("http")},
-		"of another one":  {files: with("etcd.members")},
+		"of no collector": {files: with("etcd.members"), warned: `the manifest gives no collector "etcd"`},
 	})
 }
