@@ -280,6 +280,10 @@ func TestWhatTheACMMountsIsWhatTheRepositoryHolds(t *testing.T) {
 		if !strings.Contains(rel, "/") || strings.HasSuffix(rel, ".md") {
 			return nil
 		}
+		// A platform may have a bundle of its own under one of these names, to which the shipped one yields.
+		if name, _, _ := strings.Cut(rel, "/"); slices.Contains([]string{"consul", "nats", "prometheus", "vault"}, name) {
+			rel = "shipped-" + rel
+		}
 		raw, err := os.ReadFile(p)
 		wanted[filepath.ToSlash(rel)] = string(raw)
 		return err

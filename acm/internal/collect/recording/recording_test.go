@@ -54,7 +54,7 @@ func TestCollected(t *testing.T) {
 		"is not ready":       {`{pods: {db-1: {}}, answers: [` + well + `]}`, `"db-1":{"ready":false}`},
 		"one for all pods":   {`{pods: {db-1: {}}, answers: [{path: "/?q=SELECT%201", body: {ok: false}}, ` + well + `]}`, `"db-0":{"healthy":true,"unknown":{}},"db-1":{"healthy":false,`},
 		"a status":           {`{answers: [{pod: db-0, path: "/?q=SELECT 1", status: 404, text: none}]}`, "answers 404 Not Found: none"},
-		"a timeout":          {`{answers: [{pod: db-0, path: "/?q=SELECT 1", error: timeout}]}`, `"healthy":"no answer within`},
+		"a timeout":          {`{answers: [{pod: db-0, path: "/?q=SELECT 1", error: timeout}]}`, `"healthy":"GET http://[2001:db8::1]:8080/?q=SELECT 1: no answer within`},
 		"another request":    {`{answers: [{pod: db-0, path: /, body: {}}]}`, "no answer is recorded for /?q=SELECT 1 of pod db-0"},
 		"a misspelled key":   {`{answers: [{pod: db-0, path: /, json: {}}]}`, "json"},
 		"a pod and a url":    {`{answers: [{pod: db-0, url: "http://a"}]}`, "answers[0]: want pod and path, or url"},
