@@ -1,7 +1,7 @@
 # The ACM reads what a Policy names, and sends it where the Policy says. So whoever writes a spec must be allowed to read all that
 # it names, also what an earlier author named. The API server checks this itself, even while the operator is away.
 # Each check is an expression of its own: the limit on an expression's cost allows only two.
-# These rules come with the operator's rights. A removal by label leaves those about Policies, as it leaves the Policies.
+# These rules come with the operator's rights. A removal by label leaves them, as it leaves the Policies.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -73,6 +73,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses a recording to whoever could not write the Policy.
   name: assent-recordings
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -95,6 +96,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-recordings
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-recordings
   validationActions: [Deny]

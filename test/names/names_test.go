@@ -37,6 +37,9 @@ var refused = map[string]string{
 	"most":                           "max",
 }
 
+// released are methods that programs reach through chain.Options, so they keep their names.
+var released = map[string]bool{"ClaimNames": true, "ToClaim": true}
+
 // word matches one word of a name in camel case. It skips acronyms.
 var word = regexp.MustCompile(`[A-Z]?[a-z]+`)
 
@@ -49,7 +52,7 @@ func problems(t *testing.T, path, source string) (found []string) {
 		for _, name := range declared(node) {
 			for _, w := range word.FindAllString(name.Name, -1) {
 				for words, instead := range refused {
-					if strings.Contains("|"+words+"|", "|"+strings.ToLower(w)+"|") {
+					if !released[name.Name] && strings.Contains("|"+words+"|", "|"+strings.ToLower(w)+"|") {
 						found = append(found, files.Position(name.Pos()).String()+": "+name.Name+": instead of "+w+", write "+instead)
 					}
 				}

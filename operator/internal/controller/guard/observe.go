@@ -111,7 +111,7 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 		known[in.PVCs[i].Name] = true
 	}
 	for i := range pods {
-		for _, name := range w.PVCNames(pods[i].Name) {
+		for _, name := range w.ClaimNames(pods[i].Name) {
 			if claim := (&corev1.PersistentVolumeClaim{}); !known[name] && reads.Get(ctx, name, claim) {
 				in.PVCs = append(in.PVCs, *claim)
 			}

@@ -63,8 +63,8 @@ func (c *Controller) revision(ctx context.Context, w *plan.Workload, name string
 }
 
 func (c *Controller) createClaims(ctx context.Context, w *plan.Workload, pod string) error {
-	for n := range w.PVCNames(pod) {
-		claim, fields, err := w.ToPVC(n, pod)
+	for n := range w.ClaimNames(pod) {
+		claim, fields, err := w.ToClaim(n, pod)
 		if err == nil {
 			err = client.IgnoreAlreadyExists(kube.Create(ctx, c.deps.Writer, claim, fields))
 		}

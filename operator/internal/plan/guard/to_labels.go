@@ -35,7 +35,7 @@ func labelMembers(in Input, members []member, p *Plan) {
 	staged := !slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return x.Spec.SetGeneration != in.Set.Generation })
 	for _, m := range members {
 		identity := m.identity(in.Set)
-		for _, name := range in.Workload.PVCNames(m.pod.Name) {
+		for _, name := range in.Workload.ClaimNames(m.pod.Name) {
 			if c := pvcs[name]; c != nil {
 				p.PVCs = relabel(p.PVCs, &c.ObjectMeta, held(c.Labels, identity))
 			}
@@ -106,7 +106,7 @@ func lacksPVCs(in Input, members []member) bool {
 	for _, m := range members {
 		for i := range m.pod.Spec.Volumes {
 			c := m.pod.Spec.Volumes[i].PersistentVolumeClaim
-			if c != nil && !known[c.ClaimName] && slices.Contains(in.Workload.PVCNames(m.pod.Name), c.ClaimName) {
+			if c != nil && !known[c.ClaimName] && slices.Contains(in.Workload.ClaimNames(m.pod.Name), c.ClaimName) {
 				return true
 			}
 		}
@@ -122,8 +122,8 @@ func held(have, identity map[string]string) map[string]string {
 	return labels.Merge(next, identity)
 }
 
-// PVCNames are the PVCs that a StatefulSet creates for the Pod.
-func (w *Workload) PVCNames(pod string) []string {
+// ClaimNames are the PVCs that a StatefulSet creates for the Pod.
+func (w *Workload) ClaimNames(pod string) []string {
 	if w.statefulSet == nil {
 		return nil
 	}

@@ -84,8 +84,8 @@ func (s podSource) toPod(index int32, revision string, template any) (*corev1.Po
 	return pod, fields, nil
 }
 
-// ToPVC is the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
-func (w *Workload) ToPVC(n int, pod string) (*corev1.PersistentVolumeClaim, unknown.Fields, error) {
+// ToClaim is the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
+func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, unknown.Fields, error) {
 	pvc, fields := &corev1.PersistentVolumeClaim{}, unknown.Fields{}
 	templates, _, err := unstructured.NestedSlice(w.Object, "spec", "volumeClaimTemplates")
 	if err == nil {

@@ -128,7 +128,7 @@ func (r *recreator) bring(m Recreation) {
 
 // hasPVCs says whether the Pod would find its PVCs. A wanted Pod gets new ones. A held one is nothing without its data.
 func (r *recreator) hasPVCs(m Recreation) bool {
-	for _, name := range r.Workload.PVCNames(v1alpha1.PodName(r.Workload.GetName(), m.Index, 0)) {
+	for _, name := range r.Workload.ClaimNames(v1alpha1.PodName(r.Workload.GetName(), m.Index, 0)) {
 		at := slices.IndexFunc(r.PVCs, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
 		if at < 0 && m.Held != nil || at >= 0 && r.PVCs[at].DeletionTimestamp != nil {
 			return false

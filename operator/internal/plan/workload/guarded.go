@@ -88,7 +88,7 @@ func (guarded) MayDelete(live Live, pod *v1alpha1.StatefulPod, present *corev1.P
 	if pod.Spec.State != v1alpha1.Running {
 		return true, nil
 	}
-	for _, name := range w.PVCNames(pod.Name) {
+	for _, name := range w.ClaimNames(pod.Name) {
 		if claim, err := live.Claim(name); err != nil || claim != nil && guard.GoesWithItsPod(claim) {
 			return false, err
 		}
