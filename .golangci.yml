@@ -156,22 +156,79 @@ linters:
           allow: [assent.dev/assent/operator/api]
           deny:
             - {pkg: assent.dev/assent/operator, desc: "the ACM knows the protocol, not the operator"}
+        # The ACM's folders are in the order of a request. No import runs upward. Tests may put a package into the whole ACM.
+        acm-serving-folder:
+          list-mode: lax
+          files: ["${base-path}/acm/internal/serving/**", "!$test", "!**/*test/*.go"]
+          deny:
+            - {pkg: assent.dev/assent/acm/internal/cli, desc: &upward "no import runs upward: put the type into model"}
+        acm-deciding-folder:
+          list-mode: lax
+          files: ["${base-path}/acm/internal/deciding/**", "!$test", "!**/*test/*.go"]
+          deny:
+            - {pkg: assent.dev/assent/acm/internal/cli, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/serving, desc: *upward}
+        acm-policies-folder:
+          list-mode: lax
+          files: ["${base-path}/acm/internal/policies/**", "!$test", "!**/*test/*.go"]
+          deny:
+            - {pkg: assent.dev/assent/acm/internal/cli, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/serving, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/deciding, desc: *upward}
+        acm-facts-folder:
+          list-mode: lax
+          files: ["${base-path}/acm/internal/facts/**", "!$test", "!**/*test/*.go"]
+          deny:
+            - {pkg: assent.dev/assent/acm/internal/cli, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/serving, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/deciding, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/policies, desc: *upward}
+        acm-systems-folder:
+          list-mode: lax
+          files: ["${base-path}/acm/internal/systems/**", "!$test", "!**/*test/*.go"]
+          deny:
+            - {pkg: assent.dev/assent/acm/internal/cli, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/serving, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/deciding, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/policies, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/facts, desc: *upward}
+        acm-model-folder:
+          list-mode: lax
+          files: ["${base-path}/acm/internal/model/**", "!$test", "!**/*test/*.go"]
+          deny:
+            - {pkg: assent.dev/assent/acm/internal/cli, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/serving, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/deciding, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/policies, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/facts, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/systems, desc: *upward}
+        acm-process-folder:
+          list-mode: lax
+          files: ["${base-path}/acm/internal/process/**", "!$test", "!**/*test/*.go"]
+          deny:
+            - {pkg: assent.dev/assent/acm/internal/cli, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/serving, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/deciding, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/policies, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/facts, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/systems, desc: *upward}
+            - {pkg: assent.dev/assent/acm/internal/model, desc: *upward}
         acm-evaluator:
           list-mode: lax
           files:
             - "${base-path}/acm/**"
-            - "!${base-path}/acm/internal/engine/**"
-            - "!${base-path}/acm/internal/bundle/**"
+            - "!${base-path}/acm/internal/policies/engine/**"
+            - "!${base-path}/acm/internal/policies/bundle/**"
           deny:
             - {pkg: github.com/open-policy-agent, desc: "only engine and bundle know OPA"}
         # What is decided is a function of the question and the facts.
         acm-decision:
           list-mode: strict
-          files: ["${base-path}/acm/internal/decision/**", "!$test"]
+          files: ["${base-path}/acm/internal/model/decision/**", "!$test"]
           allow:
             - $gostd
-            - assent.dev/assent/acm/internal/decision
-            - assent.dev/assent/acm/internal/facts
+            - assent.dev/assent/acm/internal/model/decision
+            - assent.dev/assent/acm/internal/model/facts
             - assent.dev/assent/proto/acm/v1
           deny:
             - {pkg: context, desc: "decisions are pure: the evaluator has the context"}
@@ -183,11 +240,13 @@ linters:
         acm-wire:
           list-mode: lax
           files:
-            - "${base-path}/acm/internal/decision/**"
-            - "${base-path}/acm/internal/evaluator/**"
-            - "${base-path}/acm/internal/facts/**"
-            - "${base-path}/acm/internal/engine/**"
-            - "${base-path}/acm/internal/bundle/**"
+            - "${base-path}/acm/internal/model/decision/**"
+            - "${base-path}/acm/internal/deciding/evaluator/**"
+            - "${base-path}/acm/internal/model/facts/**"
+            - "${base-path}/acm/internal/model/contract/**"
+            - "${base-path}/acm/internal/policies/judge/**"
+            - "${base-path}/acm/internal/policies/engine/**"
+            - "${base-path}/acm/internal/policies/bundle/**"
             - "!$test"
           deny:
             - {pkg: google.golang.org/grpc, desc: "only server speaks gRPC"}

@@ -249,7 +249,7 @@ fuzz: modules ## Feed odd requests, bundles, manifests, facts and reasons to the
 .PHONY: soak
 soak: modules ## 50 applications, reloads every second and failing collectors under the race detector: memory and goroutines stay flat (SOAK=5m)
 	$(call say,soaking the ACM for $(SOAK))
-	@ASSENT_SOAK='$(SOAK)' $(OFFLINE) go test -race -tags integration -count=1 -v -timeout 120m -run Flat ./acm/internal/whole
+	@ASSENT_SOAK='$(SOAK)' $(OFFLINE) go test -race -tags integration -count=1 -v -timeout 120m -run Flat ./acm/internal/serving/endtoend
 
 .PHONY: soak-teams
 soak-teams: controlplane ## One team sends bad input of every kind while another rolls and drains: no restart, bounded memory, no slowdown (TEAMS_SOAK=10m)
@@ -375,7 +375,7 @@ simulate: modules ## Random faults, stale reads and answers against the whole ch
 bench-acm: modules ## The ACM beside a plain gRPC call and the stock OPA server, on the same policy and facts: one table
 	$(call say,decisions a second)
 	@$(OFFLINE) go run ./test/bench/cmd/decisions
-	@GOGC=200 $(OFFLINE) go test -run '^$$' -bench Batch -benchtime 3s ./acm/internal/engine | awk -F '[ \t=-]+' ' \
+	@GOGC=200 $(OFFLINE) go test -run '^$$' -bench Batch -benchtime 3s ./acm/internal/policies/engine | awk -F '[ \t=-]+' ' \
 		/wanted\/s/ { printf "| evaluation alone in batches, %d checks | at least %d a second | %d | %s |\n", \
 			$$2, $$(NF-1), $$(NF-3), ($$(NF-3) >= $$(NF-1) ? "yes" : "**no**"); next } \
 		!/^(goos|goarch|pkg|cpu|PASS|ok)/'
@@ -388,12 +388,12 @@ bench-rest: released-modules controlplane ## Writes to the API server a minute w
 .PHONY: bench-evaluation
 bench-evaluation: modules ## How long one policy evaluation takes at 10, 1,000 and 10,000 pods (BENCH=regexp)
 	$(call say,benchmarks of the evaluation)
-	@$(OFFLINE) go test -run '^$$' -bench '$(BENCH)' -benchmem ./acm/internal/engine/...
+	@$(OFFLINE) go test -run '^$$' -bench '$(BENCH)' -benchmem ./acm/internal/policies/engine/...
 
 .PHONY: bench-facts
 bench-facts: modules ## What a changed fact costs
 	$(call say,benchmarks of the fact store)
-	@$(OFFLINE) go test -run '^$$' -bench '$(BENCH)' -benchmem ./acm/internal/facts/...
+	@$(OFFLINE) go test -run '^$$' -bench '$(BENCH)' -benchmem ./acm/internal/model/facts/...
 
 .PHONY: bench-rollout
 bench-rollout: controlplane ## Labeled StatefulSet and LiStatefulSet beside StatefulSet, OpenKruise and a bare loop: time, requests, CPU, memory (FULL=1: PODS=1000 ROUNDS=3; BENCHFLAGS='--peers=statefulset,labeled --jobs=roll')
@@ -459,7 +459,7 @@ generate-reference: ## Write docs/reference from the CRDs, help texts, doc comme
 	@go run ./test/manual/cmd/reference $(SCRATCH)/reference
 	@go run ./test/manual/cmd/library
 	@go test ./acm/conformance -run '^TestReferencePage$$' -update
-	@go test ./acm/internal/whole -run '^TestNothingThatGoesWrongApproves$$' -update
+	@go test ./acm/internal/serving/endtoend -run '^TestNothingThatGoesWrongApproves$$' -update
 
 .PHONY: generate-shipped
 generate-shipped: ## Test the shipped bundles and note their revisions in the ACM, which then starts without testing them again

@@ -22,10 +22,10 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/facts"
-	"assent.dev/assent/acm/internal/server"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/serving/server"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -36,7 +36,7 @@ type told struct {
 }
 
 func (p told) Revision() string                            { return p.revision }
-func (told) Manifest() evaluator.Manifest                  { return evaluator.Manifest{} }
+func (told) Manifest() contract.Manifest                   { return contract.Manifest{} }
 func (told) Options(decision.OptionsKey) *decision.Options { return &decision.Options{} }
 func (p told) Evaluate(context.Context, *decision.Question, *facts.Snapshot) decision.Outcome {
 	return p.outcome
@@ -48,12 +48,12 @@ func (told) Parameters(context.Context, *decision.Question, *facts.Snapshot) (an
 // facts of a suite's application never change.
 type steady struct{ *facts.Store }
 
-func (steady) Configure(evaluator.Manifest) {}
-func (steady) Refresh()                     {}
+func (steady) Configure(contract.Manifest) {}
+func (steady) Refresh()                    {}
 
 type unlogged struct{}
 
-func (unlogged) Decided(evaluator.Entry) {}
+func (unlogged) Decided(contract.Entry) {}
 
 // ours is Assent's ACM, as a process that can end and start again.
 type ours struct {
@@ -104,7 +104,7 @@ func (o *ours) start() error {
 }
 
 // available is what the suite wants of an application: nine pods that are well.
-func available(a decision.ApplicationRef, published func(*facts.Snapshot)) (evaluator.Facts, func()) {
+func available(a decision.ApplicationRef, published func(*facts.Snapshot)) (contract.Facts, func()) {
 	store, pods := facts.NewStore(published), map[string]*facts.Pod{}
 	for i := range Pods {
 		pods[fmt.Sprintf("%s-%d", a.Name, i)] = &facts.Pod{Set: a.Name, Index: i, Phase: "Running", Ready: true, Available: true}
@@ -130,7 +130,7 @@ func (o *ours) decide(a *acmv1.Application, v acmv1.Verdict) error {
 }
 
 // Policy makes ours the evaluator's policies.
-func (o *ours) Policy(name string) (evaluator.Policy, *decision.SystemError) {
+func (o *ours) Policy(name string) (contract.Policy, *decision.SystemError) {
 	if p, ok := o.policies.Load(name); ok {
 		return p.(told), nil
 	}

@@ -13,11 +13,12 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/engine"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/facts"
-	"assent.dev/assent/acm/internal/server"
+	"assent.dev/assent/acm/internal/deciding/evaluator"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/acm/internal/serving/server"
 	"assent.dev/assent/policies"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -40,7 +41,7 @@ type (
 	// Election is the state of its leadership.
 	Election = facts.Election
 	// Entry is one decision with the question it answers.
-	Entry = evaluator.Entry
+	Entry = contract.Entry
 )
 
 // Kubernetes is the name of the collector of pods and nodes.
@@ -94,7 +95,7 @@ func New(ctx context.Context, o Options) (*ACM, error) {
 	if err != nil {
 		return nil, fmt.Errorf("loading the library: %w", err)
 	}
-	gate := bundle.Gate{Library: library, Build: func(ctx context.Context, b *bundle.Bundle) (evaluator.Policy, error) {
+	gate := bundle.Gate{Library: library, Build: func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
 		return engine.New(ctx, b, o.EvaluationBudget)
 	}}
 	a := &ACM{o: o, applications: map[name]*application{}}
@@ -211,14 +212,14 @@ func (a *ACM) newID() string {
 	return fmt.Sprintf("d%d-%d", a.starts, a.decisions)
 }
 
-// Decided passes a decision on; it makes the ACM an evaluator.Log.
+// Decided passes a decision on; it makes the ACM an contract.Log.
 func (a *ACM) Decided(e Entry) {
 	if a.o.Decided != nil {
 		a.o.Decided(e)
 	}
 }
 
-// Snapshot is the newest state. With the next four methods an application is an evaluator.Facts.
+// Snapshot is the newest state. With the next four methods an application is an contract.Facts.
 func (app *application) Snapshot() *facts.Snapshot { return app.store.Snapshot() }
 
 // Apply publishes changes.
@@ -228,7 +229,7 @@ func (app *application) Apply(c facts.Changes) *facts.Snapshot { return app.stor
 func (app *application) Recent() []facts.Change { return app.store.Recent() }
 
 // Configure starts nothing: facts are pushed.
-func (app *application) Configure(evaluator.Manifest) {}
+func (app *application) Configure(contract.Manifest) {}
 
 // Refresh tells whoever pushes.
 func (app *application) Refresh() {

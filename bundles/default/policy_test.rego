@@ -14,7 +14,7 @@ judge(w) := d if {
 
 ask(spec) := judge(testing.world(object.union(base, spec)))
 
-# What the policy says on facts that the collector gives: acm/internal/collect/kubernetes has a test that records them.
+# What the policy says on facts that the collector gives: acm/internal/facts/kubernetes has a test that records them.
 # There are eight pods. The cases besides steady:
 #   one_crashes: web-3 crashes.
 #   one_leaves: web-3 is deleted, and stays Ready until it ends.

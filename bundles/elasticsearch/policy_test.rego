@@ -8,7 +8,7 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# What the policy says on facts of a fake server. `go test ./acm/internal/system/elasticsearch -record` writes them.
+# What the policy says on facts of a fake server. `go test ./acm/internal/systems/elasticsearch -record` writes them.
 #   yellow_recovering: es-3 receives a copy.
 #   yellow_for_good: no node takes the copy.
 #   red: es-2 had the only copy and is down.

@@ -1,4 +1,4 @@
-# What the policy says on facts of real servers. `go test ./acm/internal/system/elasticsearch -record` writes them.
+# What the policy says on facts of real servers. `go test ./acm/internal/systems/elasticsearch -record` writes them.
 package apps.elasticsearch_test.real_servers
 
 import data.acm.testing

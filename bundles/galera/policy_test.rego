@@ -10,7 +10,7 @@ history := "6b1c6f2e-db2a-11f0-9a2e-0f5d1f4c1a11"
 
 base := seen("steady")
 
-# Facts that the collector gives: acm/internal/system/galera has a test that records them.
+# Facts that the collector gives: acm/internal/systems/galera has a test that records them.
 seen(name) := object.union({"application": "db", "policy": "galera"}, testing.recorded(data.apps.galera_test.recorded[name]))
 
 judge(w) := d if {

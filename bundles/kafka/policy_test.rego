@@ -8,7 +8,7 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# What the policy says on facts of a fake server. `go test ./acm/internal/system/kafka -record` writes them.
+# What the policy says on facts of a fake server. `go test ./acm/internal/systems/kafka -record` writes them.
 #   copy_behind: kafka-1 is out of sync in two partitions.
 #   one_copy_left: only kafka-2 is in sync in one partition.
 #   controller_lags: kafka-1 is ten seconds behind.

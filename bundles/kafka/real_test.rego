@@ -1,4 +1,4 @@
-# What the policy says on facts of real servers. `go test ./acm/internal/system/kafka -record` writes them.
+# What the policy says on facts of real servers. `go test ./acm/internal/systems/kafka -record` writes them.
 package apps.kafka_test.real_servers
 
 import data.acm.testing

@@ -8,7 +8,7 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# What the policy says on facts of real servers. `go test ./acm/internal/system/mongodb -record` writes them.
+# What the policy says on facts of real servers. `go test ./acm/internal/systems/mongodb -record` writes them.
 # In all of them db-0 has led for an hour, if anybody leads.
 on(name, specs) := judge(world_of(name, specs))
 

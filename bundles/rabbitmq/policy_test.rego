@@ -6,7 +6,7 @@ import data.apps.rabbitmq as policy
 
 base := seen("steady")
 
-# Facts that the collector gives: acm/internal/system/rabbitmq has a test that records them.
+# Facts that the collector gives: acm/internal/systems/rabbitmq has a test that records them.
 seen(name) := object.union({"application": "mq", "policy": "rabbitmq"}, testing.recorded(data.apps.rabbitmq_test.recorded[name]))
 
 judge(w) := d if {

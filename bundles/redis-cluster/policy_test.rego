@@ -11,7 +11,7 @@ judge(w) := d if {
 	d := testing.decide(testing.outputs(policy.deny, policy.defer, {x | x := policy.approve})) with input as w.input with data.facts as w.facts
 }
 
-# What the policy says on facts of six real servers. `go test ./acm/internal/system/redis -record` writes them, and
+# What the policy says on facts of six real servers. `go test ./acm/internal/systems/redis -record` writes them, and
 # cluster_test.go in that package describes the cases.
 on(found, spec) := judge(world_of(found, spec))
 

@@ -14,7 +14,7 @@ judge(w) := d if {
 
 ask(spec) := judge(testing.world(object.union(base, spec)))
 
-# What the policy says on facts that the collector gives: acm/internal/system/zookeeper has a test that records them.
+# What the policy says on facts that the collector gives: acm/internal/systems/zookeeper has a test that records them.
 on(name, spec) := judge(testing.world(object.union_n([
 	{"application": "zk", "policy": "zookeeper"},
 	testing.recorded(data.apps.zookeeper_test.recorded[name]),

@@ -1,6 +1,6 @@
 package acm.testing
 
-# How input follows from the facts, here and in acm/internal/decision. A property test in acm/internal/engine compares the two.
+# How input follows from the facts, here and in acm/internal/model/decision. A property test in acm/internal/policies/engine compares the two.
 #
 # The *target* is the pod that the request is about.
 #

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/agent"
-	"assent.dev/assent/acm/internal/credentials"
-	etcd "assent.dev/assent/acm/internal/system/etcd/agent"
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	etcd "assent.dev/assent/acm/internal/systems/etcd/agent"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/utils/clock"
 
-	galera "assent.dev/assent/acm/internal/system/galera/agent"
+	galera "assent.dev/assent/acm/internal/systems/galera/agent"
 )
 
 func galeraAgentCommand(env Env) *cobra.Command {

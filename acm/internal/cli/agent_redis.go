@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/utils/clock"
 
-	redis "assent.dev/assent/acm/internal/system/redis/agent"
-	"assent.dev/assent/acm/internal/system/redis/client"
+	redis "assent.dev/assent/acm/internal/systems/redis/agent"
+	"assent.dev/assent/acm/internal/systems/redis/client"
 )
 
 func redisAgentCommand(env Env) *cobra.Command {

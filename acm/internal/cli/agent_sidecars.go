@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"assent.dev/assent/acm/internal/agent"
-	elasticsearch "assent.dev/assent/acm/internal/system/elasticsearch/agent"
-	mongodb "assent.dev/assent/acm/internal/system/mongodb/agent"
-	mysql "assent.dev/assent/acm/internal/system/mysql/agent"
-	patroni "assent.dev/assent/acm/internal/system/patroni/agent"
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	elasticsearch "assent.dev/assent/acm/internal/systems/elasticsearch/agent"
+	mongodb "assent.dev/assent/acm/internal/systems/mongodb/agent"
+	mysql "assent.dev/assent/acm/internal/systems/mysql/agent"
+	patroni "assent.dev/assent/acm/internal/systems/patroni/agent"
 )
 
 // otherAgents are those of all systems but etcd.

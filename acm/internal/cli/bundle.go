@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
 // keyFlags are the flags of everything that verifies signatures.

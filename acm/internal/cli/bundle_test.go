@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"assent.dev/assent/acm/internal/bundle/bundletest"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 )
 
 func TestABundleIsBuiltSignedVerifiedAndEvaluated(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
 func checkCommand() *cobra.Command {

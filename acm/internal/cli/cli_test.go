@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"assent.dev/assent/acm/internal/bundle/bundletest"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 

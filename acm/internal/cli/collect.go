@@ -18,11 +18,11 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/collect"
-	k8s "assent.dev/assent/acm/internal/collect/kubernetes"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/facts/collect"
+	k8s "assent.dev/assent/acm/internal/facts/kubernetes"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
 )
 
 // collectTimeout bounds the whole command. Each collector has shorter limits of its own.
@@ -101,7 +101,7 @@ func (o *collectOptions) run(ctx context.Context, out io.Writer) error {
 }
 
 // listed are the application's pods in Kubernetes.
-func (o *collectOptions) listed(ctx context.Context, m evaluator.Manifest) (facts.Changes, error) {
+func (o *collectOptions) listed(ctx context.Context, m contract.Manifest) (facts.Changes, error) {
 	config, err := restConfig(o.kubeconfig)
 	if err != nil {
 		return facts.Changes{}, err
@@ -121,7 +121,7 @@ func (o *collectOptions) listed(ctx context.Context, m evaluator.Manifest) (fact
 var podName = regexp.MustCompile(`^([a-z0-9][-a-z0-9.]*)-([0-9]{1,6})(?:-i([0-9]{1,6}))?$`)
 
 // named are the servers of --pod.
-func (o *collectOptions) named(ctx context.Context, m evaluator.Manifest) (facts.Changes, error) {
+func (o *collectOptions) named(ctx context.Context, m contract.Manifest) (facts.Changes, error) {
 	pods := map[string]*facts.Pod{}
 	for _, given := range o.pods {
 		name, address, _ := strings.Cut(strings.TrimSpace(given), "=")
@@ -145,7 +145,7 @@ func (o *collectOptions) named(ctx context.Context, m evaluator.Manifest) (facts
 }
 
 // locate gives the pod its IP address, and the port as the annotations that the manifest's collectors read.
-func locate(ctx context.Context, p *facts.Pod, address string, m evaluator.Manifest) error {
+func locate(ctx context.Context, p *facts.Pod, address string, m contract.Manifest) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		host = strings.Trim(address, "[]")

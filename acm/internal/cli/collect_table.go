@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"unicode"
 
-	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/model/facts"
 )
 
 // mostShards are listed in the table; -o json has all.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/model/facts"
 )
 
 // patroniAt serves one member's status, and returns its --pod.

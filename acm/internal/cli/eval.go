@@ -18,12 +18,13 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/decisionlog"
-	"assent.dev/assent/acm/internal/engine"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/deciding/evaluator"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
 )
 
 type evalOptions struct {
@@ -110,7 +111,7 @@ func checkOutput(output string) error {
 }
 
 // evaluate runs a new evaluator. It gives all decisions, and the decision about the operation itself.
-func (o *questionOptions) evaluate(ctx context.Context, policy evaluator.Policy, name string) ([]evaluator.Entry, *evaluator.Entry, error) {
+func (o *questionOptions) evaluate(ctx context.Context, policy contract.Policy, name string) ([]contract.Entry, *contract.Entry, error) {
 	seen, now, err := readFacts(o.facts, o.now)
 	if err != nil {
 		return nil, nil, err
@@ -125,7 +126,7 @@ func (o *questionOptions) evaluate(ctx context.Context, policy evaluator.Policy,
 	}
 	entries := evaluateOnce(ctx, policy, seen, state, now)
 	asked := state.Instances[len(file.InFlight)].Step
-	i := slices.IndexFunc(entries, func(e evaluator.Entry) bool { return e.Decision.Step == asked })
+	i := slices.IndexFunc(entries, func(e contract.Entry) bool { return e.Decision.Step == asked })
 	if i < 0 {
 		return nil, nil, errors.New("no decision was made")
 	}
@@ -192,7 +193,7 @@ func unix(seconds float64) time.Time { return time.UnixMicro(int64(seconds * 1e6
 
 // evaluateOnce asks an evaluator of its own. A first request tells it what is in flight and what is asked, before the facts were
 // collected, so that these are not held to be from before the last step or the question. No policy answers it.
-func evaluateOnce(ctx context.Context, policy evaluator.Policy, seen *facts.Snapshot, state *decision.State, now time.Time) []evaluator.Entry {
+func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snapshot, state *decision.State, now time.Time) []contract.Entry {
 	log, at := &kept{}, &fixedClock{}
 	source := &recorded{Store: storeOf(seen, slices.Collect(maps.Keys(policy.Manifest().Collectors)), now)}
 	ids := 0
@@ -217,7 +218,7 @@ func evaluateOnce(ctx context.Context, policy evaluator.Policy, seen *facts.Snap
 }
 
 // rehearsal is a policy that says nothing.
-type rehearsal struct{ evaluator.Policy }
+type rehearsal struct{ contract.Policy }
 
 // Evaluate neither objects nor approves.
 func (rehearsal) Evaluate(context.Context, *decision.Question, *facts.Snapshot) decision.Outcome {
@@ -283,32 +284,32 @@ func storeOf(s *facts.Snapshot, wanted []string, now time.Time) *facts.Store {
 type recorded struct{ *facts.Store }
 
 // Configure does nothing.
-func (*recorded) Configure(evaluator.Manifest) {}
+func (*recorded) Configure(contract.Manifest) {}
 
 // Refresh does nothing.
 func (*recorded) Refresh() {}
 
-type onePolicy struct{ policy evaluator.Policy }
+type onePolicy struct{ policy contract.Policy }
 
 // Policy gives the one, whatever the name.
-func (o onePolicy) Policy(string) (evaluator.Policy, *decision.SystemError) { return o.policy, nil }
+func (o onePolicy) Policy(string) (contract.Policy, *decision.SystemError) { return o.policy, nil }
 
-type kept struct{ entries []evaluator.Entry }
+type kept struct{ entries []contract.Entry }
 
 // Decided keeps the entry.
-func (k *kept) Decided(e evaluator.Entry) { k.entries = append(k.entries, e) }
+func (k *kept) Decided(e contract.Entry) { k.entries = append(k.entries, e) }
 
 // all gives an entry for each decision of an answer. What the ACM itself said to the first request already it does not log
 // again, and such a decision has no more to it than the answer tells.
-func (k *kept) all(a decision.Answer, s *decision.State, now time.Time) []evaluator.Entry {
-	entries := make([]evaluator.Entry, 0, len(a.Decisions))
+func (k *kept) all(a decision.Answer, s *decision.State, now time.Time) []contract.Entry {
+	entries := make([]contract.Entry, 0, len(a.Decisions))
 	for _, d := range a.Decisions {
-		i := slices.IndexFunc(k.entries, func(e evaluator.Entry) bool { return e.Decision.ID == d.ID })
+		i := slices.IndexFunc(k.entries, func(e contract.Entry) bool { return e.Decision.ID == d.ID })
 		if i >= 0 {
 			entries = append(entries, k.entries[i])
 			continue
 		}
-		entries = append(entries, evaluator.Entry{
+		entries = append(entries, contract.Entry{
 			Time: now, Application: s.Application, Session: s.Session.ID, Request: s.RequestNumber, Decision: d,
 		})
 	}
@@ -326,7 +327,7 @@ func (c *fixedClock) Now() time.Time { return c.now }
 // Since counts from the set time.
 func (c *fixedClock) Since(t time.Time) time.Duration { return c.now.Sub(t) }
 
-func printEntries(out io.Writer, o evalOptions, asked *evaluator.Entry, entries []evaluator.Entry) error {
+func printEntries(out io.Writer, o evalOptions, asked *contract.Entry, entries []contract.Entry) error {
 	switch {
 	case o.printInput && asked.Question == nil:
 		return fmt.Errorf("the policy is not asked: %s", oneLine(asked.Decision.Reasons))

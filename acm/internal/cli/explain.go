@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"assent.dev/assent/acm/internal/decisionlog"
-	"assent.dev/assent/acm/internal/engine"
-	"assent.dev/assent/acm/internal/explain"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/acm/internal/policies/explain"
 )
 
 type explainOptions struct {

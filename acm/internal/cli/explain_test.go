@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"assent.dev/assent/acm/internal/bundle/bundletest"
-	"assent.dev/assent/acm/internal/decisionlog"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 )
 
 // explained has a titled rule that looks at facts through a helper, and denials from the library.

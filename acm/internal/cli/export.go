@@ -20,8 +20,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/team"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/teampolicy"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/policies"
 )
@@ -72,7 +72,7 @@ func exported(ctx context.Context, p policyDocument, beside, from string) (files
 	if err != nil {
 		return nil, err
 	}
-	extension, size, err := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	extension, size, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func baseOf(p *v1alpha1.Policy, beside, from string) (*bundle.Content, error) {
 	case p.Spec.Bundle.Files == nil:
 		return nil, errors.New("spec.bundle: its files are elsewhere; give the bundle's folder or tarball, to acm export as --bundle, or run kubectl apply --dry-run=server")
 	}
-	return team.Inline(p.Spec.Bundle)
+	return teampolicy.Inline(p.Spec.Bundle)
 }
 
 // writeFolder overwrites nothing.
@@ -174,7 +174,7 @@ func imported(ctx context.Context, dir string) (p policyDocument, base *bundle.C
 	}
 	base, err1 := bundle.ContentOf(bundle.ExportFolder, files)
 	folder, err2 := bundle.Read(bundle.Folder{Name: filepath.Base(dir), Path: dir})
-	was, size, err3 := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	was, size, err3 := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return p, nil, err
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"assent.dev/assent/acm/internal/bundle/bundletest"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 )
 
 const exportable = `# What the shop team wants.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"assent.dev/assent/acm/internal/server"
+	"assent.dev/assent/acm/internal/serving/server"
 )
 
 // headerTimeout keeps a silent client from holding a connection of the small HTTP servers.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/engine"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/policies"
 )
 

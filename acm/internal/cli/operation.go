@@ -14,9 +14,9 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/yaml"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/facts"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
 // operationFile is what eval is asked, in YAML or JSON: one step, and whatever else of the application's state

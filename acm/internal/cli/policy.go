@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/team"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/teampolicy"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -109,7 +109,7 @@ func printPolicy(ctx context.Context, out, notes io.Writer, dir string, p *v1alp
 			p.Spec.Bundle.Files[rel] = string(raw)
 		}
 	}
-	if _, err := team.Inline(p.Spec.Bundle); err != nil {
+	if _, err := teampolicy.Inline(p.Spec.Bundle); err != nil {
 		return fmt.Errorf("%w, or add --without-tests", err)
 	}
 	text, err := yaml.Marshal(p)

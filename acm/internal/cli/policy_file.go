@@ -21,8 +21,8 @@ import (
 	kubeyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/yaml"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/team"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/teampolicy"
 	builtin "assent.dev/assent/bundles"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -121,7 +121,7 @@ func choosePolicy(file string, stdin io.Reader, name string) (policyDocument, er
 
 // loadObject takes a Policy of a file through the gate. The report counts the tests of its bundle and its own.
 func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.Policy) (*bundle.Loaded, bundle.Report, error) {
-	if problems := team.CheckFields(&p.Spec); problems != nil {
+	if problems := teampolicy.CheckFields(&p.Spec); problems != nil {
 		return nil, bundle.Report{}, problems
 	}
 	content, err := baseOf(p, filepath.Dir(file), "")
@@ -130,7 +130,7 @@ func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.
 	}
 	loaded, report, err := loadOver(ctx, gate, content, p)
 	if err == nil {
-		loaded.Bundle.Warnings = append(loaded.Bundle.Warnings, team.ActionDoubts(p.Spec.Actions, loaded)...)
+		loaded.Bundle.Warnings = append(loaded.Bundle.Warnings, teampolicy.ActionDoubts(p.Spec.Actions, loaded)...)
 	}
 	return loaded, report, err
 }
@@ -139,7 +139,7 @@ func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.
 func loadOver(ctx context.Context, gate bundle.Gate, content *bundle.Content, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
 	base := gate
 	base.Untested = base.Untested || p.Spec.Extends != "" // its tests are not the team's
-	extension, size, err := team.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	extension, size, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if !slices.Contains([]v1alpha1.PolicyMode{"", v1alpha1.PolicyEnforce, v1alpha1.PolicyObserve}, p.Spec.Mode) {
 		err = fmt.Errorf("spec.mode: %q, want Enforce or Observe", p.Spec.Mode)
 	}
@@ -160,7 +160,7 @@ func loadOver(ctx context.Context, gate bundle.Gate, content *bundle.Content, p 
 	if err != nil {
 		return nil, report, bundle.InSpec(bundle.ProblemsOf(err))
 	}
-	loaded.Bundle.Warnings = team.OwnWarnings(loaded)
+	loaded.Bundle.Warnings = teampolicy.OwnWarnings(loaded)
 	return loaded, report, nil
 }
 

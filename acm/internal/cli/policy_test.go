@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 
-	"assent.dev/assent/acm/internal/bundle/bundletest"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 )
 
 const policyHead = "apiVersion: assent.dev/v1alpha1\nkind: Policy\nmetadata: {name: orders}\nspec:\n"

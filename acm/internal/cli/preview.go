@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/decisionlog"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/decisionlog"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 

@@ -13,11 +13,11 @@ import (
 	"google.golang.org/grpc"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/bundle/bundletest"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/facts"
-	"assent.dev/assent/acm/internal/server"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
+	"assent.dev/assent/acm/internal/serving/server"
 )
 
 // running is an ACM that decides for the two pods of appFacts, app-1 on a busy node; it gives the address.
@@ -31,7 +31,7 @@ func running(t *testing.T, options ...grpc.ServerOption) string {
 	s := server.New(server.Options{
 		Policies: onePolicy{policy}, Clock: clock.RealClock{}, Log: logr.Discard(), Decisions: unlogged{},
 		BundleStatus: func(string) (string, string) { return "", "" },
-		Facts: func(a decision.ApplicationRef, published func(*facts.Snapshot)) (evaluator.Facts, func()) {
+		Facts: func(a decision.ApplicationRef, published func(*facts.Snapshot)) (contract.Facts, func()) {
 			store := facts.NewStore(published)
 			if a.Name == "app" {
 				now := decision.Unix(clock.RealClock{}.Now())
@@ -60,7 +60,7 @@ func running(t *testing.T, options ...grpc.ServerOption) string {
 
 type unlogged struct{}
 
-func (unlogged) Decided(evaluator.Entry) {}
+func (unlogged) Decided(contract.Entry) {}
 
 func TestPreviewPrintsWhatARunningACMWouldSay(t *testing.T) {
 	address := running(t)

@@ -8,11 +8,11 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/decisionlog"
-	"assent.dev/assent/acm/internal/engine"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/explain"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/acm/internal/policies/explain"
 	"assent.dev/assent/policies"
 )
 
@@ -51,9 +51,9 @@ func sameManifest(p *engine.Policy, r *decisionlog.Record) error {
 	case had == nil:
 		return explain.NotKnown("the record is of an ACM that did not write what the bundle's manifest had collected")
 	}
-	then := evaluator.Manifest{Collectors: map[string]evaluator.CollectorSpec{}, Groups: had.Groups}
+	then := contract.Manifest{Collectors: map[string]contract.CollectorSpec{}, Groups: had.Groups}
 	for _, name := range had.Collectors {
-		then.Collectors[name] = evaluator.CollectorSpec{}
+		then.Collectors[name] = contract.CollectorSpec{}
 	}
 	if why := m.Differs(then); why != "" {
 		return explain.NotKnown(why)

@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/decisionlog"
-	"assent.dev/assent/acm/internal/engine"
-	"assent.dev/assent/acm/internal/explain"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/acm/internal/policies/explain"
 )
 
 type replayOptions struct {

@@ -13,8 +13,8 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/require"
 
-	"assent.dev/assent/acm/internal/bundle/bundletest"
-	"assent.dev/assent/acm/internal/decisionlog"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 )
 
 // asked is one question to the real evaluator.

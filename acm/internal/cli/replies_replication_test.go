@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	bt "assent.dev/assent/acm/internal/collect/bound/boundtest"
+	bt "assent.dev/assent/acm/internal/systems/common/bound/boundtest"
 )
 
 func mysqlReplicationReplies() map[string]badReply {

@@ -22,11 +22,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.mongodb.org/mongo-driver/v2/bson"
 
-	bt "assent.dev/assent/acm/internal/collect/bound/boundtest"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/facts"
-	"assent.dev/assent/acm/internal/memory"
-	"assent.dev/assent/acm/internal/system"
+	"assent.dev/assent/acm/internal/facts/collectors"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/memory"
+	bt "assent.dev/assent/acm/internal/systems/common/bound/boundtest"
 	"assent.dev/assent/test/wait"
 )
 
@@ -71,7 +71,7 @@ func TestCollectors(t *testing.T) {
 		"redis-replication": joined(redisReplies(), redisReplicationReplies()),
 		"zookeeper":         zookeeperReplies(),
 	}
-	for name := range system.Kinds("") {
+	for name := range collectors.Kinds("") {
 		require.Contains(t, slices.Sorted(maps.Keys(table)), name, "each collector is fed bad replies")
 	}
 	for name, replies := range table {
@@ -128,7 +128,7 @@ func whyUnknown(t *testing.T, name, address string, reply badReply) string {
 		ctx, cancel = context.WithTimeout(ctx, 30*time.Millisecond)
 		defer cancel()
 	}
-	collector := system.Kinds("")[name](decision.ApplicationRef{Namespace: "default", Name: "db"}, settings)
+	collector := collectors.Kinds("")[name](decision.ApplicationRef{Namespace: "default", Name: "db"}, settings)
 	defer collector.Close()
 	found, err := collector.Collect(ctx, facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{"db-0": pod}}), time.Unix(1764547200, 0))
 	if err != nil {

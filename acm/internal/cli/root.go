@@ -12,7 +12,7 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 
-	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/policies"
 	"assent.dev/assent/proto/telemetry/buildinfo"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 	"sigs.k8s.io/yaml"
 
-	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/policies"
 )
 

@@ -22,11 +22,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"assent.dev/assent/acm/internal/collect"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/facts"
-	"assent.dev/assent/acm/internal/system"
+	"assent.dev/assent/acm/internal/facts/collect"
+	"assent.dev/assent/acm/internal/facts/collectors"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
 // marker is the secret, and basic how a browser's kind of login sends it.
@@ -125,12 +126,12 @@ func collected(t *testing.T, secrets, address string) map[string]string {
 		"http":       {"pod": map[string]any{"path": "/", "member": "."}, "cluster": map[string]any{"url": url, "raw": "."}},
 		"prometheus": {"url": url, "raw": query},
 	}
-	logged, tried := map[string]*log{}, make(chan *facts.Snapshot, len(system.Kinds(secrets)))
-	for name, kind := range system.Kinds(secrets) {
+	logged, tried := map[string]*log{}, make(chan *facts.Snapshot, len(collectors.Kinds(secrets)))
+	for name, kind := range collectors.Kinds(secrets) {
 		lines := &log{}
 		logged[name] = lines
 		a := collect.Open(collect.Options{
-			Kubernetes: onePod(port), Kinds: map[string]collect.Kind{name: kind}, Clock: clocktesting.NewFakeClock(time.Unix(1764547200, 0)),
+			Kubernetes: onePod(port), Kinds: map[string]collectorapi.Kind{name: kind}, Clock: clocktesting.NewFakeClock(time.Unix(1764547200, 0)),
 			Log: funcr.New(func(_, line string) { fmt.Fprintln(lines, line) }, funcr.Options{Verbosity: 10}),
 		}, decision.ApplicationRef{Namespace: "default", Name: "db"}, func(s *facts.Snapshot) {
 			if len(s.Collectors()) > 0 {
@@ -140,7 +141,7 @@ func collected(t *testing.T, secrets, address string) map[string]string {
 		defer a.Close()
 		own := map[string]any{"port": number}
 		maps.Copy(own, settings[name])
-		a.Configure(evaluator.Manifest{Collectors: map[string]evaluator.CollectorSpec{name: {Settings: own}}})
+		a.Configure(contract.Manifest{Collectors: map[string]contract.CollectorSpec{name: {Settings: own}}})
 	}
 	said := map[string]string{}
 	for range logged {

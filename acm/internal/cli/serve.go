@@ -31,21 +31,22 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/acm/internal/access"
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/collect"
-	k8s "assent.dev/assent/acm/internal/collect/kubernetes"
-	"assent.dev/assent/acm/internal/console"
-	"assent.dev/assent/acm/internal/decision"
-	"assent.dev/assent/acm/internal/decisionlog"
-	"assent.dev/assent/acm/internal/engine"
-	"assent.dev/assent/acm/internal/evaluator"
-	"assent.dev/assent/acm/internal/facts"
-	"assent.dev/assent/acm/internal/peers"
-	"assent.dev/assent/acm/internal/server"
-	"assent.dev/assent/acm/internal/shadow"
-	"assent.dev/assent/acm/internal/team"
-	"assent.dev/assent/acm/internal/traces"
+	"assent.dev/assent/acm/internal/deciding/evaluator"
+	"assent.dev/assent/acm/internal/deciding/shadow"
+	"assent.dev/assent/acm/internal/deciding/traces"
+	"assent.dev/assent/acm/internal/facts/collect"
+	k8s "assent.dev/assent/acm/internal/facts/kubernetes"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/acm/internal/policies/teampolicy"
+	"assent.dev/assent/acm/internal/serving/access"
+	"assent.dev/assent/acm/internal/serving/console"
+	"assent.dev/assent/acm/internal/serving/peers"
+	"assent.dev/assent/acm/internal/serving/server"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/proto/telemetry/buildinfo"
@@ -151,7 +152,7 @@ func (o *serveOptions) check() error {
 	if len(o.mask) > 0 && o.decisionLog == "" && o.console == "" {
 		return errors.New("--decision-log-mask hides facts from a log that is not written; add --decision-log FILE")
 	}
-	if err := team.Reach(o.reach).Check(); err != nil {
+	if err := teampolicy.Reach(o.reach).Check(); err != nil {
 		return fmt.Errorf("--reach: %w", err)
 	}
 	if err := checkSecrets(o.secrets); err != nil {
@@ -229,7 +230,7 @@ func restConfig(kubeconfig string) (*rest.Config, error) {
 type process struct {
 	log     logr.Logger
 	bundles *bundle.Manager
-	teams   *team.Registry
+	teams   *teampolicy.Registry
 	// candidates and shadow are nil without a directory of candidates.
 	candidates *bundle.Manager
 	shadow     *shadow.Shadow
@@ -290,7 +291,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 		decided, candidate = append(decided, p.shadow), p.shadow.Candidate
 	}
 	p.server = server.New(server.Options{
-		Policies: p.teams, Teams: p.teams, BundleStatus: p.teams.StatusOf, Facts: func(a decision.ApplicationRef, published func(*facts.Snapshot)) (evaluator.Facts, func()) {
+		Policies: p.teams, Teams: p.teams, BundleStatus: p.teams.StatusOf, Facts: func(a decision.ApplicationRef, published func(*facts.Snapshot)) (contract.Facts, func()) {
 			source := collect.Open(collecting, a, published)
 			return source, source.Close
 		},

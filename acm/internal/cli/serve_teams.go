@@ -8,10 +8,10 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
-	"assent.dev/assent/acm/internal/bundle"
-	"assent.dev/assent/acm/internal/collect"
-	"assent.dev/assent/acm/internal/system"
-	"assent.dev/assent/acm/internal/team"
+	"assent.dev/assent/acm/internal/facts/collect"
+	"assent.dev/assent/acm/internal/facts/collectors"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/teampolicy"
 )
 
 // addPolicies makes what decides: the bundles of the cluster, and the Policies of the teams.
@@ -32,9 +32,9 @@ func (p *process) addPolicies(o serveOptions, config *rest.Config, gate bundle.G
 			}
 		},
 	})
-	p.teams = team.New(team.Options{
+	p.teams = teampolicy.New(teampolicy.Options{
 		Bundles: p.bundles, Floor: o.floor, Gate: gate, Budget: o.budget, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
-		PodSecrets: o.podSecrets, Actions: system.Actions(),
+		PodSecrets: o.podSecrets, Actions: collectors.Actions(),
 		Clock: collecting.Clock, Log: p.log.WithName("policies"), Changed: func(namespace, name string) { p.server.PolicyChanged(namespace, name) },
 	})
 	return nil

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"assent.dev/assent/acm/internal/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
 func testCommand() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"assent.dev/assent/acm/internal/access"
+	"assent.dev/assent/acm/internal/serving/access"
 	"assent.dev/assent/proto/acm/transport"
 )
 

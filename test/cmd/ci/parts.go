@@ -30,7 +30,7 @@ const realNodes = "test/realnode"
 // system is a database that has a scenario. .ci/systems has the same names.
 type system struct {
 	name string
-	// folder has its collector and its agents, below acm/internal/system. It is empty for a bundle without Go.
+	// folder has its collector and its agents, below acm/internal/systems. It is empty for a bundle without Go.
 	folder string
 	// words are in the paths of its files, as the name of the folder is.
 	words []string
@@ -77,7 +77,7 @@ var (
 	notFixed = paths{"test/bench": true, "operator/chain": true, "operator/internal/controller": true, "test/simulation": true}
 	// fixedRace are the packages that share most between goroutines.
 	fixedRace = []string{
-		"acm/internal/collect", "acm/internal/evaluator", "acm/internal/facts", "acm/internal/server",
+		"acm/internal/facts/collect", "acm/internal/deciding/evaluator", "acm/internal/model/facts", "acm/internal/serving/server",
 		"operator/internal/acm", "operator/internal/kube", "operator/internal/session",
 	}
 	// fixedSystem meets its real server. Its scenario is left out: the demo's scenarios are much the same.
@@ -147,7 +147,7 @@ func partsOfSystems(r *repository) (servers, scenarios []part, err error) {
 		if s.folder == "" || i > 0 && systems[i-1].folder == s.folder {
 			continue
 		}
-		folder := paths{"acm/internal/system/" + s.folder: true}
+		folder := paths{"acm/internal/systems/" + s.folder: true}
 		inputs, err := r.inputsOfTests(slices.DeleteFunc(slices.Collect(maps.Keys(r.packages)), func(name string) bool { return !folder.has(name) })...)
 		if err != nil {
 			return nil, nil, err

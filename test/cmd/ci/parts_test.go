@@ -33,21 +33,21 @@ func TestParts(t *testing.T) {
 
 	const install, nodes, etcd = "test-tagged test/install", "test-nodes test/realnode", "test-servers etcd"
 	for file, want := range map[string]struct{ runs, stays []string }{
-		"acm/internal/system/kafka/collector.go": {
-			[]string{"test-servers kafka", "test-scenario kafka", "test-race acm/internal/system/kafka", install},
+		"acm/internal/systems/kafka/collector.go": {
+			[]string{"test-servers kafka", "test-scenario kafka", "test-race acm/internal/systems/kafka", install},
 			[]string{etcd, "test-scenario etcd", "test-servers redis", "test-race operator/internal/kube"},
 		},
-		"acm/internal/collect/ask/ask.go": {[]string{"test-servers kafka", "test-servers redis", etcd, install}, []string{"test-scenario kafka"}},
+		"acm/internal/systems/common/ask/ask.go": {[]string{"test-servers kafka", "test-servers redis", etcd, install}, []string{"test-scenario kafka"}},
 		"operator/internal/plan/operation/eviction.go": {
 			[]string{install, nodes, "test-tagged test/e2e", "test-tagged operator/chain", "test-race operator/internal/controller/operation"},
-			[]string{"test-servers kafka", "test-scenario kafka", "test-race acm/internal/engine"},
+			[]string{"test-servers kafka", "test-scenario kafka", "test-race acm/internal/policies/engine"},
 		},
 		"bundles/redis-cluster/policy.rego":        {[]string{"test-scenario redis-cluster", "test-servers redis", install}, []string{"test-scenario redis", etcd}},
 		"docs/comparison.md":                       {nil, []string{install, nodes}},
 		"test/e2e/scenario/alone_kafka.go":         {[]string{"test-scenario kafka"}, []string{"test-scenario etcd"}},
 		"test/e2e/scenario/life.go":                {[]string{"test-scenario etcd"}, nil},
 		"config/guards/kustomization.yaml":         {[]string{install, nodes, "test-tagged test/e2e", "test-tagged config/release/packaging"}, []string{"test-scenario kafka"}},
-		"policies/checks/window.rego":              {[]string{install, nodes, "test-race acm/internal/engine"}, nil},
+		"policies/checks/window.rego":              {[]string{install, nodes, "test-race acm/internal/policies/engine"}, nil},
 		"docs/quick-start.md":                      {[]string{nodes}, []string{"test-servers kafka", "test-race operator/internal/kube"}},
 		"docs/install.md":                          {[]string{"test-tagged config/release/packaging"}, nil},
 		"docs/recipes.md":                          {[]string{install}, nil},
@@ -56,7 +56,7 @@ func TestParts(t *testing.T) {
 		"test/released/testdata/bd2afca/names.txt": {[]string{"test-tagged test/released"}, nil},
 		"test/install/twin_test.go":                {[]string{install}, []string{nodes, "test-tagged test/e2e"}},
 		"Makefile":                                 {[]string{install, nodes, etcd}, nil},
-		"go.mod":                                   {[]string{install, "test-servers kafka", "test-race acm/internal/engine"}, nil},
+		"go.mod":                                   {[]string{install, "test-servers kafka", "test-race acm/internal/policies/engine"}, nil},
 	} {
 		t.Run(file, func(t *testing.T) {
 			require.Contains(t, r.files, file)
@@ -89,7 +89,7 @@ func TestParts(t *testing.T) {
 	})
 	t.Run("each file of a system is an input of a part with a real server", func(t *testing.T) {
 		for file := range r.files {
-			if strings.HasPrefix(file, "acm/internal/system/") && strings.Count(file, "/") > 3 {
+			if ofOneSystem(file) && strings.Count(file, "/") > 3 {
 				require.NotEmpty(t, of("test-servers", func(p part) bool { return p.reads(file) && p.owns(file) }), file)
 			}
 		}
@@ -97,14 +97,14 @@ func TestParts(t *testing.T) {
 	t.Run("a system's scenario reads all that its collector imports of other systems", func(t *testing.T) {
 		for _, s := range slices.DeleteFunc(slices.Clone(systems), func(s system) bool { return s.folder == "" }) {
 			imported := map[string]bool{}
-			r.follow(imported, []string{module + "/acm/internal/system/" + s.folder})
+			r.follow(imported, []string{module + "/acm/internal/systems/" + s.folder})
 			for name := range imported {
-				require.True(t, !strings.HasPrefix(name, "acm/internal/system/") || s.owns(name+"/any.go"), "%s imports %s", s.name, name)
+				require.True(t, !ofOneSystem(name) || s.owns(name+"/any.go"), "%s imports %s", s.name, name)
 			}
 		}
 	})
 	t.Run("without a record, shared code meets the servers that use it", func(t *testing.T) {
-		owning := of("test-servers", func(p part) bool { return p.owns("acm/internal/collect/replicas/collector.go") })
+		owning := of("test-servers", func(p part) bool { return p.owns("acm/internal/systems/common/replicas/collector.go") })
 		require.ElementsMatch(t, []string{"mysql", "postgresql", "redis"}, owning)
 	})
 	t.Run("the race detector gets the packages of make test-race", func(t *testing.T) {
@@ -150,4 +150,8 @@ func TestChangedSince(t *testing.T) {
 	requireChanged("", "second", "third", "not added")
 	_, err := changedSince(t.Context(), dir, "nowhere")
 	require.ErrorContains(t, err, "name the commit before your change in ASSENT_BASE")
+}
+
+func ofOneSystem(path string) bool {
+	return strings.HasPrefix(path, "acm/internal/systems/") && !strings.HasPrefix(path, "acm/internal/systems/common/")
 }

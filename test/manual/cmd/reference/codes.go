@@ -32,7 +32,7 @@ func reasonCodes(p *page) {
 		"A `defer` rule makes the step wait. A `deny` rule refuses it until something changes. A `warn` rule holds nothing.")
 	all := reasons{}
 	p.protocolCodes(all)
-	for _, c := range p.constants("acm/internal/decision/floor.go", "CodeWouldDefer") {
+	for _, c := range p.constants("acm/internal/model/decision/floor.go", "CodeWouldDefer") {
 		all.add(c.value, "ACM", "", c.meaning)
 	}
 	for _, c := range p.constants("operator/internal/plan/cause/codes.go", "CodeNodeUnreachable") {

@@ -25,7 +25,7 @@ func facts(p *page) {
 	}
 	p.add("## What each collector knows")
 	// A package that only helps collectors has no doc*.go.
-	for _, pattern := range []string{"acm/internal/collect/*/doc*.go", "acm/internal/system/*/doc*.go"} {
+	for _, pattern := range []string{"acm/internal/facts/*/doc*.go", "acm/internal/systems/*/doc*.go"} {
 		files, err := fs.Glob(p.source, pattern)
 		p.check(pattern, err)
 		for _, file := range files {

@@ -15,7 +15,7 @@ var jsonTypes = map[string]string{"bool": "boolean", "int": "integer", "float64"
 
 func manifest(p *page) {
 	declared, source := goTypes{}, ""
-	for _, file := range []string{"acm/internal/bundle/manifest.go", "operator/api/connection/hints.go"} {
+	for _, file := range []string{"acm/internal/policies/bundle/manifest.go", "operator/api/connection/hints.go"} {
 		for _, decl := range p.parse(file).Decls {
 			if block, ok := decl.(*ast.GenDecl); ok {
 				if spec, ok := block.Specs[0].(*ast.TypeSpec); ok {

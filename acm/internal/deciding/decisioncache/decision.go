@@ -1,0 +1,114 @@
+package decisioncache
+
+import (
+	"slices"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+)
+
+// Decision is a kept decision. It never changes.
+type Decision struct {
+	decision.Decision
+	Time        time.Time
+	Application decision.ApplicationRef
+	// FirstID and Since are of the first of Count decisions in a row with the same verdict and reason codes.
+	FirstID string
+	Since   time.Time
+	Count   int
+	// Forced: a person's override granted the step, whatever the verdict.
+	Forced bool
+	// Question is nil when the policy was not asked, and when there was no room for the question.
+	Question *decision.Question
+	// Facts are what the policy read, as the decision log has them. A whole snapshot would be too large to keep.
+	Facts []decisionlog.Fact
+	Ages  []decisionlog.Age
+
+	serial uint64
+}
+
+func decisionOf(e contract.Entry, mask decisionlog.Mask) *Decision {
+	d := &Decision{
+		Decision: e.Decision, Time: e.Time, Application: e.Application, FirstID: e.Decision.ID, Since: e.Time, Count: 1,
+		Forced: e.Forced != nil, Question: e.Question,
+	}
+	if e.Reads != nil {
+		d.Facts = decisionlog.FactsOf(e, mask, decisionlog.MostFacts)
+	}
+	if e.Facts == nil {
+		return d
+	}
+	for name, c := range e.Facts.Collectors() {
+		if c.AsOf > 0 {
+			age := time.Duration((decision.Unix(e.Time) - c.AsOf) * float64(time.Second))
+			d.Ages = append(d.Ages, decisionlog.Age{Collector: name, Age: max(0, age.Round(time.Millisecond)), Members: c.ReportsMembers()})
+		}
+	}
+	return d
+}
+
+// Record is the decision as the decision log has it, as far as that is needed to ask again.
+func (d *Decision) Record() *decisionlog.Record {
+	r := decisionlog.RecordOf(contract.Entry{Time: d.Time, Application: d.Application, Decision: d.Decision, Question: d.Question}, nil, 0)
+	r.Facts = d.Facts
+	return &r
+}
+
+func (d *Decision) repeats(last *Decision) bool {
+	return d.Step == last.Step && d.Verdict == last.Verdict &&
+		slices.EqualFunc(d.Reasons, last.Reasons, func(a, b decision.Reason) bool { return a.Code == b.Code })
+}
+
+// Estimates of the heap that a part takes beside its texts, in bytes.
+const (
+	decisionBytes = 800
+	questionBytes = 2500
+	entryBytes    = 100
+	numberBytes   = 8
+)
+
+// size estimates the heap that the decision holds on to. What the questions of one request share counts for each.
+func (d *Decision) size() int {
+	n := decisionBytes + len(d.Operation) + len(d.Set) + len(d.Pod)
+	for _, reasons := range [...][]decision.Reason{d.Reasons, d.Warnings} {
+		for _, r := range reasons {
+			n += entryBytes + len(r.Code) + len(r.Message) + sizeOf(r.Details)
+		}
+	}
+	for _, need := range d.Needs {
+		n += entryBytes + len(need.Subject) + sizeOf(need.Parameters)
+	}
+	for _, value := range d.Parameters {
+		n += entryBytes + len(value)
+	}
+	for _, f := range d.Facts {
+		n += entryBytes + len(f.Path) + len(f.Value)
+	}
+	if q := d.Question; q != nil {
+		n += questionBytes + entryBytes*(2*len(q.InFlight)+len(q.Application.Sets)+len(q.Disabled))
+		if q.History != nil {
+			n += numberBytes * len(q.History.Approved)
+		}
+	}
+	return n
+}
+
+// sizeOf estimates the heap of decoded JSON.
+func sizeOf(value any) int {
+	n := 0
+	switch v := value.(type) {
+	case string:
+		n = len(v)
+	case []any:
+		for _, element := range v {
+			n += entryBytes + sizeOf(element)
+		}
+	case map[string]any:
+		for name, element := range v {
+			n += entryBytes + len(name) + sizeOf(element)
+		}
+	}
+	return n
+}

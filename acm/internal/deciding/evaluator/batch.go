@@ -1,0 +1,289 @@
+package evaluator
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/judge"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// situation is everything but time on which a verdict depends.
+type situation struct {
+	content  uint64
+	revision string
+	state    *decision.State
+	// approved: the answer approved something, so the next question differs in any case.
+	approved bool
+}
+
+func (s situation) same(o situation) bool {
+	return s.state != nil && o.state != nil && !s.approved && s.content == o.content && s.revision == o.revision &&
+		reflect.DeepEqual(s.state, o.state)
+}
+
+// timeless is the state without what changes in every request.
+func timeless(s *decision.State) *decision.State {
+	c := *s
+	c.RequestNumber, c.Session.ExclusiveFor, c.History = 0, 0, &decision.History{Approved: s.History.Approved}
+	return &c
+}
+
+// cachedResult is a defer that is given again. The policy's holds while the situation does, until its retry_after has passed; the
+// system's whenever it says the same again.
+type cachedResult struct {
+	decision decision.Decision
+	until    time.Time
+	unknown  string
+	system   bool
+	// round is the one in which the step was last evaluated.
+	round int
+	// wish is nil unless the policy named needs that count against the caps.
+	wish *wish
+}
+
+// seen is a snapshot without some collectors, and its meaning.
+type seen struct {
+	snapshot *facts.Snapshot
+	view     *decision.View
+}
+
+// batch is the work on one request.
+type batch struct {
+	*Evaluator
+	questions decision.Batch
+	policy    contract.Policy
+	snapshot  *facts.Snapshot
+	fresh     freshness
+	cap       decision.Budget
+	// tooNew is why the leader that asks may only add pods; nil when it may do everything.
+	tooNew *decision.SystemError
+	// locked are the steps in flight by pod, in a preview: no operator has left out what has to wait for them.
+	locked map[string]decision.Step
+	// unchanged: the situation is that of the request before.
+	unchanged bool
+	approved  bool
+	// cut: the time was spent before everybody's turn.
+	cut      bool
+	without  map[string]seen
+	cached   map[decision.Step]*cachedResult
+	deadline time.Time
+	// ahead is how many more steps are evaluated behind a full cap, because the policy lets several pods prepare.
+	ahead int
+}
+
+// budget is the time for a request's evaluations: a quarter of what the caller waits is left for the way back.
+func (ev *Evaluator) budget(ctx context.Context) time.Duration {
+	if deadline, has := ctx.Deadline(); has {
+		return min(ev.BatchBudget, time.Until(deadline)*3/4) //nolint:forbidigo // contexts end by the real clock
+	}
+	return ev.BatchBudget
+}
+
+func (ev *Evaluator) newBatch(ctx context.Context, s *decision.State, p contract.Policy, snapshot *facts.Snapshot, flight *decision.Flight, now time.Time) *batch {
+	ev.view = decision.NewView(snapshot, ev.view)
+	is := situation{content: snapshot.Content(), revision: p.Revision(), state: timeless(s)}
+	if !ev.cut || is.revision != ev.before.revision {
+		ev.round++
+	}
+	b := &batch{
+		Evaluator: ev, policy: p, snapshot: snapshot, fresh: newFreshness(p.Manifest(), s, snapshot, ev.flight.changedAt, now),
+		cap: decision.NewBudget(s.Caps), unchanged: ev.before.same(is), without: map[string]seen{},
+		cached: make(map[decision.Step]*cachedResult, len(ev.cached)), deadline: now.Add(ev.budget(ctx)),
+		questions: decision.Batch{
+			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options, Unasked: ev.unasked.Pods(s.Backlog),
+		},
+	}
+	ev.before = is
+	return b
+}
+
+// run decides one instance after the other; each sees the approvals before it.
+func (b *batch) run(ctx context.Context) []decision.Decision {
+	waiting := decision.Order(b.questions.State, b.questions.Flight)
+	out := slices.Grow([]decision.Decision(nil), len(waiting))
+	var candidates []candidate
+	for _, i := range waiting {
+		d := b.instance(ctx, i)
+		if d == nil {
+			continue
+		}
+		out = append(out, *d) // within its capacity, so pointers into it stay good
+		if m := b.cached[i.Step]; m != nil && m.wish != nil {
+			candidates = append(candidates, candidate{i, m, &out[len(out)-1]})
+			b.ahead = d.MaxPreparing - len(candidates)
+		}
+	}
+	b.admitPreparations(candidates)
+	b.Evaluator.cached, b.Evaluator.cut, b.before.approved = b.cached, b.cut, b.approved
+	return out
+}
+
+// instance decides one; nil when a parked denial stands and needs no answer.
+func (b *batch) instance(ctx context.Context, i *decision.Instance) *decision.Decision {
+	if i.State == decision.Denied {
+		return nil
+	}
+	if fault := b.obstacle(i); fault != nil {
+		return b.systemDefer(i, fault)
+	}
+	fault, unknown := b.fresh.gate(i, b.snapshot, false)
+	if fault != nil && b.snapshot.Pods().Len() == 1 && b.questions.Derive(i).OnlyPodMayGo() {
+		fault, unknown = b.fresh.gate(i, b.snapshot, true)
+	}
+	policy := b.policy
+	if fault != nil {
+		if policy = b.despite(fault); policy == nil {
+			return b.systemDefer(i, fault)
+		}
+	}
+	blocked, first := b.cap.Blocks(i)
+	if blocked != "" && !first && !b.mayPrepare(i) {
+		return b.systemDefer(i, capFull(blocked))
+	}
+	key := strings.Join(unknown, ",")
+	if m, ok := b.Evaluator.cached[i.Step]; ok && b.stands(m, key) {
+		m.round = b.round
+		b.cached[i.Step] = m
+		return &m.decision
+	}
+	if !b.Clock.Now().Before(b.deadline) || ctx.Err() != nil {
+		b.cut = true
+		return b.systemDefer(i, &decision.SystemError{
+			Code: decision.CodePolicyTimeout, Message: "the time for one request was spent before this pod's turn; the next one goes on here",
+		})
+	}
+	return b.ask(ctx, policy, i, unknown, blocked)
+}
+
+// stands says whether the policy's defer is given again: nothing has changed, or the requests before this one ran out of time after it.
+// Those at the end get their turn only if the first are not evaluated anew with every change.
+func (b *batch) stands(m *cachedResult, unknown string) bool {
+	if m.system || m.unknown != unknown {
+		return false
+	}
+	return b.unchanged && b.questions.Now.Before(m.until) || m.round == b.round
+}
+
+// ask lets the policy answer, and makes of it what stands.
+func (b *batch) ask(ctx context.Context, policy contract.Policy, i *decision.Instance, unknown []string, blocked string) *decision.Decision {
+	began := b.Clock.Now()
+	at := b.seenWithout(unknown)
+	b.questions.View = at.view
+	q := b.questions.Derive(i)
+	ctx, reads := contract.WithReads(ctx)
+	var beyond *decision.SystemError
+	if blocked != "" {
+		beyond = capFull(blocked)
+	}
+	d := b.decision(i)
+	d.Judgement, d.Parameters = judge.Answer(ctx, policy, q, at.snapshot, beyond)
+	prepares := takesPlace(i, d.Judgement, q.Options)
+	if prepares {
+		d.MaxPreparing = q.Options.MaxPreparing()
+	}
+	b.record(i, &d, strings.Join(unknown, ","))
+	e := contract.Entry{Decision: d, Question: q, Reads: reads, Manifest: b.policy.Manifest(), Facts: at.snapshot, Took: b.Clock.Now().Sub(began)}
+	if prepares {
+		b.cached[i.Step].wish = &wish{entry: e}
+	} else {
+		b.log(i, e)
+	}
+	return &d
+}
+
+// record counts an approval for the rest of the request, gives a deny its token and caches a defer.
+func (b *batch) record(i *decision.Instance, d *decision.Decision, unknown string) {
+	now, s := b.questions.Now, b.questions.State
+	switch d.Verdict {
+	case decision.Approve:
+		d.ExpiresAfter = b.ExpiresAfter
+		b.questions.Flight.Approve(i, d.ID)
+		b.cap.Take(i)
+		if i.TakesDown() && !i.OutOfService { // a pod that is out of service is in the history since an earlier stage
+			b.questions.History = b.questions.History.With(now)
+		}
+		b.approved = true
+	case decision.Deny:
+		d.DenialToken = s.DenialToken(i, b.policy.Revision(), now)
+		if d.RetryAfter == 0 {
+			d.RetryAfter = decision.DenyRetry
+		}
+	default:
+		until := now.Add(d.RetryAfter)
+		if near := i.Deadline.Add(-acmv1.NearDeadline); near.After(now) && near.Before(until) {
+			until = near
+		}
+		b.cached[i.Step] = &cachedResult{decision: *d, until: until, unknown: unknown, round: b.round}
+	}
+}
+
+// obstacle is what in the request itself keeps a step from being approved; nil when nothing does.
+func (b *batch) obstacle(i *decision.Instance) *decision.SystemError {
+	if fault := b.questions.State.CheckInstance(i); fault != nil {
+		return fault
+	}
+	if other, found := b.questions.Flight.Approved(i.Step); found {
+		return &decision.SystemError{Code: decision.CodePodBusy, Message: other.Operation + " is approved on " + other.Pod}
+	}
+	if other, found := b.locked[i.Pod]; found {
+		return &decision.SystemError{Code: decision.CodePodBusy, Message: other.Operation + " is under way on " + other.Pod}
+	}
+	if i.Stage == decision.StageAdd {
+		return nil
+	}
+	return b.tooNew
+}
+
+func (b *batch) decision(i *decision.Instance) decision.Decision {
+	return decision.Decision{
+		ID: b.NewID(), Step: i.Step, BundleRevision: b.policy.Revision(),
+		FactsVersion: b.snapshot.Version(), FactsAge: b.fresh.oldest(b.snapshot),
+	}
+}
+
+// systemDefer is a decision without the policy. While the same stands against a step, the decision is the same and is logged
+// once: a thousand pods that wait for a spent cap would drown the few decisions that matter.
+func (b *batch) systemDefer(i *decision.Instance, fault *decision.SystemError) *decision.Decision {
+	m, known := b.Evaluator.cached[i.Step]
+	if !known || !m.system || m.decision.Reasons[0].Code != fault.Code || m.decision.Reasons[0].Message != fault.Message {
+		d := b.decision(i)
+		d.Judgement = decision.Failed(fault)
+		b.log(i, contract.Entry{Decision: d})
+		m = &cachedResult{decision: d, system: true}
+	}
+	b.cached[i.Step] = m
+	return &m.decision
+}
+
+// log completes an entry by the instance's key and by what all of the batch share.
+func (b *batch) log(i *decision.Instance, e contract.Entry) {
+	s := b.questions.State
+	e.Time, e.Application, e.Session, e.Request, e.Key = b.questions.Now, s.Application, s.Session.ID, s.RequestNumber, i.Key
+	b.Log.Decided(e)
+}
+
+// seenWithout is the snapshot as if some collectors had never delivered.
+func (b *batch) seenWithout(unknown []string) seen {
+	if len(unknown) == 0 {
+		return seen{b.snapshot, b.view}
+	}
+	key := strings.Join(unknown, ",")
+	if at, ok := b.without[key]; ok {
+		return at
+	}
+	s := b.snapshot.Without(slices.Clone(unknown)...)
+	at := seen{s, decision.NewView(s, b.view)}
+	b.without[key] = at
+	return at
+}
+
+func capFull(why string) *decision.SystemError {
+	return &decision.SystemError{Code: decision.CodeCapFull, Message: why}
+}

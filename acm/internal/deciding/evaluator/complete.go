@@ -1,0 +1,54 @@
+package evaluator
+
+import (
+	"time"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+)
+
+// complete fills in what a question lacks that no current operator has made: caps from the facts, denials and history from
+// what this process has seen. After a restart such denials are evaluated again, and the history says that it is short.
+func (ev *Evaluator) complete(s *decision.State, snapshot *facts.Snapshot, flight *decision.Flight, now time.Time) *decision.State {
+	if len(s.Caps) == 0 {
+		s = s.Estimated(snapshot, flight, now)
+		for n := range s.Instances {
+			s.Instances[n].DenialToken = ev.said[s.Instances[n].Step].DenialToken
+		}
+	}
+	if s.History != nil {
+		ev.observed = observed{}
+		return s
+	}
+	c := *s
+	c.History = ev.observed.add(s, flight, now)
+	return &c
+}
+
+// observed is the history of the steps that this process saw in flight, whichever replica approved them.
+type observed struct {
+	history *decision.History
+	// counted are the live instances that are in the history, by operation and pod: several stages count once.
+	counted map[[2]string]bool
+}
+
+func (o *observed) add(s *decision.State, flight *decision.Flight, now time.Time) *decision.History {
+	if o.history == nil {
+		o.history = &decision.History{Since: decision.Unix(now)}
+	}
+	counted := map[[2]string]bool{}
+	for pod, step := range flight.Steps() {
+		if key := [2]string{step.Operation, pod}; step.TakesDown() {
+			if counted[key] = true; !o.counted[key] {
+				o.history = o.history.With(now)
+			}
+		}
+	}
+	for n := range s.Instances {
+		if key := [2]string{s.Instances[n].Operation, s.Instances[n].Pod}; o.counted[key] {
+			counted[key] = true
+		}
+	}
+	o.counted = counted
+	return o.history
+}

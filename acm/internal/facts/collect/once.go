@@ -1,0 +1,61 @@
+package collect
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+)
+
+// Once runs each collector of a manifest one time, on the given pods and nodes.
+func Once(ctx context.Context, kinds map[string]collectorapi.Kind, clk clock.PassiveClock, a decision.ApplicationRef, m contract.Manifest, pods facts.Changes) *facts.Snapshot {
+	store := facts.NewStore(nil)
+	pods.At = decision.Unix(clk.Now())
+	pods.Reports = []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: pods.At}}
+	admit(m.Team, a, pods.Pods)
+	store.Apply(pods)
+	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
+		if name == facts.Kubernetes {
+			continue
+		}
+		if kinds[name] == nil {
+			store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{lacking(kinds, name)}})
+			continue
+		}
+		began := clk.Now()
+		found, again, err := once(ctx, kinds[name], m, a, name, store.Snapshot(), began)
+		if again {
+			found, _, err = once(ctx, kinds[name], m, a, name, store.Snapshot(), began)
+		}
+		report := facts.Report{Collector: name, AsOf: decision.Unix(began), OK: true, Facts: found}
+		if err != nil {
+			report = facts.Report{Collector: name, Error: err.Error()}
+		}
+		store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{report}})
+	}
+	return store.Snapshot()
+}
+
+func once(
+	ctx context.Context, kind collectorapi.Kind, m contract.Manifest, a decision.ApplicationRef, name string, pods *facts.Snapshot, now time.Time,
+) (found *facts.Facts, again bool, err error) {
+	settings, shown, err := withCredentials(ctx, m.Team, a, name, pods, m.Collectors[name].Settings)
+	if err != nil {
+		return nil, false, err
+	}
+	c := kind(a, settings)
+	defer c.Close()
+	if memory.AllowanceOf(ctx) == nil {
+		ctx = memory.Allow(ctx)
+	}
+	found, err = c.Collect(ctx, pods, now)
+	return found, err == nil && worthRepeating(m.Team, a, name, shown, pods, found), err
+}

@@ -1,0 +1,19 @@
+//go:build etcdonly
+
+package collectors
+
+import (
+	"assent.dev/assent/acm/internal/facts/httpjson"
+	"assent.dev/assent/acm/internal/facts/prometheus"
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/etcd"
+)
+
+// Kinds are those of `make demo`, which does not wait for the other databases' clients to compile.
+func Kinds(secrets string) map[string]collectorapi.Kind {
+	return map[string]collectorapi.Kind{"etcd": etcd.Kind(secrets), "http": httpjson.Kind(secrets), "prometheus": prometheus.Kind(secrets)}
+}
+
+// Actions are etcd's.
+func Actions() map[string]agent.Act { return map[string]agent.Act{"etcd": etcd.Act} }

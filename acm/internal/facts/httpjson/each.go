@@ -1,0 +1,121 @@
+package httpjson
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/bound"
+)
+
+const (
+	// maxItems may be in one list, and maxItemRequests in those of all pods together.
+	maxItems, maxItemRequests = 100, 1000
+	// eachTimeout bounds all requests of one question for each item.
+	eachTimeout = 2 * time.Second
+)
+
+func (m More) checkEach(name string) error {
+	q := m[name]
+	earlier, known := m[q.Each]
+	switch origin := urlParts.FindStringSubmatch(q.URL); {
+	case (q.Each != "") != strings.Contains(q.Path+q.URL, "{item}"):
+		return fmt.Errorf(`more.%s: want "each" together with {item} in the path or url`, name)
+	case q.Each == "":
+	case !known || earlier.Each != "" || earlier.Raw.code == nil:
+		return fmt.Errorf(`more.%s.each: %q, want the name of another request in "more" that has "raw" and no "each"`, name, q.Each)
+	case origin != nil && strings.Contains(origin[1], "{item}"):
+		return fmt.Errorf("more.%s.url: an answer may not choose the host; put {item} into the path or the query", name)
+	case (q.Path == "") != (earlier.Path == "") || q.byPod() != earlier.byPod():
+		return fmt.Errorf(`more.%s: want the same kind of address as %s has: both a "path", or both a "url", with or without {pod}`, name, q.Each)
+	}
+	return nil
+}
+
+// itemRequest is one request of a question for each item.
+type itemRequest struct {
+	pod, text string
+	item      any
+}
+
+// askEach puts a question for each item of the lists, which are by pod as the earlier answers were. A pod's result has all its
+// items or none, so that a rule over every item misses no bad one.
+func (c *collection) askEach(ctx context.Context, name string, lists map[string]ask.Answer[any]) {
+	q := c.settings.More[name]
+	ctx, cancel := ask.Within(ctx, eachTimeout)
+	defer cancel()
+	var requests []itemRequest
+	failed := map[string]ask.Answer[answer]{}
+	for pod, list := range lists {
+		if list.Value == nil {
+			failed[pod] = ask.Answer[answer]{Refused: list.Refused, Failure: list.Failure}
+		} else if items, err := itemsOf(*list.Value, pod); err != nil {
+			failed[pod] = ask.Answer[answer]{Failure: fmt.Sprintf("more.%s.raw %v", q.Each, err)}
+		} else {
+			requests = append(requests, items...)
+		}
+	}
+	if len(requests) > maxItemRequests {
+		for pod := range lists {
+			failed[pod] = ask.Answer[answer]{Failure: fmt.Sprintf("more.%s.raw gives %d items for all pods, want at most %d", q.Each, len(requests), maxItemRequests)}
+		}
+		requests = nil
+	}
+	values, errs := make([]any, len(requests)), make([]error, len(requests))
+	inParallel(len(requests), func(i int) {
+		r := requests[i]
+		var a answer
+		if a, errs[i] = c.get(ctx, q, r.pod, r.item, r.text); errs[i] == nil {
+			c.shards.add(ctx, q.Shards, r.pod, ask.Answer[answer]{Value: &a})
+			values[i], errs[i] = a.mapped(ctx, q.Raw)
+		}
+	})
+	for i, r := range requests {
+		if _, has := failed[r.pod]; errs[i] != nil && !has {
+			failed[r.pod] = ask.Answer[answer]{Failure: bound.Reason(errs[i])}
+		}
+	}
+	for pod := range lists {
+		if a, has := failed[pod]; has {
+			c.shards.add(ctx, q.Shards, pod, a)
+			c.more.put(nil, errors.New(a.Refused+a.Failure), name, pod)
+		} else if q.Raw.code != nil {
+			c.more.put(map[string]any{}, nil, name, pod)
+		}
+	}
+	for i, r := range requests {
+		if _, has := failed[r.pod]; !has {
+			c.more.put(values[i], nil, name, r.pod, r.text)
+		}
+	}
+}
+
+func itemsOf(value any, pod string) ([]itemRequest, error) {
+	list, is := value.([]any)
+	if !is {
+		return nil, errors.New("gives no list; want one such as [.items[].name]")
+	}
+	if len(list) > maxItems {
+		return nil, fmt.Errorf("gives %d items, want at most %d", len(list), maxItems)
+	}
+	requests := make([]itemRequest, len(list))
+	for i, item := range list {
+		text := fmt.Sprint(item)
+		switch item := item.(type) {
+		case float64:
+			text = strconv.FormatFloat(item, 'f', -1, 64)
+		case nil, bool, []any, map[string]any:
+			return nil, fmt.Errorf("gives %.80v as an item, want a text or a number", item)
+		}
+		// Servers resolve dot segments even when they are escaped (RFC 3986, 6.2.2).
+		if strings.Trim(text, ".") == "" || len(text) > bound.MostName {
+			return nil, fmt.Errorf("gives the item %.80q, which cannot be part of a URL", text)
+		}
+		requests[i] = itemRequest{pod, text, item}
+	}
+	return requests, nil
+}

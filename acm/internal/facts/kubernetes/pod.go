@@ -1,0 +1,158 @@
+package kubernetes
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+)
+
+// Labels and annotations that the operator sets, and marks that people and tools set.
+const (
+	labelApplication = "assent.dev/application"
+	labelSet         = "assent.dev/set"
+	labelSelected    = "assent.dev/selected"
+	labelIndex       = "assent.dev/index"
+	labelIncarnation = "assent.dev/incarnation"
+	labelRevision    = "assent.dev/revision"
+
+	maintenanceMark  = "assent.dev/maintenance"
+	annotationPrefix = "assent.dev/"
+)
+
+// trim keeps of a pod or node what podFacts and nodeFacts read, so that the caches stay small. It makes a new object,
+// because the watch still reads the old one.
+func trim(object any) (any, error) {
+	switch o := object.(type) {
+	case *corev1.Pod:
+		p := &corev1.Pod{
+			ObjectMeta: trimMeta(&o.ObjectMeta), Spec: corev1.PodSpec{NodeName: o.Spec.NodeName, Tolerations: tolerationsOf(o)},
+			Status: corev1.PodStatus{Phase: o.Status.Phase, PodIP: o.Status.PodIP},
+		}
+		if owner := metav1.GetControllerOfNoCopy(o); owner != nil {
+			p.OwnerReferences = []metav1.OwnerReference{*owner}
+		}
+		if ports := namedPorts(o); ports != nil {
+			p.Spec.Containers = []corev1.Container{{Ports: ports}}
+		}
+		if ready := condition(o, corev1.PodReady); ready != nil {
+			p.Status.Conditions = []corev1.PodCondition{*ready}
+		}
+		for i := range o.Status.ContainerStatuses {
+			if restarts := o.Status.ContainerStatuses[i].RestartCount; restarts > 0 {
+				p.Status.ContainerStatuses = append(p.Status.ContainerStatuses, corev1.ContainerStatus{RestartCount: restarts})
+			}
+		}
+		return p, nil
+	case *corev1.Node:
+		return &corev1.Node{ObjectMeta: trimMeta(&o.ObjectMeta), Spec: o.Spec, Status: corev1.NodeStatus{Conditions: o.Status.Conditions}}, nil
+	}
+	return object, nil
+}
+
+func trimMeta(m *metav1.ObjectMeta) metav1.ObjectMeta {
+	return metav1.ObjectMeta{
+		Namespace: m.Namespace, Name: m.Name, UID: m.UID, ResourceVersion: m.ResourceVersion, Labels: m.Labels,
+		Annotations: ours(m.Annotations), CreationTimestamp: m.CreationTimestamp, DeletionTimestamp: m.DeletionTimestamp,
+	}
+}
+
+// podFacts is the pod as facts; nil when its labels do not tell which pod of a set it is.
+func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod {
+	index, err := strconv.Atoi(p.Labels[labelIndex])
+	if err != nil || index < 0 || p.Labels[labelSet] == "" {
+		return nil
+	}
+	incarnation, err := strconv.Atoi(p.Labels[labelIncarnation])
+	if err != nil {
+		incarnation = 0
+	}
+	ready := condition(p, corev1.PodReady)
+	f := &facts.Pod{
+		Set: p.Labels[labelSet], Index: index, Incarnation: incarnation, Revision: p.Labels[labelRevision],
+		Node: p.Spec.NodeName, Zone: zone, Groups: Groups(p.Labels, groups), Phase: string(p.Status.Phase),
+		Ready:       ready != nil && ready.Status == corev1.ConditionTrue,
+		Terminating: p.DeletionTimestamp != nil,
+		UID:         string(p.UID), ResourceVersion: p.ResourceVersion, IP: p.Status.PodIP,
+		Annotations: ours(p.Annotations), Ports: portsByName(p), Owned: owned(p),
+	}
+	f.Available = f.Serves()
+	for i := range p.Status.ContainerStatuses {
+		f.Restarts += int(p.Status.ContainerStatuses[i].RestartCount)
+	}
+	switch {
+	case f.Terminating: // when it began is when it is first seen
+	case ready != nil:
+		f.Since = decision.Unix(ready.LastTransitionTime.Time)
+	default:
+		f.Since = decision.Unix(p.CreationTimestamp.Time)
+	}
+	return f
+}
+
+func condition(p *corev1.Pod, t corev1.PodConditionType) *corev1.PodCondition {
+	for i := range p.Status.Conditions {
+		if p.Status.Conditions[i].Type == t {
+			return &p.Status.Conditions[i]
+		}
+	}
+	return nil
+}
+
+// Groups names a pod's group in each grouping; a pod that lacks a label is in none.
+func Groups(podLabels map[string]string, groups map[string][]string) map[string]string {
+	out := map[string]string{}
+	for grouping, labels := range groups {
+		values := make([]string, 0, len(labels))
+		for _, label := range labels {
+			if value, ok := podLabels[label]; ok {
+				values = append(values, value)
+			}
+		}
+		if len(values) == len(labels) && len(labels) > 0 {
+			out[grouping] = strings.Join(values, "/")
+		}
+	}
+	return out
+}
+
+func ours(annotations map[string]string) map[string]string {
+	var out map[string]string
+	for key, value := range annotations {
+		if strings.HasPrefix(key, annotationPrefix) {
+			if out == nil {
+				out = map[string]string{}
+			}
+			out[key] = value
+		}
+	}
+	return out
+}
+
+func nodeFacts(n *corev1.Node, pods tolerations) *facts.Node {
+	f := &facts.Node{Zone: n.Labels[corev1.LabelTopologyZone], Maintenance: "none"}
+	f.Schedulable = !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, pods.repelledBy)
+	for _, c := range n.Status.Conditions {
+		if c.Type == corev1.NodeReady {
+			f.Ready = c.Status == corev1.ConditionTrue
+		}
+	}
+	mark := n.Annotations[maintenanceMark]
+	for _, t := range n.Spec.Taints {
+		switch t.Key {
+		case maintenanceMark:
+			mark = t.Value
+		case corev1.TaintNodeOutOfService:
+			f.OutOfService = true
+		}
+	}
+	if mark == "temporary" || mark == "permanent" {
+		f.Maintenance = mark
+	}
+	return f
+}

@@ -1,0 +1,145 @@
+package prometheus
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+)
+
+// Settings are what the manifest says under collectors.prometheus.settings. In queries and selectors {namespace} and
+// {application} are replaced.
+type Settings struct {
+	// URL is that of a Prometheus server. Without it the manifest has to name the port of the pods' exporters.
+	URL string `json:"url"`
+	// Path is where exporters answer, by default /metrics.
+	Path string `json:"path"`
+	// Members are queries, or selectors for exporters, by field of facts.members; Raw are those for
+	// facts.raw.prometheus, by name.
+	Members map[string]string `json:"members"`
+	Raw     map[string]string `json:"raw"`
+	// Lists are selectors for exporters, by name. Each gives all the series that fit, with their labels.
+	Lists map[string]string `json:"lists"`
+
+	// port is that of the exporters, 0 when a server is asked. Series are by selector.
+	port   int
+	series map[string]*series
+}
+
+// fields of a member that a query can give, in order.
+var fields = []string{"caught_up", "connections", "healthy", "lag", "requests_per_second", "voter"}
+
+// Parse reads settings as the manifest has them, with its port, for an application. Keys that it does not know are
+// refused.
+func Parse(settings map[string]any, a decision.ApplicationRef) (*Settings, error) {
+	s := &Settings{port: collectorapi.Port(settings, 0), series: map[string]*series{}}
+	if err := collectorapi.Read(settings, s); err != nil {
+		return nil, err
+	}
+	if err := s.checkMode(); err != nil {
+		return nil, err
+	}
+	if len(s.Members)+len(s.Raw)+len(s.Lists) == 0 {
+		return nil, errors.New(`want queries under "members" or "raw"`)
+	}
+	for field := range s.Members {
+		if !slices.Contains(fields, field) {
+			return nil, fmt.Errorf("members.%s: no such field; known: %s", field, strings.Join(fields, ", "))
+		}
+	}
+	for name := range s.Lists {
+		if _, taken := s.Raw[name]; taken {
+			return nil, fmt.Errorf("lists.%s: raw has the same name; rename one", name)
+		}
+	}
+	fill := strings.NewReplacer("{application}", a.Name, "{namespace}", a.Namespace)
+	return s, cmp.Or(s.prepare("members", s.Members, fill), s.prepare("raw", s.Raw, fill), s.prepare("lists", s.Lists, fill))
+}
+
+// checkMode sees that either a server or the pods' exporters are asked.
+func (s *Settings) checkMode() error {
+	const server, exporters = `"url": "http://prometheus.monitoring.svc:9090" in the settings to query a Prometheus server`, `"port": 9121 beside the settings to read the exporter of each pod`
+	switch {
+	case s.URL == "" && s.port == 0:
+		return fmt.Errorf("want %s, or %s", server, exporters)
+	case s.URL != "" && s.port != 0:
+		return fmt.Errorf("url and port exclude each other: want %s, or %s", server, exporters)
+	case s.URL != "" && s.Path != "":
+		return errors.New("path: it is for the exporters of pods; remove it, or url")
+	case s.URL != "" && len(s.Lists) > 0:
+		return errors.New("lists: it is for the exporters of pods; a server's queries under raw give lists")
+	case s.port != 0:
+		s.Path = cmp.Or(s.Path, "/metrics")
+		if !strings.HasPrefix(s.Path, "/") {
+			return fmt.Errorf(`path: %q, want a path such as "/metrics"`, s.Path)
+		}
+		return nil
+	}
+	u, err := url.Parse(s.URL)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return fmt.Errorf(`url: %q, want one such as "http://prometheus.monitoring.svc:9090"`, s.URL)
+	}
+	return nil
+}
+
+// prepare fills the application into queries, and reads those that are selectors.
+func (s *Settings) prepare(path string, queries map[string]string, fill *strings.Replacer) error {
+	for _, name := range slices.Sorted(maps.Keys(queries)) {
+		query := fill.Replace(queries[name])
+		queries[name] = query
+		if s.port == 0 {
+			continue
+		}
+		wanted, err := seriesOf(query)
+		if err != nil {
+			return fmt.Errorf("%s.%s: %q: %w", path, name, query, err)
+		}
+		s.series[query] = wanted
+	}
+	return nil
+}
+
+// Check says what is wrong with settings, which are those of any application.
+func Check(settings map[string]any) error {
+	_, err := Parse(settings, decision.ApplicationRef{Namespace: "{namespace}", Name: "{application}"})
+	return err
+}
+
+// Member is which fields members will have with these settings.
+func Member(settings map[string]any) *facts.Shape {
+	s, err := Parse(settings, decision.ApplicationRef{})
+	if err != nil {
+		return nil
+	}
+	return named(s.Members)
+}
+
+func named(queries map[string]string) *facts.Shape {
+	s := &facts.Shape{Keys: map[string]*facts.Shape{}}
+	for name := range queries {
+		s.Keys[name] = nil
+	}
+	return s
+}
+
+// Raw is what data.facts.raw.prometheus will have with these settings.
+func Raw(settings map[string]any) *facts.Shape {
+	s, err := Parse(settings, decision.ApplicationRef{})
+	if err != nil {
+		return nil
+	}
+	told := named(s.Raw)
+	maps.Copy(told.Keys, named(s.Lists).Keys)
+	if s.port == 0 {
+		told.Keys["unknown"] = nil
+		return told
+	}
+	return &facts.Shape{Keys: map[string]*facts.Shape{"unknown": nil}, Rows: told}
+}

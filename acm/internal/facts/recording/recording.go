@@ -1,0 +1,97 @@
+// Package recording keeps the HTTP answers of one collection, and makes facts of them again without a network. A test that begins
+// with a recording covers the mappings and the rules together.
+package recording
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"strings"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+)
+
+// The errors that mean something to a collector. Any other text is a failure with that text.
+const refused, timedOut = "refused", "timeout"
+
+// Recording is an entry of a Policy's spec.recordings. People write them too, so only Answers is needed.
+type Recording struct {
+	// Time is in Unix seconds.
+	Time        int64  `json:"time,omitempty"`
+	Namespace   string `json:"namespace,omitempty"`
+	Application string `json:"application,omitempty"`
+	// Pods may leave out those with an answer. Nothing listens in a pod without one.
+	Pods    map[string]Pod `json:"pods,omitempty"`
+	Answers []Answer       `json:"answers"`
+}
+
+// Pod is what Kubernetes said.
+type Pod struct {
+	IP string `json:"ip,omitempty"`
+	// Ready is by default whether it has an answer.
+	Ready  *bool             `json:"ready,omitempty"`
+	Groups map[string]string `json:"groups,omitempty"`
+}
+
+// Answer is that of a Pod for a Path, or that of a URL. Without a Pod, every pod of Pods or of other answers that has none of its own gives it.
+type Answer struct {
+	Pod  string `json:"pod,omitempty"`
+	Path string `json:"path,omitempty"`
+	// Port is needed only where two ports have the same path.
+	Port int    `json:"port,omitempty"`
+	URL  string `json:"url,omitempty"`
+	// Status is 200 by default.
+	Status int `json:"status,omitempty"`
+	// Body is JSON, and Text is anything else. Error stands in place of an answer.
+	Body  json.RawMessage `json:"body,omitempty"`
+	Text  string          `json:"text,omitempty"`
+	Error string          `json:"error,omitempty"`
+}
+
+// Parse reads a recording from decoded JSON.
+func Parse(document any) (*Recording, error) {
+	r := &Recording{}
+	text, err := json.Marshal(document)
+	if err == nil {
+		err = collectorapi.Decode(text, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r.Answers == nil {
+		return nil, fmt.Errorf("answers: missing; want a list such as [{pod: db-0, path: /status, body: {ok: true}}]")
+	}
+	for i, a := range r.Answers {
+		if (a.URL == "") == (a.Path == "") || a.URL != "" && a.Pod != "" || a.Body != nil && a.Text != "" {
+			return nil, fmt.Errorf("answers[%d]: want pod and path, or url; and body or text, not both", i)
+		}
+	}
+	return r, nil
+}
+
+// overHTTP is the manifest with only the collectors that a recording covers.
+func overHTTP(m contract.Manifest) contract.Manifest {
+	m.Collectors = maps.Clone(m.Collectors)
+	maps.DeleteFunc(m.Collectors, func(name string, _ contract.CollectorSpec) bool { return name != "http" && name != "prometheus" })
+	return m
+}
+
+// readable is an address as a person would write it. A query's time differs in each collection.
+func readable(address string) string {
+	path, query, _ := strings.Cut(address, "?")
+	var kept []string
+	for pair := range strings.SplitSeq(query, "&") {
+		if text, err := url.QueryUnescape(pair); err == nil {
+			pair = text
+		}
+		if pair != "" && !strings.HasPrefix(pair, "time=") {
+			kept = append(kept, pair)
+		}
+	}
+	if text, err := url.PathUnescape(path); err == nil {
+		path = text
+	}
+	return strings.TrimSuffix(path+"?"+strings.Join(kept, "&"), "?")
+}

@@ -1,0 +1,114 @@
+// Package action makes the calls that a Policy declares for the needs of its rules. It remembers nothing: the operator says which
+// call is due, and brings the undo that it has recorded.
+package action
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"reflect"
+	"strconv"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/web"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+const defaultTimeoutSeconds = 10
+
+// Target is an application with its Policy's credentials, which also limit what is reached.
+type Target struct {
+	Application decision.ApplicationRef
+	Credentials credentials.Folder
+	Pods        map[string]*facts.Pod
+}
+
+// Run makes the record's call, or its undo. An undo is owed whatever the Policy says by now.
+func Run(ctx context.Context, spec *v1alpha1.PolicySpec, t Target, r *v1alpha1.ActionRecord) error {
+	declared := spec.ActionFor(r.Need.Action)
+	switch {
+	case r.UndoingSince != nil:
+		return t.undo(ctx, r, declared)
+	case spec.Mode == v1alpha1.PolicyObserve:
+		return errors.New("the Policy's mode is Observe")
+	case declared == nil || declared.Digest() != r.Digest:
+		return errors.New("the ACM has another version of the Policy's actions")
+	}
+	// What could not be undone is not done.
+	if declared.Undo != nil {
+		if err := t.fillable(ctx, declared.Undo, r.Need); err != nil {
+			return fmt.Errorf("its undo: %w", err)
+		}
+	}
+	return t.call(ctx, &declared.Call, r.Need)
+}
+
+// undo falls back on the Policy's present undo, so that a team can correct a wrong one.
+func (t Target) undo(ctx context.Context, r *v1alpha1.ActionRecord, declared *v1alpha1.Action) error {
+	if r.Undo == nil || t.fillable(ctx, r.Undo, r.Need) != nil {
+		return nil // Run has made no call with such an undo
+	}
+	err := t.call(ctx, r.Undo, r.Need)
+	if err == nil || declared == nil || declared.Undo == nil || reflect.DeepEqual(declared.Undo, r.Undo) {
+		return err
+	}
+	return t.call(ctx, declared.Undo, r.Need)
+}
+
+// fillable depends on nothing but the call and the need.
+func (t Target) fillable(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) error {
+	v, err := valuesOf(t.Application, need)
+	if err == nil {
+		_, err = newRequest(ctx, c, v, anyPod)
+	}
+	return err
+}
+
+func (t Target) call(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) error {
+	v, err := valuesOf(t.Application, need)
+	if err != nil {
+		return err
+	}
+	timeout := time.Duration(min(cmp.Or(c.TimeoutSeconds, defaultTimeoutSeconds), v1alpha1.MaxCallSeconds)) * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	client := web.New(t.Credentials, t.Application.Namespace)
+	defer client.Close()
+	request, err := newRequest(ctx, c, v, func() (string, error) {
+		address, err := t.addressOf(need.Subject, c)
+		return client.URL(address, ""), err
+	})
+	if err != nil {
+		return err
+	}
+	secret := maps.Clone(c.Headers)
+	maps.DeleteFunc(secret, func(_, value string) bool { return !web.HasSecret(value) })
+	if err = client.With(secret).Call(request, c.Accept); err == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
+		err = fmt.Errorf("no answer within %s", timeout)
+	}
+	return fmt.Errorf("%s %.150s: %w", request.Method, request.URL, err)
+}
+
+func (t Target) addressOf(pod string, c *v1alpha1.Call) (string, error) {
+	p := t.Pods[pod]
+	switch {
+	case p == nil || p.IP == "":
+		return "", fmt.Errorf("the need's subject %.80q is no running pod of %s", pod, t.Application.Name)
+	case p.Unasked != "":
+		return "", errors.New(p.Unasked)
+	}
+	port := cmp.Or(c.Port.IntValue(), p.Ports[c.Port.StrVal])
+	if port == 0 {
+		return "", fmt.Errorf("pod %s has no port named %q", pod, c.Port.StrVal)
+	}
+	return net.JoinHostPort(p.IP, strconv.Itoa(port)), nil
+}

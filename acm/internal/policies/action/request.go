@@ -1,0 +1,128 @@
+package action
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/systems/common/web"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// maxCallBytes bounds a call as JSON. The Policy's status has a copy of the undo for each pod that prepares.
+const maxCallBytes = 4 << 10
+
+// urlParts are the origin, which has no login, and the rest.
+var urlParts = regexp.MustCompile(`^(https?://[^/?#@]+)([/?].*)?$`)
+
+// unescaped finds what a path or a query may not have (RFC 3986, 3.3).
+var unescaped = regexp.MustCompile(`[^A-Za-z0-9._~!$&'()*+,;=:@/?%\[\]-]`)
+
+// Check finds a mistake in a call of a namespace's Policy. It gives the HOST:PORT of a url, unless that depends on a parameter.
+func Check(c *v1alpha1.Call, namespace string) (address string, err error) {
+	v := values{application: decision.ApplicationRef{Namespace: namespace, Name: "application"}, subject: "pod", sample: "1"}
+	request, err := newRequest(context.Background(), c, v, anyPod)
+	if err != nil || c.URL == "" || strings.Contains(urlParts.FindStringSubmatch(c.URL)[1], "{"+parameterPrefix) {
+		return "", err
+	}
+	return web.Address(request.URL), nil
+}
+
+// anyPod is the origin of a request that is not sent.
+func anyPod() (string, error) { return "http://pod", nil }
+
+// newRequest fills in a call. podOrigin gives scheme, address and port for a call without a url.
+func newRequest(ctx context.Context, c *v1alpha1.Call, v values, podOrigin func() (string, error)) (*http.Request, error) {
+	if raw, err := json.Marshal(c); err != nil || len(raw) > maxCallBytes {
+		return nil, cmp.Or(err, fmt.Errorf("has %d bytes as JSON, want at most %d", len(raw), maxCallBytes))
+	}
+	target, err := urlOf(c, v, podOrigin)
+	if err != nil {
+		return nil, err
+	}
+	body, err := bodyOf(c, v)
+	if err != nil {
+		return nil, fmt.Errorf("body: %w", err)
+	}
+	request, err := http.NewRequestWithContext(ctx, cmp.Or(c.Method, http.MethodPost), target, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if body != nil {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Headers)) {
+		value, err := v.fill(c.Headers[name], asItIs)
+		if web.HasSecret(c.Headers[name]) { // the client fills those in. No parameter stands beside them, since it could name one too
+			value, err = c.Headers[name], nil
+		}
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("headers: %w", err)
+		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
+			return nil, fmt.Errorf("headers: %.80q is no header; want one line such as X-Tenant: shop", name)
+		case web.HasSecret(c.Headers[name]):
+		case strings.EqualFold(name, "Authorization"):
+			return nil, errors.New("headers: every viewer reads a Policy; put the token or the password into spec.connection.secretRef")
+		default:
+			request.Header.Set(name, value)
+		}
+	}
+	return request, nil
+}
+
+func urlOf(c *v1alpha1.Call, v values, podOrigin func() (string, error)) (_ string, err error) {
+	origin, path := "", c.Path
+	switch parts := urlParts.FindStringSubmatch(c.URL); {
+	case (c.URL == "") == (c.Port == nil), c.URL != "" && path != "":
+		return "", errors.New("write either url, or port and path")
+	case c.URL != "" && parts == nil:
+		return "", errors.New("url: want http:// or https://, a host without a login, and a path")
+	case c.URL != "":
+		path = parts[2]
+		origin, err = v.fill(parts[1], inHost)
+	case !strings.HasPrefix(path, "/"):
+		return "", fmt.Errorf("path: %.80q, want one that begins with /", path)
+	case validation.IsValidPortNum(c.Port.IntValue()) != nil && validation.IsValidPortName(c.Port.StrVal) != nil:
+		return "", fmt.Errorf("port: %.80q, want 1 to 65535, or the name of a container's port", c.Port.String())
+	default:
+		origin, err = podOrigin()
+	}
+	path, unfit := v.fill(path, inPath)
+	if err := cmp.Or(err, unfit); err != nil {
+		return "", err
+	}
+	// With such a character net/url would escape the path again, and a value's %2F would become a slash (URL.EscapedPath).
+	if odd := unescaped.FindString(path); odd != "" {
+		return "", fmt.Errorf("a URL has no %q; write %s", odd, url.PathEscape(odd))
+	}
+	return origin + path, nil
+}
+
+func bodyOf(c *v1alpha1.Call, v values) ([]byte, error) {
+	if c.Body == nil {
+		return nil, nil
+	}
+	var doc any
+	if err := decode(c.Body.Raw, &doc); err != nil {
+		return nil, err
+	}
+	doc, err := v.fillJSON(doc)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(doc)
+}

@@ -1,0 +1,34 @@
+package bundle_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/policies"
+)
+
+func TestPoliciesThatShareACompilerAreTriedWithTheirOwnThresholds(t *testing.T) {
+	library, err := bundle.LoadLibrary(policies.Files())
+	require.NoError(t, err)
+	g := engine.Gate(library, 0)
+	base, _, err := g.Load(t.Context(), &bundle.Content{Name: "db", Files: map[string][]byte{
+		".manifest":   []byte(`{"roots": ["apps/db"], "rego_version": 1, "metadata": {"assent": {"contract": "v1", "collectors": {"kubernetes": {"max_age_seconds": 10}}}}}`),
+		"data.json":   []byte(`{"apps": {"db": {"config": {"checks": {"operations": {"types": ["deployment"]}}}}}}`),
+		"policy.rego": []byte("package apps.db\ndeny := set()\ndefer := set()\napprove if input.options.own.careless == true\n"),
+	}})
+	require.NoError(t, err)
+	for _, careless := range []bool{false, true, false} {
+		content, err := base.Extended(bundle.Extension{Name: "orders", Checks: fmt.Appendf(nil, `{"own": {"careless": %t}}`, careless)})
+		require.NoError(t, err)
+		require.True(t, content.OnlyThresholds())
+		loaded, _, err := g.Load(t.Context(), content)
+		require.NoError(t, err)
+		warnings := fmt.Sprint(loaded.Bundle.Warnings)
+		require.Equal(t, careless, strings.Contains(warnings, "approves when nothing can be known"), warnings)
+	}
+}

@@ -1,0 +1,262 @@
+package bundle
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/process/memory"
+)
+
+// Bundle is one bundle that parsed, compiled and declares what it must. It is never changed once made.
+type Bundle struct {
+	Manifest Manifest
+	// Revision is "<policy>-<digest of the files>", or "<revision of the manifest>-<digest>"; equal content and
+	// library give an equal revision.
+	Revision string
+	// Folder is the name of the folder or tarball it came from.
+	Folder string
+	// Compiler holds the bundle's modules and the library's, without any test.
+	Compiler *ast.Compiler
+	// Data is the bundle's own data below its root, laid out from the top.
+	Data map[string]any
+	// Warnings block nothing: slow or treacherous rules, no tests.
+	Warnings []Problem
+
+	tests   map[string]*ast.Module
+	modules map[string]*ast.Module
+	allData map[string]any
+	// sharedTesting is withTesting without tests. It compiles once, for all Policies that only set this bundle's thresholds.
+	sharedTesting func() (*ast.Compiler, error)
+}
+
+// loadTimeout is for what takes long in few steps, such as built-ins over huge values. No machine is busy enough to reach it.
+const loadTimeout = 10 * time.Minute
+
+// NoTests is the warning about a bundle without any.
+const NoTests = "no tests"
+
+// Gate is everything a bundle must pass before it decides.
+type Gate struct {
+	Library *Library
+	// Key is what bundles must be signed with; nil asks for no signature.
+	Key *Key
+	// Build makes the policy that decides, checks its thresholds and tries one decision. Its error refuses the bundle.
+	Build func(context.Context, *Bundle) (contract.Policy, error)
+	// TestSteps bounds all tests of a bundle; 0 means MaxTestSteps.
+	TestSteps int
+	// Untested skips the bundle's tests, for offline commands.
+	Untested bool
+	// Passed maps revisions whose tests need not run again to the number of those tests. A revision covers the bundle's files,
+	// its tests and the library, so any edit runs them.
+	Passed map[string]int
+
+	// turn is shared with other loads; nil when there are none.
+	turn *turn
+}
+
+// Loaded is a bundle that passed the gate.
+type Loaded struct {
+	Bundle *Bundle
+	Policy contract.Policy
+	Tests  Report
+	// Content is what the bundle was made from.
+	Content *Content
+}
+
+// Load takes one reading of a bundle through the whole gate. The error is a Problems; the Report is filled as far
+// as the tests got. It honors ctx between and within the tests.
+func (g Gate) Load(ctx context.Context, c *Content) (*Loaded, Report, error) {
+	loaded, report, _, err := g.limited(ctx, c)
+	return loaded, report, err
+}
+
+// limited is Load, and also says whether the heap grew too much.
+func (g Gate) limited(ctx context.Context, c *Content) (_ *Loaded, _ Report, tooLarge bool, _ error) {
+	if err := g.Key.Verify(c); err != nil {
+		return nil, Report{}, false, err
+	}
+	inTime, done := context.WithTimeout(ctx, loadTimeout)
+	defer done()
+	small, free := memory.Limit(inTime, memory.Most)
+	defer free()
+	loaded, report, err := g.load(small, c)
+	if exceeded := memory.Exceeded(small); exceeded != nil {
+		return nil, report, true, problemsIn(c.Name, "loading the bundle was stopped: %v", exceeded)
+	}
+	if inTime.Err() != nil && ctx.Err() == nil {
+		return nil, report, false, problemsIn(c.Name, "loading the bundle was stopped after %s", loadTimeout)
+	}
+	return loaded, report, false, err
+}
+
+func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {
+	b, err := g.Library.compile(c)
+	if err != nil {
+		return nil, Report{}, err
+	}
+	policy, err := g.Build(ctx, b)
+	if err != nil {
+		return nil, Report{}, c.located(err, b.Manifest)
+	}
+	if earlier := (Report{Passed: g.Passed[b.Revision]}); g.Untested || earlier.Passed > 0 {
+		return &Loaded{Bundle: b, Policy: policy, Tests: earlier, Content: c}, earlier, nil
+	}
+	report, err := g.test(ctx, c, b)
+	if report.Failed > 0 { // a fact that never exists may well be the cause
+		err = append(slices.DeleteFunc(Problems(b.Warnings), func(p Problem) bool { return !p.FailsCheck }), ProblemsOf(err)...)
+	}
+	if err != nil {
+		return nil, report, err
+	}
+	if report.Passed == 0 {
+		b.Warnings = append(b.Warnings, Problem{File: b.Folder, Message: NoTests})
+	}
+	return &Loaded{Bundle: b, Policy: policy, Tests: report, Content: c}, report, nil
+}
+
+// Uncompiled is the bundle with its manifest and its data, and without a revision or any Rego.
+func (c *Content) Uncompiled() (*Bundle, error) {
+	raw, ok := c.Files[manifestName]
+	if !ok {
+		return nil, problemsIn(c.Name, "no %s; a bundle without one would own every document", manifestName)
+	}
+	m, err := ParseManifest(path.Join(c.Name, manifestName), raw)
+	if err != nil {
+		return nil, err
+	}
+	b := &Bundle{Manifest: m, Folder: c.Name, tests: map[string]*ast.Module{}, modules: map[string]*ast.Module{}}
+	if b.allData, err = mergeData(c.Name, c.Files, m.Roots); err != nil {
+		return nil, err
+	}
+	b.Data = below(b.allData, m.Roots[0])
+	b.wholeThresholds()
+	return b, nil
+}
+
+// compile checks the manifest, reads and compiles all modules without tests, and runs the static checks.
+func (l *Library) compile(c *Content) (*Bundle, error) {
+	b, err := c.Uncompiled()
+	if err != nil {
+		return nil, err
+	}
+	m, raw := b.Manifest, c.Files[manifestName]
+	b.Revision = l.revision(m, c)
+	b.sharedTesting = sync.OnceValues(func() (*ast.Compiler, error) { return l.withTesting(b, nil) })
+	if same := c.sameRules; same != nil {
+		b.modules, b.Compiler, b.sharedTesting = same.modules, same.Compiler, same.sharedTesting
+	} else if err := b.parse(c); err != nil {
+		return nil, err
+	} else if b.Compiler, err = l.compiled(b.Data, false, l.modules, b.modules); err != nil {
+		return nil, err
+	}
+	problems, warnings := lint(b, l)
+	if len(problems) > 0 {
+		return nil, problems.sorted()
+	}
+	if warnings = append(warnings, atPaths(path.Join(c.Name, manifestName), raw, m.doubts())...); len(warnings) > 0 {
+		b.Warnings = ProblemsOf(c.located(warnings, m))
+	}
+	return b, nil
+}
+
+func (l *Library) revision(m Manifest, c *Content) string {
+	label := m.Revision
+	if label == "" {
+		label = m.Policy
+	}
+	both := digest(map[string][]byte{"library": []byte(l.Digest), "bundle": []byte(c.Digest)})
+	return label + "-" + both[:revisionHexSize]
+}
+
+func (b *Bundle) parse(c *Content) error {
+	var problems, old Problems
+	for _, rel := range sortedKeys(c.Files) {
+		if !strings.HasSuffix(rel, regoSuffix) {
+			continue
+		}
+		file := path.Join(c.Name, rel)
+		m, err := b.parseFile(file, c.Files[rel])
+		if err != nil {
+			found := ProblemsOf(err)
+			if strings.HasPrefix(found[0].Message, oldRego) {
+				old = append(old, found...)
+				continue
+			}
+			problems = append(problems, found...)
+			continue
+		}
+		if !anyWithin(packagePath(m), b.Manifest.Roots) {
+			problems = append(problems, wrongPackage(m, rel, b.Manifest))
+			continue
+		}
+		if strings.HasSuffix(rel, testSuffix) {
+			b.tests[file] = m
+		} else {
+			b.modules[file] = m
+		}
+	}
+	if len(old) > 0 {
+		// Suggest one command that lists the old files. On the whole folder, opa fmt would stop at a v1 file.
+		for _, another := range old[1:] {
+			old[0].Message += " " + another.File
+		}
+		return old[:1]
+	}
+	if len(problems) > 0 {
+		return problems.sorted()
+	}
+	return nil
+}
+
+// wrongPackage reports a file whose package is outside the bundle's roots, and names the right package.
+func wrongPackage(m *ast.Module, rel string, of Manifest) Problem {
+	have, want := packagePath(m), rootParent+"."+of.Policy
+	if have[0] == libraryRoot {
+		return problemAt(m.Package.Location, "package %s is the library, which every ACM has built in; leave this file out", strings.Join(have, "."))
+	}
+	if strings.HasSuffix(rel, testSuffix) {
+		want += "_test"
+	}
+	return problemAt(m.Package.Location, "package %s is not the manifest's root %s; write: package %s", strings.Join(have, "."), of.Root, want)
+}
+
+// packagePath is "apps", "redis" for package apps.redis.
+func packagePath(m *ast.Module) []string { return pathOf(m.Package.Path)[1:] }
+
+// compiled compiles modules together under the restricted capabilities; the error is a Problems.
+func (l *Library) compiled(data map[string]any, prints bool, parts ...map[string]*ast.Module) (*ast.Compiler, error) {
+	all := map[string]*ast.Module{}
+	for _, part := range parts {
+		for file, m := range part {
+			all[file] = m
+		}
+	}
+	c := ast.NewCompiler().
+		WithCapabilities(l.capabilities).
+		WithStrict(true).
+		WithSchemas(l.schemas).
+		WithUseTypeCheckAnnotations(true).
+		WithEnablePrintStatements(prints).
+		WithRewriteTestRules(prints). // both sides of a test's comparison get a variable, whose value a failure shows
+		WithPathConflictsCheck(func(p []string) (bool, error) { return exists(data, p), nil })
+	c.Compile(all)
+	if c.Failed() {
+		return nil, fromOPA(c.Errors)
+	}
+	return c, nil
+}
+
+func exists(data map[string]any, at []string) bool {
+	if len(at) == 0 {
+		return true
+	}
+	_, there := objectIn(data, at[:len(at)-1]...)[at[len(at)-1]]
+	return there
+}

@@ -1,0 +1,52 @@
+package bundle_test
+
+import (
+	"strings"
+	"testing"
+
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
+)
+
+// configured is a data.json with that config, and with the one check that every bundle needs.
+func configured(config string) bundletest.Files {
+	config = `{"checks": {"operations": {"types": ["deployment", "swap"]}, ` + strings.SplitN(config, "{", 3)[2]
+	return bundletest.Files{"data.json": `{"apps": {"redis": {"config": ` + config + `}}}`}
+}
+
+func TestAnUnknownFactThatSpeaksForTheStep(t *testing.T) {
+	const (
+		waits  = `defer contains {"code": "x.busy", "message": "busy"} if `
+		busy   = "data.facts.raw.redis.busy"
+		warned = "also holds while " + busy + " is unknown"
+	)
+	with := func(lines ...string) bundletest.Files {
+		return checked(lines...).With(bundletest.Files{".manifest": strings.Replace(bundletest.Manifest("redis"), "kubernetes", "redis", 1)})
+	}
+	byPod := bundletest.Files{".manifest": strings.Replace(bundletest.Manifest("redis"), `"kubernetes": {`,
+		`"http": {"settings": {"more": {"busy": {"path": "/busy", "raw": "."}}}, `, 1)}
+	lintCases(t, map[string]lintCase{
+		"of one pod":          {files: checked("idle if not data.facts.raw.http.busy[input.operation.pod]", waits+"not idle").With(byPod), warned: "http.busy.* is unknown"},
+		"a row of a table":    {files: with("left if not data.facts.raw.redis.nodes[input.operation.pod]", waits+"not left")},
+		"in a helper":         {files: with("idle if not "+busy, waits+"not idle"), warned: "policy.rego:8: `not " + busy + "` " + warned},
+		"compared":            {files: with("idle if not "+busy+" == true", waits+"not idle"), warned: warned},
+		"through a variable":  {files: with("idle if { r := data.facts.raw.redis; not r.busy }", waits+"not idle"), warned: warned},
+		"two helpers deep":    {files: with("idle if not "+busy, "working if not idle", waits+"working"), warned: warned},
+		"in approve":          {files: with("approve if { acm.clear; not " + busy + " }"), warned: warned},
+		"against the step":    {files: with("stopped if not "+busy, waits+"stopped")},
+		"the good value":      {files: with("idle if "+busy+" == false", waits+"not idle")},
+		"known in that rule":  {files: with("idle if { is_boolean("+busy+"); not "+busy+" }", waits+"not idle")},
+		"required by a check": {files: with("idle if not "+busy, waits+"not idle").With(configured(`{"checks": {"requires": {"raw": ["redis.busy"]}}}`))},
+	})
+}
+
+func TestAGuardThatLetsPodsDepart(t *testing.T) {
+	with := func(config string) bundletest.Files { return checked().With(configured(config)) }
+	lintCases(t, map[string]lintCase{
+		"on":             {files: with(`{"checks": {"guard": true}}`), warned: "data.json:1: checks.guard: in a wide fault"},
+		"other options":  {files: with(`{"checks": {"guard": {"fraction": 0.5}}}`), warned: `write "hold_departures": true`},
+		"in an override": {files: with(`{"checks": {"leader": true}, "overrides": [{"match": {"type": "swap"}, "checks": {"guard": true}}]}`), warned: "overrides[0].checks.guard: "},
+		"held":           {files: with(`{"checks": {"guard": {"hold_departures": true}}}`)},
+		"meant":          {files: with(`{"checks": {"guard": {"hold_departures": false}}}`)},
+		"off":            {files: with(`{"checks": {"guard": false, "leader": true}}`)},
+	})
+}

@@ -1,0 +1,176 @@
+package bundle
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+
+	"assent.dev/assent/acm/internal/model/facts"
+)
+
+// scope tells which names exist below a path.
+type scope struct {
+	path  string
+	shape *facts.Shape
+	// into gets the finding. It is a warning where another manifest or data.json could give the name.
+	into *Problems
+	// why begins the message.
+	why string
+	// typosOnly reports a name only if it is close to a known name.
+	typosOnly bool
+}
+
+// scopes are the places where OPA's schema check allows any name.
+func (l *linter) scopes() []scope {
+	const notGiven = "the manifest gives no such fact, and a rule over it is silent: "
+	root, member := l.Manifest.Roots[0], l.Manifest.memberShape()
+	own := dataShape(objectIn(l.Data, root...)).Join(l.ruleShape(root...))
+	own.Open = false // Join leaves it open for a bundle without data.
+	all := []scope{
+		{path: "data", shape: shapeOf(libraryRoot, rootParent, "facts"), into: &l.problems},
+		{path: "data.acm", shape: l.ruleShape(libraryRoot), into: &l.problems, why: "no such rule in the library: "},
+		{path: "data.apps", shape: shapeOf(l.Manifest.Policy), into: &l.problems, why: "a policy sees only its own bundle: "},
+		{path: "input.options", shape: l.optionShape(), into: &l.problems, why: "no such check or option: "},
+		{path: "data.facts.raw", shape: shapeOf(Collectors()...), into: &l.problems, why: "no such collector: "},
+		{path: "data.facts", shape: l.library.tableShape(), into: &l.problems},
+		{path: "data.facts.raw", shape: shapeOf(sortedKeys(l.Manifest.Collectors)...), into: &l.silent, why: "add the collector to metadata.assent.collectors: "},
+		{path: "data.facts.members", shape: &facts.Shape{Rows: member, Open: true}, into: &l.silent, why: notGiven},
+		{path: "input.target.member", shape: member, into: &l.silent, why: notGiven},
+		{path: "input.options.own", shape: shapeOf(l.ownThresholds()...), into: &l.warnings, why: "add the threshold to checks.own in data.json: "},
+		// A bundle may leave data out on purpose, until somebody needs it.
+		{path: "data.apps." + l.Manifest.Policy, shape: own, into: &l.warnings, typosOnly: true},
+	}
+	const noGroup = "no such group; a Policy declares it in spec.groups, and a manifest in metadata.assent.groups: "
+	groups := sortedKeys(l.Manifest.Groups)
+	all = append(all,
+		scope{path: "input.target.custom", shape: shapeOf(groups...), into: &l.silent, why: noGroup},
+		scope{path: "input.target.groups", shape: shapeOf(sortedKeys(reservedName)...), into: &l.silent, why: "your own groups are in input.target.custom: "},
+		scope{path: "data.facts.index.groups", shape: shapeOf(append(sortedKeys(reservedName), groups...)...), into: &l.silent, why: noGroup},
+		scope{path: "data.facts.pods", shape: &facts.Shape{Rows: &facts.Shape{Keys: map[string]*facts.Shape{"groups": shapeOf(groups...)}, Open: true}}, into: &l.silent, why: noGroup},
+	)
+	for name := range l.Manifest.Collectors {
+		all = append(all, scope{path: "data.facts.raw." + name, shape: l.Manifest.rawShape(name), into: &l.silent, why: notGiven})
+	}
+	return all
+}
+
+// names reports references to names that never exist.
+func (l *linter) names() {
+	for _, s := range l.scopes() {
+		above := strings.Split(s.path, ".")
+		for _, r := range l.rules {
+			for _, ref := range r.refs(r.Rule) {
+				if within(pathOf(ref), above) {
+					s.check(ref, len(above))
+				}
+			}
+		}
+	}
+}
+
+func (s scope) check(ref ast.Ref, from int) {
+	below := pathOf(ref)[from:]
+	if i, known := s.shape.Missing(below); i >= 0 && (!s.typosOnly || nearest(below[i], known) != "") {
+		s.into.add(placeOf(ref), "%s%s has no %s", s.why, readable(ref[:from+i]), Suggest(below[i], known))
+	}
+}
+
+// shapeOf allows these keys, and anything below them.
+func shapeOf(keys ...string) *facts.Shape {
+	s := &facts.Shape{Keys: map[string]*facts.Shape{}}
+	for _, key := range keys {
+		s.Keys[key] = nil
+	}
+	return s
+}
+
+func dataShape(object map[string]any) *facts.Shape {
+	if object == nil {
+		return nil
+	}
+	s := shapeOf()
+	for key := range object {
+		s.Keys[key] = dataShape(objectIn(object, key))
+	}
+	return s
+}
+
+// ruleShape allows the rules and packages below a package.
+func (l *linter) ruleShape(path ...string) *facts.Shape {
+	node := l.Compiler.RuleTree.Find(DataRef(path...))
+	if node == nil || len(node.Values) > 0 {
+		return nil
+	}
+	s := shapeOf()
+	for key := range node.Children {
+		if name, ok := key.(ast.String); ok {
+			s.Keys[string(name)] = l.ruleShape(append(slices.Clone(path), string(name))...)
+		}
+	}
+	return s
+}
+
+// optionShape allows the library's checks, each with the keys of its rule `options`. The key "*" allows any option.
+func (l *linter) optionShape() *facts.Shape {
+	checks := shapeOf()
+	for _, m := range l.library.modules {
+		at := packagePath(m)
+		if len(at) != 3 || at[1] != "checks" {
+			continue
+		}
+		checks.Keys[at[2]] = nil
+		for _, r := range m.Rules {
+			if ruleName(r) != "options" || r.Head.Value == nil {
+				continue
+			}
+			if options, ok := r.Head.Value.Value.(ast.Object); ok && !hasKeys(options, "*") {
+				checks.Keys[at[2]] = shapeOf(texts(options.Keys())...)
+			}
+		}
+	}
+	return checks
+}
+
+// tableShape allows the fields of the rows of data.facts. OPA does not look below a map with free keys.
+func (l *Library) tableShape() *facts.Shape {
+	s, tables := &facts.Shape{Keys: map[string]*facts.Shape{}, Open: true}, objectIn(l.schema("facts"), "properties")
+	for table := range tables {
+		if row := objectIn(tables, table, "additionalProperties", "properties"); row != nil {
+			s.Keys[table] = &facts.Shape{Rows: shapeOf(sortedKeys(row)...)}
+		}
+	}
+	return s
+}
+
+func (l *linter) ownThresholds() (names []string) {
+	l.eachChecks(func(_ string, checks map[string]any) { names = append(names, sortedKeys(objectIn(checks, "own"))...) })
+	return names
+}
+
+func (l *linter) dataFile() *ast.Location { return &ast.Location{File: l.Folder + "/data.json"} }
+
+// unreadThresholds warns of a name under checks.own that no rule reads. If an override misspells a strict threshold,
+// the looser one stays in force.
+func (l *linter) unreadThresholds() {
+	for _, name := range l.ownThresholds() {
+		threshold := ast.MustParseRef("input.options.own").Append(ast.StringTerm(name))
+		reads := func(ref ast.Ref) bool { return ref.HasPrefix(threshold) || threshold.HasPrefix(ref.GroundPrefix()) }
+		if !slices.ContainsFunc(l.rules, func(r rule) bool { return slices.ContainsFunc(r.refs(r.Rule), reads) }) {
+			l.warnings.add(l.dataFile(), "checks.own.%s: no rule reads it as %s", name, threshold)
+		}
+	}
+}
+
+// requiredFacts warns of facts that the check `requires` lists and the manifest does not give: every step would wait.
+func (l *linter) requiredFacts() {
+	l.eachChecks(func(at string, checks map[string]any) {
+		required, _ := objectIn(checks, "requires")["raw"].([]any)
+		for _, fact := range required {
+			if missing := l.Manifest.MissingRaw(fmt.Sprint(fact)); missing != "" {
+				l.silent.add(l.dataFile(), "%s.requires.raw: %v: the manifest gives %s", at, fact, missing)
+			}
+		}
+	})
+}

@@ -1,0 +1,233 @@
+package bundle_test
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
+	"assent.dev/assent/policies"
+)
+
+var shippedLibrary = sync.OnceValues(func() (*bundle.Library, error) { return bundle.LoadLibrary(policies.Files()) })
+
+// linted is what the gate says of a bundle that is compiled with the library as it is shipped: why it is refused, or what
+// it is warned of.
+func linted(t *testing.T, files bundletest.Files) (refused, warned []string) {
+	t.Helper()
+	library, err := shippedLibrary()
+	require.NoError(t, err)
+	dir := t.TempDir()
+	bundletest.Write(t, dir, "redis", files)
+	found, err := bundle.Folders(dir)
+	require.NoError(t, err)
+	content, err := bundle.Read(found[0])
+	require.NoError(t, err)
+	g := gate(t)
+	g.Library, g.Untested = library, true
+	loaded, _, err := g.Load(t.Context(), content)
+	for _, p := range bundle.ProblemsOf(err) {
+		refused = append(refused, p.String())
+	}
+	if err != nil {
+		return refused, nil
+	}
+	for _, w := range loaded.Bundle.Warnings {
+		warned = append(warned, w.String())
+	}
+	return nil, warned
+}
+
+// checked is a bundle with the usual rules, some thresholds of its own, and these lines from line 8 on.
+func checked(lines ...string) bundletest.Files {
+	usual := "package apps.redis\n\nimport data.acm\n\ndeny contains r if some r in acm.deny\ndefer contains r if some r in acm.defer\napprove if acm.clear\n"
+	return bundletest.Files{
+		".manifest":   strings.Replace(bundletest.Manifest("redis"), `"kubernetes"`, `"redis"`, 1),
+		"data.json":   `{"apps": {"redis": {"limits": {"most": 1}, "config": {"checks": {"operations": {"types": ["deployment"]}}}}}}`,
+		"policy.rego": usual + strings.Join(lines, "\n") + "\n",
+	}
+}
+
+type lintCase struct {
+	files   bundletest.Files
+	refused string
+	warned  string
+}
+
+// lintCases wants one message of each, or none.
+func lintCases(t *testing.T, cases map[string]lintCase) {
+	t.Helper()
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			refused, warned := linted(t, c.files)
+			for _, one := range []struct {
+				want string
+				have []string
+			}{{c.refused, refused}, {c.warned, warned}} {
+				if one.want == "" {
+					require.Empty(t, one.have)
+					continue
+				}
+				require.Len(t, one.have, 1)
+				require.Contains(t, one.have[0], one.want)
+			}
+		})
+	}
+}
+
+const ownReason = ` contains {"code": "own.x", "message": "x"} if input.target.down == true`
+
+func TestOutputsThatNothingReads(t *testing.T) {
+	extra := func(lines ...string) bundletest.Files {
+		return checked(lines[0]).With(bundletest.Files{"extra.rego": "package apps.redis.extra\n\n" + strings.Join(lines[1:], "\n") + "\n"})
+	}
+	lintCases(t, map[string]lintCase{
+		"one letter more":      {files: checked("denny" + ownReason), refused: "redis/policy.rego:8: nothing reads denny; did you mean deny?"},
+		"two letters swapped":  {files: checked("defre contains r if some r in acm.defer"), refused: "redis/policy.rego:8: nothing reads defre; did you mean defer?"},
+		"one letter less":      {files: checked(`parameter["first"] := "yes"`), refused: "redis/policy.rego:8: nothing reads parameter; did you mean parameters?"},
+		"a name of one's own":  {files: checked("refuse" + ownReason), warned: "redis/policy.rego:8: nothing reads the reasons that refuse gives; the ACM reads deny, defer and warn of package apps.redis"},
+		"of a package below":   {files: extra("", "defer"+ownReason), warned: "redis/extra.rego:3: nothing reads data.apps.redis.extra.defer: the ACM asks package apps.redis only; write there: defer contains r if some r in data.apps.redis.extra.defer"},
+		"passed on":            {files: extra("defer contains r if some r in data.apps.redis.extra.defer", "defer"+ownReason)},
+		"passed on with all":   {files: extra("defer contains r if some r in data.apps.redis.extra[_]", "defers"+ownReason)},
+		"a helper by the name": {files: checked("deny contains r if some r in denys", "denys"+ownReason)},
+		"helpers that collect no reasons": {files: checked("denied contains 1 if input.target.down == true", "defers if input.target.down == true",
+			"deferred(x) if x == 1")},
+		"in a file for tests": {files: checked().With(bundletest.Files{"help.rego": "package apps.redis_test\n\ndenys" + ownReason + "\n"})},
+	})
+}
+
+func TestPathsThatCannotBeThere(t *testing.T) {
+	lintCases(t, map[string]lintCase{
+		"a document that is none":    {files: checked(`x if data.fact.pods[input.operation.pod].ready`), refused: `redis/policy.rego:8: data has no "fact"; did you mean "facts"?`},
+		"facts without their name":   {files: checked(`x if data.pods[input.operation.pod].ready`), refused: `redis/policy.rego:8: data has no "pods"; known: acm, apps, facts`},
+		"what no collector says":     {files: checked(`x if data.facts.raw.htp.health`), refused: `redis/policy.rego:8: no such collector: data.facts.raw has no "htp"; did you mean "http"?`},
+		"a check that is none":       {files: checked(`x if input.options.quroum.spare > 1`), refused: `redis/policy.rego:8: no such check or option: input.options has no "quroum"; did you mean "quorum"?`},
+		"by way of a variable":       {files: checked("x if {", "\toptions := input.options", "\toptions.quroum.spare > 1", "}"), refused: `redis/policy.rego:10: no such check or option: input.options has no "quroum"`},
+		"an option that is none":     {files: checked(`x if input.options.quorum.spar > 1`), refused: `redis/policy.rego:8: no such check or option: input.options.quorum has no "spar"; did you mean "spare"?`},
+		"replaced where it is asked": {files: checked(`x if acm.clear with input.options.quorum.spar as 1`), refused: `redis/policy.rego:8: no such check or option: input.options.quorum has no "spar"`},
+		"another bundle's data":      {files: checked(`x if data.apps.kafka.config.y`), refused: `redis/policy.rego:8: a policy sees only its own bundle: data.apps has no "kafka"; known: redis`},
+		"a source that is not asked": {files: checked("x if data.facts.raw.http.ok"), warned: `redis/policy.rego:8: add the collector to metadata.assent.collectors: data.facts.raw has no "http"; known: kubernetes`},
+		"own data, nearly there":     {files: checked("x if data.apps.redis.limits.mst > 1"), warned: `redis/policy.rego:8: data.apps.redis.limits has no "mst"; did you mean "most"?`},
+		"a rule, nearly there":       {files: checked("x if data.apps.redis.helpr", "helper if input.target.down"), warned: `redis/policy.rego:8: data.apps.redis has no "helpr"; did you mean "helper"?`},
+		"own data given when wanted": {files: checked("x if data.apps.redis.hands_off")},
+		"own data, rules, packages": {files: checked("x if data.apps.redis.limits.most > 1", "y if data.apps.redis.x", "z if data.apps.redis.extra.w", "v if data.apps.redis.extra").
+			With(bundletest.Files{"extra.rego": "package apps.redis.extra\n\nw.a.b := 1\n"})},
+		"computed names":              {files: checked("x if data.facts.raw[input.application.name].ok", "y if input.options[input.operation.pod]", "z if data.apps[input.application.policy].config")},
+		"options with any name":       {files: checked("x if input.options.budget.tier.max_unavailable > 1", "y if input.options.window.allow")},
+		"recordings in a test's file": {files: checked().With(bundletest.Files{"help.rego": "package apps.redis_test\n\nx := data.apps.redis_test.recorded\n"})},
+	})
+}
+
+func TestSecondsWhereNanosecondsAreWanted(t *testing.T) {
+	rule := func(lines ...string) bundletest.Files {
+		return checked("x if {\n\t" + strings.Join(lines, "\n\t") + "\n}")
+	}
+	clock := "time.clock wants nanoseconds, and input.now is in seconds; write: input.now * 1000000000"
+	lintCases(t, map[string]lintCase{
+		"now":                {files: rule("[hour, _, _] := time.clock(input.now)", "hour < 3"), refused: "redis/policy.rego:9: " + clock},
+		"with a timezone":    {files: rule(`[hour, _, _] := time.clock([input.now, "Europe/Berlin"])`, "hour < 3"), refused: clock},
+		"by a variable":      {files: rule("now := input.now", "[hour, _, _] := time.clock(now)", "hour < 3"), refused: clock},
+		"a sum":              {files: rule(`time.weekday(input.now + 3600) == "Sunday"`), refused: "time.weekday wants nanoseconds, and this time is in seconds"},
+		"a fact":             {files: rule(`time.weekday(data.facts.pods[input.operation.pod].since) == "Sunday"`), refused: "time.weekday wants nanoseconds"},
+		"a date":             {files: rule(`input.now > time.parse_rfc3339_ns("2026-12-24T00:00:00Z")`), refused: "input.now is in seconds, and what it meets here in nanoseconds"},
+		"a duration":         {files: rule(`until := input.target.since + time.parse_duration_ns("1h")`, "until > 1"), refused: "input.target.since is in seconds"},
+		"nanoseconds":        {files: rule("[hour, _, _] := time.clock(input.now * 1000000000)", "hour < 3", `time.weekday([input.now * 1000000000, "UTC"]) == "Sunday"`)},
+		"a date in seconds":  {files: rule(`input.now > time.parse_rfc3339_ns("2026-12-24T00:00:00Z") / 1000000000`)},
+		"nanoseconds of one": {files: rule(`input.now * 1000000000 > time.parse_rfc3339_ns("2026-12-24T00:00:00Z") - time.parse_duration_ns("1h")`)},
+		"own units":          {files: rule(`time.weekday(data.facts.raw.kubernetes.at_ns) == "Sunday"`, `time.parse_rfc3339_ns("2026-12-24T00:00:00Z") > data.apps.redis.limits.most`)},
+	})
+}
+
+func TestReasonsThatQuoteWhatIsMissing(t *testing.T) {
+	// Line 8 is the helper, and the reason is made from line 11 on.
+	rule := func(lines ...string) bundletest.Files {
+		return checked("fast if input.target.member.lag < 5\n\ndefer contains r if {\n\tinput.target.goes_down == true\n\t" + strings.Join(lines, "\n\t") + "\n}")
+	}
+	reason := func(quoted string) string {
+		return `r := {"code": "own.x", "message": sprintf("%s is %v behind", [input.operation.pod, ` + quoted + `])}`
+	}
+	warned := "`not fast` holds when input.target.member.lag is unknown, and the rule is silent all the same: its reason quotes it; " +
+		`write there: object.get(input.target, ["member", "lag"], "unknown")`
+	lintCases(t, map[string]lintCase{
+		"the fact itself":         {files: rule("not fast", reason("input.target.member.lag")), warned: "redis/policy.rego:13: " + warned},
+		"by a variable":           {files: rule("not fast", "lag := input.target.member.lag", reason("lag")), warned: "redis/policy.rego:13: " + warned},
+		"computed":                {files: rule("not fast", reason("round(input.target.member.lag)")), warned: warned},
+		"its neighbor":            {files: rule("not fast", reason("input.target.member.role")), warned: "`not fast` holds when input.target.member.role is unknown"},
+		"in the head":             {files: checked("fast if input.target.member.lag < 5", `defer contains {"code": "a.b", "message": sprintf("%v", [input.target.member.lag])} if not fast`), warned: "redis/policy.rego:9: " + warned},
+		"the plain fact":          {files: rule("not input.target.member.caught_up", reason("input.target.member.lag")), warned: "`not input.target.member.caught_up` holds when"},
+		"half a way out":          {files: rule("not fast", reason(`object.get(input.target.member, "lag", "?")`)), warned: "`not fast` holds when input.target.member is unknown"},
+		"the way out":             {files: rule("not fast", reason(`object.get(input.target, ["member", "lag"], "?")`))},
+		"another rule for that":   {files: rule("not fast", "input.target.member.lag", reason("input.target.member.lag"))},
+		"a condition besides":     {files: rule("not fast", "lag := input.target.member.lag", "lag > 1", reason("lag"))},
+		"a fact always there":     {files: rule("not fast", reason("input.totals.pods"))},
+		"a fact of another kind":  {files: rule("not fast", reason("input.election.leader"))},
+		"a list of what there is": {files: rule("not fast", reason("[l | l := input.target.member.lag]"))},
+		"a positive condition":    {files: rule("input.target.member.lag > 5", reason("input.target.member.lag"))},
+	})
+}
+
+func TestComparisonsThatNeverHold(t *testing.T) {
+	lintCases(t, map[string]lintCase{
+		"a type":            {files: checked(`x if input.operation.type == "deploy"`), refused: `redis/policy.rego:8: input.operation.type is never "deploy"; known: scale-out`},
+		"a type in a set":   {files: checked(`x if input.operation.type in {"deployment", "drain"}`), refused: `is never "drain"`},
+		"a stage":           {files: checked(`x if input.operation.stage != "Remove"`), refused: `input.operation.stage is never "Remove"`},
+		"a role":            {files: checked(`x if input.target.member.role == "Leader"`), refused: `redis/policy.rego:8: input.target.member.role is never "Leader"; known: leader, `},
+		"a role in a table": {files: checked("x if {", "\tmember := data.facts.members[input.operation.pod]", `	member.role in {"leader", "primary"}`, "}"), refused: `redis/policy.rego:10: data.facts.members.*.role is never "primary"`},
+		"a phase":           {files: checked(`x if data.facts.pods[input.operation.pod].phase == "running"`), refused: `is never "running"; known: Pending, `},
+		"text for a number": {files: checked(`x if input.target.member.lag > "5"`), refused: `redis/policy.rego:8: input.target.member.lag is a number, and never "5"`},
+		"text for a fact":   {files: checked(`x if data.facts.pods[input.operation.pod].ready == "true"`), refused: `is true or false, and never "true"`},
+		"the other way":     {files: checked(`x if 5 < input.operation.pod`), refused: "input.operation.pod is text, and never 5"},
+		"what may be":       {files: checked(`x if input.target.member.role in {"leader", "learner"}`, `y if input.target.member.lag > 5`, `z if data.facts.raw.kubernetes.x == "5"`, `w if input.options.quorum.spare == 1`)},
+	})
+}
+
+func TestARuleMayReadAllPods(t *testing.T) {
+	lintCases(t, map[string]lintCase{
+		"all":         {files: checked("x if data.facts.pods[_].ready")},
+		"all by name": {files: checked(`x if some pod, _ in data.facts.pods`)},
+	})
+}
+
+func TestWhatNeverExists(t *testing.T) {
+	with := func(assent, checks string, lines ...string) bundletest.Files {
+		return checked(lines...).With(bundletest.Files{
+			".manifest": `{"roots": ["apps/redis"], "metadata": {"assent": {"contract": "v1", ` + assent + `}}}`,
+			"data.json": `{"apps": {"redis": {"config": {"checks": {"operations": {"types": ["deployment"]}` + strings.TrimSuffix(", "+checks, ", ") + `}}}}}`,
+		})
+	}
+	http := func(pod string) string {
+		return `"collectors": {"http": {"max_age_seconds": 1, "settings": {"pod": {"path": "/", ` + pod + `}}}}`
+	}
+	const none, rack = `"collectors": {}`, `"groups": {"rack": {"labels": ["rack"]}}`
+	lintCases(t, map[string]lintCase{
+		"a member without a collector": {files: with(none, "", "x if input.target.member.lag < 1"), warned: `input.target.member has no "lag"`},
+		"shards without a mapping":     {files: with(http(`"member": "{lag}"`), "", "x if data.facts.shards.a.leader"), warned: "no collector gives the fact shards"},
+		"merged shards":                {files: with(http(`"member": "{lag}", "shards": "."`), `"shards": true`, "x if data.facts.shards.a.leader")},
+		"a leader without roles":       {files: with(http(`"member": "{lag}"`), `"leader": true`), warned: "checks.leader: it needs the fact election"},
+		"a leader by roles":            {files: with(http(`"member": "{role}"`), `"leader": true, "quorum": false`)},
+		"caught up of stopped pods":    {files: with(http(`"member": "{lag}"`), `"caught_up": true`), warned: "it needs the fact caught_up"},
+		"a limit for no group":         {files: with(rack, `"budget": {"rak": {"max_groups": 1}}`), warned: `checks.budget.rak: no group is called "rak"`},
+		"a limit for a group":          {files: with(rack, `"budget": {"rack": {"max_groups": 1}, "zone": {"max_groups": 1}}`)},
+		"a pod's group":                {files: with(rack, "", `x if data.facts.pods.a.groups.row == "1"`), warned: "no such group"},
+		"the target's group":           {files: with(rack, "", `x if input.target.custom.row[0].size == 1`), warned: "no such group"},
+	})
+}
+
+func TestThresholdsThatNoRuleReads(t *testing.T) {
+	given := func(lines ...string) bundletest.Files {
+		return checked(lines...).With(bundletest.Files{"data.json": `{"apps": {"redis": {"config": {"checks": {
+	"operations": {"types": ["deployment"]},
+	"own": {"most": 1}
+}}}}}`})
+	}
+	lintCases(t, map[string]lintCase{
+		"unread":              {files: given(), warned: "redis/data.json:3: checks.own.most: no rule reads it as input.options.own.most"},
+		"read":                {files: given("x if input.options.own.most > 1")},
+		"read by a variable":  {files: given("x if {", "\town := input.options.own", "\town.most > 1", "}")},
+		"read by its path":    {files: given(`x if object.get(input.options, ["own", "most"], 5) > 1`)},
+		"read by a test only": {files: given().With(bundletest.Files{"help.rego": "package apps.redis_test\n\nx if input.options.own.most > 1\n"}), warned: "no rule reads it"},
+	})
+}

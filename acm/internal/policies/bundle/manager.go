@@ -1,0 +1,348 @@
+package bundle
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+)
+
+// Linger is the Options.Linger of the bundles that decide. A copy that first empties the folder takes far less.
+const Linger = 30 * time.Second
+
+// Status is the current state of one bundle.
+type Status struct {
+	// Policy is the bundle's name. While its manifest has never been readable it is the folder's or tarball's name.
+	Policy string
+	// Folder is the name of the folder or tarball that gives it.
+	Folder string
+	// Revision is in force; empty when none is.
+	Revision string
+	// Since is when Revision came into force.
+	Since time.Time
+	// Good is when the folder last held the content that is in force.
+	Good time.Time
+	// Problems of the folder's newest content; nil when that is in force.
+	Problems Problems
+	// FailingSince is when the newest content was first found bad; zero when all is well.
+	FailingSince time.Time
+	Warnings     []Problem
+	Tests        Report
+}
+
+// Manager keeps the bundles of a directory active. Each bundle loads by itself. While a newer version is
+// bad, the last good version stays. Safe for concurrent use; lookups never wait for a load.
+type Manager struct {
+	dir     string
+	key     KeyFile
+	gate    Gate
+	clock   clock.WithTicker
+	log     logr.Logger
+	changed func(policy string)
+	maxAge  time.Duration
+	linger  time.Duration
+	watch   func() (*watcher, error)
+
+	// lastError is the error of the last scan, or nil.
+	lastError atomic.Pointer[scanError]
+
+	// polled is why the directory is polled; nil before the first scan.
+	polled atomic.Pointer[string]
+
+	turns turns
+	// again holds a token while a bundle is loaded that was refused before.
+	again chan struct{}
+	loads sync.WaitGroup
+
+	mu      sync.Mutex
+	folders map[string]*folder
+	active  atomic.Pointer[map[string]entry]
+	loaded  chan struct{}
+	once    sync.Once
+}
+
+// attempt is the result of loading one folder or tarball. While a load runs it has neither loaded nor problems.
+type attempt struct {
+	digest   string
+	folder   string
+	policy   string
+	loaded   *Loaded
+	tests    Report
+	problems Problems
+	// notBefore is when refused content may be tried again.
+	notBefore time.Time
+}
+
+type entry struct {
+	status Status
+	// loaded is in force; nil when nothing is.
+	loaded *Loaded
+	// gone is since when no folder gives the policy; zero while one does.
+	gone time.Time
+}
+
+// scanError says that the directory or the key cannot be read.
+type scanError struct {
+	text  string
+	since time.Time
+}
+
+// Options of a Manager. Changed, if set, is called after a bundle's revision or status changed. Key is read at every
+// scan and replaces the gate's key. MaxAge is how long the last good bundle may decide while the newest content is
+// bad; 0 means for ever. A bundle whose folder is gone stays until the first scan after Linger.
+type Options struct {
+	Dir     string
+	Key     KeyFile
+	Gate    Gate
+	Clock   clock.WithTicker
+	Log     logr.Logger
+	Changed func(policy string)
+	MaxAge  time.Duration
+	Linger  time.Duration
+}
+
+// NewManager makes a manager that knows no bundle until it scans.
+func NewManager(o Options) *Manager {
+	if o.Changed == nil {
+		o.Changed = func(string) {}
+	}
+	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, linger: o.Linger, watch: newWatcher,
+		folders: map[string]*folder{}, turns: turns{longest: longestTurn, patience: patience, sleep: system.Sleep}, again: make(chan struct{}, 1), loaded: make(chan struct{})}
+	m.active.Store(&map[string]entry{})
+	return m
+}
+
+// Loaded is closed once every bundle of the directory has been tried, good or bad, or has proved slow to load.
+func (m *Manager) Loaded() <-chan struct{} { return m.loaded }
+
+// Loading names the folders and tarballs that are being loaded at this moment; empty when none is.
+func (m *Manager) Loading() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return strings.Join(slices.DeleteFunc(sortedKeys(m.folders), func(name string) bool { return m.folders[name].load == nil }), ", ")
+}
+
+// Policy gives the bundle in force. Without one the error says why: bundle.invalid with the problems of the
+// newest content, or bundle.missing.
+func (m *Manager) Policy(name string) (contract.Policy, *decision.SystemError) {
+	all := *m.active.Load()
+	e, known := all[name]
+	switch {
+	case known && e.loaded != nil:
+		if old := m.tooOld(e.status); old != "" {
+			return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: old}
+		}
+		return e.loaded.Policy, nil
+	case known && len(e.status.Problems) == 0:
+		return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: fmt.Sprintf(
+			"bundle %s is still being loaded, and decides once its tests have passed; other bundles do not wait for it", name)}
+	case known:
+		return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: e.status.Problems.Error()}
+	}
+	have := "none"
+	if len(all) > 0 {
+		have = strings.Join(sortedKeys(all), ", ")
+	}
+	return nil, &decision.SystemError{Code: decision.CodeBundleMissing, Message: fmt.Sprintf("no bundle is called %q; known: %s", name, have)}
+}
+
+// LastGood gives the last good content of a bundle, and the bundle's status. The content is nil when none was good.
+func (m *Manager) LastGood(name string) (*Loaded, Status) {
+	e := (*m.active.Load())[name]
+	return e.loaded, e.status
+}
+
+// tooOld says why a bundle that once was good may not decide any more; empty when it may.
+func (m *Manager) tooOld(s Status) string {
+	age, why := m.clock.Since(s.Good), m.LastError()
+	if len(s.Problems) > 0 {
+		why = s.Problems.Error()
+	}
+	if m.maxAge == 0 || age <= m.maxAge || why == "" {
+		return ""
+	}
+	return fmt.Sprintf("the last good bundle is %s old, %s allowed; the newest cannot be taken: %s", age.Round(time.Second), m.maxAge, why)
+}
+
+// LastError tells why the bundle directory or the key cannot be read at present; empty when they can.
+func (m *Manager) LastError() string {
+	if t := m.lastError.Load(); t != nil {
+		return t.text
+	}
+	return ""
+}
+
+// note records the outcome of a scan. A repeated error is logged once. The first successful scan clears the error.
+func (m *Manager) note(err error) {
+	was := m.lastError.Load()
+	switch {
+	case err == nil && was != nil:
+		m.lastError.Store(nil)
+		m.log.Info("bundle directory read again", "dir", m.dir, "after", m.clock.Since(was.since).String())
+	case err == nil:
+	case was == nil:
+		m.lastError.Store(&scanError{text: err.Error(), since: m.clock.Now()})
+		m.log.Error(err, "bundle directory not read", "dir", m.dir)
+	case was.text != err.Error():
+		m.lastError.Store(&scanError{text: err.Error(), since: was.since})
+		m.log.Error(err, "bundle directory not read", "dir", m.dir)
+	}
+}
+
+// Statuses lists the bundles by name.
+func (m *Manager) Statuses() []Status {
+	all := *m.active.Load()
+	list := make([]Status, 0, len(all))
+	for _, name := range sortedKeys(all) {
+		list = append(list, all[name].status)
+	}
+	return list
+}
+
+// StatusOf gives a bundle's revision in force, and the problems of its newest content. Both may be empty.
+func (m *Manager) StatusOf(policy string) (revision, problem string) {
+	e := (*m.active.Load())[policy]
+	return e.status.Revision, e.status.Problems.Error()
+}
+
+// Duplicates names the policies that several bundles of one directory give. A Manager refuses all these bundles.
+func Duplicates(folders []Folder) (messages []string) {
+	tried := map[string]attempt{}
+	for _, f := range folders {
+		tried[f.Name] = identify(f)
+	}
+	byPolicy := overlaps(tried)
+	for _, policy := range sortedKeys(byPolicy) {
+		for _, p := range byPolicy[policy].problems {
+			messages = append(messages, p.Message)
+		}
+	}
+	return messages
+}
+
+// identify finds a folder's policy name without loading the bundle.
+func identify(f Folder) attempt {
+	a := attempt{folder: f.Name, policy: f.likelyPolicy()}
+	if content, err := Read(f); err == nil {
+		a.policy = cmp.Or(content.policy(), a.policy)
+	}
+	return a
+}
+
+// yieldingPrefix begins the folder of a bundle that was shipped later than a platform may have mounted its own of that name.
+const yieldingPrefix = "shipped-"
+
+// overlaps gives the attempts by policy. If several folders give one policy, all are refused, unless one of two yields.
+func overlaps(tried map[string]attempt) map[string]attempt {
+	byName := map[string][]string{}
+	for _, folder := range sortedKeys(tried) {
+		byName[tried[folder].policy] = append(byName[tried[folder].policy], folder)
+	}
+	byPolicy := map[string]attempt{}
+	for policy, folders := range byName {
+		if own := slices.DeleteFunc(slices.Clone(folders), func(name string) bool { return name == yieldingPrefix+policy }); len(own) > 0 {
+			folders = own
+		}
+		a := tried[folders[0]]
+		if len(folders) > 1 {
+			a.loaded = nil
+			a.problems = problemsIn("", "policy %s is given by %s; keep one", policy, strings.Join(folders, " and "))
+		}
+		byPolicy[policy] = a
+	}
+	return byPolicy
+}
+
+// activate puts the good attempts in force, and removes the policies that no folder gives. The caller holds m.mu.
+func (m *Manager) activate() {
+	attempts := map[string]attempt{}
+	for name, f := range m.folders {
+		a := f.attempt
+		if f.load != nil {
+			a.loaded, a.problems = nil, nil // the status stays as it is
+		}
+		attempts[name] = a
+	}
+	tried, now, before := overlaps(attempts), m.clock.Now(), *m.active.Load()
+	after, gone := make(map[string]entry, len(tried)), m.lingering(before, tried, now)
+	var changed []string
+	for _, policy := range sortedKeys(tried) {
+		was := before[policy]
+		is := was.after(tried[policy], now)
+		is.gone = gone[policy]
+		after[policy] = is
+		if was.status.Revision != is.status.Revision || was.status.Problems.Error() != is.status.Problems.Error() {
+			changed = append(changed, policy)
+			m.logStatus(is.status)
+		}
+	}
+	for _, policy := range sortedKeys(before) {
+		if _, still := after[policy]; !still {
+			changed = append(changed, policy)
+			m.log.Info("bundle removed", "policy", policy)
+		}
+	}
+	m.active.Store(&after)
+	for _, policy := range changed {
+		m.changed(policy)
+	}
+	for _, f := range m.folders {
+		if f.load != nil && !f.load.slow {
+			return
+		}
+	}
+	m.once.Do(func() { close(m.loaded) })
+}
+
+// lingering adds a failed attempt for each policy that has just lost its folder, so that its last good bundle stays. It returns since when.
+func (m *Manager) lingering(before map[string]entry, tried map[string]attempt, now time.Time) map[string]time.Time {
+	gone := map[string]time.Time{}
+	for policy, e := range before {
+		since := cmp.Or(e.gone, now)
+		if _, given := tried[policy]; !given && e.loaded != nil && now.Sub(since) < m.linger {
+			gone[policy] = since
+			tried[policy] = attempt{folder: e.status.Folder, policy: policy, tests: e.status.Tests, problems: problemsIn(e.status.Folder,
+				"policy %s is no longer there; its last good bundle decides for about %s more, in case it is being copied", policy, m.linger)}
+		}
+	}
+	return gone
+}
+
+// after gives the entry after an attempt. A good bundle comes into force. A bad bundle only changes the status.
+func (e entry) after(a attempt, now time.Time) entry {
+	e.status.Policy, e.status.Folder, e.status.Tests = a.policy, a.folder, a.tests
+	if a.loaded == nil && a.problems == nil {
+		return e
+	}
+	if a.loaded == nil {
+		if e.status.FailingSince.IsZero() {
+			e.status.FailingSince = now
+		}
+		e.status.Problems = a.problems
+		return e
+	}
+	e.status.Problems, e.status.FailingSince, e.status.Good = nil, time.Time{}, now
+	e.status.Warnings = a.loaded.Bundle.Warnings
+	if revision := a.loaded.Policy.Revision(); revision != e.status.Revision {
+		e.status.Revision, e.status.Since = revision, now
+	}
+	e.loaded = a.loaded
+	return e
+}
+
+func (m *Manager) logStatus(s Status) {
+	if len(s.Problems) > 0 {
+		m.log.Error(s.Problems, "bundle refused", "policy", s.Policy, "folder", s.Folder, "revisionInForce", s.Revision)
+		return
+	}
+	m.log.Info("bundle in force", "policy", s.Policy, "folder", s.Folder, "revision", s.Revision, "tests", s.Tests.Passed, "warnings", texts(s.Warnings))
+}

@@ -1,0 +1,103 @@
+package bundle
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"path"
+	"reflect"
+
+	"github.com/open-policy-agent/opa/v1/util"
+
+	"assent.dev/assent/acm/internal/facts/recording"
+	"assent.dev/assent/acm/internal/model/contract"
+)
+
+// Below data.apps.<policy>_test, recordings are the HTTP answers by name, and collected is what the collectors make of each. The gate
+// computes that for every run of the tests. A file has it only for opa test, which cannot run a collector.
+const recordingsKey, collectedKey = "recordings", "collected"
+
+// testData is the file for a key below the root of the tests.
+func (m Manifest) testData(key string) string {
+	return path.Join(m.Root+testFolderSuffix, key, dataName)
+}
+
+// recordings is nil for a bundle without any. One from before recordings may have other data under that key.
+func (b *Bundle) recordings() map[string]any {
+	all := objectIn(b.allData, rootParent, b.Manifest.Policy+testFolderSuffix, recordingsKey)
+	for name := range all {
+		if objectIn(all, name)["answers"] != nil {
+			return all
+		}
+	}
+	return nil
+}
+
+func checkRecordings(raw []byte) error {
+	var all map[string]any
+	if len(raw) > 0 && util.UnmarshalJSON(raw, &all) != nil {
+		return problemsIn("spec.recordings", "want an object")
+	}
+	for _, name := range sortedKeys(all) {
+		if _, err := recording.Parse(all[name]); err != nil {
+			return problemsIn("spec.recordings."+name, "%v", err)
+		}
+	}
+	return nil
+}
+
+// collected gives a spec for testing.world for each recording; nil without any.
+func (b *Bundle) collected(ctx context.Context) (all map[string]any, _ error) {
+	recordings := b.recordings()
+	if recordings == nil {
+		return nil, nil
+	}
+	m := contract.Manifest{Collectors: map[string]contract.CollectorSpec{}}
+	for name, c := range b.Manifest.Collectors {
+		m.Collectors[name] = contract.CollectorSpec{MaxAge: c.MaxAge, Settings: c.Given()}
+	}
+	specs := map[string]map[string]any{}
+	for _, name := range sortedKeys(recordings) {
+		r, err := recording.Parse(recordings[name])
+		if err == nil {
+			specs[name], err = r.Collected(ctx, m)
+		}
+		if err != nil {
+			return nil, problemsIn(path.Join(b.Folder, b.Manifest.testData(recordingsKey)), "%s: %v", name, err)
+		}
+		specs[name]["policy"] = b.Manifest.Policy
+	}
+	text, err := json.Marshal(specs)
+	if err == nil {
+		err = util.UnmarshalJSON(text, &all)
+	}
+	return all, err
+}
+
+// dataOfTests is all data of the bundle, with what is collected of its recordings.
+func (b *Bundle) dataOfTests(ctx context.Context) (map[string]any, error) {
+	collected, err := b.collected(ctx)
+	if collected == nil {
+		return b.allData, err
+	}
+	tests := maps.Clone(objectIn(b.allData, rootParent, b.Manifest.Policy+testFolderSuffix))
+	tests[collectedKey] = collected
+	apps := maps.Clone(objectIn(b.allData, rootParent))
+	apps[b.Manifest.Policy+testFolderSuffix] = tests
+	return map[string]any{rootParent: apps}, nil
+}
+
+// CollectedFile is the file that opa test needs for the content's recordings. The path is empty if there are none, or if the content has
+// that file as it should be.
+func (c *Content) CollectedFile(ctx context.Context) (rel string, text []byte, _ error) {
+	b, err := c.Uncompiled()
+	if err != nil {
+		return "", nil, err
+	}
+	collected, err := b.collected(ctx)
+	if collected == nil || reflect.DeepEqual(collected, objectIn(b.allData, rootParent, b.Manifest.Policy+testFolderSuffix, collectedKey)) {
+		return "", nil, err
+	}
+	text, err = indented(collected)
+	return b.Manifest.testData(collectedKey), text, err
+}

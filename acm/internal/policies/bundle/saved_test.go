@@ -1,0 +1,62 @@
+package bundle_test
+
+import (
+	"encoding/json"
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
+
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
+)
+
+func TestFilesAsPeopleSaveThem(t *testing.T) {
+	good := bundletest.Bundle("redis")
+	wide := func(order unicode.Endianness, text string) string {
+		text, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(text)
+		require.NoError(t, err)
+		return text
+	}
+	for _, c := range []struct{ file, text, refused string }{
+		{".manifest", "\ufeff" + good[".manifest"], ""},
+		{"policy.rego", "\ufeff" + good["policy.rego"], ""},
+		{"data.yaml", wide(unicode.LittleEndian, "apps: {redis: {a: 1}}"), ""},
+		{".manifest", wide(unicode.LittleEndian, good[".manifest"]), "redis/.manifest: saved as UTF-16; save it as UTF-8"},
+		{"policy.rego", wide(unicode.BigEndian, good["policy.rego"]), "redis/policy.rego: saved as UTF-16"},
+		{"data.json", wide(unicode.LittleEndian, "{}"), "redis/data.json: saved as UTF-16"},
+		{"Data.json", "{}", "redis/Data.json: would not be read; name it data.json"},
+		{"more.REGO", "package apps.redis", "name it more.rego"},
+		{"apps/default_test/worlds/data.json", "{}", "the folder apps/default_test is not under the manifest's roots; name it apps/redis_test"},
+		{"other/deep/data.json", "{}", "the folder other is not under the manifest's roots"},
+	} {
+		content, err := readOne(t, bundletest.Write(t, t.TempDir(), "redis", good.With(bundletest.Files{c.file: c.text})))
+		if err == nil {
+			_, _, err = gate(t).Load(t.Context(), content)
+		}
+		if c.refused == "" {
+			require.NoError(t, err, c.file)
+		} else {
+			require.ErrorContains(t, err, c.refused)
+		}
+	}
+	marked := bundletest.Write(t, t.TempDir(), "redis", good.With(bundletest.Files{".manifest": "\ufeff" + good[".manifest"]}))
+	require.ErrorContains(t, bundle.Build(io.Discard, marked, bundle.SigningKey{}), "byte order mark")
+}
+
+func TestAWholeThresholdIsAnInteger(t *testing.T) {
+	const written = `{"checks":{"budget":{"application":{"max_unavailable":1.0}},"guard":{"fraction":0.5,"min_pods":2e0},"own":{"load":2.0}}}`
+	content, err := readOne(t, bundletest.Write(t, t.TempDir(), "redis", checked().With(configured(written))))
+	require.NoError(t, err)
+	g := gate(t)
+	g.Library, err = shippedLibrary()
+	require.NoError(t, err)
+	loaded, _, err := g.Load(t.Context(), content)
+	require.NoError(t, err)
+	text, err := json.Marshal(loaded.Bundle.Config())
+	require.NoError(t, err)
+	for _, want := range []string{`"max_unavailable":1}`, `"fraction":0.5,"min_pods":2}`, `"load":2.0`} {
+		require.Contains(t, string(text), want)
+	}
+}

@@ -1,0 +1,217 @@
+package bundle_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/go-logr/logr/testr"
+	"github.com/stretchr/testify/require"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
+	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/test/wait"
+)
+
+// looping has five tests that never end.
+func looping(policy, code string) bundletest.Files {
+	tests := fmt.Sprintf("package apps.%s_test\n", policy)
+	for i := range 5 {
+		tests += fmt.Sprintf("\ntest_loop_%d if {\n\tr := numbers.range(1, 1000)\n\tsome i in r\n\tsome j in r\n\tsome k in r\n\t(i * j) * k < 0\n}\n", i)
+	}
+	return answering(policy, code).With(bundletest.Files{"loop_test.rego": tests})
+}
+
+// unlimited runs a manager that would let tests and turns go on for ever.
+func unlimited(t *testing.T, dir string) *bundle.Manager {
+	g := gate(t)
+	g.TestSteps = math.MaxInt / 2
+	m := bundle.NewManager(bundle.Options{Dir: dir, Gate: g, Clock: unscanned{}, Log: testr.New(t)})
+	m.Wait(time.Hour, 0)
+	run(t, m)
+	return m
+}
+
+func TestTestsThatNeverEnd(t *testing.T) {
+	t.Run("delay neither the start nor an edit", func(t *testing.T) {
+		dir := t.TempDir()
+		bundletest.Write(t, dir, "a", looping("a", "v0"))
+		bundletest.Write(t, dir, "b", looping("b", "v0"))
+		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
+		m := unlimited(t, dir)
+		wait.Receive(t, "readiness", m.Loaded())
+		require.Equal(t, "own.v0", answer(m, "redis"))
+		_, fault := m.Policy("a")
+		require.Equal(t, decision.CodeBundleInvalid, fault.Code)
+		require.Contains(t, fault.Message, "bundle a is still being loaded")
+		bundletest.Write(t, dir, "redis", answering("redis", "v1"))
+		comesToAnswer(t, m, "redis", "own.v1")
+	})
+	t.Run("leave the last good version, and end with the next edit", func(t *testing.T) {
+		dir := t.TempDir()
+		bundletest.Write(t, dir, "a", answering("a", "v0"))
+		m := unlimited(t, dir)
+		comesToAnswer(t, m, "a", "own.v0")
+		at := bundletest.Write(t, dir, "a", bundletest.Files{"loop_test.rego": looping("a", "v0")["loop_test.rego"]})
+		wait.For(t, "the load", func() bool { return m.Loading() == "a" })
+		require.Equal(t, "own.v0", answer(m, "a"))
+		require.NoError(t, os.Remove(filepath.Join(at, "loop_test.rego")))
+		bundletest.Write(t, dir, "a", answering("a", "v1"))
+		comesToAnswer(t, m, "a", "own.v1")
+	})
+	t.Run("are cut off together", func(t *testing.T) {
+		content, err := readOne(t, bundletest.Write(t, t.TempDir(), "redis", looping("redis", "v0")))
+		require.NoError(t, err)
+		g := gate(t)
+		g.TestSteps = 10_000
+		_, _, err = g.Load(t.Context(), content)
+		require.ErrorContains(t, err, "redis: running the tests: test_loop_")
+		require.ErrorContains(t, err, "all together more than 10000 steps")
+	})
+}
+
+func TestTestSteps(t *testing.T) {
+	content, err := readOne(t, bundletest.Write(t, t.TempDir(), "redis", bundletest.Bundle("redis")))
+	require.NoError(t, err)
+	g := gate(t)
+	_, report, err := g.Load(t.Context(), content)
+	require.NoError(t, err)
+	g.TestSteps = report.Steps
+	_, _, err = g.Load(t.Context(), content)
+	require.NoError(t, err)
+	g.TestSteps--
+	_, _, err = g.Load(t.Context(), content)
+	require.ErrorContains(t, err, "steps of evaluation")
+}
+
+// before has the gate call a function before it builds a policy.
+func before(t *testing.T, do func(ctx context.Context, policy string)) bundle.Gate {
+	g := gate(t)
+	build := g.Build
+	g.Build = func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
+		do(ctx, b.Manifest.Policy)
+		return build(ctx, b)
+	}
+	return g
+}
+
+func TestWhatLoadsSlowlyKeepsNobodyElsesEditBack(t *testing.T) {
+	dir, goOn := t.TempDir(), make(chan struct{})
+	bundletest.Write(t, dir, "kafka", answering("kafka", "v0"))
+	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
+	m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, policy string) {
+		if policy == "kafka" {
+			select {
+			case <-goOn:
+			case <-ctx.Done():
+			}
+		}
+	})})
+	m.Wait(10*time.Millisecond, time.Hour)
+	run(t, m)
+	wait.Receive(t, "readiness", m.Loaded())
+	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
+	comesToAnswer(t, m, "redis", "own.v1")
+	require.Contains(t, m.Loading(), "kafka")
+	close(goOn)
+	comesToAnswer(t, m, "kafka", "own.v0")
+	wait.For(t, "the end of all loads", func() bool { return m.Loading() == "" })
+}
+
+// fillHeap takes memory, as other work of the process might, until the load is stopped.
+func fillHeap(load context.Context, t *testing.T) {
+	var others [][]byte // never written, so the system gives it no pages
+	wait.For(t, "the load to be stopped", func() bool {
+		others = append(others, make([]byte, memory.Most/4))
+		runtime.GC()
+		return load.Err() != nil
+	})
+	runtime.KeepAlive(others)
+}
+
+func TestScan(t *testing.T) {
+	t.Run("refused content rests before it is tried again", func(t *testing.T) {
+		dir, c := t.TempDir(), clocktesting.NewFakeClock(time.Unix(1764547200, 0))
+		bundletest.Write(t, dir, "redis", answering("redis", "v0").With(bundletest.Files{"x_test.rego": "package apps.redis_test\n\ntest_x if false\n"}))
+		var loads atomic.Int32
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: c, Log: testr.New(t), Gate: before(t, func(context.Context, string) { loads.Add(1) })})
+		for _, step := range []struct {
+			after time.Duration
+			loads int32
+		}{{0, 1}, {0, 1}, {time.Hour, 2}} {
+			c.Step(step.after)
+			require.NoError(t, m.Scan(t.Context(), true))
+			require.Equal(t, step.loads, loads.Load())
+		}
+	})
+	t.Run("a bundle that was stopped for another's memory is tried again at once", func(t *testing.T) {
+		dir := t.TempDir()
+		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
+		var once sync.Once
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, _ string) {
+			once.Do(func() { fillHeap(ctx, t) })
+		})})
+		require.NoError(t, m.Scan(t.Context(), false))
+		require.Equal(t, "own.v0", answer(m, "redis"))
+	})
+	t.Run("and does not wait for the end of another's second try", func(t *testing.T) {
+		dir, stuck := t.TempDir(), make(chan struct{})
+		bundletest.Write(t, dir, "kafka", answering("kafka", "v0"))
+		tries := map[string]*atomic.Int32{"kafka": {}, "redis": {}}
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, policy string) {
+			if tries[policy].Add(1) == 1 {
+				fillHeap(ctx, t)
+			} else if policy == "kafka" {
+				close(stuck)
+				<-t.Context().Done()
+			}
+		})})
+		m.Wait(10*time.Millisecond, time.Hour)
+		run(t, m)
+		wait.Receive(t, "the second try", stuck)
+		// Whole, so that it is loaded once.
+		require.NoError(t, os.Rename(bundletest.Write(t, t.TempDir(), "redis", answering("redis", "v0")), filepath.Join(dir, "redis")))
+		comesToAnswer(t, m, "redis", "own.v0")
+	})
+	t.Run("a bundle outlasts a copy that empties its folder, and not its removal", func(t *testing.T) {
+		dir, c := t.TempDir(), clocktesting.NewFakeClock(time.Unix(1764547200, 0))
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: c, Log: testr.New(t), Gate: gate(t), Linger: bundle.Linger})
+		after := func(d time.Duration) string {
+			c.Step(d)
+			require.NoError(t, m.Scan(t.Context(), false))
+			return answer(m, "redis")
+		}
+		for _, version := range []string{"v0", "v1"} {
+			at := bundletest.Write(t, dir, "redis", answering("redis", version))
+			require.Equal(t, "own."+version, after(0))
+			require.Empty(t, m.Statuses()[0].Problems)
+			require.NoError(t, os.RemoveAll(at))
+			require.Equal(t, "own."+version, after(time.Hour))
+			require.Equal(t, "own."+version, after(bundle.Linger-time.Second))
+			require.ErrorContains(t, m.Statuses()[0].Problems, "policy redis is no longer there")
+		}
+		require.Equal(t, decision.CodeBundleMissing, after(time.Second))
+	})
+	t.Run("a folder that cannot be read is refused alone", func(t *testing.T) {
+		dir := t.TempDir()
+		at := bundletest.Write(t, dir, "kafka", answering("kafka", "v0"))
+		require.NoError(t, os.Symlink("nowhere", filepath.Join(at, "more.rego")))
+		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
+		m, _ := manager(t, dir, unscanned{})
+		require.ErrorContains(t, m.Scan(t.Context(), false), "more.rego")
+		require.Equal(t, "own.v0", answer(m, "redis"))
+		require.Equal(t, decision.CodeBundleInvalid, answer(m, "kafka"))
+		wait.Receive(t, "readiness", m.Loaded())
+	})
+}

@@ -1,0 +1,52 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+
+	"assent.dev/assent/acm/internal/model/decision"
+)
+
+// historyCache holds one application's approvals as terms. The list is long, newest first, and changes little between
+// questions, so only new approvals are encoded. The array fills from its end. Each question gets a slice of the array
+// that never changes.
+type historyCache struct {
+	approved []float64
+	room     *ast.Array
+	// first is the index of the newest approval in room. Lower indices are free.
+	first int
+}
+
+func (p *historyCache) term(h *decision.History) *ast.Term {
+	history := ast.NewObject([2]*ast.Term{approvedKey, ast.NewTerm(p.times(h.Approved))})
+	if since := number(h.Since); since != nil {
+		history.Insert(sinceKey, since)
+	}
+	return ast.NewTerm(history)
+}
+
+func (p *historyCache) times(approved []float64) *ast.Array {
+	added := 0
+	for !beginsWith(p.approved, approved[added:]) {
+		added++
+	}
+	if p.room == nil || added > p.first {
+		p.makeRoom(2*len(approved) + 16)
+		added = len(approved)
+	}
+	for _, at := range slices.Backward(approved[:added]) {
+		p.first--
+		p.room.Set(p.first, number(at))
+	}
+	p.approved = approved
+	return p.room.Slice(p.first, p.first+len(approved))
+}
+
+func beginsWith(list, start []float64) bool {
+	return len(start) <= len(list) && slices.Equal(list[:len(start)], start)
+}
+
+func (p *historyCache) makeRoom(size int) {
+	p.room, p.first = ast.NewArray(slices.Repeat([]*ast.Term{ast.NullTerm()}, size)...), size
+}

@@ -1,0 +1,156 @@
+package engine
+
+import (
+	"reflect"
+	"sync"
+	"sync/atomic"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+)
+
+func init() {
+	reuse(reflect.TypeFor[*decision.Options](), encodeOptions)
+	shareEmpty(func(n *decision.Names) bool { return n.Count == 0 && len(n.Examples) == 0 })
+	shareEmpty(func(e *decision.ShardEffect) bool { return e.Count == 0 && len(e.Examples) == 0 })
+	shareLast[decision.TargetQuorum]()
+	shareLast[decision.Quorum]()
+	shareLast[decision.TargetLeaders]()
+	shareLast[decision.Leaders]()
+	shareLast[decision.Progress]()
+	shareLast[decision.SetRef]()
+	shareLast[facts.Election]()
+}
+
+// reused are the types whose encoders reuse terms. That is cheaper than to encode a selection. Only init writes it.
+var reused = map[reflect.Type]bool{}
+
+func reuse(t reflect.Type, e encoder) {
+	reused[t] = true
+	encoders.Store(t, e)
+}
+
+// shareLast caches the last term of a type. Values about the whole application rarely differ within a batch.
+func shareLast[T comparable]() {
+	type known struct {
+		value T
+		term  *ast.Term
+	}
+	t := reflect.TypeFor[T]()
+	whole := plan(t, everything)
+	var last atomic.Pointer[known]
+	reuse(t, func(v reflect.Value) *ast.Term {
+		given, ok := v.Addr().Interface().(*T)
+		if !ok {
+			return whole(v)
+		}
+		if l := last.Load(); l != nil && l.value == *given {
+			return l.term
+		}
+		l := &known{value: *given, term: whole(v)}
+		last.Store(l)
+		return l.term
+	})
+}
+
+// shareEmpty uses one term for all empty lists of a type. A question about a healthy application has a dozen.
+func shareEmpty[T any](isNone func(*T) bool) {
+	t := reflect.TypeFor[T]()
+	whole := plan(t, everything)
+	none := whole(reflect.ValueOf(new(T)).Elem())
+	reuse(t, func(v reflect.Value) *ast.Term {
+		if list, ok := v.Addr().Interface().(*T); ok && isNone(list) {
+			return none
+		}
+		return whole(v)
+	})
+}
+
+func encodeOptions(v reflect.Value) *ast.Term {
+	o, _ := v.Interface().(*decision.Options)
+	if o == nil {
+		return ast.ObjectTerm()
+	}
+	if compiled, ok := o.Compiled.(*ast.Term); ok {
+		return compiled
+	}
+	return ast.NewTerm(ast.MustInterfaceToValue(o.Checks))
+}
+
+// inputCache holds the terms that one application's questions share. Safe for concurrent use.
+type inputCache struct {
+	mu sync.Mutex
+	// steps are the in-flight entries, which the questions of a batch share by pointer.
+	steps   map[*decision.InFlight]*ast.Term
+	history historyCache
+	// last is the latest question, and input its term. The query for an approval's parameters reuses the term.
+	last  *decision.Question
+	input ast.Object
+}
+
+// maxSteps bounds what is remembered; an application has rarely more than a few steps in flight.
+const maxSteps = 4096
+
+var (
+	questionType = reflect.TypeFor[decision.Question]()
+
+	inFlightKey = ast.StringTerm("in_flight")
+	historyKey  = ast.StringTerm("history")
+	sinceKey    = ast.StringTerm("since")
+	approvedKey = ast.StringTerm("approved")
+)
+
+// again reuses the input of the latest question, which must not have changed. It encodes any other question.
+func (a *inputCache) again(q *decision.Question, s *scope) ast.Object {
+	a.mu.Lock()
+	last, input := a.last, a.input
+	a.mu.Unlock()
+	if last == q {
+		return input
+	}
+	return a.inputOf(q, s)
+}
+
+// wholeInput gives all of a question as the policy's input.
+func wholeInput(q *decision.Question) ast.Object {
+	return new(inputCache).inputOf(q, wholeScope())
+}
+
+func wholeScope() *scope {
+	return &scope{reads: everything, encode: encoderOf(questionType)}
+}
+
+// inputOf gives the question as the policy's input.
+func (a *inputCache) inputOf(q *decision.Question, s *scope) ast.Object {
+	own := *q
+	own.InFlight, own.History = nil, nil
+	all := s.encode(reflect.ValueOf(&own).Elem()).Value.(ast.Object)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(q.InFlight) > 0 && s.reads.has("in_flight") {
+		all.Insert(inFlightKey, a.inFlight(q.InFlight))
+	}
+	if q.History != nil && s.reads.has("history") {
+		all.Insert(historyKey, a.history.term(q.History))
+	}
+	a.last, a.input = q, all
+	return all
+}
+
+func (a *inputCache) inFlight(steps map[string]*decision.InFlight) *ast.Term {
+	pairs := make([][2]*ast.Term, 0, len(steps))
+	if a.steps == nil || len(a.steps) > maxSteps {
+		a.steps = map[*decision.InFlight]*ast.Term{}
+	}
+	for pod, step := range steps {
+		term, ok := a.steps[step]
+		if !ok {
+			term = encode(step)
+			a.steps[step] = term
+		}
+		pairs = append(pairs, [2]*ast.Term{ast.StringTerm(pod), term})
+	}
+	return ast.ObjectTerm(pairs...)
+}

@@ -1,0 +1,122 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+	"github.com/open-policy-agent/opa/v1/rego"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+)
+
+// seenValue is a term that a policy has read.
+type seenValue struct{ term *ast.Term }
+
+// JSON gives the value unless it is too large.
+func (v seenValue) JSON(most int) ([]byte, bool) {
+	if !bundle.Fits(v.term.Value, &most) {
+		return nil, false
+	}
+	decoded, err := ast.JSON(v.term.Value)
+	if err != nil {
+		return nil, false
+	}
+	text, err := json.Marshal(decoded)
+	return text, err == nil
+}
+
+// Fact is what a record tells of one path below data.facts.
+type Fact struct {
+	Path []string
+	// Value is decoded JSON. Absent says that nothing was there.
+	Value  any
+	Absent bool
+}
+
+// Recorded is a policy that evaluates recorded questions. It sees only the record's facts. Not safe for concurrent
+// use.
+type Recorded struct {
+	*Policy
+	facts *recording
+	// trace is nil unless somebody wants an explanation.
+	trace *trace
+}
+
+// Recorded prepares the policy for one record.
+func (p *Policy) Recorded(known []Fact) (*Recorded, error) {
+	r := &recording{known: map[string]*ast.Term{}, missing: map[string]bool{}}
+	for _, f := range known {
+		value, err := ast.InterfaceToValue(f.Value)
+		if err != nil {
+			return nil, err
+		}
+		r.known[contract.Pointer(f.Path)] = nil
+		if !f.Absent {
+			r.known[contract.Pointer(f.Path)] = ast.NewTerm(value)
+		}
+	}
+	return &Recorded{Policy: p, facts: r}, nil
+}
+
+// Evaluate asks the policy; the snapshot is not looked at.
+func (r *Recorded) Evaluate(ctx context.Context, q *decision.Question, _ *facts.Snapshot) decision.Outcome {
+	var following []rego.EvalOption
+	if r.trace != nil {
+		following = append(following, rego.EvalQueryTracer(r.trace))
+	}
+	value, fault := r.run(ctx, &r.outputs, wholeInput(q), r.facts, following...)
+	return r.outcome(value, fault)
+}
+
+// Parameters asks for an approval's parameters; the snapshot is not looked at.
+func (r *Recorded) Parameters(ctx context.Context, q *decision.Question, _ *facts.Snapshot) (any, *decision.SystemError) {
+	if r.parameters == nil {
+		return nil, nil
+	}
+	return r.decodeParameters(r.run(ctx, r.parameters, wholeInput(q), r.facts))
+}
+
+// Missing lists the paths below data.facts that rules read and the record lacks, as sorted JSON pointers. If any path
+// is missing, the policy's answer is meaningless.
+func (r *Recorded) Missing() []string { return slices.Sorted(maps.Keys(r.facts.missing)) }
+
+// Fact is the decoded value at a path below data.facts; nil when it was absent or is not recorded.
+func (r *Recorded) Fact(path ...string) any {
+	if found, _ := r.facts.find(path); found != nil {
+		if value, err := ast.JSON(found.Value); err == nil {
+			return value
+		}
+	}
+	return nil
+}
+
+// recording is a source of facts that knows some paths. The keys of its maps are JSON pointers.
+type recording struct {
+	// known is nil for a path at which nothing was.
+	known   map[string]*ast.Term
+	missing map[string]bool
+}
+
+func (r *recording) read(path []string) *ast.Term {
+	found, known := r.find(path)
+	if !known {
+		r.missing[contract.Pointer(path)] = true
+	}
+	return found
+}
+
+// find gives the value at a path, and whether the record covers the path.
+func (r *recording) find(path []string) (*ast.Term, bool) {
+	for i := range len(path) + 1 {
+		if above, known := r.known[contract.Pointer(path[:i])]; known {
+			return find(above, path[i:]), true
+		}
+	}
+	return nil, false
+}

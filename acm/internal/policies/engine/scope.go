@@ -1,0 +1,47 @@
+package engine
+
+import (
+	"github.com/open-policy-agent/opa/v1/ast"
+
+	"assent.dev/assent/acm/internal/model/decision"
+)
+
+// scope is the part of a policy that can run under one set of thresholds. Safe for concurrent use.
+type scope struct {
+	// reads is what the rules can read of a question, and encode leaves out most of the rest.
+	reads     *selection
+	encode    encoder
+	documents documents
+}
+
+// scopeOf makes a scope at its first use. Options never change, and a policy has few.
+func (p *Policy) scopeOf(o *decision.Options) *scope {
+	known, ok := p.scopes.Load(o)
+	if !ok {
+		known, _ = p.scopes.LoadOrStore(o, p.newScope(o))
+	}
+	return known.(*scope)
+}
+
+func (p *Policy) newScope(o *decision.Options) *scope {
+	outputs := append([]ast.Ref{p.own("approve"), p.own("parameters")}, p.needed...)
+	// A check runs when it is a key of input.options. The thresholds put it there, or a rule's `with` does.
+	given := &selection{keys: map[string]*selection{optionsKey: {}}}
+	if o != nil {
+		for check := range o.Checks {
+			given.add(ast.Ref{ast.StringTerm(optionsKey), ast.StringTerm(check)})
+		}
+	}
+	for rule := range dependenciesOf(p.compiler, everything, outputs...).rules {
+		ast.WalkWiths(rule, func(w *ast.With) bool {
+			if target, ok := w.Target.Value.(ast.Ref); ok && target.HasPrefix(ast.InputRootRef) {
+				given.add(target[1:])
+			}
+			return false
+		})
+	}
+	reached := dependenciesOf(p.compiler, given.below(optionsKey), outputs...)
+	return &scope{reads: &reached.input, encode: encoderFor(questionType, &reached.input), documents: documentsOf(reached)}
+}
+
+const optionsKey = "options"

@@ -1,0 +1,115 @@
+// Package sandboxed is a policy whose Rego is parsed, compiled, tested and evaluated only in sandboxes.
+package sandboxed
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/decisionlog"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/acm/internal/policies/explain"
+	"assent.dev/assent/acm/internal/process/sandbox"
+)
+
+// Policy is safe for concurrent use.
+type Policy struct {
+	engine.Outline
+	namespace     string
+	source        source
+	hasParameters bool
+}
+
+// Load takes a namespace's content through the gate. It also says how much CPU time that took. A Problems refuses the content.
+func Load(ctx context.Context, namespace string, c *bundle.Content, budget time.Duration) (*bundle.Loaded, time.Duration, error) {
+	p := &Policy{namespace: namespace, source: source{c, budget}}
+	var v verdict
+	raw, cpu, err := sandbox.Alone(ctx, sandbox.Job{Handler: gateHandler, Request: p.source})
+	if err == nil {
+		err = json.Unmarshal(raw, &v)
+	}
+	switch {
+	case errors.Is(err, sandbox.ErrStopped):
+		return nil, cpu, bundle.Problems{{File: c.Name, Message: err.Error()}}
+	case err != nil:
+		return nil, cpu, err
+	case v.Problems != nil:
+		return nil, cpu, v.Problems
+	}
+	b, err := c.Uncompiled()
+	if err != nil {
+		return nil, cpu, err
+	}
+	b.Revision, b.Warnings, p.hasParameters = v.Revision, v.Warnings, v.HasParameters
+	p.Outline, err = engine.NewOutline(b)
+	return &bundle.Loaded{Bundle: b, Policy: p, Tests: v.Tests, Content: c}, cpu, err
+}
+
+// run does one job. The reader is nil for one that reads no facts.
+func (p *Policy) run(ctx context.Context, r request, read engine.Reader) (out reply, _ error) {
+	r.Digest = p.source.Content.Digest
+	// It is encoded here, since the job may outlast this call.
+	encoded, err := json.Marshal(r)
+	if err != nil {
+		return out, err
+	}
+	answer := func(raw json.RawMessage) (any, error) {
+		var q question
+		if err := json.Unmarshal(raw, &q); err != nil || q.Source {
+			return p.source, err
+		}
+		value, err := read(q.Path)
+		return fact{value}, err
+	}
+	raw, err := sandbox.Run(ctx, p.namespace, sandbox.Job{Handler: rulesHandler, Program: r.Digest, Request: json.RawMessage(encoded), Answer: answer})
+	if err == nil {
+		err = json.Unmarshal(raw, &out)
+	}
+	return out, err
+}
+
+// Compile spares the next evaluation the wait for the compiler.
+func (p *Policy) Compile(ctx context.Context) error {
+	_, err := p.run(ctx, request{}, nil)
+	return err
+}
+
+func (p *Policy) ask(ctx context.Context, q *decision.Question, s *facts.Snapshot, parameters bool) reply {
+	reads, bare := &contract.Reads{}, *q
+	bare.Options = nil // the sandbox has them
+	out, err := p.run(ctx, request{Question: &bare, Parameters: parameters}, p.Lend(q, s, reads))
+	switch all := contract.ReadsOf(ctx); {
+	case err != nil && ctx.Err() != nil:
+		out.Outcome.Err = &decision.SystemError{Code: decision.CodePolicyTimeout, Message: "no answer in time: the rules are being compiled, or the machine is busy"}
+	case err != nil:
+		out.Outcome.Err = &decision.SystemError{Code: decision.CodePolicyError, Message: err.Error()}
+	case all != nil:
+		all.List, all.Lost = append(all.List, reads.List...), all.Lost+reads.Lost
+	}
+	return out
+}
+
+// Evaluate asks the rules.
+func (p *Policy) Evaluate(ctx context.Context, q *decision.Question, s *facts.Snapshot) decision.Outcome {
+	return p.ask(ctx, q, s, false).Outcome
+}
+
+// Parameters are those of an approval; nil without any.
+func (p *Policy) Parameters(ctx context.Context, q *decision.Question, s *facts.Snapshot) (any, *decision.SystemError) {
+	if !p.hasParameters {
+		return nil, nil
+	}
+	out := p.ask(ctx, q, s, true)
+	return out.Parameters, out.Outcome.Err
+}
+
+// Explain finds the rules behind a recorded decision.
+func (p *Policy) Explain(ctx context.Context, r *decisionlog.Record, ages []decisionlog.Age) (explain.Explanation, error) {
+	out, err := p.run(ctx, request{Record: r, Ages: ages}, nil)
+	return out.Explanation, err
+}

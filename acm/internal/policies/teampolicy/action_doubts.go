@@ -1,0 +1,44 @@
+package teampolicy
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// libraryNeed is the one need that the library's checks name.
+const libraryNeed = "leader.transfer"
+
+var usedParameter = regexp.MustCompile(`\{parameters\.([A-Za-z0-9_.-]+)\}`)
+
+// ActionDoubts finds what would keep an action from ever being called. A rule may compute a name, so a missing one is only a warning.
+func ActionDoubts(actions []v1alpha1.Action, rules *bundle.Loaded) (doubts bundle.Problems) {
+	named := func(text string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(rules.Content.Files)), func(file []byte) bool { return bytes.Contains(file, []byte(`"`+text+`"`)) })
+	}
+	for i, a := range actions {
+		at := fmt.Sprintf("spec.actions[%d]", i)
+		if a.Need != libraryNeed && !named(a.Need) {
+			doubts = append(doubts, mistake(at+".need", "no rule names %q", a.Need)...)
+		}
+		for _, name := range sorted(a.Parameters) {
+			if missing := rules.Bundle.Manifest.MissingRaw(a.Parameters[name]); missing != "" {
+				doubts = append(doubts, bundle.Problem{File: at + ".parameters." + name, Message: "the collectors give " + missing, FailsCheck: true})
+			}
+		}
+		calls, _ := json.Marshal([]*v1alpha1.Call{&a.Call, a.Undo}) //nolint:errcheck // checkActions has told
+		for _, used := range usedParameter.FindAllSubmatch(calls, -1) {
+			doubt := mistake(at, "neither its parameters nor a rule give %s", used[0])[0]
+			if name := string(used[1]); a.Parameters[name] == "" && !named(name) && !slices.Contains(doubts, doubt) {
+				doubts = append(doubts, doubt)
+			}
+		}
+	}
+	return doubts
+}

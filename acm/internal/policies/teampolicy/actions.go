@@ -1,0 +1,106 @@
+package teampolicy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/action"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// RunAction makes a call or an undo: one of the application's Policy, with its credentials and within its reach, or the ACM's own.
+func (r *Registry) RunAction(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) error {
+	if record.Shipped() {
+		return r.runShipped(ctx, a, record)
+	}
+	s := r.stateOf(a.Namespace, a.Policy)
+	if s == nil {
+		return fmt.Errorf("the ACM has no Policy %s in namespace %s", a.Policy, a.Namespace)
+	}
+	c := r.accessOf(s)
+	pods := r.podsOf(a, c)
+	folder, err := c.Folder(ctx, a, "http", pods) // a call shows what that collector does
+	if err != nil {
+		return err
+	}
+	return action.Run(ctx, &s.object.Spec, action.Target{Application: a, Credentials: folder, Pods: maps.Collect(pods.All())}, record)
+}
+
+// declaredActions is an judge.Actions.
+type declaredActions v1alpha1.PolicySpec
+
+// FactsOf are the parameters of the need's action.
+func (d *declaredActions) FactsOf(need string) map[string]string {
+	return cmp.Or((*v1alpha1.PolicySpec)(d).ActionFor(need), &v1alpha1.Action{}).Parameters
+}
+
+// runShipped has the client of the application's system meet a need.
+func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) (err error) {
+	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	switch {
+	case fault != nil:
+		return errors.New(fault.Message)
+	case bound.Observe && record.UndoingSince == nil:
+		return errors.New("the Policy's mode is Observe")
+	}
+	c, _ := bound.Team.(access)
+	c.registry = r
+	for name, collector := range bound.Manifest().Collectors {
+		if r.o.Actions[name] == nil {
+			continue
+		}
+		remote := agent.Remote{Application: a, Need: record.Need, Undo: record.UndoingSince != nil, Pods: r.podsOf(a, c), Settings: collector.Settings, Clock: r.o.Clock}
+		if remote.Secrets, err = c.Folder(ctx, a, name, remote.Pods); err != nil {
+			return err
+		}
+		ctx, end := memory.Replies.Allow(ctx, a.Namespace)
+		defer end()
+		return remote.Run(ctx, r.o.Actions[name])
+	}
+	return fmt.Errorf("no collector of policy %s has an action of its own for %s; declare one in a Policy's spec.actions", a.Policy, record.Need.Action)
+}
+
+// podsOf are the application's pods now, with their ports.
+func (r *Registry) podsOf(a decision.ApplicationRef, c access) *facts.Table[facts.Pod] {
+	rows := r.o.Pods.Pods(a.Namespace, a.Name)
+	for _, p := range rows {
+		c.AdmitTo(a, p)
+	}
+	return facts.NewStore(nil).Apply(facts.Changes{Pods: rows}).Pods()
+}
+
+// checkActions finds the mistakes of all calls. reachable is nil without a cluster.
+func checkActions(actions []v1alpha1.Action, namespace string, reachable func(address string) error) (problems bundle.Problems) {
+	check := func(i int, field string, c *v1alpha1.Call) {
+		address, err := action.Check(c, namespace)
+		if address != "" && reachable != nil {
+			err = reachable(address)
+		}
+		if err != nil {
+			problems = append(problems, mistake(fmt.Sprintf("spec.actions[%d].%s", i, field), "%v", err)...)
+		}
+	}
+	for i := range actions {
+		if check(i, "call", &actions[i].Call); actions[i].Undo != nil {
+			check(i, "undo", actions[i].Undo)
+		}
+		for _, name := range sorted(actions[i].Parameters) {
+			path := actions[i].Parameters[name]
+			if collector, below, _ := strings.Cut(path, "."); below == "" || !slices.Contains(bundle.Collectors(), collector) {
+				problems = append(problems, mistake(fmt.Sprintf("spec.actions[%d].parameters.%.80s", i, name),
+					"%.200q, want a path below data.facts.raw, such as http.{pod}.node_id", path)...)
+			}
+		}
+	}
+	return problems
+}

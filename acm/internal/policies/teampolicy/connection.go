@@ -1,0 +1,243 @@
+package teampolicy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/operator/api/connection"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// mostItemBytes bounds what is kept of one Secret.
+const mostItemBytes = 64 << 10
+
+var allItems = credentials.Items[:]
+
+// access is the credentials.Team of a Policy or of a bundle of the cluster. Equal values keep the collectors running.
+type access struct {
+	registry *Registry
+	// limited is true for a Policy, whose spec may be nil.
+	limited bool
+	spec    *v1alpha1.PolicyConnection
+	// hints are those of the cluster's bundle, or nil. A team's own could turn any variable of a pod into a user's name, which
+	// servers repeat in their errors.
+	hints *connection.Hints
+	// portGiven: a collector has a port in the manifest, which comes before the hints.
+	portGiven bool
+}
+
+// secretField is one field that names a Secret, with the items that it may give.
+type secretField struct {
+	name  string
+	ref   *v1alpha1.SecretKeys
+	items []string
+}
+
+// secretFields are in the order in which a later one wins.
+func secretFields(c *v1alpha1.PolicyConnection) (named []secretField) {
+	tls := cmp.Or(c.TLS, &v1alpha1.ConnectionTLS{})
+	for _, f := range []secretField{
+		{"spec.connection.secretRef", c.SecretRef, allItems},
+		{"spec.connection.tls.caSecretRef", tls.CASecretRef, []string{"ca.crt"}},
+		{"spec.connection.tls.clientSecretRef", tls.ClientSecretRef, []string{"tls.crt", "tls.key"}},
+	} {
+		if f.ref != nil {
+			named = append(named, f)
+		}
+	}
+	return named
+}
+
+func serverField(c *v1alpha1.PolicyConnection, i int) secretField {
+	return secretField{fmt.Sprintf("spec.connection.servers[%d].secretRef", i), &c.Servers[i].SecretRef, allItems}
+}
+
+// Folder reads the Secrets. With an error it still has the limits.
+func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (credentials.Folder, error) {
+	named, err := c.named(ctx, a)
+	var found finding
+	if err == nil && bundle.AsksASystem(collector) {
+		found = c.find(ctx, a, named, pods)
+	}
+	folder := c.with(named, found.items)
+	if err != nil || found.stranger {
+		return folder, err
+	}
+	common, err := folder.Whole()
+	byRevision := map[[2]string]credentials.Login{}
+	for revision, items := range found.byRevision {
+		login, failed := c.with(named, items).Whole()
+		byRevision[revision], err = login, cmp.Or(err, failed)
+	}
+	if err != nil {
+		return folder, err
+	}
+	except := c.registry.namespace(a.Namespace).offer(asker{a.Name, collector}, pods, common, func(p *facts.Pod) credentials.Login {
+		if own, read := byRevision[[2]string{p.Set, p.Revision}]; read {
+			return own
+		}
+		return common
+	})
+	if len(except) > 0 {
+		folder.Given = cmp.Or(folder.Given, &credentials.Given{})
+		folder.Given.Except = except
+	}
+	return folder, nil
+}
+
+// with is a copy of the folder that also has what a pod's spec gives.
+func (c access) with(folder credentials.Folder, found map[string]string) credentials.Folder {
+	if folder.Given == nil && len(found) == 0 {
+		return folder
+	}
+	given := *cmp.Or(folder.Given, &credentials.Given{})
+	items := map[string]string{}
+	maps.Copy(items, given.Items)
+	maps.Copy(items, found)
+	if c.spec != nil && c.spec.Username != "" {
+		items["username"] = c.spec.Username
+	}
+	given.Items, given.Found, folder.Given = items, found["password"] != "", &given
+	return folder
+}
+
+// named has what the Policy and --secrets give.
+func (c access) named(ctx context.Context, a decision.ApplicationRef) (credentials.Folder, error) {
+	folder := credentials.Of(c.registry.o.Secrets, a)
+	if !c.limited {
+		return folder, nil
+	}
+	n, spec := c.registry.namespace(a.Namespace), cmp.Or(c.spec, &v1alpha1.PolicyConnection{})
+	own := func(address string) bool {
+		ip, _, err := net.SplitHostPort(address)
+		return err == nil && ip != "" && n.registry.o.Pods.Owns(n.name, a.Name, ip)
+	}
+	folder.Given = &credentials.Given{
+		Items: map[string]string{}, Alone: spec.SecretRef != nil, TLS: spec.TLS != nil, ServerName: cmp.Or(spec.TLS, &v1alpha1.ConnectionTLS{}).ServerName,
+		Foreign: func(address string) bool { return n.listed(address) && !own(address) },
+		Route: func(ctx context.Context, address string) (string, error) {
+			if own(address) {
+				return address, nil
+			}
+			return n.route(ctx, address)
+		},
+	}
+	for _, f := range secretFields(spec) {
+		items, err := n.items(ctx, f.name, f.ref, f.items)
+		if err != nil {
+			return folder, err
+		}
+		maps.Copy(folder.Given.Items, items)
+	}
+	folder.Given.Servers = map[string]map[string]string{}
+	for i := range spec.Servers {
+		f := serverField(spec, i)
+		items, err := n.items(ctx, f.name, f.ref, f.items)
+		if err != nil {
+			return folder, err
+		}
+		folder.Given.Servers[strings.ToLower(spec.Servers[i].Address)] = items
+	}
+	return folder, nil
+}
+
+// items reads one Secret by name. No error has a value of it.
+func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.SecretKeys, wanted []string) (map[string]string, error) {
+	return read(ctx, n, fmt.Sprintf("%s %q", field, *ref), readFresh, func(ctx context.Context) (map[string]string, error) {
+		// Version 0 lets the API server answer from its cache.
+		secret, err := n.registry.o.Client.CoreV1().Secrets(n.name).Get(ctx, ref.Name, metav1.GetOptions{ResourceVersion: "0"})
+		if apierrors.IsForbidden(err) {
+			return nil, fmt.Errorf("%s: the operator has not let the ACM read it yet: %w", field, err)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", field, err)
+		}
+		items, size, has := map[string]string{}, 0, strings.Join(sorted(secret.Data), ", ")
+		for _, item := range wanted {
+			key := cmp.Or(ref.Keys[item], item)
+			if value, there := secret.Data[key]; there {
+				items[item], size = string(value), size+len(value)
+			} else if ref.Keys[item] != "" || len(wanted) < len(allItems) {
+				return nil, mistake(field, "Secret %s has no key %.80q; it has: %.300s", ref.Name, key, has)
+			}
+		}
+		switch {
+		case len(items) == 0:
+			if field == sourceSecretField {
+				return nil, mistake(field, "Secret %s has none of the keys password, token, .dockerconfigjson and ca.crt; it has: %.300s", ref.Name, has)
+			}
+			return nil, mistake(field, "Secret %s has no key password or token; write keys: {password: KEY} with one of: %.300s", ref.Name, has)
+		case size > mostItemBytes:
+			return nil, mistake(field, "what is read of Secret %s is larger than %d KiB; name one with only the CA of the members", ref.Name, mostItemBytes>>10)
+		}
+		return items, nil
+	})
+}
+
+var _ credentials.Learner = access{}
+
+// Admit is for a pod of no known application, which has proven no port.
+func (c access) Admit(p *facts.Pod) { c.AdmitTo(decision.ApplicationRef{}, p) }
+
+// AdmitTo writes the ports where collectors read them.
+func (c access) AdmitTo(a decision.ApplicationRef, p *facts.Pod) {
+	c.hintPorts(p)
+	if c.limited && !p.Owned {
+		p.Unasked = fmt.Sprintf("workload %s does not own the pod, so it is not asked and gets no credentials", p.Set)
+	}
+	if c.spec == nil || len(c.spec.Ports) == 0 {
+		return
+	}
+	for _, key := range sorted(c.spec.Ports) {
+		port := c.spec.Ports[key]
+		number := port.IntValue()
+		if port.Type == intstr.String && number == 0 {
+			number = p.Ports[port.StrVal]
+		}
+		// A rollout may be moving the port. Until then a pod stays on the one that it declares, and has answered on.
+		if declared := slices.Collect(maps.Values(p.Ports)); !slices.Contains(declared, number) {
+			if proven, err := strconv.Atoi(c.registry.namespace(a.Namespace).provenPort(p, key)); err == nil && slices.Contains(declared, proven) {
+				number = proven
+			}
+		}
+		if number == 0 {
+			p.Unasked = fmt.Sprintf("spec.connection.ports.%s: the pod has no port %q; it has: %.300s", key, port.String(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "none"))
+		}
+		setPort(p, key, number)
+	}
+}
+
+// hintPorts leaves a pod's own annotations as they are.
+func (c access) hintPorts(p *facts.Pod) {
+	if c.hints == nil || c.portGiven {
+		return
+	}
+	for key := range c.hints.Ports {
+		if number := c.hints.Port(key, p.Ports); number != 0 && p.Annotations[portAnnotation(key)] == "" {
+			setPort(p, key, number)
+		}
+	}
+}
+
+func portAnnotation(key string) string { return "assent.dev/" + key + "-port" }
+
+func setPort(p *facts.Pod, key string, number int) {
+	if p.Annotations == nil {
+		p.Annotations = map[string]string{}
+	}
+	p.Annotations[portAnnotation(key)] = strconv.Itoa(number)
+}

@@ -1,0 +1,186 @@
+package teampolicy
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"assent.dev/assent/acm/internal/facts/collect"
+	"assent.dev/assent/acm/internal/facts/recording"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/operator/api/connection"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// mostOutside is how many members without a pod are named.
+const mostOutside = 32
+
+// Members get so long for an answer that people read. The operator waits 10 s for Members, and 4.5 s for Report.
+const (
+	patience       = 4 * time.Second
+	reportPatience = 2 * time.Second
+)
+
+// ofRequest is how the collectors http and prometheus begin a problem.
+var ofRequest = regexp.MustCompile(`GET https?://\S+: `)
+
+// aboutTLS finds a refused certificate, and the ways in which a server with TLS ends a plain connection.
+var aboutTLS = regexp.MustCompile(`(?i)x509|tls|ssl|certificate|https|EOF|connection reset|malformed HTTP`)
+
+// Members asks an application's members on connections of its own. Given a pod's spec, it only names the Secrets that it would read.
+func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSpec []byte) (*acmv1.GetMembersResponse, error) {
+	out := &acmv1.GetMembersResponse{}
+	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	if fault != nil { // not an empty answer: the operator would take the grants back while a Policy loads
+		return nil, fault
+	}
+	if !slices.ContainsFunc(sorted(bound.Manifest().Collectors), bundle.AsksMembers) {
+		return out, nil
+	}
+	c, _ := bound.Team.(access)
+	c.registry, out.Asks = r, true
+	named, _ := c.named(ctx, a) //nolint:errcheck // each member's problem has it
+	if podSpec != nil {
+		spec := &corev1.PodSpec{}
+		if err := json.Unmarshal(podSpec, spec); err != nil {
+			return nil, fmt.Errorf("pod_spec: want a PodSpec as JSON: %w", err)
+		}
+		out.Secrets = connection.Secrets(c.wanted(named, c.hints.Find(spec)))
+		return out, nil
+	}
+	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
+	defer end()
+	pods := r.podsOf(a, c)
+	found := c.find(ctx, a, named, pods)
+	if c.spec != nil && c.spec.SecretRef != nil && named.Given.Items["password"] != "" {
+		found.password = connection.Value{Secret: c.spec.SecretRef.Name, Key: cmp.Or(c.spec.SecretRef.Keys["password"], "password")}
+		found.from = fmt.Sprintf("key %s of Secret %s", found.password.Key, found.password.Secret)
+	}
+	out.Secrets, out.Forbidden = found.secrets, apierrors.IsForbidden(found.problem)
+	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
+	sets := map[string]string{}
+	for _, p := range seen.Pods().All() {
+		sets[p.Set] = a.Name
+	}
+	out.Members = slices.DeleteFunc(sights(seen, sets), func(m *acmv1.MemberSight) bool { return !seen.Pods().Get(m.GetPod()).Serves() })
+	slices.SortFunc(out.Members, tellingFirst)
+	if at := slices.IndexFunc(out.Members, func(m *acmv1.MemberSight) bool { return m.GetProblem() != "" }); at >= 0 {
+		first := out.Members[at]
+		advice, connectionHelps := c.advice(a, found, seen.Pods().Get(first.GetPod()), first)
+		out.Advice, out.ConnectionHelps = acmv1.CutBundleError(advice), connectionHelps
+		if first.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN {
+			out.RefusedSecret, out.RefusedKey = found.password.Secret, found.password.Key
+		}
+	}
+	out.Outside = outside(seen)
+	return out, nil
+}
+
+// Record makes the requests of an application's collectors once, and gives the answers as JSON.
+func (r *Registry) Record(ctx context.Context, a decision.ApplicationRef) ([]byte, error) {
+	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	if fault != nil {
+		return nil, fault
+	}
+	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
+	defer end()
+	recorded, err := recording.Make(ask.Patiently(ctx, reportPatience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), r.o.Pods.Pods(a.Namespace, a.Name))
+	if err != nil {
+		return nil, fmt.Errorf("policy %s: %w", a.Policy, err)
+	}
+	return json.Marshal(recorded)
+}
+
+// kindOf reads a collector's words for a member that gave no answer.
+func kindOf(problem string) acmv1.ProblemKind {
+	switch {
+	case problem == "":
+		return acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED
+	case connection.TimedOut(problem):
+		return acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT
+	case facts.RefusesLogin(problem):
+		return acmv1.ProblemKind_PROBLEM_KIND_LOGIN
+	}
+	return acmv1.ProblemKind_PROBLEM_KIND_OTHER
+}
+
+// tellingFirst orders members by how much their problems tell. The operator shows the first.
+func tellingFirst(a, b *acmv1.MemberSight) int {
+	order := []acmv1.ProblemKind{
+		acmv1.ProblemKind_PROBLEM_KIND_LOGIN, acmv1.ProblemKind_PROBLEM_KIND_OTHER, acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT, acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED,
+	}
+	return cmp.Or(slices.Index(order, a.GetKind())-slices.Index(order, b.GetKind()), strings.Compare(a.GetPod(), b.GetPod()))
+}
+
+// advice says what to write, by the kind of the problem, and whether that is a Policy's connection.
+func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m *acmv1.MemberSight) (text string, connectionHelps bool) {
+	write := "apply a Policy with extends: " + a.Policy + ", name it in the label, and give it"
+	if c.limited {
+		write = "give Policy " + a.Policy
+	}
+	switch problem := m.GetProblem(); {
+	case problem == ask.NotListening:
+		return fmt.Sprintf("if the port is another one, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
+			c.portKey(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "not named")), true
+	case strings.HasSuffix(problem, ask.NoConnection):
+		return "if a NetworkPolicy selects the pods, let it admit the ACM's namespace", false
+	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT:
+		return "the member is slow or hangs, so check its load and its log", false
+	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN && (found.from != "" || found.problem == nil): // else the password could not be read
+		return "the login is refused; " + c.loginAdvice(a, found, write), true
+	case found.problem != nil:
+		return found.problem.Error(), false
+	case aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
+		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}", true
+	case ofRequest.MatchString(problem) && !strings.Contains(problem, "answers 403"):
+		return "check the collector's port, path and mapping against that answer; kubectl assent record prints it", false
+	}
+	return c.loginAdvice(a, found, write), true
+}
+
+// loginAdvice says where the login is from, and how to give another.
+func (c access) loginAdvice(a decision.ApplicationRef, found finding, write string) string {
+	tried := "no password is found in the pod's spec"
+	switch {
+	case c.spec != nil && c.spec.SecretRef != nil && found.from != "":
+		return "the password is from " + found.from + "; check it, and the connection of Policy " + a.Policy
+	case c.spec != nil && c.spec.SecretRef != nil:
+		return "check connection.username and connection.secretRef of Policy " + a.Policy
+	case found.from != "":
+		tried = "the password is from " + found.from
+	case !c.registry.o.PodSecrets:
+		tried = "the platform team has turned off passwords from pods"
+	}
+	return fmt.Sprintf("%s; for a login of your choice, %s connection: {username: USER, secretRef: {name: SECRET, keys: {password: KEY}}}", tried, write)
+}
+
+func (c access) portKey() string {
+	if c.hints == nil || len(c.hints.Ports) == 0 {
+		return "KEY"
+	}
+	return sorted(c.hints.Ports)[0]
+}
+
+// outside are the members that are up, and that no pod of the application runs.
+func outside(seen *facts.Snapshot) (names []string) {
+	members := maps.Collect(seen.Members().All())
+	for _, name := range sorted(members) {
+		if m := members[name]; seen.Pods().Get(name) == nil && (m.Healthy == nil || *m.Healthy) && len(names) < mostOutside {
+			names = append(names, acmv1.CutText(name, mostSightMessage))
+		}
+	}
+	return names
+}

@@ -1,0 +1,66 @@
+package teampolicy
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/operator/api/v1alpha1"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+func TestAdvice(t *testing.T) {
+	a, found := decision.ApplicationRef{Policy: "orders"}, finding{from: "key root of Secret db"}
+	ofPod := access{registry: &Registry{}}
+	ofPolicy := access{limited: true, spec: &v1alpha1.PolicyConnection{SecretRef: &v1alpha1.SecretKeys{NameReference: v1alpha1.NameReference{Name: "own"}}}}
+	advice := func(c access, found finding, problem string) string {
+		text, _ := c.advice(a, found, &facts.Pod{}, &acmv1.MemberSight{Problem: problem, Kind: kindOf(problem)})
+		return text
+	}
+	t.Run("a refused login names its Secret", func(t *testing.T) {
+		found := found
+		found.problem = errors.New("another Secret is missing")
+		for _, problem := range []string{
+			"logging in to etcd as root: rpc error: code = InvalidArgument desc = etcdserver: authentication failed, invalid user ID or password",
+			"WRONGPASS invalid username-password pair or user is disabled.",
+			"NOAUTH Authentication required.",
+			`FATAL: password authentication failed for user "postgres" (SQLSTATE 28P01)`,
+			"Error 1045 (28000): Access denied for user 'root'@'tls-gateway' (using password: YES)",
+			`auth error: sasl conversation error: unable to authenticate using mechanism "SCRAM-SHA-256": (AuthenticationFailed)`,
+			"SASL_AUTHENTICATION_FAILED: SASL Authentication failed.",
+			"https://10.0.0.1:9200/: answers 401 Unauthorized",
+		} {
+			require.Contains(t, advice(ofPod, found, problem), "the login is refused; the password is from key root of Secret db;", problem)
+			require.Contains(t, advice(ofPolicy, found, problem), "the login is refused; the password is from key root of Secret db; check it,", problem)
+		}
+	})
+	t.Run("other problems", func(t *testing.T) {
+		for problem, want := range map[string]string{
+			"no answer within 4s":                              "^the member is slow or hangs",
+			"collector http: no answer within 4s":              "^the member is slow or hangs",
+			"no answer within 4s: port 80 " + ask.NoConnection: "^if a NetworkPolicy",
+			"transport: authentication handshake failed: x509": "^if the members use TLS",
+			"odd reply": "^the password is from",
+		} {
+			require.Regexp(t, want, advice(ofPod, found, problem))
+		}
+	})
+}
+
+func TestARefusedLoginIsToldFirstAndATimeOutLast(t *testing.T) {
+	want := []*acmv1.MemberSight{
+		{Pod: "db-3", Problem: "answers 401"}, {Pod: "db-2", Problem: ask.NotListening}, {Pod: "db-1", Problem: "no answer within 4s"}, {Pod: "db-0"},
+	}
+	for _, m := range want {
+		m.Kind = kindOf(m.GetProblem())
+	}
+	got := slices.Clone(want)
+	slices.Reverse(got)
+	slices.SortFunc(got, tellingFirst)
+	require.Equal(t, want, got)
+}

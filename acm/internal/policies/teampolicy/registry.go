@@ -1,0 +1,237 @@
+package teampolicy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/judge"
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// Pods are those of the applications.
+type Pods interface {
+	Owns(namespace, application, ip string) bool
+	Pods(namespace, application string) map[string]*facts.Pod
+}
+
+// Options of a Registry. All are needed but Floor, Reach, Secrets and PodSecrets.
+type Options struct {
+	// Bundles are those of the cluster, and Floor names one of them.
+	Bundles *bundle.Manager
+	Floor   string
+	// Gate loads thresholds, and Budget bounds one evaluation of a team's rules.
+	Gate   bundle.Gate
+	Budget time.Duration
+	Reach  Reach
+	// Secrets is the directory of --secrets.
+	Secrets string
+	// PodSecrets: logins and certificates are looked for in the specs of pods.
+	PodSecrets bool
+	// Actions are those that come with the ACM, by collector.
+	Actions map[string]agent.Act
+	Client  kubernetes.Interface
+	Dynamic dynamic.Interface
+	Pods    Pods
+	Kinds   map[string]collectorapi.Kind
+	Clock   clock.Clock
+	Log     logr.Logger
+	// Changed is called after a Policy has come, changed or gone.
+	Changed func(namespace, name string)
+}
+
+// Registry knows what decides under each name: Policies, and the bundles of the cluster. Safe for concurrent use.
+type Registry struct {
+	o       Options
+	synced  chan struct{}
+	workers sync.WaitGroup
+	// downloads bounds the memory and the disk that all downloads take.
+	downloads chan struct{}
+	// hints has a knownHints for each bundle of the cluster.
+	hints sync.Map
+
+	mu         sync.RWMutex
+	namespaces map[string]*namespace
+}
+
+// state is what decides for one Policy. It is replaced, never changed.
+type state struct {
+	// object has the mode, the connection and the actions, which wait for no rules.
+	object *v1alpha1.Policy
+	// connection stays the same pointer while the object's says the same.
+	connection *v1alpha1.PolicyConnection
+	// tried is the generation whose rules were last tried; 0 before the first try has ended.
+	tried int64
+	// good is nil while no rules have passed.
+	good     *rules
+	since    time.Time
+	problems bundle.Problems
+}
+
+// New makes a registry that knows no Policy until it runs.
+func New(o Options) *Registry {
+	return &Registry{o: o, synced: make(chan struct{}), downloads: make(chan struct{}, mostDownloads), namespaces: map[string]*namespace{}}
+}
+
+func (r *Registry) stateOf(namespace, name string) *state {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if n := r.namespaces[namespace]; n != nil && n.policies[name] != nil {
+		return n.policies[name].state.Load()
+	}
+	return nil
+}
+
+func (r *Registry) byKey(key string) *state {
+	namespace, name, _ := strings.Cut(key, "/")
+	return r.stateOf(namespace, name)
+}
+
+// Resolve gives the key of what a name means in a namespace.
+func (r *Registry) Resolve(namespace, name string) string {
+	if r.stateOf(namespace, name) != nil {
+		return namespace + "/" + name
+	}
+	return name
+}
+
+// Policy gives what decides under a key, above the floor.
+func (r *Registry) Policy(key string) (contract.Policy, *decision.SystemError) {
+	bound, fault := r.own(key)
+	if fault == nil && r.o.Floor != "" {
+		bound.Floor, fault = r.floor()
+	}
+	switch {
+	case fault != nil:
+		return nil, fault
+	case bound.Floor == nil && bound.Team == nil:
+		return bound.Policy, nil
+	}
+	return bound, nil
+}
+
+// onlyPods is what is collected for a Policy that has no rules yet.
+var onlyPods = contract.Manifest{Collectors: map[string]contract.CollectorSpec{facts.Kubernetes: {MaxAge: bundle.KubernetesMaxAge}}}
+
+func (r *Registry) own(key string) (judge.Bound, *decision.SystemError) {
+	s := r.byKey(key)
+	if s == nil {
+		policy, fault := r.o.Bundles.Policy(key)
+		bound := judge.Bound{Policy: policy}
+		if hints := r.hintsOf(key); fault == nil && hints != nil {
+			bound.Team = access{registry: r, hints: hints, portGiven: givesPort(policy)}
+		}
+		return bound, fault
+	}
+	bound := judge.Bound{Team: r.accessOf(s), Observe: s.object.Spec.Mode == v1alpha1.PolicyObserve}
+	if slices.ContainsFunc(s.object.Spec.Actions, func(a v1alpha1.Action) bool { return a.Parameters != nil }) {
+		bound.Actions = (*declaredActions)(&s.object.Spec)
+	}
+	fault := &decision.SystemError{Code: decision.CodeBundleInvalid}
+	switch {
+	case s.good != nil:
+		if fault = r.expired(s.good); fault == nil {
+			bound.Policy = s.good.loaded.Policy
+			return bound, nil
+		}
+	case s.tried == 0:
+		fault.Message = fmt.Sprintf("Policy %s is being loaded", s.object.Name)
+		return bound, fault
+	default:
+		fault.Message = fmt.Sprintf("Policy %s: %v", s.object.Name, s.problems)
+	}
+	if !bound.Observe {
+		return bound, fault
+	}
+	bound.Policy = judge.Failing{Fault: fault, Wants: onlyPods}
+	return bound, nil
+}
+
+// expired makes --bundle-max-age hold for what extends a bundle too.
+func (r *Registry) expired(good *rules) *decision.SystemError {
+	if last, _ := r.o.Bundles.LastGood(good.spec.Extends); last == nil {
+		return nil
+	}
+	_, fault := r.o.Bundles.Policy(good.spec.Extends)
+	return fault
+}
+
+// floor fails closed. Its fault is never bundle.missing, which would tell the operator not to guard.
+func (r *Registry) floor() (contract.Policy, *decision.SystemError) {
+	floor, fault := r.o.Bundles.Policy(r.o.Floor)
+	why := "it declares collectors or groups, which are each team's own; a floor reads the operation, the time, pods and nodes"
+	if fault != nil {
+		why = fault.Message
+	} else if m := floor.Manifest(); len(m.Collectors) == 1 && len(m.Groups) == 0 {
+		return floor, nil
+	}
+	return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: fmt.Sprintf("the platform's floor (--floor=%s) cannot decide: %s", r.o.Floor, why)}
+}
+
+// FloorProblem says why the floor holds every step; empty when it works, or when there is none.
+func (r *Registry) FloorProblem() string {
+	if r.o.Floor == "" {
+		return ""
+	}
+	if _, fault := r.floor(); fault != nil {
+		return fault.Message
+	}
+	return ""
+}
+
+// LastGood is as that of bundle.Manager, for any key.
+func (r *Registry) LastGood(key string) (*bundle.Loaded, bundle.Status) {
+	s := r.byKey(key)
+	if s == nil {
+		return r.o.Bundles.LastGood(key)
+	}
+	status := bundle.Status{Policy: key, Problems: s.problems, Since: s.since}
+	if s.good == nil {
+		return nil, status
+	}
+	status.Revision, status.Warnings, status.Tests = s.good.loaded.Policy.Revision(), s.good.warnings, s.good.loaded.Tests
+	return s.good.loaded, status
+}
+
+// StatusOf is as that of bundle.Manager, for any key.
+func (r *Registry) StatusOf(key string) (revision, problem string) {
+	_, status := r.LastGood(key)
+	return status.Revision, status.Problems.Error()
+}
+
+// Object is the newest of a Policy, or nil. The caller must not change it.
+func (r *Registry) Object(namespace, name string) *v1alpha1.Policy {
+	if s := r.stateOf(namespace, name); s != nil {
+		return s.object
+	}
+	return nil
+}
+
+// BundleChanged loads again what extends a bundle of the cluster.
+func (r *Registry) BundleChanged(name string) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for _, n := range r.namespaces {
+		for _, w := range n.policies {
+			if w.newest.Load().Spec.Extends == name {
+				w.wake()
+			}
+		}
+	}
+}
+
+func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,0 +1,170 @@
+package teampolicy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+const (
+	// mostWeight bounds what the Policies of one namespace keep compiled, in bytes of source. Each compilation holds a copy of the
+	// library, and counts libraryWeight for that.
+	mostWeight    = 1 << 20
+	libraryWeight = 60 << 10
+	// mostSettings bounds what the ACM itself works through.
+	mostSettings = 32 << 10
+	// maxRecordings leaves room for kubectl apply, which keeps a copy of the Policy in at most 256 KiB of annotations.
+	maxRecordings = 128 << 10
+)
+
+// rules have passed the gate.
+type rules struct {
+	spec v1alpha1.PolicyRules
+	// own is the team's whole bundle, or nil. Loaded decides.
+	own, loaded *bundle.Loaded
+	warnings    []bundle.Problem
+	weight      int
+}
+
+func (r *rules) revision() string {
+	if r == nil {
+		return ""
+	}
+	return r.loaded.Policy.Revision()
+}
+
+func mistake(field, format string, args ...any) bundle.Problems {
+	return bundle.Problems{{File: field, Message: fmt.Sprintf(format, args...)}}
+}
+
+// ExtensionOf is what a Policy adds to its bundle. The size is 0 if it adds nothing.
+func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, size int, _ error) {
+	raw := func(r *runtime.RawExtension) []byte {
+		if r == nil {
+			return nil
+		}
+		return r.Raw
+	}
+	e = bundle.Extension{Name: name, Checks: raw(spec.Checks), Collectors: raw(spec.Collectors), Rego: spec.Rego, Tests: spec.Tests}
+	e.Groups, e.Overrides, e.Recordings = raw(spec.Groups), raw(spec.Overrides), raw(spec.Recordings)
+	settings := len(e.Checks) + len(e.Collectors) + len(e.Groups) + len(e.Overrides)
+	switch {
+	case settings > mostSettings:
+		return e, 0, mistake("spec", "checks and collectors are larger than %d KiB together, with groups and overrides", mostSettings>>10)
+	case len(e.Recordings) > maxRecordings:
+		return e, 0, mistake("spec.recordings", "larger than %d KiB; keep only the fields that the mappings read", maxRecordings>>10)
+	}
+	return e, settings + len(e.Recordings) + len(e.Rego) + len(e.Tests), nil
+}
+
+// rulesOf loads what differs from the last good rules, which may be nil. The content is nil for a Policy that extends.
+func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.PolicyRules, content *bundle.Content, last *rules) (_ *rules, err error) {
+	extension, size, err := ExtensionOf(name, spec)
+	if err != nil {
+		return nil, err
+	}
+	r := &rules{spec: spec, weight: size + weightOf(spec, content)}
+	if err := n.registry.signed(content, size); err != nil {
+		return nil, err
+	}
+	if others := n.weightBeside(name); others+r.weight > mostWeight {
+		return nil, mistake("spec", "it counts %d KiB, the other Policies of the namespace %d, and %d are allowed; let several sets share one Policy",
+			r.weight>>10, others>>10, mostWeight>>10)
+	}
+	if last == nil {
+		last = &rules{}
+	}
+	if content == nil {
+		r.loaded, err = n.registry.extended(spec.Extends)
+	} else if r.own, err = n.load(ctx, content, last.own); err == nil {
+		r.loaded, r.warnings = r.own, slices.DeleteFunc(slices.Clone(r.own.Bundle.Warnings), func(p bundle.Problem) bool { return p.Message == bundle.NoTests })
+		if r.own.Bundle.Manifest.Connection != nil {
+			r.warnings = append(r.warnings, mistake(sourceField, "metadata.assent.connection counts only in the cluster's bundles; write spec.connection, or extends")...)
+		}
+	}
+	if err != nil || size == 0 {
+		return r, err
+	}
+	if content, err = r.loaded.Extended(extension); err == nil {
+		r.loaded, err = n.load(ctx, content, last.loaded)
+	}
+	if isMistake(err) {
+		return nil, bundle.InSpec(bundle.ProblemsOf(err))
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.warnings = append(r.warnings, OwnWarnings(r.loaded)...)
+	return r, nil
+}
+
+// OwnWarnings are those of an extended bundle that are about the Policy's fields.
+func OwnWarnings(extended *bundle.Loaded) []bundle.Problem {
+	return slices.DeleteFunc(bundle.InSpec(extended.Bundle.Warnings), func(p bundle.Problem) bool {
+		return !strings.HasPrefix(p.File, "spec.") || strings.HasPrefix(p.File, "spec.bundle")
+	})
+}
+
+// signed holds a Policy to the platform's --verification-key, if there is one.
+func (r *Registry) signed(content *bundle.Content, added int) error {
+	key, err := r.o.Bundles.Key()
+	switch {
+	case key == nil:
+		return err
+	case added > 0:
+		return mistake("spec", "this ACM takes only rules that the platform has signed; remove checks, collectors, rego and tests, and groups, overrides and recordings")
+	case content != nil:
+		return key.Verify(content)
+	}
+	return nil
+}
+
+var errLoading = errors.New("is still being loaded")
+
+// extended finds a bundle of the cluster. One that is there and does not load is no mistake of the team.
+func (r *Registry) extended(name string) (*bundle.Loaded, error) {
+	loaded, status := r.o.Bundles.LastGood(name)
+	switch {
+	case loaded != nil:
+		return loaded, nil
+	case status.Policy != "" && len(status.Problems) == 0:
+		return nil, fmt.Errorf("spec.extends: bundle %s %w", name, errLoading)
+	case status.Policy != "":
+		return nil, fmt.Errorf("spec.extends: bundle %s is not in force yet", name)
+	}
+	var known []string
+	for _, s := range r.o.Bundles.Statuses() {
+		known = append(known, s.Policy)
+	}
+	return nil, mistake("spec.extends", "the cluster has no bundle %s", bundle.Suggest(name, known))
+}
+
+func weightOf(spec v1alpha1.PolicyRules, content *bundle.Content) (weight int) {
+	if content == nil && spec.Rego == "" && spec.Tests == "" && spec.Collectors == nil && spec.Groups == nil && spec.Recordings == nil {
+		return 0
+	}
+	if content != nil {
+		for _, raw := range content.Files {
+			weight += len(raw)
+		}
+	}
+	return weight + libraryWeight
+}
+
+func (n *namespace) weightBeside(name string) (weight int) {
+	n.registry.mu.RLock()
+	defer n.registry.mu.RUnlock()
+	for other, w := range n.policies {
+		if good := w.state.Load().good; other != name && good != nil {
+			weight += good.weight
+		}
+	}
+	return weight
+}

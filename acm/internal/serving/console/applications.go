@@ -1,0 +1,170 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/serving/server"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+const (
+	// mostSteps of an application are listed.
+	mostSteps = 50
+	// silentAfter: the operator asks every few seconds while a step is open.
+	silentAfter = 30 * time.Second
+)
+
+// summary is one line of the list of applications.
+type summary struct {
+	Cluster   string `json:"cluster"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Policy    string `json:"policy"`
+	// Collecting is false while the ACM collects no facts; the pods are not known then.
+	Collecting bool `json:"collecting"`
+	Pods       int  `json:"pods"`
+	Down       int  `json:"down"`
+	Unhealthy  int  `json:"unhealthy"`
+	Denied     int  `json:"denied"`
+	Waiting    int  `json:"waiting"`
+	Running    int  `json:"running"`
+	// Causes are from the sets' statuses. The stuck ones come first.
+	Causes []*v1alpha1.RootCause `json:"causes,omitempty"`
+	// First is the open step that says most.
+	First *step `json:"first,omitempty"`
+	// Problems are what is wrong with the bundle, the collectors or the operator.
+	Problems []string  `json:"problems,omitempty"`
+	Asked    time.Time `json:"asked,omitzero"`
+}
+
+func (c *Console) summaries(all []server.Seen) []summary {
+	out := make([]summary, 0, len(all))
+	for _, seen := range all {
+		out = append(out, c.summaryOf(seen, c.steps(seen)))
+	}
+	return out
+}
+
+func (c *Console) summaryOf(seen server.Seen, steps []step) summary {
+	a := seen.Application
+	s := summary{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy, Asked: seen.LastRequest}
+	counts := map[string]*int{stateDenied: &s.Denied, stateWaiting: &s.Waiting, stateRunning: &s.Running}
+	for i := range steps {
+		*counts[steps[i].State]++
+	}
+	if len(steps) > 0 {
+		s.First = &steps[0]
+		if c.o.Clock.Since(seen.LastRequest) > silentAfter {
+			s.Problems = append(s.Problems, "The operator has stopped asking, so these steps may be out of date.")
+		}
+	}
+	if _, problem := c.o.Bundles.StatusOf(c.o.Server.Resolve(a.Namespace, a.Policy)); problem != "" {
+		s.Problems = append(s.Problems, "The newest bundle is refused: "+problem)
+	}
+	if seen.Facts == nil {
+		return s
+	}
+	s.Collecting, s.Pods = true, seen.Facts.Pods().Len()
+	s.Down = seen.Facts.Down().Len()
+	for name, m := range seen.Facts.Members().All() {
+		if p := seen.Facts.Pods().Get(name); p != nil && stateOf(p, m, "") == stateUnhealthy {
+			s.Unhealthy++
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(seen.Facts.Collectors())) {
+		if well, why := seen.Facts.Collectors()[name].Status(); !well {
+			s.Problems = append(s.Problems, fmt.Sprintf("Collector %s fails: %s", name, why))
+		}
+	}
+	return s
+}
+
+// urgency sorts the list; lower comes first.
+func (s *summary) urgency() int {
+	stuck, waits := len(s.Causes) > 0 && s.Causes[0].Stuck, s.Waiting+len(s.Causes) > 0 && s.Running == 0
+	return slices.Index([]bool{stuck, s.Denied > 0, waits, s.Running > 0, len(s.Problems)+s.Down+s.Unhealthy > 0, true}, true)
+}
+
+// since is when the first cause, or else the first open step, began; zero without either.
+func (s *summary) since() time.Time {
+	if len(s.Causes) > 0 {
+		return sinceOf(s.Causes[0])
+	}
+	if s.First == nil {
+		return time.Time{}
+	}
+	return s.First.Since
+}
+
+// merged joins the replicas' lists. What is stuck comes first, then what is denied, then what has waited longest.
+func (c *Console) merged(answers []answer, warnings []string) (json.RawMessage, error) {
+	newest := map[[3]string]summary{}
+	for _, a := range answers {
+		var theirs []summary
+		if err := json.Unmarshal(a.Body, &theirs); err != nil {
+			return nil, fmt.Errorf("reading a replica's applications: %w", err)
+		}
+		for _, s := range theirs {
+			k := [3]string{s.Cluster, s.Namespace, s.Name}
+			if best, known := newest[k]; !known || s.Asked.After(best.Asked) {
+				newest[k] = s
+			}
+		}
+	}
+	all := make([]summary, 0, len(newest))
+	for _, s := range newest {
+		s.Asked = time.Time{} // else every heartbeat would be a change to send
+		all = append(all, s)
+	}
+	all = c.withCauses(all)
+	slices.SortFunc(all, func(a, b summary) int {
+		return cmp.Or(a.urgency()-b.urgency(), a.since().Compare(b.since()),
+			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Cluster, b.Cluster))
+	})
+	return json.Marshal(map[string]any{"applications": all, "nodes": c.o.Nodes.rows(), "warnings": append(warnings, c.o.Sets.notes()...)})
+}
+
+type operation struct {
+	Name string        `json:"name"`
+	Type decision.Type `json:"type"`
+	decision.Progress
+}
+
+// application is the head of an application's page.
+func (c *Console) application(_ context.Context, seen server.Seen, _ query) any {
+	steps := c.steps(seen)
+	out := struct {
+		summary
+		Operations []operation `json:"operations"`
+		Steps      []step      `json:"steps"`
+		Images     []imageRow  `json:"images,omitempty"`
+		Warnings   []string    `json:"warnings,omitempty"`
+		// Collected is when each collector's newest facts began to be collected, in Unix seconds.
+		Collected map[string]float64 `json:"collected"`
+	}{summary: c.summaryOf(seen, steps), Steps: steps[:min(len(steps), mostSteps)], Collected: map[string]float64{}}
+	out.Images, out.Warnings = c.images(seen), c.o.Sets.notes()
+	out.addCauses(c.setsOf(seen.Application))
+	for i := range out.Steps {
+		if s := &out.Steps[i]; s.State == stateRunning && isStuck(out.Causes, seen, s.Pod) {
+			s.State = stateStuck
+		}
+	}
+	if seen.State != nil {
+		for _, o := range seen.State.Operations {
+			out.Operations = append(out.Operations, operation{o.Name, o.Type, o.Progress})
+		}
+	}
+	if seen.Facts != nil {
+		for name, source := range seen.Facts.Collectors() {
+			out.Collected[name] = source.AsOf
+		}
+	}
+	return out
+}

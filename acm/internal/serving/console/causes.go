@@ -1,0 +1,89 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"k8s.io/client-go/tools/cache"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/serving/server"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// stateStuck is of a pod, or of its running step, that a stuck cause names.
+const stateStuck = "stuck"
+
+func (c *Console) setsOf(a decision.ApplicationRef) []*set {
+	return c.o.Sets.byApplication()[cache.NewObjectName(a.Namespace, a.Name)]
+}
+
+// causesOf lists the causes as the operator wrote them: the stuck ones first, then the oldest. Sets may share a cause.
+func causesOf(sets []*set) (causes []*v1alpha1.RootCause) {
+	sets = slices.DeleteFunc(slices.Clone(sets), func(s *set) bool { return s.cause == nil })
+	rank := func(s *set) int { return slices.Index([]bool{s.cause.Stuck, true}, true) }
+	slices.SortFunc(sets, func(a, b *set) int {
+		return cmp.Or(rank(a)-rank(b), sinceOf(a.cause).Compare(sinceOf(b.cause)), cmp.Compare(a.Name, b.Name))
+	})
+	listed := map[[3]string]bool{}
+	for _, s := range sets {
+		if key := [3]string{s.cause.Code, s.cause.Subject, s.cause.Set}; !listed[key] {
+			listed[key], causes = true, append(causes, s.cause)
+		}
+	}
+	return causes
+}
+
+func sinceOf(cause *v1alpha1.RootCause) time.Time {
+	if cause.Since == nil {
+		return time.Time{}
+	}
+	return cause.Since.Time
+}
+
+// addCauses adds what the statuses of the application's sets say.
+func (s *summary) addCauses(sets []*set) {
+	s.Causes = causesOf(sets)
+	if len(s.Causes) == 0 && slices.ContainsFunc(sets, func(one *set) bool { return one.stalled }) {
+		s.Problems = append(s.Problems, "A set is stalled, but its status has no cause. The operator or the CRDs may be older than the ACM. Run kubectl assent why.")
+	}
+}
+
+// withCauses adds the causes to the list, and the applications that have a cause but are known to no replica.
+func (c *Console) withCauses(all []summary) []summary {
+	sets, listed := c.o.Sets.byApplication(), map[cache.ObjectName]bool{}
+	for i := range all {
+		key := cache.NewObjectName(all[i].Namespace, all[i].Name)
+		all[i].addCauses(sets[key])
+		listed[key] = true
+	}
+	for key, its := range sets {
+		if listed[key] {
+			continue
+		}
+		s := summary{Namespace: key.Namespace, Name: key.Name, Policy: policyOf(its)}
+		if s.addCauses(its); len(s.Causes)+len(s.Problems) > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// policyOf gives the same answer each time, even if the sets disagree.
+func policyOf(sets []*set) string {
+	return slices.MinFunc(sets, func(a, b *set) int { return cmp.Compare(a.Name, b.Name) }).policy
+}
+
+// isStuck reports whether a stuck cause names the pod or its node.
+func isStuck(causes []*v1alpha1.RootCause, seen server.Seen, pod string) bool {
+	node := ""
+	if seen.Facts != nil {
+		if p := seen.Facts.Pods().Get(pod); p != nil {
+			node = p.Node
+		}
+	}
+	return slices.ContainsFunc(causes, func(c *v1alpha1.RootCause) bool {
+		return c.Stuck && (c.Subject == "pod/"+pod || c.Subject == "node/"+node)
+	})
+}

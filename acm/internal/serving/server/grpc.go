@@ -1,0 +1,74 @@
+package server
+
+import (
+	"context"
+	"path"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"assent.dev/assent/acm/internal/process/recovery"
+	"assent.dev/assent/proto/acm/transport"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// GRPC makes the gRPC server of s, and its health, which is NOT_SERVING for every service until SetServing.
+func GRPC(s *Server, extra ...grpc.ServerOption) (*grpc.Server, *Health) {
+	options := append(transport.ServerOptions(), grpc.ChainUnaryInterceptor(s.measure, s.recover), grpc.ChainStreamInterceptor(s.recoverStream))
+	g := grpc.NewServer(append(options, extra...)...)
+	acmv1.RegisterClusterManagerServiceServer(g, s)
+	acmv1.RegisterInspectServiceServer(g, s)
+	if s.o.Teams != nil {
+		acmv1.RegisterPolicyServiceServer(g, policyService{server: s})
+		acmv1.RegisterActionServiceServer(g, actionService{server: s})
+	}
+	h := &Health{server: health.NewServer()}
+	h.SetServing(false)
+	healthpb.RegisterHealthServer(g, h.server)
+	return g, h
+}
+
+// Health is the standard gRPC health of both services and of the whole.
+type Health struct{ server *health.Server }
+
+// SetServing says whether calls are answered.
+func (h *Health) SetServing(yes bool) {
+	state := healthpb.HealthCheckResponse_NOT_SERVING
+	if yes {
+		state = healthpb.HealthCheckResponse_SERVING
+	}
+	for _, service := range []string{"", acmv1.ClusterManagerService_ServiceDesc.ServiceName, acmv1.InspectService_ServiceDesc.ServiceName} {
+		h.server.SetServingStatus(service, state)
+	}
+}
+
+// Shutdown reports NOT_SERVING for good.
+func (h *Health) Shutdown() { h.server.Shutdown() }
+
+func (s *Server) measure(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	began := s.o.Clock.Now()
+	answer, err := next(ctx, req)
+	s.metrics.requests.WithLabelValues(path.Base(info.FullMethod), status.Code(err).String()).Observe(s.o.Clock.Since(began).Seconds())
+	return answer, err
+}
+
+// recover turns a panic into an error, which the operator takes as no answer.
+// One application's request must not end the process.
+func (s *Server) recover(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (answer any, err error) {
+	defer recovery.Catch(func(p *recovery.Panic) { answer, err = nil, s.failed(p, info.FullMethod) })
+	return next(ctx, req)
+}
+
+// recoverStream is as recover.
+func (s *Server) recoverStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) (err error) {
+	defer recovery.Catch(func(p *recovery.Panic) { err = s.failed(p, info.FullMethod) })
+	return next(srv, stream)
+}
+
+func (s *Server) failed(p *recovery.Panic, method string) error {
+	s.o.Log.Error(p, "request failed", "method", method, "stack", p.Stack)
+	return status.Error(codes.Internal, "the ACM failed on this request; its log says where")
+}

@@ -1,0 +1,173 @@
+package server
+
+import (
+	"context"
+	"sort"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/serving/peers"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// ListApplications names the applications of all replicas that the client may ask about, sorted by namespace and name.
+func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplicationsRequest) (*acmv1.ListApplicationsResponse, error) {
+	if err := s.admitPeer(ctx); err != nil {
+		return nil, err
+	}
+	out := &acmv1.ListApplicationsResponse{}
+	for _, at := range s.locate(ctx) {
+		out.Applications = append(out.Applications, at.status)
+	}
+	sort.Slice(out.Applications, func(i, j int) bool {
+		a, b := out.Applications[i].Application, out.Applications[j].Application
+		if a.Namespace != b.Namespace {
+			return a.Namespace < b.Namespace
+		}
+		return a.Name < b.Name
+	})
+	return out, nil
+}
+
+func (s *Server) statusOf(ref decision.ApplicationRef, asked time.Time) *acmv1.ApplicationStatus {
+	revision, problem := s.bundleStatus(ref)
+	return &acmv1.ApplicationStatus{
+		Application: protoOf(ref), Deciding: true, BundleRevision: revision, BundleError: sendable(problem), LastEvaluate: stampOf(asked),
+	}
+}
+
+func protoOf(a decision.ApplicationRef) *acmv1.Application {
+	return &acmv1.Application{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy}
+}
+
+// GetApplication shows one application; NotFound when no operator has named it.
+func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequest) (*acmv1.GetApplicationResponse, error) {
+	if err := checkNames(r.GetApplication()); err != nil {
+		return nil, err
+	}
+	k := keyOf(applicationOf(r.GetApplication()))
+	if err := s.allow(namesOf(ctx), k.cluster, k.namespace, false); err != nil {
+		return nil, err
+	}
+	at, known := s.locate(ctx)[k]
+	if at.peer != nil {
+		return acmv1.NewInspectServiceClient(at.peer).GetApplication(peers.Forward(ctx), r)
+	}
+	a := s.all()[k]
+	if a == nil && known {
+		a = s.wake(ctx, applicationOf(at.status.GetApplication()))
+	}
+	if a == nil {
+		return nil, status.Error(codes.NotFound, "nobody has asked this ACM about the application")
+	}
+	seen, err := a.evaluator.Inspect(ctx)
+	if err != nil {
+		return nil, status.FromContextError(err).Err()
+	}
+	out := &acmv1.GetApplicationResponse{Status: s.statusOf(a.reference())}
+	if out.Facts, err = viaJSON(seen.Facts); err != nil {
+		return nil, status.Errorf(codes.Internal, "writing the facts: %v", err)
+	}
+	for name, c := range seen.Facts.Collectors() {
+		well, why := c.Status()
+		shown := &acmv1.CollectorStatus{Name: name, Ok: well, Error: sendable(why)}
+		if c.AsOf > 0 {
+			shown.AsOf = stampOf(time.UnixMicro(int64(c.AsOf * 1e6)))
+		}
+		out.Collectors = append(out.Collectors, shown)
+	}
+	sort.Slice(out.Collectors, func(i, j int) bool { return out.Collectors[i].Name < out.Collectors[j].Name })
+	for _, res := range seen.Reservations {
+		out.Reservations = append(out.Reservations, &acmv1.Reservation{
+			DecisionId: res.DecisionID, Operation: res.Operation, Pod: res.Pod,
+			Stage: acmv1.StageOf(string(res.Stage)), ExpiresAt: stampOf(res.ExpiresAt),
+		})
+	}
+	for _, c := range seen.Changes {
+		change := &acmv1.FactChange{Time: stampOf(time.UnixMicro(int64(c.At * 1e6))), Subject: sendable(c.Subject)}
+		for _, difference := range c.Differences() {
+			change.Differences = append(change.Differences, sendable(difference))
+		}
+		out.Changes = append(out.Changes, change)
+	}
+	if s.o.Candidate != nil {
+		ref, _ := a.reference()
+		out.Candidate = s.o.Candidate(ref)
+	}
+	return out, nil
+}
+
+// WatchDecisions streams the decisions of all replicas, for the applications that the client may ask about.
+// Previews are left out. A slow reader misses decisions.
+func (s *Server) WatchDecisions(r *acmv1.WatchDecisionsRequest, stream acmv1.InspectService_WatchDecisionsServer) error {
+	if err := s.admitPeer(stream.Context()); err != nil {
+		return err
+	}
+	names := namesOf(stream.Context())
+	if one := r.GetApplication(); one.GetName() != "" {
+		if err := checkNames(one); err != nil {
+			return err
+		}
+		if err := s.allow(names, one.GetCluster(), one.GetNamespace(), false); err != nil {
+			return err
+		}
+	}
+	entries := s.subscribers.join()
+	defer s.subscribers.leave(entries)
+	if err := stream.SendHeader(nil); err != nil {
+		return err
+	}
+	remote := s.decisionsOfPeers(stream.Context(), r)
+	for {
+		var next *acmv1.WatchDecisionsResponse
+		select {
+		case <-stream.Context().Done():
+			return status.FromContextError(stream.Context().Err()).Err()
+		case <-s.stopping.Done():
+			return errStopping
+		case next = <-remote:
+		case e := <-entries:
+			if e.Preview || !concerns(e, r.GetApplication()) {
+				continue
+			}
+			next = &acmv1.WatchDecisionsResponse{Time: stampOf(e.Time), Application: protoOf(e.Application), Decision: decisionOf(&e.Decision)}
+		}
+		if s.allow(names, next.GetApplication().GetCluster(), next.GetApplication().GetNamespace(), false) != nil {
+			continue
+		}
+		if err := stream.Send(next); err != nil {
+			return err
+		}
+	}
+}
+
+func concerns(e contract.Entry, a *acmv1.Application) bool {
+	return a.GetName() == "" || keyOf(e.Application) == keyOf(applicationOf(a))
+}
+
+// wake starts the collectors of an application that its operator only watches, and gives them a moment. It is nil for any other.
+func (s *Server) wake(ctx context.Context, ref decision.ApplicationRef) *application {
+	a, own := s.forPreview(ref)
+	if !own {
+		return nil
+	}
+	a.evaluator.Follow(ref.Policy)
+	policy, fault := s.PoliciesIn(ref.Namespace).Policy(ref.Policy)
+	if fault != nil {
+		return a
+	}
+	_ = wait.PollUntilContextTimeout(ctx, statePoll, stateWait, true, func(context.Context) (bool, error) { //nolint:errcheck // the answer says what is missing
+		for name := range policy.Manifest().Collectors {
+			if a.facts.Snapshot().Collectors()[name] == nil {
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+	return a
+}

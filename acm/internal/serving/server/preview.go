@@ -1,0 +1,133 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"assent.dev/assent/acm/internal/deciding/evaluator"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/serving/peers"
+	"assent.dev/assent/proto/acm/transport"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+const (
+	// stateMaxAge is the longest pause between the requests of an operator that has work.
+	stateMaxAge = 5 * time.Second
+	// stateWait bounds the wait for the state of an idle application, and statePoll is how often the replicas are asked for it.
+	stateWait = 2 * time.Second
+	statePoll = 100 * time.Millisecond
+)
+
+// Preview answers for steps that nobody has asked for yet, and reserves nothing. It builds on the operator's last request.
+// A system error is the reason of each pod's decision. When no pod is known, the call is Unavailable with that error.
+func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.PreviewResponse, error) {
+	if err := s.admit(ctx, r.GetApplication(), false); err != nil {
+		return nil, err
+	}
+	switch {
+	case r.GetType().Code() == "":
+		return nil, status.Error(codes.InvalidArgument, "type is needed")
+	case len(r.GetPods()) == 0 && r.GetNode() == "" && r.GetZone() == "":
+		return nil, status.Error(codes.InvalidArgument, "pods, node or zone is needed")
+	}
+	ref := applicationOf(r.GetApplication())
+	if transport.IsPolicyLookup(ctx) {
+		if _, fault := s.PoliciesIn(ref.Namespace).Policy(ref.Policy); fault != nil {
+			return nil, unanswered(fault)
+		}
+		return &acmv1.PreviewResponse{}, nil
+	}
+	all := s.locateCurrent(ctx, ref)
+	at := all[keyOf(ref)]
+	if at.peer != nil {
+		return acmv1.NewClusterManagerServiceClient(at.peer).Preview(peers.Forward(ctx), r)
+	}
+	// A forwarded call has the peer's rights, so its answer must not name another cluster.
+	if cluster, other := elsewhere(all, keyOf(ref)); other && !peers.Forwarded(ctx) {
+		return nil, status.Errorf(codes.NotFound, "%s/%s is in cluster %q, says its operator, and not in %q", ref.Namespace, ref.Name, cluster, ref.Cluster)
+	}
+	ref.Policy = cmp.Or(ref.Policy, at.status.GetApplication().GetPolicy())
+	if ref.Policy == "" {
+		return nil, status.Errorf(codes.FailedPrecondition, "no operator has asked about %s/%s yet, so nobody knows its policy; name one in application.policy (acm preview --policy)", ref.Namespace, ref.Name)
+	}
+	answer, fault := s.preview(ctx, evaluator.Query{
+		Application: ref, Type: decision.Type(r.GetType().Code()), Pods: r.GetPods(), Node: r.GetNode(), Zone: r.GetZone(),
+		Updates: updatesOf(r.GetUpdates()),
+	})
+	if ctx.Err() != nil {
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
+	if fault != nil && len(answer.Decisions) == 0 {
+		return nil, unanswered(fault)
+	}
+	return &acmv1.PreviewResponse{Decisions: decisionsOf(answer.Decisions)}, nil
+}
+
+// locateCurrent is locate, after the operator has reported the caps, sets and overrides of an idle application. Its last request
+// may be from before a restart of either side. Any replica may get the new one. If none does in time, the last request counts.
+func (s *Server) locateCurrent(ctx context.Context, ref decision.ApplicationRef) map[key]location {
+	all, k := s.locate(ctx), keyOf(ref)
+	last := all[k].status.GetLastEvaluate().AsTime()
+	own := ref.Policy == "" || ref.Policy == all[k].status.GetApplication().GetPolicy()
+	if !own || peers.Forwarded(ctx) || s.o.Clock.Since(last) < stateMaxAge || !s.requestState(k) {
+		return all
+	}
+	limit := stateWait
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, deadline.Sub(s.o.Clock.Now())/2)
+	}
+	_ = wait.PollUntilContextTimeout(ctx, statePoll, limit, false, func(context.Context) (bool, error) { //nolint:errcheck // the last request counts
+		all = s.locate(ctx)
+		return all[k].status.GetLastEvaluate().AsTime().After(last), nil
+	})
+	return all
+}
+
+func updatesOf(all []*acmv1.PreviewUpdate) map[string]evaluator.Update {
+	byPod := map[string]evaluator.Update{}
+	for _, u := range all {
+		for _, pod := range u.GetPods() {
+			byPod[pod] = evaluator.Update{
+				RevisionFrom: u.GetRevisionFrom(), RevisionTo: u.GetRevisionTo(),
+				ImagesFrom: u.GetImagesFrom(), ImagesTo: u.GetImagesTo(), Rollback: u.GetRollback(),
+			}
+		}
+	}
+	return byPod
+}
+
+func unanswered(fault *decision.SystemError) error {
+	return status.Error(codes.Unavailable, fault.Error())
+}
+
+// preview makes no application of the caller's word. Only the policy that an operator has named may wake one.
+func (s *Server) preview(ctx context.Context, q evaluator.Query) (decision.Answer, *decision.SystemError) {
+	a, own := s.forPreview(q.Application)
+	if q.Own = own; a != nil {
+		return a.evaluator.Preview(ctx, q)
+	}
+	source, stop := s.o.Facts(q.Application, func(*facts.Snapshot) {})
+	defer stop()
+	return evaluator.PreviewOnce(ctx, s.deps(q.Application.Namespace, source, func(string) {}), q)
+}
+
+// elsewhere finds the cluster of an application that is known only under another cluster's name.
+// A preview under the wrong name would see no step in flight, and could approve wrongly.
+func elsewhere(all map[key]location, k key) (cluster string, other bool) {
+	if _, known := all[k]; known {
+		return "", false
+	}
+	for known := range all {
+		if known.namespace == k.namespace && known.name == k.name {
+			return known.cluster, true
+		}
+	}
+	return "", false
+}

@@ -1,0 +1,518 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"assent.dev/assent/acm/internal/deciding/evaluator"
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+	"assent.dev/assent/test/wait"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// verdictOf gives the only decision's verdict and first reason.
+func verdictOf(t *testing.T, r *acmv1.EvaluateResponse) (string, string) {
+	t.Helper()
+	require.Len(t, r.GetDecisions(), 1)
+	d := r.GetDecisions()[0]
+	if len(d.GetReasons()) == 0 {
+		return d.GetVerdict().Code(), ""
+	}
+	return d.GetVerdict().Code(), d.GetReasons()[0].GetCode()
+}
+
+// opened asks once, so that the application is known, and publishes its pods.
+func opened(t *testing.T, w *world) {
+	t.Helper()
+	first := request(1)
+	first.Instances = nil
+	w.evaluate(first)
+	w.available()
+}
+
+func TestAnApprovalCarriesEverythingTheOperatorNeeds(t *testing.T) {
+	w := acm(t, "a", approving())
+	opened(t, w)
+	r := w.evaluate(request(2))
+	require.Equal(t, "s-1", r.GetSessionId())
+	require.Equal(t, uint64(2), r.GetRequestNumber())
+	require.Zero(t, r.GetEpoch())
+	require.Len(t, r.GetDecisions(), 1)
+	d := r.GetDecisions()[0]
+	require.Equal(t, acmv1.Verdict_VERDICT_APPROVE, d.GetVerdict())
+	require.Equal(t, acmv1.Stage_STAGE_REMOVE, d.GetStage())
+	require.Equal(t, "op-1", d.GetOperation())
+	require.Equal(t, "etcd-1", d.GetPod())
+	require.Equal(t, 30*time.Second, d.GetExpiresAfter().AsDuration())
+	require.Equal(t, "test-1", d.GetBundleRevision())
+	require.NotEmpty(t, d.GetDecisionId())
+	require.NotEmpty(t, d.GetFactsVersion())
+	require.Equal(t, map[string]string{"note": "go"}, d.GetParameters())
+}
+
+func TestReasonsNeedsAndRetryCrossTheWire(t *testing.T) {
+	p := &policy{outcome: decision.Outcome{
+		Defer: []any{map[string]any{"code": "quorum.majority", "message": "1 of 3", "retry_after": 7.5,
+			"details": map[string]any{"up": 1.0, "pods": []any{"etcd-2"}}, "need": map[string]any{"action": "leader.transfer", "subject": "etcd-1"}}},
+		Warn: []any{map[string]any{"code": "own.note", "message": "n"}},
+	}}
+	w := acm(t, "a", p)
+	opened(t, w)
+	d := w.evaluate(request(2)).GetDecisions()[0]
+	require.Equal(t, acmv1.Verdict_VERDICT_DEFER, d.GetVerdict())
+	require.Equal(t, "quorum.majority", d.GetReasons()[0].GetCode())
+	require.Equal(t, map[string]any{"up": 1.0, "pods": []any{"etcd-2"}}, d.GetReasons()[0].GetDetails().AsMap())
+	require.Equal(t, 7500*time.Millisecond, d.GetRetryAfter().AsDuration())
+	require.Equal(t, "leader.transfer", d.GetNeeds()[0].GetAction())
+	require.Equal(t, "own.note", d.GetWarnings()[0].GetCode())
+	require.Nil(t, d.GetExpiresAfter())
+}
+
+func TestTheSameRequestTwiceTakesOneSlotAndALostAnswerFreesIt(t *testing.T) {
+	w := acm(t, "a", approving())
+	opened(t, w)
+	two := request(2)
+	two.Instances = []*acmv1.Instance{waiting(1), waiting(2)}
+	first := w.evaluate(two)
+	require.Len(t, first.GetDecisions(), 2)
+	again := w.evaluate(two)
+	require.Len(t, again.GetDecisions(), 2)
+	for i, d := range again.GetDecisions() {
+		require.Equal(t, first.GetDecisions()[i].GetPod(), d.GetPod())
+		require.Equal(t, first.GetDecisions()[i].GetVerdict(), d.GetVerdict())
+	}
+	approved := first.GetDecisions()[0]
+	require.Equal(t, acmv1.Verdict_VERDICT_APPROVE, approved.GetVerdict())
+	require.Equal(t, "cap.full", first.GetDecisions()[1].GetReasons()[0].GetCode(), "one slot, and it is taken")
+	require.Len(t, w.reservations(), 1)
+
+	// The answer never arrived: the next request does not hold it, so its slot is free for the other pod.
+	next := request(3)
+	next.Instances = []*acmv1.Instance{waiting(2)}
+	if approved.GetPod() == "etcd-2" {
+		next.Instances = []*acmv1.Instance{waiting(1)}
+	}
+	v, _ := verdictOf(t, w.evaluate(next))
+	require.Equal(t, "approve", v)
+	require.Len(t, w.reservations(), 1)
+}
+
+func (w *world) reservations() []*acmv1.Reservation {
+	w.t.Helper()
+	r, err := w.inspect.GetApplication(w.t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
+	require.NoError(w.t, err)
+	return r.GetReservations()
+}
+
+func TestCallsBeforeEverythingIsLoadedAreUnavailableAndHealthSaysSo(t *testing.T) {
+	w := acm(t, "a", approving())
+	w.ready.Store(false)
+	_, err := w.acm.Evaluate(t.Context(), request(1))
+	require.Equal(t, codes.Unavailable, status.Code(err))
+	stream, err := w.acm.Watch(t.Context(), &acmv1.WatchRequest{Application: request(1).GetApplication()})
+	require.NoError(t, err)
+	_, err = stream.Recv()
+	require.Equal(t, codes.Unavailable, status.Code(err))
+	require.Empty(t, w.server.all(), "no collector starts before anything can be decided")
+
+	check := healthpb.NewHealthClient(w.conn)
+	for _, service := range []string{"", "acm.v1.ClusterManagerService", "acm.v1.InspectService"} {
+		h, err := check.Check(t.Context(), &healthpb.HealthCheckRequest{Service: service})
+		require.NoError(t, err)
+		require.Equal(t, healthpb.HealthCheckResponse_NOT_SERVING, h.GetStatus())
+	}
+	w.ready.Store(true)
+	w.health.SetServing(true)
+	for _, service := range []string{"", "acm.v1.ClusterManagerService", "acm.v1.InspectService"} {
+		h, err := check.Check(t.Context(), &healthpb.HealthCheckRequest{Service: service})
+		require.NoError(t, err)
+		require.Equal(t, healthpb.HealthCheckResponse_SERVING, h.GetStatus())
+	}
+	w.evaluate(request(1))
+}
+
+func TestAfterStopNothingIsAnsweredAndCollectorsEnd(t *testing.T) {
+	w := acm(t, "a", approving())
+	w.evaluate(request(1))
+	s := w.server
+	w.stop()
+	require.True(t, w.source("etcd").closed.Load(), "collectors end")
+	_, err := s.Evaluate(t.Context(), request(2))
+	require.Equal(t, codes.Unavailable, status.Code(err))
+}
+
+func TestWhatWasBegunIsAnsweredWhileNobodyElseIsLetIn(t *testing.T) {
+	p := approving()
+	w := acm(t, "a", p)
+	opened(t, w)
+	begun, end := make(chan struct{}), make(chan struct{})
+	p.gate = func(context.Context) { close(begun); <-end }
+	answer := make(chan *acmv1.EvaluateResponse, 1)
+	go func() {
+		r, err := w.acm.Evaluate(t.Context(), request(2))
+		if err != nil {
+			t.Error(err)
+		}
+		answer <- r
+	}()
+	<-begun
+	notifications, ended := watch(t, w)
+	w.server.Drain()
+	require.Equal(t, codes.Unavailable, status.Code(<-ended))
+	_, err := w.acm.Evaluate(t.Context(), request(3))
+	require.Equal(t, codes.Unavailable, status.Code(err))
+	close(end)
+	v, _ := verdictOf(t, <-answer)
+	require.Equal(t, "approve", v)
+	require.Empty(t, notifications)
+}
+
+func TestEveryWayOfNotDecidingHasACodeOfItsOwnAndNeverApproves(t *testing.T) {
+	yes := func() *policy { return approving() }
+	cases := map[string]struct {
+		policies contract.Policies
+		change   func(*acmv1.EvaluateRequest)
+		want     string
+	}{
+		"no opinion":    {policies: &policy{}, want: decision.CodePolicyNoApproval},
+		"no bundle":     {policies: missing(decision.CodeBundleMissing), want: decision.CodeBundleMissing},
+		"bad bundle":    {policies: missing(decision.CodeBundleInvalid), want: decision.CodeBundleInvalid},
+		"undefined":     {policies: failing(decision.CodePolicyUndefined), want: decision.CodePolicyUndefined},
+		"conflict":      {policies: failing(decision.CodePolicyConflict), want: decision.CodePolicyConflict},
+		"built-in":      {policies: failing(decision.CodePolicyError), want: decision.CodePolicyError},
+		"timeout":       {policies: failing(decision.CodePolicyTimeout), want: decision.CodePolicyTimeout},
+		"not a reason":  {policies: &policy{outcome: decision.Outcome{Defer: []any{"text"}, Approve: true}}, want: decision.CodePolicyMalformed},
+		"not a boolean": {policies: &policy{outcome: decision.Outcome{Approve: "yes"}}, want: decision.CodePolicyMalformed},
+		"no session":    {policies: yes(), change: func(r *acmv1.EvaluateRequest) { r.Session = nil }, want: decision.CodeACMMalformed},
+		"unknown type":  {policies: yes(), change: func(r *acmv1.EvaluateRequest) { r.Instances[0].Type = 99 }, want: decision.CodeACMMalformed},
+		"unknown stage": {policies: yes(), change: func(r *acmv1.EvaluateRequest) { r.Instances[0].Stage = 0 }, want: decision.CodeACMMalformed},
+		"no maximum":    {policies: yes(), change: func(r *acmv1.EvaluateRequest) { r.ApplicationMaxUnavailable = 0 }, want: decision.CodeACMMalformed},
+		"unknown set":   {policies: yes(), change: func(r *acmv1.EvaluateRequest) { r.Instances[0].Set = "x" }, want: decision.CodeACMMalformed},
+	}
+	seen := map[string]bool{}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			w := acm(t, "a", approving(), func(o *Options) { o.Policies = c.policies })
+			opened(t, w)
+			r := request(2)
+			if c.change != nil {
+				c.change(r)
+			}
+			v, code := verdictOf(t, w.evaluate(r))
+			require.Equal(t, "defer", v)
+			require.Equal(t, c.want, code)
+			seen[code] = true
+		})
+	}
+	require.Len(t, seen, 9)
+}
+
+// missing has no bundle.
+type missing string
+
+func (m missing) Policy(string) (contract.Policy, *decision.SystemError) {
+	return nil, &decision.SystemError{Code: string(m), Message: "none"}
+}
+
+func failing(code string) *policy {
+	return &policy{outcome: decision.Outcome{Approve: true, Err: &decision.SystemError{Code: code, Message: "m"}}}
+}
+
+func TestARequestWithoutAnApplicationIsAnError(t *testing.T) {
+	w := acm(t, "a", approving())
+	_, err := w.acm.Evaluate(t.Context(), &acmv1.EvaluateRequest{})
+	require.Equal(t, codes.InvalidArgument, status.Code(err))
+}
+
+func TestAPanicCostsOneAnswerAndNotTheProcess(t *testing.T) {
+	p := approving()
+	p.gate = func(context.Context) { panic("oops") }
+	w := acm(t, "a", p)
+	opened(t, w)
+	_, err := w.acm.Evaluate(t.Context(), request(2))
+	require.Equal(t, codes.Internal, status.Code(err))
+	p.gate = nil
+	v, _ := verdictOf(t, w.evaluate(request(3)))
+	require.Equal(t, "approve", v)
+}
+
+func TestAPanicEndsAStreamAndNotTheProcess(t *testing.T) {
+	w := acm(t, "a", approving(), func(o *Options) { o.BundleStatus = func(string) (string, string) { panic("oops") } })
+	stream, err := w.acm.Watch(t.Context(), &acmv1.WatchRequest{Application: request(0).GetApplication()})
+	require.NoError(t, err)
+	_, err = stream.Recv()
+	require.Equal(t, codes.Internal, status.Code(err))
+}
+
+func TestTheAnswerComesBeforeTheCallersDeadline(t *testing.T) {
+	p := approving()
+	var until time.Time
+	p.gate = func(ctx context.Context) { until, _ = ctx.Deadline() }
+	w := acm(t, "a", p)
+	opened(t, w)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := w.server.Evaluate(ctx, request(2))
+	require.NoError(t, err)
+	deadline, _ := ctx.Deadline()
+	require.Equal(t, deadline.Add(-answerMargin), until)
+}
+
+func watch(t *testing.T, w *world) (<-chan *acmv1.WatchResponse, <-chan error) {
+	t.Helper()
+	stream, err := w.acm.Watch(t.Context(), &acmv1.WatchRequest{Application: request(0).GetApplication()})
+	require.NoError(t, err)
+	first, err := stream.Recv()
+	require.NoError(t, err)
+	require.Empty(t, first.GetCause(), "it is no notification")
+	notifications, ended := make(chan *acmv1.WatchResponse, 10), make(chan error, 1)
+	go func() {
+		for {
+			n, err := stream.Recv()
+			if err != nil {
+				ended <- err
+				return
+			}
+			notifications <- n
+		}
+	}()
+	return notifications, ended
+}
+
+func next(t *testing.T, notifications <-chan *acmv1.WatchResponse) *acmv1.WatchResponse {
+	t.Helper()
+	return wait.Receive(t, "a notification", notifications)
+}
+
+func TestNewFactsAndNewBundlesNotifyWhoeverWaits(t *testing.T) {
+	w := acm(t, "a", &policy{})
+	notifications, ended := watch(t, w)
+	opened(t, w)
+	v, _ := verdictOf(t, w.evaluate(request(2)))
+	require.Equal(t, "defer", v)
+	w.source("etcd").Apply(facts.Changes{At: decision.Unix(start), Pods: map[string]*facts.Pod{"etcd-2": nil}})
+	require.Equal(t, evaluator.CauseFacts, next(t, notifications).GetCause())
+	w.server.BundleChanged("other")
+	w.server.BundleChanged("test")
+	require.Equal(t, evaluator.CauseBundle, next(t, notifications).GetCause())
+	w.stop()
+	require.Equal(t, codes.Unavailable, status.Code(<-ended))
+	require.Empty(t, notifications)
+}
+
+func TestAWatcherThatComesAfterNewFactsIsStillNotified(t *testing.T) {
+	w := acm(t, "a", &policy{})
+	opened(t, w)
+	w.evaluate(request(2))
+	w.source("etcd").Apply(facts.Changes{At: decision.Unix(start), Pods: map[string]*facts.Pod{"etcd-2": nil}})
+	notifications, _ := watch(t, w)
+	require.Equal(t, evaluator.CauseFacts, next(t, notifications).GetCause())
+}
+
+// The problem is told with every answer, and where nothing is asked, by the stream.
+func TestWhyANewBundleIsRefusedIsToldWhetherOrNotAnythingIsAsked(t *testing.T) {
+	var problem atomic.Value
+	problem.Store("test/policy.rego:3: oops")
+	w := acm(t, "a", approving(), func(o *Options) {
+		o.BundleStatus = func(policy string) (string, string) {
+			if policy != "test" {
+				return "other-1", ""
+			}
+			return "test-1", problem.Load().(string)
+		}
+	})
+	stream, err := w.acm.Watch(t.Context(), &acmv1.WatchRequest{Application: request(0).GetApplication()})
+	require.NoError(t, err)
+	told := func(cause string) string {
+		t.Helper()
+		r, err := stream.Recv()
+		require.NoError(t, err)
+		require.Equal(t, cause, r.GetCause())
+		require.NotNil(t, r.BundleError, "all well is something else than nothing said")
+		return r.GetBundleError()
+	}
+	require.Equal(t, "test/policy.rego:3: oops", told(""))
+	problem.Store("")
+	w.server.BundleChanged("other")
+	w.server.BundleChanged("test")
+	require.Empty(t, told(evaluator.CauseBundle))
+	require.Empty(t, w.server.all(), "an application that nobody asks about has no collectors")
+
+	require.Empty(t, w.evaluate(request(1)).GetBundleError())
+	problem.Store("test/policy.rego:4: " + strings.Repeat("ä", acmv1.MaxBundleError))
+	w.server.BundleChanged("test")
+	for _, said := range []string{told(evaluator.CauseBundle), w.evaluate(request(2)).GetBundleError()} {
+		require.LessOrEqual(t, len(said), acmv1.MaxBundleError)
+		require.True(t, utf8.ValidString(said))
+		require.Regexp(t, `^test/policy.rego:4: ä+\.\.\.$`, said)
+	}
+	another := request(1)
+	another.Application.Name, another.Application.Policy = "kafka", "other"
+	require.Empty(t, w.evaluate(another).GetBundleError(), "it is not this one's")
+}
+
+func TestInspectShowsAnIdleApplication(t *testing.T) {
+	w, application := acm(t, "a", approving()), request(0).GetApplication()
+	stream, err := w.acm.Watch(t.Context(), &acmv1.WatchRequest{Application: application, ReportsForPreview: true})
+	require.NoError(t, err)
+	_, err = stream.Recv()
+	require.NoError(t, err)
+	require.Empty(t, w.server.all(), "its operator only watches it")
+	got, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: application})
+	require.NoError(t, err)
+	require.Equal(t, application.GetName(), got.GetStatus().GetApplication().GetName())
+}
+
+func TestInspectShowsApplicationsFactsAndReservations(t *testing.T) {
+	w := acm(t, "a", approving())
+	_, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
+	require.Equal(t, codes.NotFound, status.Code(err))
+	opened(t, w)
+	w.source("etcd").Apply(facts.Changes{Reports: []facts.Report{{Collector: "etcd", OK: false, Error: "timeout", AsOf: decision.Unix(start)}}})
+	w.evaluate(request(2))
+
+	list, err := w.inspect.ListApplications(t.Context(), &acmv1.ListApplicationsRequest{})
+	require.NoError(t, err)
+	require.Len(t, list.GetApplications(), 1)
+	s := list.GetApplications()[0]
+	require.True(t, s.GetDeciding())
+	require.Equal(t, "test-1", s.GetBundleRevision())
+	require.Equal(t, "test/policy.rego:3: oops", s.GetBundleError())
+	require.Equal(t, start, s.GetLastEvaluate().AsTime().Local())
+
+	one, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
+	require.NoError(t, err)
+	require.Equal(t, "etcd-1", one.GetReservations()[0].GetPod())
+	require.Equal(t, start.Add(30*time.Second).UTC(), one.GetReservations()[0].GetExpiresAt().AsTime())
+	require.Equal(t, "timeout", one.GetCollectors()[0].GetError())
+	require.Len(t, one.GetFacts().AsMap()["pods"], 3)
+	last := one.GetChanges()[len(one.GetChanges())-1]
+	require.Equal(t, "collector etcd", last.GetSubject())
+	require.Equal(t, []string{"new"}, last.GetDifferences())
+}
+
+func TestDecisionsCanBeReadAlong(t *testing.T) {
+	w := acm(t, "a", approving())
+	opened(t, w)
+	other, err := w.inspect.WatchDecisions(t.Context(), &acmv1.WatchDecisionsRequest{Application: &acmv1.Application{Namespace: "default", Name: "kafka"}})
+	require.NoError(t, err)
+	_, err = other.Header()
+	require.NoError(t, err)
+	all, err := w.inspect.WatchDecisions(t.Context(), &acmv1.WatchDecisionsRequest{})
+	require.NoError(t, err)
+	_, err = all.Header()
+	require.NoError(t, err)
+	answer := w.evaluate(request(2))
+	got, err := all.Recv()
+	require.NoError(t, err)
+	require.True(t, proto.Equal(answer.GetDecisions()[0], got.GetDecision()))
+	require.Equal(t, "etcd", got.GetApplication().GetName())
+	kafka := request(1)
+	kafka.Application.Name = "kafka"
+	w.evaluate(kafka)
+	got, err = other.Recv()
+	require.NoError(t, err)
+	require.Equal(t, "kafka", got.GetApplication().GetName(), "nothing of another application came before")
+}
+
+func TestMetricsCountVerdictsAndShowStatus(t *testing.T) {
+	w := acm(t, "a", &policy{})
+	opened(t, w)
+	w.source("etcd").Apply(facts.Changes{Reports: []facts.Report{{Collector: "etcd", OK: true, AsOf: decision.Unix(start) - 4}}})
+	w.evaluate(request(2))
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(w.server.Metrics())
+	web := httptest.NewServer(MetricsHandler(registry))
+	defer web.Close()
+	answer, err := web.Client().Get(web.URL + "/metrics")
+	require.NoError(t, err)
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	require.NoError(t, err)
+	for _, want := range []string{
+		`assent_acm_decisions_total{policy="test",type="deployment",verdict="defer"} 1`,
+		`assent_acm_reasons_total{code="policy.no_approval",policy="test"} 1`,
+		`assent_acm_evaluation_seconds_count{policy="test"} 1`,
+		`assent_acm_request_seconds_count{code="OK",method="Evaluate"} 2`,
+		`assent_acm_lease_held{application="etcd",cluster="",namespace="default"} 1`,
+		`assent_acm_lease_epoch{application="etcd",cluster="",namespace="default"} 0`,
+		`assent_acm_lease_failing{application="etcd",cluster="",namespace="default"} 0`,
+		`assent_acm_facts_age_seconds{application="etcd",cluster="",collector="etcd",namespace="default"} 4`,
+		`assent_acm_collector_ok{application="etcd",cluster="",collector="etcd",namespace="default"} 1`,
+	} {
+		require.Contains(t, string(text), want)
+	}
+}
+
+func TestHealthOverHTTPTellsReadinessAndBundleProblems(t *testing.T) {
+	ready := false
+	web := httptest.NewServer(HealthHandler(func() bool { return ready }, func() []string { return []string{"redis/policy.rego:3: oops"} }))
+	defer web.Close()
+	get := func(path string) (int, string) {
+		answer, err := web.Client().Get(web.URL + path)
+		require.NoError(t, err)
+		defer answer.Body.Close()
+		text, err := io.ReadAll(answer.Body)
+		require.NoError(t, err)
+		return answer.StatusCode, string(text)
+	}
+	code, text := get("/readyz")
+	require.Equal(t, 503, code)
+	require.Contains(t, text, "not loaded yet")
+	ready = true
+	code, text = get("/readyz")
+	require.Equal(t, 200, code)
+	require.Equal(t, "ok\nredis/policy.rego:3: oops\n", text)
+	code, _ = get("/healthz")
+	require.Equal(t, 200, code)
+}
+
+func TestManyApplicationsAtOnceDoNotDisturbEachOther(t *testing.T) {
+	w := acm(t, "a", approving())
+	failed := make(chan error, 50)
+	for i := range 50 {
+		go func() {
+			r := request(1)
+			r.Application.Name = fmt.Sprintf("app-%d", i%10)
+			r.Session.Id = fmt.Sprintf("s-%d", i)
+			_, err := w.acm.Evaluate(t.Context(), r)
+			failed <- err
+		}()
+	}
+	for range 50 {
+		require.NoError(t, <-failed)
+	}
+	require.Len(t, w.server.all(), 10)
+}
+
+// Who watches hears of the change at once. An answer that comes after it must not take that back.
+func TestAnAnswerTellsOfTheBundleAsItIsThen(t *testing.T) {
+	var problem atomic.Pointer[string]
+	problem.Store(new("policy.rego:3: oops"))
+	p := approving()
+	w := acm(t, "a", p, func(o *Options) {
+		o.BundleStatus = func(string) (string, string) { return "test-1", *problem.Load() }
+	})
+	opened(t, w)
+	p.gate = func(context.Context) { problem.Store(new("")) }
+	require.Empty(t, w.evaluate(request(2)).GetBundleError())
+}

@@ -1,0 +1,122 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"assent.dev/assent/acm/internal/model/contract"
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/operator/api/v1alpha1"
+	acmv1 "assent.dev/assent/proto/acm/v1"
+)
+
+// mostProblems of a Policy are told at once.
+const mostProblems = 10
+
+// Teams are the Policy objects.
+type Teams interface {
+	// Resolve gives the key under which Options.Policies has what a name means in a namespace.
+	Resolve(namespace, name string) string
+	Check(context.Context, *v1alpha1.Policy) (problems, warnings bundle.Problems)
+	Report(context.Context, *acmv1.GetPolicyRequest) (*acmv1.GetPolicyResponse, error)
+	Members(context.Context, decision.ApplicationRef, []byte) (*acmv1.GetMembersResponse, error)
+	Record(context.Context, decision.ApplicationRef) ([]byte, error)
+	RunAction(context.Context, decision.ApplicationRef, *v1alpha1.ActionRecord) error
+}
+
+// Resolve gives the key of a policy: that of the namespace's Policy, else the name of a bundle.
+func (s *Server) Resolve(namespace, name string) string {
+	if s.o.Teams == nil {
+		return name
+	}
+	return s.o.Teams.Resolve(namespace, name)
+}
+
+// PoliciesIn are the policies as one namespace names them.
+func (s *Server) PoliciesIn(namespace string) contract.Policies { return policiesIn{s, namespace} }
+
+type policiesIn struct {
+	server    *Server
+	namespace string
+}
+
+// Policy looks in the namespace first.
+func (p policiesIn) Policy(name string) (contract.Policy, *decision.SystemError) {
+	return p.server.o.Policies.Policy(p.server.Resolve(p.namespace, name))
+}
+
+func (s *Server) bundleStatus(a decision.ApplicationRef) (revision, problem string) {
+	return s.o.BundleStatus(s.Resolve(a.Namespace, a.Policy))
+}
+
+// PolicyChanged is BundleChanged for a Policy. The collectors of its applications follow at once.
+func (s *Server) PolicyChanged(namespace, name string) {
+	for _, a := range s.all() {
+		if ref, _ := a.reference(); ref.Namespace == namespace && ref.Policy == name {
+			a.evaluator.Follow(name)
+		}
+	}
+	s.notify(func(in, policy string) bool { return in == namespace && policy == name })
+}
+
+// FloorChanged notifies all applications.
+func (s *Server) FloorChanged() { s.notify(func(string, string) bool { return true }) }
+
+// policyService is for operators only: its calls make the ACM connect where a Policy says.
+type policyService struct {
+	acmv1.UnimplementedPolicyServiceServer
+	server *Server
+}
+
+// CheckPolicy finds the mistakes of a Policy.
+func (p policyService) CheckPolicy(ctx context.Context, r *acmv1.CheckPolicyRequest) (*acmv1.CheckPolicyResponse, error) {
+	object := &v1alpha1.Policy{}
+	if err := json.Unmarshal(r.GetObject(), object); err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "object: %v; want a Policy as JSON", err)
+	}
+	object.Namespace = r.GetNamespace()
+	if err := p.server.admit(ctx, &acmv1.Application{Cluster: r.GetCluster(), Namespace: object.Namespace, Name: object.Name}, true); err != nil {
+		return nil, err
+	}
+	problems, warnings := p.server.o.Teams.Check(ctx, object)
+	return &acmv1.CheckPolicyResponse{Problems: linesOf(problems), Warnings: linesOf(warnings)}, nil
+}
+
+func linesOf(all bundle.Problems) (lines []string) {
+	for _, p := range all[:min(len(all), mostProblems)] {
+		lines = append(lines, acmv1.CutBundleError(p.String()))
+	}
+	return lines
+}
+
+// GetPolicy says how a Policy stands.
+func (p policyService) GetPolicy(ctx context.Context, r *acmv1.GetPolicyRequest) (*acmv1.GetPolicyResponse, error) {
+	if err := p.server.admit(ctx, &acmv1.Application{Cluster: r.GetCluster(), Namespace: r.GetNamespace(), Name: r.GetName()}, true); err != nil {
+		return nil, err
+	}
+	if len(r.GetSets()) > v1alpha1.MaxPolicySets {
+		return nil, status.Errorf(codes.InvalidArgument, "sets: %d, want at most %d", len(r.GetSets()), v1alpha1.MaxPolicySets)
+	}
+	for _, application := range r.GetSets() {
+		if err := checkNames(&acmv1.Application{Namespace: r.GetNamespace(), Name: application}); err != nil {
+			return nil, err
+		}
+	}
+	return p.server.o.Teams.Report(ctx, r)
+}
+
+// GetMembers asks the members of an application.
+func (p policyService) GetMembers(ctx context.Context, r *acmv1.GetMembersRequest) (*acmv1.GetMembersResponse, error) {
+	if err := p.server.admit(ctx, r.GetApplication(), true); err != nil {
+		return nil, err
+	}
+	if r.GetRecord() {
+		recording, err := p.server.o.Teams.Record(ctx, applicationOf(r.GetApplication()))
+		return &acmv1.GetMembersResponse{Recording: recording}, err
+	}
+	return p.server.o.Teams.Members(ctx, applicationOf(r.GetApplication()), r.GetPodSpec())
+}

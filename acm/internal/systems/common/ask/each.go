@@ -1,0 +1,49 @@
+package ask
+
+import (
+	"context"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/facts"
+)
+
+// Each is a whole collector for a system whose pods are all asked the same question. It never fails as a whole: what
+// a pod does not tell is unknown.
+type Each[T any] struct {
+	// Question asks one pod. It runs for all pods at once, and ends after Timeout.
+	Question func(ctx context.Context, p *facts.Pod) (*T, error)
+	// Facts turns the answers into facts. It asks nobody, so tests can give it recorded answers.
+	Facts func(s *facts.Snapshot, answers map[string]Answer[T], now time.Time) *facts.Facts
+	// Free ends connections. It may be nil.
+	Free func()
+}
+
+// Collect asks every running pod.
+func (e *Each[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+	f := e.Facts(s, Pods(ctx, s, e.Question), now)
+	for _, m := range f.Members {
+		if m.Lag != nil && !finite(*m.Lag) { // a server says NaN, or the difference of two numbers is too large
+			m.Lag = nil
+			m.SetUnknown("its lag is no finite number", "lag")
+		}
+	}
+	return f, nil
+}
+
+// Close frees the connections.
+func (e *Each[T]) Close() {
+	if e.Free != nil {
+		e.Free()
+	}
+}
+
+// Values are the answers that came, by pod.
+func Values[T any](answers map[string]Answer[T]) map[string]*T {
+	values := map[string]*T{}
+	for pod, a := range answers {
+		if a.Value != nil {
+			values[pod] = a.Value
+		}
+	}
+	return values
+}

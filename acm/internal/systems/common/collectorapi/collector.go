@@ -1,0 +1,23 @@
+// Package collectorapi says what a collector is, and reads the settings that a manifest gives it.
+package collectorapi
+
+import (
+	"context"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+)
+
+// Collector asks one application's processes how they are. One goroutine at a time uses it.
+type Collector interface {
+	// Collect asks all pods in parallel and returns the current facts. What a pod does not report is unknown, with the
+	// reason. An error means that there are no facts at all, for example because the settings are wrong. Now is when
+	// the collection begins.
+	Collect(ctx context.Context, pods *facts.Snapshot, now time.Time) (*facts.Facts, error)
+	// Close frees connections.
+	Close()
+}
+
+// Kind makes the collector of one application. Settings are the manifest's; they may be nil.
+type Kind func(a decision.ApplicationRef, settings map[string]any) Collector

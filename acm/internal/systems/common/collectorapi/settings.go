@@ -1,0 +1,113 @@
+package collectorapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/model/decision"
+)
+
+// givenSetting is the key under which a collector's settings have a Policy's credentials. No JSON decodes to that type.
+const givenSetting = "\x00given"
+
+// Credentials are what a collector shows: those of the application's Policy, else those in the directory of --secrets.
+func Credentials(dir string, a decision.ApplicationRef, settings map[string]any) credentials.Folder {
+	folder := credentials.Of(dir, a)
+	folder.Given, _ = settings[givenSetting].(*credentials.Given)
+	return folder
+}
+
+// WithCredentials returns a copy of the settings in which Credentials finds those of a Policy.
+func WithCredentials(settings map[string]any, given *credentials.Given) map[string]any {
+	with := map[string]any{}
+	maps.Copy(with, settings)
+	with[givenSetting] = given
+	return with
+}
+
+// Port returns the port in a manifest's settings, or the default.
+func Port(settings map[string]any, otherwise int) int {
+	if port, ok := settings["port"].(int); ok {
+		return port
+	}
+	return otherwise
+}
+
+// Read decodes a manifest's settings into a collector's own type, and refuses unknown keys. It skips the port, which
+// the manifest has beside the settings.
+func Read(settings map[string]any, into any) error {
+	if port, some := settings["port"]; some {
+		if _, beside := port.(int); !beside {
+			return errors.New(`port: write it beside "settings", not in them`)
+		}
+	}
+	own := maps.Clone(settings)
+	delete(own, "port")
+	if _, given := own[givenSetting].(*credentials.Given); given {
+		delete(own, givenSetting)
+	}
+	if err := unknownSetting(own, reflect.TypeOf(into), ""); err != nil {
+		return err
+	}
+	text, err := json.Marshal(own)
+	if err != nil {
+		return err
+	}
+	return Decode(text, into)
+}
+
+// unknownSetting finds the first key, at any depth, that a type has no field for. A type that reads JSON by itself is
+// left to it.
+func unknownSetting(value any, t reflect.Type, at string) error {
+	if t.Implements(reflect.TypeFor[json.Unmarshaler]()) {
+		return nil
+	}
+	if t.Kind() == reflect.Pointer {
+		return unknownSetting(value, t.Elem(), at)
+	}
+	object, isObject := value.(map[string]any)
+	if t.Kind() == reflect.Map {
+		var first error
+		for _, key := range slices.Sorted(maps.Keys(object)) {
+			first = cmp.Or(first, unknownSetting(object[key], t.Elem(), at+key+"."))
+		}
+		return first
+	}
+	if !isObject || t.Kind() != reflect.Struct || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+		return nil
+	}
+	fields := map[string]reflect.Type{}
+	for i := range t.NumField() {
+		if name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); name != "" {
+			fields[name] = t.Field(i).Type
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		field := fields[strings.ToLower(key)] // as encoding/json finds them
+		if field == nil {
+			return fmt.Errorf("%s%s: no such setting; known: %s", at, key, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
+		}
+		if err := unknownSetting(object[key], field, at+key+"."); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Decode reads JSON into a type of the reader's own. Keys that it does not have are refused.
+func Decode(text []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(into); err != nil {
+		return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package replicas
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+)
+
+// said are answers by pod. Nil stands for a closed port.
+type said = map[string]*Server
+
+// looks returns one collector's facts at a second. The pods p-0 and r-N are in the sets p and r, and have no address that a server names.
+func looks(t *testing.T) func(second int64, servers said) *facts.Facts {
+	each := Collector(nil, func(s *Server) *Server { return s })
+	t.Cleanup(each.Close)
+	return func(second int64, servers said) *facts.Facts {
+		pods, answers := map[string]*facts.Pod{}, map[string]ask.Answer[Server]{}
+		for pod, s := range servers {
+			pods[pod], answers[pod] = &facts.Pod{Set: pod[:1], Phase: "Running"}, ask.Answer[Server]{Value: s}
+			if s == nil {
+				answers[pod] = ask.Answer[Server]{Refused: ask.NotListening}
+			}
+		}
+		return each.Facts(facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), answers, time.Unix(second, 0))
+	}
+}
+
+func primary(links ...Link) *Server { return &Server{Log: "a", Ends: []Position{{}}, Links: links} }
+
+func follower(host string, state State) *Server {
+	return &Server{Source: &Source{Host: host, Log: "a", State: state}}
+}
+
+func rows(f *facts.Facts) []string { return slices.Sorted(maps.Keys(f.Members)) }
+
+func TestAPrimaryThatIsDownIsKnownByItsServiceOrFromBefore(t *testing.T) {
+	f := looks(t)(0, said{"p-0": nil, "r-0": follower("p.shop.svc", Cut)})
+	require.Equal(t, "p-0", ct.Raw(f, "primary"))
+	require.Empty(t, ct.Leader(f))
+
+	look, away := looks(t), said{"p-0": nil, "r-0": follower("10.96.0.1", Cut)}
+	require.Nil(t, ct.Raw(look(0, away), "primary"), "a Service's address tells nothing")
+	look(1, said{"p-0": primary(), "r-0": follower("10.96.0.1", Streaming)})
+	require.Equal(t, "p-0", ct.Raw(look(2, away), "primary"))
+}
+
+func TestAReplicaThatStillHearsADeadPrimaryIsNotBelieved(t *testing.T) {
+	f := looks(t)(0, said{"p-0": nil, "r-0": follower("p-0.p", Streaming)})
+	require.Empty(t, ct.Leader(f))
+	require.Zero(t, ct.CaughtUp(f))
+}
+
+func TestASecondPrimaryCountsWhileItIsDown(t *testing.T) {
+	look := looks(t)
+	look(0, said{"p-0": primary(), "r-0": {Log: "b"}})
+	for second := range int64(2) {
+		f := look(1+second, said{"p-0": primary(), "r-0": nil})
+		require.Equal(t, []any{"p-0", "r-0"}, ct.Raw(f, "primaries"))
+		require.Empty(t, ct.Leader(f))
+	}
+	require.Equal(t, "p-0", ct.Leader(look(3, said{"p-0": primary(), "r-0": follower("p-0", Streaming)})))
+	require.Equal(t, "p-0", ct.Leader(look(4, said{"p-0": primary(), "r-0": nil})))
+	require.Equal(t, "r-0", ct.Leader(look(5, said{"p-0": nil, "r-0": {Log: "b"}})), "a replica may be promoted in place of a dead primary")
+}
+
+func TestServersThatFollowEachOtherHaveNoPrimary(t *testing.T) {
+	a, b := follower("r-1", Streaming), follower("r-0", Streaming)
+	a.Log, b.Log, a.Source.Log = "a", "b", "b"
+	f := looks(t)(0, said{"r-0": a, "r-1": b})
+	require.Empty(t, ct.Leader(f))
+	require.Zero(t, ct.CaughtUp(f))
+}
+
+func TestAReplicaOfAReplicaIsAsFarBehindAsBoth(t *testing.T) {
+	top, middle, end := primary(), follower("p-0", Streaming), follower("r-0", Streaming)
+	top.Ends = []Position{{"1", 100}, {"2", mostLag - 50}}
+	middle.Source.Applied, middle.Log, middle.Ends = Position{"1", 60}, "b", []Position{{Offset: 11}}
+	end.Source.Log = "b"
+	servers := said{"p-0": top, "r-0": middle, "r-1": end}
+	f := looks(t)(0, servers)
+	require.InDelta(t, mostLag+1, *f.Members["r-1"].Lag, 0)
+	require.Equal(t, []string{"p-0", "r-0"}, f.Shards["data"].InSync)
+
+	top.Ends, middle.Source.State = []Position{{"1", 60}}, Paused
+	require.Equal(t, []string{"p-0"}, looks(t)(0, servers).Shards["data"].InSync, "nothing gets past a paused one")
+	top.Ends, middle.Source.State = []Position{{"2", 60}}, Streaming
+	require.Equal(t, []string{"p-0"}, looks(t)(0, servers).Shards["data"].InSync, "its file is no longer listed")
+}
+
+func TestBehindAProxyLinksAreCounted(t *testing.T) {
+	link := func(key string) Link { return Link{Key: key, Host: "10.0.0.6"} }
+	replica := follower("p-0", Streaming)
+	require.Len(t, looks(t)(0, said{"p-0": primary(link("1")), "r-0": replica}).Members, 2)
+	require.Equal(t, []string{"10.0.0.6", "p-0", "r-0"}, rows(looks(t)(0, said{"p-0": primary(link("1"), link("2")), "r-0": replica})))
+}
+
+func TestAReplicaWithoutAPodIsMissedForTenMinutes(t *testing.T) {
+	look := looks(t)
+	require.True(t, *look(0, said{"p-0": primary(Link{Key: "1", Host: "far-0.far"})}).Members["far-0"].CaughtUp)
+	require.False(t, *look(missedSeconds-1, said{"p-0": primary()}).Members["far-0"].Healthy)
+	require.Equal(t, []string{"p-0"}, rows(look(missedSeconds, said{"p-0": primary()})))
+}
+
+func TestNobodyMissesAPodThatWasScaledInOrABackup(t *testing.T) {
+	look, link := looks(t), Link{Key: "1", Host: "r-0.r"}
+	look(0, said{"p-0": primary(link, Link{Key: "2", Host: "10.0.0.9", Copying: true}), "r-0": follower("p-0", Streaming)})
+	require.Equal(t, []string{"p-0"}, rows(look(1, said{"p-0": primary(link)})), "its source lists it until a time-out")
+	require.Equal(t, []string{"p-0"}, rows(look(2, said{"p-0": primary()})))
+}

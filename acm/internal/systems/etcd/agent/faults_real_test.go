@@ -1,0 +1,80 @@
+//go:build systems
+
+package agent
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/net/http2/hpack"
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/test/e2e/faulty"
+	"assent.dev/assent/test/e2e/load"
+)
+
+// underFaults runs the only agent, beside the first member, and strikes the gRPC methods.
+func (c *cluster) underFaults(methods ...string) (faults *ct.Faults, stop func()) {
+	var servers []string
+	for i := range 4 {
+		servers = append(servers, strings.TrimPrefix(at(i, 2379), "http://"))
+	}
+	var calls []*faulty.Call
+	for _, method := range methods { // as HTTP/2 has a path the first time on a connection
+		calls = append(calls, &faulty.Call{Name: method, Marker: string(hpack.AppendHuffmanString(nil, "/etcdserverpb."+method))})
+	}
+	faults = ct.NewFaults(c.T, servers, calls...)
+	o := Options{
+		Loop:      agent.Loop{PodInfo: c.info(0), Interval: 50 * time.Millisecond, Clock: clock.RealClock{}, Log: slog.New(slog.NewTextHandler(c.Output(), nil))},
+		Endpoints: []string{at(0, 2379)}, UndoAfter: time.Second,
+	}
+	return faults, faults.Beside(func(ctx context.Context) error {
+		a := &preparer{o: o, announced: map[string]time.Time{}, dial: func(ctx context.Context, address string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", faults.Proxy(address))
+		}}
+		agent.Run(ctx, o.Loop, a.handle, a.undo)
+		return nil
+	})
+}
+
+func TestAgentUnderFaults(t *testing.T) {
+	const add, promote, remove, move = "Cluster/MemberAdd", "Cluster/MemberPromote", "Cluster/MemberRemove", "Maintenance/MoveLeader"
+	c := three(t)
+	check := ct.Write(t, load.Etcd, []string{at(0, 2379), at(1, 2379), at(2, 2379)})
+	members := func(listed, voters int) []member {
+		return c.until("the members", func(m []member) bool { return len(m) == listed && votersUp(m) == voters && leaderOf(m) >= 0 })
+	}
+
+	t.Log("a learner is announced, and that is called off")
+	faults, stop := c.underFaults(remove)
+	c.publish([]need{join(4)}, 0)
+	members(4, 3)
+	c.publish(nil, 0)
+	faults.Await(remove)
+	members(3, 3)
+	stop()
+
+	t.Log("a member joins")
+	faults, _ = c.underFaults(add, promote, move, remove)
+	c.publish([]need{join(3)}, 0)
+	faults.Await(add)
+	members(4, 3)
+	c.start(3, initialCluster(0, 1, 2, 3), "existing")
+	faults.Await(promote)
+	leader := leaderOf(members(4, 4))
+
+	c.publish([]need{{Action: transferLeader, Subject: podName(leader)}}, 0)
+	faults.Await(move)
+	c.until("another leader", func(m []member) bool { return leaderOf(m) >= 0 && leaderOf(m) != leader })
+
+	c.publish([]need{{Action: removeMember, Subject: podName(3)}}, 0)
+	faults.Await(remove)
+	members(3, 3)
+	check()
+}

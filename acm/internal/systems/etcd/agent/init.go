@@ -1,0 +1,156 @@
+package agent
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	"assent.dev/assent/acm/internal/systems/common/web"
+)
+
+// askFor is how long Init looks for somebody who knows the cluster.
+const askFor = 10 * time.Second
+
+// formerSuffix is where the data of a former member is put.
+const formerSuffix = ".former"
+
+// InitOptions of a check before a member starts. All fields but TLS are needed.
+type InitOptions struct {
+	// PodInfo is the downward API file with the Pod's annotations. Name is the member's.
+	PodInfo, Name string
+	// DataDir as etcd gets it. It may not exist.
+	DataDir string
+	// TLS files for the peers.
+	TLS   credentials.Files
+	Clock clock.Clock
+	Log   *slog.Logger
+}
+
+// Init checks whether the data that a new member finds belongs to it. Claims outlive a removed member.
+//
+//	the data is a removed member's           put it aside: etcd would refuse to start
+//	the member has run, its data is gone     error: it would vote again on what it has forgotten
+//	no cluster is named, or no peer answers  start as it is
+func Init(ctx context.Context, o InitOptions) error {
+	all, err := agent.Annotations(o.PodInfo)
+	if err != nil {
+		return err
+	}
+	if all["initial-cluster-state"] != "existing" {
+		return nil
+	}
+	own, peers := addresses(all["initial-cluster"], o.Name)
+	if own == "" {
+		return fmt.Errorf("annotation %sinitial-cluster does not name %s", agent.Prefix, o.Name)
+	}
+	data, err := ownerOf(o.DataDir)
+	if err != nil {
+		return err
+	}
+	list, err := askPeers(ctx, o, peers, func(m listed) bool { return m.ID == data || slices.Contains(m.PeerURLs, own) })
+	if err != nil {
+		o.Log.Warn("nobody can say who is a member; starting as it is", "error", err.Error())
+		return nil
+	}
+	return settle(o, own, data, list)
+}
+
+// settle compares the data, of member id or 0 for none, with what the cluster says.
+func settle(o InitOptions, own string, id uint64, list []listed) error {
+	if id != 0 && slices.ContainsFunc(list, func(m listed) bool { return m.ID == id }) {
+		return nil
+	}
+	i := slices.IndexFunc(list, func(m listed) bool { return slices.Contains(m.PeerURLs, own) })
+	switch {
+	case i < 0:
+		return fmt.Errorf("%s is no member at %s; it can start once it is announced: etcdctl member add %s --learner --peer-urls=%s", o.Name, own, o.Name, own)
+	case id != 0:
+		former := o.DataDir + formerSuffix
+		o.Log.Info("putting the data of a former member aside", "member", hex(id), "now", hex(list[i].ID), "to", former)
+		if err := os.RemoveAll(former); err != nil {
+			return fmt.Errorf("making room for the data of a former member: %w", err)
+		}
+		if err := os.Rename(o.DataDir, former); err != nil {
+			return fmt.Errorf("putting the data of a former member aside: %w", err)
+		}
+	case len(list[i].ClientURLs) > 0:
+		return fmt.Errorf("%s (member %s) has run before and its data is gone; it must not vote again: etcdctl member remove %s, then announce it again",
+			o.Name, hex(list[i].ID), hex(list[i].ID))
+	}
+	return nil
+}
+
+func hex(id uint64) string { return strconv.FormatUint(id, 16) }
+
+// addresses takes "a=http://...,b=http://..." apart into the named member's address and those of the others.
+func addresses(cluster, name string) (own string, peers []string) {
+	for entry := range strings.SplitSeq(cluster, ",") {
+		switch who, url, _ := strings.Cut(entry, "="); {
+		case url == "":
+		case who == name:
+			own = url
+		default:
+			peers = append(peers, url)
+		}
+	}
+	return own, peers
+}
+
+// listed is a member as etcd tells its peers.
+type listed struct {
+	ID         uint64   `json:"id"`
+	PeerURLs   []string `json:"peerURLs"`
+	ClientURLs []string `json:"clientURLs"`
+}
+
+// askPeers returns the first member list that has a known member, or else any list. It retries for a while, since a
+// lagging peer may not know a new member yet. It fails when no peer answers.
+func askPeers(ctx context.Context, o InitOptions, peers []string, known func(listed) bool) ([]listed, error) {
+	secure, err := o.TLS.Config()
+	if err != nil {
+		return nil, err
+	}
+	var some []listed
+	failure := errors.New("there is no other member")
+	for began := o.Clock.Now(); len(peers) > 0 && o.Clock.Since(began) < askFor; {
+		for _, url := range peers {
+			list, err := membersAt(ctx, secure, url)
+			switch {
+			case err != nil:
+				failure = err
+			case slices.ContainsFunc(list, known):
+				return list, nil
+			default:
+				some = list
+			}
+		}
+		if !agent.Sleep(ctx, o.Clock, statusTimeout) {
+			return nil, ctx.Err()
+		}
+	}
+	if some != nil {
+		return some, nil
+	}
+	return nil, failure
+}
+
+func membersAt(ctx context.Context, secure *tls.Config, url string) ([]listed, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	var list []listed
+	if err := web.GetSmall(ctx, strings.TrimSuffix(url, "/")+"/members", secure, &list); err != nil {
+		return nil, fmt.Errorf("asking %s for the members: %w", url, err)
+	}
+	return list, nil
+}

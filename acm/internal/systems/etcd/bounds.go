@@ -1,0 +1,62 @@
+package etcd
+
+import (
+	"context"
+	"net"
+	"strings"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/acm/internal/systems/common/bound"
+)
+
+// costOfByte: two bytes are an empty member.
+const costOfByte = 96
+
+var errTooLong = bound.Size(bound.MostGRPC)
+
+// bounded is a grpc.UnaryClientInterceptor. gRPC checks a declared length before it allocates, and again after decompressing.
+func bounded(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	err := invoke(ctx, method, request, reply, conn, append(options, grpc.MaxCallRecvMsgSize(bound.MostGRPC))...)
+	// etcd has the same code for "too many requests".
+	if status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max") {
+		return errTooLong
+	}
+	if err != nil {
+		return err
+	}
+	return memory.AllowanceOf(ctx).Spend(proto.Size(reply.(proto.Message)) * costOfByte)
+}
+
+// mostIntake is how many bytes a connection may bring from one call to the next. HTTP/2 has a client ignore frames of an unknown
+// type (RFC 9113, 4.1), so gRPC would read them for ever.
+const mostIntake = 1 << 20
+
+// intake counts those bytes.
+type intake struct{ atomic.Int64 }
+
+// call is a grpc.UnaryClientInterceptor.
+func (in *intake) call(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	in.Store(0)
+	return invoke(ctx, method, request, reply, conn, options...)
+}
+
+// metered hides the socket: gRPC would read from that.
+type metered struct {
+	net.Conn
+	in *intake
+}
+
+// Read fails past mostIntake, which ends the connection.
+func (m metered) Read(into []byte) (int, error) {
+	n, err := m.Conn.Read(into)
+	if m.in.Add(int64(n)) > mostIntake {
+		return 0, bound.Size(mostIntake)
+	}
+	return n, err
+}

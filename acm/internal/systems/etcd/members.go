@@ -1,0 +1,273 @@
+package etcd
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/match"
+)
+
+// cluster is what all answers together say.
+type cluster struct {
+	answers map[string]*answer
+	// leader is the answer of the member that leads; nil when nobody says that it does.
+	leader *answer
+	// registered are the members by id; nil when nobody gave a list.
+	registered map[uint64]*pb.Member
+	// podOf finds the pod of a registered member.
+	podOf   map[uint64]string
+	corrupt map[uint64]bool
+}
+
+// facts makes the normal form of the answers.
+func (c *Collector) facts(pods *facts.Table[facts.Pod], answers map[string]*answer, now time.Time) *facts.Facts {
+	c.dropMixedClusters(answers)
+	k := &cluster{answers: answers, leader: leaderOf(answers), corrupt: corruptIn(answers)}
+	k.register()
+	k.match(c.known, pods)
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: k.raw()}
+	for pod, a := range answers {
+		f.Members[pod] = k.member(a)
+		if c.mixed[pod] && k.registered != nil && k.registered[k.idOf(pod)] == nil {
+			f.Members[pod].Voter, f.Members[pod].Unknown["voter"] = nil, match.OtherCluster
+		}
+	}
+	for id, m := range k.registered {
+		if k.podOf[id] == "" && !expected(m) {
+			f.Members[k.rowName(id, m)] = absent(m)
+		}
+	}
+	f.Election = c.observe(k, decision.Unix(now))
+	return f
+}
+
+// dropMixedClusters discards all answers when they come from different clusters. A member may have begun a new cluster,
+// or a foreign pod may have a deleted pod's address. Terms and indices cannot be compared then, and only a person can
+// say whose data counts.
+func (c *Collector) dropMixedClusters(answers map[string]*answer) {
+	clusters, answered := map[uint64]bool{}, map[string]bool{}
+	for pod, a := range answers {
+		if answered[pod] = a.status != nil; answered[pod] {
+			clusters[a.status.GetHeader().GetClusterId()] = true
+		}
+	}
+	c.mixed.Observe(answered, len(clusters) > 1)
+	for _, a := range answers {
+		if len(clusters) > 1 && a.status != nil {
+			a.status, a.members, a.failure = nil, nil, "the members that answer are of different clusters"
+		}
+	}
+}
+
+// leaderOf is the member that says of itself that it leads, at the highest term that anybody knows.
+func leaderOf(answers map[string]*answer) *answer {
+	var leader *answer
+	var term uint64
+	for _, a := range answers {
+		if a.status == nil {
+			continue
+		}
+		term = max(term, a.status.RaftTerm)
+		if a.leads() && (leader == nil || a.status.RaftTerm > leader.status.RaftTerm) {
+			leader = a
+		}
+	}
+	if leader == nil || leader.status.RaftTerm < term {
+		return nil
+	}
+	return leader
+}
+
+func (a *answer) id() uint64 {
+	if a.status == nil {
+		return 0
+	}
+	return a.status.GetHeader().GetMemberId()
+}
+
+func (a *answer) leads() bool { return a.id() != 0 && a.status.GetLeader() == a.id() }
+
+// register takes the member list of the leader, else of whoever has applied most.
+func (k *cluster) register() {
+	source := k.leader
+	if source == nil || source.members == nil {
+		source = nil
+		for _, a := range k.answers {
+			if a.status != nil && a.members != nil && (source == nil || a.status.RaftAppliedIndex > source.status.RaftAppliedIndex) {
+				source = a
+			}
+		}
+	}
+	if source == nil {
+		return
+	}
+	k.registered = map[uint64]*pb.Member{}
+	for _, m := range source.members.Members {
+		k.registered[m.GetID()] = m
+	}
+}
+
+// match finds the pods of the members: by their answers, then by name, then by peer URL.
+func (k *cluster) match(known map[string]uint64, pods *facts.Table[facts.Pod]) {
+	k.podOf = match.ByAnswer(known, k.answers, (*answer).id)
+	// A silent pod whose member was removed may have been announced as a new member.
+	maps.DeleteFunc(k.podOf, func(id uint64, pod string) bool { return k.registered[id] == nil && k.answers[pod].status == nil })
+	match.ByAddress(k.podOf, pods, k.registered, func(id uint64) []string { return []string{k.registered[id].GetName()} })
+	match.ByAddress(k.podOf, pods, k.registered, func(id uint64) []string { return k.registered[id].GetPeerURLs() })
+}
+
+func (k *cluster) idOf(pod string) uint64 {
+	for id, p := range k.podOf {
+		if p == pod {
+			return id
+		}
+	}
+	return 0
+}
+
+// rowName names a registered member that has no pod.
+func (k *cluster) rowName(id uint64, m *pb.Member) string {
+	name := m.GetName()
+	if name == "" {
+		return fmt.Sprintf("member-%x", id)
+	}
+	if k.answers[name] != nil {
+		return fmt.Sprintf("%s@%x", name, id)
+	}
+	return name
+}
+
+// expected says whether the member was only announced: a learner that has never run has no vote and no data, so nobody
+// misses it.
+func expected(m *pb.Member) bool { return m.GetIsLearner() && len(m.GetClientURLs()) == 0 }
+
+// absent is a registered member that no pod runs.
+func absent(m *pb.Member) *facts.Member {
+	role := facts.Role("")
+	if m.GetIsLearner() {
+		role = facts.RoleLearner
+	}
+	return &facts.Member{
+		Role: role, Voter: new(!m.GetIsLearner()), Healthy: new(false), CaughtUp: new(false),
+		Unknown: map[string]string{"lag": "no pod runs this member"},
+	}
+}
+
+// member is the row of one pod.
+func (k *cluster) member(a *answer) *facts.Member {
+	m := &facts.Member{Unknown: map[string]string{}}
+	k.vote(m, a)
+	if a.status != nil {
+		k.describe(m, a)
+	} else {
+		ask.Answer[answer]{Refused: a.refused, Failure: a.failure}.Unanswered(m, "role", "lag")
+	}
+	return m
+}
+
+// vote settles whether the pod's member votes, by the member list.
+func (k *cluster) vote(m *facts.Member, a *answer) {
+	switch registered := k.registered[k.idOf(a.pod)]; {
+	case registered != nil:
+		m.Voter = new(!registered.GetIsLearner())
+	case k.registered != nil:
+		m.Voter = new(false)
+	case a.status != nil:
+		m.Voter = new(!a.status.GetIsLearner())
+	default:
+		m.Unknown["voter"] = "nobody gave a member list"
+	}
+}
+
+func (k *cluster) describe(m *facts.Member, a *answer) {
+	// A member that is cut off still answers, and has no lag while nobody writes.
+	follows := k.leader == nil || a.status.GetLeader() == k.leader.id()
+	m.Healthy = new(follows && !k.corrupt[a.id()])
+	switch {
+	case a.status.GetIsLearner():
+		m.Role = facts.RoleLearner
+	case a == k.leader:
+		m.Role = facts.RoleLeader
+	default:
+		m.Role = facts.RoleFollower
+	}
+	if k.leader == nil {
+		m.SetUnknown("there is no leader to compare with", "lag", "caught_up")
+		return
+	}
+	lag := max(0, float64(k.leader.status.GetRaftIndex())-float64(a.status.GetRaftAppliedIndex()))
+	m.Lag, m.CaughtUp = &lag, new(follows && lag <= maxLag)
+}
+
+var corruptPattern = regexp.MustCompile(`memberID:(\d+)\s+alarm:CORRUPT`)
+
+// corruptIn returns the members for which any member reports the alarm CORRUPT. The alarm NOSPACE is ignored: such a
+// member votes and has all data.
+func corruptIn(answers map[string]*answer) map[uint64]bool {
+	corrupt := map[uint64]bool{}
+	for _, a := range answers {
+		for _, text := range a.status.GetErrors() {
+			for _, found := range corruptPattern.FindAllStringSubmatch(text, -1) {
+				id, err := strconv.ParseUint(found[1], 10, 64)
+				if err == nil {
+					corrupt[id] = true
+				}
+			}
+		}
+	}
+	return corrupt
+}
+
+// raw is what the members said, for a bundle's own rules, and the cluster's member list; that is absent while nobody
+// gave one.
+func (k *cluster) raw() map[string]any {
+	members := map[string]any{}
+	for pod, a := range k.answers {
+		if a.status == nil {
+			continue
+		}
+		errs := []any{}
+		for _, e := range a.status.GetErrors() {
+			errs = append(errs, e)
+		}
+		members[pod] = map[string]any{
+			"version": a.status.GetVersion(), "db_size": float64(a.status.GetDbSize()), "raft_term": float64(a.status.GetRaftTerm()),
+			"errors": errs,
+		}
+	}
+	raw := map[string]any{"members": members}
+	if k.registered != nil {
+		raw["registered"] = k.list()
+	}
+	return raw
+}
+
+// list is the member list, sorted by id.
+func (k *cluster) list() []any {
+	list := make([]any, 0, len(k.registered))
+	for _, id := range slices.Sorted(maps.Keys(k.registered)) {
+		m := k.registered[id]
+		urls := []any{}
+		for _, u := range m.GetPeerURLs() {
+			urls = append(urls, u)
+		}
+		row := map[string]any{
+			"id": strconv.FormatUint(id, 16), "name": m.GetName(), "peer_urls": urls, "learner": m.GetIsLearner(),
+			"started": len(m.GetClientURLs()) > 0,
+		}
+		if pod := k.podOf[id]; pod != "" {
+			row["pod"] = pod
+		}
+		list = append(list, row)
+	}
+	return list
+}

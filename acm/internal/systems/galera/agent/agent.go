@@ -1,0 +1,270 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/galera/client"
+)
+
+const (
+	// peerTimeout is how long another member may take to answer before it cannot be told whether it runs.
+	peerTimeout = time.Second
+	// askAfter is how long a member waits before it asks to begin the cluster, and between two tries: longer than the
+	// pod of one that goes before it takes to be made anew.
+	askAfter = 10 * time.Second
+	// headerTimeout keeps a silent client from holding a connection.
+	headerTimeout = 5 * time.Second
+	// stateFile is where Galera writes what it knows of the data.
+	stateFile = "grastate.dat"
+)
+
+// Options of an agent.
+type Options struct {
+	// Server is the command that runs the member.
+	Server []string
+	// Pod is this one's name.
+	Pod string
+	// DataDir of the server.
+	DataDir string
+	// Address of this member. Peers are host names or addresses of all members; a name may stand for several.
+	Address string
+	Peers   []string
+	// PodInfo is the downward API file with the Pod's annotations.
+	PodInfo string
+	// FirstSQL is a file that the server runs when it begins a cluster without data; it may be empty.
+	FirstSQL string
+	// Evict asks for this Pod to be made anew. It may be refused for now, which is no error.
+	Evict func(context.Context) error
+	Clock clock.WithTicker
+	Log   *slog.Logger
+	// ports of all members, as the Pod's annotations name them.
+	ports client.Ports
+}
+
+// Await returns the command that starts the member rightly, once there is one. It fails when ctx ends or the agent
+// cannot work.
+func Await(ctx context.Context, o Options) ([]string, error) {
+	if err := os.MkdirAll(o.DataDir, 0o750); err != nil {
+		return nil, fmt.Errorf("creating the data directory: %w", err)
+	}
+	annotations, err := agent.Annotations(o.PodInfo)
+	if err != nil {
+		return nil, err
+	}
+	if o.ports, err = client.PortsOf(annotations, "", client.SQLPort); err != nil {
+		return nil, err
+	}
+	log := agent.NewLog(o.Log)
+	report := o.recover(ctx)
+	report.Pod = o.Pod
+	log.Say("position", "recovered how far the data is", "position", report.Position, "trouble", report.LastError)
+	stop, err := o.tell(report)
+	if err != nil {
+		return nil, err
+	}
+	defer stop()
+	tick := o.Clock.NewTicker(time.Second)
+	defer tick.Stop()
+	alone := o.Clock.Now() // since when no other member could begin, or when this one last asked
+	var joiners queue
+	for {
+		if annotations, err = agent.Annotations(o.PodInfo); err != nil {
+			return nil, err
+		}
+		peers := o.look(ctx)
+		do, why := decide(report, annotations["galera-bootstrap"], peers)
+		if first := joiners.waitsFor(o.Pod, peers, o.Clock.Now()); len(first) > 0 {
+			do, why = wait, "a member runs, and others join it before this one: "+strings.Join(first, ", ")
+		}
+		log.Say("next", "decided", "next", string(do), "why", why)
+		switch {
+		case do == join:
+			return o.joining(report.Position, peers), nil
+		case do == begin:
+			return o.beginning(ctx, *report.Position)
+		case do != askToBegin:
+			alone = o.Clock.Now()
+		case o.Clock.Since(alone) >= askAfter:
+			alone = o.Clock.Now()
+			if err := o.Evict(ctx); err != nil {
+				log.Say("asking", "cannot ask to begin the cluster", "error", err.Error())
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-tick.C():
+		}
+	}
+}
+
+// recover lets the server find out how far the data is. A directory without tables is no data, and neither is one that
+// Galera has given up.
+func (o Options) recover(ctx context.Context) client.Report {
+	_, err := os.Stat(filepath.Join(o.DataDir, "ibdata1"))
+	if errors.Is(err, os.ErrNotExist) || o.givenUp() {
+		return client.Report{Position: &client.Position{UUID: client.NoHistory, Seqno: -1}}
+	}
+	// Without an address the server refuses to work, though it does not use it here. It would take clients for a
+	// moment, and other agents would take it for a member that runs.
+	out, err := o.run(ctx, o.Server[0], "--wsrep-cluster-address="+o.ports.ClusterAddress(o.Address), "--wsrep-recover", "--disable-log-error", "--skip-networking")
+	position, unread := client.Recovered(out)
+	if err := errors.Join(err, unread); err != nil {
+		return client.Report{LastError: err.Error()}
+	}
+	return client.Report{Position: &position}
+}
+
+var historyNamed = regexp.MustCompile(`(?m)^uuid:\s*([0-9a-fA-F-]{36})`)
+
+// givenUp says whether grastate.dat names no history. That happens during a full copy of another member's data, and
+// after an interrupted copy. The server still recovers a position then, but tables are missing. Without the file, as in
+// a restored backup, the data counts.
+func (o Options) givenUp() bool {
+	state, err := os.ReadFile(filepath.Join(o.DataDir, stateFile))
+	if err != nil {
+		return false
+	}
+	named := historyNamed.FindSubmatch(state)
+	return named == nil || string(named[1]) == client.NoHistory
+}
+
+// run runs a program with the server's own arguments and more, and gives what it printed.
+func (o Options) run(ctx context.Context, program string, more ...string) (string, error) {
+	out, err := exec.CommandContext(ctx, program, append(o.Server[1:len(o.Server):len(o.Server)], more...)...).CombinedOutput()
+	if err != nil {
+		return string(out), fmt.Errorf("running %s %s: %w: %s", program, strings.Join(more, " "), err, out[max(0, len(out)-500):])
+	}
+	return string(out), nil
+}
+
+// tell serves the report until stopped.
+func (o Options) tell(r client.Report) (stop func(), err error) {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return nil, fmt.Errorf("writing the report: %w", err)
+	}
+	listener, err := net.Listen("tcp", net.JoinHostPort(o.Address, strconv.Itoa(o.ports.Agent)))
+	if err != nil {
+		return nil, fmt.Errorf("listening for whoever asks how far the data is: %w", err)
+	}
+	server := &http.Server{ReadHeaderTimeout: headerTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, "%s", text)
+	})}
+	go func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			o.Log.Error("nobody can ask anymore how far the data is", "error", err.Error())
+		}
+	}()
+	return func() { _ = server.Close() }, nil
+}
+
+// look sees all other members, by address.
+func (o Options) look(ctx context.Context) map[string]peer {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	peers := map[string]peer{}
+	var mu sync.Mutex
+	var seen sync.WaitGroup
+	for _, host := range o.Peers {
+		seen.Go(func() {
+			addresses, err := net.DefaultResolver.LookupHost(ctx, host)
+			var unknown *net.DNSError
+			if err != nil && !(errors.As(err, &unknown) && unknown.IsNotFound) {
+				addresses = []string{host} // which cannot be reached, so it stays unknown
+			}
+			for _, address := range addresses {
+				if address != o.Address {
+					p := lookAt(ctx, address, o.ports)
+					mu.Lock()
+					peers[address] = p
+					mu.Unlock()
+				}
+			}
+		})
+	}
+	seen.Wait()
+	return peers
+}
+
+// lookAt tells a running member from a joining member, which takes no clients yet. Two joining members would wait for
+// each other for ever.
+func lookAt(ctx context.Context, address string, ports client.Ports) peer {
+	at := func(port int) string { return net.JoinHostPort(address, strconv.Itoa(port)) }
+	serves, inGroup := ask.Listens(ctx, at(ports.SQL)), ask.Listens(ctx, at(ports.Group))
+	p := peer{runs: serves == nil, off: errors.Is(serves, syscall.ECONNREFUSED) && errors.Is(inGroup, syscall.ECONNREFUSED)}
+	p.joins = !p.runs && inGroup == nil
+	if r, err := client.Ask(ctx, at(ports.Agent)); err == nil {
+		p.pod, p.position = r.Pod, r.Position
+	}
+	return p
+}
+
+// joining is the command for a member that joins those that run. Without a position it takes a full copy.
+func (o Options) joining(own *client.Position, peers map[string]peer) []string {
+	var running []string
+	for address, p := range peers {
+		if p.runs {
+			running = append(running, address)
+		}
+	}
+	args := append(o.Server[:len(o.Server):len(o.Server)], "--wsrep-cluster-address="+o.ports.ClusterAddress(running...))
+	if own != nil && !own.Empty() {
+		args = append(args, "--wsrep-start-position="+own.String())
+	}
+	return args
+}
+
+// beginning prepares the data and gives the command for a member that begins the cluster.
+func (o Options) beginning(ctx context.Context, own client.Position) ([]string, error) {
+	args := append(o.Server[:len(o.Server):len(o.Server)], "--wsrep-cluster-address="+o.ports.ClusterAddress(o.Address), "--wsrep-new-cluster")
+	if !own.Empty() {
+		return append(args, "--wsrep-start-position="+own.String()), allowBootstrap(filepath.Join(o.DataDir, stateFile), own)
+	}
+	if o.FirstSQL != "" {
+		args = append(args, "--init-file="+o.FirstSQL)
+	}
+	const install = "mariadb-install-db"
+	if _, err := exec.LookPath(install); err != nil {
+		_, err := o.run(ctx, o.Server[0], "--initialize-insecure") // MySQL's server makes its first tables itself
+		return args, err
+	}
+	_, err := o.run(ctx, install, "--auth-root-authentication-method=normal", "--skip-test-db", "--wsrep-on=OFF")
+	return args, err
+}
+
+// allowBootstrap tells the server that this member may begin the cluster: it refuses one that was not the last to
+// leave. A restored backup has no such file, and is not refused.
+func allowBootstrap(file string, own client.Position) error {
+	text := fmt.Sprintf("# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   -1\nsafe_to_bootstrap: 1\n", own.UUID)
+	_, err := os.Stat(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = agent.ReplaceFile(file, text) // an empty file would count as no data
+	}
+	if err != nil {
+		return fmt.Errorf("allowing the member to begin the cluster: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,98 @@
+package mongodb
+
+import (
+	"context"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/mongodb/client"
+)
+
+const (
+	defaultPort    = 27017
+	portAnnotation = "assent.dev/mongodb-port"
+)
+
+// Kind makes collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
+// tls.key for TLS. An empty dir means that the servers want nothing.
+func Kind(dir string) collectorapi.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
+		port, servers := collectorapi.Port(settings, defaultPort), client.NewServers(collectorapi.Credentials(dir, a, settings), a.Namespace)
+		all := &sets{hosts: map[string]string{}}
+		return &ask.Each[member]{
+			Question: func(ctx context.Context, p *facts.Pod) (*member, error) {
+				return look(ctx, servers, ask.Address(p, portAnnotation, port))
+			},
+			Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[member], now time.Time) *facts.Facts {
+				used := map[string]bool{}
+				for _, p := range s.Pods().All() {
+					used[ask.Address(p, portAnnotation, port)] = true
+				}
+				servers.Keep(func(address string) bool { return used[address] })
+				return all.facts(s.Pods(), answers, decision.Unix(now))
+			},
+			Free: servers.Close,
+		}
+	}
+}
+
+// member is what one server says.
+type member struct {
+	*client.Status
+	// Config is nil when the server is no member.
+	Config *client.Config `json:"config,omitempty"`
+	// Backup says what shows a running backup; empty when nothing does.
+	Backup string `json:"backup,omitempty"`
+}
+
+func look(ctx context.Context, servers *client.Servers, address string) (*member, error) {
+	status, err := servers.Status(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	m := &member{Status: status}
+	if len(status.Members) == 0 {
+		return m, nil
+	}
+	if m.Config, err = servers.Config(ctx, address); err != nil {
+		return nil, err
+	}
+	m.Backup, err = backup(ctx, servers, address)
+	return m, err
+}
+
+// backup looks for the three ways to take one. mongodump shows no operation between two batches, so its connection
+// counts.
+func backup(ctx context.Context, servers *client.Servers, address string) (string, error) {
+	var operations struct {
+		Dumps  []bson.Raw `bson:"inprog"`
+		Locked bool       `bson:"fsyncLock"`
+	}
+	err := servers.Run(ctx, address, bson.D{{Key: "currentOp", Value: 1}, {Key: "$all", Value: true}, {Key: "appName", Value: "mongodump"}}, &operations)
+	switch {
+	case err != nil:
+		return "", err
+	case operations.Locked:
+		return "fsyncLock", nil
+	case len(operations.Dumps) > 0:
+		return "mongodump", nil
+	}
+	var server struct {
+		Engine struct {
+			CursorOpen bool `bson:"backupCursorOpen"`
+		} `bson:"storageEngine"`
+	}
+	short := bson.D{{Key: "serverStatus", Value: 1}}
+	for _, large := range []string{"locks", "metrics", "repl", "tcmalloc", "wiredTiger"} {
+		short = append(short, bson.E{Key: large, Value: 0})
+	}
+	if err := servers.Run(ctx, address, short, &server); err != nil || !server.Engine.CursorOpen {
+		return "", err
+	}
+	return "backup cursor", nil
+}

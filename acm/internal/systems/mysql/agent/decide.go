@@ -1,0 +1,62 @@
+package agent
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"assent.dev/assent/acm/internal/systems/mysql/client"
+)
+
+// peer is another server as seen from here.
+type peer struct {
+	// state is nil when it does not answer.
+	state *client.State
+	// off: it refuses connections, so it is in no group.
+	off bool
+}
+
+// verb is what to do next.
+type verb string
+
+const (
+	join       verb = "join"
+	begin      verb = "begin"
+	askToBegin verb = "ask"
+	wait       verb = "wait"
+)
+
+// decide says what a server outside the group does, and why: see the package comment. Peers are by address.
+func decide(own *client.State, bootstrap string, peers map[string]peer) (verb, string) {
+	var minority, ahead, unsure, silent []string
+	for _, address := range slices.Sorted(maps.Keys(peers)) {
+		switch p := peers[address]; {
+		case p.off:
+			silent = append(silent, address)
+		case p.state == nil:
+			unsure, silent = append(unsure, address), append(silent, address)
+		case p.state.HasMajority():
+			return join, "a member of the group is at " + address
+		case p.state.Own().Votes():
+			minority = append(minority, address)
+		case p.state.Before(own):
+			ahead = append(ahead, address+" at "+p.state.Position().Name())
+		}
+	}
+	position := own.Position().Name()
+	switch {
+	case len(minority) > 0:
+		return wait, "the group has lost its majority, and these have not left it yet: " + strings.Join(minority, ", ")
+	case len(ahead) > 0:
+		return wait, "there is no group, and others go before this server: " + strings.Join(ahead, ", ")
+	case bootstrap == position && len(unsure) > 0:
+		return wait, "it cannot be told whether there is a group at " + strings.Join(unsure, ", ")
+	case bootstrap == position:
+		return begin, "the policy has approved it, and there is no group"
+	case position == client.NoData && len(silent) > 0:
+		// The first pod of a new set begins without being asked, and may only be slow.
+		return wait, "there is no group, this server has no data, and these do not answer: " + strings.Join(silent, ", ")
+	}
+	return askToBegin, fmt.Sprintf("there is no group; it waits for the approval to begin one at %s", position)
+}

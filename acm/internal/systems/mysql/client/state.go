@@ -1,0 +1,135 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/systems/common/bound"
+)
+
+// States of a member (MySQL's manual, "Group Replication Server States").
+const (
+	Online     = "ONLINE"
+	Recovering = "RECOVERING"
+	Offline    = "OFFLINE"
+	Failed     = "ERROR"
+)
+
+// State is what one server says of itself and of its group.
+type State struct {
+	UUID     string `json:"uuid"`
+	ServerID int64  `json:"server_id"`
+	// GroupAddress is where other members reach it.
+	GroupAddress  string `json:"group_address"`
+	SinglePrimary bool   `json:"single_primary"`
+	// Bootstraps says that START GROUP_REPLICATION would begin a new group. Only the agent reads it.
+	Bootstraps bool `json:"-"`
+	// Transactions are those executed, and those that the group agreed on and that wait in the relay log. Both count
+	// (MySQL's manual, "Restarting a Group").
+	Transactions string `json:"transactions"`
+	// Members are the group as this server sees it. Outside a group it lists only itself.
+	Members []Member `json:"members"`
+}
+
+// Member is a row of performance_schema.replication_group_members.
+type Member struct {
+	UUID    string `json:"uuid"`
+	State   string `json:"state"`
+	Primary bool   `json:"primary"`
+	// Queue is how many transactions it has received and not applied.
+	Queue float64 `json:"queue"`
+}
+
+// Votes says whether the member takes part in the group's decisions. A recovering member does.
+func (m Member) Votes() bool { return m.State == Online || m.State == Recovering }
+
+// Sees is the row of a member in this server's view. One that is not listed is Offline.
+func (s *State) Sees(uuid string) Member {
+	if i := slices.IndexFunc(s.Members, func(m Member) bool { return m.UUID == uuid }); i >= 0 {
+		return s.Members[i]
+	}
+	return Member{UUID: uuid, State: Offline}
+}
+
+// Own is the server's own row.
+func (s *State) Own() Member { return s.Sees(s.UUID) }
+
+// HasMajority says whether the server is in a group and reaches most of it. Without that it still calls itself ONLINE,
+// even PRIMARY, and every write hangs.
+func (s *State) HasMajority() bool {
+	voting := 0
+	for _, m := range s.Members {
+		if m.Votes() {
+			voting++
+		}
+	}
+	return s.Own().Votes() && voting > len(s.Members)/2
+}
+
+// Position is how far the server's data is.
+func (s *State) Position() Position {
+	p, _ := ParsePosition(s.Transactions) //nolint:errcheck // read has checked it
+	return p
+}
+
+// Before says whether this server, and not the other one, is to begin the group. Of two with the same transactions
+// that is the one with the lower server_id. Neither is before the other when each has transactions of its own.
+func (s *State) Before(other *State) bool {
+	own, theirs := s.Position(), other.Position()
+	return own.Contains(theirs) && (!theirs.Contains(own) || s.ServerID < other.ServerID)
+}
+
+// Ask connects to a server and reads its state.
+func Ask(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*State, error) {
+	db, err := Open(address, secrets, namespace)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = db.Close() }() // it was only read
+	s, err := read(ctx, db.DB)
+	return s, db.Why(err)
+}
+
+// read asks for the members first. So a server that was outside the group then has no transaction beyond those read.
+func read(ctx context.Context, db *sql.DB) (*State, error) {
+	members, err := readMembers(ctx, db)
+	if err != nil {
+		return nil, fmt.Errorf("asking for the members of the group: %w", err)
+	}
+	s := &State{Members: members}
+	err = db.QueryRowContext(ctx, `SELECT @@server_uuid, @@server_id, COALESCE(@@group_replication_local_address, ''), @@group_replication_single_primary_mode,
+		@@group_replication_bootstrap_group, CONCAT_WS(',', @@global.gtid_executed, (SELECT received_transaction_set FROM performance_schema.replication_connection_status
+		WHERE channel_name = 'group_replication_applier'))`).Scan(&s.UUID, &s.ServerID, &s.GroupAddress, &s.SinglePrimary, &s.Bootstraps, &s.Transactions)
+	if err == nil {
+		_, err = ParsePosition(s.Transactions)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("asking for the state of Group Replication: %w", err)
+	}
+	return s, nil
+}
+
+func readMembers(ctx context.Context, db *sql.DB) ([]Member, error) {
+	rows, err := db.QueryContext(ctx, `SELECT m.member_id, m.member_state, m.member_role = 'PRIMARY', COALESCE(s.count_transactions_remote_in_applier_queue, 0)
+		FROM performance_schema.replication_group_members m LEFT JOIN performance_schema.replication_group_member_stats s USING (member_id) ORDER BY 1`)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }() // rows.Err tells what matters
+	var members []Member
+	for rows.Next() {
+		var m Member
+		if err := rows.Scan(&m.UUID, &m.State, &m.Primary, &m.Queue); err != nil {
+			return nil, err
+		}
+		if err := bound.Names(m.UUID, m.State); err != nil {
+			return nil, err
+		}
+		members = append(members, m)
+	}
+	return members, cmp.Or(rows.Err(), bound.Members(len(members)))
+}

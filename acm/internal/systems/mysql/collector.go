@@ -1,0 +1,37 @@
+package mysql
+
+import (
+	"context"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/mysql/client"
+)
+
+const (
+	defaultPort    = 3306
+	portAnnotation = "assent.dev/mysql-port"
+)
+
+// Kind makes collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
+// tls.key for TLS. Without them the user is assent, and has no password.
+func Kind(dir string) collectorapi.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
+		port, secrets := collectorapi.Port(settings, defaultPort), collectorapi.Credentials(dir, a, settings)
+		var tracker election.Tracker
+		outside := newOutsiders()
+		return &ask.Each[client.State]{
+			Question: func(ctx context.Context, p *facts.Pod) (*client.State, error) {
+				return client.Ask(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
+			},
+			Facts: func(_ *facts.Snapshot, answers map[string]ask.Answer[client.State], now time.Time) *facts.Facts {
+				g, at := newGroup(answers), decision.Unix(now)
+				return g.facts(&tracker, outside.observe(g, at), at)
+			},
+		}
+	}
+}

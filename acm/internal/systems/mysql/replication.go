@@ -1,0 +1,82 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/replicas"
+	"assent.dev/assent/acm/internal/systems/mysql/client"
+)
+
+// longestFallback is the longest semi-synchronous time-out, in milliseconds, that counts as one. People who want none
+// write a huge number.
+const longestFallback = 60_000
+
+// ReplicationKind makes collectors for a primary with replicas. They log in as those of Kind do.
+func ReplicationKind(dir string) collectorapi.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
+		port, secrets := collectorapi.Port(settings, defaultPort), collectorapi.Credentials(dir, a, settings)
+		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
+			return client.AskReplication(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
+		}, describe)
+	}
+}
+
+func describe(r *client.Replication) *replicas.Server {
+	v := r.Variables
+	s := &replicas.Server{ID: v["server_id"], Log: cmp.Or(v["server_uuid"], v["server_id"])}
+	for _, log := range r.Logs {
+		s.Ends = append(s.Ends, position(log, "log_name", "file_size"))
+	}
+	for _, row := range r.Replicas {
+		id := row["server_id"]
+		s.Links = append(s.Links, replicas.Link{Key: id, ID: id, Name: "server_id=" + id, Host: row["host"]})
+	}
+	if v["rpl_semi_sync_source_enabled"] == "ON" {
+		// MariaDB always waits for one.
+		s.Needed = int(min(max(1, number(v["rpl_semi_sync_source_wait_for_replica_count"])), 1<<16))
+		s.FallsBack = number(v["rpl_semi_sync_source_timeout"]) <= longestFallback
+	}
+	if len(r.Sources) > 0 && !promoted(r) {
+		s.Source = sourceOf(r.Sources[0])
+		s.Source.Acknowledges = v["rpl_semi_sync_replica_status"] == "ON"
+	}
+	return s
+}
+
+// promoted says that a former replica is the primary, and nobody has run RESET REPLICA ALL.
+func promoted(r *client.Replication) bool {
+	row := r.Sources[0]
+	return row["replica_io_running"] == "No" && row["replica_sql_running"] == "No" && r.Variables["read_only"] == "OFF" && len(r.Replicas) > 0
+}
+
+// sourceOf goes by positions. Seconds_Behind_Source is 0 when all that has arrived is applied, however little that is
+// (MySQL's manual, "SHOW REPLICA STATUS Statement").
+func sourceOf(row client.Row) *replicas.Source {
+	source := &replicas.Source{
+		Host: row["source_host"], Log: cmp.Or(row["source_uuid"], row["source_server_id"]), Delayed: number(row["sql_delay"]) > 0,
+		Received: position(row, "source_log_file", "read_source_log_pos"), Applied: position(row, "relay_source_log_file", "exec_source_log_pos"),
+	}
+	switch {
+	case row["replica_io_running"] != "Yes":
+	case row["replica_sql_running"] == "Yes":
+		source.State = replicas.Streaming
+	case number(row["last_sql_errno"]) == 0:
+		source.State = replicas.Paused
+	}
+	return source
+}
+
+func position(row client.Row, file, offset string) replicas.Position {
+	return replicas.Position{File: row[file], Offset: number(row[offset])}
+}
+
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64) //nolint:errcheck // 0 for no number, and the largest for one that is too large
+	return n
+}

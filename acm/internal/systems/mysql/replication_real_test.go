@@ -1,0 +1,131 @@
+//go:build systems
+
+package mysql
+
+import (
+	"database/sql"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/model/facts"
+	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/replicas/replicastest"
+	"assent.dev/assent/acm/internal/systems/mysql/client"
+	"assent.dev/assent/test/servers"
+)
+
+// flavor is what differs between MySQL and MariaDB.
+type flavor struct {
+	name string
+	// install makes a data directory, and server runs on it.
+	install, server []string
+	// rights are the ones that doc_replication.go names.
+	rights string
+	// words turns a statement of MySQL into this server's.
+	words *strings.Replacer
+	// follow are further options of CHANGE REPLICATION SOURCE.
+	follow string
+}
+
+func TestRealMySQLReplicationAnswersAsRecorded(t *testing.T) {
+	home, err := servers.Dir("mysql")
+	require.NoError(t, err)
+	mysqld := append(servers.NotAsRoot(), filepath.Join(home, "bin", "mysqld"), "--no-defaults")
+	flavor{
+		name: "mysql", install: slices.Concat(mysqld, []string{"--initialize-insecure", "--skip-log-bin"}),
+		server: slices.Concat(mysqld, []string{"--mysqlx=OFF", "--plugin-load-add=semisync_source.so;semisync_replica.so", "--rpl-semi-sync-replica-enabled=ON"}),
+		rights: "REPLICATION CLIENT, REPLICATION SLAVE", words: strings.NewReplacer(), follow: ", GET_SOURCE_PUBLIC_KEY = 1, SOURCE_RETRY_COUNT = 86400",
+	}.run(t)
+}
+
+func TestRealMariaDBReplicationAnswersAsRecorded(t *testing.T) {
+	flavor{
+		name: "mariadb", install: append(servers.NotAsRoot(), ct.Need(t, "mariadb-install-db", "mariadb-server"), "--no-defaults", "--skip-test-db"),
+		server: append(servers.NotAsRoot(), ct.Need(t, "/usr/sbin/mariadbd", "mariadb-server"), "--no-defaults", "--rpl-semi-sync-slave-enabled=ON"),
+		rights: "SLAVE MONITOR, BINLOG MONITOR, REPLICATION MASTER ADMIN",
+		words:  strings.NewReplacer("REPLICATION SOURCE", "MASTER", "SOURCE_", "MASTER_", "_source_", "_master_"),
+	}.run(t)
+}
+
+func (f flavor) cluster(t *testing.T, password string) *ct.Cluster {
+	dir := t.TempDir()
+	first := fmt.Sprintf(`SET sql_log_bin = 0;
+CREATE USER IF NOT EXISTS admin IDENTIFIED BY %[1]s;
+GRANT ALL ON *.* TO admin;
+CREATE USER IF NOT EXISTS assent IDENTIFIED BY %[1]s;
+GRANT %[2]s ON *.* TO assent;
+CREATE DATABASE IF NOT EXISTS app;
+CREATE TABLE IF NOT EXISTS app.t (id INT AUTO_INCREMENT PRIMARY KEY, text LONGTEXT);
+`, password, f.rights)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "first.sql"), []byte(first), 0o600))
+	c := &ct.Cluster{T: t, Set: "db", Network: replication(f.name, "").Network}
+	c.Command = func(i int) *exec.Cmd {
+		data := filepath.Join(dir, c.Pod(i))
+		small := []string{"--datadir=" + data, "--innodb-buffer-pool-size=32M"}
+		if _, err := os.Stat(data); err != nil {
+			out, err := exec.Command(f.install[0], slices.Concat(f.install[1:], small)...).CombinedOutput()
+			require.NoError(t, err, "%s", out)
+		}
+		return exec.Command(f.server[0], slices.Concat(f.server[1:], small, []string{
+			"--socket=s", "--skip-name-resolve", "--init-file=" + dir + "/first.sql", "--log-bin=binlog", "--relay-log=relay", "--binlog-format=ROW",
+			fmt.Sprint("--server-id=", i+1), "--bind-address=" + c.Address(i),
+		})...)
+	}
+	return c
+}
+
+func (f flavor) run(t *testing.T) {
+	password := "'" + strings.ReplaceAll(replicastest.Password, "'", "''") + "'"
+	c := f.cluster(t, password)
+	secrets, login := ct.Login(t, "admin", replicastest.Password)
+	session := func(i int, statements ...string) *sql.Conn {
+		db, err := client.Open(c.Address(i)+":3306", login, "")
+		require.NoError(t, err)
+		conn, err := db.Conn(t.Context())
+		require.NoError(t, err)
+		t.Cleanup(func() { _, _ = conn.Close(), db.Close() })
+		for _, statement := range statements {
+			_, err := conn.ExecContext(t.Context(), f.words.Replace(statement))
+			require.NoError(t, err, statement)
+		}
+		return conn
+	}
+	var locked *sql.Conn
+	replicastest.Real[client.Replication]{
+		Cluster: c, User: "assent", LoggedIn: func(secrets string) ct.Replay[client.Replication] { return replication(f.name, secrets) },
+		Up: func(i int) {
+			if i == 1 || i == 2 {
+				session(i, fmt.Sprintf(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '%s', SOURCE_USER = 'admin', SOURCE_PASSWORD = %s,
+					SOURCE_CONNECT_RETRY = 1, SOURCE_HEARTBEAT_PERIOD = 0.5%s`, c.Address(0), password, f.follow), "START REPLICA")
+			}
+			if i == 1 { // MySQL tells a replica's host only to a user who may read performance_schema
+				admin := *c
+				admin.Collector = replication(f.name, secrets).Recorder(t)
+				admin.Until("a replica's host", c.Pods(0), func(seen *facts.Facts) bool { return seen.Members["127.0.0.1"] != nil })
+			}
+		},
+		Write: func() { session(0, "INSERT INTO app.t (text) VALUES (REPEAT('x', 2000000))") },
+		Synchronous: func(on bool) {
+			session(0, "SET GLOBAL rpl_semi_sync_source_timeout = 3600000", fmt.Sprint("SET GLOBAL rpl_semi_sync_source_enabled = ", on))
+		},
+		// Both threads say that they run.
+		Hold: func(on bool) {
+			if on {
+				locked = session(2, "LOCK TABLES app.t READ")
+				return
+			}
+			_, err := locked.ExecContext(t.Context(), "UNLOCK TABLES")
+			require.NoError(t, err)
+		},
+		Delay: func(on bool) {
+			session(2, "STOP REPLICA", fmt.Sprint("CHANGE REPLICATION SOURCE TO SOURCE_DELAY = ", map[bool]int{true: 3600}[on]), "START REPLICA")
+		},
+	}.Run(t)
+}

@@ -1,0 +1,69 @@
+package mysql
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/replicas/replicastest"
+	"assent.dev/assent/acm/internal/systems/mysql/client"
+)
+
+// The answers in testdata are those of real servers: see replication_real_test.go.
+func replication(server, secrets string) ct.Replay[client.Replication] {
+	return ct.Replay[client.Replication]{
+		Kind: ReplicationKind(secrets), Network: map[string]string{"mysql": "127.0.140", "mariadb": "127.0.141"}[server],
+		Recordings: ct.Recordings{Folder: "replication-" + server},
+	}
+}
+
+type replicationAnswers = map[string]ask.Answer[client.Replication]
+
+func edited(t *testing.T, name string, change func(replicationAnswers)) *facts.Facts {
+	return replication("mysql", "").Facts(t, name, change)
+}
+
+func TestTheFactsThatTheBundleForReplicationEvaluates(t *testing.T) {
+	replication("mysql", "").ForBundle(t, "mysql-replication", replicastest.Ready)
+}
+
+func TestRecordedReplication(t *testing.T) {
+	for _, server := range []string{"mysql", "mariadb"} {
+		t.Run(server, func(t *testing.T) { replicastest.Replayed(t, replication(server, "")) })
+	}
+}
+
+func TestAReplicaThatReceivesAndAppliesNothingIsNoCopy(t *testing.T) {
+	for errno, healthy := range map[string]bool{"0": true, "1062": false} {
+		m := edited(t, "steady", func(a replicationAnswers) {
+			row := a["db-2"].Value.Sources[0]
+			row["replica_sql_running"], row["last_sql_errno"] = "No", errno
+		}).Members["db-2"]
+		require.False(t, *m.CaughtUp, errno)
+		require.Equal(t, healthy, *m.Healthy, errno)
+	}
+}
+
+func TestAReplicaThatItsSourceDoesNotListIsNoCopy(t *testing.T) {
+	f := edited(t, "steady", func(a replicationAnswers) { a["db-0"].Value.Replicas = nil })
+	require.Equal(t, []string{"db-0"}, f.Shards["data"].InSync)
+}
+
+func TestAPromotedReplicaStillShowsItsOldSource(t *testing.T) {
+	f := edited(t, "steady", func(a replicationAnswers) {
+		a["db-0"].Value.Sources = []client.Row{{"source_host": "old", "replica_io_running": "No", "replica_sql_running": "No"}}
+	})
+	require.Equal(t, "db-0", ct.Leader(f))
+}
+
+func TestSemiSynchronousWritesGoOnAfterAShortTimeout(t *testing.T) {
+	f := edited(t, "synchronous", func(a replicationAnswers) {
+		a["db-0"].Value.Variables["rpl_semi_sync_source_timeout"] = "10000"
+		a["db-2"].Value.Variables["rpl_semi_sync_replica_status"] = "OFF"
+	})
+	require.Equal(t, true, ct.Raw(f, "falls_back"))
+	require.Equal(t, []any{"db-1"}, ct.Raw(f, "acknowledging"))
+}

@@ -1,0 +1,13 @@
+package patroni
+
+import (
+	"context"
+
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	own "assent.dev/assent/acm/internal/systems/patroni/agent"
+)
+
+// Act asks for a switchover, without an agent.
+func Act(ctx context.Context, r agent.Remote) error {
+	return own.Act(ctx, r, r.Beside(portAnnotation, r.Port(defaultPort)))
+}

@@ -1,0 +1,44 @@
+// Package agent is the agent beside a Patroni. It does one thing: it asks for a switchover before the leader is
+// stopped. Patroni sees to members and failovers by itself.
+package agent
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"assent.dev/assent/acm/internal/systems/common/agent"
+	"assent.dev/assent/acm/internal/systems/common/web"
+)
+
+// switchoverTimeout is longer than Patroni waits for the result, which is twice its loop_wait and at least 20 seconds.
+const switchoverTimeout = 2 * time.Minute
+
+// Run handles the pod's needs until ctx ends.
+func Run(ctx context.Context, o agent.Sidecar) {
+	client := web.New(o.Secrets, o.Namespace)
+	defer client.Close()
+	agent.Run(ctx, o.Loop, actions(client, o).For(o.Pod), nil)
+}
+
+// Act does the same from the ACM.
+func Act(ctx context.Context, r agent.Remote, o agent.Sidecar) error {
+	client := web.New(o.Secrets, o.Namespace)
+	defer client.Close()
+	return r.Do(ctx, o, actions(client, o))
+}
+
+func actions(client *web.Client, o agent.Sidecar) agent.Actions {
+	switchover := func(ctx context.Context) (string, error) {
+		ctx, cancel := context.WithTimeout(ctx, switchoverTimeout)
+		defer cancel()
+		// Patroni picks the candidate. It answers 412 if there is none, or if the named member does not lead (api.py,
+		// is_failover_possible). So a need that outlasts the switchover moves no other leader.
+		err := client.Send(ctx, http.MethodPost, client.URL(o.Server, "/switchover"), map[string]string{"leader": o.Pod})
+		if refusal := web.Refusal(err, http.StatusPreconditionFailed); refusal != nil {
+			return "", agent.Waiting(refusal.Excerpt)
+		}
+		return "another member leads", err
+	}
+	return agent.Actions{agent.TransferLeader: switchover}
+}

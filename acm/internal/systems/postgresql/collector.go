@@ -1,0 +1,78 @@
+package postgresql
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/replicas"
+)
+
+const (
+	defaultPort    = 5432
+	portAnnotation = "assent.dev/postgresql-port"
+)
+
+// Kind makes collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
+// tls.key for TLS. Without them the user is postgres, and has no password.
+func Kind(dir string) collectorapi.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
+		port, secrets := collectorapi.Port(settings, defaultPort), collectorapi.Credentials(dir, a, settings)
+		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*state, error) {
+			return askServer(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
+		}, describe)
+	}
+}
+
+func describe(s *state) *replicas.Server {
+	// A promoted standby keeps the system identifier, and begins a timeline.
+	log, at := fmt.Sprint(s.System, "/", s.Timeline), replicas.Position{Offset: s.Position}
+	server := &replicas.Server{Name: s.Name}
+	for _, row := range s.Senders {
+		server.Links = append(server.Links, linkOf(row))
+	}
+	if !s.Standby {
+		server.Log, server.Ends, server.Needed = log, []replicas.Position{at}, needed(s.Synchronous)
+		return server
+	}
+	server.Source = &replicas.Source{Host: s.Source, Log: log, Applied: at, Received: replicas.Position{Offset: s.Received}, Delayed: s.Delayed, Slot: s.Slot}
+	switch {
+	case s.Paused:
+		server.Source.State = replicas.Paused
+	case s.Receiver == "streaming":
+		server.Source.State = replicas.Streaming
+	}
+	return server
+}
+
+func linkOf(row sender) replicas.Link {
+	link := replicas.Link{
+		Key: strconv.FormatInt(row.PID, 10), Name: row.Name, Host: row.Host,
+		// pg_basebackup streams the log on a second connection.
+		Copying: row.State == "backup" || row.Name == "pg_basebackup",
+		// A standby that still catches up acknowledges nothing (syncrep.c, SyncRepGetCandidateStandbys).
+		Acknowledges: row.State == "streaming" && row.SyncState != "async",
+	}
+	if row.Received != nil {
+		link.Received = &replicas.Position{Offset: *row.Received}
+	}
+	return link
+}
+
+var counted = regexp.MustCompile(`(?i)^\s*(?:any|first)?\s*(\d{1,4})\s*\(`)
+
+// needed reads synchronous_standby_names. A bare list means one of it. Any session may turn synchronous_commit on, so
+// that setting does not count.
+func needed(names string) int {
+	if found := counted.FindStringSubmatch(names); found != nil {
+		n, _ := strconv.Atoi(found[1]) //nolint:errcheck // four digits
+		return n
+	}
+	return min(1, len(strings.TrimSpace(names)))
+}

@@ -1,0 +1,152 @@
+package postgresql
+
+import (
+	"crypto/tls"
+	"net"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	bt "assent.dev/assent/acm/internal/systems/common/bound/boundtest"
+	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/replicas/replicastest"
+	"assent.dev/assent/test/certs"
+)
+
+// The answers in testdata are those of real servers: see real_test.go.
+func replay(secrets string) ct.Replay[state] {
+	return ct.Replay[state]{Kind: Kind(secrets), Network: "127.0.142", Recordings: ct.Recordings{NonZero: []string{"timeline"}}}
+}
+
+type answers = map[string]ask.Answer[state]
+
+func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
+	replay("").ForBundle(t, "postgresql", replicastest.Ready)
+}
+
+func TestRecordedReplication(t *testing.T) { replicastest.Replayed(t, replay("")) }
+
+func TestAStandbyOfAPromotedCloneHasTheSameSystemIdentifier(t *testing.T) {
+	f := replay("").Facts(t, "steady", func(a answers) { a["db-2"].Value.Timeline, a["db-2"].Value.Source = 2, "clone-0.clone" })
+	require.Equal(t, []any{"clone-0", "db-0"}, ct.Raw(f, "primaries"))
+}
+
+func TestSlots(t *testing.T) {
+	require.Nil(t, ct.Raw(replay("").Facts(t, "steady", func(answers) {}), "slots"))
+	f := replay("").Facts(t, "steady", func(a answers) { a["db-2"].Value.Slot = "db_2" })
+	require.Equal(t, map[string]any{"db-2": "db_2"}, ct.Raw(f, "slots"))
+	require.ErrorContains(t, (&state{System: "1", Slot: "x'); DROP TABLE t; --"}).check(), "slot name")
+}
+
+func TestOnlyNamedStandbysThatStreamAcknowledge(t *testing.T) {
+	for name, change := range map[string]func(*sender){
+		"not named":   func(s *sender) { s.SyncState = "async" },
+		"catching up": func(s *sender) { s.State = "catchup" },
+	} {
+		f := replay("").Facts(t, "synchronous", func(a answers) {
+			for i := range a["db-0"].Value.Senders {
+				if s := &a["db-0"].Value.Senders[i]; s.Name == "db-2" {
+					change(s)
+				}
+			}
+		})
+		require.Equal(t, []any{"db-1"}, ct.Raw(f, "acknowledging"), name)
+	}
+}
+
+func TestABaseBackupIsAReplicaOnItsWay(t *testing.T) {
+	f := replay("").Facts(t, "steady", func(a answers) {
+		a["db-0"].Value.Senders = append(a["db-0"].Value.Senders, sender{PID: 1, Name: "pg_basebackup", Host: "10.0.0.9", State: "backup"})
+	})
+	require.False(t, *f.Members["10.0.0.9"].CaughtUp)
+}
+
+func TestHowManyStandbysAWriteNeeds(t *testing.T) {
+	for names, want := range map[string]int{"": 0, " ": 0, "*": 1, "a, b": 1, `2 ("app")`: 2, "FIRST 2(a,b,c)": 2, "any 3 (*)": 3, `"2"`: 1} {
+		require.Equal(t, want, needed(names), names)
+	}
+}
+
+func TestAUserWhoSeesOnlyNullsIsToldWhatToGrant(t *testing.T) {
+	require.NoError(t, (&state{System: "1"}).check(), "a single instance has nothing to hide")
+	require.ErrorContains(t, (&state{System: "1", Standby: true}).check(), "pg_monitor")
+	require.ErrorContains(t, (&state{System: "1", Senders: []sender{{}}}).check(), "pg_monitor")
+}
+
+// echo asks for a password in clear text, and refuses with all that it has heard.
+func echo(conn net.Conn) error {
+	heard := make([]byte, 4096)
+	n, err := conn.Read(heard)
+	if err != nil {
+		return err
+	}
+	if err := bt.Says(bt.PostgreSQL('R', "\x00\x00\x00\x03"))(conn); err != nil {
+		return err
+	}
+	more, err := conn.Read(heard[n:])
+	if err != nil {
+		return err
+	}
+	words := regexp.MustCompile(`\w{2,}`).FindAllString(string(heard[:n+more]), -1)
+	return bt.Says(bt.PostgreSQL('E', "SFATAL\x00M"+strings.Join(words, " ")+"\x00\x00"))(conn)
+}
+
+func TestTheEnvironmentHasNoSay(t *testing.T) {
+	for _, name := range strings.Fields(`HOST PORT DATABASE USER PASSWORD PASSFILE APPNAME CONNECT_TIMEOUT SSLMODE SSLKEY SSLCERT SSLROOTCERT SSLCERTMODE
+		SSLNEGOTIATION TARGETSESSIONATTRS SERVICE SERVICEFILE TZ OPTIONS MINPROTOCOLVERSION MAXPROTOCOLVERSION CHANNELBINDING REQUIREAUTH`) {
+		t.Setenv("PG"+name, "environment")
+	}
+	config, err := parseBlank()
+	require.NoError(t, err)
+	before := blank
+	t.Cleanup(func() { blank = before })
+	blank = func() (*pgconn.Config, error) { return config, nil }
+	_, err = askServer(t.Context(), bt.Serve(t, echo), credentials.Folder{}, "default")
+	require.ErrorContains(t, err, "user postgres")
+	require.NotRegexp(t, "environment|none", err.Error())
+}
+
+func TestOverTLS(t *testing.T) {
+	dir := t.TempDir()
+	certs.New(t, "db").Issue(dir, "*.db.default.svc")
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, certs.Certificate), filepath.Join(dir, certs.Key))
+	require.NoError(t, err)
+	secure := func(then bt.Talk) bt.Talk {
+		return bt.Steps(bt.Answers("S"), func(conn net.Conn) error {
+			return then(tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}}))
+		})
+	}
+	for want, c := range map[string]struct {
+		talk      bt.Talk
+		namespace string
+	}{
+		"user postgres":          {secure(echo), "default"},
+		"more than 1 MiB":        {secure(bt.Answers("R\x7f\xff\xff\xff")), "default"},
+		"the certificate is for": {secure(echo), "other"},
+		"has no TLS":             {bt.Answers("N"), "default"},
+	} {
+		_, err := askServer(t.Context(), bt.Serve(t, c.talk), credentials.Folder{Dir: dir}, c.namespace)
+		require.ErrorContains(t, err, want)
+	}
+}
+
+// How a stream is cut into reads changes nothing.
+func FuzzMessages(f *testing.F) {
+	f.Add([]byte(bt.PostgreSQL('Z', "I")+bt.PostgreSQL('R', ",i=9999999")), uint(3))
+	f.Add([]byte("N\x00\x00\x00\x04D\x00\x00\x00\x00"), uint(7))
+	f.Fuzz(func(t *testing.T, stream []byte, cut uint) {
+		cut %= uint(len(stream) + 1)
+		parts := &messages{}
+		err := parts.scan(stream[:cut])
+		if err == nil {
+			err = parts.scan(stream[cut:])
+		}
+		require.Equal(t, (&messages{}).scan(stream), err)
+	})
+}

@@ -1,0 +1,111 @@
+//go:build systems
+
+package postgresql
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/replicas/replicastest"
+	"assent.dev/assent/test/servers"
+	"assent.dev/assent/test/wait"
+)
+
+func realCluster(t *testing.T) *ct.Cluster {
+	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
+	require.NoError(t, err)
+	require.NotEmpty(t, programs, "the real server is needed; as root: apt-get install postgresql")
+	command := func(program string, args ...string) *exec.Cmd {
+		all := slices.Concat(servers.NotAsRoot(), []string{filepath.Join(programs[0], program)}, args)
+		cmd := exec.Command(all[0], all[1:]...)
+		cmd.Env = append(os.Environ(), "PGPASSWORD="+replicastest.Password)
+		return cmd
+	}
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(dir+"/password", []byte(replicastest.Password), 0o600))
+	c := &ct.Cluster{T: t, Set: "db", Network: replay("").Network}
+	c.Command = func(i int) *exec.Cmd {
+		data := filepath.Join(dir, c.Pod(i))
+		if _, err := os.Stat(data); err != nil {
+			first := command("initdb", "-D", data, "-U", "postgres", "--auth=scram-sha-256", "--pwfile="+dir+"/password", "--no-sync", "--no-locale")
+			if i == 1 || i == 2 {
+				first = command("pg_basebackup", "-D", data, "-R", "--checkpoint=fast", "--no-sync",
+					"-d", fmt.Sprintf("host=%s user=postgres application_name=%s", c.Address(0), c.Pod(i)))
+			}
+			out, err := first.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+			if i == 0 || i == 3 { // the user has only the role that doc.go names
+				single := command("postgres", "--single", "-D", data, "--fsync=off", "postgres")
+				single.Stdin = strings.NewReader("CREATE USER assent IN ROLE pg_monitor PASSWORD $$" + replicastest.Password + "$$\n")
+				out, err := single.CombinedOutput()
+				require.NoError(t, err, "%s", out)
+			}
+		}
+		return command("postgres", "-D", data, "-h", c.Address(i), "-k", "", "--shared_buffers=16MB", "--fsync=off", "--wal_keep_size=128MB",
+			"--wal_retrieve_retry_interval=500ms")
+	}
+	return c
+}
+
+func TestRealStandbyNamesItsSlot(t *testing.T) {
+	c, secrets := realCluster(t), t.TempDir()
+	require.NoError(t, os.WriteFile(secrets+"/username", []byte("assent"), 0o600))
+	require.NoError(t, os.WriteFile(secrets+"/password", []byte(replicastest.Password), 0o600))
+	plain := c.Command
+	c.Command = func(i int) *exec.Cmd {
+		cmd := plain(i)
+		cmd.Args = append(cmd.Args, "--primary_slot_name=db_1") // a primary ignores the setting
+		return cmd
+	}
+	for i, want := range []string{"", "db_1"} {
+		c.Start(i)
+		var s *state
+		wait.NoError(t, c.Pod(i)+" to answer", func() (err error) {
+			s, err = askServer(t.Context(), c.Address(i)+":5432", credentials.Folder{Dir: secrets}, "")
+			return err
+		})
+		require.Equal(t, want, s.Slot)
+	}
+}
+
+func TestRealPostgreSQLAnswersAsRecorded(t *testing.T) {
+	c := realCluster(t)
+	run := func(i int, statements ...string) {
+		config, err := pgconn.ParseConfig("user=postgres sslmode=disable host=" + c.Address(i))
+		require.NoError(t, err)
+		config.Password = replicastest.Password
+		conn, err := pgconn.ConnectConfig(t.Context(), config)
+		require.NoError(t, err)
+		for _, statement := range statements {
+			require.NoError(t, conn.Exec(t.Context(), statement).Close(), statement)
+		}
+		require.NoError(t, conn.Close(t.Context()))
+	}
+	set := func(i int, setting string, on bool, value string) {
+		if !on {
+			value = "DEFAULT"
+		}
+		run(i, "ALTER SYSTEM SET "+setting+" = "+value, "SELECT pg_reload_conf()")
+	}
+	replicastest.Real[state]{
+		Cluster: c, User: "assent", LoggedIn: replay,
+		Write: func() {
+			run(0, "CREATE TABLE IF NOT EXISTS t (text text)", "INSERT INTO t SELECT repeat('x', 1000) FROM generate_series(1, 2000)")
+		},
+		Synchronous: func(on bool) { set(0, "synchronous_standby_names", on, `'ANY 1 ("db-1", "db-2")'`) },
+		Hold: func(on bool) {
+			run(2, map[bool]string{true: "SELECT pg_wal_replay_pause()", false: "SELECT pg_wal_replay_resume()"}[on])
+		},
+		Delay: func(on bool) { set(2, "recovery_min_apply_delay", on, "'1h'") },
+	}.Run(t)
+}

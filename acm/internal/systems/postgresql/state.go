@@ -1,0 +1,101 @@
+package postgresql
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/systems/common/bound"
+)
+
+// state is what one server says of itself. Positions are bytes of the write-ahead log.
+type state struct {
+	System string `json:"system"`
+	// Timeline is the one that a primary writes, or that a standby receives.
+	Timeline int64 `json:"timeline"`
+	Standby  bool  `json:"standby"`
+	// Position is what a primary has written, or a standby has replayed.
+	Position int64 `json:"position"`
+	Received int64 `json:"received"`
+	// Receiver is the status of a standby's receiver; empty if it has none.
+	Receiver string `json:"receiver"`
+	Source   string `json:"source"`
+	// Name is what a standby calls itself at its source.
+	Name        string   `json:"name"`
+	Paused      bool     `json:"paused"`
+	Delayed     bool     `json:"delayed"`
+	Synchronous string   `json:"synchronous"`
+	Senders     []sender `json:"senders"`
+	// Slot is the replication slot that a standby uses at its source.
+	Slot string `json:"slot,omitempty"`
+	// Privileged: the user sees more of receivers and senders than that they exist.
+	Privileged bool `json:"privileged"`
+}
+
+// sender is a row of pg_stat_replication.
+type sender struct {
+	PID       int64  `json:"pid"`
+	Name      string `json:"name"`
+	Host      string `json:"host"`
+	State     string `json:"state"`
+	SyncState string `json:"sync_state"`
+	Received  *int64 `json:"received"`
+}
+
+// statement takes only two words from primary_conninfo, which may have a password. A sender with a database serves a
+// logical subscriber, which is no replica.
+const statement = `SELECT json_build_object(
+	'system', (SELECT system_identifier::text FROM pg_control_system()),
+	'standby', standby,
+	'timeline', CASE WHEN standby THEN r.received_tli ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int END,
+	'position', CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
+	'received', pg_last_wal_receive_lsn() - '0/0',
+	'receiver', r.status,
+	'source', COALESCE(r.sender_host, substring(c.conninfo FROM $$(?:^|\s)host='?([^\s',]+)$$)),
+	'name', COALESCE(substring(c.conninfo FROM $$(?:^|\s)application_name='?([^\s']+)$$), NULLIF(current_setting('cluster_name'), ''), 'walreceiver'),
+	'paused', CASE WHEN standby THEN pg_is_wal_replay_paused() END,
+	'delayed', current_setting('recovery_min_apply_delay', true) <> '0',
+	'synchronous', current_setting('synchronous_standby_names'),
+	'slot', CASE WHEN standby THEN current_setting('primary_slot_name') END,
+	'privileged', pg_has_role('pg_read_all_stats', 'USAGE'),
+	'senders', (SELECT json_agg(json_build_object('pid', s.pid, 'name', s.application_name, 'host', COALESCE(s.client_hostname, host(s.client_addr)),
+			'state', s.state, 'sync_state', s.sync_state, 'received', s.write_lsn - '0/0') ORDER BY s.pid)
+		FROM pg_stat_replication s JOIN pg_stat_activity a USING (pid) WHERE a.datid IS NULL))
+FROM pg_is_in_recovery() standby
+	LEFT JOIN pg_stat_wal_receiver r ON true
+	LEFT JOIN (SELECT setting AS conninfo FROM pg_settings WHERE name = 'primary_conninfo') c ON true`
+
+func askServer(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*state, error) {
+	text, err := query(ctx, address, secrets, namespace, statement)
+	if err != nil {
+		return nil, err
+	}
+	s := &state{}
+	if err := json.Unmarshal(text, s); err != nil {
+		return nil, fmt.Errorf("reading the state of replication: %w", err)
+	}
+	return s, s.check()
+}
+
+// slotName is what ReplicationSlotValidateName in slot.c allows, or nothing. The bundle puts it into a command for people.
+var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
+
+func (s *state) check() error {
+	if s.System == "" {
+		return errors.New("tells no system identifier; is it PostgreSQL?")
+	}
+	if !s.Privileged && (s.Standby || len(s.Senders) > 0) {
+		return errors.New("the user may not see the state of replication; GRANT pg_monitor to it")
+	}
+	if !slotName.MatchString(s.Slot) {
+		return errors.New("tells a slot name that PostgreSQL does not allow")
+	}
+	names := []string{s.System, s.Source, s.Name}
+	for _, row := range s.Senders {
+		names = append(names, row.Name, row.Host)
+	}
+	return errors.Join(bound.Members(len(s.Senders)), bound.Names(names...))
+}

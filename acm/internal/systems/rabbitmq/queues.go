@@ -1,0 +1,129 @@
+package rabbitmq
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"assent.dev/assent/acm/internal/process/recovery"
+	"assent.dev/assent/acm/internal/systems/common/bound"
+)
+
+// inAll and inAny are lists of nodes that RabbitMQ may send twice under one key: the current list, and one up to ten
+// seconds old. Nothing tells which is which. A copy is in sync if both lists have it. A copy may exist if either list
+// has it.
+type (
+	inAll []string
+	inAny []string
+)
+
+// UnmarshalJSON keeps what every list so far has.
+func (n *inAll) UnmarshalJSON(text []byte) error {
+	var more []string
+	if err := json.Unmarshal(text, &more); err != nil {
+		return err
+	}
+	if err := cmp.Or(bound.Members(len(more)), bound.Names(more...)); err != nil {
+		return err
+	}
+	if *n != nil {
+		more = slices.DeleteFunc(more, func(name string) bool { return !slices.Contains(*n, name) })
+	}
+	*n = more
+	return nil
+}
+
+// UnmarshalJSON adds what no list so far has.
+func (n *inAny) UnmarshalJSON(text []byte) error {
+	var more []string
+	if err := json.Unmarshal(text, &more); err != nil {
+		return err
+	}
+	for _, name := range more {
+		if !slices.Contains(*n, name) {
+			*n = append(*n, name)
+		}
+		if err := cmp.Or(bound.Members(len(*n)), bound.Names(name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// queue is one as any node sees it. Leader is null while one is elected.
+type queue struct {
+	Vhost   string `json:"vhost"`
+	Name    string `json:"name"`
+	Type    string `json:"type"`
+	Durable bool   `json:"durable"`
+	// Exclusive ones go with the connection that made them: nobody's data is lost with them. Those of MQTT subscribers
+	// with QoS 0 are durable, too.
+	Exclusive bool   `json:"exclusive"`
+	Node      string `json:"node"`
+	Leader    string `json:"leader"`
+	Members   inAny  `json:"members"`
+	Online    inAll  `json:"online"`
+	// Mirrors of a classic queue, which there are before RabbitMQ 4. Synchronized are those that have all messages.
+	Mirrors      inAny `json:"slave_nodes"`
+	Synchronized inAll `json:"synchronised_slave_nodes"` //nolint:misspell // as RabbitMQ spells it
+}
+
+// key names the queue among all.
+func (q queue) key() string { return q.Vhost + "/" + q.Name }
+
+// lasts says whether the queue outlives its node and its connection.
+func (q queue) lasts() bool { return q.Durable && !q.Exclusive }
+
+// anywhere says whether no node is named that has the queue. So it is with a stream in its first seconds, and before
+// 3.13 without management statistics.
+func (q queue) anywhere() bool { return q.Type != classic && len(q.Members) == 0 }
+
+// queues asks the node at the address for all that last. An error says why not all are known.
+//
+// RabbitMQ leaves out of its lists, without a word, what is in virtual hosts that the user has no rights on, unless it
+// is an administrator; but a user who monitors is told the names of all (rabbit_mgmt_util:filter_vhost and
+// list_visible_vhosts). Each has exchanges that nobody can delete, so one without any in the list is hidden, with its
+// queues.
+func (a api) queues(ctx context.Context, address string) ([]queue, error) {
+	const mirrors = "slave_nodes,synchronised_slave_nodes" //nolint:misspell // as RabbitMQ spells it
+	found := []queue{}
+	var hosts []struct {
+		Name string `json:"name"`
+	}
+	var exchanges []struct {
+		Vhost string `json:"vhost"`
+	}
+	var asked recovery.Group
+	var failed [3]error
+	asked.Go(func() {
+		failed[0] = a.get(ctx, address, "queues?columns=vhost,name,type,durable,exclusive,node,leader,members,online,"+mirrors, &found)
+	})
+	asked.Go(func() { failed[1] = a.get(ctx, address, "vhosts?columns=name", &hosts) })
+	asked.Go(func() { failed[2] = a.get(ctx, address, "exchanges?columns=vhost", &exchanges) })
+	asked.Wait()
+	if err := cmp.Or(failed[:]...); err != nil {
+		return nil, err
+	}
+	seen := map[string]bool{}
+	for _, e := range exchanges {
+		seen[e.Vhost] = true
+	}
+	for _, h := range hosts {
+		if !seen[h.Name] {
+			const by = "let it in, it needs no rights there: rabbitmqctl set_permissions -p %s USER '^$' '^$' '^$'"
+			return nil, fmt.Errorf("queues of virtual host %s are hidden from the user; "+by, h.Name, h.Name)
+		}
+	}
+	found = slices.DeleteFunc(found, func(q queue) bool { return !q.lasts() })
+	for i, q := range found {
+		if err := bound.Names(q.Vhost, q.Name, q.Node, q.Leader); err != nil {
+			return nil, err
+		}
+		if q.Type == stream { // before 3.13 only the node tells who leads
+			found[i].Leader = cmp.Or(q.Leader, q.Node)
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,132 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/match"
+)
+
+// Server is what a Redis server says of itself. It may be out of date: one that was master once says so until a
+// Sentinel tells it otherwise.
+type Server struct {
+	// Address is what the server announces to the Sentinels. MinReplicas is min-replicas-to-write. Both are set only if
+	// Master is.
+	Address     string
+	MinReplicas int
+	// Asked is the address at which it was asked.
+	Asked string
+	// Volatile: it writes nothing to disk, so that a restart empties it. Only of one that takes itself for the master.
+	Volatile bool
+	// History names the replicated data. A replica has that of the master that it follows.
+	History string
+	// Offset is how far the server is in History, in bytes.
+	Offset int64
+	// Master says that it takes itself for one; Loading that it still reads its data from disk.
+	Master, Loading bool
+	// Linked says that a replica hears its master and no full copy is under way.
+	Linked bool
+	// Info are all fields of INFO.
+	Info map[string]string
+}
+
+// AskServer reads INFO, which a server also answers while it loads its data or has lost its master, and a master's
+// settings.
+func AskServer(ctx context.Context, c *Client) (*Server, error) {
+	text, err := textOf(ctx, c.Info(ctx))
+	if err != nil {
+		return nil, err
+	}
+	s, err := ReadServer(text)
+	if err != nil {
+		return nil, err
+	}
+	s.Asked = c.Options().Addr
+	if !s.Master {
+		return s, nil
+	}
+	return s, s.askSettings(ctx, c)
+}
+
+// RunID names the server's process, whatever address it is reached at.
+func (s *Server) RunID() string { return s.Info["run_id"] }
+
+// is says whether a Sentinel means this server, which runs in the pod, by the address. Sentinels report host names with
+// "sentinel announce-hostnames" and IP addresses without it, whatever the server announces.
+func (s *Server) is(address, pod string) bool {
+	_, port, err := net.SplitHostPort(address)
+	_, own, _ := net.SplitHostPort(s.Address) //nolint:errcheck // an address without a port is nobody's
+	return err == nil && (address == s.Address || address == s.Asked || match.Label(address) == pod && port == own)
+}
+
+func (s *Server) askSettings(ctx context.Context, c *Client) error {
+	settings, err := c.ConfigGet(ctx, "*replica*").Result()
+	if err != nil {
+		return err
+	}
+	host, port, err := net.SplitHostPort(c.Options().Addr)
+	if err != nil {
+		return fmt.Errorf("reading the server's address: %w", err)
+	}
+	if announced := settings["replica-announce-ip"]; announced != "" {
+		host = announced
+	}
+	if announced := settings["replica-announce-port"]; announced != "" && announced != "0" {
+		port = announced
+	}
+	s.Address = net.JoinHostPort(host, port)
+	if s.MinReplicas, err = strconv.Atoi(settings["min-replicas-to-write"]); err != nil {
+		return fmt.Errorf("reading min-replicas-to-write: %w", err)
+	}
+	snapshots, err := c.ConfigGet(ctx, "save").Result()
+	if err != nil {
+		return err
+	}
+	s.Volatile = s.writesNothing(snapshots["save"])
+	return nil
+}
+
+// writesNothing says that there is neither a log nor, by the setting save, snapshots. INFO denies the log while the
+// server still reads it.
+func (s *Server) writesNothing(save string) bool {
+	return s.Info["aof_enabled"] == "0" && save == "" && !s.Loading
+}
+
+// ReadServer reads the answer to INFO.
+func ReadServer(text string) (*Server, error) {
+	info := ask.Fields(text, ":")
+	s := &Server{
+		History: info["master_replid"], Master: info["role"] == "master", Loading: info["loading"] == "1",
+		Linked: info["master_link_status"] == "up" && info["master_sync_in_progress"] == "0", Info: info,
+	}
+	offset := info["master_repl_offset"]
+	if !s.Master {
+		offset = info["slave_repl_offset"]
+	}
+	var err error
+	if s.Offset, err = strconv.ParseInt(offset, 10, 64); err != nil || s.History == "" {
+		return nil, fmt.Errorf("INFO lacks master_replid or a replication offset; is it a Redis server, and may the user see it?")
+	}
+	return s, nil
+}
+
+// MaxLag is by how many bytes a replica may be behind and count as in sync.
+const MaxLag = 1 << 20
+
+// InSync says that the server follows the master and has what counts of its data.
+func (s *Server) InSync(master *Server) bool {
+	lag, follows := s.Lag(master)
+	return follows && lag <= MaxLag
+}
+
+// Lag is by how many bytes the server is behind the master. False when it does not follow it, or has no data to compare
+// yet.
+func (s *Server) Lag(master *Server) (int64, bool) {
+	if s.Loading || s.History != master.History || !s.Master && !s.Linked {
+		return 0, false
+	}
+	return max(0, master.Offset-s.Offset), true
+}

@@ -1,0 +1,66 @@
+package redis
+
+import (
+	"context"
+	"net"
+	"strconv"
+	"strings"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/replicas"
+	"assent.dev/assent/acm/internal/systems/redis/client"
+)
+
+// ReplicationKind makes collectors for a primary with replicas and without Sentinels.
+func ReplicationKind(dir string) collectorapi.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
+		to := accessTo(dir, a, settings)
+		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
+			address := ask.Address(p, portAnnotation, to.port)
+			c := to.secrets.Server(address)
+			defer c.Close()
+			r, err := client.AskReplication(ctx, c)
+			if err != nil {
+				return nil, err
+			}
+			login, err := to.secrets.To(address).Whole()
+			r.Reached = [2]any{login, p.Annotations[portAnnotation]}
+			return r, err
+		}, serverOf)
+	}
+}
+
+func serverOf(r *client.Replication) *replicas.Server {
+	info := r.Info
+	s := &replicas.Server{RequestsPerSecond: ask.Number(info["instantaneous_ops_per_sec"]), Connections: ask.Number(info["connected_clients"])}
+	s.Reached = r.Reached
+	for _, line := range r.Replicas {
+		f := ask.Fields(strings.ReplaceAll(line, ",", "\n"), "=")
+		online := f["state"] == "online"
+		s.Links = append(s.Links, replicas.Link{
+			Key: net.JoinHostPort(f["ip"], f["port"]), Host: f["ip"], Copying: !online, Acknowledges: online, Received: new(offset(f["offset"])),
+		})
+	}
+	if info["role"] == "master" {
+		s.Log, s.Ends, s.Volatile = info["master_replid"], []replicas.Position{offset(info["master_repl_offset"])}, r.Volatile
+		s.Needed = r.MinReplicas
+		return s
+	}
+	at := offset(info["slave_repl_offset"])
+	s.Source = &replicas.Source{Host: info["master_host"], Log: info["master_replid"], Received: at, Applied: at}
+	switch {
+	case info["loading"] == "1", info["master_sync_in_progress"] == "1":
+		s.Source.State = replicas.Copying
+	case info["master_link_status"] == "up":
+		s.Source.State = replicas.Streaming
+	}
+	return s
+}
+
+func offset(text string) replicas.Position {
+	n, _ := strconv.ParseInt(text, 10, 64) //nolint:errcheck // 0 is as far behind as can be
+	return replicas.Position{Offset: n}
+}

@@ -1,0 +1,56 @@
+package redis
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	bt "assent.dev/assent/acm/internal/systems/common/bound/boundtest"
+	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/replicas/replicastest"
+	"assent.dev/assent/acm/internal/systems/redis/client"
+)
+
+// The answers in testdata are those of real servers: see replication_real_test.go.
+func replication(secrets string) ct.Replay[client.Replication] {
+	return ct.Replay[client.Replication]{Kind: ReplicationKind(secrets), Network: "127.0.143", Recordings: ct.Recordings{Folder: "replication"}}
+}
+
+func valkey(secrets string) ct.Replay[client.Replication] {
+	replay := replication(secrets)
+	replay.Folder = "valkey"
+	return replay
+}
+
+func TestTheFactsThatTheBundleForReplicationEvaluates(t *testing.T) {
+	replication("").ForBundle(t, "redis-replication", replicastest.Ready)
+}
+
+func TestRecordedReplication(t *testing.T) {
+	replicastest.Replayed(t, replication(""), "delayed")
+	replicastest.Replayed(t, valkey(""), "delayed")
+	require.Equal(t, false, ct.Raw(replication("").Facts(t, "steady", nil), "volatile"))
+	require.Equal(t, true, ct.Raw(replication("").Facts(t, "volatile", nil), "volatile"))
+}
+
+func TestWithoutCONFIGOnlyTheLogCountsAsDisk(t *testing.T) {
+	asked := func(more string) (*client.Replication, error) {
+		unknown, info := bt.Answers("-ERR unknown command\r\n"), "role:master\nmaster_replid:a\nmaster_repl_offset:1\n"+more
+		c := client.Secrets{}.Server(bt.Serve(t, bt.Steps(unknown, bt.Answers(fmt.Sprintf("$%d\r\n%s\r\n", len(info), info)), unknown)))
+		defer c.Close()
+		return client.AskReplication(t.Context(), c)
+	}
+	r, err := asked("aof_enabled:0\nmin_slaves_good_slaves:2")
+	require.NoError(t, err)
+	require.True(t, r.Volatile)
+	require.Equal(t, 1, r.MinReplicas)
+	r, err = asked("aof_enabled:1")
+	require.NoError(t, err)
+	require.False(t, r.Volatile)
+	require.Zero(t, r.MinReplicas)
+	_, err = asked("cluster_enabled:1")
+	require.ErrorContains(t, err, "redis_cluster")
+	_, err = asked("loading:1")
+	require.ErrorContains(t, err, "loading", "a primary that takes no writes yet")
+}

@@ -1,0 +1,79 @@
+package redis
+
+import (
+	"context"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/recovery"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/redis/client"
+)
+
+const (
+	defaultSentinelPort = 26379
+	sentinelAnnotation  = "assent.dev/sentinel-port"
+	// noPort in an annotation says that the pod has no such process.
+	noPort = "none"
+)
+
+// sentinelCollector asks the servers and Sentinels of one application.
+type sentinelCollector struct {
+	access
+	application string
+	// known remembers which Sentinel a pod had last.
+	known map[string]string
+	// shard is the one that was last seen with a master.
+	shard    *facts.Shard
+	election election.Tracker
+}
+
+// Kind makes collectors that find what the servers want to see beneath the directory: see client.Secrets.
+func Kind(dir string) collectorapi.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
+		return &sentinelCollector{access: accessTo(dir, a, settings), application: a.Name, known: map[string]string{}}
+	}
+}
+
+// process is the answer of a pod's server or Sentinel. absent says that the pod is not meant to run this process.
+type process[T any] struct {
+	ask.Answer[T]
+	absent bool
+}
+
+// target is one pod.
+type target struct {
+	pod      string
+	server   process[client.Server]
+	sentinel process[client.Watch]
+}
+
+// Collect asks the server and the Sentinel of every pod that Kubernetes runs, in parallel, and makes facts of the
+// answers. It never fails as a whole: who does not answer is unknown.
+func (c *sentinelCollector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+	return c.facts(c.ask(ctx, s), now), nil
+}
+
+func (c *sentinelCollector) ask(ctx context.Context, s *facts.Snapshot) []*target {
+	var servers map[string]ask.Answer[client.Server]
+	var asked recovery.Group
+	asked.Go(func() { servers = askServers(ctx, c.access, s, client.AskServer) })
+	sentinels := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*client.Watch, error) {
+		sentinel := c.secrets.Sentinel(ask.Address(p, sentinelAnnotation, defaultSentinelPort))
+		defer sentinel.Close()
+		return client.AskSentinel(ctx, sentinel, c.application)
+	})
+	asked.Wait()
+	var targets []*target
+	for pod, p := range s.Pods().All() {
+		targets = append(targets, &target{
+			pod:      pod,
+			server:   process[client.Server]{servers[pod], p.Annotations[portAnnotation] == noPort},
+			sentinel: process[client.Watch]{sentinels[pod], p.Annotations[sentinelAnnotation] == noPort},
+		})
+	}
+	return targets
+}

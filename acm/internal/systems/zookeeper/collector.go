@@ -1,0 +1,71 @@
+package zookeeper
+
+import (
+	"context"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/common/match"
+	"assent.dev/assent/acm/internal/systems/common/web"
+)
+
+const (
+	defaultPort      = 2181
+	defaultAdminPort = 8080
+	// maxLag allows for what is written between two members' answers.
+	maxLag = 1000
+
+	portAnnotation  = "assent.dev/zookeeper-port"
+	adminAnnotation = "assent.dev/zookeeper-admin-port"
+)
+
+// Modes of a member.
+const (
+	leader     = "leader"
+	follower   = "follower"
+	observer   = "observer"
+	standalone = "standalone"
+)
+
+// Collector asks the members of one ensemble.
+type Collector struct {
+	port  int
+	words words
+	web   *web.Client
+	// voters is the last configuration that a member told: without a majority nobody tells or changes it.
+	voters map[string]string
+	// groups are the last weights that a member told, by group and id.
+	groups map[string]map[string]float64
+	// known remembers which member a pod was.
+	known    map[string]string
+	mixed    match.Mixed
+	election election.Tracker
+}
+
+// Kind makes collectors. With certificates (ca.crt, tls.crt, tls.key) in the folder <dir>/<namespace>/<application> the
+// members are asked over TLS; an empty dir means plain connections.
+func Kind(dir string) collectorapi.Kind {
+	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
+		secrets := collectorapi.Credentials(dir, a, settings)
+		return &Collector{
+			port: collectorapi.Port(settings, defaultPort), words: words{secrets, a.Namespace}, web: web.New(secrets, a.Namespace), known: map[string]string{},
+			mixed: match.Mixed{},
+		}
+	}
+}
+
+// Collect asks every pod that Kubernetes runs, in parallel, and makes facts of the answers. It never fails as a whole:
+// who does not answer is unknown.
+func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*server, error) {
+		return c.look(ctx, ask.Address(p, portAnnotation, c.port), ask.Address(p, adminAnnotation, defaultAdminPort))
+	})
+	return c.facts(answers, s.Pods(), decision.Unix(now)), nil
+}
+
+// Close frees the connections.
+func (c *Collector) Close() { c.web.Close() }
