@@ -99,12 +99,32 @@ func TestFindInArguments(t *testing.T) {
 		`db --pass $(cat /s/pw | rev)`: "",
 		"db --pass `pwgen`":            "",
 		`X=$(pwgen); db --pass $X`:     "",
+		`export X=1; db --pass $X`:     "",
+		`db --pass ${X:-other}`:        "",
+		`db --pass a\ b`:               "",
+		`db # --pass no`:               "",
+		"db --pass `cat /s/pw`":        "db/pw",
+		`db --pass $$(cat /s/pw)`:      "db/pw",
+		`db "--pass=$X"`:               "db/k",
+		`db --pass 'a'"b"`:             "ab",
+		`su -c "db --pass \"$X\""`:     "db/k",
+		`A="--pass=a --more"; db $A`:   "a",
+		`db ${X:+--pass $X}`:           "db/k",
+		"db --pass $X\nif then (":      "db/k",
+		"cat >f <<E\ndb --pass $X\nE":  "db/k",
 	} {
 		require.Equal(t, want, strings.TrimPrefix(found(t, fmt.Sprintf("%s, command: [sh, -c, %q]", env, script)), "password="), script)
 	}
 	require.Equal(t, "password=a $b", found(t, `args: [--pass, "a $b"]`))
 	require.Equal(t, "password=a", found(t, `env: [{name: DB_ARGS, value: "--pass=a --more"}]`))
 	require.Empty(t, found(t, env+`, args: [--pass, "a$(X)"]`))
+}
+
+func TestScriptSize(t *testing.T) {
+	const start = "db --pass a\n"
+	full := start + strings.Repeat("(", maxScriptBytes-len(start))
+	require.Equal(t, "password=a", found(t, fmt.Sprintf("command: [sh, -c, %q]", full)))
+	require.Empty(t, found(t, fmt.Sprintf("command: [sh, -c, %q]", full+"(")))
 }
 
 func TestFindThroughEnvFrom(t *testing.T) {
