@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"reflect"
 	"sync/atomic"
 
 	"github.com/go-sql-driver/mysql"
@@ -21,8 +20,6 @@ const (
 	mostReplies = 1 << 20
 	// mostColumns is the largest count that the protocol writes in one byte. The driver allocates for any count.
 	mostColumns = 250
-	// largestPacket is what a packet's three bytes of length can declare.
-	largestPacket = 1 << 24
 	// costOfByte: four bytes of a GTID set become an entry of a map.
 	costOfByte = 32
 )
@@ -32,7 +29,7 @@ type connector struct {
 	config *mysql.Config
 	// found: the login is from the pod's spec.
 	found bool
-	// refused is why a reply was withheld. The driver says only "invalid connection".
+	// refused is why a reply was withheld, or why TLS failed. The driver says only "invalid connection".
 	refused atomic.Pointer[error]
 }
 
@@ -53,81 +50,36 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 }
 
 func (c *connector) connect(ctx context.Context, config *mysql.Config) (driver.Conn, error) {
-	allowance := memory.AllowanceOf(ctx)
-	received, plain := &total{allowance: allowance}, &packets{allowance: allowance}
-	scan := c.noting(plain.frames().Scan)
-	giveBack := func() {}
-	defer func() { giveBack() }()
-	if config.TLS != nil {
-		// The driver begins TLS by itself, and until the login has ended nobody else sees the packets. Each may be the largest.
-		scan = c.noting(received.scan)
-		verify := config.TLS.VerifyConnection
-		config.TLS.VerifyConnection = func(s tls.ConnectionState) (err error) {
-			if giveBack, err = allowance.Borrow(ctx, largestPacket); err != nil || verify == nil {
-				return err
-			}
-			return verify(s)
-		}
+	scan, secure := (&packets{allowance: memory.AllowanceOf(ctx)}).frames().Scan, config.TLS
+	checked := func(conn net.Conn) net.Conn {
+		return bound.Conn(conn, func(data []byte) error { return c.note(scan(data)) })
+	}
+	if secure != nil {
+		config.TLS = &tls.Config{InsecureSkipVerify: true} // the driver talks only to the relay, which verifies the server
 	}
 	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
+		server, err := (&net.Dialer{}).DialContext(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return bound.Conn(conn, scan), nil
+		if secure == nil {
+			return checked(server), nil
+		}
+		return relay{server: server, secure: secure, checked: checked, note: c.note}.start(), nil
 	}
 	own, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := own.Connect(ctx)
-	if err != nil || config.TLS == nil {
-		return conn, err
-	}
-	if err := watchDecrypted(conn, c.noting(plain.frames().Scan)); err != nil {
-		return nil, errors.Join(err, conn.Close())
-	}
-	return conn, nil
+	return own.Connect(ctx)
 }
 
-func (c *connector) noting(scan func([]byte) error) func([]byte) error {
-	return func(data []byte) error {
-		err := scan(data)
-		if err != nil {
-			refused := err
-			c.refused.Store(&refused)
-		}
-		return err
+// note keeps an error for Why, and returns it.
+func (c *connector) note(err error) error {
+	if err != nil {
+		c.refused.Store(new(err))
 	}
-}
-
-// watchDecrypted puts scan between the driver and its TLS connection. The driver has no option for that, so this sets its private
-// field, and fails if a new version lacks it.
-func watchDecrypted(conn driver.Conn, scan func([]byte) error) error {
-	fields := reflect.ValueOf(conn).Elem()
-	network, buffer := fields.FieldByName("netConn"), fields.FieldByName("buf")
-	if !network.IsValid() || network.Type() != reflect.TypeFor[net.Conn]() || buffer.Kind() != reflect.Struct || buffer.FieldByName("buf").Kind() != reflect.Slice {
-		return errors.New("this version of the MySQL driver does not let replies over TLS be checked")
-	}
-	if buffer.FieldByName("buf").Len() > 0 {
-		return errors.New("answers before it is asked")
-	}
-	decrypted := (*net.Conn)(network.Addr().UnsafePointer())
-	*decrypted = bound.Conn(*decrypted, scan)
-	return nil
-}
-
-// total counts the bytes of a connection with TLS as they arrive.
-type total struct {
-	allowance *memory.Allowance
-	bytes     int
-}
-
-func (t *total) scan(data []byte) error {
-	if t.bytes += len(data); t.bytes > mostReplies {
-		return bound.Size(mostReplies)
-	}
-	return t.allowance.Spend(len(data))
+	return err
 }
 
 // packets is where a connection stands. A header has three bytes of length and a sequence number. A command has the number 0, so its
@@ -141,8 +93,10 @@ type packets struct {
 
 func (p *packets) frames() *bound.Frames { return &bound.Frames{Length: p.length, Check: p.check} }
 
+func sizeOf(h bound.Header) int { return int(h[0]) | int(h[1])<<8 | int(h[2])<<16 }
+
 func (p *packets) length(h bound.Header) (int, error) {
-	size := int(h[0]) | int(h[1])<<8 | int(h[2])<<16
+	size := sizeOf(h)
 	if p.bytes += len(h) + size; p.bytes > mostReplies {
 		return 0, bound.Size(mostReplies)
 	}

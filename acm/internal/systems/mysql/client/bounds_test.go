@@ -40,7 +40,7 @@ func TestBounds(t *testing.T) {
 	}{
 		"declared columns":           {bt.Steps(accept, bt.Answers(bt.Packet(1, manyColumns))), "more than 250 columns"},
 		"a declared packet":          {bt.Steps(accept, bt.Answers("\xff\xff\xff\x01")), "more than 1 MiB"},
-		"a result behind the login":  {bt.Says(bt.Packet(3, bt.OK) + bt.Packet(1, manyColumns)), "before it is asked"},
+		"a result behind the login":  {bt.Says(bt.Packet(3, bt.OK) + bt.Packet(1, manyColumns)), "more than 250 columns"},
 		"a login without an end":     {bt.Steps(bt.Says("\xff\xff\xff\x03"), bt.Forever(bt.Says(strings.Repeat("x", 1<<16)))), "more than 1 MiB"},
 		"an error is told as it was": {bt.Steps(accept, bt.Answers(bt.Packet(1, "\xff\x15\x04#28000denied"))), "denied"},
 	} {
@@ -49,10 +49,15 @@ func TestBounds(t *testing.T) {
 			ctx := memory.Allow(t.Context())
 			_, err := Ask(ctx, address, credentials.Folder{Dir: dir}, "default")
 			require.ErrorContains(t, err, c.want)
-			_, err = memory.AllowanceOf(ctx).Borrow(ctx, memory.Most/2)
-			require.NoError(t, err, "all was given back")
 		})
 	}
+	t.Run("over TLS: another CA's server gets no login", func(t *testing.T) {
+		other := t.TempDir()
+		certs.New(t, "other").Issue(other, "*.db.default.svc")
+		address := bt.Serve(t, bt.MySQL(&tls.Config{Certificates: []tls.Certificate{pair}}, accept))
+		_, err := Ask(t.Context(), address, credentials.Folder{Dir: other}, "default")
+		require.ErrorContains(t, err, "unknown authority")
+	})
 }
 
 // No stream lets a count of more than one byte through where the driver reads one.
