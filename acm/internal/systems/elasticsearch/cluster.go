@@ -35,27 +35,12 @@ func newCluster(answers map[string]ask.Answer[node], known map[string]*node) *cl
 			k.podOf[n.id] = pod
 		}
 	}
-	k.dropMixedClusters()
+	if match.Several(ask.Values(answers), func(n *node) string { return n.cluster }) {
+		match.Drop(answers)
+		k.noState = match.SeveralClusters
+	}
 	k.elect()
 	return k
-}
-
-// dropMixedClusters discards all answers when they come from different clusters. One master knows nothing of the other
-// cluster's votes and shards, and would call its nodes empty.
-func (k *cluster) dropMixedClusters() {
-	clusters := map[string]bool{}
-	for _, n := range ask.Values(k.answers) {
-		if n.cluster != "" {
-			clusters[n.cluster] = true
-		}
-	}
-	if len(clusters) < 2 {
-		return
-	}
-	k.noState = "the nodes that answer are of different clusters; give each cluster an application of its own"
-	for pod := range ask.Values(k.answers) {
-		k.answers[pod] = ask.Answer[node]{Failure: k.noState}
-	}
 }
 
 // elect finds the master: it names itself, and more nodes name it than any other, which may be silent.

@@ -51,21 +51,16 @@ func (c *Collector) facts(pods *facts.Table[facts.Pod], answers map[string]*answ
 }
 
 // dropMixedClusters discards all answers when they come from different clusters. A member may have begun a new cluster,
-// or a foreign pod may have a deleted pod's address. Terms and indices cannot be compared then, and only a person can
-// say whose data counts.
+// or a foreign pod may have a deleted pod's address.
 func (c *Collector) dropMixedClusters(answers map[string]*answer) {
-	clusters, answered := map[uint64]bool{}, map[string]bool{}
+	several := match.Several(answers, func(a *answer) uint64 { return a.status.GetHeader().GetClusterId() })
+	answered := map[string]bool{}
 	for pod, a := range answers {
-		if answered[pod] = a.status != nil; answered[pod] {
-			clusters[a.status.GetHeader().GetClusterId()] = true
+		if answered[pod] = a.status != nil; several && answered[pod] {
+			a.status, a.members, a.failure = nil, nil, match.SeveralClusters
 		}
 	}
-	c.mixed.Observe(answered, len(clusters) > 1)
-	for _, a := range answers {
-		if len(clusters) > 1 && a.status != nil {
-			a.status, a.members, a.failure = nil, nil, "the members that answer are of different clusters"
-		}
-	}
+	c.mixed.Observe(answered, several)
 }
 
 // leaderOf is the member that says of itself that it leads, at the highest term that anybody knows.

@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/match"
 	"assent.dev/assent/acm/internal/systems/galera/client"
 )
 
@@ -242,9 +243,9 @@ func TestAMemberWithoutAPodIsMissed(t *testing.T) {
 	require.Zero(t, down(0, sized(3, "5")))
 	require.Equal(t, 2, down(1, sized(3, "3")))
 	require.Zero(t, down(2, sized(3, "5")), "they are back")
-	require.Equal(t, 1, down(2+missedSeconds-1, sized(3, "4")))
-	require.Zero(t, down(2+missedSeconds, sized(3, "4")), "it was removed")
-	require.Zero(t, down(3+missedSeconds, sized(4, "4")), "the last one has got the label")
+	require.Equal(t, 1, down(2+match.MissedSeconds-1, sized(3, "4")))
+	require.Zero(t, down(2+match.MissedSeconds, sized(3, "4")), "it was removed")
+	require.Zero(t, down(3+match.MissedSeconds, sized(4, "4")), "the last one has got the label")
 
 	p = past{}
 	require.Zero(t, down(0, sized(4, "4")))

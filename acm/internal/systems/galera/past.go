@@ -6,16 +6,11 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/bound"
+	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-const (
-	// missedSeconds is how long a member without a pod counts as down. Galera forgets it within seconds, and nothing
-	// tells a member that will return from one that was removed.
-	missedSeconds = 600
-	// lingerSeconds is how long Galera may go on counting the member of a pod that is gone: twice the default of
-	// evs.inactive_timeout.
-	lingerSeconds = 30
-)
+// lingerSeconds is how long Galera may go on counting the member of a pod that is gone: twice the default of evs.inactive_timeout.
+const lingerSeconds = 30
 
 // past is what earlier collections saw, and no server tells. The zero value has seen nothing.
 type past struct {
@@ -64,7 +59,7 @@ func (p *past) missing(answers map[string]ask.Answer[member], now float64) map[s
 	switch {
 	case told && outside >= p.outside && now < p.lingersUntil:
 		p.missed, p.completeAt = 0, now
-	case told && outside >= p.outside, now-p.completeAt >= missedSeconds:
+	case told && outside >= p.outside, now-p.completeAt >= match.MissedSeconds:
 		p.outside, p.missed, p.completeAt = outside, 0, now
 	case told:
 		p.missed = p.outside - outside

@@ -30,12 +30,9 @@ type cluster struct {
 
 func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[report]) *cluster {
 	k := &cluster{pods: pods, answers: answers, noQuorum: "no node answers", podOf: map[int32]string{}, nodeOf: map[string]int32{}, reading: map[string]bool{}}
-	if len(clustersOf(answers)) > 1 {
-		// Node numbers and epochs of two clusters cannot be compared, and one cluster would call the other's brokers empty.
-		k.noQuorum = mixed
-		for pod := range ask.Values(answers) {
-			answers[pod] = ask.Answer[report]{Failure: mixed}
-		}
+	if match.Several(ask.Values(answers), func(r *report) string { return r.cluster }) {
+		match.Drop(answers)
+		k.noQuorum = match.SeveralClusters
 	}
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {
 		s := answers[pod].Value
@@ -48,19 +45,6 @@ func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[repo
 		}
 	}
 	return k
-}
-
-const mixed = "the nodes that answer are of different clusters; give each cluster an application of its own"
-
-// clustersOf are the cluster IDs that nodes tell.
-func clustersOf(answers map[string]ask.Answer[report]) map[string]bool {
-	clusters := map[string]bool{}
-	for _, s := range ask.Values(answers) {
-		if s.cluster != "" {
-			clusters[s.cluster] = true
-		}
-	}
-	return clusters
 }
 
 // place finds the pods of the nodes: by the hosts that they advertise, then as before, then by number. It brings known

@@ -97,7 +97,11 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 // strangers are the silent pods that were last seen in another cluster than the one that answers.
 func (c *Collector) strangers(answers map[string]ask.Answer[report]) []string {
 	var pods []string
-	present := clustersOf(answers)
+	present := map[string]bool{}
+	for _, r := range ask.Values(answers) {
+		present[r.cluster] = true
+	}
+	delete(present, "")
 	maps.DeleteFunc(c.clusters, func(pod, _ string) bool { _, exists := answers[pod]; return !exists })
 	for pod, a := range answers {
 		if a.Value != nil {

@@ -25,6 +25,7 @@ import (
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/facts"
 	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/match"
 	"assent.dev/assent/test/certs"
 	"assent.dev/assent/test/servers"
 	"assent.dev/assent/test/wait"
@@ -235,7 +236,7 @@ func TestRealKafkaKnowsVotersByNumberAndDirectory(t *testing.T) {
 	c.Until("three voters again", pods, whole)
 
 	c.Start(3)
-	f = c.Until("two clusters", realPods(), func(f *facts.Facts) bool { return f.Members["db-3"].Unknown["healthy"] == mixed })
+	f = c.Until("two clusters", realPods(), func(f *facts.Facts) bool { return f.Members["db-3"].Unknown["healthy"] == match.SeveralClusters })
 	require.Nil(t, f.Shards)
 }
 

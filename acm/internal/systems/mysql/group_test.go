@@ -10,6 +10,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/match"
 	"assent.dev/assent/acm/internal/systems/mysql/client"
 )
 
@@ -115,8 +116,8 @@ func TestAMemberWithoutAPodCounts(t *testing.T) {
 	require.Len(t, ct.Raw(f, "members"), 3, "its queue counts, too")
 	require.Equal(t, []int{3, 3, 2}, counts(at(1, unlabeled(client.Recovering))))
 	require.Equal(t, []int{3, 2, 2}, counts(at(2, unlabeled("UNREACHABLE"))))
-	require.Equal(t, []int{3, 2, 2}, counts(at(2+missedSeconds-1, expelled)), "it may return")
-	require.Equal(t, []int{2, 2, 2}, counts(at(2+missedSeconds, expelled)), "it was removed")
+	require.Equal(t, []int{3, 2, 2}, counts(at(2+match.MissedSeconds-1, expelled)), "it may return")
+	require.Equal(t, []int{2, 2, 2}, counts(at(2+match.MissedSeconds, expelled)), "it was removed")
 }
 
 func TestAPrimaryWithoutAPodLeads(t *testing.T) {

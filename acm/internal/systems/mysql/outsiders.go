@@ -11,53 +11,46 @@ import (
 	"assent.dev/assent/acm/internal/systems/mysql/client"
 )
 
-const (
-	// missedSeconds is how long a member without a pod counts as down once the group has forgotten it. The group does so
-	// within seconds, and nothing tells a member that will return from one that was removed.
-	missedSeconds = 600
-	// mostMembers is the size of the largest group (MySQL's manual, "Group Replication Limitations").
-	mostMembers = 9
-)
+// mostMembers is the size of the largest group (MySQL's manual, "Group Replication Limitations").
+const mostMembers = 9
 
 // outsiders follows the group's members that no pod of the application runs.
 type outsiders struct {
 	// known is the UUID that each pod told last.
 	known map[string]string
-	// ours are the members that have a pod, or had one and are still listed. Nobody misses them after a scale-in.
-	ours map[string]bool
-	// listedAt is when the group last listed each of the others.
-	listedAt map[string]float64
+	// Podless has UUIDs as keys and as rows.
+	match.Podless
 }
 
 func newOutsiders() *outsiders {
-	return &outsiders{known: map[string]string{}, ours: map[string]bool{}, listedAt: map[string]float64{}}
+	return &outsiders{known: map[string]string{}, Podless: match.Podless{Ours: map[string]bool{}}}
 }
 
 // observe returns the members without a pod, by UUID. One that the group has forgotten is Offline.
 func (o *outsiders) observe(g *group, now float64) map[string]client.Member {
 	listed := g.listed()
 	podOf := match.ByAnswer(o.known, g.answers, func(a ask.Answer[client.State]) string { return cmp.Or(a.Value, &client.State{}).UUID })
-	maps.DeleteFunc(o.ours, func(uuid string, _ bool) bool { return listed[uuid].UUID == "" })
+	maps.DeleteFunc(o.Ours, func(uuid string, _ bool) bool { return listed[uuid].UUID == "" })
 	for uuid := range podOf {
-		o.ours[uuid] = true
+		o.Ours[uuid] = true
 		delete(listed, uuid)
 	}
-	maps.DeleteFunc(o.listedAt, func(uuid string, at float64) bool { return o.ours[uuid] || now-at >= missedSeconds })
+	o.Begin(o.Ours, now)
 	found := map[string]client.Member{}
-	for uuid := range o.listedAt {
+	for uuid := range o.Seen {
 		found[uuid] = client.Member{UUID: uuid, State: client.Offline}
 	}
 	// A pod that has never answered may run any member that is new here. It holds the others up by itself.
 	nameless := len(g.answers) - len(o.known)
 	for _, uuid := range slices.Sorted(maps.Keys(listed)) {
-		_, met := o.listedAt[uuid]
+		met := o.Has(uuid)
 		if !met && nameless > 0 {
 			nameless--
 			continue
 		}
 		found[uuid] = listed[uuid]
-		if met || listed[uuid].Votes() && !o.ours[uuid] && len(o.listedAt) < mostMembers {
-			o.listedAt[uuid] = now
+		if met || listed[uuid].Votes() && !o.Ours[uuid] {
+			o.Note(uuid, match.Sighting{Key: uuid, At: now}, mostMembers)
 		}
 	}
 	return found

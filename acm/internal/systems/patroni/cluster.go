@@ -55,14 +55,9 @@ func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[memb
 // ofOneCluster copies the answers, without what members say if they are of several clusters. The leader of one would
 // pass for a replica of the other.
 func ofOneCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]ask.Answer[member] {
-	answers, scopes := maps.Clone(answers), map[string]bool{}
-	for _, m := range ask.Values(answers) {
-		scopes[m.Patroni.Scope] = true
-	}
-	if len(scopes) > 1 || twoLocks(pods, ask.Values(answers)) {
-		for pod := range ask.Values(answers) {
-			answers[pod] = ask.Answer[member]{Failure: "the members that answer are of different clusters; give each an application of its own"}
-		}
+	answers, members := maps.Clone(answers), ask.Values(answers)
+	if match.Several(members, func(m *member) string { return "scope " + m.Patroni.Scope }) || twoLocks(pods, members) {
+		match.Drop(answers)
 	}
 	return answers
 }

@@ -60,7 +60,7 @@ func (c *clusterCollector) facts(targets []*node) *facts.Facts {
 	c.mixed.Observe(answered, g.several)
 	for pod := range c.mixed {
 		if g.several {
-			f.Members[pod].Unknown["shards"] = "the nodes that answer are of different clusters; give each an application of its own"
+			f.Members[pod].Unknown["shards"] = match.SeveralClusters
 		} else if g.view == nil || g.view.Node(c.known[pod]) == nil {
 			f.Members[pod].Unknown["shards"] = match.OtherCluster
 		}

@@ -1,6 +1,32 @@
 package match
 
-import "maps"
+import (
+	"maps"
+
+	"assent.dev/assent/acm/internal/systems/common/ask"
+)
+
+// SeveralClusters is why nothing is known of a pod whose answer was dropped.
+const SeveralClusters = "the nodes that answer are of different clusters; give each cluster an application of its own"
+
+// Several reports whether the answers name more than one cluster. An answer that names none has the zero ID.
+func Several[A any, ID comparable](answers map[string]A, clusterOf func(A) ID) bool {
+	var none ID
+	clusters := map[ID]bool{}
+	for _, a := range answers {
+		clusters[clusterOf(a)] = true
+	}
+	delete(clusters, none)
+	return len(clusters) > 1
+}
+
+// Drop replaces every answer with the failure SeveralClusters. The terms and IDs of two clusters cannot be compared, each would
+// call the other's members empty, and only a person can say whose data counts.
+func Drop[T any](answers map[string]ask.Answer[T]) {
+	for pod := range ask.Values(answers) {
+		answers[pod] = ask.Answer[T]{Failure: SeveralClusters}
+	}
+}
 
 // OtherCluster is why a fact is unknown of a pod that is Mixed, and that the answering cluster does not list.
 const OtherCluster = "it was last seen in another cluster; give each cluster an application of its own"

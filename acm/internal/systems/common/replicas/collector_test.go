@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
 // said are answers by pod. Nil stands for a closed port.
@@ -104,8 +105,8 @@ func TestBehindAProxyLinksAreCounted(t *testing.T) {
 func TestAReplicaWithoutAPodIsMissedForTenMinutes(t *testing.T) {
 	look := looks(t)
 	require.True(t, *look(0, said{"p-0": primary(Link{Key: "1", Host: "far-0.far"})}).Members["far-0"].CaughtUp)
-	require.False(t, *look(missedSeconds-1, said{"p-0": primary()}).Members["far-0"].Healthy)
-	require.Equal(t, []string{"p-0"}, rows(look(missedSeconds, said{"p-0": primary()})))
+	require.False(t, *look(match.MissedSeconds-1, said{"p-0": primary()}).Members["far-0"].Healthy)
+	require.Equal(t, []string{"p-0"}, rows(look(match.MissedSeconds, said{"p-0": primary()})))
 }
 
 func TestNobodyMissesAPodThatWasScaledInOrABackup(t *testing.T) {

@@ -3,7 +3,6 @@ package replicas
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 
@@ -11,22 +10,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// missedSeconds is how long a replica without a pod counts as down once its source has forgotten it. Nothing tells one
-// that will return from one that was removed.
-const missedSeconds = 600
-
-// podless follows the replicas that no pod of the application runs.
-type podless struct {
-	// ours are the links that had a pod and are still listed. A source lists a dead replica until a time-out.
-	ours map[string]bool
-	// seen are the others, by row.
-	seen map[string]sighting
-}
-
-type sighting struct {
-	key string
-	at  float64
-}
+// podless follows the replicas that no pod of the application runs. A source lists a dead replica until a time-out.
+type podless struct{ match.Podless }
 
 // stranger is a link that no pod has claimed.
 type stranger struct {
@@ -57,7 +42,7 @@ func (l *look) findLinks(p *podless, now float64) {
 	nameless := len(l.silent)
 	for _, s := range open {
 		switch {
-		case p.ours[s.Key]:
+		case p.Ours[s.Key]:
 			ours[s.Key] = true
 		case nameless > 0 && p.rowOf(s.Key) == "":
 			nameless--
@@ -91,7 +76,7 @@ func (l *look) guess(open []stranger, p *podless, ours map[string]bool) []strang
 			continue
 		}
 		likely := func(o stranger) (n int) {
-			for _, sign := range []bool{o.Name == s.Name, o.Copying == (s.Source.State == Copying), p.ours[o.Key], p.rowOf(o.Key) == ""} {
+			for _, sign := range []bool{o.Name == s.Name, o.Copying == (s.Source.State == Copying), p.Ours[o.Key], p.rowOf(o.Key) == ""} {
 				if n *= 2; sign {
 					n++
 				}
@@ -123,8 +108,8 @@ func (l *look) strangerRow(link Link, p *podless) string {
 }
 
 func (p *podless) rowOf(key string) string {
-	for row, s := range p.seen {
-		if s.key == key {
+	for row, s := range p.Seen {
+		if s.Key == key {
 			return row
 		}
 	}
@@ -133,24 +118,19 @@ func (p *podless) rowOf(key string) string {
 
 // note remembers who is connected. A copy that ends may have been a backup, so nobody misses it.
 func (p *podless) note(strangers map[string]stranger, ours map[string]bool, now float64) {
-	if p.ours = ours; p.seen == nil {
-		p.seen = map[string]sighting{}
-	}
-	maps.DeleteFunc(p.seen, func(_ string, s sighting) bool { return ours[s.key] || now-s.at >= missedSeconds })
-	missed := slices.DeleteFunc(sorted(p.seen), func(row string) bool { _, there := strangers[row]; return there })
+	p.Begin(ours, now)
+	missed := slices.DeleteFunc(sorted(p.Seen), func(row string) bool { _, there := strangers[row]; return there })
 	for _, row := range sorted(strangers) {
 		if strangers[row].Copying {
 			continue
 		}
 		// A pod that is known only by its address returns with another one.
-		if _, known := p.seen[row]; !known {
+		if !p.Has(row) {
 			if at := slices.IndexFunc(missed, func(old string) bool { return match.Label(old) == "" }); at >= 0 {
-				delete(p.seen, missed[at])
+				delete(p.Seen, missed[at])
 				missed = slices.Delete(missed, at, at+1)
 			}
 		}
-		if _, known := p.seen[row]; known || len(p.seen) < bound.MostMembers {
-			p.seen[row] = sighting{strangers[row].Key, now}
-		}
+		p.Note(row, match.Sighting{Key: strangers[row].Key, At: now}, bound.MostMembers)
 	}
 }

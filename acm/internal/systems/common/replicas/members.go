@@ -8,7 +8,7 @@ func member(role facts.Role, healthy, caughtUp bool) *facts.Member {
 
 func (l *look) members(p *podless) map[string]*facts.Member {
 	members := map[string]*facts.Member{}
-	for row := range p.seen {
+	for row := range p.Seen {
 		members[row] = member(facts.RoleFollower, false, false)
 		members[row].SetUnknown("no pod of the application runs this replica, and it is no longer connected", "lag")
 	}
