@@ -42,6 +42,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/engine"
+	"assent.dev/assent/acm/internal/policies/sandboxed"
 	"assent.dev/assent/acm/internal/policies/teampolicy"
 	"assent.dev/assent/acm/internal/serving/access"
 	"assent.dev/assent/acm/internal/serving/console"
@@ -260,7 +261,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	if err != nil {
 		return nil, err
 	}
-	gate.Passed = shipped()
+	gate.Passed, gate.Sandbox = shipped(), sandboxed.Mounted(o.budget)
 	p := &process{log: log, decisions: decisionlog.New(decisions, decisionlog.MaskOf(o.mask), log.WithName("decisions"))}
 	system := clock.RealClock{}
 	p.pods = k8s.New(client, system, log.WithName("kubernetes"))

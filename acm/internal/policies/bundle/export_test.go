@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"slices"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -39,7 +40,12 @@ func (m *Manager) WatchNothing(err error, atOnce bool) {
 	}
 }
 
-// Wait sets how long one turn may last, and how long the first loads are waited for.
-func (m *Manager) Wait(longestTurn, patience time.Duration) {
-	m.turns.longest, m.turns.patience = longestTurn, patience
+// Slow ends the turns of these folders at once, and those of no others.
+func (m *Manager) Slow(folders ...string) {
+	m.turns.expired = func(folder string) <-chan time.Time {
+		if slices.Contains(folders, folder) {
+			return system.After(0)
+		}
+		return nil
+	}
 }

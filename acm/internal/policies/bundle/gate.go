@@ -56,9 +56,11 @@ type Gate struct {
 	// Passed maps revisions whose tests need not run again to the number of those tests. A revision covers the bundle's files,
 	// its tests and the library, so any edit runs them.
 	Passed map[string]int
+	// Sandbox takes a mounted bundle through the gate in a child process, where a test cannot end the ACM. The error is a Problems
+	// if the bundle is at fault. Without a Sandbox the tests run in this process, as those of the offline commands do.
+	Sandbox func(ctx context.Context, c *Content, lowPriority bool) (_ Report, warnings Problems, _ error)
 
-	// turn is shared with other loads; nil when there are none.
-	turn *turn
+	lowPriority bool
 }
 
 // Loaded is a bundle that passed the gate.
@@ -73,27 +75,45 @@ type Loaded struct {
 // Load takes one reading of a bundle through the whole gate. The error is a Problems; the Report is filled as far
 // as the tests got. It honors ctx between and within the tests.
 func (g Gate) Load(ctx context.Context, c *Content) (*Loaded, Report, error) {
-	loaded, report, _, err := g.limited(ctx, c)
+	small, free := memory.Limit(ctx, memory.Most)
+	defer free()
+	loaded, report, err := g.inTime(small, c, g.load)
+	if exceeded := memory.Exceeded(small); exceeded != nil {
+		return nil, report, problemsIn(c.Name, "loading the bundle was stopped: %v", exceeded)
+	}
 	return loaded, report, err
 }
 
-// limited is Load, and also says whether the heap grew too much.
-func (g Gate) limited(ctx context.Context, c *Content) (_ *Loaded, _ Report, tooLarge bool, _ error) {
+// inTime checks the signature, and calls load with a deadline.
+func (g Gate) inTime(ctx context.Context, c *Content, load func(context.Context, *Content) (*Loaded, Report, error)) (*Loaded, Report, error) {
 	if err := g.Key.Verify(c); err != nil {
-		return nil, Report{}, false, err
+		return nil, Report{}, err
 	}
-	inTime, done := context.WithTimeout(ctx, loadTimeout)
+	limited, done := context.WithTimeout(ctx, loadTimeout)
 	defer done()
-	small, free := memory.Limit(inTime, memory.Most)
-	defer free()
-	loaded, report, err := g.load(small, c)
-	if exceeded := memory.Exceeded(small); exceeded != nil {
-		return nil, report, true, problemsIn(c.Name, "loading the bundle was stopped: %v", exceeded)
+	loaded, report, err := load(limited, c)
+	if limited.Err() != nil && ctx.Err() == nil {
+		return nil, report, problemsIn(c.Name, "loading the bundle was stopped after %s", loadTimeout)
 	}
-	if inTime.Err() != nil && ctx.Err() == nil {
-		return nil, report, false, problemsIn(c.Name, "loading the bundle was stopped after %s", loadTimeout)
+	return loaded, report, err
+}
+
+// loadMounted compiles here only what has passed in the Sandbox, or is known to pass. It decides here, since that is faster.
+func (g Gate) loadMounted(ctx context.Context, c *Content) (*Loaded, Report, error) {
+	manifest, err := ParseManifest(manifestName, c.Files[manifestName])
+	if g.Sandbox == nil || err != nil || g.Passed[g.Library.revision(manifest, c)] > 0 {
+		return g.load(ctx, c)
 	}
-	return loaded, report, false, err
+	report, warnings, err := g.Sandbox(ctx, c, g.lowPriority)
+	if err != nil {
+		return nil, report, err
+	}
+	g.Untested = true
+	loaded, _, err := g.load(ctx, c)
+	if err == nil {
+		loaded.Tests, loaded.Bundle.Warnings = report, warnings
+	}
+	return loaded, report, err
 }
 
 func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {

@@ -59,8 +59,6 @@ type Manager struct {
 	polled atomic.Pointer[string]
 
 	turns turns
-	// again holds a token while a bundle is loaded that was refused before.
-	again chan struct{}
 	loads sync.WaitGroup
 
 	mu      sync.Mutex
@@ -116,7 +114,7 @@ func NewManager(o Options) *Manager {
 		o.Changed = func(string) {}
 	}
 	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, linger: o.Linger, watch: newWatcher,
-		folders: map[string]*folder{}, turns: turns{longest: longestTurn, patience: patience, sleep: system.Sleep}, again: make(chan struct{}, 1), loaded: make(chan struct{})}
+		folders: map[string]*folder{}, turns: newTurns(), loaded: make(chan struct{})}
 	m.active.Store(&map[string]entry{})
 	return m
 }

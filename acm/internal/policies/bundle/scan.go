@@ -155,10 +155,11 @@ func (m *Manager) record(f *folder, a attempt, p *recovery.Panic) {
 
 // start loads in the background. The caller holds m.mu.
 func (m *Manager) start(ctx context.Context, gate Gate, f *folder, a attempt, c *Content) {
-	wasSlow := f.load != nil && f.load.slow
+	// Or each edit of tests that never end would take another CPU from the decisions.
+	gate.lowPriority = f.load != nil && f.load.slow
 	f.callOff()
 	ctx, cancel := context.WithCancel(ctx)
-	l, earlier, ended, refused := &load{digest: a.digest, cancel: cancel}, f.ended, make(chan struct{}), f.digest == a.digest
+	l, earlier, ended := &load{digest: a.digest, cancel: cancel, slow: gate.lowPriority}, f.ended, make(chan struct{})
 	f.load, f.ended = l, ended
 	slow := func() {
 		m.mu.Lock()
@@ -174,11 +175,7 @@ func (m *Manager) start(ctx context.Context, gate Gate, f *folder, a attempt, c 
 		if earlier != nil {
 			<-earlier // the compiler cannot be stopped, and one folder gets no second CPU
 		}
-		o := m.pass(ctx, gate, c, refused, m.turns.join(slow, wasSlow))
-		if o.tooLarge && !refused {
-			slow()
-			o = m.pass(ctx, gate, c, true, m.turns.join(slow, wasSlow))
-		}
+		o := m.turns.run(ctx, a.folder, slow, func(ctx context.Context) outcome { return gate.pass(ctx, c) })
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if f.load != l {
@@ -197,38 +194,17 @@ type outcome struct {
 	loaded   *Loaded
 	tests    Report
 	problems Problems
-	tooLarge bool
 	panicked *recovery.Panic
 	took     time.Duration
 }
 
-// pass takes a content through the gate, in turns with other loads. A bundle that causes a panic is refused. Panics in a
-// bundle's tests cannot be caught here: OPA runs tests in its own goroutines.
-//
-// Only the whole heap can be measured, so a load may be stopped for what another load took. Bundles that are tried again
-// therefore go one after the other. None waits longer than one turn for that: the other's tests may never end.
-func (m *Manager) pass(ctx context.Context, gate Gate, c *Content, again bool, t *turn) (o outcome) {
-	if again {
-		select {
-		case m.again <- struct{}{}:
-			defer func() { <-m.again }()
-		case <-system.After(m.turns.longest):
-		case <-ctx.Done():
-			return o
-		}
-	}
-	gate.turn = t
-	gate.turn.take(ctx)
-	defer func() {
-		gate.turn.leave()
-		o.took = gate.turn.used
-	}()
-	if ctx.Err() != nil {
-		return o
-	}
+// pass takes a mounted bundle through the gate. One that causes a panic is refused.
+// The heap is not watched here: only the whole heap can be measured, so a load would be stopped for what others took.
+func (g Gate) pass(ctx context.Context, c *Content) (o outcome) {
+	defer func(began time.Time) { o.took = system.Since(began) }(system.Now())
 	defer recovery.Catch(func(p *recovery.Panic) { o.problems, o.panicked = panicked(c.Name, p), p })
 	var err error
-	o.loaded, o.tests, o.tooLarge, err = gate.limited(ctx, c)
+	o.loaded, o.tests, err = g.inTime(ctx, c, g.loadMounted)
 	o.problems = ProblemsOf(err)
 	return o
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -34,11 +33,11 @@ func looping(policy, code string) bundletest.Files {
 }
 
 // unlimited runs a manager that would let tests and turns go on for ever.
-func unlimited(t *testing.T, dir string) *bundle.Manager {
+func unlimited(t *testing.T, dir string, slow ...string) *bundle.Manager {
 	g := gate(t)
 	g.TestSteps = math.MaxInt / 2
 	m := bundle.NewManager(bundle.Options{Dir: dir, Gate: g, Clock: unscanned{}, Log: testr.New(t)})
-	m.Wait(time.Hour, 0)
+	m.Slow(slow...)
 	run(t, m)
 	return m
 }
@@ -49,7 +48,7 @@ func TestTestsThatNeverEnd(t *testing.T) {
 		bundletest.Write(t, dir, "a", looping("a", "v0"))
 		bundletest.Write(t, dir, "b", looping("b", "v0"))
 		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
-		m := unlimited(t, dir)
+		m := unlimited(t, dir, "a", "b")
 		wait.Receive(t, "readiness", m.Loaded())
 		require.Equal(t, "own.v0", answer(m, "redis"))
 		_, fault := m.Policy("a")
@@ -118,7 +117,7 @@ func TestWhatLoadsSlowlyKeepsNobodyElsesEditBack(t *testing.T) {
 			}
 		}
 	})})
-	m.Wait(10*time.Millisecond, time.Hour)
+	m.Slow("kafka")
 	run(t, m)
 	wait.Receive(t, "readiness", m.Loaded())
 	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
@@ -129,15 +128,27 @@ func TestWhatLoadsSlowlyKeepsNobodyElsesEditBack(t *testing.T) {
 	wait.For(t, "the end of all loads", func() bool { return m.Loading() == "" })
 }
 
-// fillHeap takes memory, as other work of the process might, until the load is stopped.
-func fillHeap(load context.Context, t *testing.T) {
-	var others [][]byte // never written, so the system gives it no pages
-	wait.For(t, "the load to be stopped", func() bool {
-		others = append(others, make([]byte, memory.Most/4))
-		runtime.GC()
-		return load.Err() != nil
-	})
-	runtime.KeepAlive(others)
+func TestSlowLoads(t *testing.T) {
+	dir, goOn := t.TempDir(), make(chan struct{})
+	bundletest.Write(t, dir, "a", answering("a", "v0"))
+	bundletest.Write(t, dir, "b", answering("b", "v0"))
+	var stopped atomic.Int32
+	g := gate(t)
+	g.Sandbox = func(ctx context.Context, _ *bundle.Content, _ bool) (bundle.Report, bundle.Problems, error) {
+		select {
+		case <-goOn:
+		case <-ctx.Done():
+			stopped.Add(1)
+		}
+		return bundle.Report{}, nil, ctx.Err()
+	}
+	m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: g})
+	m.Slow("a", "b")
+	run(t, m)
+	wait.For(t, "the second slow load to be stopped", func() bool { return stopped.Load() == 1 })
+	close(goOn)
+	comesToAnswer(t, m, "a", "own.v0")
+	comesToAnswer(t, m, "b", "own.v0")
 }
 
 func TestScan(t *testing.T) {
@@ -155,34 +166,22 @@ func TestScan(t *testing.T) {
 			require.Equal(t, step.loads, loads.Load())
 		}
 	})
-	t.Run("a bundle that was stopped for another's memory is tried again at once", func(t *testing.T) {
+	t.Run("a bundle is not refused for another's memory", func(t *testing.T) {
 		dir := t.TempDir()
 		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
-		var once sync.Once
-		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, _ string) {
-			once.Do(func() { fillHeap(ctx, t) })
+		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(context.Context, string) {
+			var others [][]byte // never written, so the system gives it no pages
+			watching, free := memory.Limit(t.Context(), 2*memory.Most)
+			defer free()
+			wait.For(t, "the heap to grow", func() bool {
+				others = append(others, make([]byte, memory.Most/4))
+				runtime.GC()
+				return watching.Err() != nil
+			})
+			runtime.KeepAlive(others)
 		})})
 		require.NoError(t, m.Scan(t.Context(), false))
 		require.Equal(t, "own.v0", answer(m, "redis"))
-	})
-	t.Run("and does not wait for the end of another's second try", func(t *testing.T) {
-		dir, stuck := t.TempDir(), make(chan struct{})
-		bundletest.Write(t, dir, "kafka", answering("kafka", "v0"))
-		tries := map[string]*atomic.Int32{"kafka": {}, "redis": {}}
-		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(ctx context.Context, policy string) {
-			if tries[policy].Add(1) == 1 {
-				fillHeap(ctx, t)
-			} else if policy == "kafka" {
-				close(stuck)
-				<-t.Context().Done()
-			}
-		})})
-		m.Wait(10*time.Millisecond, time.Hour)
-		run(t, m)
-		wait.Receive(t, "the second try", stuck)
-		// Whole, so that it is loaded once.
-		require.NoError(t, os.Rename(bundletest.Write(t, t.TempDir(), "redis", answering("redis", "v0")), filepath.Join(dir, "redis")))
-		comesToAnswer(t, m, "redis", "own.v0")
 	})
 	t.Run("a bundle outlasts a copy that empties its folder, and not its removal", func(t *testing.T) {
 		dir, c := t.TempDir(), clocktesting.NewFakeClock(time.Unix(1764547200, 0))

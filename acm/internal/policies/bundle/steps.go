@@ -11,11 +11,9 @@ import (
 // takes no more steps than an idle one.
 const MaxTestSteps = 20_000_000
 
-// meter is a tracer that ends evaluations after so many steps, and lets other loads run between two steps.
-// OPA calls it from one goroutine at a time.
+// meter is a tracer that ends evaluations after so many steps. OPA calls it from one goroutine at a time.
 type meter struct {
 	taken, most int
-	pause       func()
 	stop        context.CancelCauseFunc
 	// next also gets the events; it may be nil.
 	next topdown.QueryTracer
@@ -24,12 +22,9 @@ type meter struct {
 // metered gives a context that the meter ends, with the cause. The meter's stop must be called.
 func (g Gate) metered(ctx context.Context, next topdown.QueryTracer) (context.Context, *meter) {
 	ctx, stop := context.WithCancelCause(ctx)
-	m := &meter{most: g.TestSteps, stop: stop, next: next, pause: func() {}}
+	m := &meter{most: g.TestSteps, stop: stop, next: next}
 	if m.most == 0 {
 		m.most = MaxTestSteps
-	}
-	if g.turn != nil {
-		m.pause = func() { g.turn.pause(ctx) }
 	}
 	return ctx, m
 }
@@ -48,5 +43,4 @@ func (m *meter) TraceEvent(e topdown.Event) {
 	if m.next != nil {
 		m.next.TraceEvent(e)
 	}
-	m.pause()
 }

@@ -1,6 +1,7 @@
 package sandboxed
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"runtime"
@@ -39,6 +40,8 @@ func init() {
 type source struct {
 	Content *bundle.Content
 	Budget  time.Duration
+	// CPU replaces compileCPU and gateCPU; 0 for a team's rules.
+	CPU time.Duration
 }
 
 // verdict is the gate's.
@@ -78,7 +81,7 @@ type fact struct {
 var library = sync.OnceValues(func() (*bundle.Library, error) { return bundle.LoadLibrary(policies.Files()) })
 
 // load runs the tests unless they are known to pass.
-func load(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded, time.Duration, error) {
+func load(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded, bundle.Report, time.Duration, error) {
 	call.Allow(compileCPU)
 	l, err := library()
 	var s source
@@ -86,28 +89,33 @@ func load(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded,
 		err = json.Unmarshal(raw, &s)
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, bundle.Report{}, 0, err
+	}
+	if s.CPU > 0 {
+		call.Allow(s.CPU)
 	}
 	gate := engine.Gate(l, s.Budget)
 	build := gate.Build
 	gate.Untested, gate.Build = passed, func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
-		defer call.Allow(gateCPU)
+		defer call.Allow(cmp.Or(s.CPU, gateCPU))
 		return build(ctx, b)
 	}
-	loaded, _, err := gate.Load(context.Background(), s.Content)
-	return loaded, s.Budget, err
+	loaded, report, err := gate.Load(context.Background(), s.Content)
+	return loaded, report, s.Budget, err
 }
 
 func pass(call *sandbox.Call, raw json.RawMessage) (any, error) {
-	loaded, _, err := load(call, raw, false)
-	if err != nil {
-		return verdict{Problems: few(bundle.ProblemsOf(err))}, nil
+	loaded, report, _, err := load(call, raw, false)
+	for i, test := range report.Results {
+		if report.Results[i].Message = acmv1.CutBundleError(test.Message); test.Pass {
+			report.Results[i].Message = "" // what it has printed
+		}
 	}
-	for i := range loaded.Tests.Results {
-		loaded.Tests.Results[i].Message = "" // what a passing test has printed
+	if err != nil {
+		return verdict{Problems: few(bundle.ProblemsOf(err)), Tests: report}, nil
 	}
 	return verdict{
-		Warnings: few(loaded.Bundle.Warnings), Revision: loaded.Bundle.Revision, Tests: loaded.Tests, HasParameters: loaded.Policy.(*engine.Policy).HasParameters(),
+		Warnings: few(loaded.Bundle.Warnings), Revision: loaded.Bundle.Revision, Tests: report, HasParameters: loaded.Policy.(*engine.Policy).HasParameters(),
 	}, nil
 }
 
@@ -145,7 +153,7 @@ func (c *compiled) get(call *sandbox.Call, digest string) (rules, error) {
 	if err != nil {
 		return rules{}, err
 	}
-	loaded, budget, err := load(call, raw, true)
+	loaded, _, budget, err := load(call, raw, true)
 	if err != nil {
 		return rules{}, err
 	}

@@ -1,10 +1,9 @@
-// Package sandboxed is a policy whose Rego is parsed, compiled, tested and evaluated only in sandboxes.
+// Package sandboxed takes bundles through the load gate in child processes. The Rego of a team's Policy is also evaluated only there.
 package sandboxed
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"time"
 
 	"assent.dev/assent/acm/internal/model/contract"
@@ -27,19 +26,11 @@ type Policy struct {
 
 // Load takes a namespace's content through the gate. It also says how much CPU time that took. A Problems refuses the content.
 func Load(ctx context.Context, namespace string, c *bundle.Content, budget time.Duration) (*bundle.Loaded, time.Duration, error) {
-	p := &Policy{namespace: namespace, source: source{c, budget}}
-	var v verdict
+	p := &Policy{namespace: namespace, source: source{Content: c, Budget: budget}}
 	raw, cpu, err := sandbox.Alone(ctx, sandbox.Job{Handler: gateHandler, Request: p.source})
-	if err == nil {
-		err = json.Unmarshal(raw, &v)
-	}
-	switch {
-	case errors.Is(err, sandbox.ErrStopped):
-		return nil, cpu, bundle.Problems{{File: c.Name, Message: err.Error()}}
-	case err != nil:
+	v, err := verdictOf(c, raw, err)
+	if err != nil {
 		return nil, cpu, err
-	case v.Problems != nil:
-		return nil, cpu, v.Problems
 	}
 	b, err := c.Uncompiled()
 	if err != nil {

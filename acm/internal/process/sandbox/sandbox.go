@@ -8,12 +8,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
 	"k8s.io/utils/clock"
+
+	"assent.dev/assent/proto/quota"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 	cpuShare = 0.25
 	cpuBurst = 10 * time.Second
 	// suspectFor is for how long. After its job has ended a process, its jobs are refused for refusedFor.
-	suspectFor, refusedFor = time.Hour, 3 * time.Second
+	suspectFor, refusedFor = quota.Retention, 3 * time.Second
 	// longestRefusal is for a program that ends one process after another: its refusal doubles each time. A new process and its
 	// compilation cost CPU, and the namespace's other programs wait meanwhile.
 	longestRefusal = time.Minute
@@ -59,7 +60,6 @@ type team struct {
 	// queued lets one job for each handler wait in a lane.
 	queued  map[string]chan struct{}
 	cpu     *rate.Limiter
-	used    time.Time
 	suspect time.Time
 	why     error
 	// culprit is the last program that ended a process, at stopped. It is refused for refusal.
@@ -72,9 +72,9 @@ var pool = struct {
 	sync.Mutex
 	lanes    map[string]*lane
 	suspects *lane
-	teams    map[string]*team
+	teams    quota.Table[team]
 	alone    chan struct{}
-}{lanes: map[string]*lane{}, suspects: &lane{token: make(chan struct{}, 1), low: true}, teams: map[string]*team{}, alone: make(chan struct{}, mostAlone)}
+}{lanes: map[string]*lane{}, suspects: &lane{token: make(chan struct{}, 1), low: true}, alone: make(chan struct{}, mostAlone)}
 
 func take(ctx context.Context, token chan struct{}) error {
 	select {
@@ -91,7 +91,12 @@ func Alone(ctx context.Context, job Job) (reply json.RawMessage, cpu time.Durati
 		return nil, 0, err
 	}
 	defer func() { <-pool.alone }()
-	p, err := start(false)
+	return Unqueued(ctx, job, false)
+}
+
+// Unqueued is Alone for a caller that limits its processes by itself, and so never waits for a team.
+func Unqueued(ctx context.Context, job Job, lowPriority bool) (reply json.RawMessage, cpu time.Duration, err error) {
+	p, err := start(lowPriority)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -134,19 +139,18 @@ func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error
 	}
 }
 
-func teamOf(namespace, handler string) (*team, chan struct{}) {
-	pool.Lock()
-	defer pool.Unlock()
-	t := pool.teams[namespace]
-	if t == nil {
-		maps.DeleteFunc(pool.teams, func(_ string, other *team) bool { return system.Since(other.used) > suspectFor })
-		t = &team{queued: map[string]chan struct{}{}, cpu: rate.NewLimiter(cpuShare*1e6, int(cpuBurst.Microseconds()))}
-		pool.teams[namespace] = t
-	}
-	if t.used = system.Now(); t.queued[handler] == nil {
-		t.queued[handler] = make(chan struct{}, 1)
-	}
-	return t, t.queued[handler]
+// teamOf returns a record whose other fields belong to the pool's lock.
+func teamOf(namespace, handler string) (t *team, queued chan struct{}) {
+	pool.teams.Update(namespace, system.Now(), func(own *team) {
+		if own.queued == nil {
+			own.queued, own.cpu = map[string]chan struct{}{}, rate.NewLimiter(cpuShare*1e6, int(cpuBurst.Microseconds()))
+		}
+		if own.queued[handler] == nil {
+			own.queued[handler] = make(chan struct{}, 1)
+		}
+		t, queued = own, own.queued[handler]
+	})
+	return t, queued
 }
 
 func (t *team) lane(job Job) (*lane, error) {

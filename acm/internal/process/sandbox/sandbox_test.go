@@ -76,7 +76,8 @@ func TestRun(t *testing.T) {
 		crash := func() {
 			_, err := Run(t.Context(), "bad", Job{Handler: "test", Request: "memory"})
 			require.ErrorIs(t, err, ErrStopped)
-			pool.teams["bad"].stopped = time.Time{}
+			bad, _ := teamOf("bad", "test")
+			bad.stopped = time.Time{}
 		}
 		crash()
 		shared := pid("good")
@@ -104,7 +105,8 @@ func TestRun(t *testing.T) {
 	})
 	t.Run("a namespace that uses much CPU leaves it", func(t *testing.T) {
 		shared := pid("busy")
-		pool.teams["busy"].charge("", cpuBurst+time.Millisecond, nil)
+		busy, _ := teamOf("busy", "test")
+		busy.charge("", cpuBurst+time.Millisecond, nil)
 		require.NotEqual(t, shared, pid("busy"))
 	})
 	t.Run("a job that is given up spoils no other", func(t *testing.T) {

@@ -1,0 +1,42 @@
+package sandboxed
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/process/sandbox"
+)
+
+// mountedCPU is never reached before a sandbox's own deadline. The tests of a mounted bundle are bounded by their steps, which do
+// not depend on the node.
+const mountedCPU = time.Hour
+
+// Mounted returns the Sandbox of a bundle.Gate.
+func Mounted(budget time.Duration) func(context.Context, *bundle.Content, bool) (bundle.Report, bundle.Problems, error) {
+	return func(ctx context.Context, c *bundle.Content, lowPriority bool) (bundle.Report, bundle.Problems, error) {
+		raw, _, err := sandbox.Unqueued(ctx, sandbox.Job{Handler: gateHandler, Request: source{c, budget, mountedCPU}}, lowPriority)
+		if errors.Is(err, sandbox.ErrStopped) { // its text speaks of a namespace
+			return bundle.Report{}, nil, bundle.Problems{{File: c.Name, Message: "loading the bundle was stopped" + strings.TrimPrefix(err.Error(), sandbox.ErrStopped.Error())}}
+		}
+		v, err := verdictOf(c, raw, err)
+		return v.Tests, v.Warnings, err
+	}
+}
+
+// verdictOf reads the result of a gate's job. The error is a Problems if the bundle is at fault.
+func verdictOf(c *bundle.Content, raw json.RawMessage, err error) (v verdict, _ error) {
+	if err == nil {
+		err = json.Unmarshal(raw, &v)
+	}
+	switch {
+	case errors.Is(err, sandbox.ErrStopped):
+		return v, bundle.Problems{{File: c.Name, Message: err.Error()}}
+	case v.Problems != nil:
+		return v, v.Problems
+	}
+	return v, err
+}
