@@ -34,10 +34,10 @@ linters:
           list-mode: strict
           files: ["${base-path}/proto/acm/**", "!$test"]
           allow: [$gostd, google.golang.org/grpc, google.golang.org/protobuf]
-        # Both programs agree on how they name their version and their traces. That code knows neither program.
+        # Both binaries share how they name their version and their traces, and their quotas. That code knows neither binary.
         telemetry:
           list-mode: lax
-          files: ["${base-path}/proto/telemetry/**"]
+          files: ["${base-path}/proto/telemetry/**", "${base-path}/proto/quota/**"]
           deny:
             - {pkg: assent.dev/assent/operator, desc: "the ACM imports this"}
             - {pkg: assent.dev/assent/acm, desc: "the operator imports this"}

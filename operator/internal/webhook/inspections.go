@@ -4,11 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
 	"gomodules.xyz/jsonpatch/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/ptr"
@@ -16,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/proto/quota"
 )
 
 // Limits of Inspections, in each replica.
@@ -72,42 +70,19 @@ func (i *inspections) answer(ctx context.Context, namespace string, spec v1alpha
 
 // inspectionQuota keeps one namespace from using up what the others need.
 type inspectionQuota struct {
-	mu         sync.Mutex
-	inFlight   int
-	namespaces map[string]*namespaceQuota
-}
-
-type namespaceQuota struct {
-	rate     *rate.Limiter
-	inFlight int
+	inFlight quota.Usage
+	rates    quota.Rates
 }
 
 func (q *inspectionQuota) take(namespace string, now time.Time) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.namespaces == nil {
-		q.namespaces = map[string]*namespaceQuota{}
-	}
-	n := q.namespaces[namespace]
-	if n == nil {
-		// A full bucket is as good as a new one.
-		maps.DeleteFunc(q.namespaces, func(_ string, n *namespaceQuota) bool {
-			return n.inFlight == 0 && n.rate.TokensAt(now) >= inspectionBurst
-		})
-		n = &namespaceQuota{rate: rate.NewLimiter(inspectionQPS, inspectionBurst)}
-		q.namespaces[namespace] = n
-	}
-	if n.inFlight == inspectionsOfNamespace || q.inFlight == inspectionsOfAll || !n.rate.AllowN(now, 1) {
+	if q.inFlight.Take(namespace, 1, inspectionsOfNamespace, inspectionsOfAll) != nil {
 		return false
 	}
-	n.inFlight++
-	q.inFlight++
-	return true
+	allowed := q.rates.Of(namespace, now, inspectionQPS, inspectionBurst).AllowN(now, 1)
+	if !allowed {
+		q.release(namespace)
+	}
+	return allowed
 }
 
-func (q *inspectionQuota) release(namespace string) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.namespaces[namespace].inFlight--
-	q.inFlight--
-}
+func (q *inspectionQuota) release(namespace string) { q.inFlight.Release(namespace, 1) }

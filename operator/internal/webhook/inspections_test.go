@@ -80,6 +80,5 @@ func TestInspections(t *testing.T) {
 		require.False(t, q.take("late", now.Now()))
 		q.release("0")
 		require.True(t, q.take("later", now.Now().Add(time.Hour)))
-		require.Len(t, q.namespaces, inspectionsOfAll, "idle namespaces are forgotten")
 	})
 }

@@ -52,7 +52,6 @@ func TestPauses(t *testing.T) {
 		require.Zero(t, p.after("a", costly, t0), "a small application of that namespace")
 		require.Equal(t, time.Second, p.after("b", bytesPerPause, t0), "another namespace")
 		require.Equal(t, time.Second, p.after("a", bytesPerPause, t0.Add(time.Minute)))
-		require.Len(t, p.ends, 1, "a pause that is over is forgotten")
 	})
 }
 

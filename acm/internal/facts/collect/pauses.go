@@ -1,9 +1,9 @@
 package collect
 
 import (
-	"maps"
-	"sync"
 	"time"
+
+	"assent.dev/assent/proto/quota"
 )
 
 const (
@@ -15,23 +15,16 @@ const (
 
 // Pauses follow costly collections. Those of one namespace add up: a team can have any number of applications.
 // The zero value is ready, and safe for concurrent use.
-type Pauses struct {
-	mu   sync.Mutex
-	ends map[string]time.Time
-}
+type Pauses struct{ ends quota.Table[time.Time] }
 
 // after is how long to pause after a collection whose replies took so many bytes.
-func (p *Pauses) after(namespace string, bytes int, now time.Time) time.Duration {
+func (p *Pauses) after(namespace string, bytes int, now time.Time) (pause time.Duration) {
 	if bytes <= costly {
 		return 0
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.ends == nil {
-		p.ends = map[string]time.Time{}
-	}
-	maps.DeleteFunc(p.ends, func(_ string, end time.Time) bool { return !end.After(now) })
-	pause := max(p.ends[namespace].Sub(now), 0) + time.Duration(bytes)*time.Second/bytesPerPause
-	p.ends[namespace] = now.Add(pause)
+	p.ends.Update(namespace, now, func(end *time.Time) {
+		pause = max(end.Sub(now), 0) + time.Duration(bytes)*time.Second/bytesPerPause
+		*end = now.Add(pause)
+	})
 	return pause
 }

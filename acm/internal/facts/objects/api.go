@@ -5,15 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
-	"sync"
-	"time"
 
-	"golang.org/x/time/rate"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
+
+	"assent.dev/assent/proto/quota"
 )
 
 // The rate of one namespace's lists. One for all would let a team delay the others.
@@ -29,9 +27,7 @@ const maxStatusBytes = 4 << 10
 type api struct {
 	client *http.Client
 	server *url.URL
-
-	mu    sync.Mutex
-	rates map[string]*rate.Limiter
+	rates  quota.Rates
 }
 
 func newAPI(find func() (*rest.Config, error)) (*api, error) {
@@ -46,18 +42,7 @@ func newAPI(find func() (*rest.Config, error)) (*api, error) {
 	transport, err := rest.TransportFor(config)
 	// The transport would send the ACM's token along a redirect.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &api{client: &http.Client{Transport: transport, CheckRedirect: stay}, server: server, rates: map[string]*rate.Limiter{}}, err
-}
-
-func (a *api) rateOf(namespace string, now time.Time) *rate.Limiter {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.rates[namespace] == nil {
-		// A full bucket is as good as a new one.
-		maps.DeleteFunc(a.rates, func(_ string, r *rate.Limiter) bool { return r.TokensAt(now) >= namespaceBurst })
-		a.rates[namespace] = rate.NewLimiter(namespaceQPS, namespaceBurst)
-	}
-	return a.rates[namespace]
+	return &api{client: &http.Client{Transport: transport, CheckRedirect: stay}, server: server}, err
 }
 
 // get returns the body of a response with status 200.

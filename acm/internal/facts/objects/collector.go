@@ -97,7 +97,7 @@ func (c *collector) refresh(ctx context.Context, q query, now time.Time) error {
 		old.stop()
 		delete(c.lists, q.key)
 	}
-	if c.api.rateOf(q.namespace, now).Wait(ctx) != nil {
+	if c.api.rates.Of(q.namespace, now, namespaceQPS, namespaceBurst).Wait(ctx) != nil {
 		return fmt.Errorf("namespace %s needs more than %d lists a second; use fewer, or select objects that change less", q.namespace, namespaceQPS)
 	}
 	text, err := c.read(ctx, q)

@@ -47,7 +47,7 @@ func (n *namespace) download(ctx context.Context, remote bundle.Remote, secret *
 	defer transport.CloseIdleConnections()
 	remote.Transport = transport
 	return holding(ctx, n.downloading, func() (*bundle.Content, error) {
-		if err := n.reads.WaitN(ctx, readsPerSecond/2); err != nil {
+		if err := n.reads().WaitN(ctx, readsPerSecond/2); err != nil {
 			return nil, errTooManyReads
 		}
 		return holding(ctx, n.registry.downloads, func() (*bundle.Content, error) {

@@ -39,8 +39,6 @@ type namespace struct {
 	loading, checking, downloading, compiling chan struct{}
 	// latest has passed the gate, and belongs to compiling. What is checked at apply is loaded next.
 	latest *bundle.Loaded
-	// cpu counts milliseconds of loads.
-	cpu, reads *rate.Limiter
 
 	mu       sync.Mutex
 	readings map[string]reading
@@ -64,11 +62,20 @@ func (r *Registry) namespaceLocked(name string) *namespace {
 		r.namespaces[name] = &namespace{
 			registry: r, name: name, policies: map[string]*worker{}, readings: map[string]reading{}, logins: map[asker]logins{},
 			loading: make(chan struct{}, 1), checking: make(chan struct{}, 1), downloading: make(chan struct{}, 1), compiling: make(chan struct{}, 1),
-			cpu: rate.NewLimiter(loadShare*1000, int(loadBurst.Milliseconds())), reads: rate.NewLimiter(readsPerSecond, readBurst),
 		}
 	}
 	r.namespaces[name].used = r.o.Clock.Now()
 	return r.namespaces[name]
+}
+
+// cpu counts the milliseconds of the namespace's loads.
+func (n *namespace) cpu() *rate.Limiter {
+	return n.registry.loadCPU.Of(n.name, n.registry.o.Clock.Now(), loadShare*1000, int(loadBurst.Milliseconds()))
+}
+
+// reads counts what the API server is asked for the namespace.
+func (n *namespace) reads() *rate.Limiter {
+	return n.registry.reads.Of(n.name, n.registry.o.Clock.Now(), readsPerSecond, readBurst)
 }
 
 // keepSweeping forgets Secrets that are no longer read, and namespaces without a Policy.
@@ -119,7 +126,7 @@ func (n *namespace) load(ctx context.Context, c *bundle.Content, last *bundle.Lo
 			return n.latest, nil
 		}
 		o := n.registry.o
-		if debt := -n.cpu.TokensAt(o.Clock.Now()); debt > 0 && !n.registry.sleep(ctx, time.Duration(debt/loadShare)*time.Millisecond) {
+		if debt := -n.cpu().TokensAt(o.Clock.Now()); debt > 0 && !n.registry.sleep(ctx, time.Duration(debt/loadShare)*time.Millisecond) {
 			return nil, ctx.Err()
 		}
 		began, took := o.Clock.Now(), time.Duration(0)
@@ -129,7 +136,7 @@ func (n *namespace) load(ctx context.Context, c *bundle.Content, last *bundle.Lo
 		} else {
 			loaded, took, err = sandboxed.Load(ctx, n.name, c, o.Budget)
 		}
-		n.cpu.ReserveN(o.Clock.Now(), int(min(took, loadBurst).Milliseconds()))
+		n.cpu().ReserveN(o.Clock.Now(), int(min(took, loadBurst).Milliseconds()))
 		if err == nil {
 			n.latest = loaded
 		}
@@ -149,7 +156,7 @@ func read[T any](ctx context.Context, n *namespace, key string, fresh time.Durat
 	switch {
 	case known && now.Sub(last.at) < fresh && (last.err == nil || now.Sub(last.at) < readFresh):
 		return value, last.err
-	case n.reads.AllowN(now, 1):
+	case n.reads().AllowN(now, 1):
 	case known:
 		return value, last.err
 	default:

@@ -21,6 +21,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/proto/quota"
 )
 
 // Pods are those of the applications.
@@ -62,7 +63,8 @@ type Registry struct {
 	// downloads bounds the memory and the disk that all downloads take.
 	downloads chan struct{}
 	// hints has a knownHints for each bundle of the cluster.
-	hints sync.Map
+	hints          sync.Map
+	loadCPU, reads quota.Rates
 
 	mu         sync.RWMutex
 	namespaces map[string]*namespace

@@ -187,9 +187,9 @@ func TestAtLimit(t *testing.T) {
 			}, nil, nil)
 			return err
 		}
-		n.cpu.ReserveN(now.Now(), int(loadBurst.Milliseconds()))
+		n.cpu().ReserveN(now.Now(), int(loadBurst.Milliseconds()))
 		require.NoError(t, load(1), "the clock stands, so it has not waited")
-		n.cpu.ReserveN(now.Now(), 1000)
+		n.cpu().ReserveN(now.Now(), 1000)
 		done := make(chan error)
 		go func() { done <- load(2) }()
 		wait.For(t, "the load to rest", now.HasWaiters)

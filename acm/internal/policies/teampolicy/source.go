@@ -113,7 +113,7 @@ func inFields(err error) error {
 func (n *namespace) configMap(ctx context.Context, name string) (*bundle.Content, func(context.Context), error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
-	if err := n.reads.Wait(ctx); err != nil {
+	if err := n.reads().Wait(ctx); err != nil {
 		return nil, never, errTooManyReads
 	}
 	all := n.registry.o.Client.CoreV1().ConfigMaps(n.name)

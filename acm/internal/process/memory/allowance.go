@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // errSpent is what a member's facts say once its application's replies have used up the allowance.
@@ -14,24 +12,20 @@ var errSpent = fmt.Errorf("the replies of this application would take more than 
 // Allowance bounds what all replies of one collection cost together. Nothing is given back before its end: a collector keeps what
 // it has decoded until its last pod has answered. A nil Allowance has no bound.
 type Allowance struct {
-	lent *semaphore.Weighted
-
 	mu    sync.Mutex
 	spent int
 	// refused: something did not fit.
 	refused bool
-	// share is nil outside a Pool, and after the collection: a client's own goroutines may read on.
-	share *share
+	// pool is nil outside a Pool, and after the collection: a client's own goroutines may read on.
+	pool      *Pool
+	namespace string
 }
-
-// mostLent is how many bytes a collection, or all of a namespace, may have borrowed at a time.
-const mostLent = Most / 2
 
 type allowanceKey struct{}
 
 // Allow gives a collection that runs alone a new Allowance of Most bytes.
 func Allow(ctx context.Context) context.Context {
-	return context.WithValue(ctx, allowanceKey{}, &Allowance{lent: semaphore.NewWeighted(mostLent)})
+	return context.WithValue(ctx, allowanceKey{}, &Allowance{})
 }
 
 // AllowanceOf is that of the collection; nil outside one.
@@ -51,8 +45,8 @@ func (a *Allowance) Spend(bytes int) error {
 		a.refused = true
 		return errSpent
 	}
-	if a.share != nil {
-		if err := a.share.take(bytes, a.spent+bytes <= small); err != nil {
+	if a.pool != nil {
+		if err := a.pool.take(a.namespace, bytes, a.spent+bytes <= small); err != nil {
 			a.refused = true
 			return err
 		}
@@ -77,16 +71,4 @@ func (a *Allowance) Wanted() int {
 		return 2 * Most
 	}
 	return a.spent
-}
-
-// Borrow is for bytes that a library may allocate unseen, for a moment. It waits while others have borrowed too much. The function
-// returned must be called; it is never nil.
-func (a *Allowance) Borrow(ctx context.Context, bytes int64) (giveBack func(), err error) {
-	if a == nil {
-		return func() {}, nil
-	}
-	if err := a.lent.Acquire(ctx, bytes); err != nil {
-		return func() {}, err
-	}
-	return func() { a.lent.Release(bytes) }, nil
 }

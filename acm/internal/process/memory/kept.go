@@ -1,6 +1,10 @@
 package memory
 
-import "fmt"
+import (
+	"fmt"
+
+	"assent.dev/assent/proto/quota"
+)
 
 // mostKept is for the newest collections of a namespace together. Their facts outlast them, and may hold on to any part of a reply.
 const mostKept = Most
@@ -24,28 +28,15 @@ func (k *Kept) Replace(bytes int) error {
 	if bytes <= small {
 		bytes = 0
 	}
-	k.pool.mu.Lock()
-	defer k.pool.mu.Unlock()
-	if k.pool.kept[k.namespace]-k.bytes+bytes > mostKept {
+	if k.pool.kept.Take(k.namespace, bytes-k.bytes, mostKept, quota.Unlimited) != nil {
 		return errKept
 	}
-	k.set(bytes)
+	k.bytes = bytes
 	return nil
 }
 
 // Drop says that the facts are gone.
 func (k *Kept) Drop() {
-	k.pool.mu.Lock()
-	defer k.pool.mu.Unlock()
-	k.set(0)
-}
-
-func (k *Kept) set(bytes int) {
-	if k.pool.kept == nil {
-		k.pool.kept = map[string]int{}
-	}
-	k.pool.kept[k.namespace] += bytes - k.bytes
-	if k.bytes = bytes; k.pool.kept[k.namespace] == 0 {
-		delete(k.pool.kept, k.namespace)
-	}
+	k.pool.kept.Release(k.namespace, k.bytes)
+	k.bytes = 0
 }

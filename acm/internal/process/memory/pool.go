@@ -2,10 +2,10 @@ package memory
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"sync"
 
-	"golang.org/x/sync/semaphore"
+	"assent.dev/assent/proto/quota"
 )
 
 const (
@@ -25,66 +25,30 @@ var (
 // Replies is the Pool of this process, as the heap is.
 var Replies = &Pool{}
 
-// Pool bounds the sum of the collections that run at once. It refuses and never waits, so no team waits for another.
-type Pool struct {
-	mu     sync.Mutex
-	spent  int
-	shares map[string]*share
-	// kept is the sum of each namespace's Kept.
-	kept map[string]int
-}
-
-// share is what the running collections of one namespace have. The pool's lock guards it.
-type share struct {
-	pool           *Pool
-	spent, running int
-	lent           *semaphore.Weighted
-}
+// Pool bounds the sum of the collections that run at once, and that of the facts which outlast them.
+type Pool struct{ running, kept quota.Usage }
 
 // Allow gives a collection of the namespace its Allowance. The function returned gives all back, and must be called once.
 func (p *Pool) Allow(ctx context.Context, namespace string) (context.Context, func()) {
-	s := p.join(namespace)
-	a := &Allowance{lent: s.lent, share: s}
+	a := &Allowance{pool: p, namespace: namespace}
 	return context.WithValue(ctx, allowanceKey{}, a), func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.share = nil
-		p.leave(namespace, a.spent)
+		a.pool = nil
+		p.running.Release(namespace, a.spent)
 	}
 }
 
-func (p *Pool) join(namespace string) *share {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.shares == nil {
-		p.shares = map[string]*share{}
+func (p *Pool) take(namespace string, bytes int, isSmall bool) error {
+	maxTotal := mostOfAll
+	if isSmall {
+		maxTotal = quota.Unlimited
 	}
-	if p.shares[namespace] == nil {
-		p.shares[namespace] = &share{pool: p, lent: semaphore.NewWeighted(mostLent)}
-	}
-	p.shares[namespace].running++
-	return p.shares[namespace]
-}
-
-func (p *Pool) leave(namespace string, spent int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := p.shares[namespace]
-	p.spent, s.spent, s.running = p.spent-spent, s.spent-spent, s.running-1
-	if s.running == 0 {
-		delete(p.shares, namespace)
-	}
-}
-
-func (s *share) take(bytes int, isSmall bool) error {
-	s.pool.mu.Lock()
-	defer s.pool.mu.Unlock()
-	switch {
-	case s.spent+bytes > mostOfNamespace:
+	switch err := p.running.Take(namespace, bytes, mostOfNamespace, maxTotal); {
+	case errors.Is(err, quota.ErrNamespace):
 		return errNamespace
-	case s.pool.spent+bytes > mostOfAll && !isSmall:
+	case err != nil:
 		return errAll
 	}
-	s.spent, s.pool.spent = s.spent+bytes, s.pool.spent+bytes
 	return nil
 }

@@ -45,7 +45,7 @@ func TestPool(t *testing.T) {
 		require.ErrorIs(t, second.Replace(mostKept/2+1), errKept, "the old facts of a refused collection stay")
 		first.Drop()
 		second.Drop()
-		require.Empty(t, p.kept)
+		require.NoError(t, p.kept.Take("a", 0, 0, 0), "nothing is held")
 	})
 	t.Run("a client that reads on after its collection takes nothing", func(t *testing.T) {
 		p := &Pool{}
@@ -54,7 +54,6 @@ func TestPool(t *testing.T) {
 		end()
 		require.NoError(t, late.Spend(Most-1))
 		require.ErrorIs(t, late.Spend(1), errSpent)
-		require.Zero(t, p.spent)
-		require.Empty(t, p.shares)
+		require.NoError(t, p.running.Take("a", 0, 0, 0), "nothing is held")
 	})
 }

@@ -27,7 +27,7 @@ func TestAPanicOfAGoroutineGoesOnInWaitWithTheStackWhereItHappened(t *testing.T)
 		g.Wait()
 	})
 	require.EqualError(t, p, "panic: oops")
-	require.Contains(t, p.Stack, "panics_test.breaks")
+	require.Contains(t, p.Stack, "recovery_test.breaks")
 	require.Equal(t, int32(2), others.Load(), "Wait is for all")
 }
 

@@ -21,6 +21,6 @@ func TestOnlyANamespaceThatChurnsWaits(t *testing.T) {
 
 	now = now.Add(churnPause + 1)
 	require.Equal(t, coalesceFor, c.gatherFor("loop", now), "after a pause")
-	c.note("other", now)
-	require.Len(t, c.streaks, 1, "a streak that is over is forgotten")
+	c.note("loop", now)
+	require.Equal(t, coalesceFor, c.gatherFor("loop", now), "a streak that is over is forgotten")
 }

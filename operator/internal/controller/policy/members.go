@@ -26,6 +26,7 @@ import (
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
 	plan "assent.dev/assent/operator/internal/plan/policy"
+	"assent.dev/assent/proto/quota"
 )
 
 // looksAtOnce of one namespace: members that hang must not take the workers of other teams.
@@ -40,15 +41,12 @@ type Members struct {
 	Events  event.Recorder
 	See     func(context.Context, *v1alpha1.LiStatefulSet) plan.Sight
 	// next maps a request to the plan.Look that the next one begins with. Losing it only delays a message.
-	next sync.Map
-
-	mu      sync.Mutex
-	looking map[string]int
+	next     sync.Map
+	inFlight quota.Usage
 }
 
 // SetupWithManager starts the watches. A Policy's status changes when the ACM has loaded it.
 func (c *Members) SetupWithManager(mgr ctrl.Manager) error {
-	c.looking = map[string]int{}
 	return builder.ControllerManagedBy(mgr).Named("members").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(retry, func(o client.Object) []reconcile.Request {
 			return []reconcile.Request{kube.Request(o.GetNamespace(), o.(*v1alpha1.LiStatefulSet).ApplicationName())}
@@ -67,25 +65,12 @@ func (c *Members) under(p client.Object) (requests []reconcile.Request) {
 	return requests
 }
 
-// count adds to the looks of a namespace, unless they would be too many.
-func (c *Members) count(namespace string, more int) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.looking[namespace]+more > looksAtOnce {
-		return false
-	}
-	if c.looking[namespace] += more; c.looking[namespace] == 0 {
-		delete(c.looking, namespace)
-	}
-	return true
-}
-
 // Reconcile looks at one application.
 func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	if !c.count(req.Namespace, 1) {
+	if c.inFlight.Take(req.Namespace, 1, looksAtOnce, quota.Unlimited) != nil {
 		return reconcile.Result{RequeueAfter: wait.Jitter(retry, 4)}, nil // or all that wait would come back at once
 	}
-	defer c.count(req.Namespace, -1)
+	defer c.inFlight.Release(req.Namespace, 1)
 	reads, look := &kube.Reads{From: c.Client, Namespace: req.Namespace}, plan.Look{}
 	if begun, known := c.next.LoadAndDelete(req); known {
 		look = begun.(plan.Look)
