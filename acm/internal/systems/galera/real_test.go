@@ -112,15 +112,19 @@ func (m *members) bootstrap(i int, text string) {
 	require.NoError(m.T, os.WriteFile(m.of(i, "annotations"), []byte(line), 0o600))
 }
 
+func (m *members) options(i int) agent.Options {
+	return agent.Options{
+		Pod:    m.Pod(i),
+		Server: []string{"mariadbd", "--defaults-file=" + m.of(i, "my.cnf")}, DataDir: m.of(i, "data"), Address: m.Address(i),
+		Peers: []string{m.Address(0), m.Address(1), m.Address(2)}, PodInfo: m.of(i, "annotations"),
+		FirstSQL: filepath.Join(m.dir, "first.sql"), Evict: func(context.Context) error { return nil }, Clock: clock.RealClock{}, Log: slog.New(slog.DiscardHandler),
+	}
+}
+
 // await runs the agents of members that are to start.
 func (m *members) await(indices ...int) {
 	for _, i := range indices {
-		o := agent.Options{
-			Pod:    m.Pod(i),
-			Server: []string{"mariadbd", "--defaults-file=" + m.of(i, "my.cnf")}, DataDir: m.of(i, "data"), Address: m.Address(i),
-			Peers: []string{m.Address(0), m.Address(1), m.Address(2)}, PodInfo: m.of(i, "annotations"),
-			FirstSQL: filepath.Join(m.dir, "first.sql"), Evict: func(context.Context) error { return nil }, Clock: clock.RealClock{}, Log: slog.New(slog.DiscardHandler),
-		}
+		o := m.options(i)
 		go func() {
 			command, err := agent.Await(m.T.Context(), o)
 			m.ready <- ready{i, command, err}

@@ -5,6 +5,7 @@ package mysql
 import (
 	"context"
 	"errors"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -71,8 +72,22 @@ func TestAgentUnderFaults(t *testing.T) {
 
 	start(1)
 	oneGroup(0, 1)
-	_, joining := start(2, &faulty.Call{Name: "seeds", Marker: "bootstrap_group = 0,"}, &faulty.Call{Name: "join", Marker: "START GROUP_REPLICATION"})
+	_, joining := start(2, &faulty.Call{Name: "seeds", Marker: "bootstrap_group = 0,"}, &faulty.Call{Name: "join", Marker: "START GROUP_REPLICATION"},
+		&faulty.Call{Name: "leave", Marker: "STOP GROUP_REPLICATION"})
 	joining.Await("seeds", "join")
+	oneGroup(0, 1, 2)
+
+	t.Log("a member hangs until it is expelled, and finds itself in the state ERROR")
+	c.Freeze(2)
+	wait.NoError(t, "the group to expel it", func() error {
+		state, err := client.Ask(t.Context(), servers[0], login, "")
+		if err == nil && len(state.Members) > 2 {
+			return errors.New("it is still listed")
+		}
+		return err
+	})
+	c.Signal(2, syscall.SIGCONT)
+	joining.Await("leave")
 	oneGroup(0, 1, 2)
 
 	ct.Tell(t, first, agent.TransferLeader)

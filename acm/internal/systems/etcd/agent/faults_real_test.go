@@ -4,12 +4,17 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/net/http2/hpack"
 	"k8s.io/utils/clock"
 
@@ -17,6 +22,7 @@ import (
 	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
 	"assent.dev/assent/test/e2e/faulty"
 	"assent.dev/assent/test/e2e/load"
+	"assent.dev/assent/test/wait"
 )
 
 // underFaults runs the only agent, beside the first member, and strikes the gRPC methods.
@@ -76,5 +82,47 @@ func TestAgentUnderFaults(t *testing.T) {
 	c.publish([]need{{Action: removeMember, Subject: podName(3)}}, 0)
 	faults.Await(remove)
 	members(3, 3)
+	check()
+}
+
+// A removed member returns on its old PVC. Whatever stops Init, etcd gets an empty directory or does not start.
+func TestInitUnderFaults(t *testing.T) {
+	c := three(t)
+	check := ct.Write(t, load.Etcd, []string{at(0, 2379), at(1, 2379)})
+	c.agent(0)
+	c.publish([]need{{Action: removeMember, Subject: podName(2)}}, 0)
+	c.until("two members", func(m []member) bool { return len(m) == 2 })
+	wait.Receive(t, "the removed member's end", c.exited[2].Exited)
+	delete(c.running, 2)
+	c.publish([]need{join(2)}, 0)
+	c.until("a learner", func(m []member) bool { return len(m) == 3 })
+
+	peer := strings.TrimPrefix(at(0, 2380), "http://")
+	faults := ct.NewFaults(t, []string{peer}, &faulty.Call{Name: "the question", Marker: "GET /members"})
+	c.annotate(2, map[string]string{"initial-cluster-state": "existing", "initial-cluster": initialCluster(2) + ",etcd-0=http://" + faults.Proxy(peer)})
+	o := InitOptions{PodInfo: c.info(2), Name: podName(2), DataDir: c.data(2), Clock: clock.RealClock{}, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	former, err := ownerOf(o.DataDir)
+	require.NoError(t, err)
+
+	t.Log("the file system refuses the name for the old data")
+	long := o
+	long.DataDir = filepath.Join(filepath.Dir(o.DataDir), strings.Repeat("d", 255))
+	require.NoError(t, os.Rename(o.DataDir, long.DataDir))
+	// Init starts the member as it is if no peer answers in time, as on a busy machine. Then it is tried again.
+	wait.For(t, "the refusal", func() bool { return errors.Is(Init(t.Context(), long), syscall.ENAMETOOLONG) })
+	faults.Await("the question")
+	require.NoError(t, os.Rename(long.DataDir, o.DataDir))
+
+	t.Log("it has died while it deleted what it had put aside earlier, and then dies after the rename")
+	require.NoError(t, os.MkdirAll(o.DataDir+formerSuffix+"/member/wal", 0o700))
+	for range 2 {
+		require.NoError(t, Init(t.Context(), o))
+		require.NoDirExists(t, o.DataDir)
+		aside, err := ownerOf(o.DataDir + formerSuffix)
+		require.NoError(t, err)
+		require.Equal(t, former, aside)
+	}
+	c.start(2, initialCluster(0, 1, 2), "existing")
+	c.until("three voters", func(m []member) bool { return votersUp(m) == 3 })
 	check()
 }

@@ -73,6 +73,9 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 	if o.ports, err = client.PortsOf(annotations, "", client.SQLPort); err != nil {
 		return nil, err
 	}
+	if err := o.setAsideUnfinished(); err != nil {
+		return nil, err
+	}
 	log := agent.NewLog(o.Log)
 	report := o.recover(ctx)
 	report.Pod = o.Pod
@@ -243,13 +246,7 @@ func (o Options) beginning(ctx context.Context, own client.Position) ([]string, 
 	if o.FirstSQL != "" {
 		args = append(args, "--init-file="+o.FirstSQL)
 	}
-	const install = "mariadb-install-db"
-	if _, err := exec.LookPath(install); err != nil {
-		_, err := o.run(ctx, o.Server[0], "--initialize-insecure") // MySQL's server makes its first tables itself
-		return args, err
-	}
-	_, err := o.run(ctx, install, "--auth-root-authentication-method=normal", "--skip-test-db", "--wsrep-on=OFF")
-	return args, err
+	return args, o.createTables(ctx)
 }
 
 // allowBootstrap tells the server that this member may begin the cluster: it refuses one that was not the last to

@@ -62,7 +62,7 @@ func TestHowAMemberStarts(t *testing.T) {
 func TestTheFirstTablesAreMadeWithWhatTheImageHas(t *testing.T) {
 	programs, ran := t.TempDir(), filepath.Join(t.TempDir(), "ran")
 	t.Setenv("PATH", programs)
-	o := Options{Server: []string{"mysqld", "--x"}, Address: "10.0.0.1", FirstSQL: "first.sql", ports: usual}
+	o := Options{Server: []string{"mysqld", "--x"}, DataDir: t.TempDir(), Address: "10.0.0.1", FirstSQL: "first.sql", ports: usual}
 	for _, c := range []struct{ program, want string }{
 		{"mysqld", "mysqld --x --initialize-insecure"},
 		{"mariadb-install-db", "mariadb-install-db --x --auth-root-authentication-method=normal --skip-test-db --wsrep-on=OFF"},

@@ -29,7 +29,7 @@ func TestAgentUnderFaults(t *testing.T) {
 	for _, i := range seven {
 		p.tell(i, i < 6)
 	}
-	first := p.run(0, subcommand("ADDSLOTSRANGE", ""), subcommand("FAILOVER", ""))
+	first := p.run(0, subcommand("ADDSLOTSRANGE", ""), subcommand("FAILOVER", ""), subcommand("FORGET", "no-node"))
 	first.Await("ADDSLOTSRANGE")
 	for _, i := range six[1:] {
 		p.run(i)
@@ -63,5 +63,14 @@ func TestAgentUnderFaults(t *testing.T) {
 	}
 	p.tell(6, false)
 	p.whole("the others know it again", []int{1, 1, 2}, seven...)
+
+	t.Log("a pod loses its disk, and the others forget its former node")
+	dead := p.sees(6).Self.ID
+	p.Kill(6)
+	wait.For(t, "the others to give it up", func() bool { return p.sees(0).Node(dead).Is("fail") })
+	p.Wipe(6)
+	p.Start(6)
+	first.Await("FORGET")
+	p.whole("another node in its place", []int{1, 1, 2}, seven...)
 	check()
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -22,6 +23,7 @@ import (
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/agent"
+	"assent.dev/assent/acm/internal/systems/common/collecttest"
 	"assent.dev/assent/acm/internal/systems/redis/client"
 	"assent.dev/assent/acm/internal/systems/redis/redistest"
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -36,6 +38,8 @@ func listedRights(t *testing.T) (server, sentinel string) {
 	require.GreaterOrEqual(t, len(rules), 2)
 	return rules[0][1], rules[1][1]
 }
+
+var listedLogin = map[string]string{"username": "assent", "password": "secret", "sentinel-username": "assent", "sentinel-password": "secret"}
 
 // behindServices starts three pods without agents. Each server announces a Service of its own, as in the chart redis-ha, and takes
 // writes without a replica. The ACM's calls go through the relay.
@@ -67,7 +71,7 @@ func behindServices(t *testing.T, network, serverRights string, relay redistest.
 // act asks the ACM's action to move the master away from the first pod.
 func (p *pods) act() error {
 	dir, rows := p.t.TempDir(), map[string]*facts.Pod{}
-	for key, value := range map[string]string{"username": "assent", "password": "secret", "sentinel-username": "assent", "sentinel-password": "secret"} {
+	for key, value := range listedLogin {
 		require.NoError(p.t, os.WriteFile(filepath.Join(dir, key), []byte(value), 0o600))
 	}
 	for i := range 3 {
@@ -105,6 +109,8 @@ type fault struct {
 	over         chan struct{}
 }
 
+const dies = "its caller dies"
+
 // restore is called only after a refused failover.
 const restore = "replicaof no one"
 
@@ -115,7 +121,7 @@ func (f *fault) relay(command string, send func(), client io.Writer) bool {
 	if f.dead.Load() {
 		return false
 	}
-	if f.call == restore && strings.HasPrefix(command, "sentinel failover redis") {
+	if f.call == restore && !f.struck.Load() && strings.HasPrefix(command, "sentinel failover redis") {
 		_, err := io.WriteString(client, "-NOGOODSLAVE No suitable replica to promote\r\n")
 		return err == nil
 	}
@@ -130,7 +136,7 @@ func (f *fault) relay(command string, send func(), client io.Writer) bool {
 		return err == nil
 	case "late":
 		<-time.After(lateBy)
-	case "the ACM dies":
+	case dies:
 		f.dead.Store(true)
 	}
 	if closer, is := client.(io.Closer); is {
@@ -141,18 +147,53 @@ func (f *fault) relay(command string, send func(), client io.Writer) bool {
 }
 
 func TestHandoverUnderFaults(t *testing.T) {
+	underEachFault(t, 71, func(p *pods, _ *fault) error { return p.act() })
+}
+
+// An agent repeats the handover until the master has moved, so its next try may meet the late call of the last one.
+func TestSentinelAgentUnderFaults(t *testing.T) {
+	underEachFault(t, 72, func(p *pods, f *fault) error {
+		dir := p.t.TempDir()
+		for key, value := range listedLogin {
+			require.NoError(p.t, os.WriteFile(filepath.Join(dir, key), []byte(value), 0o600))
+		}
+		p.tell(0, agent.Need[struct{}]{Action: agent.TransferLeader, Subject: p.Name(0)})
+		o := Options{
+			Loop: agent.Loop{PodInfo: p.info(0), Interval: time.Second, Clock: clock.RealClock{}, Log: slog.New(slog.NewTextHandler(p.t.Output(), nil))},
+			Pod:  p.Name(0), Server: p.Address(0) + ":6380", Secrets: client.Secrets{Folder: credentials.Folder{Dir: dir}},
+		}
+		start := func() (stop func()) {
+			return collecttest.Beside(p.t, func(ctx context.Context) error {
+				RunWithSentinels(ctx, o, []string{p.Address(0) + ":26380", p.Address(1) + ":26380", p.Address(2) + ":26380"})
+				return nil
+			})
+		}
+		stop := start()
+		if wait.For(p.t, "the call", f.struck.Load); f.kind == dies {
+			<-f.over
+			stop()
+			f.dead.Store(false)
+			start()
+		}
+		wait.For(p.t, "another master", func() bool { return p.follow(1) || p.follow(2) })
+		return nil
+	})
+}
+
+// underEachFault moves the master once for each call and each fault, on the addresses 127.NETWORK.
+func underEachFault(t *testing.T, network int, move func(*pods, *fault) error) {
 	rights, _ := listedRights(t)
 	// Most of the time is the Sentinels' waiting, so all cases run at once, whatever -parallel says.
 	var cases sync.WaitGroup
-	for c, call := range []string{"client pause", "replicaof 127.0.0.1 0", "sentinel failover redis", "replicaof 127.71.", "client kill type normal", "client unpause", restore} {
-		for k, kind := range []string{"refused", "late", "unanswered", "the ACM dies"} {
+	for c, call := range []string{"client pause", "replicaof 127.0.0.1 0", "sentinel failover redis", fmt.Sprintf("replicaof 127.%d.", network), "client kill type normal", "client unpause", restore} {
+		for k, kind := range []string{"refused", "late", "unanswered", dies} {
 			cases.Go(func() {
 				t.Run(call+"/"+kind, func(t *testing.T) {
 					f, count := &fault{call: call, kind: kind, over: make(chan struct{})}, &atomic.Int64{}
-					p := behindServices(t, fmt.Sprint("127.71.", 10*c+k), rights, f.relay)
+					p := behindServices(t, fmt.Sprintf("127.%d.%d", network, 10*c+k), rights, f.relay)
 					w := p.writeCarelessly(count)
 					wait.For(t, "some writes", func() bool { return count.Load() > 10 })
-					err := p.act()
+					err := move(p, f)
 					require.True(t, f.struck.Load(), "the call was not made: %v", err)
 					<-f.over
 					before := count.Load()
