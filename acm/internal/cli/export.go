@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
@@ -156,8 +157,10 @@ func writeFile(dir, rel string, text []byte) error {
 // something is edited. The Policy is nil for any other folder.
 func imported(ctx context.Context, dir string) (p policyDocument, base *bundle.Content, err error) {
 	raw, err := os.ReadFile(filepath.Join(dir, originFile))
-	if err != nil {
-		return p, nil, nil //nolint:nilerr // it is a plain bundle, whose reader tells any problem
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return p, nil, nil // a plain bundle or a tarball, whose reader tells any problem
+	} else if err != nil {
+		return p, nil, err
 	}
 	var o origin
 	var all []policyDocument
