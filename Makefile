@@ -530,7 +530,7 @@ servers: ## Install all real databases and tools that tests run, by apt-get, mic
 
 .PHONY: pictures
 pictures: controlplane ## Make the README's pictures of the console and of kubectl assent again, from the demo's cluster (needs chromium)
-	$(call say,pictures of an update that waits for a lost member)
+	$(call say,pictures of an update that waits for a member that hangs)
 	@$(OFFLINE) go run ./test/e2e/cmd/pictures
 
 .PHONY: clean

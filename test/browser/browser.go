@@ -74,3 +74,16 @@ func Screenshot(ctx context.Context, url, selector string, screen Screen) ([]byt
 	}
 	return chromedp.Run(tab, chromedp.CaptureScreenshot())
 }
+
+// Text gives the text of the first element that the CSS selector finds, once it is visible.
+func Text(ctx context.Context, url, selector string) (string, error) {
+	tab, stop, err := Start(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer stop()
+	if err := chromedp.Do(tab, chromedp.Navigate(url), chromedp.WaitVisible(chromedp.CSS(selector))); err != nil {
+		return "", fmt.Errorf("waiting for %s at %s: %w", selector, url, err)
+	}
+	return chromedp.Run(tab, chromedp.Text(chromedp.CSS(selector)))
+}

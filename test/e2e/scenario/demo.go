@@ -247,16 +247,6 @@ func (r *Run) RollingUpdate(ctx context.Context) error {
 
 // MemberLostBetweenSteps is part (b): an updated member dies with its node before the next step.
 func (r *Run) MemberLostBetweenSteps(ctx context.Context) error {
-	return r.WhileAMemberIsLost(ctx, r.explainsTheWait)
-}
-
-// explainsTheWait shows what kubectl says of a step that the policy defers.
-func (r *Run) explainsTheWait(ctx context.Context) error {
-	return r.shows(ctx, []string{"get", "op"}, "quorum.", "caught_up.", "budget.", "leader.")
-}
-
-// WhileAMemberIsLost is the same part, with another look at the update that waits.
-func (r *Run) WhileAMemberIsLost(ctx context.Context, look func(context.Context) error) error {
 	r.rec.Say("== (b) a second update; between two steps a member that is already updated is lost with its node")
 	before := r.newestName(ctx)
 	updated, err := r.updateFirstPod(ctx, 2)
@@ -267,7 +257,12 @@ func (r *Run) WhileAMemberIsLost(ctx context.Context, look func(context.Context)
 	if err != nil {
 		return err
 	}
-	return r.withoutNode(ctx, before, pod.Spec.NodeName, look)
+	return r.withoutNode(ctx, before, pod.Spec.NodeName)
+}
+
+// explainsTheWait shows what kubectl says of a step that the policy defers.
+func (r *Run) explainsTheWait(ctx context.Context) error {
+	return r.shows(ctx, []string{"get", "op"}, "quorum.", "caught_up.", "budget.", "leader.")
 }
 
 // updateFirstPod begins an update, pauses it, and returns the first pod once no step is under way.
@@ -302,20 +297,14 @@ func (r *Run) updateFirstPod(ctx context.Context, round int) (string, error) {
 	})
 }
 
-func (r *Run) withoutNode(ctx context.Context, before, node string, look func(context.Context) error) error {
+func (r *Run) withoutNode(ctx context.Context, before, node string) error {
 	r.rec.Say("-- node %s loses power; then the user resumes the rollout", node)
 	r.s.Nodes.Node(node).PowerOff()
 	deletions := r.rec.Deletions()
-	if err := r.pause(ctx, ""); err != nil {
+	if err := r.resumeUntilDeferred(ctx, before); err != nil {
 		return err
 	}
-	waits := func(in v1alpha1.InstanceStatus) bool {
-		return in.State == v1alpha1.Waiting && in.Verdict == "defer" && hasReason(in, isPolicy)
-	}
-	if _, err := r.instance(ctx, before, "the next step to be deferred by the policy", waits); err != nil {
-		return err
-	}
-	if err := look(ctx); err != nil {
+	if err := r.explainsTheWait(ctx); err != nil {
 		return err
 	}
 	if err := wait.Holds(ctx, 5*time.Second, func(context.Context) error {
@@ -331,6 +320,17 @@ func (r *Run) withoutNode(ctx context.Context, before, node string, look func(co
 		return fmt.Errorf("switching %s on: %w", node, err)
 	}
 	return r.whole(ctx)
+}
+
+func (r *Run) resumeUntilDeferred(ctx context.Context, before string) error {
+	if err := r.pause(ctx, ""); err != nil {
+		return err
+	}
+	waits := func(in v1alpha1.InstanceStatus) bool {
+		return in.State == v1alpha1.Waiting && in.Verdict == "defer" && hasReason(in, isPolicy)
+	}
+	_, err := r.instance(ctx, before, "the next step to be deferred by the policy", waits)
+	return err
 }
 
 func isPolicy(code string) bool {

@@ -1,4 +1,5 @@
-// Command pictures makes the README's two pictures from the demo's cluster, while an update waits for a lost member and then goes on.
+// Command pictures makes the README's two pictures from the demo's cluster, while an update waits for a member that hangs.
+// It then runs the command that the picture offers, and fails unless the update ends.
 package main
 
 import (
@@ -21,7 +22,9 @@ const (
 	statusPicture  = "docs/images/status.svg"
 	// watch ends by itself once the update is done.
 	watch = "kubectl assent status etcd --watch --until-done"
-	limit = 15 * time.Minute
+	// offered selects the command of the console's first way out.
+	offered = ".way pre"
+	limit   = 15 * time.Minute
 )
 
 func main() {
@@ -51,35 +54,43 @@ func run() error {
 		return err
 	}
 	defer r.Close()
-	terminal, err := watchOnATerminal(ctx, r)
+	env, err := userEnv(ctx, r)
 	if err != nil {
 		return err
 	}
+	// util-linux's script gives the command a terminal, so that it draws frames and colors.
+	terminal := exec.CommandContext(ctx, "script", "--quiet", "--return", "--command", fmt.Sprintf("stty cols %d rows 30; %s", columns, watch), os.DevNull)
 	recorded := &film{now: time.Now}
-	terminal.Stdout, terminal.Stderr = recorded, os.Stderr
-	if err := r.WhileAMemberIsLost(ctx, func(ctx context.Context) error {
-		return errors.Join(photograph(ctx, r), terminal.Start())
+	terminal.Env, terminal.Stdout, terminal.Stderr = env, recorded, os.Stderr
+	var picture []byte
+	if err := r.WhileAMemberHangs(ctx, func(ctx context.Context) (err error) {
+		page := r.Stack().ConsoleURL() + "#cluster=default&namespace=default&name=etcd"
+		if picture, err = browser.Screenshot(ctx, page, offered, browser.Screen{Width: 1280, Height: 1250}); err != nil {
+			return err
+		}
+		return errors.Join(terminal.Start(), takeTheWayOut(ctx, page, env))
 	}); err != nil {
 		return err
 	}
 	if err := terminal.Wait(); err != nil {
 		return fmt.Errorf("%s: %w", watch, err)
 	}
-	return os.WriteFile(statusPicture, []byte(recorded.svg(watch)), 0o600)
+	return errors.Join(os.WriteFile(consolePicture, picture, 0o600), os.WriteFile(statusPicture, []byte(recorded.svg(watch)), 0o600))
 }
 
-// photograph waits until the lost member is the cause, and has a way out.
-func photograph(ctx context.Context, r *scenario.Run) error {
-	page := r.Stack().ConsoleURL() + "#cluster=default&namespace=default&name=etcd"
-	png, err := browser.Screenshot(ctx, page, ".way", browser.Screen{Width: 1280, Height: 1250})
+func takeTheWayOut(ctx context.Context, page string, env []string) error {
+	command, err := browser.Text(ctx, page, offered)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(consolePicture, png, 0o600)
+	fmt.Println("$", command)
+	cmd := exec.CommandContext(ctx, "sh", "-c", command)
+	cmd.Env, cmd.Stdout, cmd.Stderr = env, os.Stdout, os.Stderr
+	return cmd.Run()
 }
 
-// watchOnATerminal prepares the command. util-linux's script gives it a terminal, so that it draws frames and colors.
-func watchOnATerminal(ctx context.Context, r *scenario.Run) (*exec.Cmd, error) {
+// userEnv has kubectl, the plugin and the cluster.
+func userEnv(ctx context.Context, r *scenario.Run) ([]string, error) {
 	kubectl, err := r.ControlPlane().Binary("kubectl")
 	if err != nil {
 		return nil, err
@@ -88,10 +99,8 @@ func watchOnATerminal(ctx context.Context, r *scenario.Run) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, "script", "--quiet", "--return", "--command", fmt.Sprintf("stty cols %d rows 30; %s", columns, watch), os.DevNull)
-	cmd.Env = []string{
+	return []string{
 		"PATH=" + plugin + ":" + filepath.Dir(kubectl) + ":" + os.Getenv("PATH"), "TERM=xterm",
 		"KUBECONFIG=" + r.ControlPlane().Kubeconfig(), "ASSENT_ACM=" + r.Stack().ACMAddress(),
-	}
-	return cmd, nil
+	}, nil
 }
