@@ -192,8 +192,8 @@ test_the_master_goes_only_if_another_node_can_take_over if {
 	testing.expect(on("green", object.union(deploy("es-0"), nobody)), "defer", {"elasticsearch.no_successor"})
 	testing.expect(on("green", object.union(deploy("es-1"), nobody)), "approve", set())
 	testing.expect(on("green", object.union_n([deploy("es-0"), nobody, lost("es-0")])), "approve", set())
-	promised := {"raw": {"elasticsearch": {"successors": ["es-2"]}}, "in_flight": {"es-2": {"type": "deployment"}}}
-	"elasticsearch.no_successor" in on("green", object.union(deploy("es-0"), promised)).codes
+	going_down := {"raw": {"elasticsearch": {"successors": ["es-2"]}}, "in_flight": {"es-2": {"type": "deployment"}}}
+	"elasticsearch.no_successor" in on("green", object.union(deploy("es-0"), going_down)).codes
 	options := testing.options_for("elasticsearch", {"application": "es", "namespace": "default", "set": "es", "type": "deployment", "stage": "remove", "pod": "es-0"})
 	outage := {"options": object.union(options, {"quorum": {"single_member": "allow"}})}
 	testing.expect(on("green", object.union_n([deploy("es-0"), nobody, outage])), "approve", set())

@@ -130,7 +130,7 @@ listed if count(registrations) > 0
 
 # METADATA
 # title: The cluster has its majority
-# description: Seen, with everything promised taken away.
+# description: Seen, without the pods that are going down.
 majority if input.totals.quorum.up >= input.totals.quorum.needed
 
 # METADATA

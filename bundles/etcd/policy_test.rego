@@ -117,7 +117,7 @@ test_a_killed_member_stops_the_others if {
 	d := on(data.apps.etcd_test.follower_down, deploy("etcd-0"))
 	testing.expect(d, "defer", {"budget.application", "quorum.majority", "caught_up.lagging"})
 	messages(d) == {
-		"2 of 3 pods would be down, 1 allowed; down or promised: etcd-2",
+		"2 of 3 pods would be down, 1 allowed; down or going down: etcd-2",
 		"1 of 3 voters would be up, 2 needed",
 		"not caught up: etcd-2",
 	}

@@ -146,5 +146,5 @@ warn contains r if some r in acm.warn
 
 # METADATA
 # title: The cluster has its majority
-# description: Seen, with everything promised taken away.
+# description: Seen, without the pods that are going down.
 majority if input.totals.quorum.up >= input.totals.quorum.needed

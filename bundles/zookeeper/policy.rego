@@ -173,5 +173,5 @@ warn contains r if {
 
 # METADATA
 # title: The ensemble has its majority
-# description: Seen, with everything promised taken away.
+# description: Seen, without the pods that are going down.
 majority if input.totals.quorum.up >= input.totals.quorum.needed

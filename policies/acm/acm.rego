@@ -8,7 +8,7 @@
 #     `application`, `namespace`, `set`, `type`, `stage`, `pod` and `cause`.
 #   - Matching overrides are merged deeply and in order; lists are replaced. Rules read the result as `input.options`.
 #     `acm.option_errors(config)` is the set of mistakes in the settings.
-#   - A pod is *promised* while a step that takes it down is approved or running. Checks count it as down.
+#   - A pod is *going down* while a step that takes it down is approved or running. Checks count it as down.
 #   - Codes that end in `.unknown` apply to pods that are up, or that join a running application. The first pods pass, and so does the repair of
 #     a pod that is down.
 #   - A break-glass override lists checks and codes in `input.disabled`. Their reasons move to `acm.warn`, with `disabled: true`.

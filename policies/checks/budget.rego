@@ -1,7 +1,7 @@
 # METADATA
 # title: budget
 # description: |
-#   Limits how many pods of a group may be down at once, promised pods included. A pod that is already down costs nothing more.
+#   Limits how many pods of a group may be down at once, with those that are going down. A pod that is already down costs nothing more.
 #
 #   For example, `"budget": {"zone": {"max_groups": 1}}` allows pods of only one zone to be down.
 package acm.checks.budget
@@ -21,7 +21,7 @@ options := {"*": {
 
 # METADATA
 # title: Not more pods down than the group may have
-# description: The pods of the group that are down or promised, and this one, are more than max_unavailable.
+# description: The pods of the group that are down or going down, and this one, are more than max_unavailable.
 # custom:
 #   codes: [budget.application, budget.set, budget.zone, budget.node, budget.shard, "budget.<group>"] # The step would exceed a limit that checks.budget sets for this grouping.
 # related_resources:
@@ -36,7 +36,7 @@ defer contains r if {
 		m.others_down + 1 > most
 		text := sprintf(
 			"%s%d of %d pods would be down, %d allowed%s",
-			[prefix(grouping, m), m.others_down + 1, m.size, most, names("; down or promised: ", m.others)],
+			[prefix(grouping, m), m.others_down + 1, m.size, most, names("; down or going down: ", m.others)],
 		)
 	]
 	over != []
@@ -60,7 +60,7 @@ defer contains r if {
 		left < limit
 		text := sprintf(
 			"%s%d of %d pods would be available, %d needed%s",
-			[prefix(grouping, m), max([0, left]), m.size, limit, names("; down or promised: ", m.others)],
+			[prefix(grouping, m), max([0, left]), m.size, limit, names("; down or going down: ", m.others)],
 		)
 	]
 	under != []

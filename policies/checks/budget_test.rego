@@ -24,10 +24,10 @@ one_down := {"in_flight": {"db-1": {"type": "deployment"}}}
 
 test_nobody_down_is_within_budget if testing.expect(ask({"application": {"max_unavailable": 1}}, {}), "approve", set())
 
-test_a_promised_pod_counts if {
+test_a_pod_that_is_going_down_counts if {
 	d := ask({"application": {"max_unavailable": 1}}, one_down)
 	testing.expect(d, "defer", {"budget.application"})
-	message(d) == "2 of 5 pods would be down, 1 allowed; down or promised: db-1"
+	message(d) == "2 of 5 pods would be down, 1 allowed; down or going down: db-1"
 }
 
 test_an_approval_nobody_reported_counts if testing.expect(
@@ -45,7 +45,7 @@ test_an_unavailable_pod_counts if testing.expect(
 	"defer", {"budget.application"},
 )
 
-test_a_pod_that_is_down_and_promised_counts_once if testing.expect(
+test_a_pod_that_is_down_and_going_down_counts_once if testing.expect(
 	ask({"application": {"max_unavailable": 2}}, object.union(one_down, {"pods": {"db-1": {"ready": false}}})),
 	"approve", set(),
 )
@@ -84,7 +84,7 @@ test_zones_nodes_and_labels_are_groups if {
 	testing.expect(ask({"zone": {"max_unavailable": 1}}, spec), "defer", {"budget.zone"})
 	testing.expect(ask({"node": {"max_unavailable": 1}}, spec), "approve", set())
 	testing.expect(ask({"tier": {"max_unavailable": 1}}, one_down), "defer", {"budget.tier"})
-	message(ask({"zone": {"max_unavailable": 1}}, spec)) == "zone a: 2 of 2 pods would be down, 1 allowed; down or promised: db-3"
+	message(ask({"zone": {"max_unavailable": 1}}, spec)) == "zone a: 2 of 2 pods would be down, 1 allowed; down or going down: db-3"
 }
 
 test_other_zones_do_not_count_in_a_zone if testing.expect(ask({"zone": {"max_unavailable": 1}}, one_down), "approve", set())
@@ -94,7 +94,7 @@ test_shards_are_groups if {
 	testing.expect(ask({"shard": {"max_unavailable": 1}}, shards), "approve", set())
 	d := ask({"shard": {"max_unavailable": 1}}, object.union(shards, one_down))
 	testing.expect(d, "defer", {"budget.shard"})
-	message(d) == "shard s1: 2 of 2 pods would be down, 1 allowed; down or promised: db-1; and 1 more"
+	message(d) == "shard s1: 2 of 2 pods would be down, 1 allowed; down or going down: db-1; and 1 more"
 }
 
 test_a_pod_without_shards_is_within_the_shard_budget if testing.expect(
@@ -119,7 +119,7 @@ test_enough_pods_stay if {
 	testing.expect(ask({"application": {"min_available": 5}}, {}), "defer", {"budget.application"})
 	d := ask({"application": {"min_available": 4}}, one_down)
 	testing.expect(d, "defer", {"budget.application"})
-	message(d) == "3 of 5 pods would be available, 4 needed; down or promised: db-1"
+	message(d) == "3 of 5 pods would be available, 4 needed; down or going down: db-1"
 }
 
 test_scaling_in_leaves_what_must_stay if {

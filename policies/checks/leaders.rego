@@ -12,7 +12,7 @@ options := {}
 # METADATA
 # title: A majority of the shards keeps its leader
 # description: >
-#   The pod leads, and with it and everything promised gone too few shards would have a leader. Where waiting for others
+#   The pod leads, and without it and those that are going down too few shards would have a leader. Where waiting for others
 #   cannot help, because there are so few shards, its leadership has to move first.
 # custom:
 #   codes: [leaders.majority] # Too few shards would keep a leader that is up.

@@ -18,7 +18,7 @@ ask(spec) := testing.library(object.union(base, spec))
 
 test_one_of_three_leaders_may_go if testing.expect(ask({}), "approve", set())
 
-test_the_second_leader_waits_for_a_promised_one if {
+test_the_second_leader_waits_for_one_that_is_going_down if {
 	d := ask({"in_flight": {"db-0": {"type": "disruption"}}})
 	testing.expect(d, "defer", {"leaders.majority"})
 	some r in d.reasons

@@ -258,7 +258,7 @@ told := data.facts.raw[input.options.primary.collector]
 
 # METADATA
 # title: The replicas that would still acknowledge
-# description: Promised steps count as done.
+# description: Approved and running steps count as done.
 left := {row |
 	some row in told.acknowledging
 	row != input.operation.pod

@@ -114,7 +114,7 @@ test_a_replica_that_nobody_can_replace_restarts_and_writes_pause if {
 	testing.expect(ask(array.concat(only, [option({"needed_replica": "defer"})])), "defer", {"primary.needs_replica"})
 }
 
-test_a_replica_waits_for_one_that_is_promised_and_still_acknowledges if {
+test_a_replica_waits_for_one_that_is_going_down_and_still_acknowledges if {
 	both := [step("deployment", "db-2"), needs_one_of(["db-1", "db-2"])]
 	testing.expect(ask(both), "approve", set())
 	testing.expect(ask(array.concat(both, [{"in_flight": {"db-1": {"type": "disruption"}}}])), "defer", {"primary.needs_replica"})

@@ -1,7 +1,7 @@
 # METADATA
 # title: quorum
 # description: |
-#   A majority of the voters stays up, with promised steps counted as done. The check counts the voters that the application reports, not pods.
+#   A majority of the voters stays up, with approved and running steps counted as done. The check counts the voters that the application reports, not pods.
 #   A healthy voter in an unready pod counts.
 #
 #   - When a pod leaves, the voters that are registered now must keep their majority. So a scale-in from 3 to 2 passes while all are up. A
@@ -240,7 +240,7 @@ defer contains r if {
 
 # METADATA
 # title: A pod is to go while the majority is lost
-# description: As seen, without what is promised.
+# description: As seen, without the pods that are going down.
 lost if {
 	input.operation.takes_down == true
 	input.target.quorum.up_seen < input.target.quorum.needed

@@ -27,7 +27,7 @@ dead := {"ready": false}
 
 test_one_of_three_may_go if testing.expect(ask(three, {}), "approve", set())
 
-test_the_second_of_three_waits_for_a_promised_one if {
+test_the_second_of_three_waits_for_one_that_is_going_down if {
 	d := ask(three, {"in_flight": {"db-2": {"type": "disruption"}}})
 	testing.expect(d, "defer", {"quorum.majority"})
 	message(d) == "1 of 3 voters would be up, 2 needed"
@@ -45,7 +45,7 @@ test_the_second_of_three_waits_for_a_sick_one if testing.expect(
 	"defer", {"quorum.majority"},
 )
 
-test_a_sick_voter_that_is_promised_counts_once if testing.expect(
+test_a_sick_voter_that_is_going_down_counts_once if testing.expect(
 	ask(five, {"members": {"db-2": sick}, "in_flight": {"db-2": {"type": "disruption"}}}),
 	"approve", set(),
 )
@@ -252,8 +252,8 @@ test_a_long_grace_is_looked_at_once_a_day if {
 	d.retry_after == 86400
 }
 
-# Two voters are healthy; one of them is promised. The majority is not lost, it is spoken for.
-test_a_promised_majority_is_not_a_lost_one if testing.expect(
+# Two voters are healthy; one of them is going down. The majority is not lost, it is spoken for.
+test_a_majority_that_is_going_down_is_not_a_lost_one if testing.expect(
 	ask(three, {"members": {"db-2": sick}, "pods": {"db-2": dead}, "in_flight": {"db-1": {"type": "deployment"}}, "operation": {"pod": "db-2"}}),
 	"approve", set(),
 )

@@ -1,7 +1,7 @@
 # METADATA
 # title: shards
 # description: |
-#   Every shard of the pod keeps enough copies in sync, with promised steps counted as done. A pod that is down or broken goes first. A pod that
+#   Every shard of the pod keeps enough copies in sync, with approved and running steps counted as done. A pod that is down or broken goes first. A pod that
 #   is catching up is left alone for a while.
 #
 #   - A shard that needs all its replicas for a `min_in_sync` above 1 can spare none, and the step is denied after `give_up_seconds`. Add

@@ -16,7 +16,7 @@ message(d) := concat("|", sort({r.message | some r in d.reasons}))
 
 test_a_copy_that_can_be_spared_may_go if testing.expect(ask({}), "approve", set())
 
-test_min_in_sync_counts_promised_copies if {
+test_min_in_sync_counts_copies_that_are_going_down if {
 	d := ask({"in_flight": {"db-2": {"type": "disruption"}}})
 	testing.expect(d, "defer", {"shards.min_in_sync"})
 	message(d) == "shard orders has 3 of 3 copies in sync, 1 after this step, 2 needed"

@@ -49,7 +49,7 @@ spent := [sprintf("%d of %s's pods are unavailable or in flight, %d allowed", [c
 ]
 
 # METADATA
-# title: Other indices that are unavailable or promised
+# title: Other indices that are unavailable or going down
 # description: A pod that is only joining does not count, nor does a pod whose replacement is available.
 others_away := (({identity_of(pod) | some pod, _ in data.facts.index.unavailable; not input.in_flight[pod].joins == true} - {identity_of(pod) |
 	some pod, row in data.facts.pods

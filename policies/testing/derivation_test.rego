@@ -218,7 +218,7 @@ test_voters_and_their_majority if {
 	ask({"members": four}).totals.quorum == {"voters": 4, "up": 4, "needed": 3}
 }
 
-test_promised_voters_are_not_up_but_seen if {
+test_voters_going_down_are_not_up_but_seen if {
 	q := ask({"members": four, "in_flight": {"db-2": {"type": "scale-in"}, "db-9": {"type": "scale-out"}}}).target.quorum
 	q == {"voters": 4, "up": 3, "needed": 3, "up_seen": 4, "voters_after": 4, "up_after": 2, "needed_after": 3}
 }

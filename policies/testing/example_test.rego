@@ -35,7 +35,7 @@ test_the_contracts_example_is_judged_as_told if {
 	d := testing.library(example)
 	testing.expect(d, "defer", {"budget.application", "caught_up.lagging", "quorum.majority", "cap.full"})
 	{r.message | some r in d.reasons} == {
-		"2 of 3 pods would be down, 1 allowed; down or promised: etcd-2",
+		"2 of 3 pods would be down, 1 allowed; down or going down: etcd-2",
 		"not caught up: etcd-2",
 		"1 of 3 voters would be up, 2 needed",
 		"1 of set etcd's pods are unavailable or in flight, 1 allowed",

@@ -46,7 +46,7 @@ test_as_many_replicas_as_must_be_in_sync_can_never_spare_one if {
 	[names(alone.unsatisfiable), names(alone.below_min), names(alone.last_copy)] == [[], [], []]
 }
 
-test_promised_and_unavailable_copies_are_gone_after_the_step if {
+test_leaving_and_unavailable_copies_are_gone_after_the_step if {
 	names(ask({"shards": shards, "in_flight": {"db-0": {"type": "deployment"}}}).target.shards.below_min) == ["led", "low"]
 	names(ask({"shards": shards, "pods": {"db-0": {"ready": false}}}).target.shards.below_min) == ["led", "low"]
 	names(ask({"shards": shards, "in_flight": {"db-2": {"type": "deployment"}}}).target.shards.last_copy) == ["last", "low"]

@@ -7,10 +7,10 @@ package acm.testing
 # | a pod is | when |
 # |---|---|
 # | *joining* | it has a step in flight with `joins` |
-# | *promised* | it has a step in flight with `takes_down` |
+# | *going down* | it has a step in flight with `takes_down` |
 # | *counted* | it is in `facts.pods`, wanted and not joining |
 # | *up* | it is in `facts.pods` and available. A target that is `out_of_service` and not Missing is up too |
-# | *down* | it is in `facts.pods` and not up, or it is promised |
+# | *down* | it is in `facts.pods` and not up, or it is going down |
 #
 # Out of service. Stage `drain` takes a pod out of service before the pod is removed or updated. Kubernetes then calls
 # the pod unready, and in requests about other pods it is down. As the target it is up: `down` is false and `goes_down`
@@ -30,7 +30,7 @@ package acm.testing
 #    - `other_groups_down` counts the grouping's other groups in which a counted pod is down, the target aside.
 #    - A pod without a node or zone is in no such group.
 # 6. A membership in a shard is over `replicas`, wanted or not, without joining pods.
-#    - A replica is down when it is unavailable, promised, or not in `facts.pods`.
+#    - A replica is down when it is unavailable, going down, or not in `facts.pods`.
 #    - `other_groups` are other shards with a replica down, the target aside.
 #    - Of more than 20 shards, the list keeps the 10 with the highest `others_down` and the 10 with the lowest
 #      `size - others_down`. Names break ties. The 10 to 20 entries are sorted by name.
@@ -41,7 +41,7 @@ package acm.testing
 #    - for a scale-in, unwanted pods that have been available and are not up, in flight or out of service. They may hold
 #      the only copy of some data.
 # 8. Voters are members with `voter: true` or with `unknown.voter`. Without the latter, a majority would be too small.
-#    - `up_seen` counts members whose `voter` and `healthy` are both true. `up` leaves out the promised ones.
+#    - `up_seen` counts members whose `voter` and `healthy` are both true. `up` leaves out those that are going down.
 #    - A healthy voter is up even if its pod is unready, so stopping that pod costs a vote.
 #    - `quorum` is absent when no member has `voter` or `unknown.voter`.
 # 9. `voters_after` is one less if a voter `leaves`, and one more if a non-voter `joins`. Only the target's step
@@ -50,10 +50,10 @@ package acm.testing
 # 10. `totals.quorum` is `{voters, up, needed}`, without `up_seen`. `totals.leaders` is `{expected, up, needed}`.
 # 11. `others` is over all members but the target. A member is `lagging` if `healthy` or `caught_up` is false. Otherwise
 #     it is `unknown` unless both are true.
-# 12. `leaders` is over all shards. A shard is led when its leader is in `facts.pods`, up and not promised. The other
+# 12. `leaders` is over all shards. A shard is led when its leader is in `facts.pods`, up and not going down. The other
 #     shards are `leaderless`.
 # 13. `shards` is over the shards that have the target in `replicas`. `after` counts the in-sync copies whose pods are up
-#     and not promised, without the target unless it `joins`. Examples are the first 10 shards by name. Their `in_sync` is
+#     and not going down, without the target unless it `joins`. Examples are the first 10 shards by name. Their `in_sync` is
 #     the reported number.
 #
 #     | a shard is in | when the target is | and |
@@ -200,10 +200,10 @@ lost_copies(c, shard) := {name |
 
 # METADATA
 # title: The pod is available and stays so
-# description: Seen, up and not promised.
+# description: Seen, up and not going down.
 holds(c, name) if {
 	name in c.up
-	not name in c.promised
+	not name in c.going_down
 }
 
 # METADATA
@@ -215,7 +215,7 @@ quorums(c) := [quorum |
 	voters := {name | some name, m in members; may_vote(m)}
 	healthy := {name | some name in voters; members[name].voter == true; members[name].healthy == true}
 	deleted := {name | some name in healthy; c.facts.pods[name].terminating == true}
-	up := healthy - (c.promised | deleted)
+	up := healthy - (c.going_down | deleted)
 	leaving := {name | some name in {c.op.pod}; c.op.leaves; name in voters}
 	arriving := {name | some name in {c.op.pod}; c.op.joins; not name in voters}
 	after := (count(voters) - count(leaving)) + count(arriving)
@@ -268,7 +268,7 @@ leader_counts(c) := [counts |
 
 # METADATA
 # title: The shard has a leader
-# description: One whose pod is available and not promised to go down.
+# description: One whose pod is available and not going down.
 led(c, shard) if holds(c, shard.leader)
 
 # METADATA
@@ -298,7 +298,7 @@ shards_of(spec, c, shards) := {
 
 # METADATA
 # title: Copies in sync after the step
-# description: Without those that are down or promised, and without this pod unless the step adds it.
+# description: Without those that are down or going down, and without this pod unless the step adds it.
 after_step(c, shard) := count({name | some name in shard.in_sync; holds(c, name); not gone(c, name)})
 
 # METADATA

@@ -85,7 +85,7 @@ unexcused(spec, facts) := object.union_n([
 # description: >
 #   pods: those that should exist, without the ones whose joining is in flight. up: those of all pods that are
 #   available, and the one asked about if it is only out of service. down: those of all pods that are not up, or
-#   promised to go down. promised: pods in flight that go down. joining: pods in flight that join. drained: out of
+#   going down. going_down: pods in flight that go down. joining: pods in flight that join. drained: out of
 #   service.
 context(spec, facts, op, flight) := {
 	"op": op,
@@ -93,12 +93,12 @@ context(spec, facts, op, flight) := {
 	"flight": flight,
 	"pods": {name: pod | some name, pod in facts.pods; wanted(spec, name); not name in joining},
 	"up": up,
-	"down": ({name | some name, _ in facts.pods; not name in up} | promised),
+	"down": ({name | some name, _ in facts.pods; not name in up} | going_down),
 	"drained": drained,
-	"promised": promised,
+	"going_down": going_down,
 	"joining": joining,
 } if {
-	promised := {name | some name, step in flight; step.takes_down}
+	going_down := {name | some name, step in flight; step.takes_down}
 	joining := {name | some name, step in flight; step.joins}
 	itself := {op.pod | op.out_of_service; object.get(facts.pods, [op.pod, "phase"], "Missing") != "Missing"}
 	up := {name | some name, pod in facts.pods; pod.available} | itself

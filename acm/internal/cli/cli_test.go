@@ -138,7 +138,7 @@ func TestEvalApprovesWhenAllIsWell(t *testing.T) {
 func TestEvalGivesTheContractsOwnAnswerToItsExample(t *testing.T) {
 	code, out := eval(t, down, "type: disruption\npod: etcd-1\ncause: maintenance\nsets: {etcd: {replicas: 3, max_unavailable: 2}}\napplication: {max_unavailable: 2}\nin_flight: [{type: deployment, pod: etcd-2}]\n")
 	require.Zero(t, code, out)
-	require.Regexp(t, `(?m)^defer +etcd-1 +disruption/remove +budget\.application +2 of 3 pods would be down, 1 allowed; down or promised: etcd-2$`, out)
+	require.Regexp(t, `(?m)^defer +etcd-1 +disruption/remove +budget\.application +2 of 3 pods would be down, 1 allowed; down or going down: etcd-2$`, out)
 	require.Contains(t, out, "caught_up.lagging")
 	require.Regexp(t, `quorum\.majority +1 of 3 voters would be up, 2 needed`, out)
 }

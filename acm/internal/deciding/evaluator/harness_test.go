@@ -18,7 +18,7 @@ import (
 
 var t0 = time.Unix(1764547200, 0)
 
-// fakePolicy answers as the test says; by default it approves while nobody else is down or promised.
+// fakePolicy answers as the test says; by default it approves while nobody else is down or going down.
 type fakePolicy struct {
 	mu       sync.Mutex
 	revision string

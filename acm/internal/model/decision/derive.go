@@ -198,8 +198,8 @@ func (d *derivation) sortFlight() {
 	d.peers = union(d.peers, held)
 }
 
-// promised says whether another pod is about to be down although it is available as seen.
-func (d *derivation) promised(pod string) bool {
+// goingDown says whether another pod is about to be down although it is available as seen.
+func (d *derivation) goingDown(pod string) bool {
 	e := d.others[pod]
 	return e != nil && e.TakesDown
 }
@@ -265,7 +265,7 @@ func (d *derivation) quorum(target *facts.Member) *TargetQuorum {
 	}
 	// A pod that is deleted without an Operation votes until its process ends, which nobody may count on.
 	for _, pod := range d.View.going() {
-		if !d.promised(pod) {
+		if !d.goingDown(pod) {
 			q.Up--
 		}
 	}
@@ -304,7 +304,7 @@ func (d *derivation) totals(quorum *TargetQuorum, leaders *TargetLeaders) Totals
 	return t
 }
 
-// down are the pods that are unavailable or promised; unexpected those that are unavailable, or
+// down are the pods that are unavailable or going down; unexpected those that are unavailable, or
 // unhealthy by their own report, and not in flight nor out of service, or whose member's health is unknown. Both sorted.
 func (d *derivation) down() (down, unexpected []string) {
 	unavailable := d.snapshot.Index().Groups[facts.ByApplication].Get(facts.ByApplication).Down()

@@ -7,7 +7,7 @@ import (
 )
 
 // Question is the input document of one evaluation: one operation, pod and stage, with everything
-// already promised counted in. Times are Unix seconds with an optional fraction, durations seconds.
+// already approved counted in. Times are Unix seconds with an optional fraction, durations seconds.
 // An unknown or inapplicable key is absent.
 type Question struct {
 	Now         float64     `json:"now"`
@@ -173,7 +173,7 @@ type Membership struct {
 	OtherGroups     []string `json:"other_groups"`
 }
 
-// Quorum counts voters: Up are healthy, known and not promised; Needed is floor(Voters/2)+1.
+// Quorum counts voters: Up are healthy, known and not going down; Needed is floor(Voters/2)+1.
 type Quorum struct {
 	Voters int `json:"voters"`
 	Up     int `json:"up"`
@@ -190,7 +190,7 @@ type TargetQuorum struct {
 }
 
 // Leaders counts shards that should have a leader (Expected) and those whose leader is available
-// and not promised (Up); Needed is the majority of Expected.
+// and not going down (Up); Needed is the majority of Expected.
 type Leaders struct {
 	Expected int `json:"expected"`
 	Up       int `json:"up"`

@@ -83,10 +83,10 @@ func (v *shardView) ledByDown(pod string) []string {
 	return nil
 }
 
-// holds says whether a pod is available as seen and not promised.
+// holds says whether a pod is available as seen and not going down.
 func (d *derivation) holds(pod string) bool {
 	p := d.snapshot.Pods().Get(pod)
-	return p != nil && d.up(pod, p) && !d.promised(pod)
+	return p != nil && d.up(pod, p) && !d.goingDown(pod)
 }
 
 // joins says whether a pod is just joining, so that it counts nowhere.
@@ -95,7 +95,7 @@ func (d *derivation) joins(pod string) bool {
 	return found
 }
 
-// leaderless are the shards without a leader that is available and not promised, sorted.
+// leaderless are the shards without a leader that is available and not going down, sorted.
 func (d *derivation) leaderless() []string {
 	v := d.View.shards()
 	ids := slices.Clone(v.leaderless)

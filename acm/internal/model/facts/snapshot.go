@@ -170,7 +170,7 @@ func rowsOf[V any](t *Table[V]) map[string]*V {
 	return rows
 }
 
-// Index is what common rules need without scanning: everything in it is observed, nothing promised.
+// Index is what common rules need without scanning: everything in it is observed, and no approved step is counted.
 // A pod that no set wants any more is in Pods but not here.
 type Index struct {
 	// Pods counts the identities that should exist.

@@ -3,7 +3,7 @@ import { html, useState } from "./lib/preact.js";
 import { podWords, stateOf } from "./applications.js";
 import { Cause } from "./cause.js";
 import { PodMap } from "./map.js";
-import { Age, Badge, Loaded, Notice, Reasons, count, number, stepWords } from "./parts.js";
+import { Age, Badge, Loaded, Notice, Reasons, count, number, stepWords, typeWords } from "./parts.js";
 import { Policy } from "./policy.js";
 import { link } from "./route.js";
 import { Timeline } from "./timeline.js";
@@ -39,7 +39,7 @@ export function Application({ route, live }) {
 
 function Operation({ o }) {
   return html`<li class="operation">
-    <span><strong>${o.name}</strong> <small>${o.type}</small></span>
+    <span><strong>${o.name}</strong> <small>${typeWords(o.type)}</small></span>
     <progress max=${o.total} value=${o.done} aria-label="Progress of ${o.name}"></progress>
     <small>${number(o.done)} of ${number(o.total)} done</small>
   </li>`;

@@ -62,9 +62,12 @@ export function Loaded({ view, children }) {
 export const Reasons = ({ of }) =>
   (of ?? []).map((r) => html`<span class="reason"><span>${r.message}</span> <code>${r.code}</code></span>`);
 
-const stages = { add: "add", update: "update in place", remove: "stop", release: "delete claims", drain: "take out of service" };
+const stages = { add: "add", update: "update in place", remove: "stop", release: "delete PVCs", drain: "take out of service" };
 
-export const stepWords = ({ type, stage }) => `${type}: ${stages[stage] ?? stage}`;
+// To people a "deployment" is Kubernetes' Deployment.
+export const typeWords = (type) => (type === "deployment" ? "update or restart" : type);
+
+export const stepWords = ({ type, stage }) => `${typeWords(type)}: ${stages[stage] ?? stage}`;
 
 // Choice is a row of radio buttons, which the arrow keys move through.
 export function Choice({ legend, options, value, onChange, label = (option) => option }) {
