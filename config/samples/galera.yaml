@@ -23,7 +23,7 @@ spec:
       labels:
         app: galera
     spec:
-      # The agent asks for its own pod to be made anew, by an eviction.
+      # The agent asks for its own pod to be recreated, by an eviction.
       serviceAccountName: galera
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:

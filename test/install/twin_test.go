@@ -94,7 +94,7 @@ func (h *history) episode(do func()) {
 	h.both(func(w *twin) { w.begin() })
 	do()
 	h.settle()
-	// A pod that was held through an update is updated when it is wanted again. Its twin is made anew instead.
+	// A pod that was held through an update is updated when it is wanted again. Its twin is recreated instead.
 	require.LessOrEqual(h, h.labeled.mostDown(h.replicas), max(1, h.plain.mostDown(h.replicas)), "most pods down at once")
 	nowPods, nowClaims := h.labeled.pods(), h.labeled.claimUIDs()
 	for i := range mostPods {

@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/test/simulation/apiserver"
 )
 
-// A node with a local disk is lost and its pod is being made anew elsewhere when the node comes back.
+// A node with a local disk is lost and its pod is being recreated elsewhere when the node comes back.
 func TestASwapIsCalledOffWhenTheOldNodeReturnsInTime(t *testing.T) {
 	for _, when := range []string{"before the new one is available", "after"} {
 		t.Run(when, func(t *testing.T) {

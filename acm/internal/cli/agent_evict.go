@@ -24,7 +24,7 @@ func addAccountFlag(cmd *cobra.Command, account *string) {
 	cmd.Flags().StringVar(account, "service-account", serviceAccount, "directory with the token of an account that may evict this pod")
 }
 
-// evict asks for this pod to be made anew. That it has to wait is the usual answer.
+// evict asks for this pod to be recreated. That it has to wait is the usual answer.
 func evict(ctx context.Context, account, pod string) error {
 	namespace, err := os.ReadFile(filepath.Join(account, "namespace"))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"gopkg.in/natefinch/lumberjack.v2"
 )
 
-// logFile is a file that is put aside when it is large, and made anew when somebody moved or deleted it.
+// logFile is a file that is put aside when it is large, and recreated when somebody moved or deleted it.
 type logFile struct {
 	lumberjack.Logger
 	is os.FileInfo

@@ -26,9 +26,29 @@ func (s script) flag(name, source string, quoting int) (value setting, there boo
 	if len(source) > maxScriptBytes || !strings.Contains(source, name) {
 		return setting{}, false
 	}
-	var words []*syntax.Word
-	next := map[*syntax.Word]*syntax.Word{}
 	source = strings.ReplaceAll(source, "$$(", "$(") // the escape of Kubernetes (Container.command)
+	words, next := s.parse(source)
+	for _, w := range words {
+		text, rest := split(w)
+		if text == name && len(rest) == 0 {
+			text, rest = split(next[w])
+			return s.value(text, rest, source), true
+		}
+		if text, is := strings.CutPrefix(text, name+"="); is && (quoting == 0 || !strings.Contains(text, " --")) {
+			return s.value(text, rest, source), true
+		}
+		if quoting > 0 && hasLiteral(text, rest, name) {
+			if value, there := s.flag(name, unescape.Replace(spell(text, rest, source)), quoting-1); there {
+				return value, true
+			}
+		}
+	}
+	return setting{}, false
+}
+
+// parse returns all words, and the argument that follows each. It notes the variables that are assigned.
+func (s script) parse(source string) (words []*syntax.Word, next map[*syntax.Word]*syntax.Word) {
+	next = map[*syntax.Word]*syntax.Word{}
 	for statement, err := range syntax.NewParser().StmtsSeq(strings.NewReader(source)) {
 		if err != nil {
 			break
@@ -46,22 +66,7 @@ func (s script) flag(name, source string, quoting int) (value setting, there boo
 			return true
 		})
 	}
-	for _, w := range words {
-		text, rest := split(w)
-		if text == name && len(rest) == 0 {
-			text, rest = split(next[w])
-			return s.value(text, rest, source), true
-		}
-		if text, is := strings.CutPrefix(text, name+"="); is && (quoting == 0 || !strings.Contains(text, " --")) {
-			return s.value(text, rest, source), true
-		}
-		if quoting > 0 && hasLiteral(text, rest, name) {
-			if value, there := s.flag(name, unescape.Replace(spell(text, rest, source)), quoting-1); there {
-				return value, true
-			}
-		}
-	}
-	return setting{}, false
+	return words, next
 }
 
 // unescape removes the backslashes that the shell removes within double quotes.

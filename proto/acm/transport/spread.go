@@ -45,7 +45,7 @@ type route struct {
 type replica struct {
 	address string
 	conn    balancer.SubConn
-	// late: a prompt call ended without an answer in time. It holds until any connection comes or goes, which is when pickers are made anew.
+	// late: a prompt call ended without an answer in time. It holds until any connection comes or goes, which is when pickers are recreated.
 	late atomic.Bool
 }
 

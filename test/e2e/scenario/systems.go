@@ -62,7 +62,7 @@ func (r *Run) stopsAndReturns() Life {
 	}, 0}
 }
 
-// restart asks for one pod to be made anew.
+// restart asks for one pod to be recreated.
 func (r *Run) restart(ctx context.Context, pod, id string) error {
 	r.rec.Say("-- the user asks for a restart of %s", pod)
 	return r.edit(ctx, func(lss *v1alpha1.LiStatefulSet) error {

@@ -35,8 +35,8 @@ func timeless(s *decision.State) *decision.State {
 	return &c
 }
 
-// cachedResult is a defer that is given again. The policy's holds while the situation does, until its retry_after has passed; the
-// system's whenever it says the same again.
+// cachedResult is a defer that is repeated. A policy's defer is valid until the state changes or its retry_after has passed.
+// The ACM's own defer is repeated whenever the same fault occurs.
 type cachedResult struct {
 	decision decision.Decision
 	until    time.Time
@@ -44,8 +44,8 @@ type cachedResult struct {
 	system   bool
 	// round is the one in which the step was last evaluated.
 	round int
-	// wish is nil unless the policy named needs that count against the caps.
-	wish *wish
+	// needsRequest is nil unless the policy named needs that count against the caps.
+	needsRequest *needsRequest
 }
 
 // seen is a snapshot without some collectors, and its meaning.
@@ -115,7 +115,7 @@ func (b *batch) run(ctx context.Context) []decision.Decision {
 			continue
 		}
 		out = append(out, *d) // within its capacity, so pointers into it stay good
-		if m := b.cached[i.Step]; m != nil && m.wish != nil {
+		if m := b.cached[i.Step]; m != nil && m.needsRequest != nil {
 			candidates = append(candidates, candidate{i, m, &out[len(out)-1]})
 			b.ahead = d.MaxPreparing - len(candidates)
 		}
@@ -139,7 +139,7 @@ func (b *batch) instance(ctx context.Context, i *decision.Instance) *decision.De
 	}
 	policy := b.policy
 	if fault != nil {
-		if policy = b.despite(fault); policy == nil {
+		if policy = b.policyWithoutFacts(fault); policy == nil {
 			return b.systemDefer(i, fault)
 		}
 	}
@@ -159,7 +159,7 @@ func (b *batch) instance(ctx context.Context, i *decision.Instance) *decision.De
 			Code: decision.CodePolicyTimeout, Message: "the time for one request was spent before this pod's turn; the next one goes on here",
 		})
 	}
-	return b.ask(ctx, policy, i, unknown, blocked)
+	return b.evaluatePolicy(ctx, policy, i, unknown, blocked)
 }
 
 // stands says whether the policy's defer is given again: nothing has changed, or the requests before this one ran out of time after it.
@@ -171,8 +171,8 @@ func (b *batch) stands(m *cachedResult, unknown string) bool {
 	return b.unchanged && b.questions.Now.Before(m.until) || m.round == b.round
 }
 
-// ask lets the policy answer, and makes of it what stands.
-func (b *batch) ask(ctx context.Context, policy contract.Policy, i *decision.Instance, unknown []string, blocked string) *decision.Decision {
+// evaluatePolicy evaluates the policy for one step, applies the cap, and logs the decision.
+func (b *batch) evaluatePolicy(ctx context.Context, policy contract.Policy, i *decision.Instance, unknown []string, blocked string) *decision.Decision {
 	began := b.Clock.Now()
 	at := b.seenWithout(unknown)
 	b.questions.View = at.view
@@ -191,7 +191,7 @@ func (b *batch) ask(ctx context.Context, policy contract.Policy, i *decision.Ins
 	b.record(i, &d, strings.Join(unknown, ","))
 	e := contract.Entry{Decision: d, Question: q, Reads: reads, Manifest: b.policy.Manifest(), Facts: at.snapshot, Took: b.Clock.Now().Sub(began)}
 	if prepares {
-		b.cached[i.Step].wish = &wish{entry: e}
+		b.cached[i.Step].needsRequest = &needsRequest{entry: e}
 	} else {
 		b.log(i, e)
 	}

@@ -7,9 +7,9 @@ import (
 	"assent.dev/assent/acm/internal/policies/judge"
 )
 
-// despite gives the policy that answers though facts are at fault, or nil. Only mode Observe goes on, and it too waits for facts
-// that are on their way, and for those about pods, which the floor reads.
-func (b *batch) despite(fault *decision.SystemError) contract.Policy {
+// policyWithoutFacts returns the policy that answers although a collector has failed, or nil. Only mode Observe goes on then.
+// It too waits for facts that are on their way, and for those about pods: the platform's floor policy reads them.
+func (b *batch) policyWithoutFacts(fault *decision.SystemError) contract.Policy {
 	bound, _ := b.policy.(judge.Bound)
 	collector, _ := fault.Details["collector"].(string)
 	if !bound.Observe || fault.Code == decision.CodeFactsBehind || b.snapshot.Collectors()[collector] == nil ||

@@ -7,7 +7,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// complete fills in what a question lacks that no current operator has made: caps from the facts, denials and history from
+// complete fills in what the request of an older operator lacks: caps from the facts, denials and history from
 // what this process has seen. After a restart such denials are evaluated again, and the history says that it is short.
 func (ev *Evaluator) complete(s *decision.State, snapshot *facts.Snapshot, flight *decision.Flight, now time.Time) *decision.State {
 	if len(s.Caps) == 0 {

@@ -166,7 +166,7 @@ func fault(code, collector, format string, args ...any) *decision.SystemError {
 // facts it may not rely on. Application facts gate only an instance whose pod is available, or out of
 // service and nothing else, and not an add; for others they are unknown, or the first pod and every repair would deadlock. What is only
 // behind, or is to come for the first time, is waited for by all but adds: it is on its way, and without it a member could go that nobody has
-// removed, or come back that nobody knows. A release deletes data for good, so it takes them from whoever is left to tell. Kubernetes
+// removed, or come back that nobody knows. A release deletes data for good, so it needs the facts of the members that remain. Kubernetes
 // facts say whether the pod is available, so they gate whatever takes a pod down or deletes data,
 // and when nothing has come at all, everything. An only pod does without its database's facts, as one that is down does.
 func (f freshness) gate(i *decision.Instance, snapshot *facts.Snapshot, onlyPod bool) (*decision.SystemError, []string) {

@@ -249,5 +249,5 @@ func TestFactsOfAnotherClusterNeverApprove(t *testing.T) {
 	c.evaluator.Evaluate(context.Background(), foreign(1))
 	c.clock.Step(time.Millisecond)
 	c.collect()
-	require.Equal(t, decision.Approve, one(t, c.evaluator.Evaluate(context.Background(), foreign(1)).Decisions).Verdict, "a Pod that was made anew is no other cluster")
+	require.Equal(t, decision.Approve, one(t, c.evaluator.Evaluate(context.Background(), foreign(1)).Decisions).Verdict, "a Pod that was recreated is no other cluster")
 }

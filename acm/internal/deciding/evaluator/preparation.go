@@ -8,15 +8,15 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// wish is a policy's defer with needs. Whether they are asked for is known only after all approvals of the request.
-type wish struct {
+// needsRequest is a policy's defer with needs. Whether they are asked for is known only after all approvals of the request.
+type needsRequest struct {
 	entry contract.Entry
 	// logged: the decision was given. withheld is why it had no needs then; empty if it had them.
 	logged   bool
 	withheld string
 }
 
-// candidate is a step with a wish, and its place in the answer.
+// candidate is a step with a needsRequest, and its place in the answer.
 type candidate struct {
 	instance *decision.Instance
 	result   *cachedResult
@@ -50,7 +50,7 @@ func (b *batch) admitPreparations(all []candidate) {
 	var refused *decision.Instance
 	admitted := map[string]*decision.Instance{}
 	for _, c := range all {
-		if !c.result.wish.entry.Decision.OnlyNeeds() {
+		if !c.result.needsRequest.entry.Decision.OnlyNeeds() {
 			hindered = append(hindered, c)
 			continue
 		}
@@ -73,7 +73,7 @@ func (b *batch) admitPreparations(all []candidate) {
 
 // settle gives the decision, with its needs unless they are withheld. An unchanged decision is logged once.
 func (b *batch) settle(c candidate, withheld string) {
-	w := c.result.wish
+	w := c.result.needsRequest
 	if w.logged && w.withheld == withheld {
 		return
 	}

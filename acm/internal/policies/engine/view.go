@@ -184,7 +184,7 @@ func find(t *ast.Term, path []string) *ast.Term {
 	return t
 }
 
-// small gives the parts that are made anew for each snapshot.
+// small gives the parts that are recreated for each snapshot.
 func (v *view) small(name string) *ast.Term {
 	switch name {
 	case "version":

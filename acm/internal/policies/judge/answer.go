@@ -9,8 +9,8 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Answer lets a policy answer a question and makes of it what stands. blocked is what stands in the way beyond the policy;
-// nil when nothing does. Parameters are those of an approval.
+// Answer evaluates a policy for one step, and returns the verdict. blocked is an objection of the ACM itself, such as a full cap,
+// or nil. Parameters are those of an approval.
 func Answer(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot, blocked *decision.SystemError) (decision.Judgement, map[string]string) {
 	j := evaluate(ctx, p, q, s)
 	if blocked != nil {

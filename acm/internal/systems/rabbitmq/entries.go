@@ -106,7 +106,7 @@ func (p *progress) required(answers map[string]ask.Answer[node], now time.Time) 
 	}
 	required := map[string]float64{}
 	for key, n := range furthest {
-		required[key] = min(max(p.was[key], 1), n) // one without any entry is empty, and a queue that was made anew begins again
+		required[key] = min(max(p.was[key], 1), n) // one without any entry is empty, and a queue that was recreated begins again
 	}
 	return required
 }

@@ -147,7 +147,7 @@ func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedInde
 	})
 }
 
-// restartOf is the id of the last restart that was asked of the index. A pod made anew is made for the one that is asked for
+// restartOf is the id of the last restart that was asked of the index. A pod recreated is made for the one that is asked for
 // now, so that it is not restarted for it.
 func restartOf(i int32, s desired, l layout) string {
 	old, pod := s.before[i], s.statefulPods[i]

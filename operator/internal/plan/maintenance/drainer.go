@@ -148,7 +148,7 @@ func (d *Drainer) signaled(n *corev1.Node) (since time.Time, is bool) {
 				since = added.Time
 			}
 		}
-	default:
+	case "condition":
 		for _, c := range n.Status.Conditions {
 			if string(c.Type) == d.Key && c.Status == corev1.ConditionTrue {
 				value, since, is = c.Reason, c.LastTransitionTime.Time, true

@@ -51,7 +51,7 @@ type holder struct {
 
 // Renew gives a Secret's next content, or nil when what it has is good for all names (DNS names or IP addresses). It does
 // one thing at a time: a new CA leaves the serving certificate of the old one in use, and both are trusted, until
-// that is due. Content that cannot be read is made anew.
+// that is due. Content that cannot be read is recreated.
 func Renew(have map[string][]byte, names []string, now time.Time, random io.Reader) (map[string][]byte, error) {
 	if len(names) == 0 {
 		return nil, errors.New("issuing a certificate: no name is given")

@@ -10,11 +10,13 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"assent.dev/assent/test/browser"
 	"assent.dev/assent/test/e2e/scenario"
+	"assent.dev/assent/test/wait"
 )
 
 const (
@@ -65,7 +67,10 @@ func run() error {
 	var picture []byte
 	if err := r.WhileAMemberHangs(ctx, func(ctx context.Context) (err error) {
 		page := r.Stack().ConsoleURL() + "#cluster=default&namespace=default&name=etcd"
-		if picture, err = browser.Screenshot(ctx, page, offered, browser.Screen{Width: 1280, Height: 1250}); err != nil {
+		if err := awaitThePolicy(ctx, page); err != nil {
+			return err
+		}
+		if picture, err = browser.Screenshot(ctx, page, offered, browser.Screen{Width: 1280, Height: 1400}); err != nil {
 			return err
 		}
 		return errors.Join(terminal.Start(), takeTheWayOut(ctx, page, env))
@@ -76,6 +81,17 @@ func run() error {
 		return fmt.Errorf("%s: %w", watch, err)
 	}
 	return errors.Join(os.WriteFile(consolePicture, picture, 0o600), os.WriteFile(statusPicture, []byte(recorded.svg(watch)), 0o600))
+}
+
+// awaitThePolicy waits until the pod counts as down, and the steps wait for the policy instead of for new facts.
+func awaitThePolicy(ctx context.Context, page string) error {
+	return wait.Until(ctx, "the policy's reasons", func(ctx context.Context) error {
+		reasons, err := browser.Text(ctx, page, ".row .what")
+		if err == nil && !strings.Contains(reasons, "budget.application") {
+			return fmt.Errorf("the reasons are %q", reasons)
+		}
+		return err
+	})
 }
 
 func takeTheWayOut(ctx context.Context, page string, env []string) error {

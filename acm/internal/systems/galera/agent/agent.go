@@ -29,7 +29,7 @@ const (
 	// peerTimeout is how long another member may take to answer before it cannot be told whether it runs.
 	peerTimeout = time.Second
 	// askAfter is how long a member waits before it asks to begin the cluster, and between two tries: longer than the
-	// pod of one that goes before it takes to be made anew.
+	// pod of one that goes before it takes to be recreated.
 	askAfter = 10 * time.Second
 	// headerTimeout keeps a silent client from holding a connection.
 	headerTimeout = 5 * time.Second
@@ -52,7 +52,7 @@ type Options struct {
 	PodInfo string
 	// FirstSQL is a file that the server runs when it begins a cluster without data; it may be empty.
 	FirstSQL string
-	// Evict asks for this Pod to be made anew. It may be refused for now, which is no error.
+	// Evict asks for this Pod to be recreated. It may be refused for now, which is no error.
 	Evict func(context.Context) error
 	Clock clock.WithTicker
 	Log   *slog.Logger

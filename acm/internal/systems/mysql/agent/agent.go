@@ -35,7 +35,7 @@ type Options struct {
 	Peers []string
 	// Readiness is where the readiness probe is answered; it may be empty.
 	Readiness string
-	// Evict asks for this Pod to be made anew. It may be refused for now, which is no error.
+	// Evict asks for this Pod to be recreated. It may be refused for now, which is no error.
 	Evict func(context.Context) error
 }
 
