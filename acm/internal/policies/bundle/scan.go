@@ -19,8 +19,6 @@ type folder struct {
 	attempt
 	// load is that of the newest content; nil when it has ended.
 	load *load
-	// ended is closed when the last load that began has ended, even if it was called off; nil before the first.
-	ended chan struct{}
 	// unread: the last scan could not read it.
 	unread bool
 }
@@ -159,8 +157,8 @@ func (m *Manager) start(ctx context.Context, gate Gate, f *folder, a attempt, c 
 	gate.lowPriority = f.load != nil && f.load.slow
 	f.callOff()
 	ctx, cancel := context.WithCancel(ctx)
-	l, earlier, ended := &load{digest: a.digest, cancel: cancel, slow: gate.lowPriority}, f.ended, make(chan struct{})
-	f.load, f.ended = l, ended
+	l := &load{digest: a.digest, cancel: cancel, slow: gate.lowPriority}
+	f.load = l
 	slow := func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -170,11 +168,7 @@ func (m *Manager) start(ctx context.Context, gate Gate, f *folder, a attempt, c 
 		}
 	}
 	m.loads.Go(func() {
-		defer close(ended)
 		defer cancel()
-		if earlier != nil {
-			<-earlier // the compiler cannot be stopped, and one folder gets no second CPU
-		}
 		o := m.turns.run(ctx, a.folder, slow, func(ctx context.Context) outcome { return gate.pass(ctx, c) })
 		m.mu.Lock()
 		defer m.mu.Unlock()
