@@ -21,30 +21,41 @@ type script struct {
 	assigned map[string]bool
 }
 
-// flag returns the first value of a flag in a command or an array. Of a script with a syntax error, what comes before counts.
+// flag returns a flag's value in the first command or array that has it, else in a string. Within a command the last one counts.
+// Of a script with a syntax error, what comes before the error is read.
 func (s script) flag(name, source string, quoting int) (value setting, there bool) {
 	if len(source) > maxScriptBytes || !strings.Contains(source, name) {
 		return setting{}, false
 	}
-	source = strings.ReplaceAll(source, "$$(", "$(") // the escape of Kubernetes (Container.command)
+	source = unescapeKubernetes.Replace(source)
 	words, next := s.parse(source)
-	for _, w := range words {
+	direct := func(w *syntax.Word) bool {
 		text, rest := split(w)
 		if text == name && len(rest) == 0 {
 			text, rest = split(next[w])
-			return s.value(text, rest, source), true
+		} else if after, is := strings.CutPrefix(text, name+"="); is && (quoting == 0 || !strings.Contains(after, " --")) {
+			text = after
+		} else {
+			return false
 		}
-		if text, is := strings.CutPrefix(text, name+"="); is && (quoting == 0 || !strings.Contains(text, " --")) {
-			return s.value(text, rest, source), true
-		}
-		if quoting > 0 && hasLiteral(text, rest, name) {
-			if value, there := s.flag(name, unescape.Replace(spell(text, rest, source)), quoting-1); there {
-				return value, true
-			}
+		value, there = s.value(text, rest, source), true
+		return true
+	}
+	if at := slices.IndexFunc(words, direct); at >= 0 {
+		for w := next[words[at]]; w != nil; w = next[w] {
+			direct(w)
 		}
 	}
-	return setting{}, false
+	for _, w := range words {
+		if text, rest := split(w); !there && quoting > 0 && hasLiteral(text, rest, name) {
+			value, there = s.flag(name, unescape.Replace(spell(text, rest, source)), quoting-1)
+		}
+	}
+	return value, there
 }
+
+// unescapeKubernetes turns $$ into $, as the kubelet does (Container.command). The space tells a command from Kubernetes' $(NAME).
+var unescapeKubernetes = strings.NewReplacer("$$(", "$( ", "$${", "${")
 
 // parse returns all words, and the argument that follows each. It notes the variables that are assigned.
 func (s script) parse(source string) (words []*syntax.Word, next map[*syntax.Word]*syntax.Word) {
@@ -61,7 +72,9 @@ func (s script) parse(source string) (words []*syntax.Word, next map[*syntax.Wor
 			}
 			list := argumentsOf(node)
 			for i := 1; i < len(list); i++ {
-				next[list[i-1]] = list[i]
+				if next[list[i-1]] = list[i]; list[0] != nil && list[0].Lit() == "read" && list[i] != nil {
+					s.assigned[list[i].Lit()] = true
+				}
 			}
 			return true
 		})
