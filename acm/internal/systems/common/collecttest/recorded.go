@@ -49,7 +49,7 @@ func casesOf(t *testing.T, bundle string, pods map[string]map[string]*facts.Pod,
 }
 
 func casesFile(bundle, folder string) string {
-	return filepath.Join("../../../../../bundles", bundle, "apps", strings.ReplaceAll(bundle, "-", "_")+"_test", folder, "data.json")
+	return filepath.Join("../../../../bundles", bundle, "apps", strings.ReplaceAll(bundle, "-", "_")+"_test", folder, "data.json")
 }
 
 func write(t testing.TB, file string, text []byte) {
