@@ -33,7 +33,7 @@ func (c container) flag(name string) (value setting, there bool) {
 			if text, is := strings.CutPrefix(arg, name+"="); is {
 				return c.text(text, len(c.Env)), true
 			}
-			if value, there := (script{c, map[string]bool{}}).flag(name, arg, maxQuoting); there {
+			if value, there := (&script{container: c, assigned: map[string]bool{}}).flag(name, arg, maxQuoting); there {
 				return value, true
 			}
 		}

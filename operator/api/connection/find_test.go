@@ -133,6 +133,14 @@ func TestScriptSize(t *testing.T) {
 	require.Empty(t, found(t, fmt.Sprintf("command: [sh, -c, %q]", full+"(")))
 }
 
+func TestNestedWordsAreNotParsedWithoutEnd(t *testing.T) {
+	const depth = 200
+	s := &script{assigned: map[string]bool{}}
+	_, there := s.flag("--pass", "db "+strings.Repeat("${a:+--passive ", depth)+strings.Repeat("}", depth), maxQuoting)
+	require.False(t, there)
+	require.LessOrEqual(t, s.parsed, maxParsedBytes+maxScriptBytes)
+}
+
 func TestFindThroughEnvFrom(t *testing.T) {
 	const (
 		password = "env: [{name: PASSWORD, valueFrom: {secretKeyRef: {name: db, key: k}}}], envFrom: "

@@ -12,6 +12,8 @@ const (
 	maxScriptBytes = 64 << 10
 	// maxQuoting is how many scripts within strings are followed, as in su -c "db --pass $X".
 	maxQuoting = 2
+	// maxParsedBytes is for a script and those within it together. Nested words overlap, so without it the work is cubic.
+	maxParsedBytes = (1 + maxQuoting) * maxScriptBytes
 )
 
 // script reads a container's shell script. Nothing is run.
@@ -19,12 +21,14 @@ type script struct {
 	container
 	// assigned are the variables that the script sets, so that the pod's spec does not tell their value.
 	assigned map[string]bool
+	// parsed counts against maxParsedBytes.
+	parsed int
 }
 
 // flag returns a flag's value in the first command or array that has it, else in a string. Within a command the last one counts.
 // Of a script with a syntax error, what comes before the error is read.
-func (s script) flag(name, source string, quoting int) (value setting, there bool) {
-	if len(source) > maxScriptBytes || !strings.Contains(source, name) {
+func (s *script) flag(name, source string, quoting int) (value setting, there bool) {
+	if s.parsed += len(source); len(source) > maxScriptBytes || !strings.Contains(source, name) {
 		return setting{}, false
 	}
 	source = unescapeKubernetes.Replace(source)
@@ -47,7 +51,10 @@ func (s script) flag(name, source string, quoting int) (value setting, there boo
 		}
 	}
 	for _, w := range words {
-		if text, rest := split(w); !there && quoting > 0 && hasLiteral(text, rest, name) {
+		if there || quoting == 0 || s.parsed >= maxParsedBytes {
+			break
+		}
+		if text, rest := split(w); hasLiteral(text, rest, name) {
 			value, there = s.flag(name, unescape.Replace(spell(text, rest, source)), quoting-1)
 		}
 	}
@@ -58,7 +65,7 @@ func (s script) flag(name, source string, quoting int) (value setting, there boo
 var unescapeKubernetes = strings.NewReplacer("$$(", "$( ", "$${", "${")
 
 // parse returns all words, and the argument that follows each. It notes the variables that are assigned.
-func (s script) parse(source string) (words []*syntax.Word, next map[*syntax.Word]*syntax.Word) {
+func (s *script) parse(source string) (words []*syntax.Word, next map[*syntax.Word]*syntax.Word) {
 	next = map[*syntax.Word]*syntax.Word{}
 	for statement, err := range syntax.NewParser().StmtsSeq(strings.NewReader(source)) {
 		if err != nil {
@@ -140,7 +147,7 @@ func hasLiteral(text string, rest []syntax.WordPart, name string) bool {
 }
 
 // value follows a text, $NAME, ${NAME}, ${NAME:?}, $(cat FILE) and Kubernetes' $(NAME). Whatever else the shell would compute is unknown.
-func (s script) value(text string, rest []syntax.WordPart, source string) setting {
+func (s *script) value(text string, rest []syntax.WordPart, source string) setting {
 	if len(rest) == 0 {
 		return s.text(text, len(s.Env))
 	}
