@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ func (o Options) createTables(ctx context.Context) error {
 		return o.install(ctx)
 	}
 	marker := filepath.Join(o.DataDir, unfinishedFile)
-	if err := os.WriteFile(marker, nil, 0o600); err != nil {
+	if err := cmp.Or(os.WriteFile(marker, nil, 0o600), o.syncDataDir()); err != nil {
 		return fmt.Errorf("creating the first tables: %w", err)
 	}
 	failure := o.install(ctx)
@@ -37,7 +38,16 @@ func (o Options) createTables(ctx context.Context) error {
 			return errors.Join(failure, err)
 		}
 	}
-	return errors.Join(failure, os.Remove(marker))
+	return errors.Join(failure, os.Remove(marker), o.syncDataDir())
+}
+
+// syncDataDir makes the marker's creation or removal outlast a power cut. Only a sync of its directory does that (fsync(2)).
+func (o Options) syncDataDir() error {
+	dir, err := os.Open(o.DataDir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 func (o Options) install(ctx context.Context) (err error) {
@@ -68,7 +78,7 @@ func (o Options) setAsideUnfinished() error {
 	if err != nil {
 		return fmt.Errorf("moving unfinished tables aside: %w", err)
 	}
-	return os.Remove(marker)
+	return errors.Join(os.Remove(marker), o.syncDataDir())
 }
 
 // dataEntries leaves out hidden names, which MySQL allows in a new data directory ("Initializing the Data Directory"), and lost+found.
