@@ -469,9 +469,10 @@ generate-shipped: ## Test the shipped bundles and note their revisions in the AC
 	@awk '$$2 == "ok," {print $$NF, $$3}' $(SCRATCH)/shipped.txt > acm/internal/cli/shipped.txt
 
 .PHONY: lint
-lint: ## Lint the Go code of all tiers (import rules, clocks and randomness, errors, documentation), and the GitHub workflow
+lint: ## Lint the Go code of all tiers (import rules, clocks and randomness, errors, documentation, words in names), and the GitHub workflow
 	$(call say,linting Go (the first run builds the linter and takes minutes))
 	@$(GOLANGCI) run
+	@go test ./test/names
 	@go build -tags etcdonly ./acm/internal/cli ./test/e2e/scenario
 	@$(ACTIONLINT)
 
