@@ -104,7 +104,7 @@ func (p *page) access(a *scan.Application) {
 	for _, s := range a.Secrets {
 		secrets = append(secrets, strings.TrimSuffix(s.Name+" ("+strings.Join(s.Keys, ", ")+")", " ()"))
 	}
-	none := "none: the pods' spec names no password"
+	none := "none: no password is found in the pods' spec"
 	if a.PasswordInSpec {
 		none = "none: the password is in the pods' spec"
 	}
