@@ -9,6 +9,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"testing"
@@ -89,10 +90,7 @@ func Run(t *testing.T, target Target) {
 }
 
 func open(target Target) (*suite, func(), error) {
-	shown := target.Credentials
-	if shown == nil {
-		shown = insecure.NewCredentials()
-	}
+	shown := cmp.Or(target.Credentials, insecure.NewCredentials())
 	conn, err := grpc.NewClient(target.Address, append(transport.DialOptions(), grpc.WithTransportCredentials(shown))...)
 	if err != nil {
 		return nil, nil, fmt.Errorf("Target.Address is %q, want HOST:PORT: %w", target.Address, err)

@@ -5,8 +5,11 @@
 package inprocess
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -140,11 +143,7 @@ func (a *ACM) bundleChanged(string) {
 func (a *ACM) all() []*application {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	out := make([]*application, 0, len(a.applications))
-	for _, app := range a.applications {
-		out = append(out, app)
-	}
-	return out
+	return slices.Collect(maps.Values(a.applications))
 }
 
 // Push brings in facts of an application.
@@ -185,10 +184,7 @@ func (a *ACM) open(n name) *application {
 func (a *ACM) newApplication(n name) *application {
 	app := &application{acm: a, name: n}
 	app.store = facts.NewStore(func(s *facts.Snapshot) { app.evaluator.Published(s) })
-	expires := a.o.ExpiresAfter
-	if expires == 0 {
-		expires = evaluator.DefaultExpiresAfter
-	}
+	expires := cmp.Or(a.o.ExpiresAfter, evaluator.DefaultExpiresAfter)
 	app.evaluator = evaluator.New(evaluator.Deps{
 		Policies: a.bundles, Facts: app, Clock: a.o.Clock, Log: a, NewID: a.newID, ExpiresAfter: expires,
 		BatchBudget: evaluator.DefaultBatchBudget,

@@ -46,15 +46,13 @@ func etcdAgentCommand(env Env) *cobra.Command {
 		Long: `Run beside each etcd member, and do what the pod's annotation assent.dev/needs asks for: member.add, member.remove and
 leader.transfer. The agent does nothing unasked, keeps a majority, and undoes what is canceled.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: untilSignal(func(ctx context.Context) error {
 			if len(o.Endpoints) == 0 {
 				return errors.New("--endpoints is needed: the client URL of the member in this pod, such as http://127.0.0.1:2379")
 			}
-			ctx, stop := untilTold(cmd)
-			defer stop()
 			etcd.Run(ctx, o)
 			return nil
-		},
+		}),
 	}
 	cmd.Flags().StringSliceVar(&o.Endpoints, "endpoints", nil, "client URLs of members, that of the member in this pod first")
 	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long a need must be gone to count as canceled")
@@ -70,11 +68,7 @@ func etcdInitCommand(env Env) *cobra.Command {
 		Use:   "init --name NAME --data-dir DIR",
 		Short: "As an init container: put a former member's data aside, and keep a member whose data is gone from starting",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop := untilTold(cmd)
-			defer stop()
-			return etcd.Init(ctx, o)
-		},
+		RunE:  untilSignal(func(ctx context.Context) error { return etcd.Init(ctx, o) }),
 	}
 	cmd.Flags().StringVar(&o.Name, "name", "", "the member's name")
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "etcd's --data-dir")
@@ -100,7 +94,11 @@ func addPodInfoFlag(cmd *cobra.Command, file *string) {
 	cmd.Flags().StringVar(file, "pod-annotations", podInfo, "downward API file with metadata.annotations")
 }
 
-// untilTold gives a context that ends with the process's termination signal.
-func untilTold(cmd *cobra.Command) (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+// untilSignal runs a command with a context that ends on SIGINT or SIGTERM.
+func untilSignal(run func(context.Context) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
+		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		return run(ctx)
+	}
 }

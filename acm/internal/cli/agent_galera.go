@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -25,7 +26,7 @@ func galeraAgentCommand(env Env) *cobra.Command {
 reports that position and waits. It bootstraps the cluster only when an approval says so.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, server []string) error {
-			ctx, stop := untilTold(cmd)
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			o.Server, o.Log = server, agentLog(env)
 			o.Evict = func(ctx context.Context) error { return evict(ctx, account, o.Pod) }

@@ -3,6 +3,8 @@
 package cli
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 	"k8s.io/utils/clock"
 
@@ -17,12 +19,10 @@ func redisAgentCommand(env Env) *cobra.Command {
 		Use:   "redis --pod NAME --server HOST:PORT --sentinels HOST:PORT,...",
 		Short: "Let a replica take over before the master is stopped, as the pod's annotation assent.dev/needs says",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop := untilTold(cmd)
-			defer stop()
+		RunE: untilSignal(func(ctx context.Context) error {
 			redis.RunWithSentinels(ctx, o, sentinels)
 			return nil
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&o.Pod, "pod", "", "the pod's name")
 	cmd.Flags().StringVar(&o.Server, "server", "", "address of the Redis server in this pod, such as 127.0.0.1:6379")
@@ -39,11 +39,7 @@ func redisInitCommand(env Env) *cobra.Command {
 		Use:   "init --host NAME --first NAME --index N --sentinels HOST:PORT,... --dir DIR",
 		Short: "As an init container: write redis.conf, which says whom the server follows, and sentinel.conf",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop := untilTold(cmd)
-			defer stop()
-			return redis.Init(ctx, o)
-		},
+		RunE:  untilSignal(func(ctx context.Context) error { return redis.Init(ctx, o) }),
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Host, "host", "", "name under which others reach this pod, also after it was replaced")
@@ -66,12 +62,10 @@ func redisClusterAgentCommand(env Env) *cobra.Command {
 		Long: `Run beside each server of a Redis Cluster, and form the cluster. The agent lets a replica take over before a master is
 stopped (leader.transfer), and has the others forget a node that leaves for good (member.remove).`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop := untilTold(cmd)
-			defer stop()
+		RunE: untilSignal(func(ctx context.Context) error {
 			redis.RunInCluster(ctx, o)
 			return nil
-		},
+		}),
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Pod, "pod", "", "the pod's name")

@@ -34,14 +34,12 @@ func sidecarCommand(env Env, use, short string, o *agent.Sidecar, run func(conte
 		Use:   use,
 		Short: short,
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: untilSignal(func(ctx context.Context) error {
 			if err := checkAddresses("server", o.Server); err != nil {
 				return err
 			}
-			ctx, stop := untilTold(cmd)
-			defer stop()
 			return run(ctx)
-		},
+		}),
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Pod, "pod", "", "this pod's name")

@@ -46,7 +46,7 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 		printShards(w, maps.Collect(s.Shards().All()))
 	}
 	if err := w.Flush(); err != nil {
-		return fmt.Errorf("writing: %w", err)
+		return err
 	}
 	if len(s.Raw()) > 0 {
 		fmt.Fprint(out, "\nraw: ")

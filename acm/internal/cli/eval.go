@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"k8s.io/utils/clock"
+	clocktesting "k8s.io/utils/clock/testing"
 
 	"assent.dev/assent/acm/internal/deciding/evaluator"
 	"assent.dev/assent/acm/internal/model/contract"
@@ -194,7 +194,7 @@ func unix(seconds float64) time.Time { return time.UnixMicro(int64(seconds * 1e6
 // evaluateOnce asks an evaluator of its own. A first request tells it what is in flight and what is asked, before the facts were
 // collected, so that these are not held to be from before the last step or the question. No policy answers it.
 func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snapshot, state *decision.State, now time.Time) []contract.Entry {
-	log, at := &kept{}, &fixedClock{}
+	log, at := &kept{}, clocktesting.NewFakePassiveClock(now)
 	source := &recorded{Store: storeOf(seen, slices.Collect(maps.Keys(policy.Manifest().Collectors)), now)}
 	ids := 0
 	answering := &onePolicy{rehearsal{policy}}
@@ -204,7 +204,7 @@ func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snaps
 		Notify:       func(string) {},
 		ExpiresAfter: evaluator.DefaultExpiresAfter, BatchBudget: time.Minute,
 	})
-	at.now = earliest(source.Snapshot(), now).Add(-time.Second)
+	at.SetTime(earliest(source.Snapshot(), now).Add(-time.Second))
 	before := *state
 	before.RequestNumber = 1
 	before.Instances = slices.Clone(state.Instances)
@@ -212,7 +212,8 @@ func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snaps
 		before.Instances[i].Key += " before" // else the answer given here would be repeated
 	}
 	j.Evaluate(ctx, &before)
-	log.entries, at.now, answering.policy = nil, now, policy
+	at.SetTime(now)
+	log.entries, answering.policy = nil, policy
 	state.RequestNumber = 2
 	return log.all(j.Evaluate(ctx, state), state, now)
 }
@@ -316,17 +317,6 @@ func (k *kept) all(a decision.Answer, s *decision.State, now time.Time) []contra
 	return entries
 }
 
-// fixedClock stands still.
-type fixedClock struct{ now time.Time }
-
-var _ clock.PassiveClock = (*fixedClock)(nil)
-
-// Now is the set time.
-func (c *fixedClock) Now() time.Time { return c.now }
-
-// Since counts from the set time.
-func (c *fixedClock) Since(t time.Time) time.Duration { return c.now.Sub(t) }
-
 func printEntries(out io.Writer, o evalOptions, asked *contract.Entry, entries []contract.Entry) error {
 	switch {
 	case o.printInput && asked.Question == nil:
@@ -358,10 +348,7 @@ func oneLine(reasons []decision.Reason) string {
 func printJSON(out io.Writer, v any) error {
 	e := json.NewEncoder(out)
 	e.SetIndent("", "  ")
-	if err := e.Encode(v); err != nil {
-		return fmt.Errorf("writing: %w", err)
-	}
-	return nil
+	return e.Encode(v)
 }
 
 func printTable(out io.Writer, decisions []decisionlog.Decision) error {
@@ -393,8 +380,5 @@ func printTable(out io.Writer, decisions []decisionlog.Decision) error {
 			row("(parameter) "+k, d.Parameters[k])
 		}
 	}
-	if err := w.Flush(); err != nil {
-		return fmt.Errorf("writing: %w", err)
-	}
-	return nil
+	return w.Flush()
 }

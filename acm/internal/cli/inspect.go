@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -94,10 +95,7 @@ func (o *inspectOptions) print(out io.Writer, m proto.Message, table func(io.Wri
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	table(w)
-	if err := w.Flush(); err != nil {
-		return fmt.Errorf("writing: %w", err)
-	}
-	return nil
+	return w.Flush()
 }
 
 func printMessage(out io.Writer, m proto.Message) error {
@@ -127,7 +125,7 @@ func (o *inspectOptions) follow(ctx context.Context, out io.Writer, client acmv1
 			_, err = fmt.Fprintln(out, lineOf(r))
 		}
 		if err != nil {
-			return fmt.Errorf("writing: %w", err)
+			return err
 		}
 	}
 }
@@ -173,12 +171,7 @@ func problems(a *acmv1.ApplicationStatus) string {
 	return orDash(strings.Join(all, "; "))
 }
 
-func orDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
+func orDash(s string) string { return cmp.Or(s, "-") }
 
 func clockOf(t *timestamppb.Timestamp) string {
 	if t == nil {

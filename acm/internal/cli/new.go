@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"embed"
 	"errors"
 	"fmt"
@@ -98,8 +99,5 @@ func runNew(out io.Writer, name, parent string) error {
 func properName(name string) string {
 	near := notInAName.ReplaceAllString(strings.ToLower(name), "-")
 	near = strings.Trim(beforeLetter.ReplaceAllString(near, ""), "-")
-	if near == "" {
-		return "ledger"
-	}
-	return near
+	return cmp.Or(near, "ledger")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/agnivade/levenshtein"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/yaml"
 
@@ -128,7 +129,7 @@ func (o *operationFile) state(policy string, seen *facts.Snapshot, now time.Time
 	s.Application = decision.ApplicationRef{Namespace: cmp.Or(o.Application.Namespace, "default"), Name: cmp.Or(o.Application.Name, asked.Set), Policy: policy}
 	o.addSets(s, seen)
 	for _, d := range o.Disabled {
-		s.Disabled = append(s.Disabled, decision.DisabledCheck{Set: d.Set, Name: d.Name, Indices: rangesOf(setOf(d.Indices)), Until: now.Add(time.Hour), By: cmp.Or(d.By, "eval"), Why: cmp.Or(d.Why, "asked for")})
+		s.Disabled = append(s.Disabled, decision.DisabledCheck{Set: d.Set, Name: d.Name, Indices: rangesOf(sets.New(d.Indices...)), Until: now.Add(time.Hour), By: cmp.Or(d.By, "eval"), Why: cmp.Or(d.Why, "asked for")})
 	}
 	return s
 }
@@ -140,9 +141,7 @@ func (o *operationFile) add(s *decision.State, in step, state string, seen *fact
 	if pod != nil {
 		set, index, incarnation = pod.Set, pod.Index, pod.Incarnation
 	}
-	if in.Index != nil {
-		index = *in.Index
-	}
+	index = ptr.Deref(in.Index, index)
 	since := in.WaitingSince
 	if since.IsZero() {
 		since = now.Add(-time.Minute)
@@ -219,12 +218,12 @@ func (o *operationFile) count(s *decision.State, name, kind string, running bool
 
 // addSets takes what the file says of the sets, and for the rest what the facts and the steps show.
 func (o *operationFile) addSets(s *decision.State, seen *facts.Snapshot) {
-	indices := map[string]map[int]bool{}
+	indices := map[string]sets.Set[int]{}
 	note := func(set string, index int) {
 		if indices[set] == nil {
-			indices[set] = map[int]bool{}
+			indices[set] = sets.Set[int]{}
 		}
-		indices[set][index] = true
+		indices[set].Insert(index)
 	}
 	known := map[string][]facts.Range{}
 	for _, p := range seen.Pods().All() {
@@ -240,9 +239,9 @@ func (o *operationFile) addSets(s *decision.State, seen *facts.Snapshot) {
 		if set.Replicas == nil && indices[name] != nil {
 			continue
 		}
-		indices[name] = map[int]bool{}
+		indices[name] = sets.Set[int]{}
 		for i := range ptr.Deref(set.Replicas, 0) {
-			indices[name][i] = true
+			note(name, i)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(indices)) {
@@ -255,17 +254,9 @@ func (o *operationFile) addSets(s *decision.State, seen *facts.Snapshot) {
 	}
 }
 
-func setOf(indices []int) map[int]bool {
-	all := map[int]bool{}
-	for _, i := range indices {
-		all[i] = true
-	}
-	return all
-}
-
-func rangesOf(indices map[int]bool) []facts.Range {
+func rangesOf(indices sets.Set[int]) []facts.Range {
 	var ranges []facts.Range
-	for _, i := range slices.Sorted(maps.Keys(indices)) {
+	for _, i := range sets.List(indices) {
 		if n := len(ranges); n > 0 && ranges[n-1].Last == i-1 {
 			ranges[n-1].Last = i
 			continue

@@ -79,7 +79,7 @@ func runReplay(ctx context.Context, in io.Reader, out io.Writer, o replayOptions
 		return fmt.Errorf("no decision is of policy %s, only of: %s", name, strings.Join(slices.Sorted(maps.Keys(t.others)), ", "))
 	}
 	if err := table.Flush(); err != nil {
-		return fmt.Errorf("writing: %w", err)
+		return err
 	}
 	t.print(out)
 	if len(t.refused) > 0 {

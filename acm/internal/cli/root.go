@@ -43,10 +43,7 @@ func Main(args []string, env Env) int {
 	begun := false
 	eachCommand(root, func(cmd *cobra.Command) { noteBeginning(cmd, &begun) })
 	cmd, err := root.ExecuteC()
-	if err == nil {
-		err = out.failure()
-	}
-	if err == nil {
+	if err = cmp.Or(out.failure(), err); err == nil {
 		return 0
 	}
 	if !errors.Is(err, errFailed) {
@@ -118,7 +115,7 @@ func command(env Env) *cobra.Command {
 		Short:         "Decides whether a pod of a stateful application may be touched now",
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		Version:       version(),
+		Version:       buildinfo.Version(),
 	}
 	root.AddCommand(serveCommand(env), newCommand(), checkCommand(), testCommand(), policyCommand(), exportCommand(), collectCommand(), evalCommand(), explainCommand(), replayCommand(), previewCommand(), inspectCommand(), bundleCommand(), agentCommand(env), versionCommand())
 	return root
@@ -143,10 +140,8 @@ func versionCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "acm %s, policy contract %s, library %s\n", version(), policies.ContractVersion, library.Digest[:12])
+			fmt.Fprintf(cmd.OutOrStdout(), "acm %s, policy contract %s, library %s\n", buildinfo.Version(), policies.ContractVersion, library.Digest[:12])
 			return nil
 		},
 	}
 }
-
-func version() string { return buildinfo.Version() }

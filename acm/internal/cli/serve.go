@@ -10,9 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 	_ "time/tzdata" // policies name time zones, and the image has no zone files
 
@@ -87,18 +85,16 @@ func serveCommand(env Env) *cobra.Command {
 		Long: `Answer operators over gRPC. With --tls-cert, --tls-key and --tls-ca, a client without a certificate is refused.
 Without them nothing is encrypted, which suits only a single machine.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: untilSignal(func(ctx context.Context) error {
 			if err := o.check(); err != nil {
 				return err
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
 			log := logr.FromSlogHandler(slog.NewJSONHandler(env.Stderr, nil))
 			if env.SetClientLog != nil {
 				env.SetClientLog(log.WithName("client-go"))
 			}
 			return serve(ctx, o, env, log)
-		},
+		}),
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.bundles, "bundles", "", "directory with a folder or .tar.gz for each bundle; changes are live")
@@ -223,7 +219,7 @@ func restConfig(kubeconfig string) (*rest.Config, error) {
 	// Only Kubernetes' own kinds are read and written; as JSON they cost several times as much.
 	config.ContentType = runtime.ContentTypeProtobuf
 	config.AcceptContentTypes = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
-	config.UserAgent = "assent-acm/" + version()
+	config.UserAgent = "assent-acm/" + buildinfo.Version()
 	return config, nil
 }
 
@@ -442,7 +438,7 @@ func (p *process) run(ctx context.Context) error {
 	for _, w := range p.web {
 		addresses = append(addresses, w.flag, w.listener.Addr().String())
 	}
-	p.log.Info("serving", append(addresses, "version", version())...)
+	p.log.Info("serving", append(addresses, "version", buildinfo.Version())...)
 	err := parts.Wait()
 	p.traces.Close()
 	closing, done := context.WithTimeout(context.WithoutCancel(ctx), graceful)

@@ -1,6 +1,7 @@
 package evaluator
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -212,9 +213,7 @@ func (b *batch) record(i *decision.Instance, d *decision.Decision, unknown strin
 		b.approved = true
 	case decision.Deny:
 		d.DenialToken = s.DenialToken(i, b.policy.Revision(), now)
-		if d.RetryAfter == 0 {
-			d.RetryAfter = decision.DenyRetry
-		}
+		d.RetryAfter = cmp.Or(d.RetryAfter, decision.DenyRetry)
 	default:
 		until := now.Add(d.RetryAfter)
 		if near := i.Deadline.Add(-acmv1.NearDeadline); near.After(now) && near.Before(until) {

@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/acm/internal/model/contract"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/await"
 )
 
 // Deps are what an Evaluator works with. All are needed.
@@ -54,9 +55,8 @@ type Evaluator struct {
 	cached       map[decision.Step]*cachedResult
 	before       situation
 	// round numbers the rounds in which every step is evaluated once. One takes several requests when they are cut by the time.
-	round   int
-	cut     bool
-	lastAsk time.Time
+	round int
+	cut   bool
 	// said is what every live step was last told; forced are the overrides that are logged.
 	said   map[decision.Step]decision.Decision
 	forced map[string]bool
@@ -79,20 +79,17 @@ func New(d Deps) *Evaluator {
 // deferred decision with its reason. The answer is given before ctx ends, if evaluation heeds it.
 func (ev *Evaluator) Evaluate(ctx context.Context, s *decision.State) decision.Answer {
 	growStack(false)
-	select {
-	case ev.turn <- struct{}{}:
-		defer func() { <-ev.turn }()
-	case <-ctx.Done():
+	if !await.Token(ctx, ev.turn) {
 		return ev.refuse(s, &decision.SystemError{
 			Code: decision.CodeACMTimeout, Message: "the request's deadline passed while an earlier request was being decided",
 		})
 	}
+	defer func() { <-ev.turn }()
 	if fault := s.Check(); fault != nil {
 		return ev.refuse(s, fault)
 	}
 	ev.disarm()
 	now := ev.Clock.Now()
-	ev.lastAsk = now
 	ev.logForced(s, now)
 	answer := ev.decide(ctx, s, now)
 	ev.remember(s, answer.Decisions)
@@ -177,7 +174,6 @@ func (ev *Evaluator) refuse(s *decision.State, fault *decision.SystemError) deci
 
 // Inspection is what tools may see of an evaluator.
 type Inspection struct {
-	LastEvaluate time.Time
 	Reservations []decision.Reservation
 	Facts        *facts.Snapshot
 	Changes      []facts.Change
@@ -185,11 +181,9 @@ type Inspection struct {
 
 // Inspect looks without changing anything; it waits for a running request.
 func (ev *Evaluator) Inspect(ctx context.Context) (Inspection, error) {
-	select {
-	case ev.turn <- struct{}{}:
-		defer func() { <-ev.turn }()
-	case <-ctx.Done():
+	if !await.Token(ctx, ev.turn) {
 		return Inspection{}, ctx.Err()
 	}
-	return Inspection{LastEvaluate: ev.lastAsk, Reservations: ev.reservations, Facts: ev.Facts.Snapshot(), Changes: ev.Facts.Recent()}, nil
+	defer func() { <-ev.turn }()
+	return Inspection{Reservations: ev.reservations, Facts: ev.Facts.Snapshot(), Changes: ev.Facts.Recent()}, nil
 }

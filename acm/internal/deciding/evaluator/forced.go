@@ -2,6 +2,7 @@ package evaluator
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"assent.dev/assent/acm/internal/model/contract"
@@ -18,11 +19,7 @@ func (ev *Evaluator) remember(s *decision.State, decisions []decision.Decision) 
 	for i := range s.Holding { // between the override and its grant, the step is only held
 		live[s.Holding[i].Step] = true
 	}
-	for step := range ev.said {
-		if !live[step] {
-			delete(ev.said, step)
-		}
-	}
+	maps.DeleteFunc(ev.said, func(step decision.Step, _ decision.Decision) bool { return !live[step] })
 	if len(ev.said) == 0 { // a map never shrinks
 		ev.said = make(map[decision.Step]decision.Decision, len(decisions))
 	}

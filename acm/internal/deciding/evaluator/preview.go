@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/acm/internal/model/contract"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/await"
 )
 
 // Query asks about steps that nobody has asked for yet: of the named pods, or of all on a node or in a zone.
@@ -39,9 +40,7 @@ type Update struct {
 // are asked about: the answer then has a decision only for those pods that are named or known.
 func (ev *Evaluator) Preview(ctx context.Context, q Query) (decision.Answer, *decision.SystemError) {
 	policy, fault := ev.Policies.Policy(q.Application.Policy)
-	select {
-	case ev.turn <- struct{}{}:
-	case <-ctx.Done():
+	if !await.Token(ctx, ev.turn) {
 		return decision.Answer{}, nil
 	}
 	// The copy evaluates, so that no request of the operator waits for a preview.

@@ -18,6 +18,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decisionlog"
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/judge"
+	"assent.dev/assent/acm/internal/process/await"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -96,26 +97,11 @@ func (s *Shadow) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case e := <-s.queue:
-			if !s.wait(ctx, e.Time.Add(Delay)) {
+			if left := Delay - s.clock.Since(e.Time); left > 0 && !await.Sleep(ctx, s.clock, left) {
 				return nil
 			}
 			s.compare(ctx, e)
 		}
-	}
-}
-
-func (s *Shadow) wait(ctx context.Context, until time.Time) bool {
-	left := until.Sub(s.clock.Now())
-	if left <= 0 {
-		return true
-	}
-	timer := s.clock.NewTimer(left)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C():
-		return true
 	}
 }
 

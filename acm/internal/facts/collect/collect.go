@@ -5,6 +5,7 @@
 package collect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -74,15 +75,9 @@ var _ contract.Facts = (*Application)(nil)
 // Open makes an application's facts; nothing is collected before Configure. Published is called
 // after each publication.
 func Open(o Options, ref decision.ApplicationRef, published func(*facts.Snapshot)) *Application {
-	if o.Interval == 0 {
-		o.Interval = DefaultInterval
-	}
-	if o.MostBackOff == 0 {
-		o.MostBackOff = DefaultMostBackOff
-	}
-	if o.Pauses == nil {
-		o.Pauses = &Pauses{}
-	}
+	o.Interval = cmp.Or(o.Interval, DefaultInterval)
+	o.MostBackOff = cmp.Or(o.MostBackOff, DefaultMostBackOff)
+	o.Pauses = cmp.Or(o.Pauses, &Pauses{})
 	a := &Application{o: o, ref: ref, store: facts.NewStore(published), loops: map[string]*loop{}, listed: make(chan struct{})}
 	a.markListed = sync.OnceFunc(func() { close(a.listed) })
 	a.ctx, a.end = context.WithCancel(context.Background())

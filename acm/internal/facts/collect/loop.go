@@ -9,6 +9,7 @@ import (
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/process/memory"
 	"assent.dev/assent/acm/internal/process/recovery"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
@@ -74,17 +75,7 @@ func (l *loop) run(ctx context.Context) {
 // pause follows a costly collection, and no refresh ends it. It returns false when the loop has ended.
 func (l *loop) pause(ctx context.Context) bool {
 	pause := l.o.Pauses.after(l.ref.Namespace, l.wanted, l.o.Clock.Now())
-	if pause == 0 {
-		return true
-	}
-	timer := l.o.Clock.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C():
-		return true
-	}
+	return pause == 0 || await.Sleep(ctx, l.o.Clock, pause)
 }
 
 // rest waits for the interval, a refresh, or the first list of pods. It returns false when the loop has ended.

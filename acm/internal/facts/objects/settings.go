@@ -130,9 +130,5 @@ func Doubts(map[string]any) []string { return nil }
 
 // Raw is what data.facts.raw.objects will have with these settings.
 func Raw(settings map[string]any) *facts.Shape {
-	s := &facts.Shape{Keys: map[string]*facts.Shape{}}
-	for name := range settings {
-		s.Keys[name] = nil
-	}
-	return s
+	return facts.ShapeOf(slices.Collect(maps.Keys(settings))...)
 }

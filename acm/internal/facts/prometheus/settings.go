@@ -122,11 +122,7 @@ func Member(settings map[string]any) *facts.Shape {
 }
 
 func named(queries map[string]string) *facts.Shape {
-	s := &facts.Shape{Keys: map[string]*facts.Shape{}}
-	for name := range queries {
-		s.Keys[name] = nil
-	}
-	return s
+	return facts.ShapeOf(slices.Collect(maps.Keys(queries))...)
 }
 
 // Raw is what data.facts.raw.prometheus will have with these settings.

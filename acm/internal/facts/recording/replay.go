@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	clocktesting "k8s.io/utils/clock/testing"
+
 	"assent.dev/assent/acm/internal/facts/collect"
 	"assent.dev/assent/acm/internal/facts/httpjson"
 	"assent.dev/assent/acm/internal/facts/prometheus"
@@ -39,15 +41,6 @@ const (
 
 var podName = regexp.MustCompile(`^(.+?)-([0-9]{1,6})(?:-i[0-9]+)?$`)
 
-// stoppedClock is a clock.PassiveClock.
-type stoppedClock time.Time
-
-// Now is always the same.
-func (c stoppedClock) Now() time.Time { return time.Time(c) }
-
-// Since counts from Now.
-func (c stoppedClock) Since(t time.Time) time.Duration { return c.Now().Sub(t) }
-
 // replay answers the requests of one collection.
 type replay struct {
 	*Recording
@@ -67,7 +60,7 @@ func (r Recording) Collected(ctx context.Context, m contract.Manifest) (map[stri
 		return nil, err
 	}
 	kinds := map[string]collectorapi.Kind{"http": httpjson.Kind(""), "prometheus": prometheus.Kind("")}
-	seen := collect.Once(web.Through(ask.Patiently(ctx, patience), p.answer), kinds, stoppedClock(time.Unix(r.Time, 0)),
+	seen := collect.Once(web.Through(ask.Patiently(ctx, patience), p.answer), kinds, clocktesting.NewFakePassiveClock(time.Unix(r.Time, 0)),
 		decision.ApplicationRef{Namespace: r.Namespace, Name: r.Application}, overHTTP(m), facts.Changes{Pods: pods})
 	if len(p.missing) > 0 {
 		return nil, fmt.Errorf("no answer is recorded for %s; record it again, or add that answer", slices.Min(p.missing))

@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -145,10 +146,7 @@ func (j Judgement) finish() Judgement {
 // sortReasons keeps policy order among equals: by code, then message.
 func sortReasons(rs []Reason) {
 	slices.SortStableFunc(rs, func(a, b Reason) int {
-		if c := strings.Compare(a.Code, b.Code); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Message, b.Message)
+		return cmp.Or(strings.Compare(a.Code, b.Code), strings.Compare(a.Message, b.Message))
 	})
 }
 

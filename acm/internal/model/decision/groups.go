@@ -80,12 +80,7 @@ func (d *derivation) joiningByGroup(grouping string) map[string]int {
 
 // onlyJoiningDown says whether every unavailable pod of the group is just joining.
 func (d *derivation) onlyJoiningDown(grouping, group string) bool {
-	for _, pod := range d.snapshot.Index().Groups[grouping].Get(group).Down() {
-		if !d.joins(pod) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(d.snapshot.Index().Groups[grouping].Get(group).Down(), func(pod string) bool { return !d.joins(pod) })
 }
 
 // union merges two sorted lists and changes neither. The result may be the first list itself.

@@ -2,10 +2,13 @@ package facts
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+
+	"k8s.io/utils/ptr"
 )
 
 // FromJSON reads a facts document, as GetApplication, the decision log and acm.testing.world write
@@ -44,16 +47,10 @@ func (d *document) snapshot() *Snapshot {
 	}
 	if d.Members != nil || d.Shards != nil || d.Election != nil {
 		r := report(reports, d.owner())
-		if r.Facts == nil {
-			r.Facts = &Facts{}
-		}
+		r.Facts = cmp.Or(r.Facts, &Facts{})
 		r.Facts.Election = d.Election
-		if d.Members != nil {
-			r.Facts.Members = *d.Members
-		}
-		if d.Shards != nil {
-			r.Facts.Shards = *d.Shards
-		}
+		r.Facts.Members = ptr.Deref(d.Members, r.Facts.Members)
+		r.Facts.Shards = ptr.Deref(d.Shards, r.Facts.Shards)
 	}
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		c.Reports = append(c.Reports, *reports[name])

@@ -3,6 +3,8 @@ package facts
 import (
 	"iter"
 	"slices"
+
+	"k8s.io/utils/ptr"
 )
 
 // Placement says which shards each pod holds and leads, so that nobody scans them. Lists are sorted, and callers must
@@ -34,12 +36,7 @@ func (p *Placement) Pods() iter.Seq[string] {
 	}
 }
 
-func listOf(row *[]string) []string {
-	if row == nil {
-		return nil
-	}
-	return *row
-}
+func listOf(row *[]string) []string { return ptr.Deref(row, nil) }
 
 // next is the placement after some shards changed, given with what each was and is. A nil table is unknown, and so is
 // its placement.

@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -115,9 +116,7 @@ func merge(s *Snapshot) {
 			s.placement = f.placement
 		}
 		s.shards = joinTables(s.shards, f.shards, func(first, _ *Shard) *Shard { return first })
-		if s.election == nil {
-			s.election = f.election
-		}
+		s.election = cmp.Or(s.election, f.election)
 		if f.raw != nil {
 			if s.raw == nil {
 				s.raw = map[string]any{}
@@ -132,10 +131,7 @@ func merge(s *Snapshot) {
 
 func joinTables[V any](first, second *Table[V], join func(first, second *V) *V) *Table[V] {
 	if first == nil || second == nil {
-		if first == nil {
-			return second
-		}
-		return first
+		return cmp.Or(first, second)
 	}
 	e := edit(first)
 	for name, row := range second.All() {
@@ -149,24 +145,15 @@ func joinTables[V any](first, second *Table[V], join func(first, second *V) *V) 
 
 func completeMember(first, second *Member) *Member {
 	m := *first
-	if m.Role == "" {
-		m.Role = second.Role
-	}
-	m.Voter = either(m.Voter, second.Voter)
-	m.Healthy = either(m.Healthy, second.Healthy)
-	m.CaughtUp = either(m.CaughtUp, second.CaughtUp)
-	m.Lag = either(m.Lag, second.Lag)
-	m.RequestsPerSecond = either(m.RequestsPerSecond, second.RequestsPerSecond)
-	m.Connections = either(m.Connections, second.Connections)
+	m.Role = cmp.Or(m.Role, second.Role)
+	m.Voter = cmp.Or(m.Voter, second.Voter)
+	m.Healthy = cmp.Or(m.Healthy, second.Healthy)
+	m.CaughtUp = cmp.Or(m.CaughtUp, second.CaughtUp)
+	m.Lag = cmp.Or(m.Lag, second.Lag)
+	m.RequestsPerSecond = cmp.Or(m.RequestsPerSecond, second.RequestsPerSecond)
+	m.Connections = cmp.Or(m.Connections, second.Connections)
 	m.Unknown = stillUnknown(&m, first.Unknown, second.Unknown)
 	return &m
-}
-
-func either[V any](a, b *V) *V {
-	if a != nil {
-		return a
-	}
-	return b
 }
 
 // stillUnknown keeps the reasons of the fields that neither collector knows.

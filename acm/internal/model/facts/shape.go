@@ -16,6 +16,15 @@ type Shape struct {
 	Open bool
 }
 
+// ShapeOf allows these keys, and anything below them.
+func ShapeOf(keys ...string) *Shape {
+	s := &Shape{Keys: map[string]*Shape{}}
+	for _, key := range keys {
+		s.Keys[key] = nil
+	}
+	return s
+}
+
 // Missing finds the first key of a path that is never there: its place, and the keys that may be there. The place is -1
 // when nothing is missing, as far as can be told. A key that is computed is "": it is taken for the name of a row.
 func (s *Shape) Missing(path []string) (at int, known []string) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"maps"
 	"sort"
 	"strconv"
 )
@@ -162,13 +163,7 @@ func (s *Snapshot) MarshalJSON() ([]byte, error) {
 	return json.Marshal(d)
 }
 
-func rowsOf[V any](t *Table[V]) map[string]*V {
-	rows := make(map[string]*V, t.Len())
-	for name, row := range t.All() {
-		rows[name] = row
-	}
-	return rows
-}
+func rowsOf[V any](t *Table[V]) map[string]*V { return maps.Collect(t.All()) }
 
 // Index is what common rules need without scanning: everything in it is observed, and no approved step is counted.
 // A pod that no set wants any more is in Pods but not here.

@@ -13,12 +13,7 @@ type Range struct{ First, Last int }
 
 // Contains says whether one of the ranges holds the index.
 func Contains(ranges []Range, index int) bool {
-	for _, r := range ranges {
-		if index >= r.First && index <= r.Last {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ranges, func(r Range) bool { return index >= r.First && index <= r.Last })
 }
 
 // Count is how many indices the ranges hold; they must not overlap.

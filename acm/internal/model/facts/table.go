@@ -109,15 +109,6 @@ func (t *Table[V]) MarshalJSON() ([]byte, error) {
 	return json.Marshal(maps.Collect(t.All()))
 }
 
-// TableOf makes a table of the rows; the rows are shared, the map is not.
-func TableOf[V any](rows map[string]*V) *Table[V] {
-	e := edit[V](nil)
-	for name, row := range rows {
-		e.set(name, row)
-	}
-	return e.table()
-}
-
 // editor builds the next table from one that is published. A part is copied at its first change.
 type editor[V any] struct {
 	base  *Table[V]

@@ -92,7 +92,7 @@ func (m Manifest) MissingRaw(path string) string {
 // memberShape is the fields that members will have, or nil if that is unknown. The collector of a system, such as etcd,
 // may fill in any field.
 func (m Manifest) memberShape() *facts.Shape {
-	all := shapeOf("unknown")
+	all := facts.ShapeOf("unknown")
 	for _, name := range sortedKeys(m.Collectors) {
 		if !AsksMembers(name) {
 			continue

@@ -27,11 +27,8 @@ func mergeData(name string, files map[string][]byte, roots [][]string) (map[stri
 		if dir := path.Dir(rel); dir != "." {
 			at = splitPath(dir)
 		}
-		for i := len(at) - 1; i >= 0; i-- {
-			doc = map[string]any{at[i]: doc}
-		}
-		obj, ok := doc.(map[string]any)
-		if !ok {
+		obj := atPath(doc, at)
+		if obj == nil {
 			return nil, problemsIn(file, "want an object at the top")
 		}
 		if outside := outsideOf(roots, nil, obj); outside != "" {

@@ -1,7 +1,9 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -187,10 +189,7 @@ func (l *Library) compile(c *Content) (*Bundle, error) {
 }
 
 func (l *Library) revision(m Manifest, c *Content) string {
-	label := m.Revision
-	if label == "" {
-		label = m.Policy
-	}
+	label := cmp.Or(m.Revision, m.Policy)
 	both := digest(map[string][]byte{"library": []byte(l.Digest), "bundle": []byte(c.Digest)})
 	return label + "-" + both[:revisionHexSize]
 }
@@ -254,9 +253,7 @@ func packagePath(m *ast.Module) []string { return pathOf(m.Package.Path)[1:] }
 func (l *Library) compiled(data map[string]any, prints bool, parts ...map[string]*ast.Module) (*ast.Compiler, error) {
 	all := map[string]*ast.Module{}
 	for _, part := range parts {
-		for file, m := range part {
-			all[file] = m
-		}
+		maps.Copy(all, part)
 	}
 	c := ast.NewCompiler().
 		WithCapabilities(l.capabilities).

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rsa"
@@ -77,10 +78,7 @@ func wantEC(bits int, algorithm, flag string) error {
 	if strings.HasPrefix(algorithm, "ES") {
 		return nil
 	}
-	fitting := map[int]string{384: "ES384", 521: "ES512"}[bits]
-	if fitting == "" {
-		fitting = "ES256"
-	}
+	fitting := cmp.Or(map[int]string{384: "ES384", 521: "ES512"}[bits], "ES256")
 	return fmt.Errorf("it holds an EC key and %s wants an RSA one; use %s %s", algorithm, flag, fitting)
 }
 

@@ -29,26 +29,26 @@ func (l *linter) scopes() []scope {
 	own := dataShape(objectIn(l.Data, root...)).Join(l.ruleShape(root...))
 	own.Open = false // Join leaves it open for a bundle without data.
 	all := []scope{
-		{path: "data", shape: shapeOf(libraryRoot, rootParent, "facts"), into: &l.problems},
+		{path: "data", shape: facts.ShapeOf(libraryRoot, rootParent, "facts"), into: &l.problems},
 		{path: "data.acm", shape: l.ruleShape(libraryRoot), into: &l.problems, why: "no such rule in the library: "},
-		{path: "data.apps", shape: shapeOf(l.Manifest.Policy), into: &l.problems, why: "a policy sees only its own bundle: "},
+		{path: "data.apps", shape: facts.ShapeOf(l.Manifest.Policy), into: &l.problems, why: "a policy sees only its own bundle: "},
 		{path: "input.options", shape: l.optionShape(), into: &l.problems, why: "no such check or option: "},
-		{path: "data.facts.raw", shape: shapeOf(Collectors()...), into: &l.problems, why: "no such collector: "},
+		{path: "data.facts.raw", shape: facts.ShapeOf(Collectors()...), into: &l.problems, why: "no such collector: "},
 		{path: "data.facts", shape: l.library.tableShape(), into: &l.problems},
-		{path: "data.facts.raw", shape: shapeOf(sortedKeys(l.Manifest.Collectors)...), into: &l.silent, why: "add the collector to metadata.assent.collectors: "},
+		{path: "data.facts.raw", shape: facts.ShapeOf(sortedKeys(l.Manifest.Collectors)...), into: &l.silent, why: "add the collector to metadata.assent.collectors: "},
 		{path: "data.facts.members", shape: &facts.Shape{Rows: member, Open: true}, into: &l.silent, why: notGiven},
 		{path: "input.target.member", shape: member, into: &l.silent, why: notGiven},
-		{path: "input.options.own", shape: shapeOf(l.ownThresholds()...), into: &l.warnings, why: "add the threshold to checks.own in data.json: "},
+		{path: "input.options.own", shape: facts.ShapeOf(l.ownThresholds()...), into: &l.warnings, why: "add the threshold to checks.own in data.json: "},
 		// A bundle may leave data out on purpose, until somebody needs it.
 		{path: "data.apps." + l.Manifest.Policy, shape: own, into: &l.warnings, typosOnly: true},
 	}
 	const noGroup = "no such group; a Policy declares it in spec.groups, and a manifest in metadata.assent.groups: "
 	groups := sortedKeys(l.Manifest.Groups)
 	all = append(all,
-		scope{path: "input.target.custom", shape: shapeOf(groups...), into: &l.silent, why: noGroup},
-		scope{path: "input.target.groups", shape: shapeOf(sortedKeys(reservedName)...), into: &l.silent, why: "your own groups are in input.target.custom: "},
-		scope{path: "data.facts.index.groups", shape: shapeOf(append(sortedKeys(reservedName), groups...)...), into: &l.silent, why: noGroup},
-		scope{path: "data.facts.pods", shape: &facts.Shape{Rows: &facts.Shape{Keys: map[string]*facts.Shape{"groups": shapeOf(groups...)}, Open: true}}, into: &l.silent, why: noGroup},
+		scope{path: "input.target.custom", shape: facts.ShapeOf(groups...), into: &l.silent, why: noGroup},
+		scope{path: "input.target.groups", shape: facts.ShapeOf(sortedKeys(reservedName)...), into: &l.silent, why: "your own groups are in input.target.custom: "},
+		scope{path: "data.facts.index.groups", shape: facts.ShapeOf(append(sortedKeys(reservedName), groups...)...), into: &l.silent, why: noGroup},
+		scope{path: "data.facts.pods", shape: &facts.Shape{Rows: &facts.Shape{Keys: map[string]*facts.Shape{"groups": facts.ShapeOf(groups...)}, Open: true}}, into: &l.silent, why: noGroup},
 	)
 	for name := range l.Manifest.Collectors {
 		all = append(all, scope{path: "data.facts.raw." + name, shape: l.Manifest.rawShape(name), into: &l.silent, why: notGiven})
@@ -77,20 +77,11 @@ func (s scope) check(ref ast.Ref, from int) {
 	}
 }
 
-// shapeOf allows these keys, and anything below them.
-func shapeOf(keys ...string) *facts.Shape {
-	s := &facts.Shape{Keys: map[string]*facts.Shape{}}
-	for _, key := range keys {
-		s.Keys[key] = nil
-	}
-	return s
-}
-
 func dataShape(object map[string]any) *facts.Shape {
 	if object == nil {
 		return nil
 	}
-	s := shapeOf()
+	s := facts.ShapeOf()
 	for key := range object {
 		s.Keys[key] = dataShape(objectIn(object, key))
 	}
@@ -103,7 +94,7 @@ func (l *linter) ruleShape(path ...string) *facts.Shape {
 	if node == nil || len(node.Values) > 0 {
 		return nil
 	}
-	s := shapeOf()
+	s := facts.ShapeOf()
 	for key := range node.Children {
 		if name, ok := key.(ast.String); ok {
 			s.Keys[string(name)] = l.ruleShape(append(slices.Clone(path), string(name))...)
@@ -114,7 +105,7 @@ func (l *linter) ruleShape(path ...string) *facts.Shape {
 
 // optionShape allows the library's checks, each with the keys of its rule `options`. The key "*" allows any option.
 func (l *linter) optionShape() *facts.Shape {
-	checks := shapeOf()
+	checks := facts.ShapeOf()
 	for _, m := range l.library.modules {
 		at := packagePath(m)
 		if len(at) != 3 || at[1] != "checks" {
@@ -126,7 +117,7 @@ func (l *linter) optionShape() *facts.Shape {
 				continue
 			}
 			if options, ok := r.Head.Value.Value.(ast.Object); ok && !hasKeys(options, "*") {
-				checks.Keys[at[2]] = shapeOf(texts(options.Keys())...)
+				checks.Keys[at[2]] = facts.ShapeOf(texts(options.Keys())...)
 			}
 		}
 	}
@@ -138,7 +129,7 @@ func (l *Library) tableShape() *facts.Shape {
 	s, tables := &facts.Shape{Keys: map[string]*facts.Shape{}, Open: true}, objectIn(l.schema("facts"), "properties")
 	for table := range tables {
 		if row := objectIn(tables, table, "additionalProperties", "properties"); row != nil {
-			s.Keys[table] = &facts.Shape{Rows: shapeOf(sortedKeys(row)...)}
+			s.Keys[table] = &facts.Shape{Rows: facts.ShapeOf(sortedKeys(row)...)}
 		}
 	}
 	return s

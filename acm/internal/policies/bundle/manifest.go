@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/operator/api/connection"
 )
@@ -169,8 +171,7 @@ func manifestProblem(file string, raw []byte, err error) Problem {
 // SyntaxProblem adds the line if the error is about the syntax of JSON.
 func SyntaxProblem(file string, raw []byte, err error) Problem {
 	p := Problem{File: file, Message: strings.TrimPrefix(err.Error(), "json: ")}
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, is := errors.AsType[*json.SyntaxError](err); is {
 		p.Line = lineAt(raw, syntax.Offset)
 	}
 	return p
@@ -215,10 +216,7 @@ func (f manifestFile) regoVersion() int {
 			return v
 		}
 	}
-	if f.RegoVersion != nil {
-		return *f.RegoVersion
-	}
-	return 1
+	return ptr.Deref(f.RegoVersion, 1)
 }
 
 func checkRoots(roots []string) (policy, root string, texts []string) {

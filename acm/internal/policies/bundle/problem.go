@@ -51,8 +51,7 @@ func ProblemsOf(err error) Problems {
 	if err == nil {
 		return nil
 	}
-	var ps Problems
-	if errors.As(err, &ps) {
+	if ps, is := errors.AsType[Problems](err); is {
 		return ps
 	}
 	return Problems{{Message: err.Error()}}
@@ -79,16 +78,14 @@ func (ps *Problems) add(loc *ast.Location, format string, args ...any) {
 
 // fromOPA keeps place and text of OPA's own errors and drops its error classes, which tell a policy author nothing.
 func fromOPA(err error) Problems {
-	var many ast.Errors
-	if errors.As(err, &many) {
+	if many, is := errors.AsType[ast.Errors](err); is {
 		ps := make(Problems, 0, len(many))
 		for _, e := range many {
 			ps = append(ps, problemAt(e.Location, "%s", describe(e)))
 		}
 		return ps.sorted()
 	}
-	var one *ast.Error
-	if errors.As(err, &one) {
+	if one, is := errors.AsType[*ast.Error](err); is {
 		return Problems{problemAt(one.Location, "%s", describe(one))}
 	}
 	return Problems{{Message: err.Error()}}

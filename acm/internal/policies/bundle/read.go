@@ -187,8 +187,7 @@ func Read(f Folder) (*Content, error) {
 		read = c.readTarball
 	}
 	if err := read(f.Path); err != nil {
-		var ps Problems
-		if errors.As(err, &ps) {
+		if ps, is := errors.AsType[Problems](err); is {
 			return nil, ps
 		}
 		return nil, fmt.Errorf("reading bundle %s: %w", f.Name, err)

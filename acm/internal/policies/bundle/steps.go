@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -22,11 +23,7 @@ type meter struct {
 // metered gives a context that the meter ends, with the cause. The meter's stop must be called.
 func (g Gate) metered(ctx context.Context, next topdown.QueryTracer) (context.Context, *meter) {
 	ctx, stop := context.WithCancelCause(ctx)
-	m := &meter{most: g.TestSteps, stop: stop, next: next}
-	if m.most == 0 {
-		m.most = MaxTestSteps
-	}
-	return ctx, m
+	return ctx, &meter{most: cmp.Or(g.TestSteps, MaxTestSteps), stop: stop, next: next}
 }
 
 // Enabled is always true.

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -62,9 +63,7 @@ func (l *lastFailure) TraceEvent(e topdown.Event) {
 		return
 	}
 	place := fmt.Sprintf("line %d: %.200s", expr.Location.Row, strings.Join(strings.Fields(string(expr.Location.Text)), " "))
-	if l.expression == "" {
-		l.expression = place + " is false or undefined"
-	}
+	l.expression = cmp.Or(l.expression, place+" is false or undefined")
 	if !expr.IsCall() || len(expr.Operands()) != 2 || expr.Negated {
 		return
 	}
@@ -75,8 +74,5 @@ func (l *lastFailure) TraceEvent(e topdown.Event) {
 }
 
 func (l *lastFailure) String() string {
-	if l.comparison != "" {
-		return l.comparison
-	}
-	return l.expression
+	return cmp.Or(l.comparison, l.expression)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/process/await"
 )
 
 // longestTurn is how long one load may keep the other loads, and the ACM's start, waiting.
@@ -28,7 +30,7 @@ func newTurns() turns {
 // run calls load in its turn. If that takes too long it calls isSlow, and the load goes on as the slow one. While another load
 // is that, this one is stopped, and begins again later.
 func (t turns) run(ctx context.Context, folder string, isSlow func(), load func(context.Context) outcome) outcome {
-	if !acquire(ctx, t.fresh) {
+	if !await.Token(ctx, t.fresh) {
 		return outcome{}
 	}
 	first, stop := context.WithCancel(ctx)
@@ -50,18 +52,9 @@ func (t turns) run(ctx context.Context, folder string, isSlow func(), load func(
 	default:
 	}
 	stop()
-	if o := <-done; o.loaded != nil || !acquire(ctx, t.slow) {
+	if o := <-done; o.loaded != nil || !await.Token(ctx, t.slow) {
 		return o
 	}
 	defer func() { <-t.slow }()
 	return load(ctx)
-}
-
-func acquire(ctx context.Context, token chan struct{}) bool {
-	select {
-	case token <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+	"k8s.io/utils/ptr"
 )
 
 const (
@@ -118,10 +119,7 @@ func (m *Manager) follow(w *watcher) (dirs []string, mustPoll bool) {
 
 // Polled says why the directory is polled. It is empty while watching works.
 func (m *Manager) Polled() string {
-	if text := m.polled.Load(); text != nil {
-		return *text
-	}
-	return ""
+	return ptr.Deref(m.polled.Load(), "")
 }
 
 func (m *Manager) directories() []string {

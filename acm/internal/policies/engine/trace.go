@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -110,9 +111,7 @@ func (p *Policy) Objects(check string) bool {
 func ruleOf(rule *ast.Rule) Rule {
 	r := Rule{Place: place(rule.Location)}
 	for _, a := range rule.Annotations {
-		if a.Title != "" {
-			r.Title = a.Title
-		}
+		r.Title = cmp.Or(a.Title, r.Title)
 		if a.Description != "" {
 			r.Description = strings.TrimSpace(a.Description)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/sandboxed"
+	"assent.dev/assent/acm/internal/process/await"
 )
 
 const (
@@ -80,7 +81,7 @@ func (n *namespace) reads() *rate.Limiter {
 
 // keepSweeping forgets Secrets that are no longer read, and namespaces without a Policy.
 func (r *Registry) keepSweeping(ctx context.Context) {
-	for r.sleep(ctx, sweepEvery) {
+	for await.Sleep(ctx, r.o.Clock, sweepEvery) {
 		r.mu.Lock()
 		maps.DeleteFunc(r.namespaces, func(_ string, n *namespace) bool {
 			n.mu.Lock()
@@ -93,27 +94,13 @@ func (r *Registry) keepSweeping(ctx context.Context) {
 	}
 }
 
-// sleep is false if ctx ends first.
-func (r *Registry) sleep(ctx context.Context, d time.Duration) bool {
-	timer := r.o.Clock.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C():
-		return true
-	}
-}
-
 // holding runs work with the token.
 func holding[T any](ctx context.Context, token chan struct{}, work func() (T, error)) (none T, _ error) {
-	select {
-	case token <- struct{}{}:
-		defer func() { <-token }()
-		return work()
-	case <-ctx.Done():
+	if !await.Token(ctx, token) {
 		return none, ctx.Err()
 	}
+	defer func() { <-token }()
+	return work()
 }
 
 // load takes a content through the gate, once the namespace's earlier loads are paid for. Last may be nil.
@@ -126,7 +113,7 @@ func (n *namespace) load(ctx context.Context, c *bundle.Content, last *bundle.Lo
 			return n.latest, nil
 		}
 		o := n.registry.o
-		if debt := -n.cpu().TokensAt(o.Clock.Now()); debt > 0 && !n.registry.sleep(ctx, time.Duration(debt/loadShare)*time.Millisecond) {
+		if debt := -n.cpu().TokensAt(o.Clock.Now()); debt > 0 && !await.Sleep(ctx, o.Clock, time.Duration(debt/loadShare)*time.Millisecond) {
 			return nil, ctx.Err()
 		}
 		began, took := o.Clock.Now(), time.Duration(0)

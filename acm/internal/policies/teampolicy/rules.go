@@ -1,6 +1,7 @@
 package teampolicy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,9 +79,7 @@ func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.Poli
 		return nil, mistake("spec", "it counts %d KiB, the other Policies of the namespace %d, and %d are allowed; let several sets share one Policy",
 			r.weight>>10, others>>10, mostWeight>>10)
 	}
-	if last == nil {
-		last = &rules{}
-	}
+	last = cmp.Or(last, &rules{})
 	if content == nil {
 		r.loaded, err = n.registry.extended(spec.Extends)
 	} else if r.own, err = n.load(ctx, content, last.own); err == nil {

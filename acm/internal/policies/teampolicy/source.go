@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -50,7 +51,7 @@ func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource) (c *bun
 			err = mistake(sourceField, "the bundle is signed; write its public key into spec.bundle.verify.publicKey")
 		}
 		if !remote.Pinned() {
-			changes = func(ctx context.Context) { n.registry.sleep(ctx, interval(s)) }
+			changes = func(ctx context.Context) { await.Sleep(ctx, n.registry.o.Clock, interval(s)) }
 		}
 	default:
 		c, err = Inline(s)
@@ -131,7 +132,7 @@ func (n *namespace) configMap(ctx context.Context, name string) (*bundle.Content
 	changes := func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, watchFor)
 		defer cancel()
-		n.registry.sleep(ctx, soon)
+		await.Sleep(ctx, n.registry.o.Clock, soon)
 		if watch, err := all.Watch(ctx, only); err == nil {
 			defer watch.Stop()
 			<-watch.ResultChan()

@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/sandboxed"
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/process/recovery"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -58,7 +59,7 @@ func (w *worker) run(ctx context.Context) {
 			again, cancel := context.WithTimeout(try, later)
 			changes(again)
 			cancel()
-		case r.sleep(try, backOff):
+		case await.Sleep(try, r.o.Clock, backOff):
 			backOff = min(2*backOff, later, interval(p.Spec.Bundle))
 		default:
 			backOff = soon

@@ -5,6 +5,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 	"k8s.io/utils/clock"
 
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/proto/quota"
 )
 
@@ -76,19 +78,10 @@ var pool = struct {
 	alone    chan struct{}
 }{lanes: map[string]*lane{}, suspects: &lane{token: make(chan struct{}, 1), low: true}, alone: make(chan struct{}, mostAlone)}
 
-func take(ctx context.Context, token chan struct{}) error {
-	select {
-	case token <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // Alone does a long job in a process of its own, which ends with ctx. It also says how much CPU time that took.
 func Alone(ctx context.Context, job Job) (reply json.RawMessage, cpu time.Duration, err error) {
-	if err := take(ctx, pool.alone); err != nil {
-		return nil, 0, err
+	if !await.Token(ctx, pool.alone) {
+		return nil, 0, ctx.Err()
 	}
 	defer func() { <-pool.alone }()
 	return Unqueued(ctx, job, false)
@@ -111,16 +104,13 @@ func Unqueued(ctx context.Context, job Job, lowPriority bool) (reply json.RawMes
 // Run does a short job of a namespace. If ctx ends first the job goes on, since its process is that of others too.
 func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error) {
 	t, queued := teamOf(namespace, job.Handler)
-	if err := take(ctx, queued); err != nil {
-		return nil, err
+	if !await.Token(ctx, queued) {
+		return nil, ctx.Err()
 	}
 	l, err := t.lane(job)
-	if err == nil {
-		err = take(ctx, l.token)
-	}
-	if err != nil {
+	if err != nil || !await.Token(ctx, l.token) {
 		<-queued
-		return nil, err
+		return nil, cmp.Or(err, ctx.Err())
 	}
 	var reply json.RawMessage
 	done := make(chan error, 1)

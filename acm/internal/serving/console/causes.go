@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/serving/server"
@@ -36,10 +38,7 @@ func causesOf(sets []*set) (causes []*v1alpha1.RootCause) {
 }
 
 func sinceOf(cause *v1alpha1.RootCause) time.Time {
-	if cause.Since == nil {
-		return time.Time{}
-	}
-	return cause.Since.Time
+	return ptr.Deref(cause.Since, metav1.Time{}).Time
 }
 
 // addCauses adds what the statuses of the application's sets say.

@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/acm/internal/policies/explain"
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/process/recovery"
 )
 
@@ -67,9 +68,7 @@ func (c *Console) try(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), trialTimeout)
 	defer cancel()
-	select {
-	case c.trying <- struct{}{}:
-	case <-ctx.Done():
+	if !await.Token(ctx, c.trying) {
 		reply(w, nil, refuse(http.StatusTooManyRequests, "Another trial is still running. Try again."))
 		return
 	}

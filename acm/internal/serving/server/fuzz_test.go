@@ -51,7 +51,7 @@ func FuzzEvaluateRequest(f *testing.F) {
 			NewID: func() string { ids++; return fmt.Sprint(ids) }, Notify: func(string) {}, ExpiresAfter: evaluator.DefaultExpiresAfter, BatchBudget: evaluator.DefaultBatchBudget,
 		})
 		for range 2 {
-			answer := responseOf(j.Evaluate(context.Background(), stateOf(r)), "")
+			answer := ResponseOf(j.Evaluate(context.Background(), StateOf(r)), "")
 			_, err := proto.Marshal(answer)
 			require.NoError(t, err)
 			removed := 0

@@ -11,8 +11,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// stateOf converts a request for the evaluator. Unknown types and stages come out empty, and the evaluator refuses them.
-func stateOf(r *acmv1.EvaluateRequest) *decision.State {
+// StateOf converts a request for the evaluator. Unknown types and stages come out empty, and the evaluator refuses them.
+func StateOf(r *acmv1.EvaluateRequest) *decision.State {
 	s := &decision.State{
 		Application: applicationOf(r.GetApplication()),
 		Session: decision.Session{

@@ -16,8 +16,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// responseOf gives the answer with what is wrong with the newest content of the application's bundle.
-func responseOf(a decision.Answer, problem string) *acmv1.EvaluateResponse {
+// ResponseOf gives the answer with what is wrong with the newest content of the application's bundle.
+func ResponseOf(a decision.Answer, problem string) *acmv1.EvaluateResponse {
 	return &acmv1.EvaluateResponse{
 		SessionId: a.SessionID, RequestNumber: a.RequestNumber, Decisions: decisionsOf(a.Decisions),
 		BundleError: acmv1.CutBundleError(problem), TakesOmitted: true,

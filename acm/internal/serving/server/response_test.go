@@ -38,7 +38,7 @@ func TestResponse(t *testing.T) {
 		for i := range answer.Decisions {
 			answer.Decisions[i] = d
 		}
-		r := responseOf(answer, "")
+		r := ResponseOf(answer, "")
 		require.Less(t, proto.Size(r), transport.MaxMessage)
 		require.Len(t, r.GetDecisions(), len(answer.Decisions))
 		require.Equal(t, d.Reasons[0].Message, r.GetDecisions()[0].GetReasons()[0].GetMessage())

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -96,12 +97,8 @@ func New(o Options) *Server {
 }
 
 func withDefaults(o Options) Options {
-	if o.ExpiresAfter == 0 {
-		o.ExpiresAfter = evaluator.DefaultExpiresAfter
-	}
-	if o.BatchBudget == 0 {
-		o.BatchBudget = evaluator.DefaultBatchBudget
-	}
+	o.ExpiresAfter = cmp.Or(o.ExpiresAfter, evaluator.DefaultExpiresAfter)
+	o.BatchBudget = cmp.Or(o.BatchBudget, evaluator.DefaultBatchBudget)
 	return o
 }
 
@@ -156,14 +153,14 @@ func (s *Server) Evaluate(ctx context.Context, r *acmv1.EvaluateRequest) (*acmv1
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-answerMargin))
 		defer cancel()
 	}
-	state := stateOf(r)
+	state := StateOf(r)
 	a := s.open(state.Application)
 	a.requested(state.Application, s.o.Clock.Now())
 	answer := a.evaluator.Evaluate(ctx, state)
 	a.state.Store(state)
 	// Read last: the bundle may have changed meanwhile, and the answer must not contradict the stream.
 	_, problem := s.bundleStatus(state.Application)
-	return responseOf(answer, problem), nil
+	return ResponseOf(answer, problem), nil
 }
 
 func (s *Server) admit(ctx context.Context, a *acmv1.Application, evaluate bool) error {

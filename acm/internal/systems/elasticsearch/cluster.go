@@ -68,11 +68,7 @@ func (k *cluster) facts() *facts.Facts {
 	}
 	nodes := map[string]any{}
 	for pod, n := range k.nodes {
-		roles := []any{}
-		for _, role := range n.roles {
-			roles = append(roles, role)
-		}
-		nodes[pod] = map[string]any{"name": n.name, "roles": roles}
+		nodes[pod] = map[string]any{"name": n.name, "roles": ask.List(n.roles)}
 	}
 	raw := map[string]any{"nodes": nodes}
 	if k.state != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
 )
 
 // voting is who elects the master. A majority of the committed voting configuration does, which need not have all
@@ -102,9 +103,5 @@ func (k *cluster) successors() []any {
 		}
 	}
 	slices.Sort(names)
-	list := []any{}
-	for _, name := range names {
-		list = append(list, name)
-	}
-	return list
+	return ask.List(names)
 }

@@ -235,13 +235,9 @@ func (k *cluster) raw() map[string]any {
 		if a.status == nil {
 			continue
 		}
-		errs := []any{}
-		for _, e := range a.status.GetErrors() {
-			errs = append(errs, e)
-		}
 		members[pod] = map[string]any{
 			"version": a.status.GetVersion(), "db_size": float64(a.status.GetDbSize()), "raft_term": float64(a.status.GetRaftTerm()),
-			"errors": errs,
+			"errors": ask.List(a.status.GetErrors()),
 		}
 	}
 	raw := map[string]any{"members": members}
@@ -256,12 +252,8 @@ func (k *cluster) list() []any {
 	list := make([]any, 0, len(k.registered))
 	for _, id := range slices.Sorted(maps.Keys(k.registered)) {
 		m := k.registered[id]
-		urls := []any{}
-		for _, u := range m.GetPeerURLs() {
-			urls = append(urls, u)
-		}
 		row := map[string]any{
-			"id": strconv.FormatUint(id, 16), "name": m.GetName(), "peer_urls": urls, "learner": m.GetIsLearner(),
+			"id": strconv.FormatUint(id, 16), "name": m.GetName(), "peer_urls": ask.List(m.GetPeerURLs()), "learner": m.GetIsLearner(),
 			"started": len(m.GetClientURLs()) > 0,
 		}
 		if pod := k.podOf[id]; pod != "" {

@@ -140,7 +140,7 @@ func TestAControllerThatIsNoBrokerIsWellWhileTheOthersHearIt(t *testing.T) {
 
 func TestAPodWithoutANodeIsNotTakenForNodeZero(t *testing.T) {
 	answers := map[string]ask.Answer[report]{"kafka-0": {Value: &report{}}, "kafka-1": {Value: &report{}}}
-	k := newCluster(facts.TableOf(map[string]*facts.Pod{"kafka-0": {}, "kafka-1": {}}), answers)
+	k := newCluster(facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{"kafka-0": {}, "kafka-1": {}}}).Pods(), answers)
 	k.quorum = &quorum{nodes: map[int32]follower{0: {voter: true, heard: true, caughtUp: true}}}
 	k.place(map[int32]string{0: "kafka-0"})
 	members := k.facts(&table{}, "").Members

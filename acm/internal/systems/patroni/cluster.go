@@ -220,13 +220,7 @@ func (k *cluster) pods(fits func(*member) bool) []any {
 }
 
 func (k *cluster) named(fits func(pod string) bool) []any {
-	pods := []any{}
-	for _, pod := range slices.Sorted(maps.Keys(k.members)) {
-		if fits(pod) {
-			pods = append(pods, pod)
-		}
-	}
-	return pods
+	return ask.List(slices.DeleteFunc(slices.Sorted(maps.Keys(k.members)), func(pod string) bool { return !fits(pod) }))
 }
 
 // raw is what the members said, for a bundle's own rules.

@@ -34,8 +34,7 @@ func (a api) get(ctx context.Context, address, path string, into any) error {
 		user, url = guest, strings.Replace(url, "://", "://"+guest+":"+guest+"@", 1)
 	}
 	err = a.Get(ctx, url, into)
-	var no *web.Status
-	if errors.As(err, &no) && (no.Code == http.StatusUnauthorized || no.Code == http.StatusForbidden) {
+	if web.Refusal(err, http.StatusUnauthorized, http.StatusForbidden) != nil {
 		return fmt.Errorf("the management API refuses user %s; it needs the tag monitoring: %w", user, err)
 	}
 	return err

@@ -188,10 +188,7 @@ func (k *cluster) raw() map[string]any {
 			}
 		}
 	}
-	apart := []any{}
-	for _, pod := range slices.Sorted(maps.Keys(k.apart)) {
-		apart = append(apart, pod)
-	}
+	apart := ask.List(slices.Sorted(maps.Keys(k.apart)))
 	return map[string]any{"critical": critical, "nodes": nodes, "alarms": alarms, "filling": k.filling(), "streams": k.streams(), "apart": apart}
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/process/await"
 )
 
 // Loop says where an agent finds its needs, and how often it looks. All fields are required.
@@ -35,7 +37,7 @@ func (w Waiting) Error() string { return string(w) }
 func Run[P any](ctx context.Context, l Loop, handle Handler[P], upkeep Upkeep[P]) {
 	l.Log.Info("prepares what the pod's annotation "+Prefix+"needs asks for", "file", l.PodInfo)
 	needsLog, upkeepLog := NewLog(l.Log), NewLog(l.Log)
-	for ; ctx.Err() == nil; Sleep(ctx, l.Clock, l.Interval) {
+	for ; ctx.Err() == nil; await.Sleep(ctx, l.Clock, l.Interval) {
 		needs, err := Needs[P](l.PodInfo)
 		if err != nil {
 			needsLog.Say("file", "cannot tell what is needed", "error", err.Error())
@@ -86,15 +88,5 @@ func (a Actions) For(pod string) Handler[struct{}] {
 			return "", Waiting("left to the agent of that pod")
 		}
 		return a[n.Action](ctx)
-	}
-}
-
-// Sleep waits for the duration. It returns false when ctx ends first.
-func Sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-c.After(d):
-		return true
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/decision"
@@ -45,10 +46,7 @@ func (r Remote) Run(ctx context.Context, act Act) (err error) {
 	defer recovery.Catch(func(p *recovery.Panic) { err = fmt.Errorf("a fault of this ACM: %w", p) })
 	ctx, cancel := context.WithTimeout(ctx, v1alpha1.MaxCallSeconds*time.Second)
 	defer cancel()
-	given := credentials.Given{}
-	if r.Secrets.Given != nil {
-		given = *r.Secrets.Given
-	}
+	given := ptr.Deref(r.Secrets.Given, credentials.Given{})
 	given.Route, given.Foreign = r.route, nil
 	r.Secrets.Given = &given
 	if err := act(ctx, r); err != nil {

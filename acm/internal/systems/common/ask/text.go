@@ -26,5 +26,14 @@ func Number(text string) *float64 {
 	return &n
 }
 
+// List returns the texts as raw facts have a list: as decoded JSON, and never null.
+func List(texts []string) []any {
+	list := make([]any, len(texts))
+	for i, text := range texts {
+		list[i] = text
+	}
+	return list
+}
+
 // finite says whether JSON has a way to write the number.
 func finite(n float64) bool { return !math.IsNaN(n) && !math.IsInf(n, 0) }

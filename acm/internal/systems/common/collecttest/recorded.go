@@ -63,7 +63,7 @@ func PodsOf[A any](answers map[string]A) *facts.Table[facts.Pod] {
 	for pod := range answers {
 		pods[pod] = &facts.Pod{}
 	}
-	return facts.TableOf(pods)
+	return facts.NewStore(nil).Apply(facts.Changes{Pods: pods}).Pods()
 }
 
 // Observed is Recorded for the facts of real servers' answers, where the folder recorded has those of a fake. They are

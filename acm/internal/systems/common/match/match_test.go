@@ -8,9 +8,9 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-var pods = facts.TableOf(map[string]*facts.Pod{
+var pods = facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{
 	"db-0": {IP: "10.0.0.1"}, "db-1": {IP: "fd00::1"}, "db-2": {IP: "10.0.0.3"}, "db-3": {IP: "10.0.0.3"}, "10": {}, "a.b-0": {},
-})
+}}).Pods()
 
 func TestAPodIsFoundByNameHostNameOrIPAddress(t *testing.T) {
 	for want, addresses := range map[string][]string{

@@ -132,10 +132,4 @@ func (l *look) raw(volatile bool) map[string]any {
 
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-func list(rows []string) []any {
-	all := []any{}
-	for _, row := range slices.Sorted(slices.Values(rows)) {
-		all = append(all, row)
-	}
-	return all
-}
+func list(rows []string) []any { return ask.List(slices.Sorted(slices.Values(rows))) }

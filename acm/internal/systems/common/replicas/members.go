@@ -1,6 +1,10 @@
 package replicas
 
-import "assent.dev/assent/acm/internal/model/facts"
+import (
+	"slices"
+
+	"assent.dev/assent/acm/internal/model/facts"
+)
 
 func member(role facts.Role, healthy, caughtUp bool) *facts.Member {
 	return &facts.Member{Role: role, Voter: new(false), Healthy: &healthy, CaughtUp: &caughtUp, Unknown: map[string]string{}}
@@ -106,12 +110,7 @@ func (l *look) lag(s *Server) (float64, bool) {
 
 // listed says that the source knows the replica. A replica notices a dead link only after a time-out.
 func listed(source *Server, id string) bool {
-	for _, link := range source.Links {
-		if link.ID == id {
-			return true
-		}
-	}
-	return id == ""
+	return id == "" || slices.ContainsFunc(source.Links, func(link Link) bool { return link.ID == id })
 }
 
 // stranger is what a source says of a replica. It may be delayed on purpose, so it only has to receive.

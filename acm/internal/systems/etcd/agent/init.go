@@ -15,6 +15,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/common/web"
 )
@@ -135,7 +136,7 @@ func askPeers(ctx context.Context, o InitOptions, peers []string, known func(lis
 				some = list
 			}
 		}
-		if !agent.Sleep(ctx, o.Clock, statusTimeout) {
+		if !await.Sleep(ctx, o.Clock, statusTimeout) {
 			return nil, ctx.Err()
 		}
 	}

@@ -42,13 +42,7 @@ var renamed = strings.NewReplacer("master", "source", "slave", "replica")
 
 // AskReplication connects to a server and reads its state.
 func AskReplication(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*Replication, error) {
-	db, err := Open(address, secrets, namespace)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = db.Close() }() // it was only read
-	r, err := readReplication(ctx, db.DB)
-	return r, db.Why(err)
+	return connected(ctx, address, secrets, namespace, readReplication)
 }
 
 func readReplication(ctx context.Context, db *sql.DB) (r *Replication, err error) {

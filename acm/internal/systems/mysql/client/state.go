@@ -85,6 +85,11 @@ func (s *State) Before(other *State) bool {
 
 // Ask connects to a server and reads its state.
 func Ask(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*State, error) {
+	return connected(ctx, address, secrets, namespace, read)
+}
+
+// connected calls read on a connection of its own.
+func connected[T any](ctx context.Context, address string, secrets credentials.Folder, namespace string, read func(context.Context, *sql.DB) (*T, error)) (*T, error) {
 	db, err := Open(address, secrets, namespace)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/redis/client"
 )
@@ -27,7 +28,7 @@ func (a *clusterAgent) handOver(ctx context.Context) (string, error) {
 	if err := a.tell(ctx, a.addressOf(candidate), "CLUSTER", "FAILOVER"); err != nil {
 		return "", err
 	}
-	for began := a.o.Clock.Now(); a.o.Clock.Since(began) < failoverWithin; agent.Sleep(ctx, a.o.Clock, lookEvery) {
+	for began := a.o.Clock.Now(); a.o.Clock.Since(began) < failoverWithin; await.Sleep(ctx, a.o.Clock, lookEvery) {
 		if m, err = a.look(ctx, a.o.Server); err == nil && m.View.Self.Master != "" {
 			return candidate.Address, nil
 		}

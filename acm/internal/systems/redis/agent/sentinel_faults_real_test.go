@@ -22,6 +22,7 @@ import (
 
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/common/collecttest"
 	"assent.dev/assent/acm/internal/systems/redis/client"
@@ -92,7 +93,7 @@ func (p *pods) writeCarelessly(count *atomic.Int64) *writer {
 	w := &writer{stop: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(w.done)
-		for n := 0; agent.Sleep(ctx, clock.RealClock{}, 10*time.Millisecond); n++ {
+		for n := 0; await.Sleep(ctx, clock.RealClock{}, 10*time.Millisecond); n++ {
 			if p.clients[n%3].SAdd(ctx, "written", n).Err() == nil {
 				w.acknowledged = append(w.acknowledged, n)
 				count.Add(1)

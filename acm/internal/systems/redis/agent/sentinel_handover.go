@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/redis/client"
 )
@@ -187,7 +188,7 @@ func (h *handover) holdClients(ctx context.Context) error {
 		return agent.Waiting(h.o.Pod + " is no master")
 	}
 	h.master = held
-	for began := h.o.Clock.Now(); ; agent.Sleep(ctx, h.o.Clock, lookEvery) {
+	for began := h.o.Clock.Now(); ; await.Sleep(ctx, h.o.Clock, lookEvery) {
 		if err = h.inSync(ctx, 0); err == nil || h.o.Clock.Since(began) > catchUpWithin {
 			return err
 		}
@@ -238,7 +239,7 @@ func (h *handover) failOver(ctx context.Context) (string, error) {
 	if client.Refused(asked) && !strings.HasPrefix(asked.Error(), "INPROG") {
 		return "", errors.Join(fmt.Errorf("asking for a failover: %w", asked), h.restore(ctx))
 	}
-	for ; ctx.Err() == nil; agent.Sleep(ctx, h.o.Clock, lookEvery) {
+	for ; ctx.Err() == nil; await.Sleep(ctx, h.o.Clock, lookEvery) {
 		if next := h.promoted(ctx); next != "" {
 			return next, nil
 		}

@@ -17,6 +17,7 @@ import (
 
 	"k8s.io/utils/clock"
 
+	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/redis/client"
 )
@@ -80,7 +81,7 @@ func Init(ctx context.Context, o InitOptions) error {
 			return o.write(master, s.own)
 		}
 		o.Log.Info("the server does not start yet", "why", wait)
-		if !agent.Sleep(ctx, o.Clock, askEvery) {
+		if !await.Sleep(ctx, o.Clock, askEvery) {
 			return errors.New(wait)
 		}
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -71,9 +72,7 @@ func (s *Server) askSettings(ctx context.Context, c *Client) error {
 	if err != nil {
 		return fmt.Errorf("reading the server's address: %w", err)
 	}
-	if announced := settings["replica-announce-ip"]; announced != "" {
-		host = announced
-	}
+	host = cmp.Or(settings["replica-announce-ip"], host)
 	if announced := settings["replica-announce-port"]; announced != "" && announced != "0" {
 		port = announced
 	}
