@@ -81,10 +81,7 @@ func TestHelpSaysWhenConnectionsAreNotEncrypted(t *testing.T) {
 }
 
 func TestTermsHaveDifferentNames(t *testing.T) {
-	one, err := sessionID()
-	require.NoError(t, err)
-	two, err := sessionID()
-	require.NoError(t, err)
+	one, two := sessionID(), sessionID()
 	require.Len(t, one, 24)
 	require.NotEqual(t, one, two)
 }

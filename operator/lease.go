@@ -40,17 +40,13 @@ func newLease(config *rest.Config, o *options) (*leader.Lease, error) {
 	if err != nil {
 		return nil, fmt.Errorf("naming this replica: %w", err)
 	}
-	id, err := sessionID()
-	if err != nil {
-		return nil, err
-	}
 	config = rest.AddUserAgent(rest.CopyConfig(config), "leader-election")
 	config.Timeout = leaseTimeout
 	client, err := coordination.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("creating the client of the Lease: %w", err)
 	}
-	return leader.New(client, o.leaderNamespace, leaseName, host+"_"+id, clock.RealClock{}), nil
+	return leader.New(client, o.leaderNamespace, leaseName, host+"_"+sessionID(), clock.RealClock{}), nil
 }
 
 // handOver is for after all controllers have ended. A failure costs the next leader time and nothing else.

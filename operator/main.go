@@ -5,7 +5,6 @@ package main
 import (
 	"crypto/rand"
 	"encoding/hex"
-	"fmt"
 	"io"
 	"os"
 
@@ -21,12 +20,10 @@ func main() {
 }
 
 // sessionID is unique for ever: an approval is acted on by the leadership term that received it and by no other.
-func sessionID() (string, error) {
+func sessionID() string {
 	raw := make([]byte, 12)
-	if _, err := rand.Read(raw); err != nil {
-		return "", fmt.Errorf("creating a session id: %w", err)
-	}
-	return hex.EncodeToString(raw), nil
+	_, _ = rand.Read(raw) // it never returns an error
+	return hex.EncodeToString(raw)
 }
 
 // random is where keys come from.

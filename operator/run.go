@@ -13,7 +13,6 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -152,7 +151,7 @@ func newManager(config *rest.Config, o *options, lease *leader.Lease, r reach) (
 		HealthProbeBindAddress: o.healthAddress,
 		PprofBindAddress:       o.pprofAddress,
 		LeaderElection:         lease != nil, LeaderElectionID: leaseName, LeaderElectionResourceLockInterface: lease,
-		LeaseDuration: ptr.To(leaseDuration), RenewDeadline: ptr.To(leaseRenewal), RetryPeriod: ptr.To(leaseRetry),
+		LeaseDuration: new(leaseDuration), RenewDeadline: new(leaseRenewal), RetryPeriod: new(leaseRetry),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("creating the manager: %w", err)
@@ -187,10 +186,6 @@ func cachesReady(c cache.Cache) healthz.Checker {
 
 // startChain begins a leadership term once this process leads.
 func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader.Lease, r reach, tracer *tracing.Tracer, asking acm.Options) error {
-	id, err := sessionID()
-	if err != nil {
-		return err
-	}
 	view, err := kube.NewView(ctx, mgr.GetCache())
 	if err != nil {
 		return err
@@ -198,7 +193,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 	// The Lease counts the terms. Without leader election the start time takes its place.
 	c := chain.Options{
 		Cached: view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: asking.Clock,
-		Session: id, Term: asking.Clock.Now().Unix(), Asker: acm.New(ctx, asking), Timeout: asking.Timeout,
+		Session: sessionID(), Term: asking.Clock.Now().Unix(), Asker: acm.New(ctx, asking), Timeout: asking.Timeout,
 		Parallel: parallelCalls, Nodes: r.nodes, Namespace: o.namespace, Events: mgr.GetEventRecorder(leaseName), Metrics: asking.Metrics,
 		Tracer: tracer, Targets: r.targets, Drainers: o.drainers,
 	}
@@ -227,7 +222,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader
 	if err := ctrlmetrics.Registry.Register(cluster); err != nil {
 		return fmt.Errorf("registering the metrics of sets and nodes: %w", err)
 	}
-	mgr.GetLogger().Info("leading", "session", id, "term", c.Term, "exclusiveFor", c.Inherited.String())
+	mgr.GetLogger().Info("leading", "session", c.Session, "term", c.Term, "exclusiveFor", c.Inherited.String())
 	asking.Metrics.Leading(true)
 	<-ctx.Done()
 	return nil

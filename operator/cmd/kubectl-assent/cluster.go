@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -99,9 +100,7 @@ func (c *cluster) openACM(conn connection) (*inspect.Client, error) {
 	if o.Timeout <= 0 {
 		return nil, fmt.Errorf("--acm-timeout: %s leaves no time; write a duration such as 10s", o.Timeout)
 	}
-	if o.Address == "" {
-		o.Address = os.Getenv("ASSENT_ACM")
-	}
+	o.Address = cmp.Or(o.Address, os.Getenv("ASSENT_ACM"))
 	o.TLS = o.TLS.OrFromEnvironment()
 	return inspect.Open(o, conn.config, conn.Client)
 }

@@ -3,7 +3,9 @@ package acm
 import (
 	"context"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"assent.dev/assent/operator/internal/metrics"
@@ -91,16 +94,19 @@ func (c *Client) Ask(q question.Question) {
 }
 
 // Answer takes the end of the last question, once.
-func (c *Client) Answer(application types.NamespacedName) (question.Answer, bool) {
+func (c *Client) Answer(name types.NamespacedName) (question.Answer, bool) {
+	var taken *question.Answer
+	c.ifKnown(name, func(a *application) { taken, a.answer = a.answer, nil })
+	return ptr.Deref(taken, question.Answer{}), taken != nil
+}
+
+// ifKnown calls visit with the lock held, unless the application is unknown.
+func (c *Client) ifKnown(name types.NamespacedName, visit func(*application)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a := c.applications[application]
-	if a == nil || a.answer == nil {
-		return question.Answer{}, false
+	if a := c.applications[name]; a != nil {
+		visit(a)
 	}
-	taken := *a.answer
-	a.answer = nil
-	return taken, true
 }
 
 // application must be called with the lock held.
@@ -175,11 +181,10 @@ func (c *Client) call(ctx context.Context, q question.Question) question.Answer 
 }
 
 func (c *Client) names() string {
-	names := make([]string, 0, len(c.o.Connections))
-	for name := range c.o.Connections {
-		names = append(names, fmt.Sprintf("%q", name))
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(c.o.Connections)) {
+		names = append(names, strconv.Quote(name))
 	}
-	sort.Strings(names)
 	return strings.Join(names, ", ")
 }
 
@@ -226,19 +231,18 @@ func plain(s *status.Status) string {
 // deliver keeps an answer for whoever asked, unless a newer question has been asked. What the answer is worth
 // is for the planner to say.
 func (c *Client) deliver(q question.Question, answer question.Answer) {
-	c.mu.Lock()
-	a := c.applications[q.Application]
-	if a == nil || a.pending == nil || a.pending.Session != q.Session || a.pending.Number != q.Number {
-		c.mu.Unlock()
-		return
-	}
-	a.cancel()
-	a.pending, a.cancel, a.answer = nil, nil, &answer
-	a.unreachable = answer.Failure == question.CodeUnavailable
-	c.mu.Unlock()
-	c.signal(q.Application)
+	c.ifKnown(q.Application, func(a *application) {
+		if a.pending == nil || a.pending.Session != q.Session || a.pending.Number != q.Number {
+			return
+		}
+		a.cancel()
+		a.pending, a.cancel, a.answer = nil, nil, &answer
+		a.unreachable = answer.Failure == question.CodeUnavailable
+		c.signal(q.Application)
+	})
 }
 
+// signal never blocks, so it may be called with the lock held.
 func (c *Client) signal(application types.NamespacedName) {
 	go func() {
 		select {

@@ -48,56 +48,37 @@ func (c *Client) Follow(application types.NamespacedName, policy, acm string) {
 }
 
 // Unfollow stops listening and forgets the application, with any question under way.
-func (c *Client) Unfollow(application types.NamespacedName) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	a := c.applications[application]
-	if a == nil {
-		return
-	}
-	if a.unfollow != nil {
-		a.unfollow()
-	}
-	if a.cancel != nil {
-		a.cancel()
-	}
-	delete(c.applications, application)
+func (c *Client) Unfollow(name types.NamespacedName) {
+	c.ifKnown(name, func(a *application) {
+		if a.unfollow != nil {
+			a.unfollow()
+		}
+		if a.cancel != nil {
+			a.cancel()
+		}
+		delete(c.applications, name)
+	})
 }
 
 // Notified takes whether "ask again" has come since it was last taken.
-func (c *Client) Notified(application types.NamespacedName) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	a := c.applications[application]
-	if a == nil || !a.notified {
-		return false
-	}
-	a.notified = false
-	return true
+func (c *Client) Notified(name types.NamespacedName) (notified bool) {
+	c.ifKnown(name, func(a *application) { notified, a.notified = a.notified, false })
+	return notified
 }
 
 // StateWanted takes whether the ACM has asked for the state, for a preview, since it was last taken.
-func (c *Client) StateWanted(application types.NamespacedName) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	a := c.applications[application]
-	if a == nil || !a.stateWanted {
-		return false
-	}
-	a.stateWanted = false
-	return true
+func (c *Client) StateWanted(name types.NamespacedName) (wanted bool) {
+	c.ifKnown(name, func(a *application) { wanted, a.stateWanted = a.stateWanted, false })
+	return wanted
 }
 
 // PolicyStatus takes what the ACM told of the application's policy by itself since it was last taken.
-func (c *Client) PolicyStatus(application types.NamespacedName) (question.PolicyStatus, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	a := c.applications[application]
-	if a == nil || !a.told {
-		return question.PolicyStatus{}, false
-	}
-	a.told = false
-	return a.policyStatus, true
+func (c *Client) PolicyStatus(name types.NamespacedName) (status question.PolicyStatus, told bool) {
+	c.ifKnown(name, func(a *application) {
+		status, told = a.policyStatus, a.told
+		a.policyStatus, a.told = question.PolicyStatus{}, false
+	})
+	return status, told
 }
 
 // follow keeps a stream of notifications open.
@@ -144,18 +125,13 @@ func (c *Client) listen(ctx context.Context, application types.NamespacedName, c
 }
 
 // hear takes a notification, or how the policy stands, or both.
-func (c *Client) hear(application types.NamespacedName, policy string, r *acmv1.WatchResponse) {
-	c.mu.Lock()
-	a := c.applications[application]
-	if a == nil {
-		c.mu.Unlock()
-		return
-	}
-	if r.BundleError != nil {
-		a.policyStatus, a.told = question.PolicyStatus{Policy: policy, Problem: acmv1.CutBundleError(r.GetBundleError())}, true
-	}
-	a.stateWanted = a.stateWanted || r.GetCause() == acmv1.CausePreview
-	a.notified = a.notified || a.unreachable || r.GetCause() != "" || r.BundleError == nil
-	c.mu.Unlock()
-	c.signal(application)
+func (c *Client) hear(name types.NamespacedName, policy string, r *acmv1.WatchResponse) {
+	c.ifKnown(name, func(a *application) {
+		if r.BundleError != nil {
+			a.policyStatus, a.told = question.PolicyStatus{Policy: policy, Problem: acmv1.CutBundleError(r.GetBundleError())}, true
+		}
+		a.stateWanted = a.stateWanted || r.GetCause() == acmv1.CausePreview
+		a.notified = a.notified || a.unreachable || r.GetCause() != "" || r.BundleError == nil
+		c.signal(name)
+	})
 }

@@ -247,11 +247,6 @@ func Ended(r Recorder, op *v1alpha1.Operation, pod string, state v1alpha1.Instan
 	tell(r, op, nil, ReasonEnded, "Project", fmt.Sprintf("%s: %s", pod, state))
 }
 
-// PodRestored tells that a missing Pod was created again, for which nobody is asked.
-func PodRestored(r Recorder, pod *v1alpha1.StatefulPod) {
-	tell(r, pod, nil, ReasonPodRestored, "Restore", "created the missing Pod "+pod.Name)
-}
-
 // PodForced tells that a Pod was removed without its node, of which there is proof that it runs nothing anymore.
 func PodForced(r Recorder, pod *v1alpha1.StatefulPod, node string) {
 	warn(r, pod, nil, ReasonPodForced, "Force", fmt.Sprintf("removed the Pod %s without node %s, which is proven to be gone", pod.Name, node))

@@ -54,7 +54,7 @@ func TestEachReasonHasAnActionAndOnlyProblemsWarn(t *testing.T) {
 		ReasonForced:                   {"Warning", func() { Forced(r, op, "p", "eve", "x") }},
 		ReasonActed:                    {"Normal", func() { Acted(r, pod, "delete", "d") }},
 		ReasonEnded:                    {"Normal", func() { Ended(r, op, "p", v1alpha1.Succeeded) }},
-		ReasonPodRestored:              {"Normal", func() { PodRestored(r, pod) }},
+		ReasonPodRestored:              {"Normal", func() { Emit(r, pod, ReasonPodRestored, "created the missing Pod "+pod.Name) }},
 		ReasonPodWaits:                 {"Warning", func() { Emit(r, pod, ReasonPodWaits, "x") }},
 		ReasonMaintenanceWaiting:       {"Normal", func() { Emit(r, node, ReasonMaintenanceWaiting, "x") }},
 		ReasonMaintenanceClear:         {"Normal", func() { Emit(r, node, ReasonMaintenanceClear, "x") }},

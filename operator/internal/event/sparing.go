@@ -1,6 +1,7 @@
 package event
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -59,11 +60,7 @@ func (s *sparing) spared(regarding runtime.Object, reason string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.full[c].Before(now) {
-		for other, at := range s.full {
-			if at.Before(now) {
-				delete(s.full, other)
-			}
-		}
+		maps.DeleteFunc(s.full, func(_ cause, at time.Time) bool { return at.Before(now) })
 		s.full[c] = now
 	}
 	if s.full[c].Sub(now) >= spareAfter*spareInterval || !s.all.AllowN(now, 1) {

@@ -38,6 +38,15 @@ func ByName[T any, P Object[T]](ctx context.Context, live client.Reader, paralle
 	return list, nil
 }
 
+// Objects returns a pointer to each item of a list.
+func Objects[T any, P Object[T]](list []T) []client.Object {
+	all := make([]client.Object, len(list))
+	for i := range list {
+		all[i] = P(&list[i])
+	}
+	return all
+}
+
 // Keys are the names of a list's objects.
 func Keys[T any, P Object[T]](list []T) []client.ObjectKey {
 	keys := make([]client.ObjectKey, len(list))

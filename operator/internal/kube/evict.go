@@ -20,7 +20,7 @@ func (p *Pods) EvictPod(ctx context.Context, pod *corev1.Pod, gracePeriod *int64
 	mark := map[string]string{v1alpha1.AnnotationAnswered: "granted"}
 	eviction := &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, Labels: mark, Annotations: mark},
-		DeleteOptions: &metav1.DeleteOptions{GracePeriodSeconds: gracePeriod, Preconditions: new(metav1.Preconditions(exactly(pod)))},
+		DeleteOptions: &metav1.DeleteOptions{GracePeriodSeconds: gracePeriod, Preconditions: new(metav1.Preconditions(Exactly(pod)))},
 	}
 	if err := p.client.SubResource("eviction").Create(ctx, pod.DeepCopy(), eviction); err != nil {
 		return fmt.Errorf("evicting pod %s: %w", pod.Name, err)

@@ -5,10 +5,12 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/internal/session"
 )
@@ -32,6 +34,17 @@ func OutcomeOf(err error) session.Outcome {
 // IsNamespaceTerminating says whether a create was refused because its namespace is going.
 func IsNamespaceTerminating(err error) bool {
 	return apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
+}
+
+// ResultOf ends a reconcile after a failed write. It retries soon if somebody else wrote first, and never in a namespace that is going.
+func ResultOf(err error, conflictRetry time.Duration) (reconcile.Result, error) {
+	switch {
+	case IsNamespaceTerminating(err):
+		return reconcile.Result{}, nil
+	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
+		return reconcile.Result{RequeueAfter: conflictRetry}, nil
+	}
+	return reconcile.Result{}, err
 }
 
 // IsRefused says whether the API server does not want an object as it is, or not now: only a person, or time, can help.

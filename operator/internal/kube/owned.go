@@ -13,12 +13,7 @@ const Shared = client.UnsafeDisableDeepCopy
 
 // Owned says whether an owner of that UID is among the object's: a name alone may belong to a predecessor.
 func Owned(o metav1.Object, owner types.UID) bool {
-	for _, ref := range o.GetOwnerReferences() {
-		if ref.UID == owner {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(o.GetOwnerReferences(), func(ref metav1.OwnerReference) bool { return ref.UID == owner })
 }
 
 // SplitOwned separates the objects that have one of these owners from the others. It reuses the list.

@@ -3,10 +3,10 @@ package kube
 import (
 	"context"
 	"fmt"
-	"maps"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -35,7 +35,7 @@ func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod, fields unknown.Fi
 // DeletePod deletes exactly the Pod that was read: same UID, same resourceVersion. After a nil error its termination has
 // begun or it is gone. With a grace period of 0 it is gone, and nobody has asked its node. Nil keeps the Pod's own.
 func (p *Pods) DeletePod(ctx context.Context, pod *corev1.Pod, gracePeriod *int64) error {
-	options := []client.DeleteOption{exactly(pod), client.PropagationPolicy(metav1.DeletePropagationBackground)}
+	options := []client.DeleteOption{Exactly(pod), client.PropagationPolicy(metav1.DeletePropagationBackground)}
 	if gracePeriod != nil {
 		options = append(options, client.GracePeriodSeconds(*gracePeriod))
 	}
@@ -81,12 +81,7 @@ func (p *Pods) Abandon(ctx context.Context, o client.Object, decision string) er
 	if !ok {
 		return fmt.Errorf("copying %T %s: it is no object of an API", o, o.GetName())
 	}
-	annotations := maps.Clone(o.GetAnnotations())
-	if annotations == nil {
-		annotations = map[string]string{}
-	}
-	annotations[v1alpha1.AnnotationAbandoned] = decision
-	marked.SetAnnotations(annotations)
+	marked.SetAnnotations(labels.Merge(o.GetAnnotations(), labels.Set{v1alpha1.AnnotationAbandoned: decision}))
 	if err := p.client.Patch(ctx, marked, client.MergeFromWithOptions(o, client.MergeFromWithOptimisticLock{})); err != nil {
 		return fmt.Errorf("marking %T %s as not to be changed under decision %s: %w", o, o.GetName(), decision, err)
 	}
@@ -122,19 +117,22 @@ func (p *Pods) NoteFilled(ctx context.Context, pvc *corev1.PersistentVolumeClaim
 	return nil
 }
 
-// DeletePVC deletes exactly the PVC that was read: same UID, same resourceVersion. After a nil error, NotFound included,
-// it is going or gone.
+// DeletePVC is Delete for a PVC.
 func (p *Pods) DeletePVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
-	if err := p.client.Delete(ctx, pvc, exactly(pvc)); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("deleting PVC %s: %w", pvc.Name, err)
+	return Delete(ctx, p.client, "PVC", pvc)
+}
+
+// Delete removes exactly the object that was read. After a nil error, NotFound included, it is going or gone.
+func Delete(ctx context.Context, c client.Writer, kind string, o client.Object, options ...client.DeleteOption) error {
+	if err := c.Delete(ctx, o, append(options, Exactly(o))...); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("deleting %s %s: %w", kind, o.GetName(), err)
 	}
 	return nil
 }
 
-// exactly the object as it was read.
-func exactly(o client.Object) client.Preconditions {
-	uid, version := o.GetUID(), o.GetResourceVersion()
-	return client.Preconditions{UID: &uid, ResourceVersion: &version}
+// Exactly makes a delete fail unless the object has the UID and resourceVersion that were read.
+func Exactly(o client.Object) client.Preconditions {
+	return client.Preconditions{UID: new(o.GetUID()), ResourceVersion: new(o.GetResourceVersion())}
 }
 
 // StatefulPods is the seam through which the approved side of a StatefulPod changes.
@@ -163,12 +161,7 @@ func (i *StatefulPods) Update(ctx context.Context, pod *v1alpha1.StatefulPod) er
 	return nil
 }
 
-// Delete removes exactly the StatefulPod that was read: same UID, same resourceVersion. After a nil error, NotFound
-// included, it is gone.
+// Delete removes exactly the StatefulPod that was read. After a nil error, NotFound included, it is gone.
 func (i *StatefulPods) Delete(ctx context.Context, pod *v1alpha1.StatefulPod) error {
-	err := i.client.Delete(ctx, pod, exactly(pod), client.PropagationPolicy(metav1.DeletePropagationBackground))
-	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("deleting StatefulPod %s: %w", pod.Name, err)
-	}
-	return nil
+	return Delete(ctx, i.client, "StatefulPod", pod, client.PropagationPolicy(metav1.DeletePropagationBackground))
 }

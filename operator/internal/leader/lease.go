@@ -105,7 +105,7 @@ func (l *Lease) Begin(ctx context.Context) (term int64, inherited time.Duration,
 	if d, err := time.ParseDuration(text); found && err == nil { // what cannot be read promises nothing
 		inherited = max(0, d)
 	}
-	l.orderlySince.Store(ptr.To(l.clock.Now().Add(-inherited)))
+	l.orderlySince.Store(new(l.clock.Now().Add(-inherited)))
 	return previous + 1, inherited, nil
 }
 
@@ -124,7 +124,7 @@ func (l *Lease) HandOver(ctx context.Context) error {
 			term := ptr.Deref(lease.Spec.LeaseTransitions, 0) + 1
 			metav1.SetMetaDataAnnotation(&lease.ObjectMeta, AnnotationHandedOver, fmt.Sprintf("%d/%s", term, l.clock.Since(*since).Truncate(time.Millisecond)))
 		}
-		lease.Spec.HolderIdentity = ptr.To("") // client-go takes a Lease without a holder at once
+		lease.Spec.HolderIdentity = new("") // client-go takes a Lease without a holder at once
 		_, err = leases.Update(ctx, lease, metav1.UpdateOptions{})
 		return err
 	})

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // InstanceKey is what live instances of Operations are counted by.
@@ -79,13 +80,7 @@ func (m *Metrics) Decision(verdict, code string) {
 func (m *Metrics) Instances(application string, count map[InstanceKey]int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	changed := map[InstanceKey]bool{}
-	for k := range m.byApplication[application] {
-		changed[k] = true
-	}
-	for k := range count {
-		changed[k] = true
-	}
+	changed := sets.KeySet(m.byApplication[application]).Union(sets.KeySet(count))
 	if len(count) == 0 {
 		delete(m.byApplication, application)
 	} else {

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
@@ -61,9 +62,7 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *
 	}
 	// Without a partition, a pod that is deleted out of order comes back with the old template (newVersionedStatefulSetPod).
 	next.Spec.UpdateStrategy.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{Partition: new(int32)}
-	if from.Rolling != nil {
-		next.Spec.UpdateStrategy = *from.Rolling
-	}
+	next.Spec.UpdateStrategy = ptr.Deref(from.Rolling, next.Spec.UpdateStrategy)
 	if from.OnDelete && s.Paused == v1alpha1.PausedRollout {
 		s.Paused, next.Spec.UpdateStrategy = "", appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
 		r.note("spec.paused: Rollout becomes the update strategy OnDelete.")

@@ -15,7 +15,6 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -75,9 +74,7 @@ func look(ctx context.Context, c client.Reader, namespace, name string) (*view, 
 }
 
 func (v *view) readOwners(ctx context.Context, reads *kube.Reads) (err error) {
-	raw := &unstructured.Unstructured{}
-	raw.SetGroupVersionKind(statefulSetKind)
-	if reads.Get(ctx, v.name, raw) {
+	if raw := kube.OfKind(statefulSetKind); reads.Get(ctx, v.name, raw) {
 		v.statefulSet = &appsv1.StatefulSet{}
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw.Object, v.statefulSet); err != nil {
 			return fmt.Errorf("reading StatefulSet %s: %w", v.name, err)
@@ -116,15 +113,7 @@ func (v *view) owners() (statefulSet, set client.Object) {
 
 // children are the objects that the operator keeps for a set of the name.
 func (v *view) children() []client.Object {
-	return slices.Concat(objects(v.revisions.Items), objects(v.indexes.Items), objects(v.operations.Items), objects(v.statefulPods.Items))
-}
-
-func objects[T any, P kube.Object[T]](items []T) []client.Object {
-	all := make([]client.Object, len(items))
-	for i := range items {
-		all[i] = P(&items[i])
-	}
-	return all
+	return slices.Concat(kube.Objects(v.revisions.Items), kube.Objects(v.indexes.Items), kube.Objects(v.operations.Items), kube.Objects(v.statefulPods.Items))
 }
 
 // named finds an item; nil if there is none.

@@ -5,8 +5,9 @@ import (
 	"reflect"
 
 	"k8s.io/apimachinery/pkg/api/equality"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/internal/kube"
 )
 
 // write is one call that changes the cluster. It fails with a conflict if the object has changed since the look.
@@ -20,7 +21,7 @@ func create(o client.Object) write {
 }
 
 func remove(o client.Object, options ...client.DeleteOption) write {
-	unchanged := client.Preconditions{UID: ptr.To(o.GetUID()), ResourceVersion: ptr.To(o.GetResourceVersion())}
+	unchanged := kube.Exactly(o)
 	return write{"delete " + describe(o), func(ctx context.Context, c client.Client) error {
 		return c.Delete(ctx, o, append(options, unchanged)...)
 	}}

@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -109,12 +110,12 @@ func (e *evictions) amend(ctx context.Context, key client.ObjectKey, eviction pl
 }
 
 func (e *evictions) record(ctx context.Context, spod *v1alpha1.StatefulPod, eviction plan.Eviction, options ...client.MergeFromOption) error {
-	text, err := eviction.Encode()
+	text, err := json.Marshal(eviction)
 	if err != nil {
 		return err
 	}
 	next := spod.DeepCopy()
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationEvictionWish, text)
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationEvictionWish, string(text))
 	if err := e.Writer.Patch(ctx, next, client.MergeFromWithOptions(spod, options...), fieldOwner); err != nil {
 		return fmt.Errorf("recording an eviction on %s: %w", spod.Name, err)
 	}

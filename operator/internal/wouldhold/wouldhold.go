@@ -3,6 +3,7 @@
 package wouldhold
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -57,9 +58,7 @@ func (r Recorder) Record(ctx context.Context, key client.ObjectKey, steps ...v1a
 
 // add leaves out what is there: a step has several stages, and an eviction that a PDB refuses is repeated.
 func add(status *v1alpha1.LiStatefulSetStatus, steps []v1alpha1.ObservedStep) (added []v1alpha1.ObservedStep) {
-	if status.WouldHold == nil {
-		status.WouldHold = &v1alpha1.WouldHold{}
-	}
+	status.WouldHold = cmp.Or(status.WouldHold, &v1alpha1.WouldHold{})
 	sum := status.WouldHold
 	for _, s := range steps {
 		if slices.ContainsFunc(sum.Last, func(o v1alpha1.ObservedStep) bool {

@@ -72,12 +72,10 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	again, err := c.step(ctx, req)
 	switch {
-	case kube.IsNamespaceTerminating(err):
-		return reconcile.Result{}, nil
-	case apierrors.IsConflict(err), apierrors.IsNotFound(err), apierrors.IsAlreadyExists(err):
+	case apierrors.IsAlreadyExists(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
 	case err != nil:
-		return reconcile.Result{}, err
+		return kube.ResultOf(err, conflictRetry)
 	}
 	return reconcile.Result{RequeueAfter: withOwners(in, again)}, nil
 }

@@ -25,7 +25,7 @@ func destructive(p plan.Plan) bool {
 
 // adopt makes the set the owner of what nobody owns, if that is still as it was read.
 func (c *Controller) adopt(ctx context.Context, a plan.Adoption) error {
-	for _, o := range slices.Concat(pointers(a.Revisions), pointers(a.StatefulPods), pointers(a.Indexes)) {
+	for _, o := range slices.Concat(kube.Objects(a.Revisions), kube.Objects(a.StatefulPods), kube.Objects(a.Indexes)) {
 		if err := c.deps.Writer.Update(ctx, o); err != nil {
 			return fmt.Errorf("taking over %T %s: %w", o, o.GetName(), err)
 		}
@@ -35,14 +35,6 @@ func (c *Controller) adopt(ctx context.Context, a plan.Adoption) error {
 		event.Adopted(c.deps.Events, o)
 	}
 	return nil
-}
-
-func pointers[T any, P kube.Object[T]](list []T) []client.Object {
-	all := make([]client.Object, len(list))
-	for i := range list {
-		all[i] = P(&list[i])
-	}
-	return all
 }
 
 // apply writes everything but the statuses. A Revision comes before the PodIndex that names it. Services, budgets and
@@ -112,7 +104,7 @@ func (c *Controller) applyIndexes(ctx context.Context, in plan.Input, s plan.Ind
 func (c *Controller) prune(ctx context.Context, set *v1alpha1.LiStatefulSet, unused []v1alpha1.Revision) error {
 	for i := range unused {
 		r := &unused[i]
-		if err := c.remove(ctx, r); err != nil {
+		if err := kube.Delete(ctx, c.deps.Writer, "revision", r); err != nil {
 			return err
 		}
 		event.RevisionRemoved(c.deps.Events, set, r)

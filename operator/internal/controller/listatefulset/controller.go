@@ -104,14 +104,14 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		event.NameTaken(c.deps.Events, in.Set, err.Error())
 		in.Taken, again = err.Error(), takenRetry
 	case err != nil:
-		return c.settle(err)
+		return kube.ResultOf(err, conflictRetry)
 	}
 	if again > 0 {
 		p = plan.Make(in)
 	}
 	wait, err := c.writeStatus(ctx, in.Set, p)
 	if err != nil {
-		return c.settle(err)
+		return kube.ResultOf(err, conflictRetry)
 	}
 	return reconcile.Result{RequeueAfter: kube.Sooner(again, kube.Sooner(wait, p.LookAgain.Sub(in.Now)))}, nil
 }
@@ -121,17 +121,6 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 func refused(err error) bool {
 	return !kube.IsNamespaceTerminating(err) &&
 		(kube.IsRefused(err) || apierrors.IsRequestEntityTooLargeError(err) || apierrors.IsInternalError(err))
-}
-
-// settle tells apart what an error means: looked at again, nothing to do, or a fault.
-func (c *Controller) settle(err error) (reconcile.Result, error) {
-	switch {
-	case kube.IsNamespaceTerminating(err):
-		return reconcile.Result{}, nil
-	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
-		return reconcile.Result{RequeueAfter: conflictRetry}, nil
-	}
-	return reconcile.Result{}, err
 }
 
 // Requests are the sets that a change of an object concerns. The object's block wakes.
@@ -212,13 +201,10 @@ func (c *Controller) selected(ctx context.Context, o client.Object) []reconcile.
 	if own := c.Requests(o); own != nil {
 		return own
 	}
-	list := &v1alpha1.LiStatefulSetList{}
-	if err := c.deps.Cached.List(ctx, list, client.InNamespace(o.GetNamespace()), kube.Shared); err != nil {
-		return nil // each set looks at all budgets whenever it is reconciled
-	}
 	var requests []reconcile.Request
-	for i := range list.Items {
-		requests = append(requests, c.Requests(&list.Items[i])...)
+	reads := &kube.Reads{From: c.deps.Cached, Namespace: o.GetNamespace()} // after an error, each set's next reconcile reads all PDBs
+	for _, s := range kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items {
+		requests = append(requests, c.Requests(&s)...)
 	}
 	return requests
 }

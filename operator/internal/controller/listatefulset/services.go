@@ -13,6 +13,7 @@ import (
 	applypolicy "k8s.io/client-go/applyconfigurations/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/internal/kube"
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
@@ -26,7 +27,7 @@ func (c *Controller) applyServices(ctx context.Context, p plan.Plan) error {
 		}
 	}
 	for i := range p.RemoveServices {
-		failed = append(failed, c.remove(ctx, &p.RemoveServices[i]))
+		failed = append(failed, kube.Delete(ctx, c.deps.Writer, "service", &p.RemoveServices[i]))
 	}
 	return errors.Join(failed...)
 }
@@ -39,18 +40,9 @@ func (c *Controller) applyBudgets(ctx context.Context, p plan.Plan) error {
 		}
 	}
 	for i := range p.RemoveBudgets {
-		failed = append(failed, c.remove(ctx, &p.RemoveBudgets[i]))
+		failed = append(failed, kube.Delete(ctx, c.deps.Writer, "PDB", &p.RemoveBudgets[i]))
 	}
 	return errors.Join(failed...)
-}
-
-// remove deletes exactly the object that was read.
-func (c *Controller) remove(ctx context.Context, o client.Object) error {
-	uid, version := o.GetUID(), o.GetResourceVersion()
-	if err := c.deps.Writer.Delete(ctx, o, client.Preconditions{UID: &uid, ResourceVersion: &version}); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("removing %T %s: %w", o, o.GetName(), err)
-	}
-	return nil
 }
 
 // own changes the metadata of claims that are still as they were read.

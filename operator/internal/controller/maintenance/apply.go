@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -27,18 +29,16 @@ func (c *Controller) reconcileBlock(ctx context.Context, key types.NamespacedNam
 		return 0, err
 	}
 	w := plan.ToRequests(b)
-	confirmed := map[string]bool{}
+	confirmed := sets.New[string]()
 	for {
-		doubtful := slices.DeleteFunc(slices.Clone(w.Lost), func(name string) bool { return confirmed[name] })
+		doubtful := slices.DeleteFunc(slices.Clone(w.Lost), confirmed.Has)
 		if len(doubtful) == 0 {
 			break
 		}
 		if err := c.confirm(ctx, &b, doubtful); err != nil {
 			return 0, err
 		}
-		for _, name := range doubtful {
-			confirmed[name] = true
-		}
+		confirmed.Insert(doubtful...)
 		w = plan.ToRequests(b)
 	}
 	if err := c.writeRequests(ctx, b.Index, w); err != nil {
@@ -114,12 +114,12 @@ func (c *Controller) answer(ctx context.Context, name string) (time.Duration, er
 
 // writeAnswer stores the answer if the Node is still as it was read, and tells of a new state.
 func (c *Controller) writeAnswer(ctx context.Context, n *corev1.Node, a *plan.Answer) error {
-	text, err := a.Encode()
+	text, err := json.Marshal(a)
 	if err != nil {
 		return err
 	}
 	next := n.DeepCopy()
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationMaintenanceStatus, text)
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationMaintenanceStatus, string(text))
 	patch := client.MergeFromWithOptions(n, client.MergeFromWithOptimisticLock{})
 	if err := c.deps.Writer.Patch(ctx, next, patch, fieldOwner); err != nil {
 		return fmt.Errorf("answering on node %s: %w", n.Name, err)

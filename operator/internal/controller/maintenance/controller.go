@@ -165,7 +165,6 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 // Fields by which the caches find objects.
 const (
 	fieldStatefulPodNode = "status.node"
-	fieldOperationNode   = "spec.target.node"
 	fieldPodNode         = "spec.nodeName"
 )
 
@@ -176,7 +175,6 @@ func (c *Controller) index(indexer client.FieldIndexer) error {
 		value  client.IndexerFunc
 	}{
 		{&v1alpha1.StatefulPod{}, fieldStatefulPodNode, func(o client.Object) []string { return text(o.(*v1alpha1.StatefulPod).Status.Node) }},
-		{&v1alpha1.Operation{}, fieldOperationNode, func(o client.Object) []string { return text(o.(*v1alpha1.Operation).Spec.Target.Node) }},
 		{&corev1.Pod{}, fieldPodNode, func(o client.Object) []string { return text(o.(*corev1.Pod).Spec.NodeName) }},
 	} {
 		if err := indexer.IndexField(context.Background(), f.object, f.field, f.value); err != nil {

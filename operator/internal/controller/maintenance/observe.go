@@ -160,7 +160,7 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 			h.Pods = append(h.Pods, pods.Items[i])
 		}
 	}
-	if err := c.deps.Cached.List(ctx, ops, append(c.by(fieldOperationNode, n.Name), kube.Shared)...); err != nil {
+	if err := c.deps.Cached.List(ctx, ops, kube.AboutNode(n.Name), kube.Shared); err != nil {
 		return h, fmt.Errorf("listing the operations about node %s: %w", n.Name, err)
 	}
 	h.Operations = ops.Items

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -48,9 +49,7 @@ func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) 
 	for _, a := range approvals {
 		c.deps.Approvals.Receive(a)
 	}
-	for ref, last := range lastDecisions {
-		app.lastDecisions[ref] = last
-	}
+	maps.Copy(app.lastDecisions, lastDecisions)
 	return len(approvals) > 0
 }
 

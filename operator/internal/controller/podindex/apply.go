@@ -72,10 +72,7 @@ func (c *Controller) checkOwner(ctx context.Context, index *v1alpha1.PodIndex, o
 // writeStatus stores the ledger if it is still as it was read: at once when the plan says so, otherwise at most once an
 // interval.
 func (c *Controller) writeStatus(ctx context.Context, index *v1alpha1.PodIndex, p plan.Plan) (time.Duration, error) {
-	if equality.Semantic.DeepEqual(index.Status, p.Status) {
-		return 0, nil
-	}
-	if onlyProgress(index, p) {
+	if equality.Semantic.DeepEqual(index.Status, p.Status) || onlyProgress(index, p) {
 		return 0, nil
 	}
 	key := client.ObjectKeyFromObject(index)
@@ -104,9 +101,8 @@ func onlyProgress(index *v1alpha1.PodIndex, p plan.Plan) bool {
 func (c *Controller) remove(ctx context.Context, index *v1alpha1.PodIndex, ops []v1alpha1.Operation) error {
 	for i := range ops {
 		op := &ops[i]
-		pre := client.Preconditions{UID: &op.UID, ResourceVersion: &op.ResourceVersion}
-		if err := c.deps.Writer.Delete(ctx, op, pre); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("removing operation %s: %w", op.Name, err)
+		if err := kube.Delete(ctx, c.deps.Writer, "operation", op); err != nil {
+			return err
 		}
 		event.OperationRemoved(c.deps.Events, index, op)
 	}

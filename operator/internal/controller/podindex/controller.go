@@ -93,8 +93,11 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		p = plan.Make(in)
 	}
 	wait, err := c.apply(ctx, in, p)
-	if err != nil {
-		return c.settle(in.Index, err)
+	if apierrors.IsAlreadyExists(err) {
+		event.NameTaken(c.deps.Events, in.Index, err.Error())
+		return reconcile.Result{RequeueAfter: takenRetry}, nil
+	} else if err != nil {
+		return kube.ResultOf(err, conflictRetry)
 	}
 	if p.Turn {
 		wait = kube.Sooner(wait, turnRetry)
@@ -103,20 +106,6 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		wait = kube.Sooner(wait, kube.Trusted)
 	}
 	return reconcile.Result{RequeueAfter: kube.Sooner(wait, p.LookAgain.Sub(in.Now))}, nil
-}
-
-// settle tells apart what an error means: looked at again, nothing to do, or a fault.
-func (c *Controller) settle(index *v1alpha1.PodIndex, err error) (reconcile.Result, error) {
-	switch {
-	case kube.IsNamespaceTerminating(err):
-		return reconcile.Result{}, nil
-	case apierrors.IsAlreadyExists(err):
-		event.NameTaken(c.deps.Events, index, err.Error())
-		return reconcile.Result{RequeueAfter: takenRetry}, nil
-	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
-		return reconcile.Result{RequeueAfter: conflictRetry}, nil
-	}
-	return reconcile.Result{}, err
 }
 
 // Requests are the blocks that a change of an object concerns: a block's own change also the one below it, whose

@@ -66,7 +66,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	err := c.count(string(p.Verb), act(ctx))
 	switch {
 	case err == nil && p.Restores:
-		event.PodRestored(c.deps.Events, in.StatefulPod)
+		event.Emit(c.deps.Events, in.StatefulPod, event.ReasonPodRestored, "created the missing Pod "+in.StatefulPod.Name)
 	case err == nil && p.Verb == plan.ForcePod:
 		event.PodForced(c.deps.Events, in.StatefulPod, in.Pod.Spec.NodeName)
 	}

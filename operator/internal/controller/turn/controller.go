@@ -2,6 +2,7 @@ package turn
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -67,7 +68,7 @@ func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
-	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
+	case kube.IsRefused(err):
 		// Some managed clusters let nobody edit a Node. Drains must end there too. One such Node is enough: an order with a gap is none.
 		if !c.deps.NoTurns.Swap(true) {
 			log.FromContext(ctx).Error(err, "nodes take no turns, and drainers have no deadlines, until a Node may be annotated")
@@ -101,11 +102,11 @@ func (c *Controller) write(ctx context.Context, writes []plan.Write) error {
 		next := w.Node.DeepCopy()
 		delete(next.Annotations, v1alpha1.AnnotationTurn)
 		if w.Turn != nil {
-			text, err := w.Turn.Encode()
+			text, err := json.Marshal(w.Turn)
 			if err != nil {
 				return err
 			}
-			metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationTurn, text)
+			metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationTurn, string(text))
 		}
 		if err := c.deps.Writer.Patch(ctx, next, client.MergeFromWithOptions(w.Node, client.MergeFromWithOptimisticLock{}), fieldOwner); err != nil {
 			return fmt.Errorf("writing the turn of node %s: %w", w.Node.Name, err)

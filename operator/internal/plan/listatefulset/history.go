@@ -121,10 +121,7 @@ func byLastUse(a, b *v1alpha1.Revision) int {
 }
 
 func lastUsed(r *v1alpha1.Revision) metav1.Time {
-	if r.Status.LastUsed != nil {
-		return *r.Status.LastUsed
-	}
-	return r.CreationTimestamp
+	return ptr.Deref(r.Status.LastUsed, r.CreationTimestamp)
 }
 
 // references holds every Revision that a PodIndex, a StatefulPod, a grant, a live Operation or the set's status names.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -26,7 +27,7 @@ type layout struct {
 	leaving map[int32]bool
 	// restart is the id asked for, of those in restarted; of all when that is empty.
 	restart   string
-	restarted map[int32]bool
+	restarted sets.Set[int32]
 	// remounts has the indices whose volumes wait for a restart.
 	remounts remounts
 }
@@ -46,7 +47,7 @@ func toLayout(in Input, s desired) layout {
 	l.wanted = in.awake(l.wanted)
 	l.leaving, l.remounts = leaving(in, s, l.wanted), toRemounts(in, s)
 	if r := in.Set.Spec.Restart; r != nil {
-		l.restart, l.restarted = r.ID, indexSet(r.Indices)
+		l.restart, l.restarted = r.ID, sets.New(r.Indices...)
 	}
 	return l
 }
@@ -65,7 +66,7 @@ func anchor(in Input, s desired, l layout) (block int32, found bool) {
 // leaving keeps reserved indices that serve until those in their place have been available once. Those below
 // ordinals.start count as reserved.
 func leaving(in Input, s desired, wanted []int32) map[int32]bool {
-	reserved, first := indexSet(in.Set.Spec.ReservedIndices), in.Set.FirstIndex()
+	reserved, first := sets.New(in.Set.Spec.ReservedIndices...), in.Set.FirstIndex()
 	if len(reserved) == 0 && first == 0 {
 		return nil
 	}
@@ -80,17 +81,9 @@ func leaving(in Input, s desired, wanted []int32) map[int32]bool {
 	}
 	stay := map[int32]bool{}
 	for i := range ever {
-		if (reserved[i] || i < first) && s.before[i].Presence == v1alpha1.Present {
+		if (reserved.Has(i) || i < first) && s.before[i].Presence == v1alpha1.Present {
 			stay[i] = true
 		}
 	}
 	return stay
-}
-
-func indexSet(indices []int32) map[int32]bool {
-	all := make(map[int32]bool, len(indices))
-	for _, i := range indices {
-		all[i] = true
-	}
-	return all
 }

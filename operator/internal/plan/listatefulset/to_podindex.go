@@ -153,7 +153,7 @@ func restartOf(i int32, s desired, l layout) string {
 	old, pod := s.before[i], s.statefulPods[i]
 	id, asked := old.Restart, ""
 	switch {
-	case l.restart != "" && (len(l.restarted) == 0 || l.restarted[i]):
+	case l.restart != "" && (len(l.restarted) == 0 || l.restarted.Has(i)):
 		id, asked = l.restart, l.restart
 	case old.Presence != v1alpha1.Present && pod != nil:
 		id = pod.Spec.Restart // back before it was gone

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -166,10 +167,7 @@ func clientPorts(c *v1alpha1.ClientService, t Template) []corev1.ServicePort {
 		ports = append(ports, corev1.ServicePort{Name: name, Protocol: protocol, Port: port, TargetPort: target})
 	}
 	for _, p := range c.Ports {
-		target := intstr.FromInt32(p.Port)
-		if p.TargetPort != nil {
-			target = *p.TargetPort
-		}
+		target := ptr.Deref(p.TargetPort, intstr.FromInt32(p.Port))
 		add(p.Name, corev1.ProtocolTCP, p.Port, target)
 	}
 	if len(c.Ports) > 0 {
@@ -177,9 +175,7 @@ func clientPorts(c *v1alpha1.ClientService, t Template) []corev1.ServicePort {
 	}
 	for i := range t.Decoded.Spec.Containers {
 		for _, p := range t.Decoded.Spec.Containers[i].Ports {
-			if p.Protocol == "" {
-				p.Protocol = corev1.ProtocolTCP
-			}
+			p.Protocol = cmp.Or(p.Protocol, corev1.ProtocolTCP)
 			if !slices.ContainsFunc(ports, func(o corev1.ServicePort) bool { return o.Port == p.ContainerPort && o.Protocol == p.Protocol }) {
 				add(p.Name, p.Protocol, p.ContainerPort, intstr.FromInt32(p.ContainerPort))
 			}

@@ -275,10 +275,7 @@ func (v *view) current() string {
 		}
 		common = have
 	}
-	if common == "" {
-		return v.in.Set.Status.CurrentRevision
-	}
-	return common
+	return cmp.Or(common, v.in.Set.Status.CurrentRevision)
 }
 
 // everAvailable remembers an index while it is wanted, has a StatefulPod, or is stopped with the whole set: a new pod
@@ -345,10 +342,5 @@ func urgent(old, next v1alpha1.LiStatefulSetStatus) bool {
 	for _, c := range old.Conditions {
 		had[c.Type] = c.Status
 	}
-	for _, c := range next.Conditions {
-		if had[c.Type] != c.Status {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(next.Conditions, func(c metav1.Condition) bool { return had[c.Type] != c.Status })
 }

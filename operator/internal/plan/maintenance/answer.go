@@ -2,7 +2,6 @@ package maintenance
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -51,15 +50,6 @@ func (a *Answer) Code() string {
 // SameAs compares what is worth a write: neither the text nor the time.
 func (a *Answer) SameAs(o *Answer) bool {
 	return o != nil && a.RequestID == o.RequestID && a.State == o.State && a.Pods == o.Pods && a.Code() == o.Code()
-}
-
-// Encode is the annotation's text.
-func (a *Answer) Encode() (string, error) {
-	text, err := json.Marshal(a)
-	if err != nil {
-		return "", fmt.Errorf("encoding the answer to a node: %w", err)
-	}
-	return string(text), nil
 }
 
 // AnswerOf reads the answer that a Node carries; nil when there is none, or none that can be read.

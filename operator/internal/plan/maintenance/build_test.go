@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -52,11 +53,11 @@ func (n node) outOfService() node {
 }
 
 func (n node) answered(a Answer) node {
-	text, err := a.Encode()
+	text, err := json.Marshal(a)
 	if err != nil {
 		panic(err)
 	}
-	return n.annotate(v1alpha1.AnnotationMaintenanceStatus, text)
+	return n.annotate(v1alpha1.AnnotationMaintenanceStatus, string(text))
 }
 
 // scene is a block of indices of set db, one StatefulPod each unless more are added.

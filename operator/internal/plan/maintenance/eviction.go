@@ -30,15 +30,6 @@ type Eviction struct {
 	LastSeen time.Time `json:"lastSeen"`
 }
 
-// Encode is the annotation's text.
-func (e *Eviction) Encode() (string, error) {
-	text, err := json.Marshal(e)
-	if err != nil {
-		return "", fmt.Errorf("encoding an eviction: %w", err)
-	}
-	return string(text), nil
-}
-
 // EvictionOf reads the eviction recorded on a StatefulPod; nil when there is none. An unreadable record is an error.
 func EvictionOf(pod *v1alpha1.StatefulPod) (*Eviction, error) {
 	text, ok := pod.Annotations[v1alpha1.AnnotationEvictionWish]

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 
@@ -55,9 +56,9 @@ func TestAnEvictionIsRecordedHalfAMinuteApartAndForEachPod(t *testing.T) {
 		if !c.want {
 			continue
 		}
-		text, err := got.Record.Encode()
+		text, err := json.Marshal(got.Record)
 		require.NoError(t, err)
-		r.StatefulPod.Annotations[v1alpha1.AnnotationEvictionWish] = text
+		r.StatefulPod.Annotations[v1alpha1.AnnotationEvictionWish] = string(text)
 		read, err := EvictionOf(r.StatefulPod)
 		require.NoError(t, err)
 		require.Equal(t, &Eviction{PodUID: string(r.Pod.UID), Node: "n1", Emptied: true, User: "kim", LastSeen: noon}, read)
@@ -172,9 +173,9 @@ func TestToRefusal(t *testing.T) {
 			first := ToRefusal(r)
 			require.True(t, first.Once)
 			first.Record.Lapsed = true
-			text, err := first.Record.Encode()
+			text, err := json.Marshal(first.Record)
 			require.NoError(t, err)
-			metav1.SetMetaDataAnnotation(&r.StatefulPod.ObjectMeta, v1alpha1.AnnotationEvictionWish, text)
+			metav1.SetMetaDataAnnotation(&r.StatefulPod.ObjectMeta, v1alpha1.AnnotationEvictionWish, string(text))
 			r.User, r.Now = c.user, r.Now.Add(c.ago)
 			next := ToRefusal(r)
 			require.Equal(t, c.once, next.Once)

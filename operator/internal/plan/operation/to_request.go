@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/approval"
@@ -63,12 +64,9 @@ func (snap *snapshot) assignReasons(p *Plan) {
 // unused are the approvals that are held and not recorded, and how many of them are for new pods.
 func (snap *snapshot) unused(p *Plan) (pending map[Ref]bool, added int) {
 	pending = map[Ref]bool{}
-	void := map[string]bool{}
-	for _, decision := range p.Void {
-		void[decision] = true
-	}
+	void := sets.New(p.Void...)
 	for i := range snap.in.Held {
-		if h := &snap.in.Held[i]; h.Phase == approval.Received && !void[h.Decision] {
+		if h := &snap.in.Held[i]; h.Phase == approval.Received && !void.Has(h.Decision) {
 			pending[Ref{h.Operation, h.Pod}] = true
 			if h.Type == v1alpha1.ScaleOut {
 				added++

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -46,10 +47,7 @@ func newStatefulPod(i *instance) *v1alpha1.StatefulPod {
 		s.Spec.AvoidNodes = avoiding(nil, i.op.Spec.Target.Node)
 		s.Spec.Restart = old.Spec.Restart
 		if reattaches(i.set, old) {
-			s.Spec.ClaimsFrom = old.Name
-			if old.Spec.ClaimsFrom != "" {
-				s.Spec.ClaimsFrom = old.Spec.ClaimsFrom
-			}
+			s.Spec.ClaimsFrom = cmp.Or(old.Spec.ClaimsFrom, old.Name)
 		}
 	}
 	return s

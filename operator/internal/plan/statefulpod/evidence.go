@@ -1,6 +1,7 @@
 package statefulpod
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -275,10 +276,7 @@ const bySIGTERM = 128 + 15
 // CrashOf is how the container last ended, if it does not get up again; nil otherwise. One that ended well, or as it was asked to, has crashed
 // only if that happens over and over.
 func CrashOf(s *corev1.ContainerStatus) *corev1.ContainerStateTerminated {
-	ended := s.State.Terminated
-	if ended == nil {
-		ended = s.LastTerminationState.Terminated
-	}
+	ended := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated)
 	if s.Ready || ended == nil {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package statefulpod
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
@@ -31,9 +32,7 @@ func toStatus(in Input, p *Plan) {
 			next.PodUID, next.Impossible, next.EvictionRefused = string(pod.UID), "", nil // another Pod may be able to
 		}
 		next.PodRevision = pod.Labels[v1alpha1.LabelRevision]
-		if pod.Spec.NodeName != "" {
-			next.Node = pod.Spec.NodeName
-		}
+		next.Node = cmp.Or(pod.Spec.NodeName, next.Node)
 	}
 	if g := inHand(in.StatefulPod); p.Impossible != "" && g != nil {
 		next.Impossible = g.Decision

@@ -67,15 +67,6 @@ func Of(n *corev1.Node) *Turn {
 	return t
 }
 
-// Encode is the annotation's text.
-func (t *Turn) Encode() (string, error) {
-	text, err := json.Marshal(t)
-	if err != nil {
-		return "", fmt.Errorf("encoding a node's turn: %w", err)
-	}
-	return string(text), nil
-}
-
 // HasTicket is false for nil.
 func (t *Turn) HasTicket() bool { return t != nil && t.State != Waiting }
 

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
 
@@ -71,7 +72,7 @@ func (g *group) podRisks() (all []string) {
 		if g.members[0].kind != kindOwn && g.in.Local[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] {
 			local = append(local, p.Name)
 		}
-		if !slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }) {
+		if !statefulpod.ReportsReady(p) {
 			down = append(down, p.Name)
 		}
 	}
