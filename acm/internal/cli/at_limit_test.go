@@ -10,7 +10,7 @@ import (
 func TestAtLimit(t *testing.T) {
 	t.Run("expires-after", func(t *testing.T) {
 		check := func(d time.Duration) error { return (&serveOptions{expiresAfter: d, budget: time.Second}).check() }
-		require.NoError(t, check(mostExpiresAfter))
-		require.ErrorContains(t, check(mostExpiresAfter+time.Second), "want at most 10m0s")
+		require.NoError(t, check(maxExpiresAfter))
+		require.ErrorContains(t, check(maxExpiresAfter+time.Second), "want at most 10m0s")
 	})
 }

@@ -12,8 +12,8 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// mostShards are listed in the table; -o json has all.
-const mostShards = 20
+// maxShards are listed in the table; -o json has all.
+const maxShards = 20
 
 // printFacts shows a snapshot to people. What is unknown comes last, since that is what an author looks for.
 func printFacts(out io.Writer, s *facts.Snapshot) error {
@@ -93,11 +93,11 @@ func printShards(w io.Writer, shards map[string]*facts.Shard) {
 	names := slices.Sorted(maps.Keys(shards))
 	slices.SortStableFunc(names, func(a, b string) int { return behind(b) - behind(a) })
 	fmt.Fprintln(w, "\nSHARD\tLEADER\tREPLICAS\tIN SYNC\tNEEDED")
-	for _, name := range names[:min(len(names), mostShards)] {
+	for _, name := range names[:min(len(names), maxShards)] {
 		s := shards[name]
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", name, orDash(s.Leader), orDash(strings.Join(s.Replicas, ",")), orDash(strings.Join(s.InSync, ",")), s.MinInSync)
 	}
-	if more := len(names) - mostShards; more > 0 {
+	if more := len(names) - maxShards; more > 0 {
 		fmt.Fprintf(w, "and %d more: -o json has all\n", more)
 	}
 }

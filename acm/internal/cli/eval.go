@@ -326,7 +326,7 @@ func printEntries(out io.Writer, o evalOptions, asked *contract.Entry, entries [
 	case o.output == "json":
 		records := make([]decisionlog.Record, 0, len(entries))
 		for _, e := range entries {
-			records = append(records, decisionlog.RecordOf(e, nil, decisionlog.MostFacts))
+			records = append(records, decisionlog.RecordOf(e, nil, decisionlog.MaxFacts))
 		}
 		return printJSON(out, records)
 	}

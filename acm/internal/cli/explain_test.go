@@ -97,7 +97,7 @@ func TestExplainSaysWhyAFactIsAbsent(t *testing.T) {
 }
 
 func TestExplainKnowsAllOfAFactsFileHoweverLargeItIs(t *testing.T) {
-	large := strings.Replace(appFacts, `"n-1"`, `"`+strings.Repeat("n", decisionlog.MostFacts)+`"`, 1)
+	large := strings.Replace(appFacts, `"n-1"`, `"`+strings.Repeat("n", decisionlog.MaxFacts)+`"`, 1)
 	code, out := acm("explain", "--bundle", explained(t), "--facts", write(t, "facts.json", large), "--operation", write(t, "op.yaml", fmt.Sprintf(operations, 1)))
 	require.Zero(t, code, out)
 	require.Contains(t, out, "approve app-1 deployment/remove\n")

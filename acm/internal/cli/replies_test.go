@@ -31,8 +31,8 @@ import (
 )
 
 const (
-	// mostAllocated is the cap on all that a collection and its mock allocate, garbage included.
-	mostAllocated = 32 << 20
+	// maxAllocated is the cap on all that a collection and its mock allocate, garbage included.
+	maxAllocated = 32 << 20
 	// scarce is what is left of a collection's allowance at its beginning, so that short replies reach the bound for the sum.
 	scarce = 2 << 20
 
@@ -85,7 +85,7 @@ func TestCollectors(t *testing.T) {
 					runtime.ReadMemStats(&before)
 					why := whyUnknown(t, name, address, reply)
 					runtime.ReadMemStats(&after)
-					require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(mostAllocated), why)
+					require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(maxAllocated), why)
 					require.Less(t, len(why), 2000)
 					switch {
 					case strings.Contains(why, reply.want), reply.want == slow && strings.Contains(why, "deadline exceeded"):
@@ -121,7 +121,7 @@ func whyUnknown(t *testing.T, name, address string, reply badReply) string {
 	}
 	ctx := memory.Allow(t.Context())
 	if !reply.rich {
-		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.Most-scarce))
+		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.MaxBytes-scarce))
 	}
 	if reply.want == slow {
 		var cancel func()

@@ -54,8 +54,8 @@ import (
 const (
 	// graceful is how long running calls have to end once the process is told to.
 	graceful = 5 * time.Second
-	// mostExpiresAfter: after a crash, the operator's next leader waits until every approval has expired.
-	mostExpiresAfter = 10 * time.Minute
+	// maxExpiresAfter: after a crash, the operator's next leader waits until every approval has expired.
+	maxExpiresAfter = 10 * time.Minute
 )
 
 type serveOptions struct {
@@ -140,8 +140,8 @@ func (o *serveOptions) check() error {
 			return fmt.Errorf("--%s is %s, want at least %s: %s", d.flag, d.have, d.least, d.why)
 		}
 	}
-	if o.expiresAfter > mostExpiresAfter {
-		return fmt.Errorf("--expires-after is %s, want at most %s: for so long nothing may be approved after a restart", o.expiresAfter, mostExpiresAfter)
+	if o.expiresAfter > maxExpiresAfter {
+		return fmt.Errorf("--expires-after is %s, want at most %s: for so long nothing may be approved after a restart", o.expiresAfter, maxExpiresAfter)
 	}
 	if err := console.CheckAddress(o.console); err != nil && o.console != "" {
 		return fmt.Errorf("--console: %w", err)

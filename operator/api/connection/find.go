@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// mostCandidates bounds the Secrets that one pod can make the ACM try.
-const mostCandidates = 8
+// maxCandidates bounds the Secrets that one pod can make the ACM try.
+const maxCandidates = 8
 
 // Value is a key of a Secret, or a text in the pod's spec.
 type Value struct {
@@ -49,7 +49,7 @@ func (h *Hints) Find(spec *corev1.PodSpec) []Candidate {
 	settled := map[string]bool{}
 	keep := func(list []Candidate, settles bool) {
 		for _, c := range list {
-			if !settled[c.Main] && len(Secrets(append(slices.Clip(kept), c))) <= mostCandidates {
+			if !settled[c.Main] && len(Secrets(append(slices.Clip(kept), c))) <= maxCandidates {
 				settled[c.Main], kept = settles, append(kept, c)
 			}
 		}

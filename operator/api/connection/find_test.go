@@ -163,7 +163,7 @@ func TestAPodNamesFewSecrets(t *testing.T) {
 	for i := range 100 {
 		c.EnvFrom = append(c.EnvFrom, corev1.EnvFromSource{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: fmt.Sprint(i)}}})
 	}
-	require.Len(t, Secrets(findable.Find(&corev1.PodSpec{Containers: []corev1.Container{c}})), mostCandidates)
+	require.Len(t, Secrets(findable.Find(&corev1.PodSpec{Containers: []corev1.Container{c}})), maxCandidates)
 }
 
 func TestPort(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"assent.dev/assent/operator/internal/plugin/screen"
 )
 
-// mostReplicas is the limit of a LiStatefulSet.
-const mostReplicas = 100000
+// maxReplicas is the limit of a LiStatefulSet.
+const maxReplicas = 100000
 
 func (p *plugin) preview() *cobra.Command {
 	cmd := &cobra.Command{
@@ -63,8 +63,8 @@ func (p *plugin) previewScale() *cobra.Command {
 	}
 	cmd.Flags().Int32Var(&replicas, "replicas", 0, "number of pods")
 	p.previews(cmd, func(ctx context.Context, r *report.Reporter, s change.Supposer, args []string) (*report.Preview, error) {
-		if !cmd.Flags().Changed("replicas") || replicas < 0 || replicas > mostReplicas {
-			return nil, fmt.Errorf("--replicas: give a number from 0 to %d", mostReplicas)
+		if !cmd.Flags().Changed("replicas") || replicas < 0 || replicas > maxReplicas {
+			return nil, fmt.Errorf("--replicas: give a number from 0 to %d", maxReplicas)
 		}
 		set, err := r.Set(ctx, r.Namespace, args[0])
 		if err != nil {

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// MostBytes is about how much memory all kept decisions take.
-	MostBytes = 32 << 20
-	// mostOfPod keeps one flapping pod from filling the timeline.
-	mostOfPod = 16
+	// MaxBytes is about how much memory all kept decisions take.
+	MaxBytes = 32 << 20
+	// maxOfPod keeps one flapping pod from filling the timeline.
+	maxOfPod = 16
 )
 
 // key identifies an application; its policy may change.
@@ -95,7 +95,7 @@ func (c *Decisions) Decided(e contract.Entry) {
 	default:
 		s.move(&c.current)
 	}
-	if len(pods[d.Pod]) > mostOfPod {
+	if len(pods[d.Pod]) > maxOfPod {
 		c.remove(pods[d.Pod][0])
 	}
 	c.shrink()

@@ -34,7 +34,7 @@ func entry(id int, operation, pod string, verdict decision.Verdict, code string)
 }
 
 func TestRepeatsAreOneDecisionAndPreviewsNone(t *testing.T) {
-	c := New(nil, MostBytes)
+	c := New(nil, MaxBytes)
 	c.Decided(entry(1, "update", "a", decision.Defer, "quorum.majority"))
 	c.Decided(entry(2, "update", "b", decision.Approve, ""))
 	c.Decided(entry(3, "update", "a", decision.Defer, "quorum.majority"))
@@ -56,7 +56,7 @@ func TestRepeatsAreOneDecisionAndPreviewsNone(t *testing.T) {
 }
 
 func TestTenThousandWaitingPodsKeepTheirReasonsBesideAnyNumberOfApprovals(t *testing.T) {
-	c := New(nil, MostBytes)
+	c := New(nil, MaxBytes)
 	c.Decided(entry(0, "update", "capped", decision.Defer, decision.CodeCapFull))
 	for i := range 10_000 {
 		c.Decided(entry(i, "update", fmt.Sprint("waits-", i), decision.Defer, "window.closed"))

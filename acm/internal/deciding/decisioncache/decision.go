@@ -35,7 +35,7 @@ func decisionOf(e contract.Entry, mask decisionlog.Mask) *Decision {
 		Forced: e.Forced != nil, Question: e.Question,
 	}
 	if e.Reads != nil {
-		d.Facts = decisionlog.FactsOf(e, mask, decisionlog.MostFacts)
+		d.Facts = decisionlog.FactsOf(e, mask, decisionlog.MaxFacts)
 	}
 	if e.Facts == nil {
 		return d

@@ -39,10 +39,10 @@ const (
 	Dropped = "dropped"
 )
 
-// mostDisagreements of an application are kept for people to look at, and mostApplications have a record.
+// maxDisagreements of an application are kept for people to look at, and maxApplications have a record.
 const (
-	mostDisagreements = 20
-	mostApplications  = 10_000
+	maxDisagreements = 20
+	maxApplications  = 10_000
 )
 
 // Candidates are the bundles that do not decide.
@@ -139,7 +139,7 @@ func (s *Shadow) note(e contract.Entry, candidate contract.Policy, result string
 	defer s.mu.Unlock()
 	r := s.records[e.Application]
 	if r == nil || r.BundleRevision != candidate.Revision() {
-		if len(s.records) >= mostApplications {
+		if len(s.records) >= maxApplications {
 			clear(s.records)
 		}
 		r = &acmv1.Candidate{BundleRevision: candidate.Revision()}
@@ -151,7 +151,7 @@ func (s *Shadow) note(e contract.Entry, candidate contract.Policy, result string
 	case Different:
 		r.Different++
 		r.Disagreements = append(r.Disagreements, d)
-		r.Disagreements = r.Disagreements[max(0, len(r.Disagreements)-mostDisagreements):]
+		r.Disagreements = r.Disagreements[max(0, len(r.Disagreements)-maxDisagreements):]
 	case Unknown:
 		r.Unknown++
 	case Dropped:

@@ -38,17 +38,17 @@ type Options struct {
 	Kinds      map[string]collectorapi.Kind
 	Clock      clock.WithTicker
 	Log        logr.Logger
-	// Interval is between the beginnings of two collections; MostBackOff bounds it while a collector fails.
-	Interval    time.Duration
-	MostBackOff time.Duration
+	// Interval is between the beginnings of two collections; MaxBackOff bounds it while a collector fails.
+	Interval   time.Duration
+	MaxBackOff time.Duration
 	// Pauses are shared by the applications of a process; nil for an application that is alone.
 	Pauses *Pauses
 }
 
 // Defaults of Options.
 const (
-	DefaultInterval    = time.Second
-	DefaultMostBackOff = 10 * time.Second
+	DefaultInterval   = time.Second
+	DefaultMaxBackOff = 10 * time.Second
 )
 
 // Application holds one application's facts for the evaluator, and keeps them fresh.
@@ -76,7 +76,7 @@ var _ contract.Facts = (*Application)(nil)
 // after each publication.
 func Open(o Options, ref decision.ApplicationRef, published func(*facts.Snapshot)) *Application {
 	o.Interval = cmp.Or(o.Interval, DefaultInterval)
-	o.MostBackOff = cmp.Or(o.MostBackOff, DefaultMostBackOff)
+	o.MaxBackOff = cmp.Or(o.MaxBackOff, DefaultMaxBackOff)
 	o.Pauses = cmp.Or(o.Pauses, &Pauses{})
 	a := &Application{o: o, ref: ref, store: facts.NewStore(published), loops: map[string]*loop{}, listed: make(chan struct{})}
 	a.markListed = sync.OnceFunc(func() { close(a.listed) })

@@ -192,14 +192,14 @@ func TestAFailingCollectorBacksOffAndKeepsItsOldFacts(t *testing.T) {
 		b.pass(pause)
 		wait.Receive(t, "a collection to begin", s.begun)
 		b.finish(s, errors.New("bad settings"))
-		pause = min(2*pause, DefaultMostBackOff)
+		pause = min(2*pause, DefaultMaxBackOff)
 	}
 	source := b.app.Snapshot().Collectors()["x"]
 	require.False(t, source.OK)
 	require.Equal(t, "bad settings", source.Error)
 	require.InDelta(t, decision.Unix(t0), source.AsOf, 0)
 	require.NotNil(t, b.app.Snapshot().Raw()["x"])
-	b.pass(DefaultMostBackOff - time.Millisecond)
+	b.pass(DefaultMaxBackOff - time.Millisecond)
 	require.True(t, b.clock.HasWaiters(), "it still waits")
 	b.app.Refresh()
 	wait.Receive(t, "a collection to begin", s.begun)

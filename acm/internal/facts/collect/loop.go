@@ -62,7 +62,7 @@ func (l *loop) run(ctx context.Context) {
 			return
 		}
 		if failed {
-			wait = min(2*wait, l.o.MostBackOff)
+			wait = min(2*wait, l.o.MaxBackOff)
 		} else {
 			wait = l.o.Interval
 		}

@@ -26,7 +26,7 @@ func (s spending) Collect(ctx context.Context, _ *facts.Snapshot, _ time.Time) (
 func (spending) Close() {}
 
 func TestPause(t *testing.T) {
-	for bytes, want := range map[spending]time.Duration{costly: 0, costly + 1: time.Second / 8, memory.Most: 2 * time.Second, memory.Most + 1: 4 * time.Second} {
+	for bytes, want := range map[spending]time.Duration{costly: 0, costly + 1: time.Second / 8, memory.MaxBytes: 2 * time.Second, memory.MaxBytes + 1: 4 * time.Second} {
 		clock := clocktesting.NewFakeClock(t0)
 		app := Open(Options{Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: "pause"}, nil)
 		l := &loop{Application: app, name: "x", collector: bytes, kept: new(memory.Pool).Kept("pause")}
@@ -67,17 +67,17 @@ func TestKeptFacts(t *testing.T) {
 		wait.For(t, "the end of the collection", clock.HasWaiters)
 		return app, (<-published).Collectors()["x"].Collector
 	}
-	first, status := collected("kept", memory.Most/2)
+	first, status := collected("kept", memory.MaxBytes/2)
 	require.True(t, status.OK)
-	_, status = collected("kept", memory.Most/2+1)
+	_, status = collected("kept", memory.MaxBytes/2+1)
 	require.Contains(t, status.Error, "the facts of this namespace's applications would take more than 256 MiB")
-	_, status = collected("kept", memory.Most/2)
+	_, status = collected("kept", memory.MaxBytes/2)
 	require.True(t, status.OK, "at the limit")
 	_, status = collected("kept", 1<<20)
 	require.True(t, status.OK, "a small application")
-	_, status = collected("kept-by-another", memory.Most)
+	_, status = collected("kept-by-another", memory.MaxBytes)
 	require.True(t, status.OK, "another namespace")
 	first.Close()
-	_, status = collected("kept", memory.Most/2)
+	_, status = collected("kept", memory.MaxBytes/2)
 	require.True(t, status.OK, "in the place of an application that is gone")
 }

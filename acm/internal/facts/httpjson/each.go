@@ -112,7 +112,7 @@ func itemsOf(value any, pod string) ([]itemRequest, error) {
 			return nil, fmt.Errorf("gives %.80v as an item, want a text or a number", item)
 		}
 		// Servers resolve dot segments even when they are escaped (RFC 3986, 6.2.2).
-		if strings.Trim(text, ".") == "" || len(text) > bound.MostName {
+		if strings.Trim(text, ".") == "" || len(text) > bound.MaxName {
 			return nil, fmt.Errorf("gives the item %.80q, which cannot be part of a URL", text)
 		}
 		requests[i] = itemRequest{pod, text, item}

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// mostMore is how many further questions settings may have. Each may be asked for every pod, every second.
-	mostMore = 8
+	// maxMore is how many further questions settings may have. Each may be asked for every pod, every second.
+	maxMore = 8
 	// atOnce is how many requests of one question a central address gets at a time.
 	atOnce = 16
 )
@@ -49,8 +49,8 @@ type Question struct {
 func (q Question) byPod() bool { return q.Path != "" || strings.Contains(q.URL, "{pod}") }
 
 func (m More) check() error {
-	if len(m) > mostMore {
-		return fmt.Errorf("more: %d requests, want at most %d", len(m), mostMore)
+	if len(m) > maxMore {
+		return fmt.Errorf("more: %d requests, want at most %d", len(m), maxMore)
 	}
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		if !moreName.MatchString(name) || name == "unknown" || name == "cluster" {

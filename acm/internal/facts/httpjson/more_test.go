@@ -66,7 +66,7 @@ func TestMore(t *testing.T) {
 	}
 	t.Run("limit", func(t *testing.T) {
 		more := map[string]any{}
-		for i := range mostMore {
+		for i := range maxMore {
 			more[fmt.Sprint("q", i)] = map[string]any{"path": "/", "raw": "."}
 		}
 		require.NoError(t, Check(map[string]any{"more": more}))

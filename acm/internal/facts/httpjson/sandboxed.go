@@ -44,8 +44,8 @@ func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, v 
 	if job.Answer, err = json.Marshal(answer); err != nil {
 		return nil, err
 	}
-	if len(job.Answer) > mostMapped {
-		return nil, bound.Size(mostMapped)
+	if len(job.Answer) > maxMapped {
+		return nil, bound.Size(maxMapped)
 	}
 	raw, err := sandbox.Run(ctx, namespace, sandbox.Job{Handler: MappingHandler, Request: job})
 	if err != nil {
@@ -67,8 +67,8 @@ func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, v 
 	return value, nil
 }
 
-// mostMapped bounds an answer that a sandbox maps.
-const mostMapped = 4 << 20
+// maxMapped bounds an answer that a sandbox maps.
+const maxMapped = 4 << 20
 
 // ServeMapping runs one mapping.
 func ServeMapping(_ *sandbox.Call, request json.RawMessage) (any, error) {

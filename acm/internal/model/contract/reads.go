@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// MostReads is how many reads of facts one question keeps. A rule that scans thousands of pods one by one has more.
-const MostReads = 4096
+// MaxReads is how many reads of facts one question keeps. A rule that scans thousands of pods one by one has more.
+const MaxReads = 4096
 
 // Reads are what the evaluations of one question looked at in data.facts, in order and with repetitions. For one
 // goroutine at a time.
 type Reads struct {
 	List []Read
-	// Lost counts those beyond MostReads.
+	// Lost counts those beyond MaxReads.
 	Lost int
 }
 
@@ -34,7 +34,7 @@ type FactValue interface {
 func (r *Reads) Add(path []string, v FactValue) {
 	switch {
 	case r == nil:
-	case len(r.List) >= MostReads:
+	case len(r.List) >= MaxReads:
 		r.Lost++
 	default:
 		r.List = append(r.List, Read{Path: path, Value: v})

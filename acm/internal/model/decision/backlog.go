@@ -18,13 +18,13 @@ type Backlog struct {
 
 // checkBacklog says what is wrong with a request's backlog; empty when nothing is.
 func checkBacklog(backlog []Backlog, sets map[string]bool) string {
-	left := mostIndices
+	left := maxIndices
 	for _, b := range backlog {
 		switch {
 		case !sets[b.Set] || len(b.Set) > longestSet:
 			return fmt.Sprintf("the backlog names set %.80q, which is not among the sets or has more than %d characters", b.Set, longestSet)
 		case !countable(b.Indices, &left):
-			return fmt.Sprintf("the backlog of set %s runs backward or below 0, or all together have more than %d indices", b.Set, mostIndices)
+			return fmt.Sprintf("the backlog of set %s runs backward or below 0, or all together have more than %d indices", b.Set, maxIndices)
 		}
 	}
 	return ""

@@ -44,7 +44,7 @@ func TestLimits(t *testing.T) {
 		},
 		"indices": func(past int) bool {
 			s := request(1)
-			s.Sets[0].Wanted, s.Sets[0].EverAvailable = []facts.Range{{Last: mostIndices/2 - 1 + past}}, []facts.Range{{Last: mostIndices/2 - 1}}
+			s.Sets[0].Wanted, s.Sets[0].EverAvailable = []facts.Range{{Last: maxIndices/2 - 1 + past}}, []facts.Range{{Last: maxIndices/2 - 1}}
 			return s.Check() == nil
 		},
 	} {

@@ -233,7 +233,7 @@ func (s *State) Check() *SystemError {
 	case s.MaxUnavailable < 1:
 		return malformed("application_max_unavailable is %d, at least 1 is needed", s.MaxUnavailable)
 	}
-	sets, left := map[string]bool{}, mostIndices
+	sets, left := map[string]bool{}, maxIndices
 	for _, set := range s.Sets {
 		switch {
 		case set.Name == "" || sets[set.Name]:
@@ -241,7 +241,7 @@ func (s *State) Check() *SystemError {
 		case set.MaxUnavailable < 1:
 			return malformed("max_unavailable of set %s is %d, at least 1 is needed", set.Name, set.MaxUnavailable)
 		case !countable(set.Wanted, &left) || !countable(set.EverAvailable, &left):
-			return malformed("the indices of set %s run backward or below 0, or all sets together have more than %d", set.Name, mostIndices)
+			return malformed("the indices of set %s run backward or below 0, or all sets together have more than %d", set.Name, maxIndices)
 		}
 		sets[set.Name] = true
 	}
@@ -261,8 +261,8 @@ func (s *State) Check() *SystemError {
 	return nil
 }
 
-// mostIndices bounds the sets of one application, wanted indices and once available ones together: each is looked at.
-const mostIndices = 1 << 19
+// maxIndices bounds the sets of one application, wanted indices and once available ones together: each is looked at.
+const maxIndices = 1 << 19
 
 // countable takes the indices of some ranges off what is left.
 func countable(ranges []facts.Range, left *int) bool {

@@ -8,8 +8,8 @@ import (
 	"assent.dev/assent/acm/internal/model/contract"
 )
 
-// MostFacts is about how many bytes of facts one line of the log holds.
-const MostFacts = 64 << 10
+// MaxFacts is about how many bytes of facts one line of the log holds.
+const MaxFacts = 64 << 10
 
 // Fact is what was at one path below data.facts when the policy looked.
 type Fact struct {

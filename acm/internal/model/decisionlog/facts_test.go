@@ -17,7 +17,7 @@ type text string
 func (v text) JSON(most int) ([]byte, bool) { return []byte(v), len(v) <= most }
 
 func TestARecordHoldsWhatThePolicyReadOnce(t *testing.T) {
-	large := text(`"` + strings.Repeat("x", MostFacts) + `"`)
+	large := text(`"` + strings.Repeat("x", MaxFacts) + `"`)
 	e := contract.Entry{
 		Question: &decision.Question{},
 		Manifest: contract.Manifest{Collectors: map[string]contract.CollectorSpec{"kubernetes": {}, "etcd": {}}, Groups: map[string][]string{"tier": {"a", "b"}}},
@@ -31,7 +31,7 @@ func TestARecordHoldsWhatThePolicyReadOnce(t *testing.T) {
 			{Path: []string{"version"}, Value: text(`"f-1"`)},
 		}},
 	}
-	line, err := json.Marshal(RecordOf(e, MaskOf([]string{"/raw/*/token"}), MostFacts))
+	line, err := json.Marshal(RecordOf(e, MaskOf([]string{"/raw/*/token"}), MaxFacts))
 	require.NoError(t, err)
 	var got Record
 	require.NoError(t, json.Unmarshal(line, &got))

@@ -97,7 +97,7 @@ func (l *Log) run() {
 	defer close(l.done)
 	failing, torn := false, false
 	for e := range l.queue {
-		line, err := json.Marshal(RecordOf(e, l.mask, MostFacts))
+		line, err := json.Marshal(RecordOf(e, l.mask, MaxFacts))
 		if err != nil {
 			l.dropped.WithLabelValues("encode").Inc()
 			continue

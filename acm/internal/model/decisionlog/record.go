@@ -38,7 +38,7 @@ type Record struct {
 	Collected *Collected `json:"collected,omitempty"`
 	// Facts is what the policy looked at below data.facts, each path once, and the causes of absent facts.
 	Facts []Fact `json:"facts,omitempty"`
-	// FactsLost counts what it looked at beyond contract.MostReads.
+	// FactsLost counts what it looked at beyond contract.MaxReads.
 	FactsLost int `json:"facts_lost,omitempty"`
 	// Forced: a person's override granted the step; Decision is what was said without the override.
 	Forced *Forced `json:"forced,omitempty"`

@@ -9,15 +9,15 @@ import (
 	"strings"
 )
 
-// MostRecent is how many changes a store remembers.
-const MostRecent = 200
+// MaxRecent is how many changes a store remembers.
+const MaxRecent = 200
 
-// mostAtOnce is how many rows of one kind a step may change before only their number is remembered.
-const mostAtOnce = 20
+// maxAtOnce is how many rows of one kind a step may change before only their number is remembered.
+const maxAtOnce = 20
 
-// mostCopies is how many copies a shard may list before its change is only counted. A remembered row outlasts its facts, and with
+// maxCopies is how many copies a shard may list before its change is only counted. A remembered row outlasts its facts, and with
 // them the bound on their memory.
-const mostCopies = 32
+const maxCopies = 32
 
 // Change is one thing that is not as it was, for people to look at. Rows are written down only when somebody does.
 type Change struct {
@@ -96,7 +96,7 @@ func (r *recent) add(at float64, was, is *Snapshot) {
 		}
 	}
 	*r = append(*r, all...)
-	if over := len(*r) - MostRecent; over > 0 {
+	if over := len(*r) - MaxRecent; over > 0 {
 		*r = slices.Delete(*r, 0, over)
 	}
 }
@@ -131,7 +131,7 @@ func same[V any](was, is *V) bool { return reflect.DeepEqual(was, is) }
 
 func isLarge(row any) bool {
 	s, _ := row.(*Shard)
-	return s != nil && max(len(s.Replicas), len(s.InSync)) > mostCopies
+	return s != nil && max(len(s.Replicas), len(s.InSync)) > maxCopies
 }
 
 // rowsChanged compares two tables, of which the second was made from the first. alike says that two rows mean the same.
@@ -146,11 +146,11 @@ func rowsChanged[V any](at float64, kind string, was, is *Table[V], alike func(w
 			continue
 		}
 		large = large || isLarge(row[0]) || isLarge(row[1])
-		if many++; many <= mostAtOnce {
+		if many++; many <= maxAtOnce {
 			out = append(out, Change{At: at, Subject: kind + " " + name, was: row[0], is: row[1]})
 		}
 	}
-	if many > mostAtOnce || large {
+	if many > maxAtOnce || large {
 		return []Change{{At: at, Subject: kind + "s", many: many}}
 	}
 	slices.SortFunc(out, func(a, b Change) int { return strings.Compare(a.Subject, b.Subject) })

@@ -53,15 +53,15 @@ func TestAStoreRemembersOnlySoMuch(t *testing.T) {
 	}
 	s.Apply(Changes{At: 1, Pods: many})
 	require.Equal(t, []string{"1 pods [1000 changed at once]"}, told(s))
-	for i := range 2 * MostRecent {
+	for i := range 2 * MaxRecent {
 		s.Apply(Changes{At: float64(i), Nodes: map[string]*Node{"n": {Ready: i%2 == 0}}})
 	}
-	require.Len(t, s.Recent(), MostRecent)
-	require.Equal(t, float64(2*MostRecent-1), s.Recent()[MostRecent-1].At, "the newest is last")
+	require.Len(t, s.Recent(), MaxRecent)
+	require.Equal(t, float64(2*MaxRecent-1), s.Recent()[MaxRecent-1].At, "the newest is last")
 }
 
 func TestALargeShardIsOnlyCounted(t *testing.T) {
-	for copies, subject := range map[int]string{mostCopies: "shard a", mostCopies + 1: "shards"} {
+	for copies, subject := range map[int]string{maxCopies: "shard a", maxCopies + 1: "shards"} {
 		s := NewStore(nil)
 		shards := map[string]*Shard{"a": {Replicas: make([]string, copies)}}
 		s.Apply(Changes{Reports: []Report{{Collector: "x", OK: true, Facts: &Facts{Shards: shards}}}})

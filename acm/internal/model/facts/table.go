@@ -13,8 +13,8 @@ import (
 // entries, at 100 rows one or two.
 const buckets = 256
 
-// mostInOnePart is up to how many rows a Table has a single part. Most applications are that small.
-const mostInOnePart = 16
+// maxInOnePart is up to how many rows a Table has a single part. Most applications are that small.
+const maxInOnePart = 16
 
 // Table is an immutable map from name to row in two levels, so that changing one row shares all
 // other parts with the table before. A nil *Table means unknown; its methods behave as if empty.
@@ -141,7 +141,7 @@ func (e *editor[V]) set(name string, row *V) {
 		e.next.size++
 	}
 	part[name] = row
-	if len(e.next.parts) == 1 && len(part) > mostInOnePart {
+	if len(e.next.parts) == 1 && len(part) > maxInOnePart {
 		e.next.parts, e.owned[0] = make([]map[string]*V, buckets), false
 		for moved, row := range part {
 			e.own(moved)[moved] = row

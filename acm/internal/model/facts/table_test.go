@@ -25,10 +25,10 @@ func TestATableKeepsItsRowsAndTellsEachChangeWhileItSplitsAndEmpties(t *testing.
 		}
 	}
 	for range 2 {
-		for i := range 2 * mostInOnePart {
+		for i := range 2 * maxInOnePart {
 			set(strconv.Itoa(i), &i)
 		}
-		for i := range 2 * mostInOnePart {
+		for i := range 2 * maxInOnePart {
 			set(strconv.Itoa(i), nil)
 		}
 	}

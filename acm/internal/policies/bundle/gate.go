@@ -77,7 +77,7 @@ type Loaded struct {
 // Load takes one reading of a bundle through the whole gate. The error is a Problems; the Report is filled as far
 // as the tests got. It honors ctx between and within the tests.
 func (g Gate) Load(ctx context.Context, c *Content) (*Loaded, Report, error) {
-	small, free := memory.Limit(ctx, memory.Most)
+	small, free := memory.Limit(ctx, memory.MaxBytes)
 	defer free()
 	loaded, report, err := g.inTime(small, c, g.load)
 	if exceeded := memory.Exceeded(small); exceeded != nil {

@@ -68,10 +68,10 @@ func (c *Content) All() map[string][]byte {
 
 // PublicKey makes the key of a Policy from PEM.
 func PublicKey(raw []byte, algorithm, scope string) (*Key, error) {
-	const mostKeys = 4
+	const maxKeys = 4
 	algorithm, all := cmp.Or(algorithm, DefaultAlgorithm), splitPEM(raw)
-	if len(all) > mostKeys {
-		return nil, problemsIn("", "%d keys, want at most %d", len(all), mostKeys)
+	if len(all) > maxKeys {
+		return nil, problemsIn("", "%d keys, want at most %d", len(all), maxKeys)
 	}
 	for _, one := range all {
 		if err := checkKey(verification, one, algorithm); err != nil {

@@ -171,10 +171,10 @@ func TestScan(t *testing.T) {
 		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
 		m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: before(t, func(context.Context, string) {
 			var others [][]byte // never written, so the system gives it no pages
-			watching, free := memory.Limit(t.Context(), 2*memory.Most)
+			watching, free := memory.Limit(t.Context(), 2*memory.MaxBytes)
 			defer free()
 			wait.For(t, "the heap to grow", func() bool {
-				others = append(others, make([]byte, memory.Most/4))
+				others = append(others, make([]byte, memory.MaxBytes/4))
 				runtime.GC()
 				return watching.Err() != nil
 			})

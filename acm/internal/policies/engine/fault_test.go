@@ -35,7 +35,7 @@ func askUngated(t *testing.T, rules string) decision.Outcome {
 func ungated(t *testing.T, rules string, budget time.Duration) *Policy {
 	t.Helper()
 	b := compiled(t, rules, "")
-	p := &Policy{name: "etcd", revision: b.Revision, budget: budget, processor: processorTime, memory: memory.Most, compiler: b.Compiler, options: &options{},
+	p := &Policy{name: "etcd", revision: b.Revision, budget: budget, processor: processorTime, memory: memory.MaxBytes, compiler: b.Compiler, options: &options{},
 		store: &store{data: ast.ObjectTerm()}, applications: map[application]*perApplication{}}
 	require.NoError(t, p.prepare(t.Context()))
 	return p

@@ -74,7 +74,7 @@ func New(ctx context.Context, b *bundle.Bundle, budget time.Duration) (*Policy, 
 		return nil, refuse(b, "reading data: %v", err)
 	}
 	p := &Policy{
-		name: b.Manifest.Policy, revision: b.Revision, manifest: manifestOf(b.Manifest), budget: budget, processor: processorTime, memory: memory.Most,
+		name: b.Manifest.Policy, revision: b.Revision, manifest: manifestOf(b.Manifest), budget: budget, processor: processorTime, memory: memory.MaxBytes,
 		compiler: b.Compiler, store: &store{data: ast.NewTerm(data)}, applications: map[application]*perApplication{},
 	}
 	if p.options, err = readOptions(b, b.Config()); err != nil {

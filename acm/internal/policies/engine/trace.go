@@ -38,8 +38,8 @@ const (
 
 // A rule can make a value that is small in memory and huge as text, and pass it on with `with`.
 const (
-	mostLookBytes  = 256 << 10
-	mostTraceBytes = 4 << 20
+	maxLookBytes  = 256 << 10
+	maxTraceBytes = 4 << 20
 )
 
 // trace follows an evaluation: which rule gave which reason, and what each rule looked at. It costs several times the
@@ -253,7 +253,7 @@ func (t *trace) textOf(value *ast.Term) string {
 	if value == nil {
 		return ""
 	}
-	most := min(mostLookBytes, mostTraceBytes-t.shown)
+	most := min(maxLookBytes, maxTraceBytes-t.shown)
 	text, fits := seenValue{value}.JSON(most)
 	if !fits {
 		t.shown += max(0, most)

@@ -13,8 +13,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// mostReads bounds what is shown of all rules of one explanation, in bytes. A gRPC client takes 4 MiB unless told otherwise.
-const mostReads = 1 << 20
+// maxReads bounds what is shown of all rules of one explanation, in bytes. A gRPC client takes 4 MiB unless told otherwise.
+const maxReads = 1 << 20
 
 // Explanation has the rules behind a decision.
 type Explanation struct {
@@ -55,7 +55,7 @@ type elsewhere interface {
 
 // Recorded explains a record by one policy, which may be nil.
 func Recorded(ctx context.Context, policy contract.Policy, r *decisionlog.Record, ages []decisionlog.Age) Explanation {
-	e := explainer{ages: ages, left: mostReads, revision: cmp.Or(r.Revision(), r.Application.Policy)}
+	e := explainer{ages: ages, left: maxReads, revision: cmp.Or(r.Revision(), r.Application.Policy)}
 	if other, is := policy.(elsewhere); !is {
 		e.replay, e.why = traceKept(ctx, policy, r)
 	} else if out, err := other.Explain(ctx, r, ages); err == nil {
@@ -89,7 +89,7 @@ func traceKept(ctx context.Context, inForce contract.Policy, r *decisionlog.Reco
 
 // Explanation explains the new answer. Only after Trace.
 func (r *Replay) Explanation() Explanation {
-	e := explainer{replay: r, left: mostReads, revision: r.Revision(), why: "no rule gave the reason in these words"}
+	e := explainer{replay: r, left: maxReads, revision: r.Revision(), why: "no rule gave the reason in these words"}
 	return e.explain(&r.Decision)
 }
 

@@ -27,8 +27,8 @@ const (
 	gateHandler, rulesHandler = "gate", "rules"
 	// compileCPU bounds one compilation, and gateCPU the tests after it.
 	compileCPU, gateCPU = 5 * time.Second, 20 * time.Second
-	// mostCompiled is how much memory the compiled rules in one sandbox keep. The least recently used go first.
-	mostCompiled = sandbox.Memory * 2 / 5
+	// maxCompiled is how much memory the compiled rules in one sandbox keep. The least recently used go first.
+	maxCompiled = sandbox.Memory * 2 / 5
 )
 
 // Any binary that can start a sandbox can be one, that of a test too.
@@ -144,7 +144,7 @@ func (c *compiled) get(call *sandbox.Call, digest string) (rules, error) {
 		return found, nil
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	for metrics.Read(live); len(*c) > 0 && live[0].Value.Uint64() > mostCompiled; metrics.Read(live) {
+	for metrics.Read(live); len(*c) > 0 && live[0].Value.Uint64() > maxCompiled; metrics.Read(live) {
 		call.Allow(compileCPU)
 		*c = slices.Delete(*c, 0, len(*c)/4+1)
 		runtime.GC()

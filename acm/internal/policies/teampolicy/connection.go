@@ -22,8 +22,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// mostItemBytes bounds what is kept of one Secret.
-const mostItemBytes = 64 << 10
+// maxItemBytes bounds what is kept of one Secret.
+const maxItemBytes = 64 << 10
 
 var allItems = credentials.Items[:]
 
@@ -181,8 +181,8 @@ func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.Secre
 				return nil, mistake(field, "Secret %s has none of the keys password, token, .dockerconfigjson and ca.crt; it has: %.300s", ref.Name, has)
 			}
 			return nil, mistake(field, "Secret %s has no key password or token; write keys: {password: KEY} with one of: %.300s", ref.Name, has)
-		case size > mostItemBytes:
-			return nil, mistake(field, "what is read of Secret %s is larger than %d KiB; name one with only the CA of the members", ref.Name, mostItemBytes>>10)
+		case size > maxItemBytes:
+			return nil, mistake(field, "what is read of Secret %s is larger than %d KiB; name one with only the CA of the members", ref.Name, maxItemBytes>>10)
 		}
 		return items, nil
 	})

@@ -25,8 +25,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// mostOutside is how many members without a pod are named.
-const mostOutside = 32
+// maxOutside is how many members without a pod are named.
+const maxOutside = 32
 
 // Members get so long for an answer that people read. The operator waits 10 s for Members, and 4.5 s for Report.
 const (
@@ -178,8 +178,8 @@ func (c access) portKey() string {
 func outside(seen *facts.Snapshot) (names []string) {
 	members := maps.Collect(seen.Members().All())
 	for _, name := range sorted(members) {
-		if m := members[name]; seen.Pods().Get(name) == nil && (m.Healthy == nil || *m.Healthy) && len(names) < mostOutside {
-			names = append(names, acmv1.CutText(name, mostSightMessage))
+		if m := members[name]; seen.Pods().Get(name) == nil && (m.Healthy == nil || *m.Healthy) && len(names) < maxOutside {
+			names = append(names, acmv1.CutText(name, maxSightMessage))
 		}
 	}
 	return names

@@ -25,8 +25,8 @@ const (
 	// readFresh is how long such a reading is used, and readTimeout how long one may take.
 	readFresh, readTimeout = 2 * time.Second, time.Second
 	// sweepEvery is how long an unused reading stays in memory.
-	sweepEvery    = time.Minute
-	mostDownloads = 8
+	sweepEvery   = time.Minute
+	maxDownloads = 8
 )
 
 // namespace is one team's share of the ACM. Its Policies wait for each other, and not for those of other teams.

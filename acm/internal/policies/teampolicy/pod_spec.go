@@ -18,8 +18,8 @@ import (
 	"assent.dev/assent/operator/api/connection"
 )
 
-// mostSpecs is how many revisions of an application's sets are looked at for a login.
-const mostSpecs = 8
+// maxSpecs is how many revisions of an application's sets are looked at for a login.
+const maxSpecs = 8
 
 // finding is what the specs of an application's pods give.
 type finding struct {
@@ -127,11 +127,11 @@ func ofRevision(spec podSpec, all []podSpec) []connection.Candidate {
 // candidates are those of one pod of each revision. The cache of pods has no variables and volumes: they would be most of its size.
 func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pods *facts.Table[facts.Pod]) (all []podSpec) {
 	rows, seen := maps.Collect(pods.All()), map[[2]string]bool{}
-	tries := 2 * mostSpecs
+	tries := 2 * maxSpecs
 	for _, name := range sorted(rows) {
 		p := rows[name]
 		revision := [2]string{p.Set, p.Revision}
-		if !p.Owned || seen[revision] || len(seen) == mostSpecs || tries == 0 {
+		if !p.Owned || seen[revision] || len(seen) == maxSpecs || tries == 0 {
 			continue
 		}
 		tries--
@@ -177,8 +177,8 @@ func (n *namespace) key(ctx context.Context, v connection.Value) (string, error)
 			return "", fmt.Errorf("the operator has not let the ACM read Secret %s: %w", v.Secret, err)
 		case err != nil:
 			return "", err
-		case len(secret.Data[v.Key]) > mostItemBytes:
-			return "", mistake("", "key %s of Secret %s is larger than %d KiB", v.Key, v.Secret, mostItemBytes>>10)
+		case len(secret.Data[v.Key]) > maxItemBytes:
+			return "", mistake("", "key %s of Secret %s is larger than %d KiB", v.Key, v.Secret, maxItemBytes>>10)
 		}
 		return string(secret.Data[v.Key]), nil
 	})

@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// mostBehind is how many pods of a headless Service are looked at.
-const mostBehind = 64
+// maxBehind is how many pods of a headless Service are looked at.
+const maxBehind = 64
 
 // Reach lists what the Policies of all teams may reach beyond their namespaces: HOST:PORT, or *.DOMAIN:PORT.
 type Reach []string
@@ -96,7 +96,7 @@ func (n *namespace) addressesOf(ctx context.Context, name string) (map[string]st
 		return map[string]string{"": service.Spec.ClusterIP}, nil
 	}
 	pods, err := core.Pods(n.name).List(ctx, metav1.ListOptions{
-		LabelSelector: labels.Set(service.Spec.Selector).String(), FieldSelector: "status.phase=Running", Limit: mostBehind,
+		LabelSelector: labels.Set(service.Spec.Selector).String(), FieldSelector: "status.phase=Running", Limit: maxBehind,
 	})
 	if err != nil {
 		return nil, err

@@ -86,7 +86,7 @@ type state struct {
 
 // New makes a registry that knows no Policy until it runs.
 func New(o Options) *Registry {
-	return &Registry{o: o, synced: make(chan struct{}), downloads: make(chan struct{}, mostDownloads), namespaces: map[string]*namespace{}}
+	return &Registry{o: o, synced: make(chan struct{}), downloads: make(chan struct{}, maxDownloads), namespaces: map[string]*namespace{}}
 }
 
 func (r *Registry) stateOf(namespace, name string) *state {

@@ -20,7 +20,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-const mostSightMessage = 400
+const maxSightMessage = 400
 
 // ownPort is this end of a connection in Go's errors. It differs each time, and would rewrite a status for ever.
 var ownPort = regexp.MustCompile(`\S+:\d+->`)
@@ -79,7 +79,7 @@ func sights(seen *facts.Snapshot, sets map[string]string) (all []*acmv1.MemberSi
 	for name, p := range seen.Pods().All() {
 		if sets[p.Set] != "" {
 			problem := ownPort.ReplaceAllString(cmp.Or(silence(seen.Members().Get(name)), failing), "")
-			all = append(all, &acmv1.MemberSight{Set: p.Set, Pod: name, Problem: acmv1.CutText(problem, mostSightMessage), Kind: kindOf(problem)})
+			all = append(all, &acmv1.MemberSight{Set: p.Set, Pod: name, Problem: acmv1.CutText(problem, maxSightMessage), Kind: kindOf(problem)})
 		}
 	}
 	return all

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// mostWeight bounds what the Policies of one namespace keep compiled, in bytes of source. Each compilation holds a copy of the
+	// maxWeight bounds what the Policies of one namespace keep compiled, in bytes of source. Each compilation holds a copy of the
 	// library, and counts libraryWeight for that.
-	mostWeight    = 1 << 20
+	maxWeight     = 1 << 20
 	libraryWeight = 60 << 10
-	// mostSettings bounds what the ACM itself works through.
-	mostSettings = 32 << 10
+	// maxSettings bounds what the ACM itself works through.
+	maxSettings = 32 << 10
 	// maxRecordings leaves room for kubectl apply, which keeps a copy of the Policy in at most 256 KiB of annotations.
 	maxRecordings = 128 << 10
 )
@@ -57,8 +57,8 @@ func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, si
 	e.Groups, e.Overrides, e.Recordings = raw(spec.Groups), raw(spec.Overrides), raw(spec.Recordings)
 	settings := len(e.Checks) + len(e.Collectors) + len(e.Groups) + len(e.Overrides)
 	switch {
-	case settings > mostSettings:
-		return e, 0, mistake("spec", "checks and collectors are larger than %d KiB together, with groups and overrides", mostSettings>>10)
+	case settings > maxSettings:
+		return e, 0, mistake("spec", "checks and collectors are larger than %d KiB together, with groups and overrides", maxSettings>>10)
 	case len(e.Recordings) > maxRecordings:
 		return e, 0, mistake("spec.recordings", "larger than %d KiB; keep only the fields that the mappings read", maxRecordings>>10)
 	}
@@ -75,9 +75,9 @@ func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.Poli
 	if err := n.registry.signed(content, size); err != nil {
 		return nil, err
 	}
-	if others := n.weightBeside(name); others+r.weight > mostWeight {
+	if others := n.weightBeside(name); others+r.weight > maxWeight {
 		return nil, mistake("spec", "it counts %d KiB, the other Policies of the namespace %d, and %d are allowed; let several sets share one Policy",
-			r.weight>>10, others>>10, mostWeight>>10)
+			r.weight>>10, others>>10, maxWeight>>10)
 	}
 	last = cmp.Or(last, &rules{})
 	if content == nil {

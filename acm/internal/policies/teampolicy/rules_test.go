@@ -148,7 +148,7 @@ func TestHostileRules(t *testing.T) {
 func TestAtLimit(t *testing.T) {
 	u := newTenant(t, "")
 	t.Run("settings", func(t *testing.T) {
-		for size, want := range map[int]string{mostSettings: "^$", mostSettings + 1: "larger than 32 KiB"} {
+		for size, want := range map[int]string{maxSettings: "^$", maxSettings + 1: "larger than 32 KiB"} {
 			problems, _ := u.check("extends: default, checks: {own: {x: %s}}", strings.Repeat("x", size-len(`{"own":{"x":""}}`)))
 			require.Regexp(t, want, problems)
 		}
@@ -167,7 +167,7 @@ func TestAtLimit(t *testing.T) {
 	})
 	t.Run("namespace", func(t *testing.T) {
 		const spec = `{"budget":true}`
-		for weight, want := range map[int]string{mostWeight - len(spec): "^$", mostWeight - len(spec) + 1: "1024 are allowed"} {
+		for weight, want := range map[int]string{maxWeight - len(spec): "^$", maxWeight - len(spec) + 1: "1024 are allowed"} {
 			other, w := u.neighbor(), &worker{}
 			w.state.Store(&state{good: &rules{weight: weight}})
 			u.mu.Lock()
@@ -199,7 +199,7 @@ func TestAtLimit(t *testing.T) {
 		require.NoError(t, <-done)
 	})
 	t.Run("Secret", func(t *testing.T) {
-		for size, want := range map[int]string{mostItemBytes: "<nil>", mostItemBytes + 1: "larger than 64 KiB"} {
+		for size, want := range map[int]string{maxItemBytes: "<nil>", maxItemBytes + 1: "larger than 64 KiB"} {
 			other := u.neighbor()
 			other.secret("db", map[string]string{"token": strings.Repeat("x", size)})
 			other.policy("extends: default, connection: {secretRef: {name: db}}")

@@ -7,7 +7,7 @@ import (
 )
 
 // errSpent is what a member's facts say once its application's replies have used up the allowance.
-var errSpent = fmt.Errorf("the replies of this application would take more than %d MiB of memory in one collection", Most>>20)
+var errSpent = fmt.Errorf("the replies of this application would take more than %d MiB of memory in one collection", MaxBytes>>20)
 
 // Allowance bounds what all replies of one collection cost together. Nothing is given back before its end: a collector keeps what
 // it has decoded until its last pod has answered. A nil Allowance has no bound.
@@ -23,7 +23,7 @@ type Allowance struct {
 
 type allowanceKey struct{}
 
-// Allow gives a collection that runs alone a new Allowance of Most bytes.
+// Allow gives a collection that runs alone a new Allowance of MaxBytes.
 func Allow(ctx context.Context) context.Context {
 	return context.WithValue(ctx, allowanceKey{}, &Allowance{})
 }
@@ -41,7 +41,7 @@ func (a *Allowance) Spend(bytes int) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if bytes > Most-a.spent {
+	if bytes > MaxBytes-a.spent {
 		a.refused = true
 		return errSpent
 	}
@@ -62,13 +62,13 @@ func (a *Allowance) Spent() int {
 	return a.spent
 }
 
-// Wanted is how many bytes the collection has spent. If something did not fit, it is twice Most: nobody knows how much more
+// Wanted is how many bytes the collection has spent. If something did not fit, it is twice MaxBytes: nobody knows how much more
 // there was, and the next collection would read as much for nothing.
 func (a *Allowance) Wanted() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.refused {
-		return 2 * Most
+		return 2 * MaxBytes
 	}
 	return a.spent
 }

@@ -6,11 +6,11 @@ import (
 	"assent.dev/assent/proto/quota"
 )
 
-// mostKept is for the newest collections of a namespace together. Their facts outlast them, and may hold on to any part of a reply.
-const mostKept = Most
+// maxKept is for the newest collections of a namespace together. Their facts outlast them, and may hold on to any part of a reply.
+const maxKept = MaxBytes
 
 var errKept = fmt.Errorf("the facts of this namespace's applications would take more than %d MiB of memory together; "+
-	"give a large application a namespace of its own", mostKept>>20)
+	"give a large application a namespace of its own", maxKept>>20)
 
 // Kept is what the facts of one collector count against their namespace. One goroutine at a time uses it.
 type Kept struct {
@@ -28,7 +28,7 @@ func (k *Kept) Replace(bytes int) error {
 	if bytes <= small {
 		bytes = 0
 	}
-	if k.pool.kept.Take(k.namespace, bytes-k.bytes, mostKept, quota.Unlimited) != nil {
+	if k.pool.kept.Take(k.namespace, bytes-k.bytes, maxKept, quota.Unlimited) != nil {
 		return errKept
 	}
 	k.bytes = bytes

@@ -12,8 +12,8 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// Most is how many bytes may come to live on the heap while one evaluation runs, or while one bundle is loaded.
-const Most = 256 << 20
+// MaxBytes is how many bytes may come to live on the heap while one evaluation runs, or while one bundle is loaded.
+const MaxBytes = 256 << 20
 
 // Interval is between two looks. Most evaluations have ended before the first.
 const Interval = 10 * time.Millisecond

@@ -9,17 +9,17 @@ import (
 )
 
 const (
-	// mostOfNamespace is for all collections of a namespace that run at once: a team can have any number of applications.
-	mostOfNamespace = Most
-	// mostOfAll leaves a whole allowance to the others, whatever one namespace takes.
-	mostOfAll = 2 * mostOfNamespace
+	// maxOfNamespace is for all collections of a namespace that run at once: a team can have any number of applications.
+	maxOfNamespace = MaxBytes
+	// maxOfAll leaves a whole allowance to the others, whatever one namespace takes.
+	maxOfAll = 2 * maxOfNamespace
 	// small collections fit whatever other namespaces take. Those of most databases are far smaller.
 	small = 1 << 20
 )
 
 var (
-	errNamespace = fmt.Errorf("the replies of this namespace's applications would take more than %d MiB of memory at once", mostOfNamespace>>20)
-	errAll       = fmt.Errorf("the replies of all applications would take more than %d MiB of memory at once", mostOfAll>>20)
+	errNamespace = fmt.Errorf("the replies of this namespace's applications would take more than %d MiB of memory at once", maxOfNamespace>>20)
+	errAll       = fmt.Errorf("the replies of all applications would take more than %d MiB of memory at once", maxOfAll>>20)
 )
 
 // Replies is the Pool of this process, as the heap is.
@@ -40,11 +40,11 @@ func (p *Pool) Allow(ctx context.Context, namespace string) (context.Context, fu
 }
 
 func (p *Pool) take(namespace string, bytes int, isSmall bool) error {
-	maxTotal := mostOfAll
+	maxTotal := maxOfAll
 	if isSmall {
 		maxTotal = quota.Unlimited
 	}
-	switch err := p.running.Take(namespace, bytes, mostOfNamespace, maxTotal); {
+	switch err := p.running.Take(namespace, bytes, maxOfNamespace, maxTotal); {
 	case errors.Is(err, quota.ErrNamespace):
 		return errNamespace
 	case err != nil:

@@ -13,7 +13,7 @@ import (
 const (
 	// jobCPU is what a job may use until it calls Allow.
 	jobCPU     = time.Second
-	mostStack  = 64 << 20
+	maxStack   = 64 << 20
 	watchEvery = 50 * time.Millisecond
 )
 
@@ -65,7 +65,7 @@ func Serve(handlers map[string]Handler) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		c.factor = 8
 	}
-	debug.SetMaxStack(mostStack)
+	debug.SetMaxStack(maxStack)
 	debug.SetGCPercent(300)
 	debug.SetMemoryLimit(Memory * 2 / 3)
 	if err := limit(Memory*uint64(c.factor), os.Getenv(variable) == "true"); err != nil {

@@ -16,8 +16,8 @@ import (
 const (
 	// Memory is how much a process may take beyond the binary itself.
 	Memory = 384 << 20
-	// mostMessage bounds what a process says at once.
-	mostMessage = 16 << 20
+	// maxMessage bounds what a process says at once.
+	maxMessage = 16 << 20
 	// longestJob is for a process that gets no CPU at all.
 	longestJob = 5 * time.Minute
 	// variable tells the binary that it is a sandbox, and whether of low priority.
@@ -83,7 +83,7 @@ func start(low bool) (*process, error) {
 		return nil, fmt.Errorf("starting a sandbox: %w", err)
 	}
 	p.in, p.out = json.NewEncoder(in), bufio.NewScanner(out)
-	p.out.Buffer(nil, mostMessage)
+	p.out.Buffer(nil, maxMessage)
 	p.stop = sync.OnceValue(func() time.Duration {
 		p.kill()
 		if p.cmd.Wait() != nil && p.cmd.ProcessState == nil {
@@ -123,7 +123,7 @@ func (p *process) cause() string {
 	first, _, _ := strings.Cut(words, "\n")
 	switch {
 	case errors.Is(p.out.Err(), bufio.ErrTooLong):
-		return fmt.Sprintf("its result is larger than %d MiB", mostMessage>>20)
+		return fmt.Sprintf("its result is larger than %d MiB", maxMessage>>20)
 	case strings.Contains(words, "stack exceeds"):
 		return "it is nested too deeply"
 	case strings.Contains(words, "memory") || strings.Contains(words, "allocat") || strings.Contains(words, "address space"):

@@ -28,8 +28,8 @@ const (
 	// longestRefusal is for a program that ends one process after another: its refusal doubles each time. A new process and its
 	// compilation cost CPU, and the namespace's other programs wait meanwhile.
 	longestRefusal = time.Minute
-	// mostAlone is how many jobs have a process of their own at once.
-	mostAlone = 2
+	// maxAlone is how many jobs have a process of their own at once.
+	maxAlone = 2
 	// idleFor is how long a process waits for its next job.
 	idleFor = 10 * time.Minute
 )
@@ -76,7 +76,7 @@ var pool = struct {
 	suspects *lane
 	teams    quota.Table[team]
 	alone    chan struct{}
-}{lanes: map[string]*lane{}, suspects: &lane{token: make(chan struct{}, 1), low: true}, alone: make(chan struct{}, mostAlone)}
+}{lanes: map[string]*lane{}, suspects: &lane{token: make(chan struct{}, 1), low: true}, alone: make(chan struct{}, maxAlone)}
 
 // Alone does a long job in a process of its own, which ends with ctx. It also says how much CPU time that took.
 func Alone(ctx context.Context, job Job) (reply json.RawMessage, cpu time.Duration, err error) {

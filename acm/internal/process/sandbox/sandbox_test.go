@@ -35,7 +35,7 @@ func init() {
 		case "stack":
 			return deep(0), nil
 		case "result":
-			return strings.Repeat("x", mostMessage), nil
+			return strings.Repeat("x", maxMessage), nil
 		case "CPU":
 			for c.Allow(10 * time.Millisecond); ; {
 				kept = make([]byte, 64) // under the race detector, a loop without a call is hardly ever preempted

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// mostSteps of an application are listed.
-	mostSteps = 50
+	// maxSteps of an application are listed.
+	maxSteps = 50
 	// silentAfter: the operator asks every few seconds while a step is open.
 	silentAfter = 30 * time.Second
 )
@@ -148,7 +148,7 @@ func (c *Console) application(_ context.Context, seen server.Seen, _ query) any 
 		Warnings   []string    `json:"warnings,omitempty"`
 		// Collected is when each collector's newest facts began to be collected, in Unix seconds.
 		Collected map[string]float64 `json:"collected"`
-	}{summary: c.summaryOf(seen, steps), Steps: steps[:min(len(steps), mostSteps)], Collected: map[string]float64{}}
+	}{summary: c.summaryOf(seen, steps), Steps: steps[:min(len(steps), maxSteps)], Collected: map[string]float64{}}
 	out.Images, out.Warnings = c.images(seen), c.o.Sets.notes()
 	out.addCauses(c.setsOf(seen.Application))
 	for i := range out.Steps {

@@ -21,19 +21,19 @@ func TestAtLimit(t *testing.T) {
 	}
 	const begin = `{"policy": "x", "input": "{}", "facts": "{}"`
 	t.Run("file", func(t *testing.T) {
-		require.Equal(t, http.StatusNotFound, try(begin+`, "files": {"a": "`, mostFileBytes, `"}}`).Code)
-		require.Contains(t, try(begin+`, "files": {"a": "`, mostFileBytes+1, `"}}`).Body.String(), "a is larger than 256 KiB")
+		require.Equal(t, http.StatusNotFound, try(begin+`, "files": {"a": "`, maxFileBytes, `"}}`).Code)
+		require.Contains(t, try(begin+`, "files": {"a": "`, maxFileBytes+1, `"}}`).Body.String(), "a is larger than 256 KiB")
 	})
 	t.Run("trial", func(t *testing.T) {
-		require.Equal(t, http.StatusNotFound, try(begin, mostTrialBytes-len(begin)-1, "}").Code)
-		require.Contains(t, try(begin, mostTrialBytes-len(begin), "}").Body.String(), "larger than 1024 KiB together")
+		require.Equal(t, http.StatusNotFound, try(begin, maxTrialBytes-len(begin)-1, "}").Code)
+		require.Contains(t, try(begin, maxTrialBytes-len(begin), "}").Body.String(), "larger than 1024 KiB together")
 	})
 	t.Run("views", func(t *testing.T) {
 		follow := func(views int) error {
 			_, err := queriesOf(httptest.NewRequest("GET", "/api/events?"+strings.Repeat("view=applications&", views), nil))
 			return err
 		}
-		require.NoError(t, follow(mostViews))
-		require.ErrorContains(t, follow(mostViews+1), "want 1 to 3")
+		require.NoError(t, follow(maxViews))
+		require.ErrorContains(t, follow(maxViews+1), "want 1 to 3")
 	})
 }

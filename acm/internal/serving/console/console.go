@@ -52,7 +52,7 @@ type Console struct {
 func New(o Options) *Console {
 	// What people try is never signed. Its tests do not run: a panic in a test would end the process.
 	o.Gate.Key, o.Gate.Untested = nil, true
-	return &Console{o: o, streams: make(chan struct{}, mostStreams), trying: make(chan struct{}, 1)}
+	return &Console{o: o, streams: make(chan struct{}, maxStreams), trying: make(chan struct{}, 1)}
 }
 
 // Handler serves the console.

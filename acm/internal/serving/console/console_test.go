@@ -52,13 +52,13 @@ func TestOtherPagesAndOddRequestsAreRefused(t *testing.T) {
 		"no such application": {"GET", "/api/views/pods?" + ledger, "", nil, 404},
 		"no JSON":             {"POST", "/api/try", "x", nil, 400},
 		"no such policy":      {"POST", "/api/try", `{"policy": "x", "input": "{}", "facts": "{}"}`, nil, 404},
-		"a large file":        {"POST", "/api/try", `{"files": {"a": "` + strings.Repeat("x", mostFileBytes+1) + `"}}`, nil, 413},
+		"a large file":        {"POST", "/api/try", `{"files": {"a": "` + strings.Repeat("x", maxFileBytes+1) + `"}}`, nil, 413},
 	} {
 		code, text := s.call(c.method, c.path, c.body, c.headers...)
 		require.Equal(t, c.want, code, "%s: %s", name, text)
 	}
 	// Without a connection: a server may reset one whose request it has not read to the end.
-	large, answer := `{"input": "`+strings.Repeat("x", mostTrialBytes)+`"}`, httptest.NewRecorder()
+	large, answer := `{"input": "`+strings.Repeat("x", maxTrialBytes)+`"}`, httptest.NewRecorder()
 	s.console.Handler().ServeHTTP(answer, httptest.NewRequest("POST", "http://localhost/api/try", strings.NewReader(large)))
 	require.Equal(t, http.StatusRequestEntityTooLarge, answer.Code)
 }
@@ -73,7 +73,7 @@ func TestAClosedStreamMakesRoomForAnother(t *testing.T) {
 	}
 	first := open()
 	require.Contains(t, first.Header.Get("Content-Security-Policy"), "default-src 'none'")
-	for range mostStreams - 1 {
+	for range maxStreams - 1 {
 		require.Equal(t, http.StatusOK, open().StatusCode)
 	}
 	require.Equal(t, http.StatusTooManyRequests, open().StatusCode)

@@ -10,8 +10,8 @@ import (
 	"assent.dev/assent/acm/internal/serving/server"
 )
 
-// mostDecisions are in a timeline.
-const mostDecisions = 200
+// maxDecisions are in a timeline.
+const maxDecisions = 200
 
 // entry is one line of the timeline. It stands for Count decisions in a row that said the same.
 type entry struct {
@@ -48,7 +48,7 @@ func (c *Console) timeline(_ context.Context, seen server.Seen, q query) any {
 	}{Decisions: []entry{}, Kept: len(all)}
 	for _, d := range all {
 		queued := len(d.Reasons) == 1 && d.Reasons[0].Code == decision.CodeCapFull
-		if len(out.Decisions) < mostDecisions && (q.Pod != "" || !queued) {
+		if len(out.Decisions) < maxDecisions && (q.Pod != "" || !queued) {
 			out.Decisions = append(out.Decisions, entryOf(d))
 		}
 	}

@@ -14,9 +14,9 @@ import (
 const (
 	// refresh is how often a stream looks for changes. Deciding never notifies the console, so no viewer can slow it.
 	refresh = time.Second
-	// mostStreams is how many pages may be open, and mostViews how many views one of them may follow.
-	mostStreams = 16
-	mostViews   = 3
+	// maxStreams is how many pages may be open, and maxViews how many views one of them may follow.
+	maxStreams = 16
+	maxViews   = 3
 	// writeTimeout frees the place of a page that does not read.
 	writeTimeout = 30 * time.Second
 )
@@ -33,7 +33,7 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request) {
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()
 	default:
-		reply(w, nil, refuse(http.StatusTooManyRequests, "%d pages are open already; close one", mostStreams))
+		reply(w, nil, refuse(http.StatusTooManyRequests, "%d pages are open already; close one", maxStreams))
 		return
 	}
 	send := c.sender(w, r)
@@ -63,8 +63,8 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request) {
 
 func queriesOf(r *http.Request) ([]query, error) {
 	values := r.URL.Query()
-	if n := len(values["view"]); n == 0 || n > mostViews {
-		return nil, refuse(http.StatusBadRequest, "%d views are named; want 1 to %d, for example view=%s", n, mostViews, listView)
+	if n := len(values["view"]); n == 0 || n > maxViews {
+		return nil, refuse(http.StatusBadRequest, "%d views are named; want 1 to %d, for example view=%s", n, maxViews, listView)
 	}
 	var queries []query
 	for _, view := range values["view"] {

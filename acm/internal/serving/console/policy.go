@@ -11,8 +11,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// mostFileBytes is the largest file that the page shows or takes.
-const mostFileBytes = 256 << 10
+// maxFileBytes is the largest file that the page shows or takes.
+const maxFileBytes = 256 << 10
 
 type policyView struct {
 	Name     string    `json:"name"`
@@ -88,7 +88,7 @@ func textsOf(problems []bundle.Problem) []string {
 func filesOf(c *bundle.Content) []file {
 	var files []file
 	for _, name := range slices.Sorted(maps.Keys(c.Files)) {
-		if text := c.Files[name]; len(text) > mostFileBytes {
+		if text := c.Files[name]; len(text) > maxFileBytes {
 			files = append(files, file{Name: name, TooLarge: true})
 		} else {
 			files = append(files, file{Name: name, Text: string(text)})

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// mostTrialBytes bounds all that one trial sends.
-	mostTrialBytes = 1 << 20
+	// maxTrialBytes bounds all that one trial sends.
+	maxTrialBytes = 1 << 20
 	// trialTimeout bounds waiting for the turn and loading. The evaluation has the engine's own budget.
 	trialTimeout = time.Minute
 )
@@ -61,7 +61,7 @@ type problem struct {
 
 // try runs one trial at a time: the other processors belong to the real decisions.
 func (c *Console) try(w http.ResponseWriter, r *http.Request) {
-	t, err := readTrial(http.MaxBytesReader(w, r.Body, mostTrialBytes))
+	t, err := readTrial(http.MaxBytesReader(w, r.Body, maxTrialBytes))
 	if err != nil {
 		reply(w, nil, err)
 		return
@@ -88,14 +88,14 @@ func readTrial(body io.Reader) (t trial, err error) {
 	strict.DisallowUnknownFields()
 	err = strict.Decode(&t)
 	if tooLarge := (&http.MaxBytesError{}); errors.As(err, &tooLarge) {
-		return t, refuse(http.StatusRequestEntityTooLarge, "The files, input and facts are larger than %d KiB together.", mostTrialBytes>>10)
+		return t, refuse(http.StatusRequestEntityTooLarge, "The files, input and facts are larger than %d KiB together.", maxTrialBytes>>10)
 	}
 	if err != nil {
 		return t, refuse(http.StatusBadRequest, "reading the trial: %v; want JSON with policy, files, input and facts", err)
 	}
 	for name, text := range t.Files {
-		if len(text) > mostFileBytes {
-			return t, refuse(http.StatusRequestEntityTooLarge, "%s is larger than %d KiB.", name, mostFileBytes>>10)
+		if len(text) > maxFileBytes {
+			return t, refuse(http.StatusRequestEntityTooLarge, "%s is larger than %d KiB.", name, maxFileBytes>>10)
 		}
 	}
 	return t, nil

@@ -88,7 +88,7 @@ func New(o Options) *Server {
 	o = withDefaults(o)
 	s := &Server{o: o, subscribers: &subscribers{}, applications: map[key]*application{}, hubs: map[key]*hub{}}
 	s.metrics = newMetrics(s)
-	s.recent = decisioncache.New(o.Mask, decisioncache.MostBytes)
+	s.recent = decisioncache.New(o.Mask, decisioncache.MaxBytes)
 	s.log = decisionlog.Tee{s.recent, o.Decisions, s.subscribers, s.metrics}
 	s.stopping, s.drain = context.WithCancel(context.Background())
 	ticker := o.Clock.NewTicker(retireEvery)

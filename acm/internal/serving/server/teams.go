@@ -14,8 +14,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// mostProblems of a Policy are told at once.
-const mostProblems = 10
+// maxProblems of a Policy are told at once.
+const maxProblems = 10
 
 // Teams are the Policy objects.
 type Teams interface {
@@ -87,7 +87,7 @@ func (p policyService) CheckPolicy(ctx context.Context, r *acmv1.CheckPolicyRequ
 }
 
 func linesOf(all bundle.Problems) (lines []string) {
-	for _, p := range all[:min(len(all), mostProblems)] {
+	for _, p := range all[:min(len(all), maxProblems)] {
 		lines = append(lines, acmv1.CutBundleError(p.String()))
 	}
 	return lines

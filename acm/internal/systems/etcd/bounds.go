@@ -18,11 +18,11 @@ import (
 // costOfByte: two bytes are an empty member.
 const costOfByte = 96
 
-var errTooLong = bound.Size(bound.MostGRPC)
+var errTooLong = bound.Size(bound.MaxGRPC)
 
 // bounded is a grpc.UnaryClientInterceptor. gRPC checks a declared length before it allocates, and again after decompressing.
 func bounded(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-	err := invoke(ctx, method, request, reply, conn, append(options, grpc.MaxCallRecvMsgSize(bound.MostGRPC))...)
+	err := invoke(ctx, method, request, reply, conn, append(options, grpc.MaxCallRecvMsgSize(bound.MaxGRPC))...)
 	// etcd has the same code for "too many requests".
 	if status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max") {
 		return errTooLong
@@ -33,9 +33,9 @@ func bounded(ctx context.Context, method string, request, reply any, conn *grpc.
 	return memory.AllowanceOf(ctx).Spend(proto.Size(reply.(proto.Message)) * costOfByte)
 }
 
-// mostIntake is how many bytes a connection may bring from one call to the next. HTTP/2 has a client ignore frames of an unknown
+// maxIntake is how many bytes a connection may bring from one call to the next. HTTP/2 has a client ignore frames of an unknown
 // type (RFC 9113, 4.1), so gRPC would read them for ever.
-const mostIntake = 1 << 20
+const maxIntake = 1 << 20
 
 // intake counts those bytes.
 type intake struct{ atomic.Int64 }
@@ -52,11 +52,11 @@ type metered struct {
 	in *intake
 }
 
-// Read fails past mostIntake, which ends the connection.
+// Read fails past maxIntake, which ends the connection.
 func (m metered) Read(into []byte) (int, error) {
 	n, err := m.Conn.Read(into)
-	if m.in.Add(int64(n)) > mostIntake {
-		return 0, bound.Size(mostIntake)
+	if m.in.Add(int64(n)) > maxIntake {
+		return 0, bound.Size(maxIntake)
 	}
 	return n, err
 }

@@ -35,8 +35,8 @@ func TestReply(t *testing.T) {
 			_, err = pb.NewMaintenanceClient(conn).Status(t.Context(), &pb.StatusRequest{})
 			return err
 		}
-		require.NoError(t, ask(bound.MostGRPC))
-		require.ErrorContains(t, ask(bound.MostGRPC+1), "more than 64 KiB")
+		require.NoError(t, ask(bound.MaxGRPC))
+		require.ErrorContains(t, ask(bound.MaxGRPC+1), "more than 64 KiB")
 	})
 	t.Run("intake", func(t *testing.T) {
 		c := Kind("")(decision.ApplicationRef{}, nil).(*Collector)
@@ -44,7 +44,7 @@ func TestReply(t *testing.T) {
 		conn, err := c.conn(t.Context(), bt.Serve(t, func(to net.Conn) error {
 			const settings, unknownFrame = "\x00\x00\x00\x04\x00\x00\x00\x00\x00", "\x00\x10\x00\xee\x00\x00\x00\x00\x00"
 			// After the frames that it ignores, the client would wait for its answer.
-			_, err := io.WriteString(to, settings+strings.Repeat(unknownFrame+strings.Repeat("x", 4096), 4*mostIntake/4096))
+			_, err := io.WriteString(to, settings+strings.Repeat(unknownFrame+strings.Repeat("x", 4096), 4*maxIntake/4096))
 			return err
 		}), "")
 		require.NoError(t, err)
@@ -55,9 +55,9 @@ func TestReply(t *testing.T) {
 
 		ours, theirs := net.Pipe()
 		defer ours.Close()
-		go func() { _, _ = theirs.Write(make([]byte, mostIntake+1)) }() //nolint:errcheck // the reads tell
+		go func() { _, _ = theirs.Write(make([]byte, maxIntake+1)) }() //nolint:errcheck // the reads tell
 		m := metered{ours, &intake{}}
-		_, err = io.ReadFull(m, make([]byte, mostIntake))
+		_, err = io.ReadFull(m, make([]byte, maxIntake))
 		require.NoError(t, err)
 		_, err = m.Read(make([]byte, 1))
 		require.ErrorContains(t, err, "more than 1 MiB")

@@ -102,7 +102,7 @@ func (c *Collector) conn(question context.Context, address, ip string) (*grpc.Cl
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(transport),
 		grpc.WithChainUnaryInterceptor((&user{secrets: secrets}).call, bounded, in.call),
-		grpc.WithMaxHeaderListSize(bound.MostGRPC),
+		grpc.WithMaxHeaderListSize(bound.MaxGRPC),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			conn, err := (&net.Dialer{}).DialContext(ask.Dialing(ctx, question), "tcp", address)
 			if err != nil {

@@ -81,7 +81,7 @@ func withoutPod(answers map[string]ask.Answer[member]) (count int, told bool) {
 			return 0, false
 		}
 		size := ask.Number(a.Value.status["wsrep_cluster_size"])
-		if size == nil || *size < float64(len(answers)) || *size > bound.MostMembers {
+		if size == nil || *size < float64(len(answers)) || *size > bound.MaxMembers {
 			return 0, false
 		}
 		sizes[*size], count = true, int(*size)-arbitratorsIn(a.Value.status)-len(answers)

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// mostReply is how many bytes one reply may have. A partition with three replicas takes 42 in the largest one.
-	mostReply = 4 << 20
+	// maxReply is how many bytes one reply may have. A partition with three replicas takes 42 in the largest one.
+	maxReply = 4 << 20
 	// costOfByte is high since the library makes a map of any three bytes that are an unknown tagged field. It does check each declared
 	// count against the bytes that are left, and no reply is recursive.
 	costOfByte = 48
@@ -22,8 +22,8 @@ const (
 func (c *client) charged(conn net.Conn) net.Conn {
 	frames := &bound.Frames{Length: func(h bound.Header) (int, error) {
 		size := binary.BigEndian.Uint32(h[:])
-		if size > mostReply {
-			return mostReply, nil // the library refuses it, and says if it looks like HTTP or TLS
+		if size > maxReply {
+			return maxReply, nil // the library refuses it, and says if it looks like HTTP or TLS
 		}
 		return int(size), c.allowance.Load().Spend(int(size) * costOfByte)
 	}}

@@ -25,8 +25,8 @@ func TestClient(t *testing.T) {
 			defer c.Close()
 			return c.learn(t.Context())
 		}
-		require.NoError(t, learn(mostReply))
-		require.ErrorContains(t, learn(mostReply+1), "size 4194305 > limit 4194304")
+		require.NoError(t, learn(maxReply))
+		require.ErrorContains(t, learn(maxReply+1), "size 4194305 > limit 4194304")
 	})
 	t.Run("40,000 partitions with three replicas fit", func(t *testing.T) {
 		metadata, disks, settings := &kmsg.MetadataResponse{}, &kmsg.DescribeLogDirsResponse{}, &kmsg.DescribeConfigsResponse{}
@@ -51,7 +51,7 @@ func TestClient(t *testing.T) {
 		for _, r := range []kmsg.Response{metadata, disks, settings} {
 			r.SetVersion(r.MaxVersion())
 			size := len(r.AppendTo(nil))
-			require.LessOrEqual(t, size, mostReply)
+			require.LessOrEqual(t, size, maxReply)
 			require.NoError(t, allowance.Spend(size*costOfByte))
 		}
 	})

@@ -46,7 +46,7 @@ func newClient(l listener, namespace string, secrets credentials.Folder) *client
 	encrypted, login, err := l.shows(secrets)
 	options := []kgo.Opt{
 		kgo.SeedBrokers(l.address), kgo.DisableClientMetrics(), kgo.ClientID("assent"),
-		kgo.BrokerMaxReadBytes(mostReply), kgo.FetchMaxBytes(mostReply), // the library wants the second to fit into the first
+		kgo.BrokerMaxReadBytes(maxReply), kgo.FetchMaxBytes(maxReply), // the library wants the second to fit into the first
 		kgo.Dialer(func(ctx context.Context, network, _ string) (conn net.Conn, err error) {
 			if encrypted {
 				conn, err = secrets.DialTLS(ctx, network, l.address, namespace)

@@ -11,8 +11,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/mysql/client"
 )
 
-// mostMembers is the size of the largest group (MySQL's manual, "Group Replication Limitations").
-const mostMembers = 9
+// maxMembers is the size of the largest group (MySQL's manual, "Group Replication Limitations").
+const maxMembers = 9
 
 // outsiders follows the group's members that no pod of the application runs.
 type outsiders struct {
@@ -50,7 +50,7 @@ func (o *outsiders) observe(g *group, now float64) map[string]client.Member {
 		}
 		found[uuid] = listed[uuid]
 		if met || listed[uuid].Votes() && !o.Ours[uuid] {
-			o.Note(uuid, match.Sighting{Key: uuid, At: now}, mostMembers)
+			o.Note(uuid, match.Sighting{Key: uuid, At: now}, maxMembers)
 		}
 	}
 	return found

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// mostReplies is how many bytes a server may send on one connection. A replica takes 200.
-	mostReplies = 1 << 20
-	// mostIterations bounds what a server may ask for at a login; its default is 4,096. Nothing cancels the hashing.
-	mostIterations = 1_000_000
+	// maxReplies is how many bytes a server may send on one connection. A replica takes 200.
+	maxReplies = 1 << 20
+	// maxIterations bounds what a server may ask for at a login; its default is 4,096. Nothing cancels the hashing.
+	maxIterations = 1_000_000
 	// costOfByte: three bytes of JSON become a struct.
 	costOfByte = 48
 	// A header is a type and four bytes of length, which count themselves (PostgreSQL's manual, "Message Formats").
@@ -58,8 +58,8 @@ func (m *messages) declared(length int64) error {
 	if length < headerSize-1 {
 		return errors.New("answers with a message that is shorter than its header")
 	}
-	if int64(m.bytes)+1+length > mostReplies {
-		return bound.Size(mostReplies)
+	if int64(m.bytes)+1+length > maxReplies {
+		return bound.Size(maxReplies)
 	}
 	m.bytes, m.lacking = m.bytes+1+int(length), 1+int(length)-headerSize
 	return m.allowance.Spend((1 + int(length)) * costOfByte)
@@ -71,8 +71,8 @@ func check(kind byte, body []byte) error {
 	switch kind {
 	case 'R':
 		if _, count, found := bytes.Cut(body, []byte(",i=")); found {
-			if n, err := strconv.Atoi(string(count)); err != nil || n > mostIterations {
-				return fmt.Errorf("asks for more than %d iterations of SCRAM", mostIterations)
+			if n, err := strconv.Atoi(string(count)); err != nil || n > maxIterations {
+				return fmt.Errorf("asks for more than %d iterations of SCRAM", maxIterations)
 			}
 		}
 	case 'T', 'D':

@@ -13,8 +13,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// mostReply bounds what is read of one reply.
-const mostReply = 1 << 20
+// maxReply bounds what is read of one reply.
+const maxReply = 1 << 20
 
 // errIdle is the reply of a member that neither leads nor follows a leader.
 var errIdle = errors.New("it answers that it does not serve requests: an election runs, the majority is lost, or it is still joining")
@@ -40,12 +40,12 @@ func (w words) ask(ctx context.Context, address, word string) (string, error) {
 	if _, err := io.WriteString(conn, word); err != nil {
 		return "", fmt.Errorf("sending %s: %w", word, err)
 	}
-	reply, err := io.ReadAll(io.LimitReader(conn, mostReply+1))
+	reply, err := io.ReadAll(io.LimitReader(conn, maxReply+1))
 	if err != nil {
 		return "", fmt.Errorf("reading the reply to %s: %w", word, err)
 	}
-	if len(reply) > mostReply {
-		return "", fmt.Errorf("%s: %w", word, bound.Size(mostReply))
+	if len(reply) > maxReply {
+		return "", fmt.Errorf("%s: %w", word, bound.Size(maxReply))
 	}
 	text := string(reply)
 	if err := cmp.Or(memory.AllowanceOf(ctx).Spend(2*len(reply)), bound.Text(ctx, text)); err != nil {

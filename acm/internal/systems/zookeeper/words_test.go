@@ -17,8 +17,8 @@ func TestWords(t *testing.T) {
 			_, err := words{}.ask(t.Context(), bt.Serve(t, bt.Steps(bt.Answers(strings.Repeat("x", n)), bt.HangUp)), "srvr")
 			return err
 		}
-		require.NoError(t, read(mostReply))
-		require.ErrorContains(t, read(mostReply+1), "more than 1 MiB")
+		require.NoError(t, read(maxReply))
+		require.ErrorContains(t, read(maxReply+1), "more than 1 MiB")
 	})
 }
 

@@ -53,9 +53,9 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	}
 	// A Pod that cannot be labeled keeps no other from coming back.
 	return errors.Join(
-		c.enlist(ctx, p),
+		c.labelMembers(ctx, p),
 		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], nil) }),
-		kube.Each(len(p.Recreations), c.deps.Parallel, func(i int) error { return c.remake(ctx, in.Workload, p.Recreations[i]) }),
+		kube.Each(len(p.Recreations), c.deps.Parallel, func(i int) error { return c.recreate(ctx, in.Workload, p.Recreations[i]) }),
 	)
 }
 
@@ -77,8 +77,8 @@ func (c *Controller) delete(ctx context.Context, in plan.Input, p plan.Plan) err
 	return nil
 }
 
-// enlist labels the Pods, and then creates their StatefulPods.
-func (c *Controller) enlist(ctx context.Context, p plan.Plan) error {
+// labelMembers labels the Pods, and then creates their StatefulPods.
+func (c *Controller) labelMembers(ctx context.Context, p plan.Plan) error {
 	if err := c.relabel(ctx, p.Pods, func(m metav1.ObjectMeta) client.Object { return &corev1.Pod{ObjectMeta: m} }); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ const (
 	// coalesceFor gathers the many changes of one rollout. Each look plans all pods, so a large set gathers for gatherForPod a pod.
 	coalesceFor  = 50 * time.Millisecond
 	gatherForPod = 2 * time.Millisecond
-	gatherAtMost = time.Second
+	maxGather    = time.Second
 )
 
 // Options say what is guarded.
@@ -129,7 +129,7 @@ func (c *Controller) gatherFor(o client.Object, r reconcile.Request) time.Durati
 	if c.deps.Cached.Get(context.Background(), r.NamespacedName, set, kube.Shared) != nil {
 		return least
 	}
-	return max(least, min(time.Duration(set.Status.Replicas)*gatherForPod, gatherAtMost))
+	return max(least, min(time.Duration(set.Status.Replicas)*gatherForPod, maxGather))
 }
 
 // SetupWithManager starts the watches. A stand-in's status changes after its PodIndexes do, so those need no watch.

@@ -17,7 +17,7 @@ import (
 const (
 	gatherForPod  = 5 * time.Millisecond
 	gatherAtLeast = 200 * time.Millisecond
-	gatherAtMost  = 10 * time.Second
+	maxGather     = 10 * time.Second
 )
 
 // memory is what the controller keeps of one set.
@@ -39,7 +39,7 @@ func (c *Controller) memoryOf(key types.NamespacedName) *memory {
 }
 
 func (c *Controller) gatherFor(_ client.Object, r reconcile.Request) time.Duration {
-	return min(max(gatherAtLeast, time.Duration(c.memoryOf(r.NamespacedName).pods.Load())*gatherForPod), gatherAtMost)
+	return min(max(gatherAtLeast, time.Duration(c.memoryOf(r.NamespacedName).pods.Load())*gatherForPod), maxGather)
 }
 
 func (c *Controller) forget(key types.NamespacedName) {

@@ -20,8 +20,8 @@ const (
 	// it prepares, or one of its pods is being moved.
 	patience     = 15 * time.Second
 	longPatience = 2 * time.Minute
-	// mostHolders are named on a Node.
-	mostHolders = 5
+	// maxHolders are named on a Node.
+	maxHolders = 5
 )
 
 // Plan is what to write, and who waits.
@@ -273,7 +273,7 @@ func (p *planner) listAsked(plan *Plan, d *drain) {
 			asked.Holder = h.Holder
 			// Near a deadline a hold is news at once: half of the time may be over in a minute.
 			lasts := !d.next.HasTicket() || IsNear(d.deadline(), p.in.Now) || p.overdue(&part{application: m.set.application, hold: h}, h.since)
-			if lasts && h.ours != question.CodeNodeDenied && !named[m.set.application] && len(d.next.Holders) < mostHolders {
+			if lasts && h.ours != question.CodeNodeDenied && !named[m.set.application] && len(d.next.Holders) < maxHolders {
 				named[m.set.application], d.next.Holders = true, append(d.next.Holders, h.Holder)
 			}
 		}

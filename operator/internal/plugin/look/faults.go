@@ -15,8 +15,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// mostNodes of one set are read, each by a request of its own.
-const mostNodes = 20
+// maxNodes of one set are read, each by a request of its own.
+const maxNodes = 20
 
 // readFaults reads Pods and nodes, which matter only while a pod is down or is to leave its node.
 func (c *Cluster) readFaults(ctx context.Context, s *Set) error {
@@ -33,7 +33,7 @@ func (c *Cluster) readFaults(ctx context.Context, s *Set) error {
 			s.nodes[name] = cause.Node{Dead: told.Code == cause.CodeNodeUnreachable, Cordoned: told.Code == cause.CodeNodeClosed}
 		}
 	}
-	for _, name := range names[:min(len(names), mostNodes)] {
+	for _, name := range names[:min(len(names), maxNodes)] {
 		node := &corev1.Node{}
 		switch err := c.Client.Get(ctx, client.ObjectKey{Name: name}, node); {
 		case apierrors.IsForbidden(err):

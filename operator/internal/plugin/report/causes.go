@@ -53,8 +53,8 @@ type Cause struct {
 	ofPolicy bool
 }
 
-// mostCauses are explained in one answer. Each may cost a call to the ACM.
-const mostCauses = 10
+// maxCauses are explained in one answer. Each may cost a call to the ACM.
+const maxCauses = 10
 
 // podCauses adds a cause for the chosen pods that are not at rest. Pods with the same root share one.
 func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *look.Set, chosen func(*Pod) bool) {
@@ -137,10 +137,10 @@ func causeOf(set *look.Set, state string, root cause.Cause) Cause {
 // finish puts the gravest cause first, and adds what takes further requests.
 func (r *Reporter) finish(ctx context.Context, a *Why) {
 	slices.SortStableFunc(a.Causes, func(a, b Cause) int { return cause.Compare(a.root, b.root) })
-	for _, left := range a.Causes[min(len(a.Causes), mostCauses):] {
+	for _, left := range a.Causes[min(len(a.Causes), maxCauses):] {
 		a.More += 1 + len(left.Alike)
 	}
-	a.Causes = a.Causes[:min(len(a.Causes), mostCauses)]
+	a.Causes = a.Causes[:min(len(a.Causes), maxCauses)]
 	for i := range a.Causes {
 		c := &a.Causes[i]
 		c.WaysOut, c.Withheld = r.permitted(ctx, c.root.Ways())

@@ -154,11 +154,11 @@ func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *look.Set, f *Fi
 		return
 	}
 	pods := slices.SortedFunc(slices.Values(in.StatefulPods), func(a, b v1alpha1.StatefulPod) int { return strings.Compare(a.Name, b.Name) })
-	if len(pods) > mostTurns {
-		r.Lack("who could go: only the first %d of %d pods were asked about", mostTurns, len(pods))
+	if len(pods) > maxTurns {
+		r.Lack("who could go: only the first %d of %d pods were asked about", maxTurns, len(pods))
 	}
 	var evictions []suppose.Step
-	for _, p := range pods[:min(len(pods), mostTurns)] {
+	for _, p := range pods[:min(len(pods), maxTurns)] {
 		evictions = append(evictions, slices.DeleteFunc(suppose.Drain(in, map[string]bool{p.Status.Node: true}), func(s suppose.Step) bool { return s.Pod != p.Name })...)
 	}
 	answered := false

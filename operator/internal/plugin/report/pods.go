@@ -147,14 +147,14 @@ type Obstacle struct {
 	Message   string `json:"message"`
 }
 
-// mostObstacles are named for one application.
-const mostObstacles = 5
+// maxObstacles are named for one application.
+const maxObstacles = 5
 
 // obstacles are the application's pods that are down or in flight, but for one.
 func obstacles(set *look.Set, but string) []Obstacle {
 	var all []Obstacle
 	for _, c := range set.Causes(cause.Shell{}, nil).Obstacles() {
-		if pod, _ := c.Pod(); pod != "" && pod != but && len(all) < mostObstacles {
+		if pod, _ := c.Pod(); pod != "" && pod != but && len(all) < maxObstacles {
 			all = append(all, Obstacle{set.Namespace, pod, c.Message})
 		}
 	}

@@ -18,8 +18,8 @@ import (
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
-// MostTrees is how many sets are shown in full. Each costs a call to the ACM.
-const MostTrees = 10
+// MaxTrees is how many sets are shown in full. Each costs a call to the ACM.
+const MaxTrees = 10
 
 // Status tells what goes on.
 type Status struct {
@@ -94,7 +94,7 @@ type Operation struct {
 
 // InFull says whether the set at that place is shown with its pods: a single set always, else the first that are not at rest.
 func (s *Status) InFull(i int) bool {
-	return len(s.Sets) == 1 || i < MostTrees && s.Sets[i].Outcome != Done
+	return len(s.Sets) == 1 || i < MaxTrees && s.Sets[i].Outcome != Done
 }
 
 // Status reports on one set, or on all when the name is empty.

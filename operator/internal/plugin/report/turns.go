@@ -19,8 +19,8 @@ import (
 
 // Limits of one application's preview. The ACM evaluates and logs each pod of each turn.
 const (
-	mostTurns = 20
-	mostAsked = 100
+	maxTurns = 20
+	maxAsked = 100
 	// firstFacts is how long an ACM may take to collect the facts of an application that it has not looked at lately.
 	firstFacts = 10 * time.Second
 )
@@ -81,9 +81,9 @@ func (s *Step) place() int {
 	case s.Turn > 0:
 		return s.Turn
 	case s.Verdict != "":
-		return mostTurns + 1
+		return maxTurns + 1
 	}
-	return mostTurns + 2
+	return maxTurns + 2
 }
 
 func (s *Step) outcome() Outcome {
@@ -120,7 +120,7 @@ func (t *turns) take(ctx context.Context, left []suppose.Step, inLine bool) {
 		left = slices.DeleteFunc(left, t.heldBack)
 	}
 	for len(left) > 0 && note == "" {
-		asked := left[:min(len(left), mostAsked)]
+		asked := left[:min(len(left), maxAsked)]
 		if inLine {
 			asked = left[:1]
 		}
@@ -129,7 +129,7 @@ func (t *turns) take(ctx context.Context, left []suppose.Step, inLine bool) {
 			left, note = left[1:], noteAfter
 		case left[0].Type == v1alpha1.ScaleOut:
 			note = noteNew
-		case t.turn == mostTurns:
+		case t.turn == maxTurns:
 			note = noteLater
 		default:
 			var placed map[string]bool

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	mostWarnings = 2
+	maxWarnings = 2
 	// warningLead: a warning may come shortly before the operator notes its effect.
 	warningLead = 30 * time.Second
 )
@@ -37,7 +37,7 @@ func (r *Reporter) warnings(ctx context.Context, set *look.Set, root cause.Cause
 	for i := range events.Items {
 		e := &events.Items[i]
 		old := lastSeen(e).Before(cmp.Or(root.Since, &metav1.Time{Time: r.Now}).Add(-warningLead))
-		if !old && !told[e.Reason] && len(lines) < mostWarnings && concerns(e, set, root) {
+		if !old && !told[e.Reason] && len(lines) < maxWarnings && concerns(e, set, root) {
 			if told[e.Reason] = true; !strings.Contains(root.Message, e.Message) {
 				lines = append(lines, e.Reason+": "+e.Message)
 			}

@@ -41,8 +41,8 @@ func (p *page) sum(s *scan.Sum) {
 	p.labeled("In all", line)
 }
 
-// mostNames of pods are listed, unless the style is wide.
-const mostNames = 10
+// maxNames of pods are listed, unless the style is wide.
+const maxNames = 10
 
 // workloads names the pods too, unless their names follow from a set's.
 func (p *page) workloads(a *scan.Application) {
@@ -53,8 +53,8 @@ func (p *page) workloads(a *scan.Application) {
 	for _, pod := range a.Pods {
 		pods = append(pods, pod.Name)
 	}
-	if more := len(pods) - mostNames; more > 0 && !p.Wide {
-		pods = append(pods[:mostNames], fmt.Sprintf("%d more", more))
+	if more := len(pods) - maxNames; more > 0 && !p.Wide {
+		pods = append(pods[:maxNames], fmt.Sprintf("%d more", more))
 	}
 	p.labeled("Owner", a.Owner)
 	if kind := a.Sets[0].Kind; kind == "" || kind == "LiStatefulSet" || len(pods) == 0 {

@@ -16,9 +16,9 @@ import (
 
 // How much is listed before the rest is summed up.
 const (
-	mostAlike = 5
-	mostRows  = 8
-	barWidth  = 24
+	maxAlike = 5
+	maxRows  = 8
+	barWidth = 24
 )
 
 // Status is a tree for each set that is shown in full, and a table of the others.
@@ -166,7 +166,7 @@ func (p *page) branch(name string, rows [][]span) {
 	p.line(span{"├─ ", faint}, span{text: name})
 	shown := rows
 	if p.Limit > 0 {
-		shown = rows[:min(len(rows), mostRows)]
+		shown = rows[:min(len(rows), maxRows)]
 	}
 	lines := aligned(append([][]span{make([]span, len(rows[0]))}, shown...))[1:]
 	if more := len(rows) - len(shown); more > 0 {
@@ -224,7 +224,7 @@ func some[T any](all []T, limit int, sortOf func(T) string) (shown []T, rest str
 	taken, left := map[string]int{}, map[string]int{}
 	for _, item := range all {
 		kind := sortOf(item)
-		if taken[kind] < mostAlike && len(shown) < limit {
+		if taken[kind] < maxAlike && len(shown) < limit {
 			shown, taken[kind] = append(shown, item), taken[kind]+1
 		} else if left[kind]++; left[kind] == 1 {
 			kinds = append(kinds, kind)
@@ -233,8 +233,8 @@ func some[T any](all []T, limit int, sortOf func(T) string) (shown []T, rest str
 	for i, kind := range kinds {
 		kinds[i] = fmt.Sprintf("%d %s", left[kind], kind)
 	}
-	if len(kinds) > mostRows {
-		kinds = append(kinds[:mostRows], "...")
+	if len(kinds) > maxRows {
+		kinds = append(kinds[:maxRows], "...")
 	}
 	return shown, fmt.Sprintf("%d more (--limit 0 lists them): %s", len(all)-len(shown), strings.Join(kinds, "; "))
 }

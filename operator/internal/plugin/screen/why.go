@@ -16,8 +16,8 @@ import (
 
 // How much is printed without -o wide, so that an answer fits a screen of 24 lines.
 const (
-	mostFacts   = 4
-	mostOthers  = 2
+	maxFacts    = 4
+	maxOthers   = 2
 	longestFact = 80
 	longestLine = 240
 )
@@ -36,7 +36,7 @@ func Why(w *report.Why, style Style) string {
 		case i == 0 || p.Wide:
 			p.paragraph()
 			p.cause(c)
-		case i <= mostOthers:
+		case i <= maxOthers:
 			p.labeled(first(i-1, "Also"), shortened(c.Subject+in(c)+": "+causeLine(c.Root, c.Subject), longestLine/2))
 		default:
 			more += 1 + len(c.Alike)
@@ -113,8 +113,8 @@ func (p *page) heldUp(c *report.Cause) {
 		p.labeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s, stage %s", c.Operation, typeAndCause(c.Type, c.Cause, ""), c.Stage), ", stage "))
 	}
 	if len(c.Alike) > 0 {
-		alike := strings.Join(c.Alike[:min(len(c.Alike), mostAlike)], ", ")
-		if more := len(c.Alike) - mostAlike; more > 0 {
+		alike := strings.Join(c.Alike[:min(len(c.Alike), maxAlike)], ", ")
+		if more := len(c.Alike) - maxAlike; more > 0 {
 			alike += fmt.Sprintf(" and %d more", more)
 		}
 		p.labeled("Same cause", alike)
@@ -172,7 +172,7 @@ func (p *page) rule(r inspect.Reason) {
 	p.labeled("", p.short(r.Description))
 	facts := r.Facts
 	if !p.Wide {
-		facts = facts[:min(len(facts), mostFacts)]
+		facts = facts[:min(len(facts), maxFacts)]
 	}
 	for i, f := range facts {
 		value := "is absent"

@@ -28,13 +28,13 @@ type ACM struct {
 }
 
 // keepForACM renews the certificates of the ACM and of its clients. The operator's own stays in memory: nobody else needs it.
-func (k *Keeper) keepForACM(ctx context.Context, authority map[string][]byte) error {
+func (k *Keeper) keepForACM(ctx context.Context, ca map[string][]byte) error {
 	if k.ACM.Secret == "" {
 		return nil
 	}
 	renew := func(h holder) renewal {
 		return func(have map[string][]byte) (map[string][]byte, error) {
-			return renewFor(h, have, authority, &k.rotation, k.Clock.Now(), k.Random)
+			return renewFor(h, have, ca, &k.rotation, k.Clock.Now(), k.Random)
 		}
 	}
 	// A replica is also a client of the others. Behind a port-forward it is called by its bare name, or as localhost.

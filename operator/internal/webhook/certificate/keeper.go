@@ -24,7 +24,7 @@ import (
 // whoever installs them gives them another one.
 const Configuration = "assent-operator-webhook"
 
-// every is how often the Secret and the configurations are looked at: what somebody removed is back within it.
+// every is how often the Secret and the configurations are checked: what somebody removed is back within it.
 const every = time.Minute
 
 // firstRetry follows a failure, and doubles up to every. kubectl applies the webhook configurations last, so the operator

@@ -111,8 +111,8 @@ func TestTwoReplicasThatStartAtOnceShowOneCertificateThatTheAPIServerTrusts(t *t
 	require.NoError(t, errors.Join(errs...))
 	require.NoError(t, one.Ready(nil))
 	require.Equal(t, shown(t, one), shown(t, two))
-	authority := string(secret(t, c).Data[KeyTrusted])
-	require.Equal(t, slices.Repeat([]string{authority}, webhooks), trusted(t, c))
+	ca := string(secret(t, c).Data[KeyTrusted])
+	require.Equal(t, slices.Repeat([]string{ca}, webhooks), trusted(t, c))
 
 	version := secret(t, c).ResourceVersion
 	require.NoError(t, one.Keep(t.Context()))
@@ -127,8 +127,8 @@ func TestWhatSomebodyTakesAwayIsBackWithinAMinute(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- k.Start(ctx) }()
 	full := func() bool {
-		authority := string(secret(t, c).Data[KeyTrusted])
-		return authority != "" && slices.Equal(trusted(t, c), slices.Repeat([]string{authority}, webhooks))
+		ca := string(secret(t, c).Data[KeyTrusted])
+		return ca != "" && slices.Equal(trusted(t, c), slices.Repeat([]string{ca}, webhooks))
 	}
 	wait.For(t, "the CA in every webhook", full)
 	wait.For(t, "the keeper's pause", at.HasWaiters)
@@ -136,15 +136,15 @@ func TestWhatSomebodyTakesAwayIsBackWithinAMinute(t *testing.T) {
 	empty(t, c)
 	at.Step(every)
 	wait.For(t, "the CA to be back", func() bool {
-		authority := string(secret(t, c).Data[KeyTrusted])
-		return authority != "" && !slices.ContainsFunc(trusted(t, c), func(bundle string) bool { return !strings.HasPrefix(bundle, authority) })
+		ca := string(secret(t, c).Data[KeyTrusted])
+		return ca != "" && !slices.ContainsFunc(trusted(t, c), func(bundle string) bool { return !strings.HasPrefix(bundle, ca) })
 	})
 	wait.For(t, "the old CA to go", func() bool { at.Step(every); return full() })
 
-	old, authorities := shown(t, k), trusted(t, c)
+	old, cas := shown(t, k), trusted(t, c)
 	at.Step(61 * day)
 	wait.For(t, "the renewal of what runs out", func() bool { return !bytes.Equal(old, shown(t, k)) })
-	require.Equal(t, authorities, trusted(t, c))
+	require.Equal(t, cas, trusted(t, c))
 	cancel()
 	require.NoError(t, <-ended)
 }

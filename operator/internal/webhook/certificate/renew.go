@@ -21,19 +21,19 @@ import (
 const (
 	// KeyTrusted holds every CA to trust, in PEM, the one that signs first.
 	KeyTrusted = "ca.crt"
-	// keyAuthority is the private key of the first of them.
-	keyAuthority  = "ca.key"
+	// keyCAKey is the private key of the first of them.
+	keyCAKey      = "ca.key"
 	keyServing    = "tls.crt"
 	keyServingKey = "tls.key"
 )
 
 // A CA is renewed a year before its end, so that whoever has to copy it by hand has time; a serving certificate
-// after two thirds of its life.
+// after two thirds of its validity.
 const (
-	authorityLife  = 10 * 365 * 24 * time.Hour
-	authorityLeast = 365 * 24 * time.Hour
-	servingLife    = 90 * 24 * time.Hour
-	servingLeast   = 30 * 24 * time.Hour
+	caValidity         = 10 * 365 * 24 * time.Hour
+	caRenewBefore      = 365 * 24 * time.Hour
+	servingValidity    = 90 * 24 * time.Hour
+	servingRenewBefore = 30 * 24 * time.Hour
 	// servingDelay is how long a due renewal waits for a new CA to be announced.
 	servingDelay = 24 * time.Hour
 	// skew is how far clocks may differ.
@@ -58,23 +58,23 @@ func Renew(have map[string][]byte, names []string, now time.Time, random io.Read
 	}
 	webhooks := holder{name: Configuration, hosts: names, uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	trusted := unexpired(have[KeyTrusted], now)
-	signer, err := tls.X509KeyPair(have[KeyTrusted], have[keyAuthority])
+	signer, err := tls.X509KeyPair(have[KeyTrusted], have[keyCAKey])
 	next := maps.Clone(have)
 	if next == nil {
 		next = map[string][]byte{}
 	}
-	fresh := err != nil || signer.Leaf.NotAfter.Sub(now) < authorityLeast
+	fresh := err != nil || signer.Leaf.NotAfter.Sub(now) < caRenewBefore
 	if fresh {
-		if signer, err = makeAuthority(now, random); err != nil {
+		if signer, err = newCA(now, random); err != nil {
 			return nil, err
 		}
 		trusted = append([]*x509.Certificate{signer.Leaf}, trusted...)
-		if next[keyAuthority], err = encodeKey(signer); err != nil {
+		if next[keyCAKey], err = encodeKey(signer); err != nil {
 			return nil, err
 		}
 		next[KeyTrusted] = encode(trusted...)
 	}
-	if good(have, webhooks, trusted, servingLeast, now) {
+	if good(have, webhooks, trusted, servingRenewBefore, now) {
 		if !fresh {
 			return nil, nil
 		}
@@ -83,12 +83,12 @@ func Renew(have map[string][]byte, names []string, now time.Time, random io.Read
 	return next, issue(next, signer, webhooks, now, random)
 }
 
-// renewFor is Renew for a holder who must not have the CA's key. The argument authority is the content that Renew keeps.
-func renewFor(h holder, have, authority map[string][]byte, r *rotation, now time.Time, random io.Reader) (map[string][]byte, error) {
+// renewFor is Renew for a holder who must not have the CA's key. The argument ca is the content that Renew keeps.
+func renewFor(h holder, have, ca map[string][]byte, r *rotation, now time.Time, random io.Reader) (map[string][]byte, error) {
 	next := map[string][]byte{KeyTrusted: r.trusted(have[KeyTrusted], now), keyServing: have[keyServing], keyServingKey: have[keyServingKey]}
-	issuers, least := authority[KeyTrusted], servingLeast
+	issuers, least := ca[KeyTrusted], servingRenewBefore
 	if r.phase == announcing {
-		issuers, least = next[KeyTrusted], servingLeast-servingDelay
+		issuers, least = next[KeyTrusted], servingRenewBefore-servingDelay
 	}
 	if good(have, h, unexpired(issuers, now), least, now) {
 		if maps.EqualFunc(have, next, bytes.Equal) {
@@ -96,7 +96,7 @@ func renewFor(h holder, have, authority map[string][]byte, r *rotation, now time
 		}
 		return next, nil
 	}
-	signer, err := tls.X509KeyPair(authority[KeyTrusted], authority[keyAuthority])
+	signer, err := tls.X509KeyPair(ca[KeyTrusted], ca[keyCAKey])
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA: %w", err)
 	}
@@ -128,7 +128,7 @@ func good(have map[string][]byte, h holder, trusted []*x509.Certificate, least t
 
 func unexpired(text []byte, now time.Time) []*x509.Certificate {
 	var all []*x509.Certificate
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+	for block, tail := pem.Decode(text); block != nil; block, tail = pem.Decode(tail) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil && now.Before(c.NotAfter) {
 			all = append(all, c)
 		}
@@ -136,10 +136,10 @@ func unexpired(text []byte, now time.Time) []*x509.Certificate {
 	return all
 }
 
-func makeAuthority(now time.Time, random io.Reader) (tls.Certificate, error) {
+func newCA(now time.Time, random io.Reader) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "assent-operator-webhook-ca " + now.UTC().Format("2006-01-02")},
-		NotBefore: now.Add(-skew), NotAfter: now.Add(authorityLife),
+		NotBefore: now.Add(-skew), NotAfter: now.Add(caValidity),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	return sign(template, nil, random)
@@ -149,7 +149,7 @@ func makeAuthority(now time.Time, random io.Reader) (tls.Certificate, error) {
 func issue(content map[string][]byte, signer tls.Certificate, h holder, now time.Time, random io.Reader) error {
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: h.name},
-		NotBefore: now.Add(-skew), NotAfter: now.Add(servingLife),
+		NotBefore: now.Add(-skew), NotAfter: now.Add(servingValidity),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: h.uses,
 	}
 	for _, name := range h.hosts {

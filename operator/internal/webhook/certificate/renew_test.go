@@ -27,12 +27,12 @@ func renewed(t *testing.T, have map[string][]byte, now time.Time, names ...strin
 }
 
 // trusts checks the serving certificate as the API server does, with the CAs that it was given.
-func trusts(t *testing.T, authorities []byte, content map[string][]byte, now time.Time, names ...string) {
+func trusts(t *testing.T, cas []byte, content map[string][]byte, now time.Time, names ...string) {
 	t.Helper()
 	pair, err := Serving(content)
 	require.NoError(t, err)
 	roots := x509.NewCertPool()
-	require.True(t, roots.AppendCertsFromPEM(authorities))
+	require.True(t, roots.AppendCertsFromPEM(cas))
 	for _, n := range append([]string{name}, names...) {
 		_, err = pair.Leaf.Verify(x509.VerifyOptions{DNSName: n, Roots: roots, CurrentTime: now})
 		require.NoError(t, err)
@@ -50,7 +50,7 @@ func TestAnEmptySecretIsFilledAndThenLeftAlone(t *testing.T) {
 	}
 }
 
-func TestTheServingCertificateIsRenewedUnderTheSameAuthority(t *testing.T) {
+func TestTheServingCertificateIsRenewedUnderTheSameCA(t *testing.T) {
 	old := renewed(t, nil, start)
 	next := renewed(t, old, start.Add(61*day))
 	require.Equal(t, old[KeyTrusted], next[KeyTrusted], "nobody has to be told")
@@ -62,9 +62,9 @@ func TestTheServingCertificateIsRenewedUnderTheSameAuthority(t *testing.T) {
 }
 
 // Whoever still trusts only the old CA, or only serves the old certificate, is never cut off.
-func TestANewAuthorityIsMadeKnownBeforeItSigns(t *testing.T) {
+func TestANewCAIsAnnouncedBeforeItSigns(t *testing.T) {
 	first := renewed(t, nil, start)
-	end := start.Add(authorityLife - authorityLeast)
+	end := start.Add(caValidity - caRenewBefore)
 	old := renewed(t, first, end.Add(-day))
 	require.Equal(t, first[KeyTrusted], old[KeyTrusted])
 
@@ -80,12 +80,12 @@ func TestANewAuthorityIsMadeKnownBeforeItSigns(t *testing.T) {
 	signed := renewed(t, next, later)
 	trusts(t, next[KeyTrusted], signed, later)
 	require.Equal(t, next[KeyTrusted], signed[KeyTrusted])
-	require.Len(t, unexpired(signed[KeyTrusted], end.Add(2*authorityLeast)), 1, "the old one ends by itself")
+	require.Len(t, unexpired(signed[KeyTrusted], end.Add(2*caRenewBefore)), 1, "the old one ends by itself")
 }
 
-func TestWhatCannotBeReadIsMadeAnew(t *testing.T) {
+func TestWhatCannotBeReadIsRecreated(t *testing.T) {
 	whole := renewed(t, nil, start)
-	for _, key := range []string{KeyTrusted, keyAuthority, keyServing, keyServingKey} {
+	for _, key := range []string{KeyTrusted, keyCAKey, keyServing, keyServingKey} {
 		for _, text := range []string{"", "no PEM", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("none")}))} {
 			broken := maps.Clone(whole)
 			broken[key] = []byte(text)

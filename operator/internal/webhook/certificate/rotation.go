@@ -33,10 +33,10 @@ type rotation struct {
 }
 
 // observe takes the Secret's CAs, and advances by at most one phase.
-func (r *rotation) observe(authorities []byte, now time.Time) {
+func (r *rotation) observe(cas []byte, now time.Time) {
 	switch {
-	case !bytes.Equal(authorities, r.current):
-		*r = rotation{current: authorities, previous: join(now, r.current, r.previous)}
+	case !bytes.Equal(cas, r.current):
+		*r = rotation{current: cas, previous: join(now, r.current, r.previous)}
 	case r.since.IsZero(), now.Sub(r.since) < phaseLength:
 	case r.phase == announcing:
 		*r = rotation{current: r.current, phase: switching}

@@ -101,9 +101,9 @@ func (r *replicas) rotate() {
 		}
 		r.acmFiles = append(r.acmFiles[1:], r.acmSecret())
 	}
-	authority := secret(r.T, r.c).Data[KeyTrusted]
-	require.Equal(r, slices.Repeat([]string{string(authority)}, len(trusted(r.T, r.c))), trusted(r.T, r.c), "the old CA is revoked")
-	require.Equal(r, authority, r.acmSecret().Data[KeyTrusted])
+	ca := secret(r.T, r.c).Data[KeyTrusted]
+	require.Equal(r, slices.Repeat([]string{string(ca)}, len(trusted(r.T, r.c))), trusted(r.T, r.c), "the old CA is revoked")
+	require.Equal(r, ca, r.acmSecret().Data[KeyTrusted])
 	for _, k := range r.keepers {
 		require.False(r, k.Knows(first), "the old token is revoked")
 	}

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// MostMembers is how many members one reply may list. Collectors compare each with each, and give each a row.
-	MostMembers = 2000
-	// MostName is how many bytes a name may have that facts repeat for each shard. Kafka allows 249 for a topic, Elasticsearch 255
+	// MaxMembers is how many members one reply may list. Collectors compare each with each, and give each a row.
+	MaxMembers = 2000
+	// MaxName is how many bytes a name may have that facts repeat for each shard. Kafka allows 249 for a topic, Elasticsearch 255
 	// for an index, and AMQP 255 for a queue.
-	MostName = 255
-	// MostReason is how many bytes of a reason are kept. Servers choose the words, and facts repeat them for each field and pod.
-	MostReason = 1000
-	// MostGRPC is how many bytes a message or its headers may have. etcd lists 300 members in it.
-	MostGRPC = 64 << 10
+	MaxName = 255
+	// MaxReason is how many bytes of a reason are kept. Servers choose the words, and facts repeat them for each field and pod.
+	MaxReason = 1000
+	// MaxGRPC is how many bytes a message or its headers may have. etcd lists 300 members in it.
+	MaxGRPC = 64 << 10
 
 	// A line of a text becomes an entry of a map or a struct, and a word a place in a slice.
 	costOfLine, costOfWord = 128, 32
@@ -33,33 +33,33 @@ func Size(most int) error {
 	return fmt.Errorf("answers with more than %d KiB", most>>10)
 }
 
-// Members fails if one of the counts is more than MostMembers.
+// Members fails if one of the counts is more than MaxMembers.
 func Members(counts ...int) error {
 	for _, n := range counts {
-		if n > MostMembers {
-			return fmt.Errorf("answers with more than %d members", MostMembers)
+		if n > MaxMembers {
+			return fmt.Errorf("answers with more than %d members", MaxMembers)
 		}
 	}
 	return nil
 }
 
-// Names fails if one of them is longer than MostName.
+// Names fails if one of them is longer than MaxName.
 func Names(names ...string) error {
 	for _, name := range names {
-		if len(name) > MostName {
-			return fmt.Errorf("answers with a name of more than %d bytes", MostName)
+		if len(name) > MaxName {
+			return fmt.Errorf("answers with a name of more than %d bytes", MaxName)
 		}
 	}
 	return nil
 }
 
-// Reason is the error's text, cut to MostReason.
+// Reason is the error's text, cut to MaxReason.
 func Reason(err error) string {
 	text := err.Error()
-	if len(text) <= MostReason {
+	if len(text) <= MaxReason {
 		return text
 	}
-	return strings.ToValidUTF8(text[:MostReason], "") + "..."
+	return strings.ToValidUTF8(text[:MaxReason], "") + "..."
 }
 
 // Text spends what a text will take once it is split into lines, and into words at spaces and commas.

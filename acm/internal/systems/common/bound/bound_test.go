@@ -12,17 +12,17 @@ import (
 )
 
 func TestMembers(t *testing.T) {
-	require.NoError(t, Members(1, MostMembers))
-	require.EqualError(t, Members(1, MostMembers+1), "answers with more than 2000 members")
+	require.NoError(t, Members(1, MaxMembers))
+	require.EqualError(t, Members(1, MaxMembers+1), "answers with more than 2000 members")
 }
 
 func TestNames(t *testing.T) {
-	require.NoError(t, Names("a", strings.Repeat("x", MostName)))
-	require.EqualError(t, Names("a", strings.Repeat("x", MostName+1)), "answers with a name of more than 255 bytes")
+	require.NoError(t, Names("a", strings.Repeat("x", MaxName)))
+	require.EqualError(t, Names("a", strings.Repeat("x", MaxName+1)), "answers with a name of more than 255 bytes")
 }
 
 func TestReason(t *testing.T) {
-	longest := strings.Repeat("x", MostReason)
+	longest := strings.Repeat("x", MaxReason)
 	require.Equal(t, longest, Reason(errors.New(longest)))
 	require.Equal(t, longest+"...", Reason(errors.New(longest+"y")))
 	require.Equal(t, longest[1:]+"...", Reason(errors.New(longest[1:]+"é")))

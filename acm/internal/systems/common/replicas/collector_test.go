@@ -81,12 +81,12 @@ func TestServersThatFollowEachOtherHaveNoPrimary(t *testing.T) {
 
 func TestAReplicaOfAReplicaIsAsFarBehindAsBoth(t *testing.T) {
 	top, middle, end := primary(), follower("p-0", Streaming), follower("r-0", Streaming)
-	top.Ends = []Position{{"1", 100}, {"2", mostLag - 50}}
+	top.Ends = []Position{{"1", 100}, {"2", maxLag - 50}}
 	middle.Source.Applied, middle.Log, middle.Ends = Position{"1", 60}, "b", []Position{{Offset: 11}}
 	end.Source.Log = "b"
 	servers := said{"p-0": top, "r-0": middle, "r-1": end}
 	f := looks(t)(0, servers)
-	require.InDelta(t, mostLag+1, *f.Members["r-1"].Lag, 0)
+	require.InDelta(t, maxLag+1, *f.Members["r-1"].Lag, 0)
 	require.Equal(t, []string{"p-0", "r-0"}, f.Shards["data"].InSync)
 
 	top.Ends, middle.Source.State = []Position{{"1", 60}}, Paused

@@ -28,7 +28,7 @@ func (l *look) findLinks(p *podless, now float64) {
 			open = append(open, stranger{link, l.servers[pod]})
 		}
 	}
-	open = open[:min(len(open), bound.MostMembers)]
+	open = open[:min(len(open), bound.MaxMembers)]
 	ours := map[string]bool{}
 	open = slices.DeleteFunc(open, func(s stranger) bool {
 		pod := l.podOf(s.Link)
@@ -131,6 +131,6 @@ func (p *podless) note(strangers map[string]stranger, ours map[string]bool, now 
 				missed = slices.Delete(missed, at, at+1)
 			}
 		}
-		p.Note(row, match.Sighting{Key: strangers[row].Key, At: now}, bound.MostMembers)
+		p.Note(row, match.Sighting{Key: strangers[row].Key, At: now}, bound.MaxMembers)
 	}
 }

@@ -63,7 +63,7 @@ func (l *look) replica(pod string, s *Server) *facts.Member {
 	case !known:
 		why = "its source does not list it, or its position is not in the newest of its source's log"
 	default:
-		m.Lag, m.CaughtUp = &lag, new(state == Streaming && lag <= mostLag)
+		m.Lag, m.CaughtUp = &lag, new(state == Streaming && lag <= maxLag)
 	}
 	if why != "" {
 		m.SetUnknown(why, "lag")
@@ -125,6 +125,6 @@ func (l *look) stranger(s stranger) *facts.Member {
 		ends = []Position{s.source.Source.Received}
 	}
 	lag, known := behind(ends, *s.Received)
-	m.Lag, m.CaughtUp = &lag, new(known && lag <= mostLag)
+	m.Lag, m.CaughtUp = &lag, new(known && lag <= maxLag)
 	return m
 }

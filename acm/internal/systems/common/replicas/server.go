@@ -74,8 +74,8 @@ type Link struct {
 	Acknowledges bool
 }
 
-// mostLag is by how many bytes a replica may be behind and count as caught up. Servers are not asked at one instant.
-const mostLag = 1 << 20
+// maxLag is by how many bytes a replica may be behind and count as caught up. Servers are not asked at one instant.
+const maxLag = 1 << 20
 
 // behind is how many bytes of a log come after a position. False if its file is not among the ends.
 func behind(ends []Position, at Position) (float64, bool) {

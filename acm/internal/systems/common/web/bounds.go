@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// mostBody is how many bytes an answer may have. A cluster with 100,000 shards tells of them in a third of it.
-	mostBody   = 64 << 20
-	mostHeader = 64 << 10
-	// mostDepth is how deeply JSON may be nested.
-	mostDepth = 100
+	// maxBody is how many bytes an answer may have. A cluster with 100,000 shards tells of them in a third of it.
+	maxBody   = 64 << 20
+	maxHeader = 64 << 10
+	// maxDepth is how deeply JSON may be nested.
+	maxDepth = 100
 
 	// A byte is in memory three times: as it was read, in the whole answer, and decoded. An object or an array becomes a map, a
 	// struct or a slice. So may any element of an array: the decoder makes room for a struct even where it finds 0 or null. Each
@@ -73,7 +73,7 @@ func AffordReply(ctx context.Context, text []byte) error {
 func affordJSON(ctx context.Context, text []byte) error {
 	// open are the brackets around the present value. An element of an array is paid for at the comma or bracket before it.
 	cost, open, quoted := 0, []byte{'{'}, false
-	for i := 0; i < len(text) && cost <= memory.Most; i++ {
+	for i := 0; i < len(text) && cost <= memory.MaxBytes; i++ {
 		switch c, inArray := text[i], open[len(open)-1] == '['; {
 		case c == '"':
 			quoted = !quoted
@@ -81,8 +81,8 @@ func affordJSON(ctx context.Context, text []byte) error {
 			i++
 		case quoted:
 		case c == '{' || c == '[':
-			if len(open) > mostDepth {
-				return fmt.Errorf("answers with JSON that is nested more than %d deep", mostDepth)
+			if len(open) > maxDepth {
+				return fmt.Errorf("answers with JSON that is nested more than %d deep", maxDepth)
 			}
 			if open = append(open, c); c == '[' || !inArray {
 				cost += costOfContainer

@@ -31,17 +31,17 @@ func TestBounds(t *testing.T) {
 	get := func(text string) error { return c.Get(memory.Allow(t.Context()), serving(t, text), new(any)) }
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 	t.Run("nesting", func(t *testing.T) {
-		require.NoError(t, get(nested(mostDepth)))
-		require.ErrorContains(t, get(nested(mostDepth+1)), "nested more than 100 deep")
+		require.NoError(t, get(nested(maxDepth)))
+		require.ErrorContains(t, get(nested(maxDepth+1)), "nested more than 100 deep")
 		require.NoError(t, get(`"\"`+nested(1000)+`"`), "brackets in a text are text")
 	})
 	t.Run("size", func(t *testing.T) {
 		read := func(n int64) error {
-			_, err := readBody(t.Context(), &http.Response{StatusCode: 200, ContentLength: -1, Body: io.NopCloser(io.LimitReader(zeros{}, n))}, c.mostBody, unwanted)
+			_, err := readBody(t.Context(), &http.Response{StatusCode: 200, ContentLength: -1, Body: io.NopCloser(io.LimitReader(zeros{}, n))}, c.maxBody, unwanted)
 			return err
 		}
-		require.NoError(t, read(mostBody))
-		require.ErrorContains(t, read(mostBody+1), "more than 64 MiB")
+		require.NoError(t, read(maxBody))
+		require.ErrorContains(t, read(maxBody+1), "more than 64 MiB")
 	})
 	t.Run("headers", func(t *testing.T) {
 		ask := func(n int) error {
@@ -50,13 +50,13 @@ func TestBounds(t *testing.T) {
 			_, err := c.Text(t.Context(), "http://"+address, "text/plain")
 			return err
 		}
-		require.NoError(t, ask(mostHeader))
-		require.ErrorContains(t, ask(mostHeader+1), "exceeded 65536 bytes")
+		require.NoError(t, ask(maxHeader))
+		require.ErrorContains(t, ask(maxHeader+1), "exceeded 65536 bytes")
 	})
 	t.Run("labels", func(t *testing.T) {
 		series := func(n int) []byte { return []byte("up{" + strings.Repeat(`a="=\"=",`, n) + "} 1\n") }
-		require.NoError(t, affordMetrics(t.Context(), append(series(mostLabels), series(mostLabels)...)))
-		require.ErrorContains(t, affordMetrics(t.Context(), series(mostLabels+1)), "more than 128 labels")
+		require.NoError(t, affordMetrics(t.Context(), append(series(maxLabels), series(maxLabels)...)))
+		require.ErrorContains(t, affordMetrics(t.Context(), series(maxLabels+1)), "more than 128 labels")
 	})
 	t.Run("a hundred exporters of a megabyte fit", func(t *testing.T) {
 		url, ctx := serving(t, strings.Repeat(`other{text="`+strings.Repeat("x", 184)+`"} 1`+"\n", 5000)+"up 1\n"), memory.Allow(t.Context())
@@ -101,8 +101,8 @@ func TestGetSmall(t *testing.T) {
 		get := func(n int) error {
 			return GetSmall(t.Context(), serving(t, "1"+strings.Repeat(" ", n-1)), nil, new(any))
 		}
-		require.NoError(t, get(mostSmall))
-		require.ErrorContains(t, get(mostSmall+1), "more than 64 KiB")
+		require.NoError(t, get(maxSmall))
+		require.ErrorContains(t, get(maxSmall+1), "more than 64 KiB")
 	})
 	t.Run("a redirect is not followed", func(t *testing.T) {
 		server := httptest.NewServer(http.RedirectHandler(serving(t, "1"), http.StatusFound))
@@ -128,10 +128,10 @@ func FuzzJSON(f *testing.F) {
 			}
 			deepest = max(deepest, depth)
 		}
-		for _, around := range []int{mostDepth - 2, mostDepth} {
+		for _, around := range []int{maxDepth - 2, maxDepth} {
 			err := affordJSON(t.Context(), []byte(strings.Repeat("[", around)+text))
 			if json.Valid([]byte(text)) {
-				require.Equal(t, around+deepest > mostDepth, err != nil)
+				require.Equal(t, around+deepest > maxDepth, err != nil)
 			}
 		}
 	})
@@ -153,7 +153,7 @@ func FuzzLines(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, want, string(got))
 		if err := affordMetrics(t.Context(), got); err != nil {
-			require.Greater(t, strings.Count(page, "="), mostLabels)
+			require.Greater(t, strings.Count(page, "="), maxLabels)
 		}
 	})
 }

@@ -7,13 +7,13 @@ import (
 	"slices"
 )
 
-// mostOfCall is how many bytes the answer to a Call may have.
-const mostOfCall = 1 << 20
+// maxOfCall is how many bytes the answer to a Call may have.
+const maxOfCall = 1 << 20
 
 // Call sends a request for its effect. It succeeds with a status of 2xx, or with an accepted one.
 func (c *Client) Call(request *http.Request, accepted []int32) error {
 	small := *c
-	small.mostBody = mostOfCall
+	small.maxBody = maxOfCall
 	_, err := small.do(request, nil)
 	if s, answered := errors.AsType[*Status](err); answered {
 		if s.Code/100 == 2 || slices.Contains(accepted, int32(s.Code)) {

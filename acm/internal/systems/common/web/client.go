@@ -26,10 +26,10 @@ const dialTimeout = 3 * time.Second
 
 // Client asks servers of one application. It may be used by several goroutines at once.
 type Client struct {
-	http     http.Client
-	secrets  credentials.Folder
-	mostBody int
-	headers  map[string]string
+	http    http.Client
+	secrets credentials.Folder
+	maxBody int
+	headers map[string]string
 }
 
 // New makes a client that shows what the folder holds: username and password, or a token; tls.crt and tls.key. It
@@ -45,10 +45,10 @@ func New(secrets credentials.Folder, namespace string) *Client {
 		defer cancel()
 		return secrets.DialTLS(ctx, network, address, namespace)
 	}
-	return &Client{secrets: secrets, mostBody: mostBody, http: http.Client{
+	return &Client{secrets: secrets, maxBody: maxBody, http: http.Client{
 		Transport: &http.Transport{
 			DialContext: dial, DialTLSContext: dialTLS, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
-			MaxResponseHeaderBytes: mostHeader,
+			MaxResponseHeaderBytes: maxHeader,
 		},
 		CheckRedirect: stay,
 	}}
@@ -200,7 +200,7 @@ func (c *Client) send(request *http.Request, wanted func([]byte) bool) (code int
 		return 0, nil, err
 	}
 	defer func() { _ = response.Body.Close() }() // all that counts was read, or the error is told
-	text, err = readBody(request.Context(), response, c.mostBody, wanted)
+	text, err = readBody(request.Context(), response, c.maxBody, wanted)
 	return response.StatusCode, text, err
 }
 

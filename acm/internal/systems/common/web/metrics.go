@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// mostLabels bounds one series. The parser compares each label with each.
-	mostLabels = 128
+	// maxLabels bounds one series. The parser compares each label with each.
+	maxLabels = 128
 	// What the parser makes of a line and of each label in it. For each label it also makes a map of those before.
 	costOfSeries, costOfLabel, costOfPair = 256, 128, 16
 )
@@ -89,8 +89,8 @@ func affordMetrics(ctx context.Context, text []byte) error {
 		case quoted && c == '\\' && i+1 < len(text) && text[i+1] != '\n':
 			i++
 		case !quoted && c == '=':
-			if cost, labels = cost+costOfLabel+labels*costOfPair, labels+1; labels > mostLabels {
-				return fmt.Errorf("answers with a series of more than %d labels", mostLabels)
+			if cost, labels = cost+costOfLabel+labels*costOfPair, labels+1; labels > maxLabels {
+				return fmt.Errorf("answers with a series of more than %d labels", maxLabels)
 			}
 		}
 	}

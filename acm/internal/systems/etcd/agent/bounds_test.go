@@ -26,11 +26,11 @@ func TestObserve(t *testing.T) {
 		return err
 	}
 	t.Run("members", func(t *testing.T) {
-		require.NoError(t, listing(mostMembers))
-		require.ErrorContains(t, listing(mostMembers+1), "more than 100 members")
+		require.NoError(t, listing(maxMembers))
+		require.ErrorContains(t, listing(maxMembers+1), "more than 100 members")
 	})
 	t.Run("size", func(t *testing.T) {
-		require.ErrorContains(t, listing(bound.MostGRPC/2+1), "vs. 65536")
+		require.ErrorContains(t, listing(bound.MaxGRPC/2+1), "vs. 65536")
 	})
 }
 
@@ -40,7 +40,7 @@ func FuzzLog(f *testing.F) {
 	f.Add([]byte("\x03\x00\x00\x00\x00\x00\x00\x00\x88\x00\x01"))
 	f.Fuzz(func(t *testing.T, log []byte) {
 		if record, err := nextRecord(bytes.NewReader(log)); err == nil {
-			require.LessOrEqual(t, len(record), mostOfOne)
+			require.LessOrEqual(t, len(record), maxOfOne)
 			require.True(t, bytes.Contains(record, fieldOf(record, 1, protowire.VarintType)))
 			require.True(t, bytes.Contains(record, fieldOf(record, 3, protowire.BytesType)))
 		}

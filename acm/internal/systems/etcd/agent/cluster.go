@@ -20,8 +20,8 @@ import (
 // statusTimeout is how long a member may take to answer before it counts as down.
 const statusTimeout = time.Second
 
-// mostMembers bounds the connections that one member list makes the agent open. etcd's FAQ advises no more than seven members.
-const mostMembers = 100
+// maxMembers bounds the connections that one member list makes the agent open. etcd's FAQ advises no more than seven members.
+const maxMembers = 100
 
 func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	secure, err1 := cmp.Or(a.o.TLS, a.o.Secrets.TLS()).Config()
@@ -29,7 +29,7 @@ func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
-	options := []grpc.DialOption{grpc.WithMaxHeaderListSize(bound.MostGRPC)}
+	options := []grpc.DialOption{grpc.WithMaxHeaderListSize(bound.MaxGRPC)}
 	if a.dial != nil {
 		secure, options, endpoints = nil, append(options, grpc.WithContextDialer(a.dial)), slices.Clone(endpoints)
 		for i := range endpoints {
@@ -38,7 +38,7 @@ func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	}
 	return clientv3.New(clientv3.Config{
 		Endpoints: endpoints, TLS: secure, Username: user, Password: password, DialTimeout: callTimeout, Logger: zap.NewNop(),
-		MaxCallRecvMsgSize: bound.MostGRPC, DialOptions: options,
+		MaxCallRecvMsgSize: bound.MaxGRPC, DialOptions: options,
 	})
 }
 
@@ -58,8 +58,8 @@ func (a *preparer) observe(ctx context.Context, c *clientv3.Client) ([]member, e
 	if err != nil {
 		return nil, fmt.Errorf("listing the members: %w", err)
 	}
-	if len(list.Members) > mostMembers {
-		return nil, fmt.Errorf("the cluster lists more than %d members", mostMembers)
+	if len(list.Members) > maxMembers {
+		return nil, fmt.Errorf("the cluster lists more than %d members", maxMembers)
 	}
 	members := make([]member, len(list.Members))
 	for i, m := range list.Members {
@@ -90,7 +90,7 @@ func (a *preparer) observe(ctx context.Context, c *clientv3.Client) ([]member, e
 // may be a Service, or by now another pod.
 func (a *preparer) endpointsOf(members []member) (endpoints []string) {
 	if a.pods != nil {
-		return a.o.Endpoints[:min(len(a.o.Endpoints), mostMembers)]
+		return a.o.Endpoints[:min(len(a.o.Endpoints), maxMembers)]
 	}
 	for i := range members {
 		if members[i].started() {

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// mostBehind is how many entries of the raft log a member may lack to take over leadership.
-const mostBehind = 100
+// maxBehind is how many entries of the raft log a member may lack to take over leadership.
+const maxBehind = 100
 
 // member is one member as the cluster lists it and as it answers.
 type member struct {
@@ -150,7 +150,7 @@ func decideTransfer(n need, members []member) step {
 	var next *member
 	for i := range members {
 		m := &members[i]
-		if m.learner || !m.answers || m.id == leader.id || m.applied+mostBehind < leader.applied {
+		if m.learner || !m.answers || m.id == leader.id || m.applied+maxBehind < leader.applied {
 			continue
 		}
 		if next == nil || m.name < next.name {

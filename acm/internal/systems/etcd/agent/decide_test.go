@@ -69,7 +69,7 @@ func TestWhatANeedComesDownTo(t *testing.T) {
 		"the last one stays":                           {goes(0), voters(1), nothing, 0, "refused"},
 		"a learner may always go":                      {goes(2), change(change(voters(3), 1, down), 2, learning), remove, 0xa2, "for good"},
 		"leadership goes to the first by name":         {hands(0), voters(3), transfer, 0xa1, "next is etcd-1"},
-		"that is caught up":                            {hands(0), change(voters(3), 1, func(m *member) { m.applied = 1000 - mostBehind - 1 }), transfer, 0xa2, "next is etcd-2"},
+		"that is caught up":                            {hands(0), change(voters(3), 1, func(m *member) { m.applied = 1000 - maxBehind - 1 }), transfer, 0xa2, "next is etcd-2"},
 		"and answers, and votes":                       {hands(0), change(change(voters(4), 1, down), 2, learning), transfer, 0xa3, "next is etcd-3"},
 		"who does not lead has nothing to hand over":   {hands(1), voters(3), nothing, 0, "etcd-0 leads"},
 		"nobody takes over who is not caught up":       {hands(0), voters(1), nothing, 0, "no other voter"},

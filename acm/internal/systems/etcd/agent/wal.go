@@ -17,9 +17,9 @@ import (
 const (
 	frameLength  = 8
 	metadataType = 1
-	// firstRecords is how many records are looked at, and mostOfOne how many bytes one of them may have.
+	// firstRecords is how many records are looked at, and maxOfOne how many bytes one of them may have.
 	firstRecords = 4
-	mostOfOne    = 1 << 16
+	maxOfOne     = 1 << 16
 )
 
 // ownerOf reads from etcd's data directory which member wrote it; 0 when there is no data.
@@ -57,7 +57,7 @@ func nextRecord(r io.Reader) ([]byte, error) {
 	if field>>63 == 1 {
 		padding = field >> 56 & 7
 	}
-	if size == 0 || size > mostOfOne {
+	if size == 0 || size > maxOfOne {
 		return nil, errors.New("it is no such log")
 	}
 	record := make([]byte, size+padding)

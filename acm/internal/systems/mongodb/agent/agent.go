@@ -32,8 +32,8 @@ const (
 	// stepDownSeconds is for how long the old primary does not stand for election. It has to be longer than the ten
 	// seconds for which it waits for a secondary to catch up.
 	stepDownSeconds = 60
-	// mostVoters is MongoDB's limit. Further members get no vote.
-	mostVoters = 7
+	// maxVoters is MongoDB's limit. Further members get no vote.
+	maxVoters = 7
 )
 
 // Options of an agent.
@@ -200,7 +200,7 @@ func (m *member) add(ctx context.Context, v view) (string, error) {
 	for _, other := range config.Members {
 		own.ID = max(own.ID, other.ID+1)
 	}
-	if voters, _ := config.Voters(v.status); voters < mostVoters {
+	if voters, _ := config.Voters(v.status); voters < maxVoters {
 		own.Votes, own.Priority = 1, 1
 	}
 	config.Members = append(config.Members, own)

@@ -19,19 +19,19 @@ import (
 )
 
 const (
-	// mostReply is twenty times the status of 50 members, which is the most that a replica set can have.
-	mostReply = 1 << 20
-	// mostDepth is the server's own default (maxBSONDepth).
-	mostDepth = 200
-	// mostIterations bounds what a server may ask for at a login; its default is 15,000. Nothing cancels the driver's hashing.
-	mostIterations = 1_000_000
+	// maxReply is twenty times the status of 50 members, which is the most that a replica set can have.
+	maxReply = 1 << 20
+	// maxDepth is the server's own default (maxBSONDepth).
+	maxDepth = 200
+	// maxIterations bounds what a server may ask for at a login; its default is 15,000. Nothing cancels the driver's hashing.
+	maxIterations = 1_000_000
 
 	// A byte is in memory here, in the driver, and decoded. An element may become a struct.
 	costOfByte, costOfElement = 3, 192
 )
 
 var (
-	errTooDeep   = fmt.Errorf("answers with documents that are nested more than %d deep", mostDepth)
+	errTooDeep   = fmt.Errorf("answers with documents that are nested more than %d deep", maxDepth)
 	errMalformed = errors.New("answers with something else than one plain BSON document")
 )
 
@@ -65,8 +65,8 @@ func (d *dialer) DialContext(ctx context.Context, network, address string) (net.
 // length reads the first field of a message, which counts itself (MongoDB's manual, "MongoDB Wire Protocol").
 func (d *dialer) length(h bound.Header) (int, error) {
 	size := binary.LittleEndian.Uint32(h[:])
-	if size > mostReply {
-		return 0, bound.Size(mostReply)
+	if size > maxReply {
+		return 0, bound.Size(maxReply)
 	}
 	return max(0, int(size)-len(h)), d.allowance.Load().Spend(int(size) * costOfByte)
 }
@@ -80,8 +80,8 @@ func (d *dialer) check(_ bound.Header, message []byte) error {
 		return err
 	}
 	for _, found := range iterations.FindAllSubmatch(message, -1) {
-		if n, err := strconv.Atoi(string(found[1])); err != nil || n > mostIterations {
-			return fmt.Errorf("asks for more than %d iterations of SCRAM", mostIterations)
+		if n, err := strconv.Atoi(string(found[1])); err != nil || n > maxIterations {
+			return fmt.Errorf("asks for more than %d iterations of SCRAM", maxIterations)
 		}
 	}
 	return d.allowance.Load().Spend(elements * costOfElement)
@@ -112,7 +112,7 @@ var assumed = map[string]bsoncore.Type{
 // count is how many elements a document has at all depths. They must fill it exactly, so that the driver can find no others.
 func count(document []byte, depth int) (int, error) {
 	const empty = 5
-	if depth > mostDepth {
+	if depth > maxDepth {
 		return 0, errTooDeep
 	}
 	if size, _, _ := bsoncore.ReadLength(document); size < empty || int(size) != len(document) || document[size-1] != 0 {

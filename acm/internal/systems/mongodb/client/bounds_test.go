@@ -36,15 +36,15 @@ func TestBounds(t *testing.T) {
 		return d.check(bound.Header{}, append([]byte("\x00\x00\x00\x00\x00\x00\x00\x00\xdd\x07\x00\x00\x00\x00\x00\x00\x00"), encoded(t, document)...))
 	}
 	t.Run("size", func(t *testing.T) {
-		_, err := d.length(bound.Header(binary.LittleEndian.AppendUint32(nil, mostReply)))
+		_, err := d.length(bound.Header(binary.LittleEndian.AppendUint32(nil, maxReply)))
 		require.NoError(t, err)
-		_, err = d.length(bound.Header(binary.LittleEndian.AppendUint32(nil, mostReply+1)))
+		_, err = d.length(bound.Header(binary.LittleEndian.AppendUint32(nil, maxReply+1)))
 		require.ErrorContains(t, err, "more than 1 MiB")
 	})
 	t.Run("nesting", func(t *testing.T) {
-		require.NoError(t, check(nested(mostDepth)))
-		require.ErrorContains(t, check(nested(mostDepth+1)), "nested more than 200 deep")
-		require.ErrorIs(t, check(bson.M{"a": bson.CodeWithScope{Code: "x", Scope: nested(mostDepth)}}), errMalformed)
+		require.NoError(t, check(nested(maxDepth)))
+		require.ErrorContains(t, check(nested(maxDepth+1)), "nested more than 200 deep")
+		require.ErrorIs(t, check(bson.M{"a": bson.CodeWithScope{Code: "x", Scope: nested(maxDepth)}}), errMalformed)
 	})
 	t.Run("over TLS", func(t *testing.T) {
 		dir := t.TempDir()
@@ -61,8 +61,8 @@ func TestBounds(t *testing.T) {
 	})
 	t.Run("iterations", func(t *testing.T) {
 		first := func(n any) bson.M { return bson.M{"payload": fmt.Append(nil, "r=a,s=YQ==,i=", n)} }
-		require.NoError(t, check(first(mostIterations)))
-		for _, n := range []any{mostIterations + 1, "+0002000000000", "99999999999999999999"} {
+		require.NoError(t, check(first(maxIterations)))
+		for _, n := range []any{maxIterations + 1, "+0002000000000", "99999999999999999999"} {
 			require.ErrorContains(t, check(first(n)), "more than 1000000 iterations")
 		}
 	})

@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// mostReplies is how many bytes a server may send on one connection. Each collection has its own, and needs a hundredth.
-	mostReplies = 1 << 20
-	// mostColumns is the largest count that the protocol writes in one byte. The driver allocates for any count.
-	mostColumns = 250
+	// maxReplies is how many bytes a server may send on one connection. Each collection has its own, and needs a hundredth.
+	maxReplies = 1 << 20
+	// maxColumns is the largest count that the protocol writes in one byte. The driver allocates for any count.
+	maxColumns = 250
 	// costOfByte: four bytes of a GTID set become an entry of a map.
 	costOfByte = 32
 )
@@ -97,8 +97,8 @@ func sizeOf(h bound.Header) int { return int(h[0]) | int(h[1])<<8 | int(h[2])<<1
 
 func (p *packets) length(h bound.Header) (int, error) {
 	size := sizeOf(h)
-	if p.bytes += len(h) + size; p.bytes > mostReplies {
-		return 0, bound.Size(mostReplies)
+	if p.bytes += len(h) + size; p.bytes > maxReplies {
+		return 0, bound.Size(maxReplies)
 	}
 	return size, p.allowance.Spend((len(h) + size) * costOfByte)
 }
@@ -114,8 +114,8 @@ func (p *packets) check(h bound.Header, body []byte) error {
 	case body[0] == localFile:
 		return errors.New("asks for a local file (LOAD DATA LOCAL)")
 	case body[0] == end && len(body) < longCount: // the numbers wrap around, so 1 may be the end of many rows
-	case body[0] > mostColumns && body[0] != failure:
-		return fmt.Errorf("answers with more than %d columns", mostColumns)
+	case body[0] > maxColumns && body[0] != failure:
+		return fmt.Errorf("answers with more than %d columns", maxColumns)
 	}
 	return nil
 }

@@ -19,9 +19,9 @@ const manyColumns = "\xfe\x00\x00\x00\x00\x00\x01\x00\x00"
 func TestBounds(t *testing.T) {
 	scan := func(stream string) error { return (&packets{}).frames().Scan([]byte(stream)) }
 	t.Run("size", func(t *testing.T) {
-		half := bt.Packet(2, strings.Repeat("x", mostReplies/2-4))
+		half := bt.Packet(2, strings.Repeat("x", maxReplies/2-4))
 		require.NoError(t, scan(half+half))
-		require.ErrorContains(t, scan(half+bt.Packet(3, strings.Repeat("x", mostReplies/2-3))), "more than 1 MiB")
+		require.ErrorContains(t, scan(half+bt.Packet(3, strings.Repeat("x", maxReplies/2-3))), "more than 1 MiB")
 	})
 	t.Run("columns", func(t *testing.T) {
 		require.NoError(t, scan(bt.Packet(1, "\xfa")))
@@ -69,7 +69,7 @@ func FuzzPackets(f *testing.F) {
 		if len(first) > 0 && first[0] == 0 {
 			first = second
 		}
-		if len(first) >= len(manyColumns) && first[0] > mostColumns && first[0] < 0xff {
+		if len(first) >= len(manyColumns) && first[0] > maxColumns && first[0] < 0xff {
 			require.Error(t, err)
 		}
 	})

@@ -33,7 +33,7 @@ func ParsePosition(text string) (Position, error) {
 		}
 		for _, field := range fields[1:] {
 			if field != "" && (field[0] < '0' || field[0] > '9') {
-				if source = fields[0] + ":" + field; len(source) > bound.MostName {
+				if source = fields[0] + ":" + field; len(source) > bound.MaxName {
 					return nil, bound.Names(source)
 				}
 				continue

@@ -31,8 +31,8 @@ type Replication struct {
 }
 
 const (
-	// mostLogs is how many files of the binary log are kept. A replica that reads an older one is far behind.
-	mostLogs = 16
+	// maxLogs is how many files of the binary log are kept. A replica that reads an older one is far behind.
+	maxLogs = 16
 	// costOfRow is that of its map.
 	costOfRow = 512
 )
@@ -87,7 +87,7 @@ func readReplication(ctx context.Context, db *sql.DB) (r *Replication, err error
 	if r.Logs, err = table(ctx, db, []string{"log_name", "file_size"}, "SHOW BINARY LOGS"); err != nil {
 		return nil, err
 	}
-	r.Logs = slices.Clone(r.Logs[max(0, len(r.Logs)-mostLogs):])
+	r.Logs = slices.Clone(r.Logs[max(0, len(r.Logs)-maxLogs):])
 	r.addHosts(ctx, db)
 	return r, bound.Members(len(r.Replicas))
 }

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// mostReply is what one reply may take in memory. CLUSTER NODES of a thousand nodes needs a twentieth of it.
-	mostReply = 8 << 20
-	mostDepth = 16
+	// maxReply is what one reply may take in memory. CLUSTER NODES of a thousand nodes needs a twentieth of it.
+	maxReply = 8 << 20
+	maxDepth = 16
 	// costOfElement is what the library allocates for each element that an array or a map declares.
 	costOfElement = 64
 	// longestHeader is a type, a sign, the digits of an int64, and the end of the line.
@@ -26,8 +26,8 @@ const (
 )
 
 var (
-	errTooLong = bound.Size(mostReply)
-	errTooDeep = fmt.Errorf("answers with arrays that are nested more than %d deep", mostDepth)
+	errTooLong = bound.Size(maxReply)
+	errTooDeep = fmt.Errorf("answers with arrays that are nested more than %d deep", maxDepth)
 	errLength  = errors.New("answers with a length that is no number")
 )
 
@@ -81,7 +81,7 @@ func (r *replies) begin(allowance *memory.Allowance) error {
 	switch {
 	case err != nil, len(r.header) > longestHeader:
 		return errLength
-	case n > mostReply:
+	case n > maxReply:
 		return errTooLong
 	case n < 0: // nil
 		r.ended()
@@ -100,7 +100,7 @@ func (r *replies) begin(allowance *memory.Allowance) error {
 		r.ended()
 		return nil
 	}
-	if r.open = append(r.open, n); len(r.open) > mostDepth {
+	if r.open = append(r.open, n); len(r.open) > maxDepth {
 		return errTooDeep
 	}
 	return r.spend(n*costOfElement, allowance)
@@ -118,7 +118,7 @@ func (r *replies) ended() {
 }
 
 func (r *replies) spend(bytes int, allowance *memory.Allowance) error {
-	if r.cost += bytes; r.cost > mostReply {
+	if r.cost += bytes; r.cost > maxReply {
 		return errTooLong
 	}
 	return allowance.Spend(bytes)

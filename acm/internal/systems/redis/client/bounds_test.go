@@ -38,7 +38,7 @@ func TestBounds(t *testing.T) {
 		"a declared array":        {"*8000000\r\n", "more than 8 MiB"},
 		"a declared map":          {"%99999999999999\r\n", "more than 8 MiB"},
 		"a length behind zeros":   {"$" + strings.Repeat("0", 40) + "99999999999999\r\n", "no number"},
-		"a line without an end":   {"+" + strings.Repeat("x", mostReply), "more than 8 MiB"},
+		"a line without an end":   {"+" + strings.Repeat("x", maxReply), "more than 8 MiB"},
 		"strings that add up":     {"*2\r\n" + strings.Repeat("$5000000\r\n"+strings.Repeat("x", 5000000)+"\r\n", 2), "more than 8 MiB"},
 		"arrays within arrays":    {strings.Repeat("*1\r\n", 1000), "nested more than 16 deep"},
 		"attributes without ends": {strings.Repeat("|0\r\n", 1000), "nested more than 16 deep"},
@@ -50,12 +50,12 @@ func TestBounds(t *testing.T) {
 		})
 	}
 	t.Run("size", func(t *testing.T) {
-		require.NoError(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", mostReply-2)+"\r\n"), nil))
-		require.ErrorIs(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", mostReply-1)+"\r\n"), nil), errTooLong)
+		require.NoError(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", maxReply-2)+"\r\n"), nil))
+		require.ErrorIs(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", maxReply-1)+"\r\n"), nil), errTooLong)
 	})
 	t.Run("nesting", func(t *testing.T) {
-		require.NoError(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", mostDepth)+":1\r\n"), nil))
-		require.ErrorIs(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", mostDepth+1)), nil), errTooDeep)
+		require.NoError(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", maxDepth)+":1\r\n"), nil))
+		require.ErrorIs(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", maxDepth+1)), nil), errTooDeep)
 	})
 	t.Run("lists", func(t *testing.T) {
 		view := func(nodes, ranges int) error {
@@ -63,13 +63,13 @@ func TestBounds(t *testing.T) {
 			_, err := ReadView("cluster_current_epoch:1\ncluster_slots_assigned:1", strings.Repeat(node+"\n", nodes-1)+node+strings.Repeat(" 1", ranges))
 			return err
 		}
-		require.NoError(t, view(bound.MostMembers, AllSlots))
-		require.ErrorContains(t, view(bound.MostMembers+1, 1), "more than 2000 members")
+		require.NoError(t, view(bound.MaxMembers, AllSlots))
+		require.ErrorContains(t, view(bound.MaxMembers+1, 1), "more than 2000 members")
 		require.ErrorContains(t, view(1, AllSlots+1), "more than 16384 ranges")
 	})
 	t.Run("a Sentinel's flags", func(t *testing.T) {
 		ctx, flags := memory.Allow(t.Context()), "*1\r\n*2\r\n+flags\r\n+"+strings.Repeat(",", 10_000)+"\r\n"
-		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.Most-100_000))
+		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.MaxBytes-100_000))
 		client := Secrets{}.Sentinel(bt.Serve(t, bt.Steps(bt.Answers("-ERR no HELLO\r\n"), bt.Answers("+id\r\n"), bt.Answers(flags))))
 		defer client.Close()
 		_, err := AskSentinel(ctx, client, "db")
@@ -77,7 +77,7 @@ func TestBounds(t *testing.T) {
 	})
 	t.Run("the replies of one collection add up", func(t *testing.T) {
 		ctx := memory.Allow(t.Context())
-		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.Most-100))
+		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.MaxBytes-100))
 		client := Secrets{}.Server(answering(t, "$1000\r\n"))
 		defer client.Close()
 		require.ErrorContains(t, client.Do(ctx, "info").Err(), "in one collection")

@@ -46,7 +46,7 @@ func AskReplication(ctx context.Context, c *Client) (*Replication, error) {
 	r := &Replication{Info: map[string]string{}, Volatile: s.Volatile}
 	// This field is there only if neither min-replicas-to-write nor min-replicas-max-lag is 0 (server.c, genRedisInfoString).
 	if _, enforced := s.Info["min_slaves_good_slaves"]; enforced {
-		r.MinReplicas = min(s.MinReplicas, bound.MostMembers)
+		r.MinReplicas = min(s.MinReplicas, bound.MaxMembers)
 	}
 	for _, field := range replicationFields {
 		if value, told := s.Info[field]; told {

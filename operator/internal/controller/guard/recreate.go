@@ -19,8 +19,8 @@ import (
 // +kubebuilder:rbac:groups="",resources=pods,verbs=create;delete
 // +kubebuilder:rbac:groups="",resources=persistentvolumeclaims,verbs=create
 
-// remake makes a Pod in the StatefulSet controller's place. If that was faster, its Pod is as good.
-func (c *Controller) remake(ctx context.Context, w *plan.Workload, m plan.Recreation) error {
+// recreate creates a Pod in the StatefulSet controller's place. If that was faster, its Pod is as good.
+func (c *Controller) recreate(ctx context.Context, w *plan.Workload, m plan.Recreation) error {
 	revision, err := c.revision(ctx, w, m.Revision)
 	if err != nil {
 		return err
