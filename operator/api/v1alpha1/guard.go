@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 )
 
 // Labels and annotations of the guard, which protects pods that another controller creates.
@@ -148,12 +147,18 @@ type Guards struct {
 
 // Held is Holds, and nil for all. The lists of Guards are pointers, since released programs may compare a Guards with ==.
 func (g *Guards) Held() Holds {
-	return ptr.Deref(g.Holds, nil)
+	if g.Holds == nil {
+		return nil
+	}
+	return *g.Holds
 }
 
 // OwnedBy is Owners, and nil for none.
 func (g *Guards) OwnedBy() []metav1.OwnerReference {
-	return ptr.Deref(g.Owners, nil)
+	if g.Owners == nil {
+		return nil
+	}
+	return *g.Owners
 }
 
 // StandsIn says whether the set stands in for a guarded workload. A nil set does not.
