@@ -472,7 +472,7 @@ generate-shipped: ## Test the shipped bundles and note their revisions in the AC
 lint: ## Lint the Go code of all tiers (import rules, clocks and randomness, errors, documentation, words in names), and the GitHub workflow
 	$(call say,linting Go (the first run builds the linter and takes minutes))
 	@$(GOLANGCI) run
-	@go test ./test/names
+	@$(OFFLINE) go test ./test/names
 	@go build -tags etcdonly ./acm/internal/cli ./test/e2e/scenario
 	@$(ACTIONLINT)
 

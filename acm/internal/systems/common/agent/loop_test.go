@@ -21,9 +21,9 @@ type stepper struct {
 	step func()
 }
 
-func (s stepper) After(time.Duration) <-chan time.Time {
+func (s stepper) NewTimer(time.Duration) clock.Timer {
 	s.step()
-	return time.After(0)
+	return s.RealClock.NewTimer(0)
 }
 
 func TestARoundChangesOneThingAndUnreadableNeedsCancelNothing(t *testing.T) {
