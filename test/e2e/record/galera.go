@@ -54,6 +54,15 @@ func (m galeraMember) Close() error { return m.db.Close() }
 
 // Ask calls a member up while it is of the cluster that takes writes. Those that are of it with this one are the voters.
 func (m galeraMember) Ask(ctx context.Context) (Status, error) {
+	s, err := m.askOnce(ctx)
+	// While another member leaves, one that stays may cut a connection. That tells nothing of its state: one that is down refuses the next.
+	if errors.Is(err, mysql.ErrInvalidConn) {
+		return m.askOnce(ctx)
+	}
+	return s, err
+}
+
+func (m galeraMember) askOnce(ctx context.Context) (Status, error) {
 	var ready string
 	if err := m.db.QueryRowContext(ctx, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'wsrep_ready'").Scan(&ready); err != nil {
 		return Status{}, err
