@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/operator/internal/leader"
+	"assent.dev/assent/operator/internal/session"
 )
 
 // +kubebuilder:rbac:groups=coordination.k8s.io,resources=leases,verbs=get;create;update,namespace=assent-system
@@ -32,7 +32,7 @@ const (
 )
 
 // newLease is nil without leader election.
-func newLease(config *rest.Config, o *options) (*leader.Lease, error) {
+func newLease(config *rest.Config, o *options) (*session.Lease, error) {
 	if !o.leaderElect {
 		return nil, nil
 	}
@@ -46,11 +46,11 @@ func newLease(config *rest.Config, o *options) (*leader.Lease, error) {
 	if err != nil {
 		return nil, fmt.Errorf("creating the client of the Lease: %w", err)
 	}
-	return leader.New(client, o.leaderNamespace, leaseName, host+"_"+sessionID(), clock.RealClock{}), nil
+	return session.NewLease(client, o.leaderNamespace, leaseName, host+"_"+sessionID(), clock.RealClock{}), nil
 }
 
 // handOver is for after all controllers have ended. A failure costs the next leader time and nothing else.
-func handOver(ctx context.Context, log logr.Logger, lease *leader.Lease) {
+func handOver(ctx context.Context, log logr.Logger, lease *session.Lease) {
 	if err := lease.HandOver(context.WithoutCancel(ctx)); err != nil {
 		log.Error(err, "leadership not handed over: the next leader waits for the Lease to run out")
 	}

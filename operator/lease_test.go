@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -9,7 +11,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"assent.dev/assent/operator/internal/leader"
+	"assent.dev/assent/operator/internal/session"
 	"assent.dev/assent/test/wrap/live"
 )
 
@@ -17,8 +19,8 @@ func TestALeaderInheritsOnlyTheTimeSinceTheLastOneThatDidNotHandOver(t *testing.
 	cp, c := live.Cluster(t)
 	ns, ctx, clock := live.Namespace(t, c), t.Context(), clocktesting.NewFakeClock(time.Now())
 	record := resourcelock.LeaderElectionRecord{LeaseDurationSeconds: 15, LeaderTransitions: -1}
-	elect := func(name string, want time.Duration) *leader.Lease {
-		l := leader.New(coordination.NewForConfigOrDie(cp.Config()), ns, leaseName, name, clock)
+	elect := func(name string, want time.Duration) *session.Lease {
+		l := session.NewLease(coordination.NewForConfigOrDie(cp.Config()), ns, leaseName, name, clock)
 		require.False(t, l.Held())
 		record.HolderIdentity, record.LeaderTransitions = name, record.LeaderTransitions+1
 		write := l.Update

@@ -46,7 +46,7 @@ func constants(t *testing.T, path, prefix string) []string {
 func named(t *testing.T, pages, text string) {
 	t.Helper()
 	if !strings.Contains(pages, text) {
-		t.Errorf("docs/reference does not name %s: describe it in the source, and run make generate-reference", text)
+		t.Errorf("docs/reference does not name %s: describe it in the source, and run make generate", text)
 	}
 }
 

@@ -25,8 +25,8 @@ import (
 	"assent.dev/assent/operator/chain"
 	"assent.dev/assent/operator/internal/acm"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/leader"
 	"assent.dev/assent/operator/internal/metrics"
+	"assent.dev/assent/operator/internal/session"
 	"assent.dev/assent/proto/telemetry/buildinfo"
 	"assent.dev/assent/proto/telemetry/tracing"
 )
@@ -119,7 +119,7 @@ func restConfig(kubeconfig string) (*rest.Config, error) {
 }
 
 // newManager makes the manager, with caches of everything that is watched.
-func newManager(config *rest.Config, o *options, lease *leader.Lease, r reach) (ctrl.Manager, error) {
+func newManager(config *rest.Config, o *options, lease *session.Lease, r reach) (ctrl.Manager, error) {
 	ours, err := labels.Parse(v1alpha1.LabelSet)
 	asking, err2 := labels.Parse(v1alpha1.LabelPolicy)
 	if err := errors.Join(err, err2); err != nil {
@@ -185,7 +185,7 @@ func cachesReady(c cache.Cache) healthz.Checker {
 }
 
 // startChain begins a leadership term once this process leads.
-func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *leader.Lease, r reach, tracer *tracing.Tracer, asking acm.Options) error {
+func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *session.Lease, r reach, tracer *tracing.Tracer, asking acm.Options) error {
 	view, err := kube.NewView(ctx, mgr.GetCache())
 	if err != nil {
 		return err

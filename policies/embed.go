@@ -20,7 +20,7 @@
 //
 // # Testing a change
 //
-// Run "make test-policy policy-check generate". Unlike opa test, "go test ./policies" treats a failed built-in as an error.
+// Run "make test SUITE=rego" and "make lint generate". Unlike opa test, "go test ./policies" treats a failed built-in as an error.
 // "make mutate ONLY=policies/checks/budget" changes each condition of a file in turn. If no test notices a change, add a test,
 // or give the reason in test/mutation/explained.yaml.
 package policies

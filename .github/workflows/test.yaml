@@ -16,22 +16,21 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
-  # The image forbids other toolchains, and `make test-next` needs a newer one.
+  # The image forbids other toolchains, and `make test-integration SUITE=next` needs a newer one.
   GOTOOLCHAIN: auto
   ASSENT_CACHE: /tmp/assent
   GOCACHE: /tmp/go-build
 
 jobs:
   test:
+    if: github.event_name == 'pull_request' || github.event_name == 'push'
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 95 }}
+    timeout-minutes: 95
     # The tests install Debian's databases, and make network namespaces.
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
       volumes: [/tmp]
-    env:
-      REAL_NODES: "off"
     steps:
       - uses: actions/checkout@v5
         with:
@@ -39,18 +38,64 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - if: github.event_name == 'pull_request' || github.event_name == 'push'
-        run: .ci/run
+      - run: .ci/run
         env:
           ASSENT_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: make test-all
+
+  nightly:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - checks
+          - servers
+          - labeled
+          - scenarios
+          - faults
+          - operators
+          - race
+          - race-binaries
+          - race-servers
+          - packaging
+          - released
+          - oldest
+          - next
+          - neighbors
+          - twins
+          - limits
+          - simulation
+          - seeds
+          - mutation
+          - tools
+          - bench-acm
+          - bench-operator
+    runs-on: ubuntu-24.04
+    # A part takes at most 45 minutes once all is compiled.
+    timeout-minutes: 95
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+      volumes: [/tmp]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          part: ${{ matrix.part }}
+      - run: make test-all SUITE=${{ matrix.part }}
 
   # Real nodes need cgroups v1, which GitHub's own runners lack. The job runs only if the variable RUNNER names another runner.
-  real-nodes:
-    if: vars.RUNNER != ''
+  nightly-real-nodes:
+    if: vars.RUNNER != '' && (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [nodes, nodes-chaos, nodes-cloudnative-pg]
     runs-on: ${{ vars.RUNNER }}
-    timeout-minutes: 120
+    timeout-minutes: 95
     # The nodes' overlay file systems cannot lie on the container's own: hence the volume.
     container:
       image: golang:1.26-bookworm
@@ -61,6 +106,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - run: make test-nodes
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: make --keep-going chaos test-power-cuts test-maintain test-cloudnative-pg
+        with:
+          part: ${{ matrix.part }}
+      - run: make test-all SUITE=${{ matrix.part }}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package chain
 
 import (
@@ -47,7 +49,7 @@ func largestDenial(t *testing.T) question.Decision {
 
 func TestLargestAnswer(t *testing.T) {
 	t.Parallel()
-	_, c := live.Cluster(t, controlplane.Options{})
+	_, c := live.Cluster(t, controlplane.Shared)
 	meta := metav1.ObjectMeta{Namespace: live.Namespace(t, c), Name: "db"}
 	t.Run("a full Operation stores it for every pod", func(t *testing.T) {
 		d, name, now := largestDenial(t), strings.Repeat("x", 58), &metav1.Time{Time: time.Now()}

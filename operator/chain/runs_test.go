@@ -1,3 +1,5 @@
+//go:build integration
+
 package chain
 
 import (
@@ -26,15 +28,7 @@ import (
 // three is a set of three pods, up and at rest.
 func three(t *testing.T) *world {
 	t.Helper()
-	return newWorld(t, controlplane.Options{}).threeUp()
-}
-
-func (w *world) threeUp() *world {
-	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Image("app:1"))
-	w.rest()
-	require.Equal(w, []string{"db-0=app:1", "db-1=app:1", "db-2=app:1"}, w.images())
-	w.most, w.deleted = 0, nil
-	return w
+	return newWorld(t, controlplane.Shared).threeUp()
 }
 
 func TestARollingUpdateReplacesOnePodAtATimeEachUnderItsOwnApproval(t *testing.T) {
@@ -100,7 +94,7 @@ func lastFirst(q question.Question, i *acmv1.Instance) question.Decision {
 }
 
 func TestAFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Image("app:bad"))
 	w.until("three broken pods", func() bool {
 		return len(w.images()) == 3 && w.has("db-0-out-1 db-0 Verifying")() && w.has("db-0-out-1 db-2 Verifying")()
@@ -122,7 +116,7 @@ func TestAtNoTimeAreTwoPodsDown(t *testing.T) {
 }
 
 func TestAPodIsMadeOnceItsTerminatingClaimIsGone(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(1).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{claimTemplate("data")}
 	}))
@@ -191,7 +185,7 @@ func TestASilentACMIsATimeoutAndItsLateAnswerIsDropped(t *testing.T) {
 }
 
 func TestACacheThatLagsMakesNothingTwice(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2).Image("app:1"))
 	empty := wrap.NewEmpty(w.Client, &v1alpha1.OperationList{}, &v1alpha1.StatefulPodList{}, &corev1.PodList{})
 	for range 6 {
@@ -217,7 +211,7 @@ func (w *world) ends() []string {
 }
 
 func TestTwoSetsOfOneApplicationShareTheApplicationsCap(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	two := intstr.FromInt32(2)
 	for _, name := range []string{"a", "b"} {
 		w.create(wrap.LiStatefulSet(w.ns, name).Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
@@ -369,7 +363,7 @@ func TestInANamespaceThatIsBeingDeletedNothingIsMadeAgain(t *testing.T) {
 		return ns
 	}
 	t.Run("a refused create is not retried and not reported", func(t *testing.T) {
-		w := newWorld(t, controlplane.Options{}) // without the namespace controller, which would delete the set at any moment
+		w := newWorld(t, controlplane.Shared) // without the namespace controller, which would delete the set at any moment
 		terminate(w)
 		w.kill("db-0")
 		w.until("a create of the lost Pod", func() bool { return w.refusedCreates["*v1.Pod db-0"] != nil })

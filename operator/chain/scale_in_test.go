@@ -72,7 +72,7 @@ func TestAScaleInWhoseIndexIsWantedAgainIsNotCarriedOut(t *testing.T) {
 }
 
 func TestAScaleInGoesOneByOneAndKeepsTheClaims(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{claimTemplate("data")}
 	}))

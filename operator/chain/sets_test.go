@@ -110,7 +110,7 @@ func TestGoingBackReusesTheRevisionAndTouchesNoPodThatNeverLeftIt(t *testing.T) 
 }
 
 func TestASmallerVolumeIsRefusedNothingIsDeletedAndTheRestGoesOn(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	volume := func(size string) func(*v1alpha1.LiStatefulSetSpec) {
 		return func(s *v1alpha1.LiStatefulSetSpec) {
 			c := claimTemplate("data")
@@ -190,7 +190,7 @@ func TestAnUpgradeWithUnchangedObjectsWritesNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, controlplane.Options{})
+			w := newWorld(t, controlplane.Shared)
 			w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Image("app:1").Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 				s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{claimTemplate("data")}
 			}))

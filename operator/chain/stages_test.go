@@ -71,6 +71,14 @@ func (w *world) available(n int) func() bool {
 	}
 }
 
+func (w *world) threeUp() *world {
+	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Image("app:1"))
+	w.rest()
+	require.Equal(w, []string{"db-0=app:1", "db-1=app:1", "db-2=app:1"}, w.images())
+	w.most, w.deleted = 0, nil
+	return w
+}
+
 // startsWith creates a set with a changed spec and brings it up.
 func (w *world) startsWith(n int, change func(*v1alpha1.LiStatefulSetSpec)) *world {
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(int32(n)).Image("app:1").Edit(change))

@@ -19,7 +19,7 @@ import (
 )
 
 func TestOrderedReadyAddsUpwardsAfterMinReadySecondsAndRemovesDownwards(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.PodManagementPolicy, s.MinReadySeconds = appsv1.OrderedReadyPodManagement, 300
 	}))
@@ -37,7 +37,7 @@ func TestOrderedReadyAddsUpwardsAfterMinReadySecondsAndRemovesDownwards(t *testi
 }
 
 func TestIndicesBeginAtTheStartOfTheOrdinalsAndMoveWithIt(t *testing.T) {
-	w := newWorld(t, controlplane.Options{})
+	w := newWorld(t, controlplane.Shared)
 	w.startsWith(2, func(s *v1alpha1.LiStatefulSetSpec) { s.Ordinals = &v1alpha1.Ordinals{Start: 255} })
 	require.Equal(t, []string{"db-255", "db-256"}, w.podNames())
 	w.edit("db", func(s *v1alpha1.LiStatefulSetSpec) { s.Ordinals.Start = 256 })
@@ -49,7 +49,7 @@ func TestIndicesBeginAtTheStartOfTheOrdinalsAndMoveWithIt(t *testing.T) {
 }
 
 func TestTheNamesInTheTemplateHoldButRenameNoMemberOfAnEarlierRelease(t *testing.T) {
-	w := newWorld(t, controlplane.Options{}).startsWith(1, func(s *v1alpha1.LiStatefulSetSpec) {
+	w := newWorld(t, controlplane.Shared).startsWith(1, func(s *v1alpha1.LiStatefulSetSpec) {
 		s.Template.Raw = []byte(`{"spec":{"hostname":"hub","subdomain":"home","setHostnameAsFQDN":true,"containers":[{"name":"main","image":"a"}]}}`)
 	})
 	spec := w.pod("db-0").Spec
@@ -66,7 +66,7 @@ func TestTheNamesInTheTemplateHoldButRenameNoMemberOfAnEarlierRelease(t *testing
 }
 
 func TestARunningPodGetsTheLabelsOfAStatefulSetWithoutARestart(t *testing.T) {
-	w := newWorld(t, controlplane.Options{}).startsWith(2, withVolumes)
+	w := newWorld(t, controlplane.Shared).startsWith(2, withVolumes)
 	before, pod := w.uids(), w.pod("db-1")
 	want := map[string]string{appsv1.PodIndexLabel: "1", appsv1.StatefulSetPodNameLabel: "db-1"}
 	require.Subset(t, pod.Labels, want)
@@ -80,7 +80,7 @@ func TestARunningPodGetsTheLabelsOfAStatefulSetWithoutARestart(t *testing.T) {
 }
 
 func TestASetWithAGapWakesWithTheMembersThatWentToSleep(t *testing.T) {
-	w := newWorld(t, controlplane.Options{}).startsWith(3, withVolumes)
+	w := newWorld(t, controlplane.Shared).startsWith(3, withVolumes)
 	claims := w.claims()
 	w.edit("db", func(s *v1alpha1.LiStatefulSetSpec) { s.ScaleIn = &v1alpha1.ScaleInRules{Indices: []int32{1}} })
 	for _, want := range [][]string{{"db-0", "db-2"}, nil, {"db-0", "db-2"}} {
@@ -104,7 +104,7 @@ func (w *world) injects() {
 func TestSidecarsMirrorsAndDefaultsOfAdmissionCostOneRollout(t *testing.T) {
 	for mode, deleted := range map[v1alpha1.UpdateMode]int{v1alpha1.UpdateReplace: 2, v1alpha1.UpdateInPlaceIfPossible: 0} {
 		t.Run(string(mode), func(t *testing.T) {
-			w := newWorld(t, controlplane.Options{})
+			w := newWorld(t, controlplane.Shared)
 			w.injects()
 			w.startsWith(2, func(s *v1alpha1.LiStatefulSetSpec) { s.Update = mode })
 			w.edit("db", image("app:2"))

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -43,7 +44,7 @@ func (n newer) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func newerWorld(t *testing.T) *world {
 	t.Parallel()
-	cp, _ := live.Cluster(t)
+	cp, _ := live.Cluster(t, controlplane.Shared)
 	config := rest.CopyConfig(cp.Config())
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return newer{next} })
 	c, err := client.New(config, client.Options{Scheme: live.Scheme(t)})

@@ -23,14 +23,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/simulation/apiserver"
 	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
-	"assent.dev/assent/test/wrap/live"
 )
-
-func TestMain(m *testing.M) { controlplane.Main(m) }
 
 // world is one namespace of a real API server, the whole chain stepped by hand, an ACM whose answers the test writes, and
 // a kubelet.
@@ -67,13 +63,6 @@ type world struct {
 	refusedCreates map[string]error
 	// reads counts the live reads by type.
 	reads map[string]int
-}
-
-func newWorld(t *testing.T, o controlplane.Options) *world {
-	t.Helper()
-	t.Parallel()
-	_, c := live.Cluster(t, o)
-	return begin(t, c, live.Namespace(t, c), clocktesting.NewFakePassiveClock(time.Now()))
 }
 
 // newSmallWorld has an API server in memory, for tests that run the same thing a hundred times.
@@ -257,12 +246,6 @@ func (w *world) eventually(what string, condition func() bool) {
 type notYet struct{ w *world }
 
 func (n notYet) Error() string { return n.w.describe() }
-
-// kubernetesControllers are those of Kubernetes but one: pods here are bound to a node that does not exist, and after
-// 40 s of real time the garbage collector of pods would delete them.
-var kubernetesControllers = controlplane.Options{
-	ControllerManager: true, ControllerManagerArgs: []string{"--controllers=*,-pod-garbage-collector-controller"},
-}
 
 // accounts waits for the namespace's service account, without which no Pod is admitted.
 func (w *world) accounts() {

@@ -22,11 +22,9 @@ const (
 	Plugin   = "operator/cmd/kubectl-assent"
 )
 
-// Plain returns a folder with the three binaries. Even a build with nothing to do takes seconds, so a process makes only one.
-var Plain = sync.OnceValues(func() (string, error) { return build("binaries") })
-
-// Racing is Plain with the race detector in the operator and the ACM. It needs a C compiler. The caller looks for Race in their output.
-var Racing = sync.OnceValues(func() (string, error) { return build("binaries-race", Operator, ACM) })
+// Dir returns a folder with the three binaries. Even a build with nothing to do takes seconds, so a process makes only one.
+// If the test was built with -race, so are the operator and the ACM. The caller then looks for Race in their output.
+var Dir = sync.OnceValues(build)
 
 // Race returns the first report of the race detector in a binary's output, or nothing. The exit code does not tell: tests kill binaries.
 func Race(output string) string {
@@ -39,7 +37,7 @@ func Race(output string) string {
 	return title + report
 }
 
-func build(folder string, racing ...string) (string, error) {
+func build() (string, error) {
 	if err := inputs.Source(context.Background(), Operator, ACM, Plugin); err != nil {
 		return "", err
 	}
@@ -47,16 +45,19 @@ func build(folder string, racing ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(root, ".tmp", folder)
+	dir := filepath.Join(root, ".tmp", "binaries")
+	if WithRaceDetector {
+		dir += "-race"
+	}
 	unlock, err := lock(dir)
 	if err != nil {
 		return "", fmt.Errorf("locking %s: %w", dir, err)
 	}
 	defer unlock()
-	if len(racing) == 0 {
+	if !WithRaceDetector {
 		return dir, goBuild(root, dir, false, Operator, ACM, Plugin)
 	}
-	if err := goBuild(root, dir, true, racing...); err != nil {
+	if err := goBuild(root, dir, true, Operator, ACM); err != nil {
 		return "", err
 	}
 	return dir, goBuild(root, dir, false, Plugin)
@@ -66,7 +67,7 @@ func goBuild(root, dir string, race bool, binaries ...string) error {
 	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-w", "-o", dir+"/")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if race {
-		// With the detector in OPA, a Policy takes over a minute to load on a busy machine. make test-race has it there too.
+		// With the detector in OPA, a Policy takes over a minute to load on a busy machine. `make test SUITE=race` has it there too.
 		cmd.Args = append(cmd.Args, "-race", "-gcflags=github.com/open-policy-agent/...=-race=false")
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
 	}

@@ -8,18 +8,21 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestRacingProgramsHaveTheDetector(t *testing.T) {
-	dir, err := Racing()
+// `make test-integration SUITE=race-binaries` runs this with the detector, and SUITE=tools without.
+func TestDir(t *testing.T) {
+	dir, err := Dir()
 	require.NoError(t, err)
 	for _, name := range []string{Operator, ACM} {
 		info, err := buildinfo.ReadFile(filepath.Join(dir, name))
 		require.NoError(t, err)
-		require.Contains(t, info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}, name)
+		hasDetector := slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+		require.Equal(t, WithRaceDetector, hasDetector, name)
 	}
 }
 

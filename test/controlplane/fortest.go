@@ -10,9 +10,19 @@ import (
 	"testing"
 )
 
-// shared are this process's control planes by their options, and why one could not start: a second test need not
+// SharedKubeconfigVariable names the kubeconfig of the API server that `controlplane share` has started.
+const SharedKubeconfigVariable = "ASSENT_SHARED_KUBECONFIG"
+
+// Shared selects an API server without controllers or nodes. Under `make test-integration`, all packages share one.
+// In a plain `go test`, the package starts its own.
+//
+// A test on it must stay in a namespace of its own, and give unique names to objects outside one. A test that watches the
+// whole cluster, or installs webhooks or admission policies for all namespaces, passes other options.
+var Shared = Options{Kubeconfig: os.Getenv(SharedKubeconfigVariable)}
+
+// started are this process's control planes by their options, and why one could not start: a second test need not
 // wait for the same failure.
-var shared struct {
+var started struct {
 	sync.Mutex
 	planes map[string]*ControlPlane
 	errs   map[string]error
@@ -26,19 +36,19 @@ func ForTest(t testing.TB, options ...Options) *ControlPlane {
 	if len(options) > 0 {
 		o = options[0]
 	}
-	shared.Lock()
-	defer shared.Unlock()
-	if shared.planes == nil {
-		shared.planes, shared.errs = map[string]*ControlPlane{}, map[string]error{}
+	started.Lock()
+	defer started.Unlock()
+	if started.planes == nil {
+		started.planes, started.errs = map[string]*ControlPlane{}, map[string]error{}
 	}
 	key := fmt.Sprintf("%+v", o)
-	if shared.planes[key] == nil && shared.errs[key] == nil {
-		shared.planes[key], shared.errs[key] = startForTest(o)
+	if started.planes[key] == nil && started.errs[key] == nil {
+		started.planes[key], started.errs[key] = startForTest(o)
 	}
-	if err := shared.errs[key]; err != nil {
+	if err := started.errs[key]; err != nil {
 		t.Fatalf("starting a control plane: %v", err)
 	}
-	return shared.planes[key]
+	return started.planes[key]
 }
 
 // startForTest keeps quiet unless it fails.
@@ -56,7 +66,7 @@ func startForTest(o Options) (*ControlPlane, error) {
 	return cp, nil
 }
 
-// Main runs a package's tests and stops the shared control planes. Use: func TestMain(m *testing.M) { controlplane.Main(m) }
+// Main runs a package's tests and stops the control planes that ForTest started. Use: func TestMain(m *testing.M) { controlplane.Main(m) }
 //
 // Tests that call t.Parallel run eight at a time: they wait for the API server far more than they compute.
 func Main(m *testing.M) {
@@ -64,9 +74,9 @@ func Main(m *testing.M) {
 		panic(err)
 	}
 	code := m.Run()
-	shared.Lock()
-	defer shared.Unlock()
-	for _, cp := range shared.planes {
+	started.Lock()
+	defer started.Unlock()
+	for _, cp := range started.planes {
 		if cp == nil {
 			continue
 		}

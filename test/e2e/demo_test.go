@@ -8,26 +8,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"assent.dev/assent/test/binaries"
 	"assent.dev/assent/test/e2e/scenario"
 )
-
-// racing returns the folder of the programs with the race detector.
-func racing(t *testing.T) string {
-	t.Helper()
-	dir, err := binaries.Racing()
-	require.NoError(t, err)
-	return dir
-}
 
 // TestALabeledStatefulSetOfEtcdUnderLoad is the first half of `make demo`.
 func TestALabeledStatefulSetOfEtcdUnderLoad(t *testing.T) {
 	t.Parallel()
-	live(t, scenario.Options{Application: scenario.PlainEtcd(), Nodes: scenario.Nodes(), Programs: racing(t)}, (*scenario.Run).GuardedLives)
+	live(t, scenario.Options{Application: scenario.PlainEtcd(), Nodes: scenario.Nodes()}, (*scenario.Run).GuardedLives)
 }
 
 // TestTheMainJobOnARealEtcdCluster is the second half, with its conditions as assertions. The parts
-// build on each other, as they do for a user. The ACM runs an edited bundle's tests at each start, which is too slow under the race detector.
+// build on each other, as they do for a user.
 func TestTheMainJobOnARealEtcdCluster(t *testing.T) {
 	t.Parallel()
 	ctx, r := start(t, scenario.Options{})

@@ -1,5 +1,5 @@
-// Package e2e runs whole scenarios on the whole product: a real control plane, real nodes' worth of processes, a
-// real stateful system under load, and operator and ACM as programs with their own service accounts.
+//go:build integration || systems || released
+
 package e2e
 
 import (
@@ -53,7 +53,7 @@ func noted(t *testing.T, err error) error {
 // built returns the folder of the programs. They are built before a run: a build within one would count as its standstill.
 func built(t *testing.T) string {
 	t.Helper()
-	dir, err := binaries.Plain()
+	dir, err := binaries.Dir()
 	require.NoError(t, err)
 	return dir
 }

@@ -55,10 +55,10 @@ func labeled() (all []system) {
 	return all
 }
 
-// chosen are those that make was given as APP or SYSTEMS, or all. Plain replication is only among the labeled ones.
+// chosen are those that make was given as APP, or all. Plain replication is only among the labeled ones.
 func chosen(t *testing.T, among []system) []system {
 	t.Helper()
-	apps := strings.Fields(strings.ReplaceAll(os.Getenv("ASSENT_APP"), ",", " "))
+	apps := strings.Fields(os.Getenv("ASSENT_APP"))
 	if len(apps) == 0 {
 		return among
 	}
@@ -72,14 +72,12 @@ func chosen(t *testing.T, among []system) []system {
 	return slices.DeleteFunc(among, func(s system) bool { return !slices.Contains(apps, s.name) })
 }
 
-// TestLabelAlone is `make test-label-alone`. It gives each labeled sample nothing but its label, and then rolls and drains it under write load.
+// TestLabelAlone is `make test-systems SUITE=labeled`. It gives each labeled sample nothing but its label, and then rolls and drains it under write load.
 func TestLabelAlone(t *testing.T) {
-	for _, s := range chosen(t, labeled()) {
-		t.Run(s.name, func(t *testing.T) { live(t, s.options(), s.lives) })
-	}
+	twoAtATime(t, chosen(t, labeled()))
 }
 
-// TestUntidy is `make test-untidy`: one pod, two pods, a hung member and a new password.
+// TestUntidy is `make test-systems SUITE=untidy`: one pod, two pods, a hung member and a new password.
 func TestUntidy(t *testing.T) {
 	var all []system
 	for _, l := range scenario.LabeledSamples() {
@@ -94,7 +92,7 @@ func TestUntidy(t *testing.T) {
 			all = append(all, system{fmt.Sprint(l.Name, "-", pods), l.OfSize(pods).Application(), l.Nodes(), l.UntidyLives})
 		}
 	}
-	twoAtATime(t, all, func(lives []scenario.Life) []scenario.Life { return lives })
+	twoAtATime(t, all)
 }
 
 // TestUntidyConnections rolls to a new port, to TLS, to a new CA, and to logins.
@@ -113,10 +111,10 @@ func TestUntidyConnections(t *testing.T) {
 		}
 		all = append(all, system{l.Name, l.Application(), l.Nodes(), func(r *scenario.Run) []scenario.Life { return l.ConnectionLives(r, issue) }})
 	}
-	twoAtATime(t, chosen(t, all), func(lives []scenario.Life) []scenario.Life { return lives })
+	twoAtATime(t, chosen(t, all))
 }
 
-// TestActionsUnderFaults is `make test-faults`.
+// TestActionsUnderFaults is `make test-systems SUITE=faults`.
 func TestActionsUnderFaults(t *testing.T) {
 	var all []system
 	for _, l := range scenario.LabeledSamples() {
@@ -127,25 +125,26 @@ func TestActionsUnderFaults(t *testing.T) {
 			all = append(all, system{l.Name, l.WithWeakUser().Application(), l.Nodes(), l.FaultyLives})
 		}
 	}
-	twoAtATime(t, chosen(t, all), func(lives []scenario.Life) []scenario.Life { return lives })
+	twoAtATime(t, chosen(t, all))
 }
 
-// TestShortLife takes each system through an update, the drain of its leader's node, and a lost node, under write load.
-func TestShortLife(t *testing.T) {
-	twoAtATime(t, chosen(t, systems()), scenario.Short)
-}
-
-// TestWholeLife is `make e2e`. `make test-systems` leaves out all tests with WholeLife in their names.
+// TestWholeLife is `make test-systems SUITE=scenario`.
 func TestWholeLife(t *testing.T) {
 	all := chosen(t, systems())
 	if slices.ContainsFunc(all, func(s system) bool { return s.name == "kafka" }) {
 		all = append(all, system{"kafka-apart", scenario.KafkaApart(), scenario.TwoInOneZone(), (*scenario.Run).KafkaApartLives})
 	}
-	twoAtATime(t, all, func(lives []scenario.Life) []scenario.Life { return lives })
+	twoAtATime(t, all)
+	if slices.ContainsFunc(all, func(s system) bool { return s.name == "etcd" }) {
+		t.Run("etcd-members", etcdMembersComeAndGo)
+	}
 }
 
 // twoAtATime runs systems side by side, since members mostly start or elect. Large ones run one after another.
-func twoAtATime(t *testing.T, all []system, pick func([]scenario.Life) []scenario.Life) {
+func twoAtATime(t *testing.T, all []system) {
+	if len(all) == 0 {
+		t.Log("none of the systems in APP has this scenario")
+	}
 	large, small := make(chan system, len(all)), make(chan system, len(all))
 	for _, s := range all {
 		map[bool]chan system{true: large, false: small}[s.app.Large] <- s
@@ -157,9 +156,7 @@ func twoAtATime(t *testing.T, all []system, pick func([]scenario.Life) []scenari
 		lanes.Go(func() {
 			for _, queue := range queues {
 				for s := range queue {
-					t.Run(s.name, func(t *testing.T) {
-						live(t, s.options(), func(r *scenario.Run) []scenario.Life { return pick(s.lives(r)) })
-					})
+					t.Run(s.name, func(t *testing.T) { live(t, s.options(), s.lives) })
 				}
 			}
 		})

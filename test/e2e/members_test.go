@@ -15,9 +15,9 @@ import (
 	"assent.dev/assent/test/localnode"
 )
 
-// TestEtcdMembersComeAndGoInTheirWholeLife scales a real etcd out and in again. Nobody but the agents beside the members
+// etcdMembersComeAndGo scales a real etcd out and in again. Nobody but the agents beside the members
 // touches its member list, and they do it because pods are told to.
-func TestEtcdMembersComeAndGoInTheirWholeLife(t *testing.T) {
+func etcdMembersComeAndGo(t *testing.T) {
 	nodes := append(scenario.Nodes(), localnode.Node{Name: "n-a2", Zone: "a"}, localnode.Node{Name: "n-b2", Zone: "b"})
 	ctx, r := start(t, scenario.Options{Nodes: nodes})
 	require.Empty(t, r.Needs(), "the first members need nothing")

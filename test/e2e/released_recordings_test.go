@@ -31,7 +31,10 @@ func givesTheRecordings(t *testing.T, old releasedSource) {
 			return string(out)
 		}
 	}
-	program(stack.ACM)("test", filepath.Join(testdata, "bundles"))
+	// The bundles were written for the first release. Later ones load them, but their acm test asks more of an author.
+	if old.commit == released.Commit {
+		program(stack.ACM)("test", filepath.Join(testdata, "bundles"))
+	}
 	names, err := released.Names(old.dir)
 	require.NoError(t, err)
 	verdicts, err := released.Verdicts(program(stack.ACM), testdata, t.TempDir())

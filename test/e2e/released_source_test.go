@@ -1,9 +1,10 @@
-//go:build integration
+//go:build released
 
 package e2e
 
 import (
 	"encoding/json"
+	"flag"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -20,11 +21,17 @@ import (
 // releasedSource is a released commit, beside today's source.
 type releasedSource struct{ commit, dir, today string }
 
+var onlyLastRelease = flag.Bool("last-release", false, "test only the last released commit")
+
 // eachRelease runs a subtest for each released commit.
 func eachRelease(t *testing.T, test func(*testing.T, releasedSource)) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
-	for _, commit := range released.Commits {
+	commits := released.Commits
+	if *onlyLastRelease {
+		commits = commits[len(commits)-1:]
+	}
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			dir, err := released.Source(t.Context(), root, commit)
 			require.NoError(t, err)

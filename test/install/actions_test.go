@@ -18,7 +18,6 @@ const vaultToken = "hvs.of-the-team"
 
 // The recipes of docs/recipes.md. The ACM runs each one's Rego tests before it decides by it.
 func TestActions(t *testing.T) {
-	underRaceDetector(t)
 	options := planeOptions()
 	options.KwokStages = membersOnLoopback
 	cp := ownCluster(t, options)

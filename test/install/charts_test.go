@@ -1,4 +1,4 @@
-//go:build charts
+//go:build integration && charts
 
 package install_test
 

@@ -1,4 +1,4 @@
-//go:build neighbors
+//go:build integration && neighbors
 
 package install_test
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -104,14 +106,6 @@ func TestApplyNamesTheObjectThatIsRefused(t *testing.T) {
 	write(t, dir, "bad.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: Bad_Name, namespace: default}\n")
 	err := install.Apply(t.Context(), cp.Config(), dir)
 	require.ErrorContains(t, err, "applying ConfigMap default/Bad_Name")
-}
-
-func TestBuildRefusesFilesOutsideTheTreeAsKubectlDoes(t *testing.T) {
-	dir := t.TempDir()
-	write(t, dir, "outside.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n")
-	write(t, filepath.Join(dir, "in"), "kustomization.yaml", "resources: [../outside.yaml]")
-	_, err := install.Build(filepath.Join(dir, "in"))
-	require.ErrorContains(t, err, "building")
 }
 
 func TestBothDeploymentsPassTheNamespacesPodSecurity(t *testing.T) {

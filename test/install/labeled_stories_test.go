@@ -4,23 +4,18 @@ package install_test
 
 import (
 	"maps"
-	"os"
 	"testing"
 )
 
 // TestLabeledStories takes sets through rollouts, scale-ins and drains. The stories share one cluster, each in a namespace of its own.
 func TestLabeledStories(t *testing.T) {
-	if os.Getenv("ASSENT_HISTORIES") == "" { // make test-twins would take hours
-		underRaceDetector(t)
-	}
 	options := planeOptions()
 	options.KwokStages = someOnLoopback
 	cp := ownCluster(t, options)
 	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
 	kinds := allowOtherControllers(newTenant(t, cp, c))
 	operator, acm := startOperator(t, cp, "default", address, kinds...), serveGate(t, cp, address)
-	stories := maps.Clone(mainStories)
-	maps.Copy(stories, moreStories)
+	stories := maps.Clone(labeledStories)
 	maps.Copy(stories, untidyStories)
 	maps.Copy(stories, movingStories())
 	t.Run("stories", func(t *testing.T) { tell(t, cp, c, stories) })
@@ -28,7 +23,10 @@ func TestLabeledStories(t *testing.T) {
 	requireNothingForbidden(t, acm, operator)
 }
 
-var moreStories = map[string]func(*tenant){
+var labeledStories = map[string]func(*tenant){
+	"an update goes in the policy's order, and the label comes off":  updateInAnyOrder,
+	"a scale-in waits, and tells the policy that it deletes data":    scaleInWaits,
+	"a drain waits for the policy, and for an update that it causes": drainWaits,
 	"a strategy without rollingUpdate goes from the top down":        updateFromTheTop,
 	"a partition and a first ordinal hold":                           partitionHolds,
 	"a pod with local volumes waits for its node and is not swapped": nodeIsMarked,

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -26,7 +28,6 @@ func TestALabelGuardsAStatefulSet(t *testing.T) {
 		t.Run("without an ACM", func(t *testing.T) { withoutACM(away.in(t)) })
 		acm := serveGate(t, cp, address)
 		away.in(t).awaits("deployment db-2 Waiting gate.closed")
-		t.Run("and an ACM", func(t *testing.T) { tell(t, cp, c, mainStories) })
 		t.Run("and a missing part for evictions", func(t *testing.T) { evictionsAreNotHeld(newTenant(t, cp, c)) })
 		requireNothingForbidden(t, acm, operator)
 	})
@@ -36,13 +37,6 @@ func TestALabelGuardsAStatefulSet(t *testing.T) {
 
 // deletePod does not wait: kubectl watches the name, and may take the recreated Pod for the old one and wait for ever.
 const deletePod = "delete pod --wait=false "
-
-// mainStories are those of make test. TestLabeledStories tells them again, with all others.
-var mainStories = map[string]func(*tenant){
-	"an update goes in the policy's order, and the label comes off":  updateInAnyOrder,
-	"a scale-in waits, and tells the policy that it deletes data":    scaleInWaits,
-	"a drain waits for the policy, and for an update that it causes": drainWaits,
-}
 
 func updateInAnyOrder(u *tenant) {
 	u.guardedBy("gate")

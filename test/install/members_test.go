@@ -23,7 +23,6 @@ const (
 
 // What docs/guard-a-database.md and the ACM's own actions promise, with real servers at the addresses of fake pods.
 func TestMembers(t *testing.T) {
-	underRaceDetector(t)
 	options := planeOptions()
 	options.KwokStages = strings.Replace(membersOnLoopback, `trimPrefix "db-"`, `regexReplaceAll "^.*-"`, 1)
 	options.KwokStages = strings.Replace(options.KwokStages, ".metadata.name }}", `.metadata.name "" }}`, 1)

@@ -1,4 +1,4 @@
-//go:build neighbors
+//go:build integration && neighbors
 
 package install_test
 
@@ -27,7 +27,7 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// Other people's programs that evict pods, each under an account of its own, on nodes that kwok plays: make test-neighbors.
+// Other people's programs that evict pods, each under an account of its own, on nodes that kwok plays: make test-integration SUITE=neighbors.
 func TestNeighbors(t *testing.T) {
 	cp := ownCluster(t, planeOptions())
 	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package install_test
 
 import (
@@ -8,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -31,15 +32,6 @@ type program struct {
 	cmd              *exec.Cmd
 }
 
-// racing has the names of the tests that run under the race detector.
-var racing sync.Map
-
-func isRacing(t *testing.T) bool {
-	test, _, _ := strings.Cut(t.Name(), "/")
-	_, is := racing.Load(test)
-	return is
-}
-
 // racingFlags make up for the detector's cost. After a request that has run out of time, the next begins with another pod,
 // and the order of a story's steps would depend on the machine's speed.
 var racingFlags = map[string]string{binaries.Operator: "--evaluate-timeout=30s", binaries.ACM: "--evaluation-budget=1s"}
@@ -47,11 +39,7 @@ var racingFlags = map[string]string{binaries.Operator: "--evaluate-timeout=30s",
 // binary gives the path of one of our programs.
 func binary(t *testing.T, name string) string {
 	t.Helper()
-	build := binaries.Plain
-	if isRacing(t) {
-		build = binaries.Racing
-	}
-	dir, err := build()
+	dir, err := binaries.Dir()
 	require.NoError(t, err)
 	return filepath.Join(dir, filepath.Base(name))
 }
@@ -73,7 +61,7 @@ func start(t *testing.T, c corev1.Container, kubeconfig string, here ...string) 
 	p := &program{name: c.Name, health: "http://" + freeAddress(t), metrics: "http://" + freeAddress(t)}
 	here = append(here, ":8081", strings.TrimPrefix(p.health, "http://"), ":8080", strings.TrimPrefix(p.metrics, "http://"))
 	p.cmd = exec.Command(binary(t, filepath.Base(c.Command[0])), arguments(c, here...)...)
-	if isRacing(t) {
+	if binaries.WithRaceDetector {
 		p.cmd.Args = append(p.cmd.Args, racingFlags[filepath.Base(c.Command[0])])
 	}
 	p.cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)

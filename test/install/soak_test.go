@@ -1,4 +1,4 @@
-//go:build soak
+//go:build integration && soak
 
 package install_test
 
@@ -98,7 +98,7 @@ spec:
       podIP: 127.0.0.1
 `, podStart, time.RFC3339Nano)
 
-// One team does all that it can to the operator and the ACM, while another rolls and drains: make soak-teams.
+// One team does all that it can to the operator and the ACM, while another rolls and drains: make test-integration SUITE=teams.
 // Both binaries have the accounts, arguments and memory settings of their Deployments. The first team sends 20 requests a second.
 // The test fails if a binary ends, fails its liveness probe or exceeds its memory limit, or if the second team's median rollout
 // takes more than 1.2 times as long as alone.

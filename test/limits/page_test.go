@@ -118,7 +118,7 @@ func (c *code) check(r row) error {
 }
 
 // has looks for the test's function, and for the name of each subtest among the strings of the package's tests.
-// Whether the subtest runs shows in make test-limits.
+// Whether the subtest runs shows in make test-integration SUITE=limits.
 func (c *code) has(named test) error {
 	files, err := c.parse(named.folder, true)
 	if err != nil {

@@ -29,7 +29,7 @@ type result struct {
 	Elapsed              float64
 }
 
-// TestEachLimit runs the tests that the page names, and no others: make test-limits.
+// TestEachLimit runs the tests that the page names, and no others: make test-integration SUITE=limits.
 func TestEachLimit(t *testing.T) {
 	_, rows := readPage(t)
 	names := map[string][]string{}
@@ -62,7 +62,7 @@ func runCapped(t *testing.T, folder string, names []string) map[string]result {
 		patterns = append(patterns, "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
 	}
 	capped := fmt.Sprintf(`bash -c 'ulimit -d %d && GOMEMLIMIT=%dMiB exec "$@"' -`, mostMiB<<10, softMiB)
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-json", "-vet=off", "-count=1", "-timeout=2m", "-exec", capped, "-run", strings.Join(patterns, "|"), "./"+folder)
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-json", "-tags=integration", "-vet=off", "-count=1", "-timeout=2m", "-exec", capped, "-run", strings.Join(patterns, "|"), "./"+folder)
 	var printed bytes.Buffer
 	cmd.Dir, cmd.Stderr = root, &printed
 	out, failure := cmd.Output()

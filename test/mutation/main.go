@@ -22,26 +22,24 @@ import (
 )
 
 func main() {
-	var w selection
-	flag.StringVar(&w.only, "only", "", "change only files whose path begins so")
-	flag.IntVar(&w.sample, "sample", 0, "try only so many changes of each file, always the same ones, and none that is explained; 0 for all")
+	only := flag.String("only", "", "change only files whose path begins so")
 	explained := flag.String("explained", "test/mutation/explained.yaml", "changes that no test has to notice, and why")
 	flag.Parse()
 	// Tests leave much behind that is gone at once: with less care for memory everything takes a third less time.
 	debug.SetGCPercent(400)
-	if err := run(context.Background(), os.Stdout, flag.Args(), w, *explained); err != nil {
+	if err := run(context.Background(), os.Stdout, flag.Args(), *only, *explained); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, out io.Writer, trees []string, w selection, explained string) error {
+func run(ctx context.Context, out io.Writer, trees []string, only, explained string) error {
 	began := time.Now()
 	known, err := readExplanations(explained)
 	if err != nil {
 		return err
 	}
-	results, err := check(ctx, trees, w, known)
+	results, err := check(ctx, trees, only)
 	if err != nil {
 		return err
 	}
@@ -60,7 +58,7 @@ func run(ctx context.Context, out io.Writer, trees []string, w selection, explai
 	}
 	var stale []change
 	for c := range known {
-		if strings.HasPrefix(c.File, w.only) && w.sample == 0 && !survives[c] {
+		if strings.HasPrefix(c.File, only) && !survives[c] {
 			stale = append(stale, c)
 		}
 	}
@@ -96,21 +94,21 @@ type result struct {
 }
 
 // check tries mutants of the trees' policies, on all processors.
-func check(ctx context.Context, trees []string, w selection, known map[change]string) ([]result, error) {
+func check(ctx context.Context, trees []string, only string) ([]result, error) {
 	modules, store, err := tester.LoadWithParserOptions(trees, nil, ast.ParserOptions{RegoVersion: ast.RegoV1, ProcessAnnotation: true})
 	if err != nil {
 		return nil, fmt.Errorf("loading %s: %w", strings.Join(trees, " "), err)
 	}
 	var results []result
 	for file, module := range modules {
-		if strings.HasSuffix(file, testSuffix) || !strings.HasPrefix(file, w.only) {
+		if strings.HasSuffix(file, testSuffix) || !strings.HasPrefix(file, only) {
 			continue
 		}
 		found, err := mutants(file, module)
 		if err != nil {
 			return nil, err
 		}
-		for _, m := range w.of(found, known) {
+		for _, m := range found {
 			results = append(results, result{mutant: m})
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/format"
@@ -62,30 +61,6 @@ func mutants(file string, module *ast.Module) ([]mutant, error) {
 		}
 	}
 	return all, nil
-}
-
-// selection says which changes are tried.
-type selection struct {
-	// only is how the paths of the files begin.
-	only string
-	// sample is how many changes of each file are tried; 0 for all.
-	sample int
-}
-
-// of picks from a file's mutants. A sample is spread evenly over those that somebody has to notice.
-func (w selection) of(all []mutant, known map[change]string) []mutant {
-	if w.sample == 0 {
-		return all
-	}
-	open := slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return known[m.change] != "" })
-	if len(open) <= w.sample {
-		return open
-	}
-	var picked []mutant
-	for i := range w.sample {
-		picked = append(picked, open[i*len(open)/w.sample])
-	}
-	return picked
 }
 
 // edit is one way to change a rule. Apply does it in place.

@@ -63,18 +63,3 @@ func TestAChangeThatNoTestNoticesSurvives(t *testing.T) {
 		require.True(t, ok, "the policy is as it was")
 	}
 }
-
-func TestASampleIsSpreadOverWhatNobodyHasExplained(t *testing.T) {
-	var all []mutant
-	for _, was := range []string{"a", "b", "c", "d", "e"} {
-		all = append(all, mutant{change: change{Was: was}})
-	}
-	known := map[change]string{{Was: "a"}: "because"}
-	for sample, want := range map[int]string{0: "abcde", 1: "b", 2: "bd", 4: "bcde", 9: "bcde"} {
-		got := ""
-		for _, m := range (selection{sample: sample}).of(all, known) {
-			got += m.Was
-		}
-		require.Equal(t, want, got, "sample of %d", sample)
-	}
-}

@@ -1,5 +1,5 @@
 // Package operators runs other projects' operators, and guards what they own as docs/operators.md says.
-// Its tests have the build tag operators: make test-operators.
+// Its tests have the build tag operators: make test-systems SUITE=operators.
 //
 // RabbitMQ's cluster operator and Zalando's postgres-operator each run with their own roles, and roll three real servers under write load.
 // Under the Policy that kubectl assent guard writes, the rollout must end without a step of Assent's, and a drain must wait while a rule defers.

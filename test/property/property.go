@@ -1,6 +1,6 @@
 // Package property runs property tests on the same cases in every run.
 //
-// RAPID_SEED=0 draws new cases, as `make test-seeds` does. Another number replays a failure.
+// RAPID_SEED=0 draws new cases, as `make test SUITE=seeds` does. Another number replays a failure.
 package property
 
 import (

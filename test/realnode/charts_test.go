@@ -92,7 +92,7 @@ func (f *fixture) tryCharts(t *testing.T) {
 			blind := max(plain.LongestGap, labeled.LongestGap) + currentWithin
 			without, with := plain.samples.least(blind), labeled.samples.least(blind)
 			compared = append(compared, fmt.Sprintf("%s, %s: %d / %d copies, as if nobody wrote for %.1f s after the loss of a primary", c.name, speed, without, with, blind.Seconds()))
-			if len(labeled.Lost) > 0 || labeled.leastCopies < plain.leastCopies { // the other rows are still worth reading
+			if len(labeled.Lost) > 0 || with < without { // the other rows are still worth reading
 				t.Errorf("%s, %s: the label has lost writes, or has left fewer current copies", c.name, speed)
 			}
 		}

@@ -6,9 +6,9 @@
 //
 //	make test-nodes
 //	make test-nodes TESTFLAGS='-run TestRealNodes/etcd'
-//	make test-power-cuts # twenty power cuts of the operator's node: no eviction may pass
-//	make chaos           # 30 minutes of faults, each beside a drain, a rollout or a scale-in
-//	make test-cloudnative-pg
+//	make test-nodes SUITE=power-cuts # twenty power cuts of the operator's node: no eviction may pass
+//	make test-nodes SUITE=chaos      # 30 minutes of faults, each beside a drain, a rollout or a scale-in
+//	make test-nodes SUITE=cloudnative-pg
 //	make try-charts CHARTS=folder
 //
 // No acknowledged write may be lost, and no member on a sound node may go while another is down. A member is down while its Pod is

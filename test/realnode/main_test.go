@@ -56,8 +56,7 @@ func TestMain(m *testing.M) {
 func selected() bool {
 	pattern := flag.Lookup("test.run").Value.String()
 	matches, err := regexp.MatchString(pattern, "TestRealNodes")
-	skipped := flag.Lookup("test.skip").Value.String() == "^TestRealNodes$" // as `make test-tagged` says it
-	return !skipped && flag.Lookup("test.list").Value.String() == "" && (matches || err != nil || strings.Contains(pattern, "/"))
+	return flag.Lookup("test.list").Value.String() == "" && (matches || err != nil || strings.Contains(pattern, "/"))
 }
 
 func runInSite() (err error) {

@@ -15,7 +15,7 @@ import (
 const Commit = "bd2afca"
 
 // Commits are all released commits, oldest first. Each has its recordings in a folder of testdata.
-var Commits = []string{Commit, "7d04792", "46515fa8"}
+var Commits = []string{Commit, "7d04792", "46515fa8", "a7a09de6"}
 
 // Source returns a folder with a commit of the repository at root. Nobody may write to it: all processes and all clones
 // share it. Go's build cache depends on a package's path, so they share the compiled packages too.

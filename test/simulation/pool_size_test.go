@@ -7,7 +7,7 @@ import (
 )
 
 // BenchmarkPool upgrades a whole pool with local disks, at two sizes. Its own time is mostly the models', which search all objects at
-// each step. make bench-planning takes the planners' share from its profile.
+// each step. make bench SUITE=planning takes the planners' share from its profile.
 func BenchmarkPool(b *testing.B) {
 	for _, times := range []int{1, 10} {
 		b.Run(fmt.Sprint("times=", times), func(b *testing.B) {

@@ -2,7 +2,6 @@
 package tiers
 
 import (
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,101 +11,182 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/test/inputs"
 )
 
 const root = "../.."
 
+// output runs a command in the root of the repository, without the flags of the make that runs this test.
 func output(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	require.NoError(t, inputs.Files("."))
 	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Env = root, append(os.Environ(), "MAKEFLAGS=", "CHARTS=given")
+	cmd.Dir = root
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "PACKAGES=", "REAL_NODES=")
 	out, err := cmd.Output()
 	require.NoError(t, err, "%s %v", name, args)
 	return string(out)
 }
 
-// cited are the make targets in the documents' code, each with one document that has it.
-func cited(t *testing.T) map[string]string {
-	command, found := regexp.MustCompile("(?m)(?:^|`)make ([a-z][a-z0-9-]+)"), map[string]string{}
-	require.NoError(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), ".") {
-			return filepath.SkipDir
-		}
-		if err != nil || filepath.Ext(path) != ".md" {
-			return err
-		}
-		text, err := os.ReadFile(path)
-		for _, match := range command.FindAllStringSubmatch(string(text), -1) {
-			found[match[1]] = path
-		}
-		return err
-	}))
-	return found
-}
-
-func TestMakefile(t *testing.T) {
-	all := strings.Fields(output(t, "make", "--silent", "--eval", "print-all: ; @echo $(ALL)", "print-all"))
-	// These prove nothing by themselves, or run only tests that a target of test-all runs too.
-	others := strings.Fields(`help build images packages release pictures generate generate-reference controlplane servers format lint policy-check
-		test-all test-unit test-rego test-policy test-controllers test-config test-e2e test-nodes test-tagged test-race test-stuck test-servers test-scenario`)
-	help, targets := output(t, "make", "help"), cited(t)
-	require.Contains(t, targets, "demo")
-	for target, document := range targets {
-		require.Contains(t, help, "  "+target+" ", "%s cites a target that make help lacks", document)
-		require.Contains(t, slices.Concat(all, others), target, "%s cites a target that make test-all does not run", document)
-	}
-}
-
-// recipes are the commands of each target, as the Makefile has them.
-func recipes(t *testing.T) map[string]string {
-	text, err := os.ReadFile(filepath.Join(root, "Makefile"))
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, file))
 	require.NoError(t, err)
-	all := map[string]string{}
-	for _, match := range regexp.MustCompile(`(?m)^([a-z][a-z0-9 -]*):.*\n((?:\t.*\n)+)`).FindAllStringSubmatch(string(text), -1) {
-		all[match[1]] = match[2]
+	return string(text)
+}
+
+// variable returns the words of one of the Makefile's variables.
+func variable(t *testing.T, name string, settings ...string) []string {
+	t.Helper()
+	args := []string{"--silent", "--eval", "print: ; @echo $(" + name + ")", "print"}
+	return strings.Fields(output(t, "make", append(args, settings...)...))
+}
+
+// suitesByTarget returns each target that make help shows, with the values of SUITE that it takes.
+func suitesByTarget(t *testing.T) map[string][]string {
+	entry := regexp.MustCompile(`(?m)^  ([a-z0-9-]+) .*(?:\n +SUITE: (.*))?`)
+	all := map[string][]string{}
+	for _, match := range entry.FindAllStringSubmatch(output(t, "make", "help"), -1) {
+		all[match[1]] = strings.Fields(match[2])
 	}
 	return all
 }
 
-func TestTestsAndBenchmarksRunOffline(t *testing.T) {
+type rule struct {
+	prerequisites []string
+	recipe        string
+}
+
+// rules returns the rules of the Makefile and of the files that it includes, by target.
+func rules(t *testing.T) map[string]rule {
+	text := read(t, "Makefile") + read(t, "test/suites.mk") + read(t, "test/bench/suites.mk")
+	all := map[string]rule{}
+	for _, match := range regexp.MustCompile(`(?m)^([a-z][a-z0-9 .-]*):([^#\n]*).*\n((?:\t.*\n)*)`).FindAllStringSubmatch(text, -1) {
+		for target := range strings.FieldsSeq(match[1]) {
+			all[target] = rule{prerequisites: strings.Fields(match[2]), recipe: match[3]}
+		}
+	}
+	return all
+}
+
+func TestHelp(t *testing.T) {
+	suites := suitesByTarget(t)
+	t.Run("at most 30 targets", func(t *testing.T) {
+		require.Contains(t, suites, "demo")
+		require.LessOrEqual(t, len(suites), 30)
+	})
+	t.Run("has each target and suite that a page or a comment cites", func(t *testing.T) {
+		// A command begins a line or a piece of code. In prose, only names that cannot be English count.
+		command := regexp.MustCompile("(?m)(?:(?:^|`|//\t)make ([a-z][a-z0-9-]+)|\\bmake ((?:test|bench)[a-z-]*)\\b)(?: [A-Z_]+=\\S+)*?(?: SUITE=([a-z-]+))?")
+		files := output(t, "git", "grep", "-lI", "make ", "--", ":!test/tiers", ":!test/released/testdata", ":!LICENSE")
+		require.Contains(t, files, "README.md")
+		for file := range strings.FieldsSeq(files) {
+			for _, match := range command.FindAllStringSubmatch(read(t, file), -1) {
+				target, suite := match[1]+match[2], match[3]
+				require.Contains(t, suites, target, "%s cites a target that make help lacks", file)
+				if suite != "" {
+					require.Contains(t, suites[target], suite, "%s cites a suite that make %s lacks", file, target)
+				}
+			}
+		}
+	})
+	t.Run("an unknown suite is refused with the known ones", func(t *testing.T) {
+		for target, known := range suites {
+			if len(known) == 0 {
+				continue
+			}
+			cmd := exec.CommandContext(t.Context(), "make", "-C", root, target, "SUITE=unknown")
+			out, err := cmd.CombinedOutput()
+			require.Error(t, err, target)
+			require.Contains(t, string(out), `make `+target+` has no suite "unknown"; set SUITE to one of: `+known[0])
+		}
+	})
+}
+
+func TestParts(t *testing.T) {
+	suites, all := suitesByTarget(t), rules(t)
+	t.Run("run every suite", func(t *testing.T) {
+		reached := []string{"test.rego"} // a condition hides it among the prerequisites of test.default
+		for _, part := range suites["test-all"] {
+			reached = append(reached, "test-all."+part)
+			reached = append(reached, all["test-all."+part].prerequisites...)
+		}
+		require.Subset(t, reached, all["test-systems.default"].prerequisites)
+		reached = append(reached, "test-systems.default")
+		for target, names := range suites {
+			for _, name := range names {
+				require.Contains(t, reached, target+"."+name, "no part of make test-all runs it")
+			}
+		}
+		require.Subset(t, reached, []string{"verify", "demo", "simulate", "fuzz", "mutate"})
+	})
+	t.Run("each has a job in the workflow", func(t *testing.T) {
+		var workflow struct {
+			Jobs map[string]struct {
+				Strategy struct{ Matrix struct{ Part []string } }
+			}
+		}
+		require.NoError(t, yaml.Unmarshal([]byte(read(t, ".github/workflows/test.yaml")), &workflow))
+		withoutNodes := workflow.Jobs["nightly"].Strategy.Matrix.Part
+		withNodes := workflow.Jobs["nightly-real-nodes"].Strategy.Matrix.Part
+		require.ElementsMatch(t, variable(t, "PARTS", "REAL_NODES=off"), withoutNodes)
+		require.ElementsMatch(t, variable(t, "PARTS"), slices.Concat(withoutNodes, withNodes))
+	})
+	t.Run("REAL_NODES=off leaves out just those with real nodes", func(t *testing.T) {
+		kept := variable(t, "PARTS", "REAL_NODES=off")
+		for _, part := range suites["test-all"] {
+			needsNodes := slices.ContainsFunc(all["test-all."+part].prerequisites, func(suite string) bool {
+				return strings.Contains(all[suite].recipe, "./test/realnode")
+			})
+			require.Equal(t, !needsNodes, slices.Contains(kept, part), part)
+		}
+	})
+}
+
+func TestRecipesRunOffline(t *testing.T) {
 	runs := regexp.MustCompile(`(\S+ )?go (test |run \./test/(bench|cmd/gotest|e2e/cmd))`)
-	all := recipes(t)
-	require.Contains(t, all, "bench-rollout")
+	all := rules(t)
+	require.Contains(t, all, "bench.rollout")
 	// The first downloads modules as a user would. The second only writes pages.
-	delete(all, "test-release")
+	delete(all, "test-integration.packaging")
 	delete(all, "generate-reference")
-	for target, recipe := range all {
-		for _, match := range runs.FindAllStringSubmatch(recipe, -1) {
+	for target, r := range all {
+		for _, match := range runs.FindAllStringSubmatch(r.recipe, -1) {
 			require.Contains(t, match[1], "$(OFFLINE)", target)
 		}
 	}
-	require.Contains(t, output(t, "make", "--dry-run", "test"), "go run ./test/cmd/offline go run ./test/cmd/gotest")
-}
-
-func TestOnlyRealNodesNeedCgroups(t *testing.T) {
-	printed := func(args ...string) string {
-		return output(t, "make", append(args, "--dry-run", "--eval", "print-all: ; @echo $(ALL)", "print-all", "test-integration")...)
-	}
-	with, without := printed("REAL_NODES="), printed("REAL_NODES=off")
-	for _, text := range []string{" chaos ", " test-power-cuts ", " test-maintain ", " test-cloudnative-pg ", "./test/realnode"} {
-		require.Contains(t, with, text)
-		require.NotContains(t, without, text)
+	for _, name := range []string{"GOTEST", "GOTEST_SHARING"} {
+		require.Equal(t, []string{"go", "run", "./test/cmd/offline"}, variable(t, name)[:3])
 	}
 }
 
-// Go's test cache does not see what a child process reads.
-func TestQuickTestsThatStartProgramsNoteTheirInputs(t *testing.T) {
-	// These start only themselves, or programs and files from outside the repository.
-	harmless := strings.Fields(`acm/internal/cli operator operator/internal/plan/cause operator/internal/webhook test/child test/cmd/offline
-		test/controlplane test/e2e/scenario test/inputs test/localnode test/localnode/internal/process test/released`)
-	for line := range strings.Lines(output(t, "go", "list", "-f", `{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}`, "./...")) {
-		imports := strings.Fields(strings.ReplaceAll(line, "assent.dev/assent/", ""))
-		if slices.Contains(imports, "os/exec") && !slices.Contains(harmless, imports[0]) {
-			require.True(t, slices.Contains(imports[1:], "test/inputs") || slices.Contains(imports[1:], "test/binaries"),
-				"%s starts programs: note what they read with test/inputs, or add it to the harmless ones", imports[0])
+func TestUnitTier(t *testing.T) {
+	list := func(flags ...string) string {
+		out := output(t, "go", slices.Concat([]string{"list"}, flags, variable(t, "PRODUCT_PACKAGES"))...)
+		return strings.ReplaceAll(out, "assent.dev/assent/", "")
+	}
+	t.Run("cannot start Kubernetes", func(t *testing.T) {
+		binaries := 0
+		for line := range strings.Lines(list("-e", "-test", "-f", `{{.ImportPath}} {{join .Deps " "}}`)) {
+			words := strings.Fields(line)
+			if strings.HasSuffix(words[0], ".test") {
+				binaries++
+				require.False(t, slices.Contains(words, "test/controlplane"), "%s imports test/controlplane: give that file the build tag integration", words[0])
+			}
 		}
-	}
+		require.Greater(t, binaries, 50)
+	})
+	// Go's test cache does not see what a child process reads.
+	t.Run("a test that starts a process notes its inputs", func(t *testing.T) {
+		// These start only themselves, or read files from outside the repository.
+		harmless := strings.Fields(`acm/internal/cli operator operator/internal/plan/cause test/released`)
+		for line := range strings.Lines(list("-e", "-f", `{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}`)) {
+			imports := strings.Fields(line)
+			if slices.Contains(imports, "os/exec") && !slices.Contains(harmless, imports[0]) {
+				require.Contains(t, imports[1:], "test/inputs", "%s starts a process: note what it reads, or add it to the harmless ones", imports[0])
+			}
+		}
+	})
 }

@@ -1,6 +1,11 @@
 name: prepare
 description: Installs micromamba, and restores the caches of Go and of the tests.
 
+inputs:
+  part:
+    description: The part of make test-all. Each compiles other binaries, and so has a cache of its own.
+    default: checks
+
 runs:
   using: composite
   steps:
@@ -12,11 +17,12 @@ runs:
         generate-run-shell: false
     - uses: actions/cache@v4
       with:
-        # Not the record of .ci/run, which holds only for the machine that wrote it.
         path: |
           /go/pkg/mod
           /tmp/go-build
           /tmp/assent/controlplane
           /tmp/assent/servers
-        key: ${{ github.job }}-${{ hashFiles('**/go.sum', '.ci/install*', 'test/tools/kafka/pom.xml') }}
-        restore-keys: ${{ github.job }}-
+        key: ${{ inputs.part }}-${{ hashFiles('**/go.sum', '.ci/install*', 'test/tools/kafka/pom.xml') }}
+        restore-keys: |
+          ${{ inputs.part }}-
+          checks-

@@ -31,7 +31,6 @@ import (
 
 	"assent.dev/assent/acm/internal/deciding/evaluator"
 	"assent.dev/assent/acm/internal/deciding/shadow"
-	"assent.dev/assent/acm/internal/deciding/traces"
 	"assent.dev/assent/acm/internal/facts/collect"
 	k8s "assent.dev/assent/acm/internal/facts/kubernetes"
 	"assent.dev/assent/acm/internal/model/contract"
@@ -49,6 +48,7 @@ import (
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/proto/telemetry/buildinfo"
+	"assent.dev/assent/proto/telemetry/tracing"
 )
 
 const (
@@ -237,7 +237,7 @@ type process struct {
 	grpc       *grpc.Server
 	health     *server.Health
 	decisions  *decisionlog.Log
-	traces     traces.Log
+	traces     decisionSpans
 	// clients is nil when every client may ask about every application.
 	clients  *access.File
 	listener net.Listener
@@ -279,7 +279,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	if err := p.addPolicies(o, config, gate, collecting); err != nil {
 		return nil, err
 	}
-	p.traces = traces.Start(log.WithName("tracing"))
+	p.traces = decisionSpans{tracing.Start("assent-acm", log.WithName("tracing"))}
 	decided := decisionlog.Tee{p.decisions, p.traces}
 	var candidate func(decision.ApplicationRef) *acmv1.Candidate
 	if o.shadow != "" {

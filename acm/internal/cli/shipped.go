@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// shippedText has a line for each shipped bundle: its revision, and how many tests it passed. `make generate-shipped` writes it
+// shippedText has a line for each shipped bundle: its revision, and how many tests it passed. `make generate` writes it
 // from the output of `acm test`.
 //
 //go:embed shipped.txt

@@ -214,7 +214,7 @@ func arguments(pod corev1.Pod) (args []string) {
 // startOperator changes the addresses: each becomes a free port of this machine.
 func (c *cluster) startOperator(pod corev1.Pod) *child.Buffer {
 	t, log := c.t, &child.Buffer{}
-	dir, err := binaries.Plain()
+	dir, err := binaries.Dir()
 	require.NoError(t, err)
 	kubeconfig, err := c.plane.KubeconfigFor(t.Context(), pod.Namespace, pod.Spec.ServiceAccountName)
 	require.NoError(t, err)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package v1alpha1_test
 
 import (
@@ -412,7 +414,7 @@ func build(t *testing.T, base string, edit func(object)) *unstructured.Unstructu
 // all rules in them.
 func withCRDs(t *testing.T) (client.Client, []string) {
 	t.Helper()
-	cp := controlplane.ForTest(t, controlplane.Options{})
+	cp := controlplane.ForTest(t, controlplane.Shared)
 	require.NoError(t, install.Apply(t.Context(), cp.Config(), crdDir))
 	c, err := client.New(cp.Config(), client.Options{})
 	require.NoError(t, err)

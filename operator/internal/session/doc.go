@@ -1,3 +1,3 @@
-// Package session is the memory of one leadership term: who acts, and which approvals may still be acted on. It starts
-// empty with every term, on purpose: what a term before received is void, and what it recorded is in the API objects.
+// Package session is one leadership term: the Lease that it holds, and the approvals that it may still act on.
+// Each term starts with no approvals, on purpose: those of an earlier term are void, and its records are in the API objects.
 package session

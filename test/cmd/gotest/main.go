@@ -51,7 +51,7 @@ func run(ctx context.Context, out io.Writer, o options) error {
 		if err != nil {
 			return err
 		}
-		// Go's cache of results does not know the servers and tools that the upper tiers run. test/cmd/ci decides when they run.
+		// Go's cache of results does not know the servers and tools that the upper tiers run.
 		args, o.packages = append(args, "-count=1", "-run", pattern), packages
 	}
 	// -json has all output anyway. With -v, a subtest's end would be told only with its parent's.
@@ -77,7 +77,7 @@ func run(ctx context.Context, out io.Writer, o options) error {
 // follow reports the events until they end, and stops each test binary in which a test has been silent for too long.
 func follow(events <-chan event, r *report, goTest int, silence time.Duration) {
 	// Ticks are counted, not the clock: a machine that was suspended has no hung test.
-	step := min(time.Second, silence/10)
+	step := min(5*time.Second, silence/10)
 	tick := time.NewTicker(step)
 	defer tick.Stop()
 	for {

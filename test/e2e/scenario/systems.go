@@ -13,17 +13,6 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// Short picks the parts of a life that `make test-systems` runs: an update, the drain of the leader's node, and a lost node.
-func Short(lives []Life) []Life {
-	var short []Life
-	for _, words := range []string{"a rolling update ", "kubectl drain ", " is lost for good "} {
-		if i := slices.IndexFunc(lives, func(l Life) bool { return strings.Contains(l.Name, words) }); i >= 0 {
-			short = append(short, lives[i])
-		}
-	}
-	return short
-}
-
 // leaderLives are what every system with one leader goes through. Its own parts come before the last, which loses a
 // node for good.
 func (r *Run) leaderLives(own ...Life) []Life {

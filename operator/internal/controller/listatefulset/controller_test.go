@@ -1,3 +1,5 @@
+//go:build integration
+
 package listatefulset
 
 import (
@@ -39,9 +41,14 @@ type world struct {
 	c      *Controller
 }
 
-func newWorld(t *testing.T, with ...controlplane.Options) *world {
+func newWorld(t *testing.T) *world {
 	t.Helper()
-	_, c := live.Cluster(t, with...)
+	return newWorldOn(t, controlplane.Shared)
+}
+
+func newWorldOn(t *testing.T, plane controlplane.Options) *world {
+	t.Helper()
+	_, c := live.Cluster(t, plane)
 	w := &world{T: t, Client: c, ns: live.Namespace(t, c), clock: clocktesting.NewFakePassiveClock(time.Now())}
 	w.restart(nil)
 	return w

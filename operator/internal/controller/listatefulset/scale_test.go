@@ -1,3 +1,5 @@
+//go:build integration
+
 package listatefulset
 
 import (
@@ -15,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -65,7 +68,7 @@ func TestTheColumnsOfKubectlTellTheTruth(t *testing.T) {
 
 // columns is the set's row as kubectl get prints it, from Wanted to Waiting for.
 func (w *world) columns() []string {
-	cp, _ := live.Cluster(w)
+	cp, _ := live.Cluster(w, controlplane.Shared)
 	config := rest.CopyConfig(cp.Config())
 	config.GroupVersion, config.APIPath, config.NegotiatedSerializer = &v1alpha1.GroupVersion, "/apis", scheme.Codecs.WithoutConversion()
 	c, err := rest.RESTClientFor(config)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package listatefulset
 
 import (
@@ -142,7 +144,7 @@ func TestPDBThatAllowsNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, all)
+			w := newWorldOn(t, all)
 			w.create(wrap.LiStatefulSet(w.ns, "db").Edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBDenyAll} }).Obj())
 			w.settle("db")
 			b := &policyv1.PodDisruptionBudget{}

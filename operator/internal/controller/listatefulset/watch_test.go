@@ -1,3 +1,5 @@
+//go:build integration
+
 package listatefulset
 
 import (
@@ -13,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/config"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
+	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wait"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
@@ -23,7 +26,7 @@ func TestAnOutdatedStatusIsMendedThoughNothingElseChanges(t *testing.T) {
 	w := newWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Obj())
 	w.settle("db")
-	cp, _ := live.Cluster(t)
+	cp, _ := live.Cluster(t, controlplane.Shared)
 	mgr, err := ctrl.NewManager(cp.Config(), ctrl.Options{
 		Scheme: live.Scheme(t), Metrics: metricsserver.Options{BindAddress: "0"}, Controller: config.Controller{SkipNameValidation: new(true)},
 		Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{w.ns: {}}},

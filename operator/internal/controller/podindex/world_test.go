@@ -1,3 +1,5 @@
+//go:build integration
+
 package podindex
 
 import (
@@ -38,7 +40,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	_, c := live.Cluster(t)
+	_, c := live.Cluster(t, controlplane.Shared)
 	w := &world{T: t, Client: c, ns: live.Namespace(t, c), clock: clocktesting.NewFakePassiveClock(time.Now())}
 	w.set = wrap.LiStatefulSet(w.ns, "db").Obj()
 	require.NoError(t, c.Create(t.Context(), w.set))

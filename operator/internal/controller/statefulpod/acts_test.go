@@ -1,3 +1,5 @@
+//go:build integration
+
 package statefulpod
 
 import (
@@ -10,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
 	"assent.dev/assent/test/wrap/live"
 )
@@ -248,7 +251,7 @@ func TestAPodCarriesTheZoneThatItsEnvironmentTellsOf(t *testing.T) {
 	w := newWorld(t)
 	w.runs(plain)
 	// The API server copies it from the node since 1.35, where the feature gate PodTopologyLabelsAdmission is on by default.
-	cp, _ := live.Cluster(t)
+	cp, _ := live.Cluster(t, controlplane.Shared)
 	reported, err := cp.Version()
 	require.NoError(t, err)
 	zone := "a"

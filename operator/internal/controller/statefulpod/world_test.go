@@ -1,3 +1,5 @@
+//go:build integration
+
 package statefulpod
 
 import (
@@ -34,7 +36,8 @@ import (
 
 func TestMain(m *testing.M) { controlplane.Main(m) }
 
-const node = "n1"
+// Other packages share the API server, and their pods name a node "n1" that must not exist.
+const node = "statefulpod-node"
 
 // world is one StatefulPod, db-0, in a namespace of a real API server, and a controller that is stepped by hand under
 // the operator's own account. The test is the operation controller, the kubelet and everybody else.
@@ -60,7 +63,7 @@ var roles sync.Once
 // operator is a client with the operator's rights and no others.
 func operator(t *testing.T) client.Client {
 	t.Helper()
-	cp, admin := live.Cluster(t)
+	cp, admin := live.Cluster(t, controlplane.Shared)
 	roles.Do(func() {
 		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "assent-system"}}
 		require.NoError(t, client.IgnoreAlreadyExists(admin.Create(t.Context(), ns)))
@@ -79,7 +82,7 @@ func operator(t *testing.T) client.Client {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	_, c := live.Cluster(t)
+	_, c := live.Cluster(t, controlplane.Shared)
 	w := &world{T: t, Client: c, ns: live.Namespace(t, c), clock: clocktesting.NewFakePassiveClock(time.Now().Truncate(time.Second))}
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: "default"}}
 	require.NoError(t, client.IgnoreAlreadyExists(c.Create(t.Context(), account)))

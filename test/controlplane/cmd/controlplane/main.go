@@ -1,4 +1,4 @@
-// Command controlplane builds the Kubernetes programs (build) or runs a control plane until it is told to end (up).
+// Command controlplane builds the Kubernetes binaries (build), or runs a control plane: beside a command (share) or until Ctrl-C (up).
 package main
 
 import (
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 
@@ -13,7 +14,7 @@ import (
 )
 
 const usage = `usage: controlplane build [PROGRAM...]   build what is missing and print the folder
-       controlplane version              start an API server and print the version that it reports
+       controlplane share COMMAND...     run a command beside an API server that its tests share
        controlplane up                   run a control plane until Ctrl-C and print its kubeconfig
 `
 
@@ -37,16 +38,8 @@ func run(ctx context.Context, args []string) error {
 			fmt.Println(dir)
 		}
 		return err
-	case "version":
-		cp, err := controlplane.Start(ctx, controlplane.Options{})
-		if err != nil {
-			return err
-		}
-		version, err := cp.Version()
-		if err == nil {
-			fmt.Println("The API server reports Kubernetes", version)
-		}
-		return errors.Join(err, cp.Stop())
+	case "share":
+		return runBesideAPIServer(ctx, args[1:])
 	case "up":
 		cp, err := controlplane.Start(ctx, controlplane.Options{ControllerManager: true, Scheduler: true, Kwok: true, Out: os.Stderr})
 		if err != nil {
@@ -57,4 +50,20 @@ func run(ctx context.Context, args []string) error {
 		return cp.Stop()
 	}
 	return fmt.Errorf("no subcommand %q\n%s", args[0], usage)
+}
+
+// runBesideAPIServer starts the API server of controlplane.Shared, runs the command, and stops the server.
+func runBesideAPIServer(ctx context.Context, command []string) error {
+	if len(command) == 0 {
+		return fmt.Errorf("no command to run\n%s", usage)
+	}
+	cp, err := controlplane.Start(ctx, controlplane.Options{Out: os.Stdout})
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Env = append(os.Environ(), controlplane.SharedKubeconfigVariable+"="+cp.Kubeconfig())
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	err = cmd.Run()
+	return errors.Join(err, cp.Stop())
 }

@@ -21,7 +21,7 @@ func TestPages(t *testing.T) {
 		for name, want := range all {
 			written, err := os.ReadFile(filepath.Join("../../../..", folder, name))
 			require.NoError(t, err)
-			require.Equal(t, want, string(written), "run make generate-reference")
+			require.Equal(t, want, string(written), "run make generate")
 		}
 	})
 	t.Run("every check and setting", func(t *testing.T) {

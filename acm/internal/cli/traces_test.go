@@ -1,4 +1,4 @@
-package traces
+package cli
 
 import (
 	"testing"
@@ -16,14 +16,14 @@ import (
 
 func TestADecisionIsASpanUnlessItIsAPreviewOrHasNoInstance(t *testing.T) {
 	recorder := tracetest.NewSpanRecorder()
-	log := Log{tracing.New(logr.Discard(), sdk.WithSpanProcessor(recorder))}
+	spans := decisionSpans{tracing.New(logr.Discard(), sdk.WithSpanProcessor(recorder))}
 	decided := contract.Entry{Time: time.Unix(100, 0), Took: time.Second, Key: "7c1d/1/remove//", Decision: decision.Decision{
 		ID: "d1", Judgement: decision.Judgement{Verdict: decision.Deny, Reasons: []decision.Reason{{Code: "team.frozen"}}},
 	}}
 	preview, forced := decided, decided
 	preview.Preview, forced.Key = true, ""
 	for _, e := range []contract.Entry{preview, forced, decided} {
-		log.Decided(e)
+		spans.Decided(e)
 	}
 	require.Len(t, recorder.Ended(), 1)
 	span := recorder.Ended()[0]
@@ -31,5 +31,5 @@ func TestADecisionIsASpanUnlessItIsAPreviewOrHasNoInstance(t *testing.T) {
 	require.Subset(t, span.Attributes(), []any{tracing.Decision.String("d1"), tracing.Verdict.String("deny"), tracing.Reason.String("team.frozen")})
 	require.Empty(t, span.Status().Description, "a deny is no failure")
 
-	require.Zero(t, testing.AllocsPerRun(100, func() { Log{}.Decided(decided) }), "tracing that is off costs nothing")
+	require.Zero(t, testing.AllocsPerRun(100, func() { decisionSpans{}.Decided(decided) }), "tracing that is off costs nothing")
 }

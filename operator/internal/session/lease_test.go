@@ -1,4 +1,4 @@
-package leader
+package session
 
 import (
 	"fmt"
@@ -34,7 +34,7 @@ func newElection(t *testing.T) *election {
 func (e *election) next() (*Lease, time.Duration) {
 	e.record.LeaderTransitions++
 	e.record.HolderIdentity = fmt.Sprint("leader-", e.record.LeaderTransitions)
-	l := New(e.api, "ns", "lease", e.record.HolderIdentity, e.clock)
+	l := NewLease(e.api, "ns", "lease", e.record.HolderIdentity, e.clock)
 	e.write(l)
 	e.write(l) // client-go renews at once, which may be before Begin
 	_, inherited, err := l.Begin(e.t.Context())
@@ -53,7 +53,7 @@ func (e *election) write(l resourcelock.Interface) {
 // plain writes the record with client-go's own lock, which keeps the labels.
 func (e *election) plain(holder string) {
 	e.record.HolderIdentity = holder
-	e.write(&New(e.api, "ns", "lease", holder, e.clock).LeaseLock)
+	e.write(&NewLease(e.api, "ns", "lease", holder, e.clock).LeaseLock)
 }
 
 // leads renews after so long.

@@ -1,6 +1,4 @@
-// Package leader adds two things to Kubernetes' leader election, so that an ACM need not remember its approvals. A leader knows
-// until when nobody else can lead. And it says on the Lease that it acts no longer than that, so that the next one need not wait.
-package leader
+package session
 
 import (
 	"context"
@@ -31,7 +29,9 @@ const LabelFenced = "assent.dev/fenced"
 // in whole seconds, so they can miss a renewal within the same second. And two machines' clocks do not run at quite the same rate.
 const early = 2 * time.Second
 
-// Lease is the lock of the election.
+// Lease is the lock of the leader election. It adds two things to Kubernetes' own, so that an ACM need not remember its approvals.
+// A leader knows until when nobody else can lead. And it says on the Lease that it acts no longer than that, so that the next
+// leader need not wait.
 type Lease struct {
 	resourcelock.LeaseLock
 	clock clock.PassiveClock
@@ -44,8 +44,8 @@ type Lease struct {
 	waited atomic.Bool
 }
 
-// New makes the lock. Identity must be new for each process.
-func New(client coordination.LeasesGetter, namespace, name, identity string, c clock.PassiveClock) *Lease {
+// NewLease returns the lock. Identity must be new for each process.
+func NewLease(client coordination.LeasesGetter, namespace, name, identity string, c clock.PassiveClock) *Lease {
 	return &Lease{clock: c, LeaseLock: resourcelock.LeaseLock{
 		Client: client, LeaseMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, LockConfig: resourcelock.ResourceLockConfig{Identity: identity},
 	}}

@@ -1,0 +1,253 @@
+# The suites of the Makefile's test targets: `make test-systems SUITE=labeled` runs the rule test-systems.labeled.
+# docs/contributing/tests.md describes the tiers.
+
+# What a caller may set: make test PACKAGES=./operator/... TESTFLAGS='-race -run TestHardCap', make simulate SEED=17.
+PACKAGES   ?=
+TESTFLAGS  ?=
+APP        ?= all
+SEEDS      ?= 200
+SEED       ?=
+FIRST_SEED ?= 1
+FUZZTIME   ?= 30s
+SOAK       ?= 5m
+TEAMS_SOAK ?= 10m
+CHAOS      ?= 30m
+CUTS       ?= 20
+ONLY       ?=
+CHARTS     ?=
+# Least part of the Rego lines, in per cent, that the policy tests must reach.
+POLICY_COVERAGE ?= 95
+
+test.%: export GOGC ?= 400
+test-integration.%: export GOGC ?= 400
+test-systems.%: export GOGC ?= 400
+test-nodes.%: export GOGC ?= 400
+
+# go test begins packages in this order, and a slow one that began last would run alone. Many mostly wait: hence one more than cores.
+SLOWEST      := ./test/install ./test/simulation ./operator/chain ./test/e2e ./config/release/packaging ./acm/internal/cli ./operator
+SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
+
+list_packages = $(patsubst assent.dev/assent/%,./%,$(shell go list -find -e $(1)))
+# These packages test the product. The others test our own test tools.
+PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/...)) \
+	./bundles ./policies ./test/limits ./test/manual ./test/release ./test/released ./test/tiers
+TOOL_PACKAGES = $(filter-out $(PRODUCT_PACKAGES) ./test/realnode,$(call list_packages,./...))
+
+# Runs a command beside one API server, which tests in namespaces of their own share: see controlplane.Shared.
+GOTEST_SHARING := $(OFFLINE) go run ./test/controlplane/cmd/controlplane share go run ./test/cmd/gotest
+
+# Only a SUITE without a rule of its own gets here.
+test.%:
+	$(call check_suite,test,$*)
+test-integration.%:
+	$(call check_suite,test-integration,$*)
+test-systems.%:
+	$(call check_suite,test-systems,$*)
+test-nodes.%:
+	$(call check_suite,test-nodes,$*)
+
+# The suites of make test. None starts Kubernetes.
+
+test.default: $(if $(PACKAGES),,test.rego) modules
+	$(call say,Go tests)
+	@$(if $(PACKAGES),,$(OFFLINE) go test -C config/release/images -vet=off -count=1 -timeout 2m ./...)
+	@$(GOTEST) $(or $(PACKAGES),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 20m $(TESTFLAGS)
+
+# The Rego tests of the library and of every bundle, with coverage.
+test.rego:
+	$(call say,Rego tests)
+	@mkdir -p $(SCRATCH)
+	@$(OPA) test $(POLICY_TREES) --timeout 1m --fail-on-empty --coverage --coverage-runs= --threshold $(POLICY_COVERAGE) > $(SCRATCH)/policy-coverage.json || \
+		{ $(OPA) test $(POLICY_TREES) --timeout 1m; echo 'policy coverage is below $(POLICY_COVERAGE) %: see $(SCRATCH)/policy-coverage.json'; exit 1; }
+	@$(OPA) eval --format raw --input $(SCRATCH)/policy-coverage.json 'sprintf("policy coverage: %.1f %% of the lines", [input.coverage])'
+
+# The property tests and the simulator on new seeds. A failure prints its seed.
+test.seeds: export RAPID_SEED = 0
+test.seeds: export RAPID_CHECKS ?= 1000
+test.seeds: modules
+	$(call say,property tests on new cases)
+	@$(OFFLINE) go test -vet=off -count=1 -timeout 120m $(TESTFLAGS) $$(git grep -l 'property\.Check(' -- '*_test.go' | xargs dirname | sort -u | sed 's|^|./|')
+	@$(MAKE) simulate FIRST_SEED=$$(date +%s)
+
+test.race: export CGO_ENABLED = 1
+test.race: integration-tools modules
+	$(call say,unit tests under the race detector)
+	@$(GOTEST) $(or $(PACKAGES),./operator/... ./acm/... ./proto/...) -- -race -p 2 -timeout 30m $(TESTFLAGS)
+
+# 50 applications, reloads every second and failing collectors under the race detector: memory and goroutines stay flat.
+test.soak: export CGO_ENABLED = 1
+test.soak: integration-tools modules
+	$(call say,soaking the ACM for $(SOAK))
+	@ASSENT_SOAK='$(SOAK)' $(OFFLINE) go test -race -tags integration -count=1 -v -timeout 120m -run Flat ./acm/internal/serving/endtoend
+
+# The suites of make test-integration.
+
+test-integration.default: integration-tools released-modules controlplane
+	$(call say,integration tests)
+	@$(GOTEST_SHARING) -tier integration $(or $(PACKAGES),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 60m $(TESTFLAGS)
+
+# An installation of the last released commit is upgraded, with sets in every state.
+test-integration.upgrade: released-modules controlplane
+	$(call say,the upgrade from the last released commit)
+	@$(GOTEST) -tier released ./test/e2e -- -timeout 30m -run '^TestReleased(Installation|ACMPasses|Bundles)' $(TESTFLAGS) -last-release
+
+# The same from each released commit, and each released binary with today's other one on a real etcd.
+test-integration.released: released-modules controlplane
+	$(call say,the released binaries with those of today)
+	@$(OFFLINE) go test -tags released -parallel 2 -count=1 -timeout 45m -run '^TestReleased' $(TESTFLAGS) ./test/e2e
+
+test-integration.race: export CGO_ENABLED = 1
+test-integration.race: integration-tools controlplane
+	$(call say,controllers under the race detector)
+	@$(GOTEST_SHARING) -tier integration $(or $(PACKAGES),./operator/... ./acm/...) -- -race -p 2 -timeout 45m $(TESTFLAGS)
+
+# A test that is built with -race starts an operator and an ACM that are: see test/binaries.
+test-integration.race-binaries: export CGO_ENABLED = 1
+test-integration.race-binaries: integration-tools controlplane
+	$(call say,the operator and the ACM under the race detector)
+	@$(GOTEST) -tier integration ./test/install ./test/e2e ./test/binaries -- -race -p 1 -timeout 45m \
+		-run '^Test(LabeledStories|Actions|Members|ALabeledStatefulSetOfEtcdUnderLoad|Dir)$$' $(TESTFLAGS)
+
+# The same seeded histories for a plain StatefulSet and a labeled one, on the real controllers.
+test-integration.twins: integration-tools controlplane
+	$(call say,twins: $(SEEDS) histories)
+	@ASSENT_HISTORIES='$(SEEDS)' ASSENT_FIRST_SEED='$(FIRST_SEED)' $(OFFLINE) go test -tags integration -count=1 -v -timeout 120m \
+		-run '^TestLabeledStories$$/^twins$$' $(TESTFLAGS) ./test/install
+
+# Each limit of docs/reference/limits.md at its value and just past it, under a cap on memory and time.
+test-integration.limits: controlplane
+	$(call say,the limits)
+	@$(OFFLINE) go test -tags limits -count=1 -v -timeout 60m $(TESTFLAGS) ./test/limits
+
+# One team sends bad input of every kind while another rolls and drains: no restart, bounded memory, no slowdown.
+test-integration.teams: controlplane
+	$(call say,two teams for $(TEAMS_SOAK))
+	@$(OFFLINE) go test -tags integration,soak -count=1 -v -timeout 0 -run '^TestTeams$$' ./test/install $(TESTFLAGS) -soak='$(TEAMS_SOAK)'
+
+# Karpenter, cluster-autoscaler and the descheduler empty nodes. Helm and Argo CD meet a held scale-in.
+test-integration.neighbors: integration-tools controlplane
+	$(call say,real neighbors)
+	@.ci/modules $(PINNED)/neighbors $(PINNED)/gitops
+	@$(OFFLINE) go test -tags integration,neighbors -count=1 -v -timeout 60m -run '^TestNeighbors' $(TESTFLAGS) ./test/install
+
+# The demo and every operation of a real etcd, on the oldest Kubernetes that the operator starts on, or on one that is
+# newer than its libraries. Building the newer one takes Go 1.27.
+test-integration.oldest: export ASSENT_KUBERNETES = oldest
+test-integration.next: export ASSENT_KUBERNETES = next
+test-integration.oldest test-integration.next: controlplane
+	$(call say,tests on the $(ASSENT_KUBERNETES) Kubernetes)
+	@ASSENT_APP=etcd $(OFFLINE) go test -tags integration,systems -count=1 -timeout 30m -run 'TheMainJob|Labeled|^TestWholeLife' $(TESTFLAGS) ./test/e2e
+	@$(OFFLINE) go test -tags integration -count=1 -timeout 30m -run '^(TestModel|TestALabelGuardsAStatefulSet|TestLabeledStories)$$' $(TESTFLAGS) ./test/simulation/kubernetes ./test/install
+
+# go install in both ways with the main job, and make release twice. It compiles everything for two architectures.
+test-integration.packaging: controlplane
+	$(call say,binaries from go install)
+	@go test -tags release -count=1 -timeout 60m $(TESTFLAGS) ./test/release
+	$(call say,the same release twice)
+	@go test -C config/release/images -tags release -count=1 -timeout 60m $(TESTFLAGS) .
+
+# make tour with kustomize and with Helm, and make demo CLUSTER=current.
+test-integration.tour: integration-tools controlplane
+	$(call say,the quick start and the demo on an existing cluster)
+	@$(GOTEST) -tier systems ./test/e2e -- -timeout 45m -run '^Test(Tour|CurrentCluster)' $(TESTFLAGS)
+
+# The tests of our own test tools, and the benchmarks at their smallest size.
+test-integration.tools: integration-tools controlplane
+	$(call say,tests of the test tools)
+	@$(GOTEST) $(TOOL_PACKAGES) -- $(SIDE_BY_SIDE) -timeout 30m $(TESTFLAGS)
+	@$(GOTEST) -tier integration $(TOOL_PACKAGES) -- $(SIDE_BY_SIDE) -timeout 30m $(TESTFLAGS)
+
+# The suites of make test-systems. .ci/systems installs the servers.
+
+test-systems.default: test-systems.servers test-systems.labeled
+
+# A system's collector and agents on its real servers.
+test-systems.servers: controlplane
+	$(call say,collectors and agents on real servers: $(APP))
+	@.ci/systems servers '$(APP)' $(TESTFLAGS)
+
+# Each database as a plain StatefulSet with a password gets only the label, and is rolled and drained under load.
+test-systems.labeled: controlplane
+	$(call say,a labeled rollout and drain: $(APP))
+	@.ci/systems scenarios '$(APP)' -run '^TestLabelAlone$$' $(TESTFLAGS)
+
+# A LiStatefulSet through its system's whole scenario under load.
+test-systems.scenario: controlplane
+	$(call say,the whole scenario: $(APP))
+	@.ci/systems scenarios '$(APP)' -run '^TestWholeLife$$' $(TESTFLAGS)
+
+# One pod, two pods, a hung member, and a new password, port or CA.
+test-systems.untidy: controlplane
+	$(call say,untidy sets: $(APP))
+	@.ci/systems scenarios '$(APP)' -run '^TestUntidy' $(TESTFLAGS)
+
+# Each call of a built-in action is refused, is late, and is the ACM's last.
+test-systems.faults: controlplane
+	$(call say,actions under faults: $(APP))
+	@.ci/systems scenarios '$(APP)' -run '^TestActionsUnderFaults$$' $(TESTFLAGS)
+
+test-systems.race: export CGO_ENABLED = 1
+test-systems.race: integration-tools controlplane
+	$(call say,collectors and agents under the race detector: $(APP))
+	@.ci/systems servers '$(APP)' -race $(TESTFLAGS)
+
+# RabbitMQ's and Zalando's operators roll real servers that a Policy guards.
+test-systems.operators: servers controlplane
+	$(call say,real operators)
+	@.ci/modules $(PINNED)/rabbitmq $(PINNED)/zalando
+	@$(OFFLINE) go test -tags operators -count=1 -v -timeout 60m $(TESTFLAGS) ./test/operators
+
+# The suites of make test-nodes.
+
+test-nodes.default: node-tools controlplane
+	$(call say,real nodes)
+	@$(GOTEST) -tier integration ./test/realnode -- -v -timeout 30m $(TESTFLAGS)
+
+# A labeled etcd meets power cuts, partitions and kills beside drains, rollouts and scaling.
+test-nodes.chaos: node-tools controlplane
+	$(call say,chaos on real nodes for $(CHAOS))
+	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 0 ./test/realnode $(TESTFLAGS) -chaos='$(CHAOS)' -chaos-seed='$(FIRST_SEED)'
+
+# The operator's node loses power again and again. No eviction of a labeled etcd may pass.
+test-nodes.power-cuts: node-tools controlplane
+	$(call say,$(CUTS) power cuts on real nodes)
+	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 0 ./test/realnode $(TESTFLAGS) -power-cuts='$(CUTS)'
+
+# kubectl assent maintain reboots all nodes under two databases and is killed once. Then a drainer that forces meets a closed window.
+test-nodes.maintain: node-tools controlplane
+	$(call say,an upgrade of real nodes)
+	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 30m ./test/realnode $(TESTFLAGS) -maintain
+
+# CloudNativePG runs a guarded Cluster and its twin: rollout, switchover, hibernation, drains and a scale-in.
+test-nodes.cloudnative-pg: node-tools servers controlplane
+	$(call say,CloudNativePG on real nodes)
+	@.ci/modules $(PINNED)/cloudnative-pg
+	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 60m ./test/realnode $(TESTFLAGS) -cloudnative-pg
+
+# The parts of make test-all. Each must end within 45 minutes on two cores, and has a job in the GitHub workflow.
+
+test-all.checks: test.default verify test-integration.default
+test-all.servers: test-systems.servers
+test-all.labeled: test-systems.labeled
+test-all.scenarios: test-systems.scenario
+test-all.faults: test-systems.untidy test-systems.faults
+test-all.operators: test-systems.operators
+test-all.nodes: test-nodes.default test-nodes.power-cuts test-nodes.maintain
+test-all.nodes-chaos: test-nodes.chaos
+test-all.nodes-cloudnative-pg: test-nodes.cloudnative-pg
+test-all.race: test.race test-integration.race
+test-all.race-binaries: test-integration.race-binaries
+test-all.race-servers: test-systems.race
+test-all.packaging: test-integration.packaging test-integration.tour demo
+test-all.released: test-integration.released
+test-all.oldest: test-integration.oldest
+test-all.next: test-integration.next
+test-all.neighbors: test-integration.neighbors
+test-all.twins: test-integration.twins
+test-all.limits: test-integration.limits test-integration.teams test.soak
+test-all.simulation: simulate
+test-all.seeds: test.seeds
+test-all.mutation: mutate
+test-all.tools: test-integration.tools fuzz
+test-all.bench-acm: bench.acm bench.rest bench.evaluation bench.facts bench.planning bench.failover
+test-all.bench-operator: bench.rollout bench.upgrade bench.labeled bench.fleet
