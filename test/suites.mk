@@ -226,7 +226,7 @@ test-nodes.cloudnative-pg: node-tools servers controlplane
 
 # The parts of make test-all. Each must end within 45 minutes on two cores, and has a job in the GitHub workflow.
 
-test-all.checks: test.default verify test-integration.default
+test-all.checks: test.default verify test-integration.default test-integration.upgrade
 test-all.servers: test-systems.servers
 test-all.labeled: test-systems.labeled
 test-all.scenarios: test-systems.scenario

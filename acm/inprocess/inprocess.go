@@ -22,7 +22,6 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/acm/internal/serving/server"
-	"assent.dev/assent/policies"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -94,7 +93,7 @@ type application struct {
 // New loads the bundles through the load gate. A bundle that fails is deferred with bundle.invalid,
 // as in the product; see Problems.
 func New(ctx context.Context, o Options) (*ACM, error) {
-	library, err := bundle.LoadLibrary(policies.Files())
+	library, err := bundle.BuiltInLibrary()
 	if err != nil {
 		return nil, fmt.Errorf("loading the library: %w", err)
 	}

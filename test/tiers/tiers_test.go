@@ -79,7 +79,7 @@ func TestHelp(t *testing.T) {
 	})
 	t.Run("has each target and suite that a page or a comment cites", func(t *testing.T) {
 		// A command begins a line or a piece of code. In prose, only names that cannot be English count.
-		command := regexp.MustCompile("(?m)(?:(?:^|`|//\t)make ([a-z][a-z0-9-]+)|\\bmake ((?:test|bench)[a-z-]*)\\b)(?: [A-Z_]+=\\S+)*?(?: SUITE=([a-z-]+))?")
+		command := regexp.MustCompile("(?m)(?:(?:^|`|//\t)make ([a-z][a-z0-9-]+)|\\bmake ((?:test|bench)(?:-[a-z]+)*)\\b)(?: [A-Z_]+=\\S+)*?(?: SUITE=([a-z-]+))?")
 		files := output(t, "git", "grep", "-lI", "make ", "--", ":!test/tiers", ":!test/released/testdata", ":!LICENSE")
 		require.Contains(t, files, "README.md")
 		for file := range strings.FieldsSeq(files) {

@@ -8,12 +8,11 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/engine"
-	"assent.dev/assent/policies"
 )
 
 // newGate is the load gate with the library that is built in: one for serve, eval and test, so that they agree.
 func newGate(budget time.Duration) (bundle.Gate, error) {
-	library, err := bundle.LoadLibrary(policies.Files())
+	library, err := bundle.BuiltInLibrary()
 	if err != nil {
 		return bundle.Gate{}, err
 	}

@@ -136,7 +136,7 @@ func versionCommand() *cobra.Command {
 		Short: "Print the version, the policy contract and the library's digest",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			library, err := bundle.LoadLibrary(policies.Files())
+			library, err := bundle.BuiltInLibrary()
 			if err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
@@ -27,15 +28,26 @@ type schemas struct{ *jsonschema.Compiler }
 
 const schemaBase = "acm://schema/"
 
-// newSchemas panics if a schema is broken: all are built in.
-func newSchemas() schemas {
+// schemaDocuments returns the parsed schemas by name. It panics if one is broken: all are built in.
+var schemaDocuments = sync.OnceValue(func() map[string]any {
 	input, noInput := fs.ReadFile(policies.Files(), policies.InputSchema)
 	facts, noFacts := fs.ReadFile(policies.Files(), policies.FactsSchema)
-	s := schemas{jsonschema.NewCompiler()}
+	documents := map[string]any{}
 	for name, text := range map[string][]byte{"input": input, "facts": facts, "operation": operationSchema} {
-		var doc any
-		unread := yaml.Unmarshal(text, &doc)
-		if err := errors.Join(noInput, noFacts, unread, s.AddResource(schemaBase+name, doc)); err != nil {
+		var document any
+		unread := yaml.Unmarshal(text, &document)
+		if err := errors.Join(noInput, noFacts, unread); err != nil {
+			panic(err)
+		}
+		documents[name] = document
+	}
+	return documents
+})
+
+func newSchemas() schemas {
+	s := schemas{jsonschema.NewCompiler()}
+	for name, document := range schemaDocuments() {
+		if err := s.AddResource(schemaBase+name, document); err != nil {
 			panic(err)
 		}
 	}

@@ -11,16 +11,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/certs"
-	"assent.dev/assent/test/wrap/live"
 )
 
 func TestGate(t *testing.T) {
-	ours := fake.NewClientBuilder().WithScheme(live.Scheme(t)).WithObjects(&v1alpha1.StatefulPod{ObjectMeta: metav1.ObjectMeta{Name: "db-0"}}).Build()
+	scheme := runtime.NewScheme()
+	require.NoError(t, v1alpha1.AddToScheme(scheme))
+	ours := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&v1alpha1.StatefulPod{ObjectMeta: metav1.ObjectMeta{Name: "db-0"}}).Build()
 	call := func(callers Callers, path, pod string, size int, shown ...*x509.Certificate) int {
 		body := `{"request":{"subResource":"eviction","name":"` + pod + `"}}`
 		r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(strings.Repeat(" ", max(0, size-len(body)))+body))

@@ -9,11 +9,10 @@ import (
 
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/engine"
-	"assent.dev/assent/policies"
 )
 
 func TestPoliciesThatShareACompilerAreTriedWithTheirOwnThresholds(t *testing.T) {
-	library, err := bundle.LoadLibrary(policies.Files())
+	library, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	g := engine.Gate(library, 0)
 	base, _, err := g.Load(t.Context(), &bundle.Content{Name: "db", Files: map[string][]byte{

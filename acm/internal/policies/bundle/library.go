@@ -6,8 +6,11 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"sync"
 
 	"github.com/open-policy-agent/opa/v1/ast"
+
+	"assent.dev/assent/policies"
 )
 
 const (
@@ -27,6 +30,9 @@ type Library struct {
 	capabilities *ast.Capabilities
 	schemas      *ast.SchemaSet
 }
+
+// BuiltInLibrary returns the library that is embedded in the binary. A process parses it only once.
+var BuiltInLibrary = sync.OnceValues(func() (*Library, error) { return LoadLibrary(policies.Files()) })
 
 // LoadLibrary reads the library from files laid out as the policies folder: Rego anywhere, test helpers in
 // testing/*_test.rego, schema/<name>/<version>.json and capabilities/v1.json. Other *_test.rego are left out. A

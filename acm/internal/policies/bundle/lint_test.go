@@ -2,23 +2,19 @@ package bundle_test
 
 import (
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
-	"assent.dev/assent/policies"
 )
-
-var shippedLibrary = sync.OnceValues(func() (*bundle.Library, error) { return bundle.LoadLibrary(policies.Files()) })
 
 // linted is what the gate says of a bundle that is compiled with the library as it is shipped: why it is refused, or what
 // it is warned of.
 func linted(t *testing.T, files bundletest.Files) (refused, warned []string) {
 	t.Helper()
-	library, err := shippedLibrary()
+	library, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "redis", files)

@@ -50,7 +50,7 @@ func TestAWholeThresholdIsAnInteger(t *testing.T) {
 	content, err := readOne(t, bundletest.Write(t, t.TempDir(), "redis", checked().With(configured(written))))
 	require.NoError(t, err)
 	g := gate(t)
-	g.Library, err = shippedLibrary()
+	g.Library, err = bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	loaded, _, err := g.Load(t.Context(), content)
 	require.NoError(t, err)

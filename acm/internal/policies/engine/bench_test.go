@@ -14,7 +14,6 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/policies/bundle"
-	"assent.dev/assent/policies"
 )
 
 func build(into **Policy) func(context.Context, *bundle.Bundle) (contract.Policy, error) {
@@ -130,7 +129,7 @@ func calm(pods int) *decision.Question {
 // shipped loads a bundle of the repository with the real library.
 func shipped(tb testing.TB, name string) *Policy {
 	tb.Helper()
-	library, err := bundle.LoadLibrary(policies.Files())
+	library, err := bundle.BuiltInLibrary()
 	require.NoError(tb, err)
 	found, err := bundle.Folders("../../../../bundles/" + name)
 	require.NoError(tb, err)

@@ -11,11 +11,10 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/acm/internal/policies/sandboxed"
-	"assent.dev/assent/policies"
 )
 
 func TestMounted(t *testing.T) {
-	library, err := bundle.LoadLibrary(policies.Files())
+	library, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	gate, dir := engine.Gate(library, 0), t.TempDir()
 	gate.Sandbox = sandboxed.Mounted(0)

@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"runtime/metrics"
 	"slices"
-	"sync"
 	"time"
 	_ "time/tzdata" // policies name time zones, and the image has no zone files
 
@@ -19,7 +18,6 @@ import (
 	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/acm/internal/policies/explain"
 	"assent.dev/assent/acm/internal/process/sandbox"
-	"assent.dev/assent/policies"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -78,12 +76,10 @@ type fact struct {
 	Value json.RawMessage `json:",omitempty"`
 }
 
-var library = sync.OnceValues(func() (*bundle.Library, error) { return bundle.LoadLibrary(policies.Files()) })
-
 // load runs the tests unless they are known to pass.
 func load(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded, bundle.Report, time.Duration, error) {
 	call.Allow(compileCPU)
-	l, err := library()
+	l, err := bundle.BuiltInLibrary()
 	var s source
 	if err == nil {
 		err = json.Unmarshal(raw, &s)

@@ -35,7 +35,6 @@ import (
 	"assent.dev/assent/acm/internal/policies/judge"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/policies"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"
@@ -58,7 +57,7 @@ var (
 func setUp(t *testing.T) {
 	config := controlplane.ForTest(t, controlplane.Options{}).Config()
 	require.NoError(t, install.Apply(t.Context(), config, "../../../../config/crd"))
-	library, err := bundle.LoadLibrary(policies.Files())
+	library, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "default"), os.DirFS("../../../../bundles/default")))

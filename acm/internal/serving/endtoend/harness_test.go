@@ -21,16 +21,14 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/acm/internal/serving/server"
-	"assent.dev/assent/policies"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // library is read once: it never changes.
-var library = sync.OnceValues(func() (*bundle.Library, error) { return bundle.LoadLibrary(policies.Files()) })
 
 func gate(t testing.TB, budget time.Duration) bundle.Gate {
 	t.Helper()
-	l, err := library()
+	l, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	return bundle.Gate{Library: l, Build: func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
 		return engine.New(ctx, b, budget)

@@ -27,7 +27,6 @@ import (
 	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/acm/internal/serving/peers"
 	"assent.dev/assent/acm/internal/serving/server"
-	"assent.dev/assent/policies"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -90,8 +89,7 @@ type ACM struct {
 }
 
 var (
-	library = sync.OnceValues(func() (*bundle.Library, error) { return bundle.LoadLibrary(policies.Files()) })
-	ids     atomic.Uint64
+	ids atomic.Uint64
 )
 
 // source is an application's facts without collectors.
@@ -109,7 +107,7 @@ func (s source) Refresh() {
 // Start runs an ACM until the test ends.
 func Start(t testing.TB, o Options) *ACM {
 	t.Helper()
-	l, err := library()
+	l, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	a := &ACM{t: t, Gate: bundle.Gate{Library: l, Build: func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
 		return engine.New(ctx, b, budget)
