@@ -3,10 +3,10 @@
 //
 //	func TestMain(m *testing.M) { controlplane.Main(m) } // stops what ForTest started
 //
-//	cp := controlplane.ForTest(t)                 // shared by all tests of the process; never skips
+//	cp := controlplane.ForTest(t)                     // shared by all tests of the process; never skips
 //	cp = controlplane.ForTest(t, controlplane.Shared) // a bare API server, shared with other packages
-//	cp.Config()                                   // an administrator
-//	cp.ServiceAccountConfig(ctx, namespace, name) // exactly that account's rights, by RBAC
+//	cp.Config()                                       // an administrator
+//	cp.ServiceAccountConfig(ctx, namespace, name)     // exactly that account's rights, by RBAC
 //
 // To run one by hand until Ctrl-C, and print its kubeconfig:
 //

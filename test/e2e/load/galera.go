@@ -6,10 +6,16 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
+	"time"
 
 	"assent.dev/assent/test/e2e/record"
 )
+
+// skipFailedFor is how long the client avoids a member after an error, as a load balancer does. Otherwise a member
+// without power would cost a timeout in each round, and the others would get almost no writes.
+const skipFailedFor = 10 * time.Second
 
 // table is a client that writes each row through the next member.
 type table struct {
@@ -17,6 +23,8 @@ type table struct {
 	mu      sync.Mutex
 	members []string
 	next    int
+	// failedAt is when a write through each member last failed.
+	failedAt map[string]time.Time
 }
 
 // Galera writes rows to a table, which it makes.
@@ -24,7 +32,7 @@ func Galera(members []string) (Store, error) { return Login{User: "root"}.Galera
 
 // Galera is the same with a login.
 func (l Login) Galera(members []string) (Store, error) {
-	t := &table{login: record.Login(l), members: members}
+	t := &table{login: record.Login(l), members: members, failedAt: map[string]time.Time{}}
 	for _, statement := range []string{"CREATE DATABASE IF NOT EXISTS assent", "CREATE TABLE IF NOT EXISTS assent.writes (name VARCHAR(64) PRIMARY KEY, value VARCHAR(64))"} {
 		if err := t.do(context.Background(), members[0], statement); err != nil {
 			return nil, fmt.Errorf("making a table: %w", err)
@@ -44,11 +52,28 @@ func (t *table) do(ctx context.Context, member, statement string, args ...any) e
 }
 
 func (t *table) Put(ctx context.Context, key, value string) error {
+	member := t.nextMember()
+	err := t.do(ctx, member, "INSERT INTO assent.writes VALUES (?, ?)", key, value)
+	if err != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.failedAt[member] = time.Now()
+	}
+	return err
+}
+
+// nextMember returns the next member that has not failed lately. If all have, they still take turns.
+func (t *table) nextMember() string {
 	t.mu.Lock()
-	member := t.members[t.next%len(t.members)]
+	defer t.mu.Unlock()
+	candidates := slices.DeleteFunc(slices.Clone(t.members), func(member string) bool {
+		return time.Since(t.failedAt[member]) < skipFailedFor
+	})
+	if len(candidates) == 0 {
+		candidates = t.members
+	}
 	t.next++
-	t.mu.Unlock()
-	return t.do(ctx, member, "INSERT INTO assent.writes VALUES (?, ?)", key, value)
+	return candidates[t.next%len(candidates)]
 }
 
 // All are the rows that every member has.
