@@ -102,30 +102,52 @@ func (r *Run) reconfigure(ctx context.Context, joining, leaving []string, voters
 	})
 }
 
-// SlowMember stops the process of a member that follows. Kubernetes calls it Ready all the time; nobody else may go.
+// SlowMember stops the process of a member that follows. Kubernetes calls it Ready all the time. The check restart lets that
+// member go first, since the others do without it. No other pod may go while the hung one exists.
 func (r *Run) SlowMember(ctx context.Context) error {
-	pods := slices.DeleteFunc(r.Pods(), func(pod string) bool { return pod == r.leader() })
-	slow, deletions := pods[0], r.rec.Deletions()
-	untouched := func(context.Context) error {
-		if now := r.rec.Deletions(); now != deletions {
-			return fmt.Errorf("%d pods were stopped while %s did not answer", now-deletions, slow)
-		}
-		return nil
+	followers := slices.DeleteFunc(r.Pods(), func(pod string) bool { return pod == r.leader() })
+	slow := followers[0]
+	before, err := r.members(ctx)
+	if err != nil {
+		return err
 	}
 	if err := r.s.Nodes.Signal("default", slow, r.app.Name, syscall.SIGSTOP); err != nil {
 		return err
 	}
 	r.rec.Say("-- %s hangs; once that is known, the user edits the template", slow)
-	err := wait.Holds(ctx, 3*time.Second, untouched)
-	if err == nil {
-		err = r.round(ctx, 7)
-	}
-	if err == nil {
-		err = wait.Holds(ctx, 8*time.Second, untouched)
-	}
-	r.rec.Say("-- nobody was touched; %s goes on", slow)
-	if err := errors.Join(err, r.s.Nodes.Signal("default", slow, r.app.Name, syscall.SIGCONT)); err != nil {
+	if err := wait.Holds(ctx, 3*time.Second, func(context.Context) error { return r.noneStoppedBut("") }); err != nil {
 		return err
 	}
+	if err := r.round(ctx, 7); err != nil {
+		return err
+	}
+	err = until(ctx, slow+" to be replaced", func(ctx context.Context) error {
+		// Read before the pods: a stop counts against the policy only if the hung pod still exists afterwards.
+		otherStopped := r.noneStoppedBut(slow)
+		now, err := r.members(ctx)
+		switch {
+		case err != nil:
+			return err
+		case now[slow].uid != before[slow].uid:
+			return nil
+		case otherStopped != nil:
+			return wait.Final(otherStopped)
+		}
+		return errors.New("it still hangs")
+	})
+	if err != nil {
+		return err
+	}
+	r.rec.Say("-- %s went first, and nobody else was touched", slow)
 	return r.whole(ctx)
+}
+
+// noneStoppedBut returns an error if any other pod has begun to terminate in this part of the run.
+func (r *Run) noneStoppedBut(pod string) error {
+	for _, stop := range r.rec.Stops() {
+		if stop.Pod != pod {
+			return fmt.Errorf("%s was stopped while a member did not answer", stop.Pod)
+		}
+	}
+	return nil
 }
