@@ -89,11 +89,13 @@ test-integration.default: integration-tools released-modules controlplane
 # An installation of the last released commit is upgraded, with sets in every state.
 test-integration.upgrade: released-modules controlplane
 	$(call say,the upgrade from the last released commit)
-	@$(GOTEST) -tier released ./test/e2e -- -timeout 30m -run '^TestReleased(Installation|ACMPasses|Bundles)' $(TESTFLAGS) -last-release
+	@$(GOTEST) -tier released ./test/e2e -- -timeout 30m -run '^TestReleased(Installation|ACMPasses|Bundles)' $(TESTFLAGS)
 
 # The same from each released commit, and each released binary with today's other one on a real etcd.
+test-integration.released: export ASSENT_RELEASES = all
 test-integration.released: released-modules controlplane
 	$(call say,the released binaries with those of today)
+	@$(GOTEST) -tier integration ./test/simulation -- -timeout 30m -run '^TestTodaysOperatorFinishes' $(TESTFLAGS)
 	@$(OFFLINE) go test -tags released -parallel 2 -count=1 -timeout 45m -run '^TestReleased' $(TESTFLAGS) ./test/e2e
 
 test-integration.race: export CGO_ENABLED = 1

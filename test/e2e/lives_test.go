@@ -141,25 +141,36 @@ func TestWholeLife(t *testing.T) {
 }
 
 // twoAtATime runs systems side by side, since members mostly start or elect. Large ones run one after another.
+// Those that need idle cores run alone at the end.
 func twoAtATime(t *testing.T, all []system) {
 	if len(all) == 0 {
 		t.Log("none of the systems in APP has this scenario")
 	}
-	large, small := make(chan system, len(all)), make(chan system, len(all))
+	large, small, alone := make(chan system, len(all)), make(chan system, len(all)), make(chan system, len(all))
 	for _, s := range all {
-		map[bool]chan system{true: large, false: small}[s.app.Large] <- s
+		switch {
+		case s.app.NeedsIdleCPU:
+			alone <- s
+		case s.app.Large:
+			large <- s
+		default:
+			small <- s
+		}
 	}
 	close(large)
 	close(small)
-	var lanes sync.WaitGroup
-	for _, queues := range [][]chan system{{large, small}, {small}} {
-		lanes.Go(func() {
-			for _, queue := range queues {
-				for s := range queue {
-					t.Run(s.name, func(t *testing.T) { live(t, s.options(), s.lives) })
-				}
-			}
-		})
+	close(alone)
+	runEach := func(queue <-chan system) {
+		for s := range queue {
+			t.Run(s.name, func(t *testing.T) { live(t, s.options(), s.lives) })
+		}
 	}
+	var lanes sync.WaitGroup
+	lanes.Go(func() {
+		runEach(large)
+		runEach(small)
+	})
+	runEach(small)
 	lanes.Wait()
+	runEach(alone)
 }

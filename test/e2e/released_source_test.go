@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"flag"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -21,17 +20,11 @@ import (
 // releasedSource is a released commit, beside today's source.
 type releasedSource struct{ commit, dir, today string }
 
-var onlyLastRelease = flag.Bool("last-release", false, "test only the last released commit")
-
-// eachRelease runs a subtest for each released commit.
+// eachRelease runs a subtest for each commit of released.Tested.
 func eachRelease(t *testing.T, test func(*testing.T, releasedSource)) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
-	commits := released.Commits
-	if *onlyLastRelease {
-		commits = commits[len(commits)-1:]
-	}
-	for _, commit := range commits {
+	for _, commit := range released.Tested() {
 		t.Run(commit, func(t *testing.T) {
 			dir, err := released.Source(t.Context(), root, commit)
 			require.NoError(t, err)

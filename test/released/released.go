@@ -17,6 +17,14 @@ const Commit = "bd2afca"
 // Commits are all released commits, oldest first. Each has its recordings in a folder of testdata.
 var Commits = []string{Commit, "7d04792", "46515fa8", "a7a09de6"}
 
+// Tested returns the commits that the slow tests of upgrades start from: the last one, or all with ASSENT_RELEASES=all.
+func Tested() []string {
+	if os.Getenv("ASSENT_RELEASES") == "all" {
+		return Commits
+	}
+	return Commits[len(Commits)-1:]
+}
+
 // Source returns a folder with a commit of the repository at root. Nobody may write to it: all processes and all clones
 // share it. Go's build cache depends on a package's path, so they share the compiled packages too.
 func Source(ctx context.Context, root, commit string) (string, error) {

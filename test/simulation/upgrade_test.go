@@ -30,7 +30,7 @@ type life struct {
 // TestTodaysOperatorFinishesWhatTheReleasedOneBegan upgrades at rest, and after each write of each operation. The
 // invariants hold each deletion to an approval, and both operators together delete as many Pods as one alone.
 func TestTodaysOperatorFinishesWhatTheReleasedOneBegan(t *testing.T) {
-	for _, commit := range released.Commits {
+	for _, commit := range released.Tested() {
 		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
 	}
 }

@@ -400,3 +400,11 @@ func TestAMalformedReasonDefersAndIsQuoted(t *testing.T) {
 		require.Contains(t, out, want)
 	}
 }
+
+func requireOutput(t *testing.T, wantCode int, want string, args ...string) string {
+	t.Helper()
+	code, out := acm(args...)
+	require.Contains(t, out, want)
+	require.Equal(t, wantCode, code, out)
+	return out
+}

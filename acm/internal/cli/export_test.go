@@ -1,3 +1,5 @@
+//go:build integration
+
 package cli
 
 import (
@@ -42,14 +44,6 @@ func exportedFolder(t *testing.T, policy string) (string, func(file, was, is str
 		require.Contains(t, string(text), was)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(strings.Replace(string(text), was, is, 1)), 0o644))
 	}
-}
-
-func requireOutput(t *testing.T, wantCode int, want string, args ...string) string {
-	t.Helper()
-	code, out := acm(args...)
-	require.Contains(t, out, want)
-	require.Equal(t, wantCode, code, out)
-	return out
 }
 
 func TestExport(t *testing.T) {

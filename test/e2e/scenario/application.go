@@ -57,6 +57,8 @@ type Application struct {
 	// Large: its servers need much memory and time. They are asked and written to less often, and no other large one runs
 	// beside them.
 	Large bool
+	// NeedsIdleCPU: no other system runs beside it. Erlang yields the CPU while it waits, so on busy cores a start takes ten times as long.
+	NeedsIdleCPU bool
 }
 
 func (a Application) bundle() string { return cmp.Or(a.Bundle, a.Name) }

@@ -23,7 +23,7 @@ func RabbitMQ() Application {
 	return Application{
 		Name: "rabbitmq", Port: 5672, Manifest: rabbitmqManifest, Others: rabbitmqConfig, Beside: startPortMapper,
 		Member: record.RabbitMQ, Store: load.RabbitMQ,
-		Elects: true, AnyLeads: true, JudgedOverTime: true, Election: time.Minute, Voters: func(replicas int) int { return replicas },
+		Elects: true, AnyLeads: true, JudgedOverTime: true, NeedsIdleCPU: true, Election: time.Minute, Voters: func(replicas int) int { return replicas },
 	}
 }
 
@@ -47,7 +47,7 @@ const debianRabbitMQ = "/usr/lib/rabbitmq/bin/"
 
 // startRabbitMQ does what the image's entry point does, with Debian's RabbitMQ. Its queue may crash on an empty node
 // that replays old deliveries. With a limit of 256 MB, the memory alarm then blocked all writes for 22 s.
-// No scheduler of Erlang waits busily (the +sbwt flags): on shared cores, that makes a start many times slower.
+// The flags +sbwt* keep Erlang's schedulers from waiting busily on cores that they share.
 const startRabbitMQ = `mkdir -p $HOME && install -m 400 $COOKIE $HOME/.erlang.cookie && { cat $RABBITMQ_CONFIG_FILE && printf '%s\n' "" "listeners.tcp.1 = $POD_IP:5672"
               "management.tcp.ip = $POD_IP" "management.tcp.port = 15672" "prometheus.tcp.ip = $POD_IP" "net_ticktime = 10" "vm_memory_high_watermark.absolute = 1GB" "disk_free_limit.absolute = 50MB"; } > $HOME/rabbitmq.conf &&
               export RABBITMQ_CONFIG_FILE=$HOME/rabbitmq.conf RABBITMQ_DIST_PORT=2567$ASSENT_INDEX RABBITMQ_MNESIA_BASE=$HOME/mnesia RABBITMQ_LOG_BASE=$HOME/log RABBITMQ_LOGS=-
