@@ -131,6 +131,7 @@ func (l *life) goesOn(t *testing.T, w *World, last released.Change) {
 	if p := w.pod("db-1"); last.Edits > 1 && !l.local && end.pods["db-1"] != "" && (p == nil || p.Spec.NodeName == "") {
 		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1": "", "db-2": end.pods["db-2"]}
 	}
+	hadPlaceholder := w.pod("db-1-place") != nil
 	if last.Edits < 1 {
 		l.first(ctx, w)
 	}
@@ -149,6 +150,10 @@ func (l *life) goesOn(t *testing.T, w *World, last released.Change) {
 	// A new leader may withdraw a swap whose new Pod was not made yet. The next swap gives that pod the next number.
 	if node, swaps := end.pods["db-1-i1"]; swaps && slices.ContainsFunc(w.log, func(line string) bool { return strings.HasSuffix(line, "delete StatefulPod/db-1-i1") }) {
 		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1-i2": node, "db-2": end.pods["db-2"]}
+	}
+	// An earlier release's placeholder may still take up n3 when the new Pod is scheduled. The next free node is n4.
+	if hadPlaceholder && end.pods["db-1"] == "n3" && w.pod("db-1").Spec.NodeName == "n4" {
+		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1": "n4", "db-2": end.pods["db-2"]}
 	}
 	end.ends(t, w)
 }
