@@ -48,7 +48,7 @@ say = @printf '\n== %s\n' '$(1)'
 # $(call suites,TARGET) lists the values of SUITE that a target takes.
 suites = $(shell sed -n 's/^$(1)\.\([a-z-]*\):.*/\1/p' $(MAKEFILE_LIST) | awk '!seen[$$0]++')
 # $(call check_suite,TARGET,NAME) stops make if the target has no such suite.
-check_suite = $(if $(filter $(2),$(call suites,$(1))),,$(error make $(1) has no suite "$(2)"; set SUITE to one of: $(strip $(call suites,$(1)))))
+check_suite = $(if $(filter $(2),$(call suites,$(1))),,$(error make $(1) $(if $(2),has no suite "$(2)",needs a suite); set SUITE to one of: $(strip $(call suites,$(1)))))
 
 # Without a VERSION, Go names a program after its commit.
 GIVEN_VERSION = $(filter-out 0.0.0,$(VERSION))
@@ -126,7 +126,7 @@ release: ## Write binaries, images, packages, a bill of materials and checksums 
 ##@ Test
 
 .PHONY: test
-test: test.$(or $(SUITE),default) ## Unit, property and Rego tests, and the simulator; no Kubernetes, no root (PACKAGES=./acm/... TESTFLAGS='-run TestGate')
+test: test.$(or $(SUITE),default) ## Unit, property and Rego tests, and the simulator; no Kubernetes, no root (PACKAGES=./operator/... TESTFLAGS='-run TestHardCap')
 
 .PHONY: test-integration
 test-integration: test-integration.$(or $(SUITE),default) ## What needs an API server: controllers, installation, the plugin, a guarded etcd (PACKAGES and TESTFLAGS as above)
@@ -146,7 +146,7 @@ test-all: ## The check before a release, which takes hours; SUITE selects one pa
 	@status=0; summary=; \
 	for part in $(PARTS); do \
 		SECONDS=0; outcome=passed; \
-		$(MAKE) --keep-going test-all.$$part || { outcome=FAILED; status=1; }; \
+		$(MAKE) --keep-going test-all.$$part PACKAGES= || { outcome=FAILED; status=1; }; \
 		summary+="part $$part: $$outcome after $$(((SECONDS + 59) / 60)) min\n"; \
 	done; \
 	printf "\n$$summary"; exit $$status
@@ -176,6 +176,7 @@ mutate: ## Change every condition of the policies in turn: some Rego test must f
 
 .PHONY: try-charts
 try-charts: node-tools controlplane ## Roll and drain the rendered Helm charts in a folder, plain and labeled, on real nodes (needs root; CHARTS=folder)
+	$(if $(CHARTS),,$(error make try-charts needs CHARTS, a folder of rendered charts: see docs/contributing/tests.md))
 	$(call say,the charts in $(CHARTS))
 	@$(OFFLINE) go test -tags integration -count=1 -v -timeout 0 -parallel 4 ./test/realnode $(TESTFLAGS) -charts='$(abspath $(CHARTS))'
 	@ASSENT_CHARTS='$(abspath $(CHARTS))' $(OFFLINE) go test -tags integration,charts -count=1 -v -run '^TestRenderedCharts' ./test/install

@@ -27,7 +27,7 @@ test-nodes.%: export GOGC ?= 400
 SLOWEST      := ./test/install ./test/simulation ./operator/chain ./test/e2e ./config/release/packaging ./acm/internal/cli ./operator
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
-list_packages = $(patsubst assent.dev/assent/%,./%,$(shell go list -find -e $(1)))
+list_packages = $(patsubst assent.dev/assent/%,./%,$(shell go list -find -e -tags integration $(1)))
 # These packages test the product. The others test our own test tools.
 PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/...)) \
 	./bundles ./policies ./test/limits ./test/manual ./test/release ./test/released ./test/tiers
@@ -156,8 +156,8 @@ test-integration.tour: integration-tools controlplane
 # The tests of our own test tools, and the benchmarks at their smallest size.
 test-integration.tools: integration-tools controlplane
 	$(call say,tests of the test tools)
-	@$(GOTEST) $(TOOL_PACKAGES) -- $(SIDE_BY_SIDE) -timeout 30m $(TESTFLAGS)
-	@$(GOTEST) -tier integration $(TOOL_PACKAGES) -- $(SIDE_BY_SIDE) -timeout 30m $(TESTFLAGS)
+	@$(GOTEST) $(or $(PACKAGES),$(TOOL_PACKAGES)) -- -tags integration -count=1 $(SIDE_BY_SIDE) -timeout 30m $(TESTFLAGS)
+	@$(if $(PACKAGES),,$(GOTEST) -tier integration ./test/realnode -- -run '^TestLeastCopies$$')
 
 # The suites of make test-systems. .ci/systems installs the servers.
 
@@ -174,7 +174,7 @@ test-systems.labeled: controlplane
 	@.ci/systems scenarios '$(APP)' -run '^TestLabelAlone$$' $(TESTFLAGS)
 
 # A LiStatefulSet through its system's whole scenario under load.
-test-systems.scenario: controlplane
+test-systems.scenarios: controlplane
 	$(call say,the whole scenario: $(APP))
 	@.ci/systems scenarios '$(APP)' -run '^TestWholeLife$$' $(TESTFLAGS)
 
@@ -231,7 +231,7 @@ test-nodes.cloudnative-pg: node-tools servers controlplane
 test-all.checks: test.default verify test-integration.default test-integration.upgrade
 test-all.servers: test-systems.servers
 test-all.labeled: test-systems.labeled
-test-all.scenarios: test-systems.scenario
+test-all.scenarios: test-systems.scenarios
 test-all.faults: test-systems.untidy test-systems.faults
 test-all.operators: test-systems.operators
 test-all.nodes: test-nodes.default test-nodes.power-cuts test-nodes.maintain

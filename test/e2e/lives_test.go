@@ -128,9 +128,10 @@ func TestActionsUnderFaults(t *testing.T) {
 	twoAtATime(t, chosen(t, all))
 }
 
-// TestWholeLife is `make test-systems SUITE=scenario`.
+// TestWholeLife is `make test-systems SUITE=scenarios`.
 func TestWholeLife(t *testing.T) {
 	all := chosen(t, systems())
+	require.NotEmpty(t, all, "no system in APP has a LiStatefulSet's scenario; run SUITE=labeled instead")
 	if slices.ContainsFunc(all, func(s system) bool { return s.name == "kafka" }) {
 		all = append(all, system{"kafka-apart", scenario.KafkaApart(), scenario.TwoInOneZone(), (*scenario.Run).KafkaApartLives})
 	}

@@ -138,7 +138,7 @@ func TestParts(t *testing.T) {
 		kept := variable(t, "PARTS", "REAL_NODES=off")
 		for _, part := range suites["test-all"] {
 			needsNodes := slices.ContainsFunc(all["test-all."+part].prerequisites, func(suite string) bool {
-				return strings.Contains(all[suite].recipe, "./test/realnode")
+				return slices.Contains(all[suite].prerequisites, "node-tools")
 			})
 			require.Equal(t, !needsNodes, slices.Contains(kept, part), part)
 		}
@@ -162,6 +162,14 @@ func TestRecipesRunOffline(t *testing.T) {
 	}
 }
 
+func TestPackageListsHaveEveryTest(t *testing.T) {
+	// The first has its own suites, and the second is a module of its own.
+	listed := slices.Concat([]string{"./test/realnode", "./config/release/images"}, variable(t, "PRODUCT_PACKAGES"), variable(t, "TOOL_PACKAGES"))
+	for file := range strings.FieldsSeq(output(t, "git", "ls-files", "--", "*_test.go", ":!*/testdata/*")) {
+		require.Contains(t, listed, "./"+filepath.Dir(file))
+	}
+}
+
 func TestUnitTier(t *testing.T) {
 	list := func(flags ...string) string {
 		out := output(t, "go", slices.Concat([]string{"list"}, flags, variable(t, "PRODUCT_PACKAGES"))...)
@@ -180,8 +188,8 @@ func TestUnitTier(t *testing.T) {
 	})
 	// Go's test cache does not see what a child process reads.
 	t.Run("a test that starts a process notes its inputs", func(t *testing.T) {
-		// These start only themselves, or read files from outside the repository.
-		harmless := strings.Fields(`acm/internal/cli operator operator/internal/plan/cause test/released`)
+		// These start only themselves, or tools that read nothing of the repository.
+		harmless := strings.Fields(`acm/internal/cli acm/internal/policies/bundle operator operator/internal/plan/cause test/released`)
 		for line := range strings.Lines(list("-e", "-f", `{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}`)) {
 			imports := strings.Fields(line)
 			if slices.Contains(imports, "os/exec") && !slices.Contains(harmless, imports[0]) {

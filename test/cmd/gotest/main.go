@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -70,6 +71,9 @@ func run(ctx context.Context, out io.Writer, o options) error {
 	r.summarize()
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("go test: %w", err)
+	}
+	if r.passed == 0 {
+		return errors.New("no test ran: check the packages and -run, and whether the test has the build tag of another tier")
 	}
 	return nil
 }
