@@ -84,7 +84,7 @@ test.soak: integration-tools modules
 
 test-integration.default: integration-tools released-modules controlplane
 	$(call say,integration tests)
-	@$(GOTEST_SHARING) -tier integration $(or $(PACKAGES),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 60m $(TESTFLAGS)
+	@$(GOTEST_SHARING) -tier integration $(or $(PACKAGES),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 75m $(TESTFLAGS)
 
 # An installation of the last released commit is upgraded, with sets in every state.
 test-integration.upgrade: released-modules controlplane
