@@ -13,7 +13,7 @@ import (
 // SharedKubeconfigVariable names the kubeconfig of the API server that `controlplane share` has started.
 const SharedKubeconfigVariable = "ASSENT_SHARED_KUBECONFIG"
 
-// Shared selects an API server without controllers or nodes. Under `make test-integration`, all packages share one.
+// Shared selects an API server without controllers or nodes. Under `make test-integration`, the packages that pass it share one.
 // In a plain `go test`, the package starts its own.
 //
 // A test on it must stay in a namespace of its own, and give unique names to objects outside one. A test that watches the

@@ -27,7 +27,7 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// Other people's programs that evict pods, each under an account of its own, on nodes that kwok plays: make test-integration SUITE=neighbors.
+// Other people's controllers that evict pods, each under an account of its own, on nodes that kwok plays: make test-integration SUITE=neighbors.
 func TestNeighbors(t *testing.T) {
 	cp := ownCluster(t, planeOptions())
 	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
