@@ -205,7 +205,7 @@ func leavesOutAHeldNode(u *onCall) {
 	require.Equal(u, needsPerson, waiting.ends(), waiting.out.String())
 	require.Regexp(u, nodes[0]+` is not upgraded: it waits for \w+/cache-\d \(set.paused\)`, waiting.out.String())
 	u.requireReplaced(before) // nor the pod of db, which was approved
-	u.does(commands[2], done, nodes[0]+" is given back")
+	u.does(commands[2], done, "The upgrade is canceled.")
 	require.NotRegexp(u, `assent.dev/maintain\b|unschedulable`, u.kubectl("get node "+nodes[0]+" -o yaml"))
 }
 

@@ -88,6 +88,9 @@ func (p *Picker) canJoin(out []string, candidate *node, keepsZones bool) bool {
 	return p.guardedPodsFit(together, stranded) && p.unguardedPodsFit(out, candidate.Name, stranded)
 }
 
+// MaxLackingNodes returns how many nodes a pool or a zone may lack during an upgrade: half of them, and always one.
+func MaxLackingNodes(size int) int { return max(1, size/2) }
+
 // halfStaysOpen also counts the nodes that are deleted, not Ready, or closed by somebody else.
 func (p *Picker) halfStaysOpen(out []string) bool {
 	size := len(p.Selected)
@@ -102,7 +105,7 @@ func (p *Picker) halfStaysOpen(out []string) bool {
 			lacking--
 		}
 	}
-	return lacking <= size/2
+	return lacking <= MaxLackingNodes(size)
 }
 
 // guardedPodsFit reports whether Assent's pods that stay down with the nodes fit their caps and their users' PDBs.

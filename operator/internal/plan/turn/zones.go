@@ -24,7 +24,7 @@ func (p *Picker) halfOfZoneStaysOpen(zone string, out []string) bool {
 			lacking--
 		}
 	}
-	return lacking <= max(1, size/2)
+	return lacking <= MaxLackingNodes(size)
 }
 
 // hasPreferredZoneSpread reports whether a pod of the pool could lose its spread over zones by a move.

@@ -8,31 +8,44 @@ import (
 // lateEffectWithin is how long after its command a node's reboot or deletion may still be that command's doing.
 const lateEffectWithin = 15 * time.Minute
 
-// watchForLateEffect notes a node that counts as back only because its command has ended.
+// LateEffectWatch notes a node that counts as back only because its command has ended.
+type LateEffectWatch struct {
+	Since time.Time `json:"since"`
+	// BootID is the node's boot ID when the watch began.
+	BootID string `json:"bootID,omitempty"`
+}
+
 func (p *planner) watchForLateEffect(m *member) {
 	hasRebooted := m.node.Status.NodeInfo.BootID != m.BootID
 	if !hasRebooted {
-		m.trustedAt = p.in.Now
-		m.trustedBootID = m.BootID
+		m.Watch = LateEffectWatch{Since: p.in.Now, BootID: m.BootID}
 	}
 }
 
 // failOnLateEffects stops a run whose command seems to end before its effect. Each further node would go down with pods on it.
 func (p *planner) failOnLateEffects() {
 	for _, m := range p.members {
-		if m.trustedAt.IsZero() || p.in.Now.Sub(m.trustedAt) > lateEffectWithin {
+		if m.Skipped || p.in.Now.Sub(m.Watch.Since) > lateEffectWithin {
+			m.Watch = LateEffectWatch{}
 			continue
 		}
 		var effect, flag string
+		var hasFlag bool
 		switch {
 		case m.node == nil || m.node.DeletionTimestamp != nil:
-			effect, flag = "was deleted", "--replaces"
-		case m.node.Status.NodeInfo.BootID != m.trustedBootID:
-			effect, flag = "has rebooted", "--reboots"
+			effect = "was deleted"
+			flag = "--replaces"
+			hasFlag = p.State.Replaces
+		case m.node.Status.NodeInfo.BootID != m.Watch.BootID:
+			effect = "has rebooted"
+			flag = "--reboots"
+			hasFlag = p.State.Reboots
 		default:
 			continue
 		}
-		m.trustedAt = time.Time{}
-		p.failRun(m, fmt.Sprintf("%s %s after its command had ended; if the command does that, resume with %s, and otherwise as before", m.Name, effect, flag))
+		m.Watch = LateEffectWatch{}
+		if !hasFlag {
+			p.failRun(m, fmt.Sprintf("%s %s after its command had ended; if the command does that, resume with %s, and otherwise as before", m.Name, effect, flag))
+		}
 	}
 }

@@ -12,12 +12,14 @@ func TestCommandThatEndsBeforeItsEffect(t *testing.T) {
 	replace := func(f *fixture) { f.Nodes[0] = readyNode("next") }
 	for name, c := range map[string]struct {
 		rebootsInTime bool
+		resumes       bool
 		after         time.Duration
 		effect        func(*fixture)
 		advice        string
 	}{
 		"a late reboot stops the run":           {effect: reboot, advice: "resume with --reboots"},
 		"a late replacement stops the run":      {effect: replace, advice: "resume with --replaces"},
+		"it stops a resumed run too":            {effect: replace, resumes: true, advice: "resume with --replaces"},
 		"a much later one has another cause":    {effect: replace, after: lateEffectWithin},
 		"so has one after the command's reboot": {effect: reboot, rebootsInTime: true},
 	} {
@@ -30,6 +32,9 @@ func TestCommandThatEndsBeforeItsEffect(t *testing.T) {
 			}
 			f.endJob("n0", "")
 			f.requireMarked("n1")
+			if c.resumes {
+				f.Memory = Memory{}
+			}
 			f.Now = f.Now.Add(c.after)
 			c.effect(f)
 			f.settle()
@@ -46,4 +51,24 @@ func TestCommandThatEndsBeforeItsEffect(t *testing.T) {
 			f.requireMarked("n1")
 		})
 	}
+}
+
+func TestPodsOfADeletedNodeAreAwaited(t *testing.T) {
+	f := newFixture(t, readyNodes(1), 1, Request{})
+	f.settle()
+	f.answerClear("n0")
+	f.pods = []Pod{{Name: "shop/db-0", UID: "old", Owner: "db", Node: "n0", Ready: true}}
+	f.Nodes[0] = readyNode("next")
+	f.Jobs["n0"] = Job{Kind: Command, Over: true}
+	f.settle()
+	require.Nil(t, f.result, "the pod still looks Ready on the deleted node")
+
+	f.pods = []Pod{{Name: "shop/db-0", UID: "new", Owner: "db", Node: "next"}}
+	f.settle()
+	require.Nil(t, f.result, "its successor is not Ready")
+
+	f.pods[0].Ready = true
+	f.settle()
+	require.NotNil(t, f.result)
+	require.True(t, f.result.Finished)
 }

@@ -86,9 +86,6 @@ type notes struct {
 	drains  int
 	drained []Pod
 	checkAt time.Time
-	// trustedAt is when this run took the node for back on the command's word alone, and trustedBootID its boot ID then.
-	trustedAt     time.Time
-	trustedBootID string
 }
 
 // Action is what to do for one node, in the order of the fields. If the write fails, the job must not start.

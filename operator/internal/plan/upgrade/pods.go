@@ -41,9 +41,11 @@ func PodsOf(all []corev1.Pod) (pods []Pod) {
 }
 
 // addOwners notes the controllers of those pods that are on the member's node.
-func (m *Member) addOwners(pods []Pod) {
+func (m *Member) addOwners(pods []Pod) { m.addOwnersOn(m.Name, pods) }
+
+func (m *Member) addOwnersOn(node string, pods []Pod) {
 	for _, pod := range pods {
-		if pod.Node != m.Name || pod.Owner == "" {
+		if pod.Node != node || pod.Owner == "" {
 			continue
 		}
 		if m.Owners == nil {
@@ -53,6 +55,9 @@ func (m *Member) addOwners(pods []Pod) {
 	}
 }
 
+// isOrphaned reports whether the pod is still bound to the member's deleted predecessor.
+func (m *Member) isOrphaned(pod Pod) bool { return m.Predecessor != "" && pod.Node == m.Predecessor }
+
 // missingPods returns the pods that stand in for those that left the member's node, and are not back yet.
 // A pod that was not Ready before only has to get past Pending.
 func (m *Member) missingPods(pods []Pod) (missing []Pod) {
@@ -61,6 +66,10 @@ func (m *Member) missingPods(pods []Pod) (missing []Pod) {
 	}
 	for _, pod := range pods {
 		wasReady, moved := m.Owners[pod.Owner]
+		if moved && m.isOrphaned(pod) {
+			missing = append(missing, pod)
+			continue
+		}
 		if !moved || pod.Ready || pod.Terminating || slices.Contains(m.UnreadyBefore, pod.UID) {
 			continue
 		}

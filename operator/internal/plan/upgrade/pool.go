@@ -61,7 +61,7 @@ func (p *planner) maxLacking() int {
 			size++
 		}
 	}
-	return min(p.in.MaxNodes, max(1, size/2))
+	return min(p.in.MaxNodes, turn.MaxLackingNodes(size))
 }
 
 // adoptSuccessors gives the places of deleted nodes to open nodes that have joined the pool since the upgrade began.
@@ -102,6 +102,7 @@ func (p *planner) replaceMember(m *member, successor *corev1.Node) {
 	if successor.Name == m.Name {
 		text = "is replaced"
 	}
+	m.Predecessor = m.Name
 	m.Name = successor.Name
 	m.UID = successor.UID
 	m.node = successor
@@ -221,7 +222,25 @@ func (p *planner) hasSurvey() bool {
 		return false
 	}
 	p.Memory.surveyAt = p.in.Now.Add(podsEvery)
+	for _, m := range p.members {
+		p.noteOrphanedPods(m)
+	}
 	return true
+}
+
+// noteOrphanedPods makes the member wait for the pods that were on its predecessor when that was deleted.
+// They keep their last status, even Ready, until Kubernetes' pod garbage collector deletes them.
+func (p *planner) noteOrphanedPods(m *member) {
+	if m.Predecessor == "" {
+		return
+	}
+	nameIsReused := slices.ContainsFunc(p.in.Nodes, func(n corev1.Node) bool { return n.Name == m.Predecessor })
+	hasPods := slices.ContainsFunc(p.in.Survey.Pods, m.isOrphaned)
+	if m.Skipped || nameIsReused || !hasPods {
+		m.Predecessor = ""
+		return
+	}
+	m.addOwnersOn(m.Predecessor, p.in.Survey.Pods)
 }
 
 func (p *planner) pickNodes(waiting, candidates []*member, free int) {
@@ -246,7 +265,7 @@ func (p *planner) pickNodes(waiting, candidates []*member, free int) {
 	}
 }
 
-// pendingPods names the moved pods that are Pending. It also forgets the owners whose pods are back, which keeps the State small.
+// pendingPods names the moved pods that are Pending, or on a deleted node. It also forgets the owners whose pods are back, which keeps the State small.
 func (p *planner) pendingPods() (names []string) {
 	for _, m := range p.members {
 		missing := m.missingPods(p.in.Survey.Pods)
@@ -255,7 +274,8 @@ func (p *planner) pendingPods() (names []string) {
 			m.UnreadyBefore = nil
 		}
 		for _, pod := range missing {
-			if pod.Pending && !slices.Contains(names, pod.Name) {
+			hasNoNode := pod.Pending || m.isOrphaned(pod)
+			if hasNoNode && !slices.Contains(names, pod.Name) {
 				names = append(names, pod.Name)
 			}
 		}

@@ -56,6 +56,10 @@ type Member struct {
 	Owners map[types.UID]bool `json:"owners,omitempty"`
 	// UnreadyBefore are the pods of those owners that were not Ready when the node was taken. The upgrade does not wait for them.
 	UnreadyBefore []types.UID `json:"unreadyBefore,omitempty"`
+	// Watch is set for a while after a command that had no visible effect.
+	Watch LateEffectWatch `json:"watch,omitzero"`
+	// Predecessor names the deleted node that had this place, until no pod is bound to it.
+	Predecessor string `json:"predecessor,omitempty"`
 }
 
 func (m *Member) taken() bool { return !m.Skipped && m.Stage.Taken() }

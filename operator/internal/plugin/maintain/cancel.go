@@ -24,7 +24,11 @@ func (u *Upgrade) Cancel(ctx context.Context) error {
 	}
 	// A conflict repeats the pass. Nodes that are clean by then need no further write.
 	err = retry.RetryOnConflict(retry.DefaultBackoff, func() error { return l.abandonNodes(ctx, out) })
-	return errors.Join(err, l.releaseLease(ctx, err == nil))
+	if err := errors.Join(err, l.releaseLease(ctx, err == nil)); err != nil {
+		return err
+	}
+	out.report(upgrade.Event{Kind: eventEnded, Text: "The upgrade is canceled."})
+	return nil
 }
 
 func (l *lease) abandonNodes(ctx context.Context, out *progress) error {
@@ -79,7 +83,7 @@ func (l *lease) abandonNode(ctx context.Context, out *progress, n *corev1.Node, 
 	if stage.CommandBegan() && next.Spec.Unschedulable {
 		event.Text = "stays cordoned, since its command has begun. Once it is well: kubectl uncordon " + n.Name
 	}
-	if stage != "" && stage != upgrade.Done {
+	if stage.Taken() {
 		out.report(event)
 	}
 	return nil

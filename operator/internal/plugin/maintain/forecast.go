@@ -104,7 +104,7 @@ func (u *Upgrade) printForecast(f forecast, t Times) error {
 // freePlaces returns how many nodes the run can take at once, beside those that the pool lacks for other reasons.
 func (s *survey) freePlaces(pool, pending []string, maxNodes int) (free int, findings []finding) {
 	lacking := slices.DeleteFunc(slices.Clone(pool), func(name string) bool { return isOpenOrReturns(s.byName[name]) })
-	free = min(maxNodes, max(1, len(pool)/2)) - len(lacking)
+	free = min(maxNodes, turn.MaxLackingNodes(len(pool))) - len(lacking)
 	needsPlace := slices.ContainsFunc(pending, func(name string) bool { return !slices.Contains(lacking, name) })
 	if free < 0 || (free == 0 && needsPlace) {
 		findings = append(findings, blocking("The pool lacks as many nodes as it may already, so the run would wait. "+
