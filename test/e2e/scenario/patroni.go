@@ -32,8 +32,13 @@ func patroniManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 	return sample(root, "postgres", network,
 		[2]string{"[patroni]", "[" + strings.Join(append(servers.NotAsRoot(), image(root, "patroni"), serviceAccount), ", ") + "]"},
 		[2]string{"[/acm]", "[acm]"},
+		patroniGracePeriod,
 	)
 }
+
+// patroniGracePeriod ends before a run counts as standing still. Patroni can hang in its shutdown if it is still
+// demoting itself after a switchover, and then only the end of the grace period stops it.
+var patroniGracePeriod = [2]string{"terminationGracePeriodSeconds: 120", "terminationGracePeriodSeconds: 45"}
 
 func patroniConfig(root, _ string) ([]client.Object, error) {
 	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
