@@ -18,6 +18,7 @@ import (
 
 	"assent.dev/assent/operator/internal/acm"
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	admission "assent.dev/assent/operator/internal/webhook"
 	"assent.dev/assent/operator/internal/webhook/certificate"
 	"assent.dev/assent/operator/internal/wouldhold"
@@ -40,6 +41,10 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 		}
 		clientAuth = tls.RequestClientCert // the gate verifies it; the check for readiness has none
 	}
+	drainers, err := maintenance.ParseDrainers(o.drainers)
+	if err != nil {
+		return err
+	}
 	policies, mux := acm.Policies{Cluster: o.cluster, Connections: acms}, http.NewServeMux()
 	checkPolicy := policies.Check
 	if !r.policies {
@@ -48,7 +53,7 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 	mux.Handle("/", stoppable(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
 		CheckPolicy: checkPolicy, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
 		Inspect: inspect.Relay{Cluster: o.cluster, Connections: acms}.Answer,
-		Targets: r.targets, WouldHold: policies.WouldHold, Foresee: policies.Foresee,
+		Targets: r.targets, WouldHold: policies.WouldHold, Foresee: policies.Foresee, Drainers: drainers,
 		Recorder: wouldhold.Recorder{Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Events: mgr.GetEventRecorder(leaseName)},
 		ACMs:     slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
 		PodSecrets: policies.Secrets,

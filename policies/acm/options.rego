@@ -61,7 +61,7 @@ match_words := {
 	"namespace": null,
 	"set": null,
 	"pod": null,
-	"cause": {"rollout", "canary", "restart", "edit", "maintenance", "eviction", "node-lost", "restore"},
+	"cause": {"rollout", "canary", "restart", "edit", "maintenance", "eviction", "node-lost", "restore", "rebuild"},
 	"type": operation_types,
 	"stage": {"add", "drain", "update", "remove", "release"},
 }

@@ -109,10 +109,13 @@ defer contains r if {
 
 # METADATA
 # title: The step may cost data
-# description: The pod goes for good, or its claims are deleted afterwards.
+# description: The pod goes for good, or its claims are deleted afterwards. A rebuilt pod holds its shards on new volumes by then.
 gives_up_data if not input.operation.leaves == false
 
-gives_up_data if input.operation.stage == "release"
+gives_up_data if {
+	input.operation.stage == "release"
+	not input.operation.cause == "rebuild"
+}
 
 # METADATA
 # title: How many shards must still go

@@ -44,6 +44,12 @@ options := {
 		"choices": ["on_disk", "in_memory", "unreplicated"],
 		"description": "where the system has acknowledged writes: on disk and on other members; perhaps only in memory, as Redis; or on each member's own disk alone",
 	},
+	"rejoins_empty": {
+		"type": "choice",
+		"choices": ["always", "unless_voter", "never"],
+		"default": "never",
+		"description": "whether a member that returns with empty volumes rejoins and copies the data by itself; only then is it rebuilt",
+	},
 	"accept_data_loss": {
 		"type": "boolean",
 		"default": false,

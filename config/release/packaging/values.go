@@ -35,6 +35,9 @@ drainUnseenAfter: ""
 # Whether a drain may take the last replicas of the operator and the ACM, as in a cluster that sleeps at night.
 lastNode: false
 
+# Whether the operator may patch PersistentVolumes, which it needs to give a member new disks (kubectl assent rebuild).
+rebuild: false
+
 # What drains nodes here, each as the operator's --drainer: gke, or "karpenter,wait=1h".
 drainers: []
 
@@ -119,7 +122,7 @@ func valuesSchema() (string, error) {
 			"runbookURL": fields{"type": "string", "pattern": `^(https?://[^\s#]+)?$`},
 		}),
 		"console":    closed(fields{"enabled": flag}),
-		"podSecrets": flag, "lastNode": flag, "hostNetwork": flag,
+		"podSecrets": flag, "lastNode": flag, "hostNetwork": flag, "rebuild": flag,
 		"drainUnseenAfter": matching(`^([0-9]+[hms])*$`),
 		"drainers":         fields{"type": "array", "items": matching(`^[^$]+$`)},
 		"neverHold":        fields{"type": "array", "items": matching(`^[!-~]([ -~]*[!-~])?$`)},

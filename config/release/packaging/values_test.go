@@ -85,7 +85,7 @@ func TestValues(t *testing.T) {
 			all := map[string]any{}
 			for _, o := range objects {
 				if o.GetKind() != "Namespace" && o.GetKind() != "CustomResourceDefinition" {
-					text, err := json.Marshal([]any{o.Object["spec"], o.Object["webhooks"]})
+					text, err := json.Marshal([]any{o.Object["spec"], o.Object["webhooks"], o.Object["rules"], o.Object["subjects"]})
 					require.NoError(t, err)
 					all[o.GetKind()+" "+o.GetName()] = strings.ReplaceAll(string(text), `\"`, "'")
 				}
@@ -95,7 +95,7 @@ func TestValues(t *testing.T) {
 		plain := specs(render(t, `{}`))
 		for component, values := range map[string]string{
 			"webhook-port": `webhookPort: 10250`, "host-network": `hostNetwork: true`, "pull-secrets": `imagePullSecrets: [{name: assent-registry}]`,
-			"never-hold": `neverHold: ["system:serviceaccount:platform:emergency-drain"]`,
+			"rebuild": `rebuild: true`, "never-hold": `neverHold: ["system:serviceaccount:platform:emergency-drain"]`,
 		} {
 			built, err := overlay{Options: release, layer: "all", component: "components/" + component}.build(root)
 			require.NoError(t, err)

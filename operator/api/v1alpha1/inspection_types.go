@@ -52,6 +52,12 @@ type InspectionSpec struct {
 	// Type is the step that Preview supposes.
 	// +optional
 	Type OperationType `json:"type,omitempty"`
+	// Stage is the one that Preview supposes. Default: the type's first.
+	// +optional
+	Stage Stage `json:"stage,omitempty"`
+	// Cause is the one that Preview supposes. Default: none.
+	// +optional
+	Cause string `json:"cause,omitempty"`
 	// Updates say what a deployment that Preview supposes would bring.
 	// +listType=atomic
 	// +optional

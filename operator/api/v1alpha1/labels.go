@@ -36,6 +36,8 @@ const (
 	// AnnotationConfirmDeletion on a CRD or Pod: `true` allows deleting one of Assent's CRDs with all its objects, or a Pod of a
 	// targeted StatefulSet without an approval.
 	AnnotationConfirmDeletion = "assent.dev/confirm-deletion"
+	// AnnotationRebuildPrefix on a stand-in: with a pod's name, the request to rebuild that pod, as JSON. `kubectl assent rebuild` writes it.
+	AnnotationRebuildPrefix = "rebuild.assent.dev/"
 	// AnnotationMaintenance on a Node: requests a `temporary` or `permanent` maintenance. A taint with this key and value does too.
 	AnnotationMaintenance = "assent.dev/maintenance"
 	// AnnotationMaintenanceID on a Node: your own name for the request. The answer repeats it.
@@ -77,4 +79,10 @@ const (
 	AnnotationFromTemplate = "assent.dev/from-template"
 	// AnnotationFilling on a PVC: its pod replaces another, and has never been available. The data is still in the old PVCs.
 	AnnotationFilling = "assent.dev/filling"
+	// AnnotationRetainedFor on a PV: the id of the rebuild that has set its reclaim policy to Retain.
+	AnnotationRetainedFor = "assent.dev/retained-for"
+	// AnnotationReclaimPolicy on a PV: its reclaim policy before that.
+	AnnotationReclaimPolicy = "assent.dev/reclaim-policy"
+	// AnnotationOldVolume on a PVC: a canceled rebuild has bound it to this PV, which has the class or size of an earlier template.
+	AnnotationOldVolume = "assent.dev/old-volume"
 )

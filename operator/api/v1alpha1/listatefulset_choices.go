@@ -226,6 +226,11 @@ type Disruption struct {
 	// +optional
 	// +kubebuilder:validation:Enum=Auto;SameNode;AnyNode
 	Return ReturnMode `json:"return,omitempty"`
+	// LostDisk applies to a guarded pod whose local disk goes for good with its node. Wait (default) leaves the pod Pending. Rebuild lets
+	// the operator delete its PVCs, so that it starts on another node with empty volumes.
+	// +optional
+	// +kubebuilder:validation:Enum=Wait;Rebuild
+	LostDisk LostDiskMode `json:"lostDisk,omitempty"`
 }
 
 // PDBMode is whether the operator keeps a PodDisruptionBudget.

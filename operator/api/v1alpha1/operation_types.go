@@ -42,6 +42,8 @@ const (
 	CauseNodeLost = "node-lost"
 	// CauseRestore: a lost Pod needs an approval to be recreated.
 	CauseRestore = "restore"
+	// CauseRebuild: a guarded pod is to get empty volumes.
+	CauseRebuild = "rebuild"
 )
 
 // Short is the type's part of an Operation's name.
@@ -189,7 +191,7 @@ type OperationSpec struct {
 	PodIndex string `json:"podIndex"`
 	// Type of the change.
 	Type OperationType `json:"type"`
-	// Cause: rollout, canary, restart, edit, maintenance, eviction, node-lost, restore.
+	// Cause: rollout, canary, restart, edit, maintenance, eviction, node-lost, restore, rebuild.
 	Cause string `json:"cause"`
 	// Target is what the pods should become.
 	// +optional

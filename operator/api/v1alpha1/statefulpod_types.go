@@ -81,6 +81,9 @@ type StatefulPodSpec struct {
 	// Grant is the last approval. It holds the pod's lock until status.finished names its decision.
 	// +optional
 	Grant *Grant `json:"grant,omitempty"`
+	// Rebuild is the last rebuild of a guarded pod.
+	// +optional
+	Rebuild *Rebuild `json:"rebuild,omitempty"`
 	// TakenDownAt is when the pod was allowed to go down, oldest first. Policies that limit the pace read the last 24 hours.
 	// +optional
 	// +listType=atomic
@@ -160,6 +163,9 @@ type Grant struct {
 	// NearDeadline: the Pod's node is about to go anyway, so a backup of the Pod's owner does not hold the eviction.
 	// +optional
 	NearDeadline bool `json:"nearDeadline,omitempty"`
+	// Rebuild is the id of the rebuild whose PVCs are deleted with the Pod.
+	// +optional
+	Rebuild string `json:"rebuild,omitempty"`
 	// Previous is what was approved before, to go back to if the grant is never acted on.
 	// +optional
 	Previous *Approved `json:"previous,omitempty"`
@@ -258,6 +264,9 @@ type StatefulPodStatus struct {
 	// +optional
 	// +listType=atomic
 	DeletedClaims []string `json:"deletedClaims,omitempty"`
+	// Rebuild says how far spec.rebuild has come.
+	// +optional
+	Rebuild *RebuildStatus `json:"rebuild,omitempty"`
 	// Conditions: Available, PodLost, PodAccepted, ClaimsReady, Terminating.
 	// +optional
 	// +listType=map

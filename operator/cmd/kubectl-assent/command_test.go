@@ -59,6 +59,11 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "guard db --application Shop", want: "--application: write at most 63 lower case"},
 		{args: "guard db --wait=-1s", want: "or 0"},
 		{args: "guard db --policy Redis.Cluster", want: "such as redis_cluster"},
+		{args: "rebuild db", want: "give either --pod with one member"},
+		{args: "rebuild db --pod db-1 --all", want: "give either --pod with one member"},
+		{args: "rebuild db --pod=", want: "--pod: name one member"},
+		{args: "rebuild db --pod db-1 --pod db-2", want: "--pod: name one member"},
+		{args: "rebuild db --all --timeout=-1s", want: "or 0 for no limit"},
 		{args: "take-over", want: "as in: kubectl assent take-over db"},
 	} {
 		var out, said strings.Builder

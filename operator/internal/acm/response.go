@@ -123,6 +123,7 @@ func evaluate(out *question.Decision, d *acmv1.Decision) error {
 	switch out.Verdict {
 	case question.Approve:
 		out.ExpiresAfter, out.WouldHold = positive(d.GetExpiresAfter()), wouldHold(d)
+		out.RebuildChecked = d.GetRebuildChecked()
 		if out.ID == "" || out.ExpiresAfter == 0 {
 			return fmt.Errorf("an approval needs a decision id and a time to expire after")
 		}

@@ -34,10 +34,17 @@ func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, 
 	if conn == nil {
 		return nil, fmt.Errorf("the operator has no --acm named %q", set.ACMName())
 	}
-	return acmv1.NewClusterManagerServiceClient(conn).Preview(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), &acmv1.PreviewRequest{
+	request := &acmv1.PreviewRequest{
 		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy},
 		Type:        acmv1.OperationTypeOf(string(step)), Pods: []string{pod},
-	})
+	}
+	if step == v1alpha1.SwapPods { // a guarded pod's only swap is the loss of its local disk
+		request.Stage = acmv1.Stage_STAGE_REMOVE
+		if set.Spec.Disruption != nil && set.Spec.Disruption.LostDisk == v1alpha1.LostDiskRebuild {
+			request.Cause = v1alpha1.CauseRebuild
+		}
+	}
+	return acmv1.NewClusterManagerServiceClient(conn).Preview(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), request)
 }
 
 func previewed(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {

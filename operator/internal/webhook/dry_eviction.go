@@ -35,11 +35,19 @@ func (e *evictions) foresee(ctx context.Context, r plan.EvictionRequest) *plan.R
 	case why.Code == "":
 		why = e.Foresee(ctx, set, step, r.Pod.Name)
 	}
+	if why.Code == "" && e.losesDisk(r) {
+		why = e.Foresee(ctx, set, v1alpha1.SwapPods, r.Pod.Name)
+	}
 	if why.Code == "" {
 		return nil
 	}
 	return &plan.Refusal{Text: fmt.Sprintf("pod %s would not leave its node now: %s: %s; see: kubectl assent preview drain %s",
 		r.Pod.Name, why.Code, why.Message, r.Pod.Spec.NodeName)}
+}
+
+// losesDisk reports whether the pod would leave its local disk behind for good. A dry run of a drain does not cordon the node.
+func (e *evictions) losesDisk(r plan.EvictionRequest) bool {
+	return r.Node != nil && plan.CannotSwap(r.StatefulPod) && e.Drainers.GoesForGood(r.Node, r.User)
 }
 
 // obstacle is what the operator itself would put in the way.
@@ -52,6 +60,11 @@ func (e *evictions) obstacle(ctx context.Context, reads *kube.Reads, set *v1alph
 		StatefulPods: kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, of).Items,
 		Pods:         kube.List(ctx, reads, &corev1.PodList{}, of).Items,
 		PDBs:         kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items,
+	}
+	if e.losesDisk(r) {
+		if why := suppose.LostDisk(in, r.StatefulPod); why.Code != "" {
+			return why
+		}
 	}
 	for _, step := range suppose.Drain(in, map[string]bool{r.Pod.Spec.NodeName: true}) {
 		if step.Pod == r.Pod.Name && step.Type == v1alpha1.Disrupt {

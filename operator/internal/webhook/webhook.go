@@ -13,6 +13,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/wouldhold"
 )
@@ -49,6 +50,8 @@ type Options struct {
 	Inspect func(context.Context, *v1alpha1.LiStatefulSet, v1alpha1.InspectionSpec) v1alpha1.InspectionStatus
 	// Foresee asks the set's ACM what would hold a pod's drain. Without it, no dry run passes.
 	Foresee func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) v1alpha1.Reason
+	// Drainers tell a dry run whether a node goes for good.
+	Drainers maintenance.Drainers
 	// Nodes may be read.
 	Nodes bool
 	// Guarded are the kinds of workloads that may ask for the guard. The cache has those that do.

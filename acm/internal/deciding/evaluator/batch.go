@@ -200,6 +200,10 @@ func (b *batch) evaluatePolicy(ctx context.Context, policy contract.Policy, i *d
 	at := b.seenWithout(basis.unknown)
 	b.questions.View = at.view
 	q := b.questions.Derive(i)
+	// The policy is not asked, or it would have a leader moved for a step that never follows.
+	if refusal := q.RebuildRefusal(b.snapshot); refusal != nil {
+		return b.systemDefer(i, refusal)
+	}
 	beyond, waived := basis.excused, false
 	if basis.unseen {
 		if waiving, blind := b.waive(ctx, i, q, at, basis.excused != nil); waiving != nil {
@@ -210,7 +214,7 @@ func (b *batch) evaluatePolicy(ctx context.Context, policy contract.Policy, i *d
 	if blocked != "" {
 		beyond = capFull(blocked)
 	}
-	beyond = cmp.Or(q.LosesOnlyCopy(), beyond)
+	beyond = cmp.Or(q.LosesOnlyCopy(), q.RebuildDelay(at.snapshot, basis.unknown), beyond)
 	d := b.decision(i)
 	d.Judgement, d.Parameters = judge.Answer(ctx, policy, q, at.snapshot, beyond)
 	if waived && d.Verdict == decision.Approve {
@@ -235,7 +239,7 @@ func (b *batch) record(i *decision.Instance, d *decision.Decision, unknown strin
 	now, s := b.questions.Now, b.questions.State
 	switch d.Verdict {
 	case decision.Approve:
-		d.ExpiresAfter = b.ExpiresAfter
+		d.ExpiresAfter, d.RebuildChecked = b.ExpiresAfter, i.Cause == decision.CauseRebuild
 		b.questions.Flight.Approve(i, d.ID)
 		b.cap.Take(i)
 		if i.TakesDown() && !i.OutOfService { // a pod that is out of service is in the history since an earlier stage

@@ -18,8 +18,11 @@ import (
 type Query struct {
 	Application decision.ApplicationRef
 	Type        decision.Type
-	Pods        []string
-	Node, Zone  string
+	// Stage is empty for the type's first, and Cause for none.
+	Stage      decision.Stage
+	Cause      string
+	Pods       []string
+	Node, Zone string
 	// Updates are by pod.
 	Updates map[string]Update
 	// Own says that an operator has named this policy for the application. Only such a policy may start collectors: they
@@ -123,7 +126,7 @@ func unseen(q Query, snapshot *facts.Snapshot) []decision.Instance {
 	for _, name := range q.Pods {
 		if snapshot.Pods().Get(name) == nil {
 			instances = append(instances, decision.Instance{
-				Step: decision.Step{Operation: "preview", Type: q.Type, Stage: firstStage(q.Type), Pod: name}, State: decision.Waiting,
+				Step: decision.Step{Operation: "preview", Type: q.Type, Stage: q.stage(), Pod: name}, State: decision.Waiting,
 			})
 		}
 	}
@@ -175,10 +178,11 @@ func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State
 		u := q.Updates[name]
 		instances = append(instances, decision.Instance{
 			Step: decision.Step{
-				Operation: "preview", Type: q.Type, Stage: firstStage(q.Type), Set: p.Set, Pod: name, Index: p.Index, Incarnation: p.Incarnation,
+				Operation: "preview", Type: q.Type, Stage: q.stage(), Set: p.Set, Pod: name, Index: p.Index, Incarnation: p.Incarnation,
 			},
 			State: decision.Waiting, WaitingSince: now, RevisionFrom: cmp.Or(u.RevisionFrom, p.Revision), RevisionTo: u.RevisionTo,
 			ImagesFrom: u.ImagesFrom, ImagesTo: u.ImagesTo, Rollback: u.Rollback,
+			Cause: q.Cause, DeletesData: q.Type == decision.Swap && q.stage() == decision.StageRemove,
 		})
 	}
 	// The operator's caps are of its last request, which may be long ago.
@@ -191,8 +195,11 @@ func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State
 	return s
 }
 
-func firstStage(t decision.Type) decision.Stage {
-	if t == decision.ScaleOut || t == decision.Swap {
+func (q Query) stage() decision.Stage {
+	if q.Stage != "" {
+		return q.Stage
+	}
+	if q.Type == decision.ScaleOut || q.Type == decision.Swap {
 		return decision.StageAdd
 	}
 	return decision.StageRemove

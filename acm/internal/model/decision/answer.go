@@ -34,6 +34,8 @@ type Decision struct {
 	DenialToken string
 	// MaxPreparing, for a defer with needs, is how many pods the policy lets prepare at once; 0 when it leaves that to the caps.
 	MaxPreparing int
+	// RebuildChecked, for an approval, says that the step has passed RebuildRefusal and RebuildDelay.
+	RebuildChecked bool
 }
 
 // DenialToken changes when a denied instance deserves a new answer: with its key, the bundle's revision, or the overrides in force.

@@ -14,6 +14,9 @@ func (q *Question) LosesOnlyCopy() *SystemError {
 		return nil
 	}
 	loss := fmt.Sprintf("the local disk of %s goes for good with its node", op.Pod)
+	if op.Cause == CauseRebuild {
+		loss = fmt.Sprintf("a rebuild deletes the volumes of %s", op.Pod)
+	}
 	if q.option("guard", "data") == "unreplicated" {
 		return &SystemError{Code: CodeOnlyCopy, Message: loss + ", and its system replicates nothing"}
 	}

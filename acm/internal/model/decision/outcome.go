@@ -58,6 +58,10 @@ const (
 	CodeOnlyCopy         = "pod.only_copy"
 	CodeSessionNew       = "session.new"
 	CodeOverrideForced   = "override.forced"
+
+	CodeRebuildRefused     = "rebuild.refused"
+	CodeRebuildNotDeclared = "rebuild.not_declared"
+	CodeRebuildWaiting     = "rebuild.waiting"
 )
 
 // Outcome is what a policy said to one question, before anything is made of it. The engine fills

@@ -37,7 +37,7 @@ func Again(ctx context.Context, p contract.Policy, asked *decision.Question, s *
 	q.Take(p.Options(q.OptionsKey()))
 	var blocked *decision.SystemError
 	for _, r := range said {
-		if r.Code == decision.CodeCapFull || r.Code == decision.CodeOnlyCopy {
+		if r.Code == decision.CodeCapFull || r.Code == decision.CodeOnlyCopy || r.Code == decision.CodeRebuildWaiting {
 			blocked = &decision.SystemError{Code: r.Code, Message: r.Message, Details: r.Details}
 		}
 	}

@@ -65,7 +65,7 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 	}
 	answer, fault := s.preview(ctx, evaluator.Query{
 		Application: ref, Type: decision.Type(r.GetType().Code()), Pods: r.GetPods(), Node: r.GetNode(), Zone: r.GetZone(),
-		Updates: updatesOf(r.GetUpdates()), Background: background,
+		Updates: updatesOf(r.GetUpdates()), Background: background, Stage: decision.Stage(r.GetStage().Code()), Cause: r.GetCause(),
 	})
 	if ctx.Err() != nil {
 		return nil, status.FromContextError(ctx.Err()).Err()

@@ -60,7 +60,7 @@ func decisionOf(d *decision.Decision) *acmv1.Decision {
 		Stage: acmv1.StageOf(string(d.Stage)), Verdict: acmv1.VerdictOf(string(d.Verdict)),
 		Reasons: reasonsOf(d.Reasons), Warnings: reasonsOf(d.Warnings), Parameters: d.Parameters,
 		BundleRevision: d.BundleRevision, FactsVersion: d.FactsVersion, DenialToken: d.DenialToken, MaxPreparing: int32(d.MaxPreparing),
-		FactsAge: positive(d.FactsAge), ExpiresAfter: positive(d.ExpiresAfter), RetryAfter: positive(d.RetryAfter),
+		FactsAge: positive(d.FactsAge), ExpiresAfter: positive(d.ExpiresAfter), RetryAfter: positive(d.RetryAfter), RebuildChecked: d.RebuildChecked,
 	}
 	for _, n := range d.Needs {
 		out.Needs = append(out.Needs, &acmv1.Need{Action: n.Action, Subject: n.Subject, Parameters: structOf(n.Parameters), ByAcm: n.ByACM, Undo: n.Undo})

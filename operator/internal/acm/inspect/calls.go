@@ -22,6 +22,8 @@ type answer struct {
 	Verdicts    []Verdict         `json:"verdicts,omitempty"`
 	Explanation Explanation       `json:"explanation,omitzero"`
 	Recording   json.RawMessage   `json:"recording,omitempty"`
+	// Stage repeats that of the request if the verdicts are about it. An earlier ACM or operator ignores the request's stage.
+	Stage v1alpha1.Stage `json:"stage,omitempty"`
 }
 
 // request makes one call.
@@ -32,7 +34,11 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 		return answer{Members: membersOf(response)}, err
 	case v1alpha1.InspectPreview:
 		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, previewRequest(a, spec))
-		return answer{Verdicts: verdictsOf(response)}, err
+		got := answer{Verdicts: verdictsOf(response)}
+		if decisions := response.GetDecisions(); len(decisions) > 0 && decisions[0].GetStage().Code() == string(spec.Stage) {
+			got.Stage = spec.Stage
+		}
+		return got, err
 	case v1alpha1.InspectExplain:
 		if len(spec.Pods) != 1 {
 			return answer{}, errors.New("spec.pods: name one pod")
@@ -51,6 +57,7 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 
 func previewRequest(a *acmv1.Application, spec v1alpha1.InspectionSpec) *acmv1.PreviewRequest {
 	r := &acmv1.PreviewRequest{Application: a, Type: acmv1.OperationTypeOf(string(spec.Type)), Pods: spec.Pods}
+	r.Stage, r.Cause = acmv1.StageOf(string(spec.Stage)), spec.Cause
 	for _, u := range spec.Updates {
 		r.Updates = append(r.Updates, &acmv1.PreviewUpdate{
 			Pods: u.Pods, RevisionFrom: u.RevisionFrom, RevisionTo: u.RevisionTo, ImagesFrom: u.ImagesFrom, ImagesTo: u.ImagesTo, Rollback: u.Rollback,
@@ -161,6 +168,16 @@ func (c *Client) Preview(
 ) ([]Verdict, error) {
 	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: kind, Pods: pods, Updates: updates})
 	return got.Verdicts, err
+}
+
+// PreviewLostDisk asks about the loss of a guarded pod's local disk. The verdict is empty if the ACM cannot preview that.
+func (c *Client) PreviewLostDisk(ctx context.Context, set *v1alpha1.LiStatefulSet, pod, cause string) (Verdict, error) {
+	spec := v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: v1alpha1.SwapPods, Stage: v1alpha1.StageRemove, Cause: cause, Pods: []string{pod}}
+	got, err := c.ask(ctx, set, spec)
+	if err != nil || got.Stage != spec.Stage || len(got.Verdicts) == 0 {
+		return Verdict{}, err
+	}
+	return got.Verdicts[0], nil
 }
 
 func verdictsOf(response *acmv1.PreviewResponse) []Verdict {

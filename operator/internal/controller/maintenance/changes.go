@@ -25,7 +25,7 @@ func ofIndex(o client.Object) any { return o.GetGeneration() }
 func ofStatefulPod(s *v1alpha1.StatefulPod) any {
 	return []any{
 		s.Spec.State, s.Spec.Node, s.Spec.AvoidNodes, s.Status.Node, s.Status.NodeBound, plan.CannotSwap(s), statefulpod.Open(s),
-		s.Annotations[v1alpha1.AnnotationEvictionWish],
+		s.Annotations[v1alpha1.AnnotationEvictionWish], plan.RebuildNode(s),
 	}
 }
 

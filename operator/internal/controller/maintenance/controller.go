@@ -85,6 +85,9 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	case *v1alpha1.StatefulPod:
 		requests = c.ifConcerned(blockOf(o), o.Name)
 		requests = append(requests, c.node(o.Status.Node)...)
+		if r := o.Spec.Rebuild; r != nil {
+			requests = append(requests, c.node(r.Node)...)
+		}
 	case *v1alpha1.Operation:
 		requests = c.node(o.Spec.Target.Node)
 	case *corev1.Pod:
@@ -166,6 +169,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 const (
 	fieldStatefulPodNode = "status.node"
 	fieldPodNode         = "spec.nodeName"
+	fieldRebuildNode     = "spec.rebuild.node"
 )
 
 func (c *Controller) index(indexer client.FieldIndexer) error {
@@ -175,6 +179,7 @@ func (c *Controller) index(indexer client.FieldIndexer) error {
 		value  client.IndexerFunc
 	}{
 		{&v1alpha1.StatefulPod{}, fieldStatefulPodNode, func(o client.Object) []string { return text(o.(*v1alpha1.StatefulPod).Status.Node) }},
+		{&v1alpha1.StatefulPod{}, fieldRebuildNode, func(o client.Object) []string { return text(plan.RebuildNode(o.(*v1alpha1.StatefulPod))) }},
 		{&corev1.Pod{}, fieldPodNode, func(o client.Object) []string { return text(o.(*corev1.Pod).Spec.NodeName) }},
 	} {
 		if err := indexer.IndexField(context.Background(), f.object, f.field, f.value); err != nil {

@@ -164,6 +164,11 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 		return h, fmt.Errorf("listing the operations about node %s: %w", n.Name, err)
 	}
 	h.Operations = ops.Items
+	rebuilding := &v1alpha1.StatefulPodList{}
+	if err := c.deps.Cached.List(ctx, rebuilding, append(c.by(fieldRebuildNode, n.Name), kube.Shared)...); err != nil {
+		return h, fmt.Errorf("listing the rebuilds from node %s: %w", n.Name, err)
+	}
+	h.Rebuilding = slices.DeleteFunc(rebuilding.Items, func(s v1alpha1.StatefulPod) bool { return plan.RebuildNode(&s) != n.Name })
 	var err error
 	h.StatefulPods, err = c.statefulPodsOn(ctx, n.Name)
 	return h, err

@@ -52,7 +52,7 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	switch {
 	case act == nil:
 		return nil
-	case p.Verb == plan.DeletePod, p.Verb == plan.DeleteClaims:
+	case p.Verb == plan.DeletePod, p.Verb == plan.DeleteClaims, p.Verb == plan.DeleteClaimsAndPod:
 		if again, err := c.wantedAgain(ctx, in.StatefulPod); err != nil || again {
 			return err
 		}
@@ -88,7 +88,7 @@ func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) err
 		return c.noting(p.Pod, func(ctx context.Context) error { return c.pods.CreatePod(ctx, p.Pod, p.Unknown) })
 	case plan.DeletePod, plan.ClearPod:
 		if p.Verb == plan.DeletePod && in.StatefulPod.Spec.Grant.Evicts {
-			return func(ctx context.Context) error { return c.evict(ctx, in) }
+			return func(ctx context.Context) error { return c.evict(ctx, c.pods, in) }
 		}
 		return func(ctx context.Context) error { return c.pods.DeletePod(ctx, in.Pod, nil) }
 	case plan.ForcePod:
@@ -101,8 +101,12 @@ func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) err
 		return change(kube.WholePod)
 	case plan.ResizePod:
 		return change(kube.PodResources)
-	case plan.DeleteClaims:
+	case plan.DeleteClaims, plan.DiscardClaims:
 		return each(c.pods.DeletePVC)
+	case plan.DeleteClaimsAndPod:
+		return func(ctx context.Context) error { return c.deleteClaimsAndPod(ctx, in, p.Claims) }
+	case plan.ChangeVolume, plan.ChangeClaim:
+		return func(ctx context.Context) error { return c.patchExactly(ctx, p.From, p.To) }
 	case plan.AbandonClaimDeletion:
 		return each(func(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
 			return c.pods.Abandon(ctx, claim, p.Decision)

@@ -91,6 +91,9 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		c.seen.Forget(req.NamespacedName)
 		return reconcile.Result{}, err
 	}
+	if plan.ActiveRebuild(in.StatefulPod) != nil {
+		return c.reconcileRebuild(ctx, req.NamespacedName)
+	}
 	p := step(in)
 	if !acts(p) {
 		return c.report(ctx, in, p)

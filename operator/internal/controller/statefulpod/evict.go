@@ -27,12 +27,12 @@ func (e evictionRefused) Error() string { return e.reason.Message }
 func (e evictionRefused) Unwrap() error { return apierrors.NewTooManyRequests(e.reason.Message, 0) }
 
 // evict takes a pod off its node as a drain would, so that the users' PDBs and the cluster's admission rules have their say.
-func (c *Controller) evict(ctx context.Context, in plan.Input) error {
+func (c *Controller) evict(ctx context.Context, pods *kube.Pods, in plan.Input) error {
 	var gracePeriod *int64
 	if asked, err := maintenance.EvictionOf(in.StatefulPod); err == nil && asked != nil && asked.PodUID == string(in.Pod.UID) {
 		gracePeriod = asked.GracePeriodSeconds
 	}
-	err := c.pods.EvictPod(ctx, in.Pod, gracePeriod)
+	err := pods.EvictPod(ctx, in.Pod, gracePeriod)
 	switch {
 	case kube.RefusedByAdmission(err):
 		return evictionRefused{v1alpha1.Reason{
@@ -45,7 +45,7 @@ func (c *Controller) evict(ctx context.Context, in plan.Input) error {
 	case !kube.MayNotEvict(err):
 		return err
 	}
-	return c.pods.DeletePod(ctx, in.Pod, gracePeriod)
+	return pods.DeletePod(ctx, in.Pod, gracePeriod)
 }
 
 // onlyOwnPDB is nil if the set's own PDB has caused the refusal. That one is for evictions that no policy has approved.

@@ -51,6 +51,8 @@ type Approval struct {
 	// evaluated.
 	PodUID  string
 	PodDown bool
+	// Rebuild: it was asked for, and checked, with the cause rebuild.
+	Rebuild bool
 	// WouldHold has the verdict and the reason that mode Observe has set aside; nil for none.
 	WouldHold *v1alpha1.ObservedStep
 	// At is when it was asked for.

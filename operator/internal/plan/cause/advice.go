@@ -71,7 +71,7 @@ var (
 var byDataRisk = map[string]advice{
 	question.CodeDiskFails: {
 		endsWhen: "the member can write to its disk again, so free or enlarge its volume; a restart before that may lose data", ofPolicy: true, person: true,
-		ways: []way{growPVC, callOff}, details: []way{describePVCs, podLog},
+		ways: []way{growPVC, rebuildCorruptMember, callOff}, details: []way{describePVCs, podLog},
 	},
 	question.CodeNotOnDisk: {
 		endsWhen: "a healthy member would keep the data, or the team accepts the loss", ofPolicy: true, follows: true,
@@ -85,18 +85,18 @@ var byDataRisk = map[string]advice{
 
 // byCode has the system's reason codes. A policy may use the same ones, and gets none of this advice.
 var byCode = map[string]advice{
-	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", down: true, stuck: true, ways: []way{outOfService}, details: []way{describeNode}, repairOnly: true, ask: platformRunsNodes},
+	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", down: true, stuck: true, ways: []way{outOfService, rebuildOffDeadNode}, details: []way{describeNode}, repairOnly: true, ask: platformRunsNodes},
 	CodeNodeClosed:      {endsWhen: "its node is open again", down: true, ways: []way{openNode}, repairOnly: true, ask: platformRunsNodes},
 	CodeUnschedulable:   {endsWhen: "a node has room for the Pod", down: true, stuck: true, ways: []way{reopenLast, editSet, takeBack}, details: []way{describePod}, ask: platformRunsNodes},
 	CodeImage:           {endsWhen: "the image can be pulled", down: true, stuck: true, ways: []way{setImage, takeBack}, details: []way{describePod}},
-	CodeCrashes:         {endsWhen: "the container stays up", down: true, stuck: true, ways: []way{editSet, takeBack}, details: []way{podLog}},
+	CodeCrashes:         {endsWhen: "the container stays up", down: true, stuck: true, ways: []way{editSet, rebuildCorruptMember, takeBack}, details: []way{podLog}},
 	CodeNotReady:        {endsWhen: podAvailable, down: true, ways: []way{restartPod}, details: []way{describePod}},
 	CodeMemberDown:      {endsWhen: "the member is healthy again", down: true, stuck: true, ways: []way{restartPod}, details: []way{podLog}},
 	CodeMissing:         {endsWhen: "the workload's controller has created the Pod", down: true, ways: []way{editSet}, details: []way{describeSet}},
 	CodeFinalizer:       {endsWhen: "the finalizer's controller removes it", down: true, person: true, ways: []way{dropFinalizers}, details: []way{describePod}},
 	CodeTerminating:     {endsWhen: "the old Pod is gone", down: true, person: true, ways: []way{forceDelete}, details: []way{describePod}},
 	CodePVCUnusable:     {endsWhen: pvcGone, down: true, stuck: true, ways: []way{releasePVCs}, details: []way{describePVCs}},
-	CodePVCLost:         {endsWhen: "the node is back with its disk, or the pod has new PVCs", down: true, person: true, ways: []way{replaceLostPVCs}, details: []way{describePVCs}},
+	CodePVCLost:         {endsWhen: "the node is back with its disk, or the pod has new PVCs", down: true, person: true, ways: []way{replaceLostPVCs, rebuildLostMember, consentToRebuild}, details: []way{describePVCs}},
 	CodeUnderWay:        {endsWhen: "Kubernetes has carried the step out", underWay: true, details: []way{describePod}},
 
 	question.CodeNotAsked:        {endsWhen: "the operator has asked, and an ACM has answered", inLine: true, details: []way{operatorPods}, ask: platformRunsAssent},
@@ -127,6 +127,16 @@ var byCode = map[string]advice{
 	question.CodeOwnerBusy:       {endsWhen: "the owner's status says that its work is over", ways: []way{callOff, force}},
 	question.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the owner tells it", person: true, ways: []way{writeSize, callOff, force}, repairOnly: true},
 	question.CodeClaimDeleted:    {endsWhen: "the data is safe: " + explain.ClaimDeletedAdvice, person: true, ways: []way{giveUpPVC, callOff}, details: []way{describePVCs}, repairOnly: true},
+
+	question.CodeRebuildRefused: {
+		endsWhen: "what the message names is corrected, or the rebuild is called off", person: true, ways: []way{leaveWithoutRebuild, callOff},
+		repairOnly: true, ask: platformRunsAssent,
+	},
+	question.CodeRebuildNotDeclared: {
+		endsWhen: "the policy says that an empty member rejoins, or the rebuild is called off", person: true,
+		ways: []way{declareRejoining, leaveWithoutRebuild, callOff}, repairOnly: true,
+	},
+	question.CodeRebuildWaiting: {endsWhen: "the members have caught up", follows: true, ways: []way{cancelRebuild, forceRelease}, details: []way{podLog}},
 
 	question.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}, repairOnly: true, ask: platformRunsNodes},
 	question.CodeMaintenanceUnderway:    {endsWhen: "the approved step is done", underWay: true},

@@ -210,7 +210,9 @@ func (c Cause) Details() []Way { return c.offer(c.advice.details) }
 func (c Cause) offer(ways []way) (all []Way) {
 	c.at.message = c.Message
 	for _, w := range ways {
-		if made := w(c.at); made.Command != "" {
+		made := w(c.at)
+		isRepeated := slices.ContainsFunc(all, func(other Way) bool { return other.Command == made.Command })
+		if made.Command != "" && !isRepeated {
 			all = append(all, made)
 		}
 	}

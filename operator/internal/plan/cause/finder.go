@@ -40,6 +40,7 @@ func New(in Input) *Finder {
 	f.addUnhealthy()
 	f.addSickness()
 	f.blameRemovals()
+	f.addWaysBack()
 	for _, c := range f.conditions() {
 		if c.Code == reasonNotVisible {
 			f.blind = c

@@ -23,6 +23,8 @@ func goAhead(s situation) Way {
 		return Way{}
 	}
 	switch {
+	case s.isRebuild(): // deleting the Pod rebuilds nothing, and the end of the guard would leave the old PVs behind
+		return Way{}
 	case s.endsWithDelete():
 		return deletePod(s).risks(s.riskOfDelete())
 	case s.allReasons(isCapFull):

@@ -6,6 +6,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // Sickness is what the ACM's newest facts say of a member that is not healthy.
@@ -48,11 +49,11 @@ func (c Cause) withSickness(s Sickness) Cause {
 		c.Message += ". A restart does not help; it must be rebuilt from the primary"
 		c.advice.endsWhen = "the member has a new copy of the data"
 		c.advice.person = true
-		c.advice.ways = []way{rebuildMember}
+		c.advice.ways = []way{deleteMemberByHand, rebuildLostMember}
 	case s.DiskFails:
 		c.Message += ". A restart does not help, and may lose data"
 		c.advice.endsWhen = "the member can write to its disk again"
-		c.advice.ways = []way{growPVC}
+		c.advice.ways = []way{growPVC, rebuildCorruptMember}
 	case s.Errs:
 		c.Message += ". That error comes from the server, so a restart may not help"
 	case strings.Contains(s.Problem, "No restart helps"): // the collector has said it
@@ -63,9 +64,12 @@ func (c Cause) withSickness(s Sickness) Cause {
 	return c
 }
 
-// rebuildMember deletes a pod with its PVCs. Kubernetes keeps a deleted PVC until its pod is gone, and then both are recreated.
-func rebuildMember(s situation) Way {
+// deleteMemberByHand deletes a pod with its PVCs. Kubernetes keeps a deleted PVC until its pod is gone, and then both are recreated.
+func deleteMemberByHand(s situation) Way {
 	if guard.IsGroup(s.Set) { // no template names the PVCs of selected pods
+		return Way{}
+	}
+	if statefulpod.ActiveRebuild(s.statefulPod(s.pod)) != nil {
 		return Way{}
 	}
 	var names []string
@@ -79,6 +83,6 @@ func rebuildMember(s situation) Way {
 		w = offer(does, command, s.may("delete", "persistentvolumeclaims", "")).then(w)
 	}
 	w.Does = does
-	w.removesCause = true
+	w.removesCause = !s.prefersRebuild()
 	return w.risks("the data on its volumes is deleted, so first make sure that the primary has all of it")
 }

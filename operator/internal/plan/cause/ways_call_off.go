@@ -17,6 +17,8 @@ func (w Way) callingOff() Way {
 // callOff takes back what caused a step that waits. Once a rollout has updated pods, going back would wait for the same reason.
 func callOff(s situation) Way {
 	switch {
+	case s.isRebuild():
+		return cancelRebuild(s)
 	case s.op == nil, s.op.Spec.Cause == v1alpha1.CauseRollout && s.Set.Status.UpdatedReplicas > 0:
 		return Way{}
 	case s.op.Spec.Cause == v1alpha1.CauseMaintenance:

@@ -50,6 +50,9 @@ func force(s situation) Way {
 	if s.op == nil {
 		return Way{}
 	}
+	if s.isRebuild() { // no override deletes a PVC
+		return forceRelease(s)
+	}
 	return s.override("go on without the policy for "+s.pod, "--force="+s.op.Name).risks("nothing checks quorum or copies, so the application may stop or lose data")
 }
 

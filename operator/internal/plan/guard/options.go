@@ -48,6 +48,7 @@ var options = map[string]option{
 	"paused":                    choice(func(s *spec) *v1alpha1.PauseMode { return &s.Paused }, "Rollout", "All"),
 	"disruption.nodeGroup":      choice(func(s *spec) *v1alpha1.NodeGroupMode { return &made(&s.Disruption).NodeGroup }, "Strict", "Together"),
 	"disruption.return":         choice(func(s *spec) *v1alpha1.ReturnMode { return &made(&s.Disruption).Return }, "Auto", "SameNode"),
+	"disruption.lostDisk":       choice(func(s *spec) *v1alpha1.LostDiskMode { return &made(&s.Disruption).LostDisk }, "Wait", "Rebuild"),
 	"eviction.pdb":              choice(func(s *spec) *v1alpha1.PDBMode { return &made(&s.Eviction).PDB }, "Managed", "DenyAll", "None"),
 	"eviction.unanswered":       choice(func(s *spec) *v1alpha1.UnansweredMode { return &made(&s.Eviction).Unanswered }, "Refuse", "PDB"),
 }

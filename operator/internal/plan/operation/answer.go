@@ -89,11 +89,13 @@ func approve(asked Asked, i *acmv1.Instance, d question.Decision, about About, n
 		return approval.Approval{}, malformed("an approval does not say when it expires")
 	case !now.Before(deadline):
 		return approval.Approval{}, reasonOf(question.CodeGrantExpired)
+	case i.Cause == v1alpha1.CauseRebuild && !d.RebuildChecked:
+		return approval.Approval{}, uncheckedRebuild
 	}
 	return approval.Approval{
 		Decision: d.ID, Application: asked.Request.Application, Policy: asked.Request.Policy, ACM: asked.Request.ACM,
 		Operation: i.Operation, Type: v1alpha1.OperationType(i.Type.Code()), Stage: d.Stage, Set: i.Set, Pod: i.Pod, Index: i.Index, Incarnation: i.Incarnation,
-		Parameters: d.Parameters, Needs: clip(d.Needs), Warnings: d.Warnings,
+		Parameters: d.Parameters, Needs: clip(d.Needs), Warnings: d.Warnings, Rebuild: i.Cause == v1alpha1.CauseRebuild,
 		PodUID: about.PodUID, PodDown: about.Down, At: asked.SentAt, Deadline: deadline, WouldHold: d.WouldHold,
 	}, v1alpha1.Reason{}
 }
@@ -104,7 +106,7 @@ func refuse(old LastDecision, d question.Decision, about About, now time.Time) L
 	}
 	last := LastDecision{
 		Stage: d.Stage, Verdict: d.Verdict, Reasons: clip(d.Reasons), Needs: clip(d.Needs), WaitingSince: old.WaitingSince,
-		NeedsSince: old.NeedsSince, MaxPreparing: d.MaxPreparing, Hold: old.Hold.after(d), Prechecked: old.Prechecked,
+		NeedsSince: old.NeedsSince, MaxPreparing: d.MaxPreparing, Hold: old.Hold.after(d), Prechecked: old.Prechecked, PrecheckExpires: old.PrecheckExpires,
 	}
 	if last.MaxPreparing == 0 && unheard(last) {
 		last.MaxPreparing = old.MaxPreparing

@@ -216,6 +216,9 @@ func (snap *snapshot) capsFull(p *Plan) bool {
 
 // overtaken says why the instance's grant, which is not acted on, may not be acted on anymore: others have gone down since. Empty when it may.
 func (snap *snapshot) overtaken(i *instance) string {
+	if why := snap.overtakesRebuildGrant(i); why != "" {
+		return why
+	}
 	g := grantOf(i.statefulPod())
 	if i.status.state != v1alpha1.Granted || i.status.todo != todoNothing || g == nil || g.Operation != i.op.Name || i.set == nil {
 		return ""

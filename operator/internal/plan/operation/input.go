@@ -41,6 +41,8 @@ type LastDecision struct {
 	Hold Hold
 	// Prechecked is true once the instance's precheck has ended. It outlasts all later decisions.
 	Prechecked bool
+	// PrecheckExpires is when the approval that ended the precheck expires.
+	PrecheckExpires time.Time
 }
 
 // Code is the first reason's code; empty when there is none.

@@ -75,7 +75,7 @@ func (snap *snapshot) deriveStatus(i *instance) {
 	v := view{
 		side: i.old, next: i.next, operation: i.op.Name, kind: i.op.Spec.Type, target: i.op.Spec.Target,
 		restore: i.op.Spec.Cause == v1alpha1.CauseRestore, before: i.before.State, beforeStage: i.before.Stage, desiredChange: i.desiredChange,
-		rules: snap.rulesOf(i), session: snap.in.Session, now: snap.in.Now,
+		rebuild: i.isRebuild(), rules: snap.rulesOf(i), session: snap.in.Session, now: snap.in.Now,
 	}
 	i.prechecked = i.prechecked || snap.precheckEnded(i)
 	v.rules.handOverFirst = snap.needsHandover(i)
@@ -137,6 +137,9 @@ func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
 	e, known := snap.desired[i.indexKey()]
 	present := known && e.Presence == v1alpha1.Present
 	target := &i.op.Spec.Target
+	if i.isRebuild() {
+		return desiredIf(present && isRebuildDesired(i.old.statefulPod))
+	}
 	var same bool
 	if i.op.Spec.Cause == v1alpha1.CauseRestore {
 		// It is put back as it was approved to be. What else is wanted of it comes after, or instead.
@@ -161,6 +164,10 @@ func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
 		kept := i.op.Spec.Cause == v1alpha1.CauseNodeLost && i.old.statefulPod != nil && !i.old.statefulPod.Status.NodeLocal
 		same = present && !stale && !kept && !i.stranded() && snap.maintained(x, i, maintenance.Permanent)
 	}
+	return desiredIf(same)
+}
+
+func desiredIf(same bool) desiredChange {
 	if same {
 		return changeDesired
 	}
@@ -190,6 +197,9 @@ func (snap *snapshot) keyOf(i *instance, stage v1alpha1.Stage) string {
 	key := string(i.op.UID) + "/" + strconv.Itoa(int(i.spec.Index)) + "/" + string(stage) + "/" + target.Revision + "/" + target.Restart
 	if snap.askedAsLoss(i) {
 		key += "/loss"
+	}
+	if snap.askedAsRebuild(i) {
+		key += "/rebuild"
 	}
 	return key
 }

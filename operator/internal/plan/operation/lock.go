@@ -97,10 +97,13 @@ func (snap *snapshot) obstacle(i *instance) v1alpha1.Reason {
 	if why := snap.policyMissing(i); why.Code != "" {
 		return why
 	}
+	if i.isRebuild() && i.status.stage == v1alpha1.StageRelease {
+		return snap.holdsRelease(i)
+	}
 	if snap.evictionLapsed(i) {
 		return reasonOf(question.CodeStateChanged)
 	}
-	if why := cmp.Or(snap.keepsOnlyCopy(i), snap.vetoed(i), snap.deletionRequestOutdated(i), snap.doesAsAsked(i)); why.Code != "" {
+	if why := cmp.Or(snap.keepsOnlyCopy(i), snap.heldByRebuild(i), snap.vetoed(i), snap.deletionRequestOutdated(i), snap.doesAsAsked(i)); why.Code != "" {
 		return why
 	}
 	if why := snap.outOfTurn(i); why.Code != "" {
@@ -141,6 +144,9 @@ func (snap *snapshot) inTheWay(i *instance) v1alpha1.Reason {
 		}
 		return snap.hasSuccessor(i)
 	case v1alpha1.Disrupt:
+		if i.isRebuild() {
+			break
+		}
 		if why := keepsData(i); why.Code != "" {
 			return why
 		}
@@ -162,6 +168,9 @@ func keepsData(i *instance) v1alpha1.Reason {
 	s := i.statefulPod()
 	if s == nil || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate || workload.FactsOf(i.set).Owned {
 		return v1alpha1.Reason{}
+	}
+	if r := statefulpod.ActiveRebuild(s); r != nil && r.Started {
+		return v1alpha1.Reason{} // the rebuild has deleted them, and keeps their PVs
 	}
 	terminating := statefulpod.TerminatingClaims(s)
 	if terminating == "" {

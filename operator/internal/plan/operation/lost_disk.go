@@ -16,7 +16,7 @@ import (
 // losesDisk reports whether the step deletes a guarded Pod whose local disk is left behind for good. An override may force that.
 func (snap *snapshot) losesDisk(i *instance) bool {
 	deletesPod := i.op.Spec.Type == v1alpha1.Disrupt || i.op.Spec.Type == v1alpha1.Deployment
-	if !deletesPod || i.old.pod == nil {
+	if !deletesPod || i.isRebuild() || i.old.pod == nil {
 		return false
 	}
 	node := snap.nodes[i.old.pod.Spec.NodeName]

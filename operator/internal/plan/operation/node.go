@@ -49,7 +49,7 @@ func (snap *snapshot) together() map[indexKey]indexKey {
 
 // counts is the index that a step's pod counts as: with the others of its node only if it is the node that it is to leave.
 func (snap *snapshot) counts(i *instance) indexKey {
-	if i.op.Spec.Type == v1alpha1.Disrupt && NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether {
+	if i.op.Spec.Type == v1alpha1.Disrupt && !i.isRebuild() && NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether {
 		return snap.groups[group{i.op.Spec.Set, i.op.Spec.Target.Node}][0].indexKey()
 	}
 	return i.indexKey()

@@ -148,6 +148,9 @@ func (snap *snapshot) wake(p *Plan) {
 		}
 	}
 	for _, s := range snap.statefulPods {
+		if r := statefulpod.ActiveRebuild(s); r != nil && r.Node != "" {
+			consider(snap.in.Now.Add(rebuildRetry))
+		}
 		if s.Spec.MinReadySeconds == 0 && !statefulpod.Open(s) {
 			continue // time alone does not make it available
 		}
@@ -162,7 +165,7 @@ func systemDeferral(old LastDecision, r v1alpha1.Reason) LastDecision {
 	r.Author = v1alpha1.AuthorOperator
 	return LastDecision{
 		Stage: old.Stage, Verdict: question.Defer, Reasons: []v1alpha1.Reason{r}, WaitingSince: old.WaitingSince,
-		NeedsSince: old.NeedsSince, MaxPreparing: old.MaxPreparing, Hold: old.Hold, Prechecked: old.Prechecked,
+		NeedsSince: old.NeedsSince, MaxPreparing: old.MaxPreparing, Hold: old.Hold, Prechecked: old.Prechecked, PrecheckExpires: old.PrecheckExpires,
 	}
 }
 

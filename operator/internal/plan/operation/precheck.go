@@ -56,11 +56,26 @@ func (snap *snapshot) inPrecheck(i *instance) bool {
 	return i.handsOver() || (snap.losesDisk(i) && !snap.askedAsLoss(i))
 }
 
-// endPrecheck moves the instance on to the request whose approval counts.
-func (snap *snapshot) endPrecheck(i *instance) {
+// endPrecheck moves the instance on to the request whose approval counts. The precheck's own approval lasts until the deadline.
+func (snap *snapshot) endPrecheck(i *instance, deadline time.Time) {
 	i.prechecked = true
 	snap.deriveStatus(i)
 	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(question.CodeNotAsked))
+	i.lastDecision.PrecheckExpires = deadline
+}
+
+// precheckExpired reports whether the loss of a disk has waited for longer than the step's own approval lasts. A window for
+// disruptions may have closed meanwhile.
+func (snap *snapshot) precheckExpired(i *instance) bool {
+	return snap.askedAsLoss(i) && !snap.in.Now.Before(i.lastDecision.PrecheckExpires)
+}
+
+// repeatPrecheck has the step asked about as itself again.
+func (snap *snapshot) repeatPrecheck(i *instance) {
+	i.prechecked = false
+	i.key = snap.keyOf(i, i.status.stage)
+	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(question.CodeNotAsked))
+	i.lastDecision.Prechecked = false
 }
 
 // askedType returns the type under which the ACM is asked about the instance.
@@ -68,7 +83,7 @@ func (snap *snapshot) askedType(i *instance) v1alpha1.OperationType {
 	switch {
 	case i.handsOver():
 		return v1alpha1.Disrupt
-	case snap.askedAsLoss(i):
+	case snap.askedAsLoss(i), snap.askedAsRebuild(i):
 		return v1alpha1.SwapPods
 	}
 	return i.op.Spec.Type

@@ -74,6 +74,8 @@ type view struct {
 	target    v1alpha1.Target
 	// restore: the instance brings back a Pod that was lost.
 	restore bool
+	// rebuild: the instance gives a guarded pod empty volumes.
+	rebuild bool
 	// before is the recorded state and stage; empty when none is.
 	before        v1alpha1.InstanceState
 	beforeStage   v1alpha1.Stage
@@ -115,6 +117,9 @@ func project(v view) status {
 	}
 	if v.kind == v1alpha1.SwapPods {
 		return swap(v)
+	}
+	if v.rebuild {
+		return projectRebuild(v)
 	}
 	return single(v)
 }

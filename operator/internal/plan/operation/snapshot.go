@@ -72,6 +72,9 @@ type snapshot struct {
 	// uncreated counts, by set, the wanted indices that no cap counts yet.
 	uncreated map[string]int
 	pvcs      map[string]*corev1.PersistentVolumeClaim
+	// rebuilding are the StatefulPods whose rebuild has started and not ended. preparesRebuild: the PVs of one are being retained.
+	rebuilding      []string
+	preparesRebuild bool
 	// conflict says in what the sets differ; empty when they agree.
 	conflict string
 }
@@ -111,6 +114,7 @@ func newSnapshot(in Input) *snapshot {
 		slices.Sort(indices)
 	}
 	snap.joinStatefulPods(uids)
+	snap.findRebuilds()
 	for i := range in.Held {
 		snap.held[in.Held[i].Decision] = &in.Held[i]
 	}

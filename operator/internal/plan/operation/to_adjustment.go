@@ -24,9 +24,9 @@ type change struct {
 
 // adjust plans what StatefulPods may become without asking: nothing is taken away by it.
 func (snap *snapshot) adjust(p *Plan) {
-	resumed, leaving := snap.resumed(), snap.leaving()
+	resumed, leaving, rebuilds := snap.resumed(), snap.leaving(), snap.rebuildChanges()
 	changeOf := func(s *v1alpha1.StatefulPod) *change {
-		return cmp.Or(resumed[s.Name], leaving[s.Name], snap.follow(s), snap.backInService(s), snap.free(s))
+		return cmp.Or(resumed[s.Name], leaving[s.Name], rebuilds[s.Name], snap.follow(s), snap.backInService(s), snap.free(s))
 	}
 	for _, s := range snap.inOrder(func(s *v1alpha1.StatefulPod) bool { return len(s.Spec.Claims) > 0 || changeOf(s) != nil }) {
 		c := changeOf(s)

@@ -45,6 +45,9 @@ func (snap *snapshot) force(p *Plan) {
 			Operation: i.op.Name, Type: i.op.Spec.Type, Stage: i.status.stage, Set: i.op.Spec.Set, Pod: i.ref.Pod,
 			Index: i.spec.Index, Incarnation: i.incarnation(), PodDown: snap.down(i.statefulPod()), At: snap.in.Now, Deadline: snap.in.Now.Add(forcedTTL),
 		}
+		if snap.askedAsRebuild(i) {
+			a.Type, a.Rebuild = v1alpha1.SwapPods, true
+		}
 		if pod := i.pod(); pod != nil {
 			a.PodUID = string(pod.UID)
 		}

@@ -52,6 +52,10 @@ func (snap *snapshot) grant(p *Plan) {
 		if snap.putOff(p, inst, h) {
 			continue
 		}
+		if inst.isRebuild() && h.Stage == v1alpha1.StageRelease {
+			p.Adjustments = append(p.Adjustments, releaseOldVolumes(inst, h))
+			continue
+		}
 		if s := inst.carrier(); s != nil && !snap.replaceable(s, inst) || pending+len(p.Grants) >= maxPending {
 			continue
 		}
@@ -62,7 +66,12 @@ func (snap *snapshot) grant(p *Plan) {
 // putOff voids or keeps an approval that cannot be recorded now, and says whether it did.
 func (snap *snapshot) putOff(p *Plan, i *instance, h *approval.Held) bool {
 	if snap.inPrecheck(i) && h.Type == snap.askedType(i) {
-		snap.endPrecheck(i)
+		snap.endPrecheck(i, h.Deadline)
+		p.Void = append(p.Void, h.Decision)
+		return true
+	}
+	if snap.precheckExpired(i) {
+		snap.repeatPrecheck(i)
 		p.Void = append(p.Void, h.Decision)
 		return true
 	}
@@ -110,7 +119,7 @@ func (snap *snapshot) against(i *instance, h *approval.Held) v1alpha1.Reason {
 		return reasonOf(question.CodeGrantExpired)
 	case i.desiredChange != changeDesired && !undoes && !i.arrived(), h.Stage != i.status.stage, h.Pod != i.ref.Pod, i.set == nil:
 		return reasonOf(question.CodeStateChanged)
-	case h.Policy != i.set.Spec.Policy, h.ACM != i.set.ACMName(), h.Type != snap.askedType(i):
+	case h.Policy != i.set.Spec.Policy, h.ACM != i.set.ACMName(), h.Type != snap.askedType(i), h.Rebuild != snap.askedAsRebuild(i):
 		return reasonOf(question.CodeStateChanged)
 	case pod == nil && h.PodUID != "", pod != nil && string(pod.UID) != h.PodUID:
 		return reasonOf(question.CodeStateChanged)
@@ -194,6 +203,7 @@ func (snap *snapshot) record(i *instance, h *approval.Held) Grant {
 	if pod := i.pod(); pod != nil && h.Stage != v1alpha1.StageAdd {
 		g.PodUID = string(pod.UID)
 	}
+	snap.markRebuildGrant(i, s)
 	snap.take(i, s)
 	return Grant{
 		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: h.Stage, Decision: h.Decision, Deadline: h.Deadline,

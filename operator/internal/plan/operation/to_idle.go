@@ -51,6 +51,11 @@ func Basis(sets []v1alpha1.LiStatefulSet) string {
 	for i := range sets {
 		s := &sets[i]
 		parts[i] = fmt.Sprint(s.UID, " ", s.Generation, s.DeletionTimestamp != nil, s.Annotations[v1alpha1.AnnotationBreakGlass])
+		for key, request := range s.Annotations {
+			if strings.HasPrefix(key, v1alpha1.AnnotationRebuildPrefix) {
+				parts = append(parts, key+request)
+			}
+		}
 	}
 	slices.Sort(parts)
 	return strings.Join(parts, "\n")
@@ -139,7 +144,7 @@ func (snap *snapshot) busy(p *Plan) map[string]bool {
 		}
 	}
 	for place, list := range snap.byIndex {
-		if len(list) > 1 || snap.desired[place].Presence != v1alpha1.Present || statefulpod.Open(list[0]) {
+		if len(list) > 1 || snap.desired[place].Presence != v1alpha1.Present || statefulpod.Open(list[0]) || statefulpod.ActiveRebuild(list[0]) != nil {
 			at(place.set, place.index)
 		}
 	}

@@ -26,7 +26,7 @@ const (
 // NeedsNodes says whether the plan needs Input.Nodes.
 func NeedsNodes(in Input) bool {
 	podsLeave := slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return len(x.Spec.Maintenance) > 0 })
-	return podsLeave || mayUpdateOnLocalDisk(in)
+	return podsLeave || mayUpdateOnLocalDisk(in) || anyActiveRebuild(in)
 }
 
 // hasPlace keeps a serving pod while all nodes are closed at once, as at the start of a cluster's upgrade. Whether an open
@@ -90,8 +90,11 @@ func allClosed(nodes []corev1.Node, pod *corev1.Pod) bool {
 	return others
 }
 
-// forced says whether an override forces the instance.
+// forced says whether an override forces the instance. None deletes the PVCs of a rebuild.
 func (snap *snapshot) forced(i *instance) bool {
+	if i.isRebuild() && snap.rebuilds(i) && needsRemoval(i.old.statefulPod) {
+		return false
+	}
 	o := snap.overrideOf(i.op.Spec.Set)
 	return o != nil && o.Force == i.op.Name && override.Covers(o, i.spec.Index)
 }

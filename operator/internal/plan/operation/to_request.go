@@ -81,6 +81,7 @@ func (i *instance) sayNotAsked(why string) {
 	last := i.lastDecision
 	// The ACM gives bundle.missing too.
 	outdated := last.Code() == "" || obstacles[last.systemCode()] || last.Code() == question.CodeNoBundle && last.Reasons[0].Author == v1alpha1.AuthorOperator
+	outdated = outdated || (last.Code() == question.CodeRebuildWaiting && last.Reasons[0].Author == v1alpha1.AuthorOperator)
 	if i.status.state == v1alpha1.Waiting && (outdated || last.Verdict != question.Defer) {
 		i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: question.CodeNotAsked, Message: why})
 	}
@@ -170,7 +171,7 @@ func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
 	q := &acmv1.Instance{
 		Operation: i.op.Name, Type: wireType(snap.askedType(i)), Stage: wireStage(i.status.stage), Set: i.op.Spec.Set, Pod: i.ref.Pod,
 		Index: i.spec.Index, Incarnation: i.incarnation(),
-		State: acmv1.InstanceStateOf(string(i.status.state)), Cause: i.op.Spec.Cause, RevisionFrom: i.spec.RevisionFrom,
+		State: acmv1.InstanceStateOf(string(i.status.state)), Cause: snap.askedCause(i), RevisionFrom: i.spec.RevisionFrom,
 		RevisionTo: i.op.Spec.Target.Revision, Node: i.op.Spec.Target.Node, Canary: i.spec.Canary != "",
 		WaitingSince: wireTime(i.lastDecision.WaitingSince), StateSince: wireTime(i.since(snap.in.Now)), Key: i.key, DeletesData: snap.rulesOf(i).deletesPVCs,
 		Down: down && i.statefulPod() != nil, DenialToken: i.lastDecision.DenialToken, Rollback: snap.rollback(i), Needs: snap.requestNeeds(i),
@@ -179,7 +180,10 @@ func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
 		q.KubernetesWouldWait = down && snap.kubernetesWouldWait(i)
 		q.CapUnit, q.CapExempt = wireUnit(snap.caps.unit(snap.counts(i))), snap.exempt(i, down)
 	}
-	q.DeletesData = q.DeletesData || snap.askedAsLoss(i)
+	q.DeletesData = q.DeletesData || snap.askedAsLoss(i) || snap.askedAsRebuild(i)
+	if i.isRebuild() && i.status.stage == v1alpha1.StageRelease {
+		q.Counterpart = i.spec.Pod // the rules for a swap ask whether the counterpart has caught up
+	}
 	q.Deadline = wireTime(snap.goesAt(i))
 	if i.op.Spec.Type == v1alpha1.SwapPods && !i.handsOver() {
 		q.Counterpart = i.named(!i.status.next)

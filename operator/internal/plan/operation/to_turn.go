@@ -45,7 +45,7 @@ func (snap *snapshot) requestFor(place indexKey) *v1alpha1.MaintenanceWish {
 // takesTurn names the node for whose turn the instance has to wait; empty for none. An update stops the pod just as well.
 func (snap *snapshot) takesTurn(i *instance) string {
 	stops := i.op.Spec.Type == v1alpha1.Disrupt || i.op.Spec.Type == v1alpha1.Deployment && i.status.stage != v1alpha1.StageUpdate
-	if snap.line == nil || !stops || i.statefulPod() == nil {
+	if snap.line == nil || !stops || i.isRebuild() || i.statefulPod() == nil {
 		return ""
 	}
 	s, request := i.statefulPod(), snap.requestFor(i.indexKey())

@@ -180,7 +180,7 @@ func (l *ledger) holds(t v1alpha1.OperationType, index int32) bool {
 
 func holds(reservations []v1alpha1.Claim, t v1alpha1.OperationType, index int32) bool {
 	for i := range reservations {
-		if reservations[i].Type == t && reserves(&reservations[i], index) {
+		if reservations[i].Type == t && reservations[i].Cause != v1alpha1.CauseRebuild && reserves(&reservations[i], index) {
 			return true
 		}
 	}

@@ -39,6 +39,7 @@ func (l *ledger) reserve() (turn bool) {
 		}
 	}
 	deadlines := l.maintain(wanted)
+	l.addRebuilds(wanted)
 	if index, ok, later := l.scaleIn(); ok {
 		wanted[operationKey{kind: v1alpha1.ScaleIn, cause: v1alpha1.CauseEdit}] = []v1alpha1.ClaimedInstance{l.instance(index)}
 	} else {

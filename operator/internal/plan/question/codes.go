@@ -31,6 +31,10 @@ const (
 	CodePreparing       = "cap.preparing"
 	CodeActionFailed    = "action.failed"
 	CodeEvictionRefused = "eviction.refused"
+
+	CodeRebuildRefused     = "rebuild.refused"
+	CodeRebuildNotDeclared = "rebuild.not_declared"
+	CodeRebuildWaiting     = "rebuild.waiting"
 )
 
 // Reason codes of a Node's answer. They are the protocol's too.

@@ -104,6 +104,8 @@ type Decision struct {
 	DenialToken string
 	// MaxPreparing is how many pods may prepare at once; 0 when not said.
 	MaxPreparing int32
+	// RebuildChecked: the ACM knows the cause rebuild, and has checked this approval for it.
+	RebuildChecked bool
 }
 
 // PolicyLookup says whether an ACM has a policy. Both fields are empty when no ACM answered.

@@ -47,7 +47,7 @@ func ProtectsData(r v1alpha1.Reason) bool {
 func givenByACMs(code string) bool {
 	family, _, _ := strings.Cut(code, ".")
 	return acmv1.ReasonCodeOf(code) != acmv1.ReasonCode_REASON_CODE_UNSPECIFIED &&
-		(slices.Contains([]string{"acm", "bundle", "facts", "policy", "session"}, family) ||
+		(slices.Contains([]string{"acm", "bundle", "facts", "policy", "rebuild", "session"}, family) ||
 			slices.Contains([]string{CodeCapFull, CodePreparing, CodePodBusy, CodeOnlyCopy, CodeForced}, code))
 }
 

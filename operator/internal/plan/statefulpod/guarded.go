@@ -15,7 +15,11 @@ func WantedRestart(spod *v1alpha1.StatefulPod) string {
 func MakeDeletes(in Input) Plan { return planWith(in, onlyDelete) }
 
 func onlyDelete(in Input, p *Plan) {
+	if ActiveRebuild(in.StatefulPod) != nil {
+		planRebuild(in, p)
+	}
 	switch {
+	case p.Verb != Nothing, p.Impossible != "":
 	// A deletion of claims that cannot be acted on anymore is abandoned, also if the Pod is back meanwhile.
 	case in.Pod == nil, DeletesClaims(in.StatefulPod) && !usable(in):
 		deleteClaims(in, p)

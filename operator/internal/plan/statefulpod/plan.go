@@ -6,6 +6,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/approval"
@@ -48,6 +50,10 @@ type Input struct {
 	Unavoided []string
 	// Reach says where the StatefulPod's volumes can be used; nil when nobody has looked.
 	Reach *Reach
+	// Volumes are those of RebuildVolumeNames that exist. They are read only for a rebuild, and are nil if they may not be.
+	Volumes map[string]*corev1.PersistentVolume
+	// VolumesRefused says why the operator could not read or patch a PV just now.
+	VolumesRefused string
 	// Session that looks.
 	Session string
 	// Approval of the grant's decision in this leadership term; nil when it has none.
@@ -104,7 +110,20 @@ const (
 	DeleteClaims Verb = "release"
 	// AbandonClaimDeletion makes a deletion of claims that may still be on its way fail.
 	AbandonClaimDeletion Verb = "abandon-release"
+	// DeleteClaimsAndPod deletes the old PVCs of a rebuild and then the Pod, as approved.
+	DeleteClaimsAndPod Verb = "rebuild"
+	// DiscardClaims deletes the new PVCs of a canceled rebuild.
+	DiscardClaims Verb = "discard-claim"
+	// ChangeVolume and ChangeClaim patch a PV and a PVC of a rebuild.
+	ChangeVolume Verb = "change-volume"
+	ChangeClaim  Verb = "change-claim"
 )
+
+// Object is one of Kubernetes' API.
+type Object interface {
+	metav1.Object
+	runtime.Object
+}
 
 // Plan is what to do about a StatefulPod.
 type Plan struct {
@@ -120,6 +139,10 @@ type Plan struct {
 	FilledClaims []*corev1.PersistentVolumeClaim
 	// Claims to delete, or to mark, for DeleteClaims and AbandonClaimDeletion.
 	Claims []*corev1.PersistentVolumeClaim
+	// From is the PV or PVC to patch as it was read, and To as it is to become.
+	From, To Object
+	// Rebuild is the next status of an active rebuild.
+	Rebuild *v1alpha1.RebuildStatus
 	// Pod to create, or what the Pod is to become.
 	Pod *corev1.Pod
 	// Unknown are the fields of the Pod to create that its type lacks.

@@ -28,12 +28,23 @@ func act(in Input, p *Plan) {
 	case v1alpha1.StageUpdate:
 		update(in, p)
 	default:
+		if in.StatefulPod.Spec.Grant.Rebuild != "" {
+			onlyAbandon(in, p)
+			return
+		}
 		if under(in, p, DeletePod) && comesBack(in.StatefulPod) && !in.Operated {
 			if why := toClaims(in).waits; why != "" { // it was seen too late for whoever approved
 				p.Verb, p.Decision = Nothing, ""
 				p.wait(why)
 			}
 		}
+	}
+}
+
+// onlyAbandon is for the grant of a rebuild, under which only planRebuild deletes the Pod.
+func onlyAbandon(in Input, p *Plan) {
+	if under(in, p, DeletePod) {
+		p.Verb, p.Decision = Nothing, ""
 	}
 }
 

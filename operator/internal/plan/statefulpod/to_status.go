@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -41,6 +42,9 @@ func toStatus(in Input, p *Plan) {
 		next.Impossible = g.Decision
 	}
 	setEvictionRefused(in, &next)
+	if p.Rebuild != nil && !equality.Semantic.DeepEqual(p.Rebuild, old.Rebuild) { // equal sizes may differ in their form
+		next.Rebuild = p.Rebuild
+	}
 	next.DeletedClaims = nil
 	for i := range in.Claims {
 		if in.Claims[i].DeletionTimestamp != nil && !DeletesClaims(in.StatefulPod) {
@@ -138,7 +142,7 @@ func message(in Input, p *Plan, a Availability) string {
 func goesOn(in Input, p *Plan, old, next v1alpha1.StatefulPodStatus) bool {
 	return inHand(in.StatefulPod) != nil && next.Finished == old.Finished && next.Started == old.Started && next.EverAvailable == old.EverAvailable &&
 		next.Impossible == old.Impossible && reflect.DeepEqual(next.Ended, old.Ended) && in.LastError == "" && p.Wait == "" &&
-		in.EvictionRefused == nil
+		in.EvictionRefused == nil && equality.Semantic.DeepEqual(next.Rebuild, old.Rebuild)
 }
 
 // troubled says whether a condition tells of more than a pod on its way.

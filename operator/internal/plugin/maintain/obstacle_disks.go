@@ -51,10 +51,13 @@ func (s *survey) boundGuardedPodsOn(node string) (findings []finding) {
 func lostDisk(node, pvc string, r *resident) finding {
 	const begin = "Replacing node %s loses the data of PVC %s. "
 	switch {
+	case r.rebuilds:
+		return note(begin+"Pod %s is rebuilt on another node first, if its policy says that an empty member rejoins.", node, pvc, nameOf(r))
 	case r.swaps:
 		return note(begin+"A swap replaces pod %s with one that starts with empty volumes.", node, pvc, nameOf(r))
 	case r.member != nil:
-		return blocking(begin+"Pod %s would stay Pending. Retire this node by hand, or run kubectl assent take-over on its StatefulSet.", node, pvc, nameOf(r))
+		return blocking(begin+"Pod %s would stay Pending. Retire this node by hand, or have the pod rebuilt: annotate its StatefulSet with "+
+			"assent.dev/disruption.lostDisk=Rebuild.", node, pvc, nameOf(r))
 	case r.ownsPVC(pvc):
 		return note(begin+"It is an ephemeral volume of pod %s, whose successor gets a new one.", node, pvc, nameOf(r))
 	}

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/operator/internal/plan/rebuild"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/turn"
 	"assent.dev/assent/operator/internal/plan/workload"
@@ -24,8 +25,8 @@ type resident struct {
 	member *turn.Member
 	// leaves is true if the pod has a successor that needs a node.
 	leaves bool
-	// swaps is true if that successor gets new volumes.
-	swaps bool
+	// swaps is true if that successor gets new volumes. rebuilds is true if it gets them by a rebuild, after the pod has left.
+	swaps, rebuilds bool
 	// volumes are those of its PVCs. volumesUnknown is true if it has PVCs whose volumes could not be read.
 	volumes        []*corev1.PersistentVolume
 	volumesUnknown bool
@@ -48,7 +49,8 @@ func newResident(pod *corev1.Pod, member *turn.Member, state *clusterState, volu
 	r.leaves = recreated && state.drain.looksAt(r)
 	if member != nil {
 		r.leaves = pod.DeletionTimestamp == nil
-		r.swaps = state.replaces && workload.Of(member.Set).Creates()
+		r.rebuilds = state.replaces && rebuild.HasConsent(member.Set, member.StatefulPod) && rebuild.Refusal(member.Set) == ""
+		r.swaps = r.rebuilds || (state.replaces && workload.Of(member.Set).Creates())
 	}
 	for i := range pod.Spec.Volumes {
 		pvc := pvcOf(pod, &pod.Spec.Volumes[i])

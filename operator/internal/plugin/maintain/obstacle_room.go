@@ -95,7 +95,7 @@ func (s *survey) limitsOf(r *resident) map[string]limit {
 
 func capOf(r *resident) limit {
 	spec, name := &r.member.Set.Spec, nameOf(r.member.Set)
-	removesFirst := spec.Identity == v1alpha1.IdentityIndex
+	removesFirst := r.rebuilds || spec.Identity == v1alpha1.IdentityIndex
 	if spec.Swap != nil && spec.Swap.Order == v1alpha1.RemoveFirst {
 		removesFirst = true
 	}

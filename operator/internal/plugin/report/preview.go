@@ -97,9 +97,11 @@ func (r *Reporter) previewNodes(ctx context.Context, sets []*look.Set, nodes map
 			return nil, err
 		}
 		a := r.judge(ctx, preview, set, suppose.Drain(in, nodes), false)
-		for i := range in.StatefulPods {
-			if p := &in.StatefulPods[i]; nodes[p.Status.Node] && maintenance.CannotSwap(p) {
-				a.Notes = append(a.Notes, fmt.Sprintf("if node %s goes for good, the data of %s goes with it: a guarded set cannot swap a pod", p.Status.Node, p.Name))
+		for _, own := range set.Application {
+			for i := range own.StatefulPods {
+				if p := &own.StatefulPods[i]; nodes[p.Status.Node] && maintenance.CannotSwap(p) {
+					r.judgeLostDisk(ctx, preview, a, own, in, p)
+				}
 			}
 		}
 	}

@@ -1,0 +1,130 @@
+package decision
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"assent.dev/assent/acm/internal/model/facts"
+)
+
+// CauseRebuild is the cause of a swap that brings the same pod back with empty volumes.
+const CauseRebuild = "rebuild"
+
+// Values of checks.guard.rejoins_empty. Any other means that an empty member does not rejoin.
+const (
+	rejoinsAlways      = "always"
+	rejoinsUnlessVoter = "unless_voter"
+)
+
+// withoutFailover are the collectors of plain replication. They tell so even if a Policy has turned the check primary off.
+var withoutFailover = []string{"mysql-replication", "postgresql", "redis-replication"}
+
+// RebuildRefusal returns why the member is not rebuilt however long it waits, or nil. No rule or override lifts it.
+func (q *Question) RebuildRefusal(s *facts.Snapshot) *SystemError {
+	op := &q.Operation
+	if op.Cause != CauseRebuild || !op.Leaves {
+		return nil
+	}
+	rejoins := q.option("guard", "rejoins_empty")
+	switch {
+	case q.Target.IsLeader && q.hasNoFailover(s):
+		return &SystemError{Code: CodeRebuildRefused, Message: fmt.Sprintf(
+			"%s is the primary, nothing fails over, and replicas would copy an empty primary; promote a replica and point the others at it first", op.Pod)}
+	case rejoins == rejoinsUnlessVoter && q.Target.Member != nil && isTrue(q.Target.Member.Voter):
+		return &SystemError{Code: CodeRebuildNotDeclared, Message: fmt.Sprintf(
+			"%s votes, and policy %s says only of other members that they rejoin empty; if yours do too, set checks.guard.rejoins_empty: always", op.Pod, q.Application.Policy)}
+	case rejoins != rejoinsAlways && rejoins != rejoinsUnlessVoter:
+		return &SystemError{Code: CodeRebuildNotDeclared, Message: fmt.Sprintf(
+			"policy %s does not say that an empty member rejoins by itself; if yours do, set checks.guard.rejoins_empty: always", q.Application.Policy)}
+	}
+	return nil
+}
+
+func (q *Question) hasNoFailover(s *facts.Snapshot) bool {
+	isUsed := func(collector string) bool { return s.Collectors()[collector] != nil }
+	return q.option("primary", "collector") != nil || slices.ContainsFunc(withoutFailover, isUsed)
+}
+
+// RebuildDelay returns why a stage of a rebuild has to wait, or nil. No rule or override lifts it. unknown are the collectors whose
+// facts the snapshot lacks: other steps of a pod that is down go on without them.
+func (q *Question) RebuildDelay(s *facts.Snapshot, unknown []string) *SystemError {
+	if q.Operation.Cause != CauseRebuild {
+		return nil
+	}
+	why := q.whyOthersCannotCopy(s, unknown)
+	switch {
+	case q.Operation.Stage == StageRelease:
+		if own := q.whyNotCaughtUp(s); own != "" {
+			why = own
+		}
+	case why == "":
+		why = q.whyDataIsNeeded(s)
+	}
+	if why == "" {
+		return nil
+	}
+	return &SystemError{Code: CodeRebuildWaiting, Message: why}
+}
+
+// whyOthersCannotCopy is empty if all other members are known to have the data. Without facts about members, their pods count,
+// which the operator checks.
+func (q *Question) whyOthersCannotCopy(s *facts.Snapshot, unknown []string) string {
+	others := q.Target.Others
+	switch {
+	case len(unknown) > 0:
+		return "the members are not known, since there are no facts from collector " + strings.Join(unknown, ", ")
+	case others == nil:
+		return ""
+	case others.Lagging.Count > 0:
+		return "other members are unhealthy or behind: " + strings.Join(others.Lagging.Examples, ", ")
+	case others.Unknown.Count > 0:
+		return "not known whether other members have caught up: " + strings.Join(others.Unknown.Examples, ", ")
+	}
+	for name, m := range s.Members().All() {
+		if name != q.Operation.Pod && m.Role != facts.RoleArbiter {
+			return ""
+		}
+	}
+	return "no other member is known to have the data"
+}
+
+// whyDataIsNeeded is empty if the application can do without what the member has.
+func (q *Question) whyDataIsNeeded(s *facts.Snapshot) string {
+	pod, member := q.Operation.Pod, q.Target.Member
+	// Replicas of Redis copy a primary that returns empty before anything fails over.
+	followsEmptyPrimary := q.hasNoFailover(s) || q.option("guard", "data") == "in_memory"
+	leads := q.Target.IsLeader || (q.Target.Shards != nil && q.Target.Shards.Leading > 0)
+	hasLeader := (q.Election != nil && q.Election.Leader != "") || (q.Election == nil && q.Totals.Leaderless != nil)
+	switch {
+	case followsEmptyPrimary && leads:
+		return pod + " is a primary, and its replicas would copy its empty volumes; another member has to take over first"
+	case followsEmptyPrimary && !hasLeader:
+		return "no primary is up, so " + pod + " may have data that no other member has"
+	case q.Totals.Leaderless != nil && q.Totals.Leaderless.Count > 0:
+		return fmt.Sprintf("shards have no leader that is up, and %s may have their only data: %s", pod, strings.Join(q.Totals.Leaderless.Examples, ", "))
+	case q.option("guard", "rejoins_empty") == rejoinsUnlessVoter && (member == nil || member.Voter == nil):
+		return "not known whether " + pod + " votes"
+	}
+	return ""
+}
+
+// whyNotCaughtUp is empty if the rebuilt member is known to have all data again.
+func (q *Question) whyNotCaughtUp(s *facts.Snapshot) string {
+	pod, member, shards := q.Operation.Pod, q.Target.Member, q.Target.Shards
+	switch {
+	case !isTrue(q.Target.Available):
+		return pod + " is not available on its new volumes"
+	case s.Members() == nil:
+		return ""
+	case member == nil || member.Healthy == nil || member.CaughtUp == nil:
+		return "not known whether " + pod + " has rejoined and caught up"
+	case !*member.Healthy:
+		return pod + " is not healthy on its new volumes"
+	case !*member.CaughtUp:
+		return pod + " has not caught up on its new volumes"
+	case shards != nil && shards.Behind.Count > 0:
+		return fmt.Sprintf("%s is behind in %d of its shards, such as %s", pod, shards.Behind.Count, shards.Behind.Examples[0].Shard)
+	}
+	return ""
+}

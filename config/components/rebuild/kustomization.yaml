@@ -1,0 +1,6 @@
+# Lets the operator give a member of a guarded StatefulSet new disks: docs/rebuild.md.
+# It patches the old PersistentVolumes, so that they outlast their PVCs and can be bound again.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - rbac.yaml

@@ -1,0 +1,24 @@
+{{- /* As config/components/rebuild. */}}
+{{- if .Values.rebuild }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: assent-rebuild
+rules:
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: assent-rebuild
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: assent-rebuild
+subjects:
+  - kind: ServiceAccount
+    name: assent-operator
+    namespace: {{ .Release.Namespace | quote }}
+{{- end }}

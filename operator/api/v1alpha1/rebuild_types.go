@@ -1,0 +1,102 @@
+package v1alpha1
+
+import "k8s.io/apimachinery/pkg/api/resource"
+
+// Rebuild gives a guarded pod empty volumes. It stays in the spec after it has ended, until the next one begins.
+type Rebuild struct {
+	// ID names this rebuild, also on the PVs that it keeps.
+	ID string `json:"id"`
+	// Request is the id of the last request that was read from the set. It outlasts rebuilds that a node causes.
+	// +optional
+	Request string `json:"request,omitempty"`
+	// ClaimUIDs are the PVCs that a person has asked to delete. They are absent if the node is the cause.
+	// +optional
+	// +listType=atomic
+	ClaimUIDs []string `json:"claimUIDs,omitempty"`
+	// Node that goes for good with the old volumes.
+	// +optional
+	Node string `json:"node,omitempty"`
+	// Started is written with the first grant, and never taken back. From then on no other member is stopped.
+	// +optional
+	Started bool `json:"started,omitempty"`
+	// CaughtUp is the decision that has released the old volumes. It excludes canceled.
+	// +optional
+	CaughtUp string `json:"caughtUp,omitempty"`
+	// Canceled: the pod is to have its old volumes again.
+	// +optional
+	Canceled bool `json:"canceled,omitempty"`
+}
+
+// RebuildPhase says how far a rebuild has come.
+type RebuildPhase string
+
+// Phases of a rebuild.
+const (
+	// RebuildPreparing: not all old PVs have the reclaim policy Retain yet.
+	RebuildPreparing RebuildPhase = "Preparing"
+	// RebuildPrepared: the old PVs are retained, and no PVC is deleted.
+	RebuildPrepared RebuildPhase = "Prepared"
+	// RebuildInterrupted: a PVC is deleted, and deleting the Pod or a further PVC needs an approval.
+	RebuildInterrupted RebuildPhase = "Interrupted"
+	// RebuildReplacing: Kubernetes is removing the old Pod and PVCs.
+	RebuildReplacing RebuildPhase = "Replacing"
+	// RebuildCatchingUp: the old PVCs are gone.
+	RebuildCatchingUp RebuildPhase = "CatchingUp"
+	// RebuildRestoring: the old PVs are being bound again.
+	RebuildRestoring RebuildPhase = "Restoring"
+	// RebuildCompleted: the member has caught up, and the old PVs have their reclaim policy back. This phase is final.
+	RebuildCompleted RebuildPhase = "Completed"
+	// RebuildCanceled: the rebuild has ended without that. This phase is final.
+	RebuildCanceled RebuildPhase = "Canceled"
+)
+
+// RebuildStatus is the observed state of a rebuild.
+type RebuildStatus struct {
+	// ID of the rebuild that this is about.
+	ID string `json:"id"`
+	// Phase is Preparing, Prepared, Interrupted, Replacing, CatchingUp, Restoring, Completed or Canceled.
+	Phase RebuildPhase `json:"phase"`
+	// Problem says what only a person can correct.
+	// +optional
+	Problem string `json:"problem,omitempty"`
+	// PodUID is that of the Pod on the new volumes.
+	// +optional
+	PodUID string `json:"podUID,omitempty"`
+	// OldVolumes are stored before any of them is changed.
+	// +optional
+	// +listType=atomic
+	OldVolumes []OldVolume `json:"oldVolumes,omitempty"`
+	// KeptVolumes are the new PVs that a canceled rebuild leaves behind, with the reclaim policy Retain.
+	// +optional
+	// +listType=atomic
+	KeptVolumes []string `json:"keptVolumes,omitempty"`
+}
+
+// OldVolume is a PVC that a rebuild deletes, with its PV.
+type OldVolume struct {
+	// Claim is the PVC's name.
+	Claim string `json:"claim"`
+	// ClaimUID is the only UID of that name that the rebuild deletes.
+	ClaimUID string `json:"claimUID"`
+	// Volume is the PV's name. It is absent if the PVC had none, or had lost it.
+	// +optional
+	Volume string `json:"volume,omitempty"`
+	// StorageClass of the PVC.
+	// +optional
+	StorageClass string `json:"storageClass,omitempty"`
+	// Request is the size that the PVC asked for.
+	// +optional
+	Request resource.Quantity `json:"request,omitempty"`
+	// Capacity is the size of the PV.
+	// +optional
+	Capacity resource.Quantity `json:"capacity,omitempty"`
+}
+
+// LostDiskMode says what becomes of a guarded pod whose local disk goes with its node.
+type LostDiskMode string
+
+// Modes for a lost disk.
+const (
+	LostDiskWait    LostDiskMode = "Wait"
+	LostDiskRebuild LostDiskMode = "Rebuild"
+)

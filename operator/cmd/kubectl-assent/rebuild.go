@@ -1,0 +1,49 @@
+package main
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/internal/plugin/change"
+	"assent.dev/assent/operator/internal/plugin/screen"
+)
+
+func (p *plugin) rebuild() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "rebuild SET (--pod POD | --all)", Short: "Give a member empty volumes, and wait until it has caught up",
+		Example: "  kubectl assent rebuild db --pod db-1\n  kubectl assent rebuild db --pod db-1 --cancel\n  kubectl assent rebuild db --all",
+		Args:    oneSet, ValidArgsFunction: firstArgument(p.names("", sets)),
+	}
+	var r change.Rebuilder
+	f := cmd.Flags()
+	pods := f.StringSlice("pod", nil, "the member")
+	all := f.Bool("all", false, "each member whose PVC differs from its template, in the policy's order")
+	f.BoolVar(&r.Cancel, "cancel", false, "bind the old volumes again, unless the member has caught up")
+	f.BoolVar(&r.Wait, "wait", true, "wait for the end; the operator goes on either way")
+	f.DurationVar(&r.Timeout, "timeout", 0, "how long to wait, or 0 for no limit")
+	dryRun := f.Bool("dry-run", false, dryRunUsage)
+	complete(cmd, "pod", p.names("", statefulPods))
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case *all == f.Changed("pod"):
+			return errors.New("give either --pod with one member, as in --pod db-1, or --all")
+		case !*all && (len(*pods) != 1 || (*pods)[0] == ""):
+			return errors.New("--pod: name one member, as in --pod db-1")
+		case r.Timeout < 0:
+			return errors.New("--timeout: give a time such as 30m, or 0 for no limit")
+		case !*all:
+			r.Pod = (*pods)[0]
+		}
+		conn, err := p.connect()
+		if err != nil {
+			return err
+		}
+		r.Editor, _ = p.editor(cmd, conn, *dryRun)
+		r.Set = client.ObjectKey{Namespace: conn.namespace, Name: args[0]}
+		r.Out = screen.Cleaned(p.out)
+		return r.Run(cmd.Context())
+	}
+	return cmd
+}

@@ -1,0 +1,110 @@
+package statefulpod
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"assent.dev/assent/operator/internal/kube"
+	plan "assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// refusedVolumeRetry is when to try again after the API server has refused to patch a PV.
+const refusedVolumeRetry = 5 * time.Second
+
+// reconcileRebuild is Reconcile while a rebuild is active. It trusts no cache: new PVCs lack our labels, and PVs are not watched.
+func (c *Controller) reconcileRebuild(ctx context.Context, key types.NamespacedName) (reconcile.Result, error) {
+	in, ok, err := c.observe(ctx, c.deps.Live, key)
+	if err != nil || !ok {
+		return reconcile.Result{}, err
+	}
+	if plan.ActiveRebuild(in.StatefulPod) == nil {
+		return reconcile.Result{RequeueAfter: firstRetry}, nil // the cache is behind
+	}
+	c.settleSeen(in)
+	if err := c.readVolumes(ctx, &in); err != nil {
+		return reconcile.Result{}, err
+	}
+	p := step(in)
+	if !acts(p) {
+		return c.report(ctx, in, p)
+	}
+	if !c.deps.Session.Leads() {
+		return reconcile.Result{RequeueAfter: firstRetry}, nil
+	}
+	err = c.apply(ctx, in, p)
+	switch {
+	case p.Verb == plan.ChangeVolume && kube.IsRefused(err):
+		in.VolumesRefused = describeVolumeRefusal(err)
+		result, err := c.report(ctx, in, step(in))
+		result.RequeueAfter = kube.Sooner(result.RequeueAfter, refusedVolumeRetry)
+		return result, err
+	case err != nil:
+		return c.settle(ctx, in, p, err)
+	}
+	return reconcile.Result{RequeueAfter: conflictRetry}, nil
+}
+
+// readVolumes leaves in.Volumes nil if the operator may not read PVs.
+func (c *Controller) readVolumes(ctx context.Context, in *plan.Input) error {
+	volumes := map[string]*corev1.PersistentVolume{}
+	for _, name := range plan.RebuildVolumeNames(*in) {
+		volume := &corev1.PersistentVolume{}
+		err := c.deps.Live.Get(ctx, types.NamespacedName{Name: name}, volume)
+		switch {
+		case apierrors.IsForbidden(err):
+			in.VolumesRefused = describeVolumeRefusal(err)
+			return nil
+		case err == nil:
+			volumes[name] = volume
+		case !apierrors.IsNotFound(err):
+			return fmt.Errorf("reading PV %s: %w", name, err)
+		}
+	}
+	in.Volumes = volumes
+	return nil
+}
+
+func describeVolumeRefusal(err error) string {
+	if apierrors.IsForbidden(err) && !kube.RefusedByAdmission(err) {
+		return "the operator may not patch PersistentVolumes, so it could not keep the old ones; " +
+			"the platform team allows that with config/components/rebuild, or the Helm value rebuild"
+	}
+	return fmt.Sprintf("the API server refuses to change a PersistentVolume: %.512s", err.Error())
+}
+
+// patchExactly changes the PV or PVC that was read. A conflict means that nothing was changed.
+func (c *Controller) patchExactly(ctx context.Context, from, to client.Object) error {
+	if err := c.deps.Writer.Patch(ctx, to, client.MergeFromWithOptions(from, client.MergeFromWithOptimisticLock{})); err != nil {
+		return fmt.Errorf("changing %T %s: %w", from, from.GetName(), err)
+	}
+	return nil
+}
+
+// deleteClaimsAndPod tries the eviction in a dry run first, since a deleted PVC cannot be taken back.
+func (c *Controller) deleteClaimsAndPod(ctx context.Context, in plan.Input, claims []*corev1.PersistentVolumeClaim) error {
+	evicts, runs := in.StatefulPod.Spec.Grant.Evicts, in.Pod.DeletionTimestamp == nil
+	if evicts && runs {
+		if err := c.evict(ctx, kube.NewPods(client.NewDryRunClient(c.deps.Writer)), in); err != nil {
+			return err
+		}
+	}
+	for _, claim := range claims {
+		if err := c.pods.DeletePVC(ctx, claim); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !runs:
+		return nil
+	case evicts:
+		return c.evict(ctx, c.pods, in)
+	}
+	return c.pods.DeletePod(ctx, in.Pod, nil)
+}

@@ -1,0 +1,223 @@
+package operation
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// A rebuild is the record spec.rebuild of a guarded StatefulPod. A person's request starts it, or a node that goes for good.
+// The ACM is asked about the stages remove and release of a swap with the cause rebuild.
+//
+// Its Operation is a disruption without a node, which an earlier release withdraws. A swap would make that release create pods.
+// Where a node is the cause, the drain's own step gets the grant for the stage remove, so turns and deadlines apply as in any drain.
+
+// rebuildRetry is when to read the node of a rebuild again. No watch tells an application that a Node was deleted.
+const rebuildRetry = 5 * time.Second
+
+// isRebuild reports whether the instance belongs to the Operation of a rebuild.
+func (i *instance) isRebuild() bool { return i.op.Spec.Cause == v1alpha1.CauseRebuild }
+
+// rebuilds reports whether the step goes forward with a rebuild, or would once that is prepared.
+func (snap *snapshot) rebuilds(i *instance) bool {
+	s := i.old.statefulPod
+	r := statefulpod.ActiveRebuild(s)
+	isWanted := r != nil && !r.Canceled
+	if i.isRebuild() {
+		return isWanted
+	}
+	return snap.losesDisk(i) && (isWanted || rebuild.HasConsent(i.set, s))
+}
+
+// askedAsRebuild reports whether an approval of the present request lets the operator delete PVCs, or release PVs.
+func (snap *snapshot) askedAsRebuild(i *instance) bool {
+	return snap.rebuilds(i) && (i.isRebuild() || i.prechecked)
+}
+
+// askedCause returns the cause under which the ACM is asked about the instance.
+func (snap *snapshot) askedCause(i *instance) string {
+	switch {
+	case snap.askedAsRebuild(i):
+		return v1alpha1.CauseRebuild
+	case i.isRebuild(): // the way back restarts a member that still serves from its old volumes
+		return v1alpha1.CauseRestart
+	}
+	return i.op.Spec.Cause
+}
+
+// needsRemoval reports whether the rebuild's next stage deletes the Pod under an approval.
+func needsRemoval(s *v1alpha1.StatefulPod) bool {
+	r, phase := statefulpod.ActiveRebuild(s), statefulpod.RebuildPhase(s)
+	return r != nil && (phase == v1alpha1.RebuildInterrupted || (!r.Canceled && isUntouched(s)))
+}
+
+// isUntouched reports whether the status knows of no deleted PVC.
+func isUntouched(s *v1alpha1.StatefulPod) bool {
+	phase := statefulpod.RebuildPhase(s)
+	return phase == v1alpha1.RebuildPreparing || phase == v1alpha1.RebuildPrepared
+}
+
+// isRebuildDesired reports whether the instance of a rebuild may still get an approval.
+func isRebuildDesired(s *v1alpha1.StatefulPod) bool {
+	r := statefulpod.ActiveRebuild(s)
+	return r != nil && (!r.Canceled || needsRemoval(s))
+}
+
+// projectRebuild derives the status of a rebuild's instance from the record, since another Operation may have had the grant.
+func projectRebuild(v view) status {
+	s := v.statefulPod
+	if s == nil {
+		return missing(v)
+	}
+	r := statefulpod.ActiveRebuild(s)
+	if v.own() != nil && statefulpod.Open(s) {
+		// A pod that is back on a broken disk never becomes available.
+		if st := underGrant(v); st.state != v1alpha1.Verifying || r != nil {
+			return st
+		}
+	}
+	switch {
+	case statefulpod.RebuildPhase(s) == v1alpha1.RebuildCompleted:
+		return status{state: v1alpha1.Succeeded, stage: v1alpha1.StageRelease}
+	case r == nil:
+		return status{state: v1alpha1.Withdrawn, stage: v1alpha1.StageRemove}
+	case r.CaughtUp != "":
+		return status{state: v1alpha1.Acting, stage: v1alpha1.StageRelease}
+	case needsRemoval(s):
+		return v.wait(v1alpha1.StageRemove, false)
+	}
+	return v.wait(v1alpha1.StageRelease, false)
+}
+
+// rebuildChanges returns the rebuilds that begin or are canceled, by StatefulPod.
+func (snap *snapshot) rebuildChanges() map[string]*change {
+	changes := map[string]*change{}
+	for _, i := range snap.instances {
+		if c := snap.rebuildForNode(i); c != nil {
+			changes[i.spec.Pod] = c
+		}
+	}
+	for name, s := range snap.statefulPods {
+		if c := snap.followRequest(s); c != nil {
+			changes[name] = c
+		} else if why := snap.whyRebuildLapsed(s); why != "" {
+			changes[name] = &change{"its rebuild is canceled: " + why, func(s *v1alpha1.StatefulPodSpec) { s.Rebuild.Canceled = true }}
+		}
+	}
+	return changes
+}
+
+// followRequest copies a person's request into the StatefulPod. A new one waits until the last rebuild has ended.
+func (snap *snapshot) followRequest(s *v1alpha1.StatefulPod) *change {
+	request := rebuild.RequestFor(snap.sets[s.Spec.Set], s.Name)
+	active := statefulpod.ActiveRebuild(s)
+	isAboutLast := s.Spec.Rebuild != nil && s.Spec.Rebuild.ID == request.ID
+	switch {
+	case isAboutLast && request.Cancel && active != nil && !active.Canceled && active.CaughtUp == "":
+		return &change{"its rebuild is canceled as requested", func(s *v1alpha1.StatefulPodSpec) { s.Rebuild.Canceled, s.Rebuild.Request = true, request.ID }}
+	case !request.IsNew(s):
+		return nil
+	case isAboutLast:
+		return &change{apply: func(s *v1alpha1.StatefulPodSpec) { s.Rebuild.Request = request.ID }}
+	case active != nil:
+		return nil
+	}
+	return &change{"a rebuild is requested", func(s *v1alpha1.StatefulPodSpec) {
+		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.ClaimUIDs, Canceled: request.Cancel}
+	}}
+}
+
+// rebuildForNode begins a rebuild for a step that would leave a local disk behind, if the team has consented.
+func (snap *snapshot) rebuildForNode(i *instance) *change {
+	s := i.old.statefulPod
+	waits := i.status.state == v1alpha1.Waiting || i.status.state == v1alpha1.Denied
+	if !waits || i.isRebuild() || statefulpod.ActiveRebuild(s) != nil || i.desiredChange != changeDesired || !snap.rebuilds(i) {
+		return nil
+	}
+	if snap.refusesRebuild(i).Code != "" || snap.lastRebuildStands(i) != "" {
+		return nil
+	}
+	next := &v1alpha1.Rebuild{ID: fmt.Sprintf("%s/%d", i.old.pod.UID, s.Generation), Node: i.old.pod.Spec.NodeName}
+	if s.Spec.Rebuild != nil {
+		next.Request = s.Spec.Rebuild.Request
+	}
+	why := fmt.Sprintf("node %s goes for good with its local disk, so it is to be rebuilt", next.Node)
+	return &change{why, func(s *v1alpha1.StatefulPodSpec) { s.Rebuild = next }}
+}
+
+// lastRebuildStands says why the node begins no further rebuild of this Pod. It is empty if it may.
+func (snap *snapshot) lastRebuildStands(i *instance) string {
+	s := i.old.statefulPod
+	last := s.Spec.Rebuild
+	if last == nil || !strings.HasPrefix(last.ID, string(i.old.pod.UID)+"/") {
+		return ""
+	}
+	if last.Request == last.ID {
+		return "somebody has canceled its rebuild; call the drain off, or run kubectl assent rebuild for it"
+	}
+	return statefulpod.RebuildStatus(s).Problem
+}
+
+// whyRebuildLapsed says why a rebuild that has deleted nothing is not wanted anymore. It is empty while it is.
+func (snap *snapshot) whyRebuildLapsed(s *v1alpha1.StatefulPod) string {
+	r := statefulpod.ActiveRebuild(s)
+	if r == nil || r.Canceled || !isUntouched(s) || statefulpod.HasRebuildGrant(s) {
+		return ""
+	}
+	node, pod := snap.nodes[r.Node], snap.pods[s.Name]
+	switch {
+	case snap.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Absent:
+		return "the pod is scaled in"
+	case rebuild.IsRequested(r):
+		return ""
+	case !rebuild.HasConsent(snap.sets[s.Spec.Set], s):
+		return "the consent is withdrawn"
+	case node == nil:
+		return "node " + r.Node + " was deleted before the policy approved"
+	case pod != nil && !snap.in.Drainers.LosesDisk(s, pod, node):
+		return "node " + r.Node + " stays"
+	}
+	return ""
+}
+
+// markRebuildGrant ties the grant to the rebuild, and takes the application's one place for a rebuild in the same write.
+func (snap *snapshot) markRebuildGrant(i *instance, s *v1alpha1.StatefulPod) {
+	if !i.isRebuild() && !snap.askedAsRebuild(i) {
+		return
+	}
+	s.Spec.Grant.Rebuild, s.Spec.Rebuild.Started = s.Spec.Rebuild.ID, true
+	node := snap.nodes[i.old.pod.Spec.NodeName]
+	if node != nil && snap.in.Drainers.LosesDisk(s, i.old.pod, node) {
+		s.Spec.Rebuild.Node = node.Name
+	}
+	snap.rebuilding = append(snap.rebuilding, s.Name)
+}
+
+// releaseOldVolumes records that the member has caught up. That needs no grant: it takes no pod down, and stays true if it comes late.
+func releaseOldVolumes(i *instance, h *approval.Held) Adjustment {
+	next := i.old.statefulPod.DeepCopy()
+	next.Spec.Rebuild.CaughtUp = h.Decision
+	return Adjustment{StatefulPod: next, Why: fmt.Sprintf("it has caught up on its new volumes, by decision %s; the old ones are released", h.Decision)}
+}
+
+// uncheckedRebuild is the reason for an approval from an ACM that takes a rebuild for any other swap.
+var uncheckedRebuild = v1alpha1.Reason{
+	Code: question.CodeRebuildRefused, Kind: v1alpha1.KindFinal,
+	Message: "this ACM does not check whether an empty member rejoins; upgrade it",
+}
+
+// anyActiveRebuild reports whether a rebuild of the application has not ended.
+func anyActiveRebuild(in Input) bool {
+	for i := range in.StatefulPods {
+		if statefulpod.ActiveRebuild(&in.StatefulPods[i]) != nil {
+			return true
+		}
+	}
+	return false
+}

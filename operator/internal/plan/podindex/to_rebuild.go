@@ -1,0 +1,32 @@
+package podindex
+
+import (
+	"slices"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// addRebuilds adds the pods whose rebuild needs an Operation of its own. Until the drain's step of a serving pod has its grant,
+// a rebuild that a node has caused needs none.
+func (l *ledger) addRebuilds(wanted map[operationKey][]v1alpha1.ClaimedInstance) {
+	key := operationKey{kind: v1alpha1.Disrupt, cause: v1alpha1.CauseRebuild}
+	for _, e := range l.in.Index.Spec.Indices {
+		s := l.statefulPods[e.Index]
+		r := statefulpod.ActiveRebuild(s)
+		if r == nil || e.Presence != v1alpha1.Present || l.holdsRebuild(e.Index) {
+			continue
+		}
+		if rebuild.IsRequested(r) || r.Started || !s.Status.Available {
+			wanted[key] = append(wanted[key], instanceOf(s))
+		}
+	}
+}
+
+// holdsRebuild reports whether a rebuild's reservation has the index. It stands beside that of a drain, whose pod may never return.
+func (l *ledger) holdsRebuild(index int32) bool {
+	return slices.ContainsFunc(l.reservations, func(c v1alpha1.Claim) bool {
+		return c.Cause == v1alpha1.CauseRebuild && reserves(&c, index)
+	})
+}

@@ -1,0 +1,55 @@
+// Package rebuild has what the operator and the plugin share about giving a guarded pod empty volumes: the request, the sets that
+// can be rebuilt, and the PVCs that differ from their template.
+//
+// A rebuild is a record in the StatefulPod's spec. Package operation writes it and gets the approvals, and package statefulpod
+// changes the PVs, the PVCs and the Pod.
+package rebuild
+
+import (
+	"encoding/json"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// maxIDLength bounds what a user can make the operator store on a PV.
+const maxIDLength = 100
+
+// Request is what a person wants for one pod. It is an annotation of the stand-in, since users cannot write StatefulPods.
+type Request struct {
+	ID string `json:"id"`
+	// ClaimUIDs are the PVCs to delete. A request that is read again, or restored from a backup, therefore hits no other PVC.
+	ClaimUIDs []string `json:"claimUIDs,omitempty"`
+	// Cancel ends the rebuild with that id.
+	Cancel bool `json:"cancel,omitempty"`
+}
+
+// Annotation returns the key of the pod's request.
+func Annotation(pod string) string { return v1alpha1.AnnotationRebuildPrefix + pod }
+
+// RequestFor returns the pod's request, or the zero value if there is none that can be used.
+func RequestFor(set *v1alpha1.LiStatefulSet, pod string) Request {
+	text := set.Annotations[Annotation(pod)]
+	var r Request
+	if text == "" || json.Unmarshal([]byte(text), &r) != nil {
+		return Request{}
+	}
+	namesClaims := len(r.ClaimUIDs) > 0 || r.Cancel
+	if r.ID == "" || len(r.ID) > maxIDLength || !namesClaims {
+		return Request{}
+	}
+	return r
+}
+
+// Encode returns the value of the annotation.
+func (r Request) Encode() string {
+	text, _ := json.Marshal(r) //nolint:errcheck // strings and booleans always encode
+	return string(text)
+}
+
+// IsNew reports whether the operator has yet to read the request.
+func (r Request) IsNew(s *v1alpha1.StatefulPod) bool {
+	return r.ID != "" && (s.Spec.Rebuild == nil || s.Spec.Rebuild.Request != r.ID)
+}
+
+// IsRequested reports whether a person has asked for the rebuild. Otherwise a node has caused it.
+func IsRequested(r *v1alpha1.Rebuild) bool { return len(r.ClaimUIDs) > 0 }

@@ -1,0 +1,253 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plugin/look"
+)
+
+const (
+	// rebuildLook is the time between two looks at a rebuild.
+	rebuildLook = time.Second
+	// operatorPatience is how long the operator has for what needs no approval.
+	operatorPatience = 30 * time.Second
+)
+
+// Rebuilder gives members of a guarded StatefulSet empty volumes. It only writes requests, and the operator does the work.
+type Rebuilder struct {
+	Editor
+	Set client.ObjectKey
+	// Pod is empty for all pods.
+	Pod          string
+	Cancel, Wait bool
+	// Timeout is zero for none.
+	Timeout time.Duration
+	Out     io.Writer
+}
+
+// followed is one rebuild that the command waits for.
+type followed struct {
+	pod, id string
+	// request is nil if the operator has it already.
+	request *rebuild.Request
+	// last is what was said about it last.
+	last rebuild.Progress
+	// refusal is why the command has withdrawn it.
+	refusal string
+	ended   bool
+}
+
+// Run requests the rebuilds or their way back, and follows them.
+func (r Rebuilder) Run(ctx context.Context) error {
+	set, err := r.readSettledSet(ctx)
+	if err != nil {
+		return err
+	}
+	rebuilds, err := r.chooseRebuilds(ctx, set)
+	if err != nil {
+		return err
+	}
+	if len(rebuilds) == 0 {
+		r.say("%s has nothing to do", set.Name)
+		return nil
+	}
+	if err := r.writeRequests(ctx, set, rebuilds...); err != nil {
+		return err
+	}
+	if r.DryRun {
+		r.say("Dry run, nothing is changed. The policy was not asked")
+		return nil
+	}
+	return r.follow(ctx, rebuilds)
+}
+
+func (r Rebuilder) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(r.Out, format+"\n", args...) //nolint:errcheck // the exit code tells the result
+}
+
+func (r Rebuilder) readSet(ctx context.Context) (*look.Set, error) {
+	return (&look.Cluster{Client: r.Client}).Set(ctx, r.Set.Namespace, r.Set.Name)
+}
+
+// readSettledSet waits until the stand-in reflects the StatefulSet, which may have been recreated a moment ago.
+func (r Rebuilder) readSettledSet(ctx context.Context) (set *look.Set, err error) {
+	waitErr := wait.PollUntilContextTimeout(ctx, rebuildLook, operatorPatience, true, func(context.Context) (bool, error) {
+		set, err = r.readSet(ctx)
+		if err != nil {
+			return !errors.Is(err, look.ErrNoSet) || !r.asksForGuard(ctx), nil
+		}
+		return r.Cancel || isSettled(set), nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case waitErr != nil:
+		return nil, fmt.Errorf("the guard of %s is incomplete or behind its StatefulSet, so nothing is requested; see: %s",
+			r.Set.Name, r.Shell.Why(r.Set.Namespace, r.Set.Name))
+	case rebuild.Refusal(set.LiStatefulSet) != "" && !r.Cancel:
+		return nil, errors.New(rebuild.Refusal(set.LiStatefulSet))
+	}
+	return set, nil
+}
+
+func (r Rebuilder) asksForGuard(ctx context.Context) bool {
+	sets, unguarded, err := (&look.Cluster{Client: r.Client}).Sets(ctx, r.Set.Namespace)
+	hasStandIn := slices.ContainsFunc(sets, func(s *look.Set) bool { return s.Name == r.Set.Name })
+	isUnguarded := slices.ContainsFunc(unguarded, func(s appsv1.StatefulSet) bool { return s.Name == r.Set.Name })
+	return err == nil && (hasStandIn || isUnguarded)
+}
+
+// isSettled reports whether the operator's objects tell what a rebuild would meet.
+func isSettled(set *look.Set) bool {
+	if rebuild.Refusal(set.LiStatefulSet) != "" {
+		return true
+	}
+	if set.Workload == nil || !metav1.IsControlledBy(set, set.Workload) || set.DeletionTimestamp != nil {
+		return false
+	}
+	isLeftOver := func(s v1alpha1.StatefulPod) bool { return s.DeletionTimestamp != nil }
+	hasAllPods := len(set.StatefulPods) >= int(ptr.Deref(set.Spec.Replicas, 1)) && !slices.ContainsFunc(set.StatefulPods, isLeftOver)
+	return hasAllPods && !set.Behind()
+}
+
+func (r Rebuilder) chooseRebuilds(ctx context.Context, set *look.Set) (rebuilds []*followed, err error) {
+	name := strings.TrimPrefix(r.Pod, "pod/")
+	if r.Pod != "" && statefulPodOf(set, name) == nil {
+		return nil, fmt.Errorf("--pod: set %s has no pod %.80q; write a name such as %s", set.Name, r.Pod, v1alpha1.PodName(set.Name, set.FirstIndex(), 0))
+	}
+	for i := range set.StatefulPods {
+		s := &set.StatefulPods[i]
+		var f *followed
+		switch {
+		case r.Pod != "" && s.Name != name:
+		case r.Cancel:
+			f, err = r.chooseWayBack(set, s)
+		default:
+			f, err = r.chooseRebuild(ctx, set, s)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if f != nil {
+			rebuilds = append(rebuilds, f)
+		}
+	}
+	return rebuilds, nil
+}
+
+func statefulPodOf(set *look.Set, name string) *v1alpha1.StatefulPod {
+	at := slices.IndexFunc(set.StatefulPods, func(s v1alpha1.StatefulPod) bool { return s.Name == name })
+	if at < 0 {
+		return nil
+	}
+	return &set.StatefulPods[at]
+}
+
+// openRebuild returns the id of the pod's rebuild that is active or not read yet. The id is empty if there is none.
+func openRebuild(set *look.Set, s *v1alpha1.StatefulPod) (id string, isCanceled bool) {
+	request := rebuild.RequestFor(set.LiStatefulSet, s.Name)
+	if active := statefulpod.ActiveRebuild(s); active != nil {
+		isAboutToBeCanceled := request.ID == active.ID && request.Cancel && active.CaughtUp == ""
+		return active.ID, active.Canceled || isAboutToBeCanceled
+	}
+	if request.IsNew(s) {
+		return request.ID, request.Cancel
+	}
+	return "", false
+}
+
+// chooseRebuild returns nil for a pod that --all leaves out.
+func (r Rebuilder) chooseRebuild(ctx context.Context, set *look.Set, s *v1alpha1.StatefulPod) (*followed, error) {
+	id, isCanceled := openRebuild(set, s)
+	switch {
+	case isCanceled:
+		return nil, fmt.Errorf("%s is getting its old volumes back; wait for that with: %s", s.Name, r.cancelCommand(s.Name))
+	case id != "":
+		r.say("%s: its rebuild is requested already", s.Name)
+		return &followed{pod: s.Name, id: id}, nil
+	}
+	request := &rebuild.Request{ID: uuid.NewString()}
+	var names, differences []string
+	for i := range set.Spec.VolumeClaimTemplates {
+		template, claim := &set.Spec.VolumeClaimTemplates[i], &corev1.PersistentVolumeClaim{}
+		err := r.Client.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: v1alpha1.ClaimName(template.Name, s.Name)}, claim)
+		if apierrors.IsNotFound(err) {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading the PVCs of %s: %w", s.Name, err)
+		}
+		names = append(names, claim.Name)
+		request.ClaimUIDs = append(request.ClaimUIDs, string(claim.UID))
+		for _, difference := range rebuild.Differences(claim, &template.Spec) {
+			differences = append(differences, claim.Name+" has "+difference)
+		}
+	}
+	switch {
+	case r.Pod == "" && len(differences) == 0:
+		return nil, nil
+	case len(names) == 0:
+		return nil, fmt.Errorf("%s has no PVC, so it gets empty volumes when its Pod is created", s.Name)
+	}
+	what := slices.Concat([]string{"a rebuild is requested, which deletes PVC " + strings.Join(names, ", ")}, differences)
+	r.say("%s: %s", s.Name, strings.Join(what, "; "))
+	return &followed{pod: s.Name, id: request.ID, request: request}, nil
+}
+
+// chooseWayBack returns nil for a pod that --all leaves out.
+func (r Rebuilder) chooseWayBack(set *look.Set, s *v1alpha1.StatefulPod) (*followed, error) {
+	id, _ := openRebuild(set, s)
+	last := s.Spec.Rebuild
+	hasCaughtUp := last != nil && last.CaughtUp != "" && (id == "" || id == last.ID)
+	switch {
+	case r.Pod == "" && (id == "" || hasCaughtUp):
+		return nil, nil
+	case hasCaughtUp:
+		return nil, fmt.Errorf("%s has caught up on its new volumes, and the old ones are released; there is no way back", s.Name)
+	case id == "" && last == nil:
+		return nil, fmt.Errorf("%s has no rebuild to cancel", s.Name)
+	case id == "": // it was canceled before, and the command says how that ended
+		return &followed{pod: s.Name, id: last.ID}, nil
+	}
+	r.say("%s: its old volumes are requested back", s.Name)
+	return &followed{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}, nil
+}
+
+// writeRequests writes all in one patch, so that the policy can order the pods.
+func (r Rebuilder) writeRequests(ctx context.Context, set *look.Set, rebuilds ...*followed) error {
+	values := object{}
+	for _, f := range rebuilds {
+		if f.request != nil {
+			values[rebuild.Annotation(f.pod)] = f.request.Encode()
+		}
+	}
+	if len(values) == 0 {
+		return nil
+	}
+	if err := r.patch(ctx, set.DeepCopy(), annotations(values)); err != nil {
+		return fmt.Errorf("writing the request to LiStatefulSet %s: %w", set.Name, err)
+	}
+	return nil
+}
+
+func (r Rebuilder) cancelCommand(pod string) string {
+	return r.Shell.Kubectl(r.Set.Namespace, "assent", "rebuild", r.Set.Name, "--pod", pod, "--cancel")
+}

@@ -1,0 +1,66 @@
+package report
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/operator/internal/plan/operation"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/plan/suppose"
+	"assent.dev/assent/operator/internal/plugin/look"
+)
+
+// judgeLostDisk asks about the loss of a guarded pod's local disk, as the operator does once the drain itself is approved.
+// The answer holds the step if the node is known to go for good. Otherwise it is a note.
+func (r *Reporter) judgeLostDisk(ctx context.Context, preview *Preview, a *Application, set *look.Set, in operation.Input, p *v1alpha1.StatefulPod) {
+	note := fmt.Sprintf("if node %s goes for good, the data of %s goes with it", p.Status.Node, p.Name)
+	switch {
+	case rebuild.HasConsent(set.LiStatefulSet, p):
+		note += ", and the member is rebuilt"
+	case rebuild.Refusal(set.LiStatefulSet) == "":
+		note += fmt.Sprintf("; to have it rebuilt, annotate %s with %s=%s", guard.Edited(set.LiStatefulSet), guard.Option("disruption.lostDisk"), v1alpha1.LostDiskRebuild)
+	}
+	held := r.holdOfLoss(ctx, set, in, p)
+	at := slices.IndexFunc(a.Steps, func(s Step) bool { return s.Pod == p.Name })
+	switch {
+	case len(held.Reasons) == 0:
+	case at < 0 || !r.goesForGood(ctx, p.Status.Node):
+		note += fmt.Sprintf(". That would be held: %s: %s", held.Reasons[0].Code, held.Reasons[0].Message)
+	case a.Steps[at].Verdict != string(question.Deny):
+		step := &a.Steps[at]
+		step.Turn, step.Note, step.Verdict, step.Reasons = 0, "", string(held.Verdict), held.Reasons
+		preview.Outcome = worse(preview.Outcome, step.outcome())
+	}
+	a.Notes = append(a.Notes, note)
+}
+
+// holdOfLoss returns a verdict without reasons if nothing is known to hold the loss.
+func (r *Reporter) holdOfLoss(ctx context.Context, set *look.Set, in operation.Input, p *v1alpha1.StatefulPod) (held inspect.Verdict) {
+	if why := suppose.LostDisk(in, p); why.Code != "" {
+		return inspect.Verdict{Verdict: question.Defer, Reasons: []v1alpha1.Reason{why}}
+	}
+	r.ask(set, "verdicts", func() (err error) {
+		held, err = r.ACM.PreviewLostDisk(ctx, set.LiStatefulSet, p.Name, suppose.CauseOfLoss(set.LiStatefulSet, p))
+		return err
+	})
+	if held.Verdict == question.Approve {
+		return inspect.Verdict{}
+	}
+	return held
+}
+
+// goesForGood knows the mark and the autoscalers, but not the operator's --drainer. It is false if the node cannot be read.
+func (r *Reporter) goesForGood(ctx context.Context, name string) bool {
+	node := &corev1.Node{}
+	drainers, err := maintenance.ParseDrainers(nil)
+	return err == nil && r.Client.Get(ctx, client.ObjectKey{Name: name}, node) == nil && drainers.GoesForGood(node)
+}
