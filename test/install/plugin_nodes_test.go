@@ -240,7 +240,11 @@ func losesALocalDisk(u *onCall) {
 	u.guardedBy("copies", u.localVolumes())
 	before := u.pods()
 	first, second := before["db-0"].Spec.NodeName, before["db-1"].Spec.NodeName
+	u.says("kubectl assent preview drain "+first, done, "goes for good, the data of db-0 .*That would be held: shop.primary")
 	u.kubectl("taint node " + first + " karpenter.sh/disrupted:NoSchedule")
+	u.says("kubectl assent preview drain "+first, needsPerson, "db-0 .*shop.primary")
+	u.prints("create --raw /api/v1/namespaces/"+u.ns+"/pods/db-0/eviction?dryRun=All -f -", "would not leave its node now: shop.primary",
+		`{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "db-0"}}`)
 	u.evictsOnce("db-0")
 	u.awaits("disruption db-0 Denied shop.primary")
 	u.kubectl("taint node " + first + " karpenter.sh/disrupted-")

@@ -44,6 +44,7 @@ func TestKubectlAssent(t *testing.T) {
 		"a mesh and a NetworkPolicy":           namesTheMeshAndAdmitsTheACM,
 		"maintain runs as a Job":               maintainsAsAJob,
 		"the dry run of maintain":              forecastsObstacles,
+		"members get new disks":                rebuildsMembers,
 		"a read-only account":                  onlyReads,
 		"names are completed, and checked too": completesNames,
 	}

@@ -210,7 +210,8 @@ func (a *application) begin() {
 	members := map[string]*inprocess.Member{}
 	a.begun = map[string]types.UID{}
 	for name, m := range a.members {
-		caughtUp := m.up && !now.Before(m.caughtUp)
+		hasData := a.w.storage == nil || a.w.storage.hasData(name)
+		caughtUp := m.up && !now.Before(m.caughtUp) && hasData
 		voter, healthy := true, m.up
 		fact := &inprocess.Member{Role: "follower", Voter: &voter, Healthy: &healthy, CaughtUp: &caughtUp, Unknown: map[string]string{}}
 		if name == a.leader {

@@ -36,7 +36,7 @@ func (v *invariants) answered(l *letter) {
 		v.approvals++
 		v.approved[d.GetDecisionId()] = append(v.approved[d.GetDecisionId()], approved{
 			operation: d.GetOperation(), pod: d.GetPod(), session: l.question.Session, stage: d.GetStage(),
-			at: v.w.Clock.Now(), until: l.sent.Add(d.GetExpiresAfter().AsDuration()),
+			at: v.w.Clock.Now(), until: l.sent.Add(d.GetExpiresAfter().AsDuration()), rebuild: d.GetRebuildChecked(),
 		})
 		if v.w.careless == nil && costs(v1alpha1.Stage(d.GetStage().Code())) && v.knownUp(l.question, d.GetPod()) {
 			v.reserved(l, d, leaving)

@@ -46,6 +46,9 @@ func (w *World) createGuarded(ctx context.Context, minor kubernetes.Minor, chang
 		if _, isPod := o.(*corev1.Pod); isPod && actor == kubernetes.Controller {
 			w.nodes.must(w.callWebhook(ctx, chain.Successors, o))
 		}
+		if _, isClaim := o.(*corev1.PersistentVolumeClaim); isClaim && w.storage != nil {
+			o.SetFinalizers([]string{pvcProtection})
+		}
 	}
 	w.nodes.must(w.user.Create(ctx, set))
 }
@@ -91,6 +94,9 @@ func (w *World) findPolicy(context.Context, *v1alpha1.LiStatefulSet) chain.Polic
 
 // stored is told every write after it happened.
 func (g *guarded) stored(wr apiserver.Write) {
+	if wr.Kind == claimKind.Kind && g.w.storage != nil && g.w.storage.unwatched {
+		return
+	}
 	switch wr.Kind {
 	case kubernetes.StatefulSetKind.Kind, podKind.Kind, claimKind.Kind, pdbKind.Kind:
 		g.setDue, g.pdbsDue = true, true

@@ -43,6 +43,8 @@ type approved struct {
 	stage                   acmv1.Stage
 	at                      time.Time
 	until                   time.Time
+	// rebuild: the ACM has checked the limits of a rebuild.
+	rebuild bool
 }
 
 func newInvariants(w *World) *invariants {
@@ -62,7 +64,9 @@ func (v *invariants) before(wr apiserver.Write) {
 	if v.w.guarded != nil {
 		v.w.guarded.watch.before(wr)
 	}
-	if wr.Verb == apiserver.Delete && wr.Kind == "PersistentVolumeClaim" && wr.Actor != namespaceController && wr.Actor != onCall && !v.claimsGo {
+	if v.w.storage != nil {
+		v.w.storage.watch.before(wr)
+	} else if wr.Verb == apiserver.Delete && wr.Kind == "PersistentVolumeClaim" && wr.Actor != namespaceController && wr.Actor != onCall && !v.claimsGo {
 		v.claimRemoved(wr)
 	}
 	if !strings.HasPrefix(wr.Actor, "operator") {
@@ -93,6 +97,9 @@ func (v *invariants) podRemoved(wr apiserver.Write) {
 	pod := wr.Before.(*corev1.Pod)
 	if pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded || pod.Labels[v1alpha1.LabelPlaceFor] != "" {
 		return // it runs nothing
+	}
+	if v.w.storage != nil && v.w.storage.watch.isCleared(pod) {
+		return
 	}
 	spod := v.statefulPod(pod.Name)
 	idle := spod != nil && (spod.Spec.Grant == nil || spod.Status.Finished == spod.Spec.Grant.Decision)
@@ -303,6 +310,9 @@ func (v *invariants) check() {
 					continue
 				}
 				key := fmt.Sprintf("%s of index %d", c.Type, i.Index)
+				if c.Cause == v1alpha1.CauseRebuild {
+					key = "the rebuild of " + key
+				}
 				if other, twice := held[key]; twice {
 					v.fail("%s and %s both hold %s", other, c.Name, key)
 				}

@@ -121,6 +121,9 @@ func powered(n *corev1.Node) bool {
 // place is the node that the scheduler gives a pod: the one of its index if that will do, else the first that does; empty
 // when none does.
 func (n *nodes) place(pod *corev1.Pod) string {
+	if n.w.storage != nil && !n.w.storage.allowsScheduling(pod) {
+		return ""
+	}
 	all := objects[*corev1.Node](n.w, nodeKind)
 	preferred := "n" + pod.Labels[v1alpha1.LabelIndex]
 	taken := map[string]bool{}
@@ -249,6 +252,9 @@ func (n *nodes) provision(ctx context.Context, c *corev1.PersistentVolumeClaim, 
 			})
 		}
 		v.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{term}}}
+	}
+	if n.w.storage != nil {
+		describeVolume(v, c)
 	}
 	if err := n.client.Create(ctx, v); err != nil && !apierrors.IsAlreadyExists(err) {
 		panic(err)

@@ -32,7 +32,10 @@ func TestMain(m *testing.M) {
 }
 
 // shipped is an ACM with the shipped bundles that the worlds run on, loaded once for all worlds.
-var shipped = sync.OnceValues(func() (*inprocess.ACM, error) {
+var shipped = sync.OnceValues(func() (*inprocess.ACM, error) { return loadBundles(nil) })
+
+// loadBundles returns an ACM with the bundles default and etcd. edit may change their copies, and may be nil.
+func loadBundles(edit func(dir string) error) (*inprocess.ACM, error) {
 	dir, err := os.MkdirTemp("", "assent-bundles-")
 	if err != nil {
 		return nil, err
@@ -43,10 +46,15 @@ var shipped = sync.OnceValues(func() (*inprocess.ACM, error) {
 			return nil, err
 		}
 	}
+	if edit != nil {
+		if err := edit(dir); err != nil {
+			return nil, err
+		}
+	}
 	return inprocess.New(context.Background(), inprocess.Options{
 		Bundles: dir, Clock: clocktesting.NewFakeClock(epoch), EvaluationBudget: time.Minute,
 	})
-})
+}
 
 // epoch is when every world begins.
 var epoch = time.Unix(1_764_547_200, 0)
@@ -54,7 +62,13 @@ var epoch = time.Unix(1_764_547_200, 0)
 // begin makes a world that runs on one of the shipped bundles.
 func begin(t testing.TB, seed uint64, policy string) *World {
 	t.Helper()
-	loaded, err := shipped()
+	return beginWith(t, seed, policy, shipped)
+}
+
+// beginWith makes a world whose ACM has the bundles of another.
+func beginWith(t testing.TB, seed uint64, policy string, bundles func() (*inprocess.ACM, error)) *World {
+	t.Helper()
+	loaded, err := bundles()
 	require.NoError(t, err)
 	require.Empty(t, loaded.Problems())
 	clock, hooks := clocktesting.NewFakeClock(epoch), &acmHooks{}

@@ -194,6 +194,9 @@ func describe(wr apiserver.Write) string {
 	case *v1alpha1.StatefulPod:
 		if wr.Verb == apiserver.Status {
 			extra = fmt.Sprintf(" available=%t acted=%s finished=%s", o.Status.Available, o.Status.Acted, o.Status.Finished)
+			if r := o.Status.Rebuild; r != nil {
+				extra += strings.TrimRight(fmt.Sprintf(" rebuild=%s %s", r.Phase, r.Problem), " ")
+			}
 			break
 		}
 		extra = fmt.Sprintf(" %s at %s", o.Spec.State, o.Spec.Revision)

@@ -110,6 +110,8 @@ type World struct {
 	watch *invariants
 	// guarded is nil unless the first set is a labeled StatefulSet.
 	guarded *guarded
+	// storage is nil unless PVs are bound, kept and deleted as in Kubernetes.
+	storage *storage
 	// maxStep is how much time a step takes at most. A larger world does more in the same time.
 	maxStep time.Duration
 	// crashAfter ends the operator right after that many writes of its own; 0 is never.
@@ -259,6 +261,9 @@ func (w *World) possible(ctx context.Context) []func() {
 	}
 	if w.guarded != nil {
 		actions = append(actions, w.guarded.possible(ctx)...)
+	}
+	if w.storage != nil {
+		actions = append(actions, w.storage.possible(ctx)...)
 	}
 	if w.operator == nil && !w.operatorAway {
 		actions = append(actions, w.startOperator)

@@ -208,11 +208,15 @@ func (o *otherSubresource) Get(context.Context, client.Object, client.Object, ..
 	return apierrors.NewMethodNotSupported(schema.GroupResource{}, "get "+o.name)
 }
 
-// Create evicts a Pod. The delete is the caller's own, and may be late like any other.
-func (o *otherSubresource) Create(_ context.Context, obj, sub client.Object, _ ...client.SubResourceCreateOption) error {
+// Create evicts a Pod. The delete is the caller's own, and may be late like any other. A dry run passes.
+func (o *otherSubresource) Create(_ context.Context, obj, sub client.Object, opts ...client.SubResourceCreateOption) error {
 	eviction, evicts := sub.(*policyv1.Eviction)
 	if !evicts {
 		return apierrors.NewMethodNotSupported(schema.GroupResource{}, "create "+o.name)
+	}
+	options := client.SubResourceCreateOptions{}
+	if len(options.ApplyOptions(opts).DryRun) > 0 {
+		return nil
 	}
 	if pod, isPod := obj.(*corev1.Pod); isPod && o.c.s.Hooks.Evict != nil {
 		if err := o.c.s.Hooks.Evict(pod); err != nil {

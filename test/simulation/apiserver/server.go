@@ -284,7 +284,8 @@ func (s *Server) remove(w Write, i id, pre *metav1.Preconditions, grace *int64) 
 	return s.store(w, i, nil)
 }
 
-// lingers says whether a deleted object is there until somebody lets go of it: a Pod that a kubelet runs, a Namespace.
+// lingers says whether a deleted object is there until somebody lets go of it: a Pod that a kubelet runs, a Namespace,
+// a PVC with a finalizer.
 func lingers(o client.Object, grace *int64) bool {
 	if grace != nil && *grace == 0 {
 		return false
@@ -294,6 +295,8 @@ func lingers(o client.Object, grace *int64) bool {
 		return o.Spec.NodeName != ""
 	case *corev1.Namespace:
 		return true
+	case *corev1.PersistentVolumeClaim:
+		return len(o.Finalizers) > 0
 	}
 	return false
 }

@@ -132,14 +132,15 @@ func TestEveryCodeHasAWayForward(t *testing.T) {
 	own := map[string]shape{"rollout of a LiStatefulSet": {}, "scale-in of a LiStatefulSet": {scaledIn, ownPolicy}}
 	onlyInDrains := []string{question.CodeOwnerBusy, question.CodeEvictionRefused}
 	covered := 0
+	isOfRebuild := func(code string) bool { return checkOf(code) == "rebuild" }
 	for _, l := range slices.DeleteFunc(listedCodes(t), listedCode.holdsNothing) {
 		covered++
 		t.Run(l.code, func(t *testing.T) {
 			for name, changes := range guarded {
 				requireWayForward(t, name, causeWith(l, changes...), liesOnANode(l.code))
 			}
-			// Such a pod waits for another step, and why shows that step's cause.
-			if l.code == question.CodePodBusy || slices.Contains(onlyInDrains, l.code) {
+			// Such a pod waits for another step, and why shows that step's cause. A LiStatefulSet is never rebuilt.
+			if l.code == question.CodePodBusy || slices.Contains(onlyInDrains, l.code) || isOfRebuild(l.code) {
 				return
 			}
 			for name, changes := range own {
@@ -205,7 +206,7 @@ func TestGoAhead(t *testing.T) {
 		"the fix passes the top":        {rollout("cap.full").with(labeled, down("CrashLoopBackOff"), topDown), `"partition":0`},
 		"so does a corrected image":     {rollout("cap.full").with(labeled, down("ErrImagePull"), topDown), `"partition":0`},
 		"a bad image is corrected":      {rollout("cap.full", "", "").with(labeled, down("ErrImagePull"), named("main"), verifying), `set image statefulset/db -n shop main="\$\{IMAGE`},
-		"a lost standby is rebuilt":     {rollout("caught_up.lagging").with(labeled, drained, withPVC, sick(Sickness{NeedsRebuild: true})), `^kubectl delete pvc data-db-1 .* && kubectl delete pod db-1`},
+		"a lost standby is rebuilt":     {rollout("caught_up.lagging").with(labeled, drained, withPVC, sick(Sickness{NeedsRebuild: true})), `^kubectl assent rebuild db --pod db-1`},
 		"a full disk is not restarted":  {rollout("caught_up.lagging").with(labeled, drained, withPVC, sick(Sickness{DiskFails: true})), `patch pvc data-db-1`},
 		"another sickness is restarted": {rollout("caught_up.lagging").with(labeled, drained, sick(Sickness{Problem: "link down"})), `restart db --pod=db-1`},
 	} {
@@ -305,7 +306,8 @@ func TestARebuildIsNotTheOnlyWay(t *testing.T) {
 	in := rollout("caught_up.lagging").with(labeled, drained, withPVC, sick(Sickness{NeedsRebuild: true}))
 	ways := New(*in).Root("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}).Ways()
 	require.False(t, ways[0].GoesAhead(), "the plugin would leave the next one out")
-	require.Contains(t, ways[1].Command, "delete pod db-0")
+	require.Contains(t, ways[1].Command, "delete pvc data-db-1")
+	require.Contains(t, ways[2].Command, "delete pod db-0")
 }
 
 func TestEveryShippedBundleCanBeExtended(t *testing.T) {

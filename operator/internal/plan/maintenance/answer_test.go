@@ -95,6 +95,10 @@ func TestTheAnswerToAMark(t *testing.T) {
 			newYard(temporary).pod("db-0").operation(v1alpha1.Disrupt, "db-0", v1alpha1.Acting), Waiting, 1,
 			"maintenance.underway: ns/db-0: remove of Operation op-db-0 is approved and goes on",
 		},
+		"a rebuild needs the old disk": {
+			&yard{NodeView{Node: permanent.Node, Now: noon, Rebuilding: newYard(permanent).statefulPod("db-0", nil).StatefulPods}}, Waiting, 1,
+			"maintenance.underway: ns/db-0: it is being rebuilt, and its old disk is needed until it has caught up",
+		},
 		"taken": {
 			newYard(temporary).statefulPod("db-0", nil).operation(v1alpha1.Disrupt, "db-0", v1alpha1.Holding), Clear, 0, "",
 		},

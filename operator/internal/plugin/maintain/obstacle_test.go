@@ -305,6 +305,12 @@ func TestLostDisks(t *testing.T) {
 		"a LiStatefulSet":                       {true, func(c *surveyed) { c.addVolumes(c.addSet("db", 1, "a1"), corev1.LabelHostname) }, "note: A swap replaces pod shop/db-0"},
 		"a guarded pod":                         {true, guarded(corev1.LabelHostname), "Pod shop/db-0 would stay Pending."},
 		"a guarded pod on its zone's only node": {true, guarded(corev1.LabelTopologyZone), "no other node can use its volumes"},
+		"a guarded pod with consent": {true, func(c *surveyed) {
+			guarded(corev1.LabelHostname)(c)
+			c.Sets[0].Spec.Disruption = &v1alpha1.Disruption{LostDisk: v1alpha1.LostDiskRebuild}
+			c.Sets[0].Spec.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
+			c.StatefulPods[0].Spec.Claims, c.StatefulPods[0].Status.NodeLocal = c.Sets[0].Spec.VolumeClaimTemplates, true
+		}, "note: Pod shop/db-0 is rebuilt on another node"},
 		"no pod": {true, func(c *surveyed) {
 			c.addVolumes(c.addPods("web", 1, "a1"), corev1.LabelHostname)
 			c.Pods = nil

@@ -1,0 +1,149 @@
+package operation
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/rebuild"
+)
+
+var approvedRebuild = question.Decision{Verdict: question.Approve, RebuildChecked: true}
+
+func withTemplate(s *v1alpha1.LiStatefulSetSpec) {
+	s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
+}
+
+func consents(s *v1alpha1.LiStatefulSetSpec) {
+	s.Disruption = &v1alpha1.Disruption{LostDisk: v1alpha1.LostDiskRebuild}
+}
+
+// requestRebuild has the requests copied and the PVs retained, and adds the Operation.
+func (w *store) requestRebuild(indices ...int32) string {
+	w.Sets[0].Annotations = map[string]string{}
+	for _, i := range indices {
+		w.Sets[0].Annotations[rebuild.Annotation(v1alpha1.PodName("db", i, 0))] = rebuild.Request{ID: "b1", ClaimUIDs: []string{"old"}}.Encode()
+	}
+	w.step()
+	for _, i := range indices {
+		w.rebuildReaches(v1alpha1.PodName("db", i, 0), v1alpha1.RebuildPrepared)
+	}
+	op := w.operation(w.addOperation("db", v1alpha1.Disrupt, 9, "", indices...))
+	op.Spec.Cause = v1alpha1.CauseRebuild
+	return op.Name
+}
+
+func (w *store) rebuildReaches(pod string, phase v1alpha1.RebuildPhase) {
+	s := w.statefulPod(pod)
+	s.Status.Rebuild = &v1alpha1.RebuildStatus{ID: s.Spec.Rebuild.ID, Phase: phase}
+	if phase == v1alpha1.RebuildCatchingUp {
+		s.Status.Rebuild.PodUID = string(w.pod(pod).UID)
+	}
+}
+
+// replaceVolumes acts on the grant, so that the pod is Ready on new volumes.
+func (w *store) replaceVolumes(pod string) {
+	w.act(pod)
+	w.pod(pod).Labels[v1alpha1.LabelGuard], w.pod(pod).Labels[v1alpha1.LabelSet] = "true", "db"
+	w.rebuildReaches(pod, v1alpha1.RebuildCatchingUp)
+}
+
+func TestRebuild(t *testing.T) {
+	t.Run("each stage needs an approval", func(t *testing.T) {
+		w := onLocalDisks(t, 3, 0, withTemplate)
+		w.requestRebuild(1)
+		p := w.step()
+		require.Equal(t, []string{"swap remove db-1"}, requested(p))
+		require.Equal(t, v1alpha1.CauseRebuild, p.Request.State.Instances[0].Cause)
+		w.answerAll(approvedRebuild)
+		require.Equal(t, []string{"db-1"}, granted(w.step()))
+		require.Equal(t, "b1", w.statefulPod("db-1").Spec.Grant.Rebuild)
+
+		w.replaceVolumes("db-1")
+		require.Equal(t, []string{"swap release db-1"}, requested(w.step()))
+		require.Empty(t, w.statefulPod("db-1").Spec.Rebuild.CaughtUp)
+		w.answerAll(approvedRebuild)
+		w.step()
+		require.NotEmpty(t, w.statefulPod("db-1").Spec.Rebuild.CaughtUp)
+	})
+
+	t.Run("an earlier ACM's approval does not count", func(t *testing.T) {
+		w := onLocalDisks(t, 3, 0, withTemplate)
+		op := w.requestRebuild(1)
+		w.answerAll(approved)
+		p := w.step()
+		require.Empty(t, p.Grants)
+		require.Equal(t, []string{"db-1 Waiting rebuild.refused"}, states(p, w, op))
+	})
+
+	t.Run("one member at a time, whatever the policy and the cap", func(t *testing.T) {
+		w := onLocalDisks(t, 5, 0, withTemplate, maxUnavailable("5"))
+		w.requestRebuild(0, 1)
+		w.answerAll(approvedRebuild)
+		require.Equal(t, []string{"db-0"}, granted(w.step()))
+		w.replaceVolumes("db-0")
+		w.stage("db", "r2", 4).addOperation("db", v1alpha1.Deployment, 1, "r2", 4)
+		require.Equal(t, []string{"swap release db-0"}, requested(w.step()), "it is Ready, but has not caught up")
+	})
+
+	for want, build := range map[string]func() *store{
+		"db-0 Waiting pod.only_copy":   func() *store { return onLocalDisks(t, 1, 0, withTemplate) },
+		"db-0 Waiting rebuild.waiting": func() *store { return onLocalDisks(t, 3, 0, withTemplate, maxUnavailable("3")).fail("db-2") },
+		"db-0 Waiting rebuild.refused": func() *store { return onLocalDisks(t, 3, 0) },
+	} {
+		t.Run("not asked: "+want, func(t *testing.T) {
+			w := build()
+			op := w.requestRebuild(0)
+			p := w.step()
+			require.Empty(t, requested(p))
+			require.Equal(t, []string{want}, states(p, w, op))
+		})
+	}
+
+	t.Run("a grant is revoked if another member fails first", func(t *testing.T) {
+		w := onLocalDisks(t, 3, 0, withTemplate, maxUnavailable("3"))
+		w.requestRebuild(1)
+		w.answerAll(approvedRebuild)
+		require.Len(t, w.step().Grants, 1)
+		require.Len(t, w.fail("db-2").step().Returns, 1)
+	})
+}
+
+func TestRebuildForANode(t *testing.T) {
+	leaving := func(t *testing.T, change ...func(*v1alpha1.LiStatefulSetSpec)) *store {
+		w := onLocalDisks(t, 3, 1, change...)
+		w.evict(0)
+		w.step()
+		return w
+	}
+	require.Nil(t, leaving(t, withTemplate).statefulPod("db-0").Spec.Rebuild, "the team has not consented")
+
+	w := leaving(t, withTemplate, consents)
+	require.Equal(t, "n0", w.statefulPod("db-0").Spec.Rebuild.Node)
+	require.Empty(t, requested(w.step()), "the PVs are not retained yet")
+	w.rebuildReaches("db-0", v1alpha1.RebuildPrepared)
+	require.Equal(t, []string{"disruption remove db-0"}, requested(w.step()))
+	w.answerAll(approved)
+	require.Equal(t, []string{"swap remove db-0"}, requested(w.step()))
+	w.answerAll(approvedRebuild)
+	require.NotEmpty(t, w.step().Grants[0].StatefulPod.Spec.Grant.Rebuild)
+}
+
+func TestAnExpiredPrecheckIsRepeated(t *testing.T) {
+	w := onLocalDisks(t, 3, 1)
+	w.evict(0)
+	w.answerAll(approved)
+	require.Equal(t, []string{"swap remove db-0"}, requested(w.step()))
+	w.Now = w.Now.Add(time.Hour)
+	w.answerAll(approved)
+	p := w.step()
+	require.Empty(t, p.Grants, "a window for disruptions may have closed")
+	require.Equal(t, []string{"disruption remove db-0"}, requested(p))
+	w.answerAll(approved)
+	w.step()
+	w.answerAll(approved)
+	require.Equal(t, []string{"db-0"}, granted(w.step()))
+}
