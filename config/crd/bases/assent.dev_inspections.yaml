@@ -52,6 +52,9 @@ spec:
                 - Explain
                 - Record
                 type: string
+              cause:
+                description: 'Cause is the one that Preview supposes. Default: none.'
+                type: string
               operation:
                 description: Operation is the one whose decision Explain is about.
                 type: string
@@ -64,6 +67,16 @@ spec:
               set:
                 description: Set names a LiStatefulSet or a guarded StatefulSet. Its
                   application, policy and ACM count.
+                type: string
+              stage:
+                description: 'Stage is the one that Preview supposes. Default: the
+                  type''s first.'
+                enum:
+                - add
+                - drain
+                - update
+                - remove
+                - release
                 type: string
               type:
                 description: Type is the step that Preview supposes.

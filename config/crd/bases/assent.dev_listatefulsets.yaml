@@ -204,6 +204,14 @@ spec:
               disruption:
                 description: Disruption says how temporary node maintenance is handled.
                 properties:
+                  lostDisk:
+                    description: |-
+                      LostDisk applies to a guarded pod whose local disk goes for good with its node. Wait (default) leaves the pod Pending. Rebuild lets
+                      the operator delete its PVCs, so that it starts on another node with empty volumes.
+                    enum:
+                    - Wait
+                    - Rebuild
+                    type: string
                   nodeGroup:
                     description: |-
                       NodeGroup applies when more pods would wait for one node than may be down. Strict (default) lets none of them go. Together counts

@@ -78,7 +78,7 @@ spec:
                 type: string
               cause:
                 description: 'Cause: rollout, canary, restart, edit, maintenance,
-                  eviction, node-lost, restore.'
+                  eviction, node-lost, restore, rebuild.'
                 type: string
               deadline:
                 description: Deadline by which maintenance happens anyway.

@@ -403,6 +403,10 @@ spec:
                     - revision
                     - state
                     type: object
+                  rebuild:
+                    description: Rebuild is the id of the rebuild whose PVCs are deleted
+                      with the Pod.
+                    type: string
                   repair:
                     description: 'Repair: the pod was not available when the grant
                       was made, so that the step costs no availability.'
@@ -479,6 +483,40 @@ spec:
                 description: |-
                   Parameters of the approval under which the pod starts: annotations without the assent.dev/ prefix. They are for that
                   start alone: once the pod has been ready they are taken off it, and a Pod that replaces it without an approval gets none.
+                type: object
+              rebuild:
+                description: Rebuild is the last rebuild of a guarded pod.
+                properties:
+                  canceled:
+                    description: 'Canceled: the pod is to have its old volumes again.'
+                    type: boolean
+                  caughtUp:
+                    description: CaughtUp is the decision that has released the old
+                      volumes. It excludes canceled.
+                    type: string
+                  claimUIDs:
+                    description: ClaimUIDs are the PVCs that a person has asked to
+                      delete. They are absent if the node is the cause.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  id:
+                    description: ID names this rebuild, also on the PVs that it keeps.
+                    type: string
+                  node:
+                    description: Node that goes for good with the old volumes.
+                    type: string
+                  request:
+                    description: Request is the id of the last request that was read
+                      from the set. It outlasts rebuilds that a node causes.
+                    type: string
+                  started:
+                    description: Started is written with the first grant, and never
+                      taken back. From then on no other member is stopped.
+                    type: boolean
+                required:
+                - id
                 type: object
               replicas:
                 default: 0
@@ -736,6 +774,73 @@ spec:
               podUID:
                 description: PodUID of the pod that this status is about.
                 type: string
+              rebuild:
+                description: Rebuild says how far spec.rebuild has come.
+                properties:
+                  id:
+                    description: ID of the rebuild that this is about.
+                    type: string
+                  keptVolumes:
+                    description: KeptVolumes are the new PVs that a canceled rebuild
+                      leaves behind, with the reclaim policy Retain.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  oldVolumes:
+                    description: OldVolumes are stored before any of them is changed.
+                    items:
+                      description: OldVolume is a PVC that a rebuild deletes, with
+                        its PV.
+                      properties:
+                        capacity:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Capacity is the size of the PV.
+                          pattern: ^(\+|-)?([0-9]{1,32}(\.[0-9]{0,32})?|\.[0-9]{1,32})([KMGTPE]i|[numkMGTPE]|[eE](\+|-)?[0-9]{1,2})?$
+                          x-kubernetes-int-or-string: true
+                        claim:
+                          description: Claim is the PVC's name.
+                          type: string
+                        claimUID:
+                          description: ClaimUID is the only UID of that name that
+                            the rebuild deletes.
+                          type: string
+                        request:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Request is the size that the PVC asked for.
+                          pattern: ^(\+|-)?([0-9]{1,32}(\.[0-9]{0,32})?|\.[0-9]{1,32})([KMGTPE]i|[numkMGTPE]|[eE](\+|-)?[0-9]{1,2})?$
+                          x-kubernetes-int-or-string: true
+                        storageClass:
+                          description: StorageClass of the PVC.
+                          type: string
+                        volume:
+                          description: Volume is the PV's name. It is absent if the
+                            PVC had none, or had lost it.
+                          type: string
+                      required:
+                      - claim
+                      - claimUID
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  phase:
+                    description: Phase is Preparing, Prepared, Interrupted, Replacing,
+                      CatchingUp, Restoring, Completed or Canceled.
+                    type: string
+                  podUID:
+                    description: PodUID is that of the Pod on the new volumes.
+                    type: string
+                  problem:
+                    description: Problem says what only a person can correct.
+                    type: string
+                required:
+                - id
+                - phase
+                type: object
               since:
                 description: Since when Available has its value.
                 format: date-time

@@ -513,6 +513,16 @@ const (
 	// A guarded pod's node goes for good, and its local disk may have the only copy of some data. Add a copy, or save the data and delete the pod.
 	// Given by: operator, ACM.
 	ReasonCode_REASON_CODE_POD_ONLY_COPY ReasonCode = 57
+	// The pod cannot be rebuilt: the operator may not patch PVs, the set has an owner, the pod is a primary without failover, or the ACM is
+	// too old. The message says what to do.
+	// Given by: operator, ACM.
+	ReasonCode_REASON_CODE_REBUILD_REFUSED ReasonCode = 70
+	// The policy does not say that an empty member rejoins by itself. If yours does, set `checks.guard.rejoins_empty`.
+	// Given by: ACM.
+	ReasonCode_REASON_CODE_REBUILD_NOT_DECLARED ReasonCode = 71
+	// A rebuild waits for the other members, or a rebuilt member has not caught up yet. If it never does, cancel its rebuild.
+	// Given by: operator, ACM.
+	ReasonCode_REASON_CODE_REBUILD_WAITING ReasonCode = 72
 	// The maintenance mark or its deadline is unreadable. The message says what to write.
 	// Given by: operator, on a Node.
 	ReasonCode_REASON_CODE_MAINTENANCE_INVALID ReasonCode = 40
@@ -574,6 +584,9 @@ var (
 		55: "REASON_CODE_OWNER_BUSY",
 		56: "REASON_CODE_OWNER_SIZE_UNKNOWN",
 		57: "REASON_CODE_POD_ONLY_COPY",
+		70: "REASON_CODE_REBUILD_REFUSED",
+		71: "REASON_CODE_REBUILD_NOT_DECLARED",
+		72: "REASON_CODE_REBUILD_WAITING",
 		40: "REASON_CODE_MAINTENANCE_INVALID",
 		41: "REASON_CODE_MAINTENANCE_UNDERWAY",
 		42: "REASON_CODE_MAINTENANCE_SCHEDULABLE",
@@ -623,6 +636,9 @@ var (
 		"REASON_CODE_OWNER_BUSY":              55,
 		"REASON_CODE_OWNER_SIZE_UNKNOWN":      56,
 		"REASON_CODE_POD_ONLY_COPY":           57,
+		"REASON_CODE_REBUILD_REFUSED":         70,
+		"REASON_CODE_REBUILD_NOT_DECLARED":    71,
+		"REASON_CODE_REBUILD_WAITING":         72,
 		"REASON_CODE_MAINTENANCE_INVALID":     40,
 		"REASON_CODE_MAINTENANCE_UNDERWAY":    41,
 		"REASON_CODE_MAINTENANCE_SCHEDULABLE": 42,
@@ -1067,7 +1083,8 @@ type Instance struct {
 	Pod         string                 `protobuf:"bytes,6,opt,name=pod,proto3" json:"pod,omitempty"`
 	Index       int32                  `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
 	Incarnation int32                  `protobuf:"varint,8,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	// Why the operation exists: rollout, canary, restart, edit, maintenance, eviction, node-lost, restore.
+	// Why the operation exists: rollout, canary, restart, edit, maintenance, eviction, node-lost, restore, rebuild.
+	// A swap with the cause rebuild brings the same pod back with empty volumes. In its stage release, the pod is its own counterpart.
 	Cause        string `protobuf:"bytes,9,opt,name=cause,proto3" json:"cause,omitempty"`
 	RevisionFrom string `protobuf:"bytes,10,opt,name=revision_from,json=revisionFrom,proto3" json:"revision_from,omitempty"`
 	RevisionTo   string `protobuf:"bytes,11,opt,name=revision_to,json=revisionTo,proto3" json:"revision_to,omitempty"`
@@ -2487,9 +2504,12 @@ type Decision struct {
 	DenialToken string `protobuf:"bytes,15,opt,name=denial_token,json=denialToken,proto3" json:"denial_token,omitempty"`
 	// For a deferred step that prepares: how many pods may do so at once; 0 counts as 1. The operator asks about so many scale-ins of a
 	// set. Above 1, a defer without needs cancels none, unless it has the reason cap.preparing.
-	MaxPreparing  int32 `protobuf:"varint,16,opt,name=max_preparing,json=maxPreparing,proto3" json:"max_preparing,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	MaxPreparing int32 `protobuf:"varint,16,opt,name=max_preparing,json=maxPreparing,proto3" json:"max_preparing,omitempty"`
+	// For an approval with the cause rebuild: this ACM knows that cause. In stage remove it has checked that an empty member rejoins,
+	// and in stage release that the member has caught up. The operator acts on no such approval without it.
+	RebuildChecked bool `protobuf:"varint,17,opt,name=rebuild_checked,json=rebuildChecked,proto3" json:"rebuild_checked,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Decision) Reset() {
@@ -2632,6 +2652,13 @@ func (x *Decision) GetMaxPreparing() int32 {
 		return x.MaxPreparing
 	}
 	return 0
+}
+
+func (x *Decision) GetRebuildChecked() bool {
+	if x != nil {
+		return x.RebuildChecked
+	}
+	return false
 }
 
 // Reason is one argument of a policy or of the system.
@@ -2947,7 +2974,11 @@ type PreviewRequest struct {
 	Node string   `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
 	Zone string   `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
 	// What a deployment would bring. A pod that none names has no revision_to and no images.
-	Updates       []*PreviewUpdate `protobuf:"bytes,6,rep,name=updates,proto3" json:"updates,omitempty"`
+	Updates []*PreviewUpdate `protobuf:"bytes,6,rep,name=updates,proto3" json:"updates,omitempty"`
+	// Default: the type's first stage. An earlier ACM ignores this field, so compare it with Decision.stage.
+	Stage Stage `protobuf:"varint,7,opt,name=stage,proto3,enum=acm.v1.Stage" json:"stage,omitempty"`
+	// As in Instance; empty for none.
+	Cause         string `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3022,6 +3053,20 @@ func (x *PreviewRequest) GetUpdates() []*PreviewUpdate {
 		return x.Updates
 	}
 	return nil
+}
+
+func (x *PreviewRequest) GetStage() Stage {
+	if x != nil {
+		return x.Stage
+	}
+	return Stage_STAGE_UNSPECIFIED
+}
+
+func (x *PreviewRequest) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
 }
 
 // PreviewUpdate is the same change of revision for several pods. Its fields are as in Instance and Images.
@@ -4459,7 +4504,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05epoch\x18\x03 \x01(\x03R\x05epoch\x12.\n" +
 	"\tdecisions\x18\x04 \x03(\v2\x10.acm.v1.DecisionR\tdecisions\x12!\n" +
 	"\fbundle_error\x18\x05 \x01(\tR\vbundleError\x12#\n" +
-	"\rtakes_omitted\x18\x06 \x01(\bR\ftakesOmitted\"\xf0\x05\n" +
+	"\rtakes_omitted\x18\x06 \x01(\bR\ftakesOmitted\"\x99\x06\n" +
 	"\bDecision\x12\x1f\n" +
 	"\vdecision_id\x18\x01 \x01(\tR\n" +
 	"decisionId\x12\x1c\n" +
@@ -4481,7 +4526,8 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\vretry_after\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12!\n" +
 	"\fdenial_token\x18\x0f \x01(\tR\vdenialToken\x12#\n" +
-	"\rmax_preparing\x18\x10 \x01(\x05R\fmaxPreparing\x1a=\n" +
+	"\rmax_preparing\x18\x10 \x01(\x05R\fmaxPreparing\x12'\n" +
+	"\x0frebuild_checked\x18\x11 \x01(\bR\x0erebuildChecked\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x02\n" +
@@ -4510,14 +4556,16 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12&\n" +
 	"\fbundle_error\x18\x03 \x01(\tH\x00R\vbundleError\x88\x01\x01B\x0f\n" +
-	"\r_bundle_error\"\xdf\x01\n" +
+	"\r_bundle_error\"\x9a\x02\n" +
 	"\x0ePreviewRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x15.acm.v1.OperationTypeR\x04type\x12\x12\n" +
 	"\x04pods\x18\x03 \x03(\tR\x04pods\x12\x12\n" +
 	"\x04node\x18\x04 \x01(\tR\x04node\x12\x12\n" +
 	"\x04zone\x18\x05 \x01(\tR\x04zone\x12/\n" +
-	"\aupdates\x18\x06 \x03(\v2\x15.acm.v1.PreviewUpdateR\aupdates\"\x8b\x03\n" +
+	"\aupdates\x18\x06 \x03(\v2\x15.acm.v1.PreviewUpdateR\aupdates\x12#\n" +
+	"\x05stage\x18\a \x01(\x0e2\r.acm.v1.StageR\x05stage\x12\x14\n" +
+	"\x05cause\x18\b \x01(\tR\x05cause\"\x8b\x03\n" +
 	"\rPreviewUpdate\x12\x12\n" +
 	"\x04pods\x18\x01 \x03(\tR\x04pods\x12#\n" +
 	"\rrevision_from\x18\x02 \x01(\tR\frevisionFrom\x12\x1f\n" +
@@ -4662,7 +4710,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x0fVERDICT_APPROVE\x10\x01\x1a\v\xf2\x81\x19\aapprove\x12\x1c\n" +
 	"\rVERDICT_DEFER\x10\x02\x1a\t\xf2\x81\x19\x05defer\x12\x1a\n" +
-	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\xe5\x12\n" +
+	"\fVERDICT_DENY\x10\x03\x1a\b\xf2\x81\x19\x04deny*\x91\x14\n" +
 	"\n" +
 	"ReasonCode\x12\x1b\n" +
 	"\x17REASON_CODE_UNSPECIFIED\x10\x00\x126\n" +
@@ -4710,7 +4758,10 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x16REASON_CODE_OWNER_BUSY\x107\x1a\x0e\xf2\x81\x19\n" +
 	"owner.busy\x12:\n" +
 	"\x1eREASON_CODE_OWNER_SIZE_UNKNOWN\x108\x1a\x16\xf2\x81\x19\x12owner.size_unknown\x120\n" +
-	"\x19REASON_CODE_POD_ONLY_COPY\x109\x1a\x11\xf2\x81\x19\rpod.only_copy\x12<\n" +
+	"\x19REASON_CODE_POD_ONLY_COPY\x109\x1a\x11\xf2\x81\x19\rpod.only_copy\x124\n" +
+	"\x1bREASON_CODE_REBUILD_REFUSED\x10F\x1a\x13\xf2\x81\x19\x0frebuild.refused\x12>\n" +
+	" REASON_CODE_REBUILD_NOT_DECLARED\x10G\x1a\x18\xf2\x81\x19\x14rebuild.not_declared\x124\n" +
+	"\x1bREASON_CODE_REBUILD_WAITING\x10H\x1a\x13\xf2\x81\x19\x0frebuild.waiting\x12<\n" +
 	"\x1fREASON_CODE_MAINTENANCE_INVALID\x10(\x1a\x17\xf2\x81\x19\x13maintenance.invalid\x12>\n" +
 	" REASON_CODE_MAINTENANCE_UNDERWAY\x10)\x1a\x18\xf2\x81\x19\x14maintenance.underway\x12D\n" +
 	"#REASON_CODE_MAINTENANCE_SCHEDULABLE\x10*\x1a\x1b\xf2\x81\x19\x17maintenance.schedulable\x12@\n" +
@@ -4865,57 +4916,58 @@ var file_acm_v1_acm_proto_depIdxs = []int32{
 	7,   // 58: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
 	2,   // 59: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
 	33,  // 60: acm.v1.PreviewRequest.updates:type_name -> acm.v1.PreviewUpdate
-	55,  // 61: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
-	56,  // 62: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
-	27,  // 63: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
-	37,  // 64: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
-	7,   // 65: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
-	58,  // 66: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
-	7,   // 67: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
-	37,  // 68: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
-	43,  // 69: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
-	59,  // 70: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
-	44,  // 71: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
-	40,  // 72: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
-	41,  // 73: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
-	58,  // 74: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
-	42,  // 75: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
-	58,  // 76: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
-	58,  // 77: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
-	3,   // 78: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
-	58,  // 79: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
-	7,   // 80: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
-	58,  // 81: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
-	7,   // 82: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
-	27,  // 83: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
-	7,   // 84: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
-	58,  // 85: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
-	27,  // 86: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
-	49,  // 87: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
-	50,  // 88: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
-	57,  // 89: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
-	13,  // 90: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
-	14,  // 91: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
-	60,  // 92: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
-	25,  // 93: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
-	30,  // 94: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
-	32,  // 95: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
-	35,  // 96: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
-	38,  // 97: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
-	45,  // 98: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
-	47,  // 99: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
-	26,  // 100: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
-	31,  // 101: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
-	34,  // 102: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
-	36,  // 103: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
-	39,  // 104: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
-	46,  // 105: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
-	48,  // 106: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
-	100, // [100:107] is the sub-list for method output_type
-	93,  // [93:100] is the sub-list for method input_type
-	93,  // [93:93] is the sub-list for extension type_name
-	92,  // [92:93] is the sub-list for extension extendee
-	0,   // [0:92] is the sub-list for field type_name
+	3,   // 61: acm.v1.PreviewRequest.stage:type_name -> acm.v1.Stage
+	55,  // 62: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
+	56,  // 63: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
+	27,  // 64: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
+	37,  // 65: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
+	7,   // 66: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
+	58,  // 67: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
+	7,   // 68: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
+	37,  // 69: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
+	43,  // 70: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
+	59,  // 71: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
+	44,  // 72: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
+	40,  // 73: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
+	41,  // 74: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
+	58,  // 75: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
+	42,  // 76: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
+	58,  // 77: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
+	58,  // 78: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
+	3,   // 79: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
+	58,  // 80: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
+	7,   // 81: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
+	58,  // 82: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
+	7,   // 83: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
+	27,  // 84: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
+	7,   // 85: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
+	58,  // 86: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
+	27,  // 87: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
+	49,  // 88: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
+	50,  // 89: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
+	57,  // 90: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
+	13,  // 91: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
+	14,  // 92: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
+	60,  // 93: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
+	25,  // 94: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
+	30,  // 95: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
+	32,  // 96: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
+	35,  // 97: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
+	38,  // 98: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
+	45,  // 99: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
+	47,  // 100: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
+	26,  // 101: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
+	31,  // 102: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
+	34,  // 103: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
+	36,  // 104: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
+	39,  // 105: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
+	46,  // 106: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
+	48,  // 107: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
+	101, // [101:108] is the sub-list for method output_type
+	94,  // [94:101] is the sub-list for method input_type
+	94,  // [94:94] is the sub-list for extension type_name
+	93,  // [93:94] is the sub-list for extension extendee
+	0,   // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_acm_proto_init() }
