@@ -34,13 +34,14 @@ defer contains r if {
 # title: PVCs are deleted after the member is removed
 # description: >
 #   As long as the cluster lists the member, its data may be wanted back. Somebody removes the member first, while
-#   the others have their majority.
+#   the others have their majority. A rebuilt member stays.
 # custom:
 #   codes: [etcd.still_member] # The PVCs stay until the member is removed from the cluster.
 # related_resources:
 #   - ref: https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
 defer contains by_acm(r) if {
 	input.operation.stage == "release"
+	not input.operation.cause == "rebuild"
 	listed
 	r := {
 		"code": "etcd.still_member",

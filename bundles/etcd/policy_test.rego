@@ -290,6 +290,11 @@ test_claims_of_a_registered_member_stay if {
 	r.need == {"action": "member.remove", "subject": "etcd-3"}
 }
 
+test_a_rebuilt_member_is_not_removed if {
+	operation := {"type": "swap", "stage": "release", "cause": "rebuild", "pod": "etcd-1", "counterpart": "etcd-1", "deletes_data": true}
+	testing.expect(ask({"operation": operation}), "approve", set())
+}
+
 test_claims_stay_whatever_name_the_member_has if {
 	registered := [{"id": "3", "name": "m3", "peer_urls": ["http://etcd-3.etcd.default.svc:2380"], "learner": false, "started": true}]
 	down := {"voter": true, "healthy": false, "caught_up": false}
