@@ -155,8 +155,8 @@ func (snap *snapshot) holdsOtherStep(i *instance) v1alpha1.Reason {
 	s := i.old.statefulPod
 	if r := statefulpod.ActiveRebuild(s); r != nil {
 		phase := statefulpod.RebuildPhase(s)
-		losesClaims := phase == v1alpha1.RebuildInterrupted || phase == v1alpha1.RebuildReplacing
-		if r.Canceled || (losesClaims && i.op.Spec.Type != v1alpha1.ScaleIn) {
+		losesPVCs := phase == v1alpha1.RebuildInterrupted || phase == v1alpha1.RebuildReplacing
+		if r.Canceled || (losesPVCs && i.op.Spec.Type != v1alpha1.ScaleIn) {
 			return v1alpha1.Reason{Code: question.CodePodBusy, Message: "its volumes are being replaced; asked once that is done"}
 		}
 	}
