@@ -193,6 +193,11 @@ test-systems.sick: controlplane
 	$(call say,sick servers: $(APP))
 	@unshare --mount .ci/systems scenarios '$(APP)' -run '^TestSickServers$$' $(TESTFLAGS)
 
+# All three nodes are retired in turn, a set moves to another storage class, and an etcd that does not rejoin gets its old disk back.
+test-systems.rebuild: controlplane
+	$(call say,members get new disks: $(APP))
+	@.ci/systems scenarios '$(APP)' -run '^TestRebuild$$' $(TESTFLAGS)
+
 # Each call of a built-in action is refused, is late, and is the ACM's last.
 test-systems.faults: controlplane
 	$(call say,actions under faults: $(APP))
@@ -243,6 +248,7 @@ test-all.servers: test-systems.servers
 test-all.labeled: test-systems.labeled
 test-all.scenarios: test-systems.scenarios
 test-all.sick: test-systems.sick
+test-all.rebuild: test-systems.rebuild
 test-all.faults: test-systems.untidy test-systems.faults
 test-all.operators: test-systems.operators
 test-all.nodes: test-nodes.default test-nodes.power-cuts test-nodes.maintain

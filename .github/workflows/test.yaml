@@ -53,6 +53,7 @@ jobs:
           - labeled
           - scenarios
           - sick
+          - rebuild
           - faults
           - operators
           - race

@@ -128,6 +128,17 @@ func TestActionsUnderFaults(t *testing.T) {
 	twoAtATime(t, chosen(t, all))
 }
 
+// TestRebuild is `make test-systems SUITE=rebuild`.
+func TestRebuild(t *testing.T) {
+	var all []system
+	for _, l := range scenario.LabeledSamples() {
+		if l.IsRebuilt() {
+			all = append(all, system{l.Name, l.Application(), l.Nodes(), l.RebuildLives})
+		}
+	}
+	twoAtATime(t, chosen(t, all))
+}
+
 // TestWholeLife is `make test-systems SUITE=scenarios`.
 func TestWholeLife(t *testing.T) {
 	all := chosen(t, systems())

@@ -33,15 +33,6 @@ func (s *SickRun) CannotWait(ctx context.Context) error {
 	return s.shell(ctx, "printf %s '"+teamRole+"' | kubectl create -f - && kubectl create rolebinding team --role=team --user=team")
 }
 
-func (s *SickRun) shell(ctx context.Context, line string) error {
-	s.rec.Say("$ %s", line)
-	said, err := s.s.Shell(ctx, line)
-	if err != nil {
-		return fmt.Errorf("%s: %w\n%s", line, err, said)
-	}
-	return nil
-}
-
 // goAhead returns what has ended the step. It runs at most one command.
 func (s *SickRun) goAhead(ctx context.Context, step string, leader *corev1.Pod, before map[string]*corev1.Pod) (string, error) {
 	if ended, err := s.hasEnded(ctx, step, leader); ended || err != nil {
