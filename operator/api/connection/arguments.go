@@ -3,8 +3,6 @@ package connection
 import (
 	"slices"
 	"strings"
-
-	corev1 "k8s.io/api/core/v1"
 )
 
 // commandLines are the container's own, then variables such as MONGODB_EXTRA_FLAGS, then those of its probes.
@@ -15,8 +13,8 @@ func (c container) commandLines() [][]string {
 			all = append(all, []string{" " + e.Value}) // the space makes it a script, not one argument
 		}
 	}
-	for _, p := range []*corev1.Probe{c.ReadinessProbe, c.LivenessProbe, c.StartupProbe} {
-		if p != nil && p.Exec != nil {
+	for _, p := range probesOf(c.Container) {
+		if p.Exec != nil {
 			all = append(all, p.Exec.Command)
 		}
 	}

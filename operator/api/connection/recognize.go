@@ -12,12 +12,14 @@ import (
 )
 
 var (
-	// helpers are words in the names of what only serves a database, or imitates one, such as redis-exporter.
+	// helpers are words in the names of what only serves a database, such as redis-exporter.
 	helpers = strings.Fields(`exporter reloader metrics operator agent sidecar ui dashboards kibana insight commander express connect maker backup
-		xtrabackup proxy haproxy proxysql maxscale router pgpool pgbouncer pooler redpanda dragonfly keydb kvrocks ferretdb`)
+		xtrabackup proxy haproxy proxysql maxscale router pgpool pgbouncer pooler`)
+	// imitators speak the protocol of another system. A bundle fits one only if its images name it.
+	imitators = strings.Fields(`redpanda dragonfly keydb kvrocks ferretdb`)
 	// editions are words that leave an image what it is, such as those of percona-server-mongodb.
 	editions = strings.Fields(`server cluster ha sentinel repmgr stack community enterprise distribution oss native alpine ubi rhel
-		cp percona crunchy bitnami`)
+		cp percona crunchy bitnami photon`)
 	// shortNames begin the variables of a system whose image has a longer name.
 	shortNames = map[string]string{"pgdata": "postgres", "zoo": "zookeeper", "es": "elasticsearch", "elastic": "elasticsearch"}
 	// addressWords are in the name of a variable that says where a server is.
@@ -72,10 +74,17 @@ func withoutAddresses(spec *corev1.PodSpec) *corev1.PodSpec {
 	return spec
 }
 
-// helps looks at the last word of the container's name only: charts put the release's name before it.
 func (c container) helps() bool {
-	name := wordsOf(c.Name)
-	return among(wordsOf(imageName(c.Image)), helpers) || among(name[max(0, len(name)-1):], helpers)
+	return among(wordsOf(imageName(c.Image)), helpers) || slices.Contains(helpers, c.lastWord())
+}
+
+// lastWord returns the last word of the container's name: charts put the release's name before it.
+func (c container) lastWord() string {
+	words := wordsOf(c.Name)
+	if len(words) == 0 {
+		return ""
+	}
+	return words[len(words)-1]
 }
 
 // hasClaim: in a StatefulSet's template, a mount without a volume is a claim.
@@ -89,9 +98,27 @@ func (c container) hasClaim() bool {
 // the system's port too. Under any other name, a server has that port, a PVC and the system's variables.
 func (h *Hints) isServer(c container) bool {
 	words := wordsOf(imageName(c.Image))
+	isOtherImitator := func(w string) bool { return slices.Contains(imitators, w) && !slices.Contains(h.Images, w) }
+	if slices.ContainsFunc(words, isOtherImitator) || isOtherImitator(c.lastWord()) {
+		return false
+	}
 	named := among(words, h.Images)
 	other := slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(h.Images, w) && !slices.Contains(editions, w) })
-	return named && !other || (named || slices.Contains(h.Images, c.Name) || c.hasClaim() && h.configures(c)) && h.listens(c.Container)
+	if named && !other {
+		return true
+	}
+	configured := c.hasClaim() && h.configures(c)
+	if configured && h.isPostgreSQLWithoutPorts(c) {
+		return true
+	}
+	suggested := named || configured || slices.Contains(h.Images, c.lastWord())
+	return suggested && h.listens(c.Container)
+}
+
+// isPostgreSQLWithoutPorts goes by PGDATA, which names a server's data folder. A client has no use for it.
+func (h *Hints) isPostgreSQLWithoutPorts(c container) bool {
+	hasDataFolder := slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == "PGDATA" })
+	return len(c.Ports) == 0 && hasDataFolder && slices.Contains(h.Images, "postgres")
 }
 
 // configures says whether a container has settings of the system, such as POSTGRES_DB. With POSTGRES_HOST it is a client or a proxy.
@@ -111,16 +138,19 @@ func (h *Hints) configures(c container) (found bool) {
 	return found
 }
 
-// Listens says whether a container declares one of the system's ports by its number.
+// Listens says whether a container declares or probes one of the system's ports by its number.
 func (h *Hints) Listens(spec *corev1.PodSpec) bool {
 	return slices.ContainsFunc(spec.Containers, func(c corev1.Container) bool { return h.listens(&c) })
 }
 
 func (h *Hints) listens(c *corev1.Container) bool {
+	ports := probedPorts(c)
+	for _, p := range c.Ports {
+		ports = append(ports, int(p.ContainerPort))
+	}
 	for _, wanted := range h.Ports {
 		for _, want := range wanted {
-			has := func(p corev1.ContainerPort) bool { return p.ContainerPort == want.IntVal }
-			if want.IntVal != anyonesPort && slices.ContainsFunc(c.Ports, has) {
+			if want.IntVal != anyonesPort && slices.Contains(ports, int(want.IntVal)) {
 				return true
 			}
 		}

@@ -53,7 +53,7 @@ type Given struct {
 
 // Same says whether two readings of one Team have the same credentials.
 func (f Folder) Same(other Folder) bool {
-	return f.Given == other.Given || f.Given != nil && other.Given != nil &&
+	return f.Given == other.Given || f.Given != nil && other.Given != nil && f.Given.TLS == other.Given.TLS &&
 		maps.Equal(f.Given.Items, other.Given.Items) && maps.Equal(f.Given.Except, other.Given.Except) &&
 		maps.EqualFunc(f.Given.Servers, other.Given.Servers, maps.Equal)
 }

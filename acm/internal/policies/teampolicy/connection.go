@@ -77,17 +77,17 @@ func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector
 	if err != nil || found.stranger {
 		return folder, err
 	}
-	common, err := folder.Whole()
-	byRevision := map[[2]string]credentials.Login{}
-	for revision, items := range found.byRevision {
-		login, failed := c.with(named, items).Whole()
-		byRevision[revision], err = login, cmp.Or(err, failed)
+	encrypted := c.findEncryption(ctx, a, collector, named, pods, found)
+	current, err := c.currentLogins(named, pods, found, encrypted)
+	if len(encrypted.byRevision) > 0 {
+		folder = withTLS(folder, encrypted.common)
 	}
-	if err != nil {
+	common, failed := folder.Whole()
+	if err := cmp.Or(err, failed); err != nil {
 		return folder, err
 	}
 	except := c.registry.namespace(a.Namespace).offer(asker{a.Name, collector}, pods, common, func(p *facts.Pod) credentials.Login {
-		if own, read := byRevision[[2]string{p.Set, p.Revision}]; read {
+		if own, read := current[p.UID]; read {
 			return own
 		}
 		return common
@@ -97,6 +97,37 @@ func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector
 		folder.Given.Except = except
 	}
 	return folder, nil
+}
+
+// currentLogins returns, by UID, what the Secrets and the specs give each pod now. It leaves out the pods of which nothing is known.
+func (c access) currentLogins(named credentials.Folder, pods *facts.Table[facts.Pod], found finding, encrypted encryption) (map[string]credentials.Login, error) {
+	type variant struct {
+		revision  [2]string
+		encrypted bool
+	}
+	logins := map[variant]credentials.Login{}
+	byPod := map[string]credentials.Login{}
+	for _, p := range pods.All() {
+		v := variant{revisionOf(p), encrypted.pods[p.UID]}
+		items, hasItems := found.byRevision[v.revision]
+		_, judged := encrypted.pods[p.UID]
+		if !hasItems && !judged {
+			continue
+		}
+		if _, read := logins[v]; !read {
+			folder := c.with(named, items)
+			if v.encrypted {
+				folder = withTLS(folder, encrypted.byRevision[v.revision])
+			}
+			login, err := folder.Whole()
+			if err != nil {
+				return nil, err
+			}
+			logins[v] = login
+		}
+		byPod[p.UID] = logins[v]
+	}
+	return byPod, nil
 }
 
 // with is a copy of the folder that also has what a pod's spec gives.

@@ -77,7 +77,7 @@ func (n *namespace) offer(to asker, pods *facts.Table[facts.Pod], common credent
 		}
 		l := known[p.UID]
 		if l == nil {
-			l = &podLogin{revision: [2]string{p.Set, p.Revision}}
+			l = &podLogin{revision: revisionOf(p)}
 		}
 		if next.pods[p.UID] = l; l.current != login {
 			l.current, l.onOther, l.turned = login, false, time.Time{}
@@ -125,6 +125,8 @@ func (c access) Learn(a decision.ApplicationRef, collector string, shown credent
 		case why == "":
 			l.accepted, l.ports = &login, maps.Clone(p.Annotations)
 		case why == ask.NotRun, strings.HasPrefix(why, ask.NotListening), connection.TimedOut(why), facts.HasTooManyClients(why):
+		case n.doubtTransport(asker{a.Name, collector}, p.UID, login.Encrypts(), why):
+			again = true
 		case l.other != l.current && now.Sub(l.turned) >= turnEvery:
 			l.onOther, l.turned, again = !l.onOther, now, true
 		}

@@ -16,6 +16,7 @@ import (
 
 	"assent.dev/assent/acm/internal/facts/collect"
 	"assent.dev/assent/acm/internal/facts/recording"
+	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/policies/bundle"
@@ -59,7 +60,7 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 		if err := json.Unmarshal(podSpec, spec); err != nil {
 			return nil, fmt.Errorf("pod_spec: want a PodSpec as JSON: %w", err)
 		}
-		out.Secrets = connection.Secrets(c.wanted(named, c.hints.Find(spec)))
+		out.Secrets = sortedNames(connection.Secrets(c.wanted(named, c.hints.Find(spec))), c.announcedCAs(named, spec))
 		return out, nil
 	}
 	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
@@ -70,8 +71,10 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 		found.password = connection.Value{Secret: c.spec.SecretRef.Name, Key: cmp.Or(c.spec.SecretRef.Keys["password"], "password")}
 		found.from = fmt.Sprintf("key %s of Secret %s", found.password.Key, found.password.Secret)
 	}
-	out.Secrets, out.Forbidden = found.secrets, apierrors.IsForbidden(found.problem)
 	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
+	c.addEncryption(ctx, a, sorted(bound.Manifest().Collectors), named, pods, &found) // the collectors may just have met TLS
+	out.Secrets = found.secrets
+	out.Forbidden = apierrors.IsForbidden(found.problem)
 	sets := map[string]string{}
 	for _, p := range seen.Pods().All() {
 		sets[p.Set] = a.Name
@@ -92,6 +95,28 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 	out.Outside = outside(seen)
 	out.Unseen, out.DataAtRisk = judge.NoMemberSeen(bound.Manifest(), seen), decision.DataAtRisk(seen)
 	return out, nil
+}
+
+// addEncryption adds the Secrets in which the ACM looks for the CA of members that speak TLS.
+func (c access) addEncryption(ctx context.Context, a decision.ApplicationRef, collectors []string, named credentials.Folder, pods *facts.Table[facts.Pod], found *finding) {
+	if found.stranger {
+		return
+	}
+	for _, collector := range collectors {
+		e := c.findEncryption(ctx, a, collector, named, pods, *found)
+		if len(e.byRevision) == 0 {
+			continue
+		}
+		found.encryption = e
+		found.secrets = sortedNames(found.secrets, e.secrets)
+		if found.problem == nil && apierrors.IsForbidden(e.problem) { // a Secret that is missing was only a guess
+			found.problem = e.problem
+		}
+	}
+}
+
+func sortedNames(lists ...[]string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
 // Record makes the requests of an application's collectors once, and gives the answers as JSON.
@@ -156,6 +181,8 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m
 		return found.mesh.Advice(), false
 	case found.problem != nil:
 		return found.problem.Error(), false
+	case found.encryption.pods[p.UID] && aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
+		return found.encryption.advice(write), true
 	case aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
 		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}", true
 	case ofRequest.MatchString(problem) && !strings.Contains(problem, "answers 403"):

@@ -41,9 +41,10 @@ type namespace struct {
 	// latest has passed the gate, and belongs to compiling. What is checked at apply is loaded next.
 	latest *bundle.Loaded
 
-	mu       sync.Mutex
-	readings map[string]reading
-	logins   map[asker]logins
+	mu         sync.Mutex
+	readings   map[string]reading
+	logins     map[asker]logins
+	transports map[asker]*transports
 }
 
 type reading struct {
@@ -62,7 +63,8 @@ func (r *Registry) namespaceLocked(name string) *namespace {
 	if r.namespaces[name] == nil {
 		r.namespaces[name] = &namespace{
 			registry: r, name: name, policies: map[string]*worker{}, readings: map[string]reading{}, logins: map[asker]logins{},
-			loading: make(chan struct{}, 1), checking: make(chan struct{}, 1), downloading: make(chan struct{}, 1), compiling: make(chan struct{}, 1),
+			transports: map[asker]*transports{},
+			loading:    make(chan struct{}, 1), checking: make(chan struct{}, 1), downloading: make(chan struct{}, 1), compiling: make(chan struct{}, 1),
 		}
 	}
 	r.namespaces[name].used = r.o.Clock.Now()
@@ -88,6 +90,7 @@ func (r *Registry) keepSweeping(ctx context.Context) {
 			defer n.mu.Unlock()
 			maps.DeleteFunc(n.readings, func(_ string, read reading) bool { return r.o.Clock.Since(read.at) > sweepEvery })
 			maps.DeleteFunc(n.logins, func(_ asker, l logins) bool { return r.o.Clock.Since(l.used) > loginsLast })
+			maps.DeleteFunc(n.transports, func(_ asker, t *transports) bool { return r.o.Clock.Since(t.used) > loginsLast })
 			return len(n.policies) == 0 && len(n.loading)+len(n.checking) == 0 && r.o.Clock.Since(n.used) > time.Hour
 		})
 		r.mu.Unlock()

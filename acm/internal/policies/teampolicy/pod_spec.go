@@ -37,15 +37,23 @@ type finding struct {
 	problem error
 	// mesh may be refusing the ACM. Only Members looks for one.
 	mesh connection.Mesh
+	// encryption is that of all collectors. Only Members fills it in.
+	encryption encryption
+}
+
+// readsPodSecrets is false if the platform team has turned that off, or mounts the application's credentials itself.
+func (c access) readsPodSecrets(named credentials.Folder) bool {
+	_, err := os.Stat(named.Dir)
+	return err != nil && c.registry.o.PodSecrets
 }
 
 // wanted says which of a pod's candidates count. What a Policy or --secrets gives comes first.
 func (c access) wanted(named credentials.Folder, all []connection.Candidate) []connection.Candidate {
-	if _, err := os.Stat(named.Dir); err == nil || !c.registry.o.PodSecrets {
+	if !c.readsPodSecrets(named) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(one connection.Candidate) bool {
-		if one.Main == "ca.crt" {
+		if isCA(one) {
 			return named.TLS() != credentials.Files{}
 		}
 		return c.spec != nil && c.spec.SecretRef != nil
@@ -105,7 +113,10 @@ func (f *finding) take(ctx context.Context, n *namespace, candidates []connectio
 type podSpec struct {
 	revision   [2]string
 	candidates []connection.Candidate
+	tls        specTLS
 }
+
+func revisionOf(p *facts.Pod) [2]string { return [2]string{p.Set, p.Revision} }
 
 // ofRevision are a spec's own candidates, and then those of other sets: Sentinels or arbiters may name no password. What another
 // revision of its own set has is left out, since a rollout turns that on or off.
@@ -132,21 +143,23 @@ func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pod
 	tries := 2 * maxSpecs
 	for _, name := range sorted(rows) {
 		p := rows[name]
-		revision := [2]string{p.Set, p.Revision}
+		revision := revisionOf(p)
 		if !p.Owned || seen[revision] || len(seen) == maxSpecs || tries == 0 {
 			continue
 		}
 		tries--
 		// A pod's variables and volumes never change.
-		found, err := read(ctx, n, fmt.Sprintf("pod %s %p", p.UID, hints), sweepEvery, func(ctx context.Context) ([]connection.Candidate, error) {
+		found, err := read(ctx, n, fmt.Sprintf("pod %s %p", p.UID, hints), sweepEvery, func(ctx context.Context) (podSpec, error) {
 			pod, err := n.registry.o.Client.CoreV1().Pods(n.name).Get(ctx, name, metav1.GetOptions{ResourceVersion: "0"})
 			if err != nil {
-				return nil, err
+				return podSpec{}, err
 			}
-			return hints.Find(&pod.Spec), nil
+			return podSpec{candidates: hints.Find(&pod.Spec), tls: specTLSOf(hints, &pod.Spec)}, nil
 		})
 		if err == nil {
-			seen[revision], all = true, append(all, podSpec{revision, found})
+			found.revision = revision
+			seen[revision] = true
+			all = append(all, found)
 		}
 	}
 	return all

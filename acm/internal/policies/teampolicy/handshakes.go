@@ -1,0 +1,225 @@
+package teampolicy
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"maps"
+	"net"
+	"regexp"
+	"sync"
+	"time"
+
+	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+)
+
+// A server may turn TLS on in a file that the ACM cannot read. The ACM then finds out with a handshake, in which it shows no credentials.
+
+// handshakeTimeout bounds handshakes that run together, and handshakeEvery is the least time between two with one pod.
+const handshakeTimeout, handshakeEvery = time.Second, 30 * time.Second
+
+var (
+	// likeATLSServer finds the ways in which a server with TLS ends a plain connection.
+	likeATLSServer = regexp.MustCompile(`(?i)\bEOF\b|connection reset|broken pipe|malformed HTTP|HTTP request (was sent )?to (an )?HTTPS|requires TLS|TLS handshake|Bad TLS header`)
+	// likeAPlainServer finds Go's words for an answer to a handshake that is no TLS.
+	likeAPlainServer = regexp.MustCompile(`does not look like a TLS handshake|HTTP response to HTTPS client`)
+)
+
+// transport is what a port speaks.
+type transport int
+
+const (
+	transportUnknown transport = iota
+	transportPlain
+	transportTLS
+)
+
+// transports is what the handshakes with one asker's pods have shown. It belongs to the namespace's lock.
+type transports struct {
+	// pods are by UID.
+	pods map[string]*podTransport
+	// sawTLS outlasts the pods, so that their successors get no password before a handshake.
+	sawTLS bool
+	used   time.Time
+}
+
+type podTransport struct {
+	revision [2]string
+	speaks   transport
+	// doubted is true if the pod's last answer did not fit what the ACM spoke.
+	doubted bool
+	// tried is when the last handshake began, and wasReady whether the pod was Ready then.
+	tried    time.Time
+	wasReady bool
+}
+
+// endpoint is the port of one pod that a collector dials.
+type endpoint struct {
+	pod     *facts.Pod
+	address string
+	// suggestsTLS is true if the pod's spec points to TLS, and does not prove it.
+	suggestsTLS bool
+}
+
+// speakingTLS reports by UID whether each pod answers in TLS. A pod that may do so counts until a handshake shows otherwise.
+func (n *namespace) speakingTLS(ctx context.Context, to asker, route credentials.Folder, endpoints []endpoint) map[string]bool {
+	n.shakeHandsWhereDue(ctx, to, route, endpoints)
+	n.shakeHandsWhereDue(ctx, to, route, endpoints) // one pod's TLS makes the others due
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	known := n.transportsOf(to)
+	ofRevision := known.byRevision()
+	speaking := map[string]bool{}
+	for _, e := range endpoints {
+		speaks, assumed := known.guess(e, ofRevision)
+		speaking[e.pod.UID] = speaks == transportTLS || assumed
+	}
+	return speaking
+}
+
+func (n *namespace) shakeHandsWhereDue(ctx context.Context, to asker, route credentials.Folder, endpoints []endpoint) {
+	ctx, cancel := ask.Within(ctx, handshakeTimeout)
+	defer cancel()
+	var running sync.WaitGroup
+	for _, e := range n.dueForHandshake(to, endpoints) {
+		running.Go(func() { n.noteHandshake(to, e.pod, shakeHands(ctx, route, e.address)) })
+	}
+	running.Wait()
+}
+
+// transportsOf needs the namespace's lock.
+func (n *namespace) transportsOf(to asker) *transports {
+	if n.transports[to] == nil {
+		n.transports[to] = &transports{pods: map[string]*podTransport{}}
+	}
+	n.transports[to].used = n.registry.o.Clock.Now()
+	return n.transports[to]
+}
+
+// byRevision prefers TLS where the pods of a revision differ.
+func (t *transports) byRevision() map[[2]string]transport {
+	all := map[[2]string]transport{}
+	for _, p := range t.pods {
+		all[p.revision] = max(all[p.revision], p.speaks)
+	}
+	return all
+}
+
+// guess returns what the pod has shown, or else whether it is treated as one with TLS.
+func (t *transports) guess(e endpoint, ofRevision map[[2]string]transport) (speaks transport, assumesTLS bool) {
+	if own := t.pods[e.pod.UID]; own != nil && own.speaks != transportUnknown {
+		return own.speaks, false
+	}
+	if like := ofRevision[revisionOf(e.pod)]; like != transportUnknown {
+		return transportUnknown, like == transportTLS
+	}
+	return transportUnknown, e.suggestsTLS || t.sawTLS
+}
+
+// dueForHandshake returns the pods whose TLS is only assumed, or whose answers raise doubts. It forgets pods that are gone.
+func (n *namespace) dueForHandshake(to asker, endpoints []endpoint) (due []endpoint) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	known := n.transportsOf(to)
+	now := n.registry.o.Clock.Now()
+	ofRevision := known.byRevision()
+	present := map[string]bool{}
+	for _, e := range endpoints {
+		present[e.pod.UID] = true
+		if known.pods[e.pod.UID] == nil {
+			known.pods[e.pod.UID] = &podTransport{revision: revisionOf(e.pod)}
+		}
+		own := known.pods[e.pod.UID]
+		_, assumed := known.guess(e, ofRevision)
+		wanted := assumed || own.doubted
+		allowed := now.Sub(own.tried) >= handshakeEvery || (e.pod.Ready && !own.wasReady)
+		if wanted && allowed && e.pod.Phase == "Running" {
+			own.tried = now
+			own.wasReady = e.pod.Ready
+			own.doubted = false
+			due = append(due, e)
+		}
+	}
+	maps.DeleteFunc(known.pods, func(uid string, _ *podTransport) bool { return !present[uid] })
+	return due
+}
+
+// handshakeResult is what one handshake has shown.
+type handshakeResult int
+
+const (
+	refused handshakeResult = iota
+	unreachable
+	// unanswered: most plain servers hang up, and Redis waits for more. A server with TLS does the same while it starts or stops.
+	unanswered
+	answeredPlain
+	answeredTLS
+)
+
+func (n *namespace) noteHandshake(to asker, p *facts.Pod, result handshakeResult) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	known := n.transportsOf(to)
+	own := known.pods[p.UID]
+	if own == nil {
+		return
+	}
+	switch result {
+	case answeredTLS:
+		own.speaks = transportTLS
+		known.sawTLS = true
+	case answeredPlain:
+		own.speaks = transportPlain
+	case unanswered:
+		if p.Ready && known.byRevision()[own.revision] != transportTLS {
+			own.speaks = transportPlain
+		}
+	case refused: // the server starts, and another try costs nothing
+		own.tried = time.Time{}
+	case unreachable:
+	}
+}
+
+// doubtTransport notes an answer that does not fit the login's TLS, and reports whether a handshake is due. It needs the namespace's lock.
+func (n *namespace) doubtTransport(to asker, uid string, encrypted bool, problem string) bool {
+	known := n.transports[to]
+	if known == nil || known.pods[uid] == nil {
+		return false
+	}
+	misfit := likeATLSServer
+	if encrypted {
+		misfit = likeAPlainServer
+	}
+	own := known.pods[uid]
+	if !misfit.MatchString(problem) || n.registry.o.Clock.Since(own.tried) < handshakeEvery {
+		return false
+	}
+	own.doubted = true
+	return true
+}
+
+// shakeHands trusts no CA, so the handshake ends at the server's certificate.
+func shakeHands(ctx context.Context, route credentials.Folder, address string) handshakeResult {
+	conn, err := route.DialPlain(ctx, "tcp", address)
+	if timeout, is := errors.AsType[net.Error](err); is && timeout.Timeout() {
+		return unreachable
+	}
+	if err != nil {
+		return refused
+	}
+	defer conn.Close()
+	host, _, _ := net.SplitHostPort(address) //nolint:errcheck // it was dialed
+	err = tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host, RootCAs: x509.NewCertPool()}).HandshakeContext(ctx)
+	alert, isNetworkError := errors.AsType[*net.OpError](err)
+	switch {
+	case errors.As(err, new(*tls.CertificateVerificationError)), isNetworkError && alert.Op == "remote error":
+		return answeredTLS
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return answeredPlain
+	}
+	return unanswered
+}
