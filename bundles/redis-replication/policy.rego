@@ -36,6 +36,7 @@ deny contains r if {
 	primary_is_volatile
 	primary := data.facts.raw["redis-replication"].primary
 	empties(primary)
+	not operator_fails_over
 	r := {
 		"code": "redis_replication.not_on_disk",
 		"message": sprintf(
@@ -76,6 +77,49 @@ lost if {
 }
 
 # METADATA
+# title: Dragonfly's operator replaces a primary that is drained
+# description: >
+#   It promotes a replica once the primary's pod is gone, and makes the new pod a replica. Replicas follow the old pod's IP address,
+#   so they never copy the empty one. Only that operator gives a pod these labels.
+# related_resources:
+#   - ref: https://www.dragonflydb.io/docs/managing-dragonfly/high-availability
+operator_fails_over if {
+	input.operation.type == "disruption"
+	data.facts.pods[input.operation.pod].groups.operator_role == "dragonfly/master"
+	count(data.facts.pods) > 1
+}
+
+# METADATA
+# title: Dragonfly's primary waits for a successor
+# description: Its data is only in memory, so a replica must have it.
+# custom:
+#   codes: [redis_replication.not_on_disk]
+# related_resources:
+#   - ref: https://www.dragonflydb.io/docs/managing-dragonfly/high-availability
+defer contains r if {
+	operator_fails_over
+	data.acm.storage.at_risk
+	primary_is_volatile
+	not has_successor
+	r := {
+		"code": "redis_replication.not_on_disk",
+		"message": sprintf(
+			"%s writes nothing to a PVC, and no replica has caught up to take over; if the data may go, set checks.guard.accept_data_loss",
+			[input.operation.pod],
+		),
+	}
+}
+
+# METADATA
+# title: A replica has the primary's data
+# description: The operator promotes only a pod of its own.
+has_successor if {
+	some pod, _ in data.facts.pods
+	data.acm.storage.keeps_data(pod)
+	data.facts.members[pod].role == "follower"
+}
+
+# METADATA
 # title: Why not now
 # description: What the checks defer.
 defer contains r if some r in acm.defer
@@ -86,6 +130,25 @@ defer contains r if some r in acm.defer
 approve if acm.clear
 
 # METADATA
+# title: Go, since a replica takes over
+# description: As acm.clear, but for the denial that assumes a primary which nothing replaces.
+approve if {
+	operator_fails_over
+	is_object(input.options.operations)
+	acm.complete
+	count(acm.defer) == 0
+	every r in acm.deny { repeats_not_on_disk(r) }
+}
+
+# METADATA
 # title: What is worth knowing
-# description: Notes of the checks.
-warn contains r if some r in acm.warn
+# description: Notes of the checks. They assume that nothing fails over.
+warn contains r if {
+	some r in acm.warn
+	not assumes_no_failover(r)
+}
+
+assumes_no_failover(r) if {
+	r.code == "primary.writes_pause"
+	operator_fails_over
+}

@@ -143,3 +143,28 @@ test_an_unready_single_cache_that_kubernetes_leaves_running_is_told_why if {
 	unprompted := {"operation": {"kubernetes_would_wait": true}, "members": {"db-0": {"persists": false}}}
 	testing.expect(on("single", [step("deployment", "db-0"), volatile, unready, unprompted]), "deny", {"guard.not_on_disk"})
 }
+
+of_operator := {"pods": {"db-0": {"groups": {"operator_role": "dragonfly/master"}}}}
+
+behind := {"members": {"db-1": {"caught_up": false}, "db-2": {"caught_up": false}}}
+
+test_dragonflys_primary_is_drained_once_its_replicas_have_caught_up if {
+	drain := [step("disruption", "db-0"), without_pvcs, of_operator]
+	testing.expect(on("steady", drain), "approve", set())
+	notes("steady", drain) == set()
+	testing.expect(on("steady", array.concat(drain, [{"members": {"db-2": {"caught_up": false}}}])), "defer", {"caught_up.lagging"})
+	"redis_replication.not_on_disk" in on("steady", array.concat(drain, [behind])).codes
+}
+
+test_dragonflys_primary_needs_no_successor_for_data_that_stays_or_may_go if {
+	options := object.union(data.apps.redis_replication.config.checks, {"guard": {"accept_data_loss": true}})
+	not "redis_replication.not_on_disk" in on("steady", [step("disruption", "db-0"), without_pvcs, of_operator, behind, {"options": options}]).codes
+	not "redis_replication.not_on_disk" in on("steady", [step("disruption", "db-0"), of_operator, behind]).codes
+}
+
+test_only_dragonflys_operator_fails_over_and_only_in_a_drain if {
+	other := {"pods": {"db-0": {"groups": {"operator_role": "shop/master"}}}}
+	testing.expect(on("steady", [step("disruption", "db-0"), without_pvcs, other]), "deny", not_on_disk)
+	testing.expect(on("steady", [step("deployment", "db-0"), without_pvcs, of_operator]), "deny", not_on_disk)
+	"primary.writes_pause" in notes("single", [step("disruption", "db-0"), of_operator])
+}

@@ -43,11 +43,7 @@ func serverOf(r *client.Replication) *replicas.Server {
 	s := &replicas.Server{RequestsPerSecond: ask.Number(info["instantaneous_ops_per_sec"]), Connections: ask.Number(info["connected_clients"])}
 	s.Reached, s.Persists, s.DiskError = r.Reached, new(!r.Volatile), r.DiskError
 	for _, line := range r.Replicas {
-		f := ask.Fields(strings.ReplaceAll(line, ",", "\n"), "=")
-		online := f["state"] == "online"
-		s.Links = append(s.Links, replicas.Link{
-			Key: net.JoinHostPort(f["ip"], f["port"]), Host: f["ip"], Copying: !online, Acknowledges: online, Received: new(offset(f["offset"])),
-		})
+		s.Links = append(s.Links, linkOf(r, ask.Fields(strings.ReplaceAll(line, ",", "\n"), "=")))
 	}
 	if info["role"] == "master" {
 		s.Log, s.Ends = info["master_replid"], []replicas.Position{offset(info["master_repl_offset"])}
@@ -55,7 +51,7 @@ func serverOf(r *client.Replication) *replicas.Server {
 		return s
 	}
 	at := offset(info["slave_repl_offset"])
-	s.Source = &replicas.Source{Host: info["master_host"], Log: info["master_replid"], Received: at, Applied: at}
+	s.Source = &replicas.Source{Host: info["master_host"], Log: info["master_replid"], Received: at, Applied: at, LagInLink: r.IsDragonfly()}
 	switch {
 	case info["loading"] == "1", info["master_sync_in_progress"] == "1":
 		s.Source.State = replicas.Copying
@@ -65,6 +61,16 @@ func serverOf(r *client.Replication) *replicas.Server {
 		s.Source.Problem = "its master_link_status is down"
 	}
 	return s
+}
+
+func linkOf(r *client.Replication, fields map[string]string) replicas.Link {
+	if r.IsDragonfly() {
+		return dragonflyLink(fields)
+	}
+	online := fields["state"] == "online"
+	return replicas.Link{
+		Key: net.JoinHostPort(fields["ip"], fields["port"]), Host: fields["ip"], Copying: !online, Acknowledges: online, Received: new(offset(fields["offset"])),
+	}
 }
 
 func offset(text string) replicas.Position {

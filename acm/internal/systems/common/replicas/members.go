@@ -67,7 +67,7 @@ func (l *look) asPrimary(m *facts.Member) *facts.Member {
 
 func (l *look) replica(pod string, s *Server) *facts.Member {
 	m, why := member(facts.RoleFollower, true, false), ""
-	lag, known := l.lag(s)
+	lag, known := l.lagOf(pod, s)
 	switch state := s.Source.State; {
 	case !l.led():
 		// It is not broken. It may have the only data that is left.
@@ -81,7 +81,7 @@ func (l *look) replica(pod string, s *Server) *facts.Member {
 	case !known:
 		why = "its source does not list it, or its position is not in the newest of its source's log"
 	default:
-		m.Lag, m.CaughtUp = &lag, new(state == Streaming && lag <= maxLag)
+		m.Lag, m.CaughtUp = &lag.Amount, new(state == Streaming && lag.CaughtUp)
 	}
 	if why != "" {
 		m.SetUnknown(why, "lag")
@@ -117,6 +117,19 @@ func (l *look) lockedOut(s *Server) bool {
 	return primary != nil && s.Source.State == Cut && s.Reached != primary.Reached
 }
 
+// lagOf returns false if the replica's lag is unknown.
+func (l *look) lagOf(pod string, s *Server) (Lag, bool) {
+	if !s.Source.LagInLink {
+		bytes, known := l.lag(s)
+		return Lag{Amount: bytes, CaughtUp: bytes <= maxLag}, known
+	}
+	listed := l.links[pod].Lag
+	if listed == nil || l.serving(s.Source.Log) == nil {
+		return Lag{}, false
+	}
+	return *listed, true
+}
+
 // lag adds up what is missing on the way from the primary. Of a primary without a pod, only what has arrived is known.
 func (l *look) lag(s *Server) (float64, bool) {
 	sum := 0.0
@@ -148,6 +161,10 @@ func listed(source *Server, id string) bool {
 // stranger is what a source says of a replica. It may be delayed on purpose, so it only has to receive.
 func (l *look) stranger(s stranger) *facts.Member {
 	m := member(facts.RoleFollower, true, !s.Copying)
+	if s.Lag != nil {
+		m.Lag, m.CaughtUp = &s.Lag.Amount, &s.Lag.CaughtUp
+		return m
+	}
 	if s.Copying || s.Received == nil {
 		m.SetUnknown("no pod of the application runs this replica, and its source tells no position", "lag")
 		return m

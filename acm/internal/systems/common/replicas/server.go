@@ -67,6 +67,8 @@ type Source struct {
 	// AsksFrom is the Offset in the log AsksOf that the replica can get only from its source, or 0 if that is unknown.
 	AsksFrom int64
 	AsksOf   string
+	// LagInLink is true if the positions say nothing, and only the source's Link tells the lag.
+	LagInLink bool
 	// Delayed: it lags on purpose.
 	Delayed bool
 	// Acknowledges is for systems in which only the replica knows that.
@@ -82,8 +84,16 @@ type Link struct {
 	Copying bool
 	// Received is nil if the source does not know it.
 	Received *Position
+	// Lag is nil unless the source tells it in place of Received.
+	Lag *Lag
 	// Acknowledges: the source would count it for Needed.
 	Acknowledges bool
+}
+
+// Lag is how far a replica is behind, in the system's own unit.
+type Lag struct {
+	Amount   float64
+	CaughtUp bool
 }
 
 // maxLag is by how many bytes a replica may be behind and count as caught up. Servers are not asked at one instant.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
@@ -25,12 +26,19 @@ type Replication struct {
 
 var replicationFields = []string{
 	"role", "loading", "master_replid", "master_repl_offset", "master_host", "master_link_status", "master_sync_in_progress",
-	"slave_repl_offset", "instantaneous_ops_per_sec", "connected_clients",
+	"slave_repl_offset", "instantaneous_ops_per_sec", "connected_clients", "dragonfly_version",
 }
 
 // AskReplication is AskServer for servers without Sentinels. These often have no CONFIG, so it does without.
 func AskReplication(ctx context.Context, c *Client) (*Replication, error) {
-	s, err := AskServer(ctx, c)
+	text, err := textOf(ctx, c.Info(ctx))
+	if err != nil {
+		return nil, withGreeting(ctx, c, err)
+	}
+	if strings.Contains(text, "\ndragonfly_version:") {
+		return askDragonfly(ctx, c, ask.Fields(text, ":"))
+	}
+	s, err := completeServer(ctx, c, text)
 	if s != nil && err != nil && (strings.Contains(err.Error(), "unknown command") || strings.HasPrefix(err.Error(), "NOPERM")) {
 		// INFO tells neither of snapshots nor how many replicas are needed.
 		s.assumeSnapshotsByInfo()
@@ -46,18 +54,24 @@ func AskReplication(ctx context.Context, c *Client) (*Replication, error) {
 	if s.Master && s.Loading {
 		return nil, errors.New("is still loading its data")
 	}
-	r := &Replication{Info: map[string]string{}, Volatile: s.Volatile, DiskError: s.DiskError()}
+	r := &Replication{Volatile: s.Volatile, DiskError: s.DiskError()}
 	// This field is there only if neither min-replicas-to-write nor min-replicas-max-lag is 0 (server.c, genRedisInfoString).
 	if _, enforced := s.Info["min_slaves_good_slaves"]; enforced {
 		r.MinReplicas = min(s.MinReplicas, bound.MaxMembers)
 	}
+	return withInfo(r, s.Info)
+}
+
+// withInfo copies what counts of INFO into the answer.
+func withInfo(r *Replication, info map[string]string) (_ *Replication, err error) {
+	r.Info = map[string]string{}
 	for _, field := range replicationFields {
-		if value, told := s.Info[field]; told {
+		if value, told := info[field]; told {
 			r.Info[field], err = strings.Clone(value), errors.Join(err, bound.Names(value))
 		}
 	}
 	for i := 0; err == nil; i++ {
-		line, listed := s.Info[fmt.Sprint("slave", i)]
+		line, listed := info[fmt.Sprint("slave", i)]
 		if !listed {
 			return r, bound.Members(i)
 		}

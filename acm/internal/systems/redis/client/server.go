@@ -44,6 +44,11 @@ func AskServer(ctx context.Context, c *Client) (*Server, error) {
 	if err != nil {
 		return nil, withGreeting(ctx, c, err)
 	}
+	return completeServer(ctx, c, text)
+}
+
+// completeServer adds the settings to the answer to INFO.
+func completeServer(ctx context.Context, c *Client, text string) (*Server, error) {
 	s, err := ReadServer(text)
 	if err != nil {
 		return nil, err
