@@ -162,6 +162,19 @@ known(pod) if {
 	data.facts.raw.prometheus[primary].queried_at >= data.facts.pods[pod].since
 }
 
+known(pod) if {
+	is_boolean(data.facts.members[pod].healthy)
+	queries_at_each_scrape
+}
+
+# METADATA
+# title: The primary has no cache
+# description: CloudNativePG 1.27 and older run the queries at each scrape. The cache and its timestamp came together in 1.28.
+queries_at_each_scrape if {
+	metrics := data.facts.raw.prometheus[primary]
+	not "queried_at" in object.keys(metrics)
+}
+
 # METADATA
 # title: The replica streams
 # description: Whether it runs is never cached.

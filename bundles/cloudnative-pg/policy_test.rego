@@ -78,6 +78,15 @@ test_metrics_from_before_a_restart_do_not_count if {
 	testing.expect(drain("db-2", [{"pods": {"db-3": {"since": queried}}}]), "approve", set())
 }
 
+test_a_release_without_a_cache_has_current_metrics if {
+	uncached := json.remove(steady, [["raw", "prometheus", pod, "queried_at"] | some pod, _ in steady.pods])
+	testing.expect(judge(world_of(uncached, "db-2", [])), "approve", set())
+	testing.expect(judge(world_of(uncached, "db-2", [standbys({"db-2": 0, "db-3": 1048577})])), "defer", {"cloudnative_pg.lagging"})
+	testing.expect(judge(world_of(uncached, "db-2", [standbys({"db-2": 0})])), "defer", {"cloudnative_pg.disconnected"})
+	silent := object.union(json.remove(uncached, [["members", "db-3"]]), {"members": {"db-3": {"unknown": {"healthy": "no answer"}}}})
+	testing.expect(judge(world_of(silent, "db-2", [])), "defer", {"cloudnative_pg.unknown"})
+}
+
 test_a_silent_instance_holds_the_replica if {
 	every pod in ["db-1", "db-3"] {
 		silent := object.union(json.remove(steady, [["members", pod]]), {"members": {pod: {"unknown": {"healthy": "no answer"}}}})
