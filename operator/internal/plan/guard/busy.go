@@ -52,7 +52,13 @@ func strongerVeto(first, second *v1alpha1.Reason) *v1alpha1.Reason {
 	return first
 }
 
-var openSearch = []v1alpha1.OwnerStatus{sign("phase", "UPGRADING"), sign(`componentsStatus[?(@.component=="RollingRestart")].status`, "InProgress")}
+var openSearch = []v1alpha1.OwnerStatus{
+	sign("phase", "UPGRADING"),
+	sign(`componentsStatus[?(@.component=="RollingRestart")].status`, "InProgress"),
+	// The operator 2.8 has no such phase, and another name for the restart.
+	sign(`componentsStatus[?(@.component=="Upgrader")].status`, "Upgrading"),
+	sign(`componentsStatus[?(@.component=="Restarter")].status`, "InProgress"),
+}
 
 // busyByDefault says, by API group, how operators report a switchover, an upgrade or a backup. The values are the constants of each one's
 // API. Left out is what an unready pod causes too, such as ECK's ApplyingChanges, Percona's initializing and MongoDB's Pending.
