@@ -37,7 +37,8 @@ func guardsPodsOfAnOwner(u *onCall) {
   spec: {nodeName: TENANT-2, containers: [{name: main, image: v1}], volumes: [{name: data, persistentVolumeClaim: {claimName: wiki}}]}}}}`)
 	as, node := u.editor(), u.ns+"-2"
 	u.says("kubectl assent scan -A"+as, done, "Owner +ConfigMap pg\n +Pods +pg-1, pg-2, pg-3\n +Protected +by PDB pg-primary, pg-replica\n", "kubectl assent guard pg ",
-		`Owner +Deployment wiki\n +Pods +wiki-\S+\n +Protected +by nothing`, "4 pods with a PVC in 2 applications.* 0 by Assent, 3 only by a PDB, 1 by nothing\nexit")
+		`Single pod +1 application, .*/wiki\.`, "4 pods with a PVC in 2 applications.* 0 by Assent, 3 only by a PDB, 1 by nothing\nexit")
+	u.says("kubectl assent scan -o wide"+as, done, `Owner +Deployment wiki\n +Pods +wiki-\S+\n +Protected +by nothing`)
 	u.says("kubectl assent preview drain "+node+as, done, "pg-2: protected by PDB pg-replica, which allows 1 disruption now", `wiki-\S+: protected by nothing`)
 
 	u.does("kubectl assent guard pg --wait 2m"+as, done, "Policy pg-guard is created", "Only drains are held", "Would wait .*owner.size_unknown")
@@ -50,7 +51,7 @@ func guardsPodsOfAnOwner(u *onCall) {
 	u.prints("get lss pg -o jsonpath={.spec.paused}", "All")
 	u.does("SIZE=3; "+u.command(answer, "SIZE"), done)
 	require.NotContains(u, u.says("kubectl assent preview drain "+node+as, needsPerson, "pg-2 .*paused", "wiki +no policy is asked"), "pg-2: protected")
-	u.says("kubectl assent scan -A"+as, done, "Guarded +by policy pg-guard, which holds only drains", "3 by Assent, 0 only by a PDB, 1 by nothing")
+	u.says("kubectl assent scan -A"+as, done, "Guarded +by policy pg-guard, which holds only drains", `3 by Assent \(3 by readiness alone\), 0 only by a PDB, 1 by nothing`)
 
 	u.does("kubectl assent override pg --check guard --pod pg-3 --reason test --dry-run", done, "skips guard for pg-3")
 	u.does("kubectl assent restart pg --pod pg-3 --dry-run"+as, done, "nothing is changed")

@@ -46,6 +46,7 @@ func (p *plugin) scan() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		made.SortByRisk()
 		return show(r, made, report.Done, screen.Scan)
 	}
 	return cmd

@@ -2,7 +2,6 @@ package cause
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,23 +43,10 @@ func admitACM(s situation) Way {
 	if len(sets) == 0 {
 		return Way{}
 	}
-	var rule networkingv1.NetworkPolicyIngressRule
-	for _, port := range ports {
-		rule.Ports = append(rule.Ports, networkingv1.NetworkPolicyPort{Port: new(intstr.FromInt(port))})
-	}
-	rule.From = []networkingv1.NetworkPolicyPeer{{
-		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: s.Shell.SystemNamespace}},
-		PodSelector:       &metav1.LabelSelector{MatchLabels: map[string]string{nameLabel: acmName}},
-	}}
 	ofSets := metav1.LabelSelectorRequirement{Key: v1alpha1.LabelSet, Operator: metav1.LabelSelectorOpIn, Values: sets}
-	spec := networkingv1.NetworkPolicySpec{
-		PodSelector: metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{ofSets}},
-		Ingress:     []networkingv1.NetworkPolicyIngressRule{rule},
-	}
-	// The set and the port are in the name, so that a later command for another one does not collide.
-	name := fmt.Sprintf("%s-%s-%d", sets[0], acmName, ports[0])
+	pods := metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{ofSets}}
 	return offer("admit the ACM to "+portsText(ports)+", which your NetworkPolicies close",
-		s.createObject("networking.k8s.io/v1", "NetworkPolicy", name, spec), s.may("create", "networkpolicies.networking.k8s.io", ""))
+		s.Shell.AdmitACM(s.Set.Namespace, sets[0], pods, ports), s.may("create", "networkpolicies.networking.k8s.io", ""))
 }
 
 // usesInstalledACM reports whether the set's ACM is the one whose namespace and labels are known.
@@ -203,7 +189,7 @@ func exemptFromIstio(s situation) Way {
 	}
 	ports := portsText(s.Network.Ports)
 	w := offer("let Istio accept connections without mTLS on "+ports,
-		s.createObject("security.istio.io/v1", "PeerAuthentication", application+"-"+acmName, spec),
+		s.Shell.createObject(s.Set.Namespace, "security.istio.io/v1", "PeerAuthentication", application+"-"+acmName, spec),
 		s.may("create", "peerauthentications.security.istio.io", ""),
 	).risks("every pod that your NetworkPolicies admit can reach " + ports + " without mTLS")
 	w.removesCause = true
@@ -225,14 +211,14 @@ func injectLinkerd(s situation) Way {
 		Right{Namespace: namespace, Verb: "patch", Group: "apps", Resource: "deployments", Name: acmName})
 }
 
-// createObject returns the command that creates an object in the set's namespace.
-func (s situation) createObject(apiVersion, kind, name string, spec any) string {
+// createObject returns the command that creates an object.
+func (s Shell) createObject(namespace, apiVersion, kind, name string, spec any) string {
 	object := map[string]any{"apiVersion": apiVersion, "kind": kind, "metadata": map[string]string{"name": name}, "spec": spec}
 	manifest, err := json.Marshal(object)
 	if err != nil {
 		return ""
 	}
-	return s.Shell.Words("printf", "%s", string(manifest)) + " | " + s.kubectl("create", "-f", "-")
+	return s.Words("printf", "%s", string(manifest)) + " | " + s.Kubectl(namespace, "create", "-f", "-")
 }
 
 func portsText(ports []int) string {

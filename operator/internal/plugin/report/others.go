@@ -47,7 +47,7 @@ func (r *Reporter) scanned(ctx context.Context) (*scan.Report, error) {
 func othersOn(nodes map[string]bool, scanned *scan.Report) (others []Other) {
 	for i := range scanned.Applications {
 		a := &scanned.Applications[i]
-		pods := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !nodes[p.Node] || p.Protection == scan.ByAssent })
+		pods := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !nodes[p.Node] || p.AsksPolicy() })
 		if len(pods) > 0 {
 			others = append(others, Other{a.Namespace, a.Name, a.Owner, pods, a.Guard, a.Note, a.Command})
 		}

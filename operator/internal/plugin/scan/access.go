@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/connection"
@@ -33,74 +32,83 @@ type Secret struct {
 	Keys []string `json:"keys,omitempty"`
 }
 
-// ToDo may have no command.
+// ToDo without a command is only a warning.
 type ToDo struct {
 	Text    string `json:"text"`
 	Command string `json:"command,omitempty"`
 }
 
-// access puts first what the team's own Policy gives, if there is one. withPolicy: the plan creates one.
-func (g *group) access(own *v1alpha1.Policy, withPolicy bool) (a Access) {
-	if g.mayAskMembers(own) {
-		g.noteMesh(&a)
-	}
-	if g.system == nil {
-		return a
-	}
-	given := &v1alpha1.PolicyConnection{}
+// addAccess says whether and how the ACM reaches the members. The team's own Policy may be nil. The plan must be complete.
+func (g *group) addAccess(app *Application, own *v1alpha1.Policy) {
+	a := &advisor{group: g, own: own, given: &v1alpha1.PolicyConnection{}, plan: &app.Plan}
+	app.Sight, a.access.ToDo = g.sight(own)
+	a.seen = app.Sight == Seen
 	if own != nil {
-		given = cmp.Or(own.Spec.Connection, given)
-		named := own.Spec.Secrets()
+		a.given = cmp.Or(own.Spec.Connection, a.given)
+	}
+	if g.mayAskMembers(own) {
+		a.noteMesh()
+	}
+	if g.system != nil && app.Note == "" {
+		a.findConnection()
+		a.noteFinalHold()
+	}
+	for _, m := range g.members {
+		a.noteOnDelete(m)
+	}
+	app.Access = a.access
+}
+
+// findConnection puts first what the team's own Policy gives.
+func (a *advisor) findConnection() {
+	if a.own != nil {
+		named := a.own.Spec.Secrets()
 		for _, field := range slices.Sorted(maps.Keys(named)) {
-			a.use(connection.Value{Secret: named[field]})
+			a.access.use(connection.Value{Secret: named[field]})
 		}
 	}
-	a.User = given.Username
-	for _, m := range g.members {
-		for _, c := range g.system.Find(m.spec()) {
-			if isCA := c.Main == "ca.crt"; isCA && given.TLS == nil || !isCA && given.SecretRef == nil {
-				a.take(c, given)
+	a.access.User = a.given.Username
+	for _, m := range a.members {
+		for _, c := range a.system.Find(m.spec()) {
+			overridden := a.given.SecretRef != nil
+			if isCA(c) {
+				overridden = a.given.TLS != nil
+			}
+			if !overridden {
+				a.take(c)
 			}
 		}
-		g.reach(m, given, &a)
+		a.findMountedCA(m)
+		a.findPorts(m)
+		a.noteStrimzi(m)
 	}
-	g.caveats(given, &a)
-	if ca := g.looseCA(); ca != nil && withPolicy {
-		a.use(connection.Value{Secret: g.caSecret(), Key: "ca.crt"})
-		a.ToDo = append(a.ToDo, g.copyCA(ca))
-	} else if ca != nil && given.TLS == nil && given.SecretRef == nil {
-		a.ToDo = append(a.ToDo, ToDo{Text: "the pods' spec leads to no Secret with the CA; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef"})
-	}
-	return a
+	a.noteCaveats()
+	a.noteLooseCA()
 }
 
-// caveats says what the pods' spec does not settle. One set's password serves the whole application.
-func (g *group) caveats(given *v1alpha1.PolicyConnection, a *Access) {
+func isCA(c connection.Candidate) bool { return c.Main == "ca.crt" }
+
+// noteCaveats says what the pods' spec does not settle. One set's password serves the whole application.
+func (a *advisor) noteCaveats() {
 	found, wanted := false, false
-	for _, m := range g.members {
-		found = found || slices.ContainsFunc(g.system.Find(m.spec()), func(c connection.Candidate) bool { return c.Main == "password" })
-		wanted = wanted || g.system.WantsPassword(m.spec())
-		if given.SecretRef == nil && given.TLS == nil {
-			for _, text := range g.system.CaveatsOf(m.spec()) {
-				a.note(text)
+	for _, m := range a.members {
+		found = found || slices.ContainsFunc(a.system.Find(m.spec()), func(c connection.Candidate) bool { return c.Main == "password" })
+		wanted = wanted || a.system.WantsPassword(m.spec())
+		if a.given.SecretRef == nil && a.given.TLS == nil {
+			for _, text := range a.system.CaveatsOf(m.spec()) {
+				a.addCaveat(m, text)
 			}
 		}
 	}
-	if wanted && !found && given.SecretRef == nil {
-		a.note("the pods' spec leads to no password; put it into a Secret, and name that in a Policy's spec.connection.secretRef")
+	if wanted && !found && a.given.SecretRef == nil {
+		a.needsConnection("the pods' spec leads to no password; put it into a Secret, and name that in a Policy's spec.connection.secretRef", givesPassword)
 	}
 }
 
-func (a *Access) note(text string) {
-	if todo := (ToDo{Text: text}); !slices.Contains(a.ToDo, todo) {
-		a.ToDo = append(a.ToDo, todo)
-	}
-}
-
-func (a *Access) take(c connection.Candidate, given *v1alpha1.PolicyConnection) {
-	a.use(c.Items[c.Main])
+func (a *advisor) take(c connection.Candidate) {
+	a.access.use(c.Items[c.Main])
 	for _, item := range slices.Sorted(maps.Keys(c.Items)) {
-		a.use(c.Items[item])
+		a.access.use(c.Items[item])
 	}
 	if c.Main != "password" {
 		return
@@ -111,9 +119,10 @@ func (a *Access) take(c connection.Candidate, given *v1alpha1.PolicyConnection) 
 	} else if c.List {
 		user.Text, _, _ = strings.Cut(user.Text, ",")
 	}
-	a.User, a.PasswordInSpec = cmp.Or(a.User, user.Text), a.PasswordInSpec || c.Items[c.Main].Secret == ""
-	if c.UserUnknown && given.Username == "" {
-		a.note("the pods may get their user where the ACM does not read it, as from a ConfigMap; if so, write it in a Policy's spec.connection.username")
+	a.access.User = cmp.Or(a.access.User, user.Text)
+	a.access.PasswordInSpec = a.access.PasswordInSpec || c.Items[c.Main].Secret == ""
+	if c.UserUnknown && a.given.Username == "" {
+		a.needsConnection("the pods may get their user where the ACM does not read it, as from a ConfigMap; if so, write it in a Policy's spec.connection.username", givesUser)
 	}
 }
 
@@ -130,72 +139,108 @@ func (a *Access) use(v connection.Value) {
 	}
 }
 
-// looseCA is nil unless the members encrypt, and their CA is in no Secret. An operator brings certificates of its own, not the image's.
+// findMountedCA does as the ACM does for members that speak TLS, and whose CA the hints do not find.
+func (a *advisor) findMountedCA(m *member) {
+	hasCA := a.given.TLS != nil || slices.ContainsFunc(a.system.Find(m.spec()), isCA)
+	speaksTLS := a.system.SpeaksTLS(m.spec())
+	maySpeakTLS := speaksTLS || a.system.LooseCA(m.spec()) != nil
+	if hasCA || !maySpeakTLS || a.looseCA() != nil {
+		return
+	}
+	mounted := a.system.MountedCAs(m.spec())
+	for _, ca := range mounted {
+		a.access.use(ca)
+	}
+	if speaksTLS && len(mounted) == 0 && a.given.SecretRef == nil {
+		a.needsConnection("the members answer in TLS, and their pods mount no Secret with the CA; put it into one as ca.crt, and name that", givesCA)
+	}
+}
+
+// looseCA is nil unless the members encrypt, and their CA is in no Secret.
 func (g *group) looseCA() *connection.FileCA {
 	if g.system == nil {
 		return nil
 	}
-	ca := g.system.LooseCA(g.members[0].spec())
-	if ca != nil && ca.ServerName != "" && g.members[0].owner != "" {
+	m := g.members[0]
+	ca := g.system.LooseCA(m.spec())
+	if ca == nil || ca.ServerName == "" {
+		return ca
+	}
+	// The image's own certificates are for pods that bring none. An operator's pod shows whether it speaks TLS at all.
+	bringsOwn := len(g.system.MountedCAs(m.spec())) > 0
+	isPlain := m.owner != "" && !g.system.SpeaksTLS(m.spec())
+	if bringsOwn || isPlain {
 		return nil
 	}
 	return ca
+}
+
+func (a *advisor) noteLooseCA() {
+	ca := a.looseCA()
+	switch {
+	case ca == nil:
+	case a.plan.Create != nil:
+		a.access.use(connection.Value{Secret: a.caSecret(), Key: "ca.crt"})
+		a.add(a.copyCA(ca))
+	case a.given.TLS == nil && a.given.SecretRef == nil:
+		a.needsConnection("the pods' spec leads to no Secret with the CA; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef", givesCA)
+	}
 }
 
 func (g *group) caSecret() string { return g.name + "-assent-ca" }
 
 func (g *group) copyCA(ca *connection.FileCA) ToDo {
 	todo := ToDo{Text: fmt.Sprintf("the pods' spec leads to no Secret with the CA; put it into %s as ca.crt", g.caSecret())}
-	if m := g.members[0]; path.IsAbs(ca.Path) {
-		from := "statefulset/" + m.Name
-		if m.ofPods() {
-			from = "pod/" + m.pods[0].Name
-		}
-		todo.Command = g.shell.Kubectl("", "exec", "-n", m.Namespace, from) + " -- " + g.shell.Words("cat", ca.Path) + " | " +
-			g.kubectl("create", "secret", "generic", g.caSecret(), "--from-file=ca.crt=/dev/stdin")
+	if !path.IsAbs(ca.Path) {
+		todo.Text += " (set CA_FILE first)"
+		todo.Command = g.kubectl("create", "secret", "generic", g.caSecret()) + ` --from-file=ca.crt="${CA_FILE:?}"`
+		return todo
 	}
+	m := g.members[0]
+	from := "statefulset/" + m.Name
+	if m.ofPods() {
+		from = "pod/" + m.pods[0].Name
+	}
+	todo.Command = g.shell.Kubectl("", "exec", "-n", m.Namespace, from) + " -- " + g.shell.Words("cat", ca.Path) + " | " +
+		g.kubectl("create", "secret", "generic", g.caSecret(), "--from-file=ca.crt=/dev/stdin")
 	return todo
 }
 
-// reach adds the member's ports, and the NetworkPolicies that close them.
-func (g *group) reach(m *member, given *v1alpha1.PolicyConnection, a *Access) {
+// findPorts adds the member's ports, and the NetworkPolicies that close them.
+func (a *advisor) findPorts(m *member) {
 	named := cause.NamedPorts(m.spec())
-	keys, known := slices.Sorted(maps.Keys(g.system.Ports)), false
+	keys := slices.Sorted(maps.Keys(a.system.Ports))
+	var ports []int
 	for _, key := range keys {
-		chosen, annotated := given.Ports[key], intstr.FromString(m.Spec.Template.Annotations["assent.dev/"+key+"-port"])
-		port := cmp.Or(chosen.IntValue(), named[chosen.StrVal], annotated.IntValue(), g.system.Port(key, named))
-		if port == 0 || strings.HasSuffix(key, "-group") { // only the members connect to their group's port
-			continue
-		}
-		if known = true; !slices.Contains(a.Ports, port) {
-			a.Ports = append(a.Ports, port)
-		}
-		if by := g.closes(m, port, named); by != "" {
-			a.note(fmt.Sprintf("NetworkPolicy %s closes port %d; open it to the ACM", by, port))
+		port := a.portOf(m, key, named)
+		if port != 0 && !strings.HasSuffix(key, "-group") { // only the members connect to their group's port
+			ports = append(ports, port)
 		}
 	}
-	if !known && len(named) > 0 && len(keys) > 0 {
-		a.note(fmt.Sprintf("%s declares none of the usual ports; if it listens on another, write that in a Policy's spec.connection.ports.%s", m.Name, keys[0]))
+	for _, port := range ports {
+		if !slices.Contains(a.access.Ports, port) {
+			a.access.Ports = append(a.access.Ports, port)
+		}
+		a.noteNetworkPolicies(m, port)
+	}
+	switch {
+	case len(ports) > 0 || len(keys) == 0:
+	case len(named) == 0: // the ACM dials the usual port
+		a.noteNetworkPolicies(m, a.system.Ports[keys[0]][0].IntValue())
+	default:
+		a.needsConnection(fmt.Sprintf("%s declares none of the usual ports; if it listens on another, write that in a Policy's spec.connection.ports.%s", m.Name, keys[0]),
+			"{ports: {"+keys[0]+": ${PORT:?}}}")
 	}
 }
 
-// closes names a NetworkPolicy if none lets another namespace reach the port.
-func (g *group) closes(m *member, port int, named map[string]int) (by string) {
-	fits := func(p networkingv1.NetworkPolicyPort) bool {
-		return p.Port == nil || named[p.Port.StrVal] == port || int(p.Port.IntVal) == port || p.EndPort != nil && int(p.Port.IntVal) < port && port <= int(*p.EndPort)
+// portOf returns 0 if nothing shows that the pods listen on one of the key's ports.
+func (a *advisor) portOf(m *member, key string, named map[string]int) int {
+	chosen := a.given.Ports[key]
+	annotated := intstr.FromString(m.Spec.Template.Annotations["assent.dev/"+key+"-port"])
+	port := cmp.Or(chosen.IntValue(), named[chosen.StrVal], annotated.IntValue(), a.system.Port(key, named))
+	usual := a.system.Ports[key][0].IntValue()
+	if port == 0 && slices.Contains(connection.ProbedPorts(m.spec()), usual) {
+		return usual
 	}
-	outside := func(p networkingv1.NetworkPolicyPeer) bool { return p.NamespaceSelector != nil || p.IPBlock != nil }
-	for i := range g.Networks {
-		n := &g.Networks[i].Spec
-		if !selects(&n.PodSelector, m.Spec.Template.Labels) || len(n.PolicyTypes) > 0 && !slices.Contains(n.PolicyTypes, networkingv1.PolicyTypeIngress) {
-			continue
-		}
-		for _, rule := range n.Ingress {
-			if (len(rule.Ports) == 0 || slices.ContainsFunc(rule.Ports, fits)) && (len(rule.From) == 0 || slices.ContainsFunc(rule.From, outside)) {
-				return ""
-			}
-		}
-		by = g.Networks[i].Name
-	}
-	return by
+	return port
 }

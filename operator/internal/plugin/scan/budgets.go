@@ -82,15 +82,17 @@ func (g *group) coverage() coverage {
 }
 
 // budgetRisks are those of an application with so many pods, all of them ready.
-func (g *group) budgetRisks(pods int, guarded bool) []string {
+func (g *group) budgetRisks(pods int, guarded bool) (all []risk) {
 	c, atOnce := g.coverage(), 0
-	all := slices.Compact(c.twice)
+	for _, text := range slices.Compact(c.twice) {
+		all = append(all, risk{blocks, text})
+	}
 	for _, at := range slices.Sorted(maps.Keys(c.pods)) {
 		allowed := g.allows(at)
 		if name := g.Budgets[at].Name; allowed == 0 && c.byRole[at] != nil {
-			all = append(all, fmt.Sprintf("PodDisruptionBudget %s keeps %s: a drain waits until that role has moved", name, few(c.byRole[at])))
+			all = append(all, risk{pauses, fmt.Sprintf("PodDisruptionBudget %s keeps %s: a drain waits until that role has moved", name, few(c.byRole[at]))})
 		} else if allowed == 0 {
-			all = append(all, fmt.Sprintf("PodDisruptionBudget %s lets no pod go: a drain waits for ever", name))
+			all = append(all, risk{blocks, fmt.Sprintf("PodDisruptionBudget %s lets no pod go: a drain waits for ever", name)})
 		}
 		atOnce += min(allowed, c.pods[at])
 	}
@@ -98,15 +100,15 @@ func (g *group) budgetRisks(pods int, guarded bool) []string {
 	switch {
 	case guarded || pods == 1:
 	case len(c.without) > 0 && len(c.byRole) > 0:
-		all = append(all, "no PodDisruptionBudget for "+few(c.without)+": drains may take them at any time")
+		all = append(all, risk{weakens, "no PodDisruptionBudget for " + few(c.without) + ": drains may take them at any time"})
 	case len(c.without) > 0:
-		all = append(all, "no PodDisruptionBudget for "+few(c.without)+": drains may take all pods at once")
+		all = append(all, risk{takesDown, "no PodDisruptionBudget for " + few(c.without) + ": drains may take all pods at once"})
 	case atOnce == pods:
-		all = append(all, lets)
+		all = append(all, risk{takesDown, lets})
 	case g.system != nil && g.system.votes && 2*atOnce >= pods:
-		all = append(all, lets+", which may cost the quorum")
+		all = append(all, risk{takesDown, lets + ", which may cost the quorum"})
 	case len(c.pods) > 1 && atOnce > 1:
-		all = append(all, lets+": each PDB counts alone")
+		all = append(all, risk{weakens, lets + ": each PDB counts alone"})
 	}
 	return all
 }

@@ -7,33 +7,23 @@ import (
 	"assent.dev/assent/operator/internal/plan/cause"
 )
 
-// finalHold announces that two members can never spare one. The team's own Policy may be nil.
-func (g *group) finalHold(own *v1alpha1.Policy, plan *Plan) []ToDo {
-	if g.system == nil || !g.system.holds || g.pods() != 2 || acceptsOutage(own) {
-		return nil
+// noteFinalHold announces that two members can never spare one.
+func (a *advisor) noteFinalHold() {
+	if !a.system.holds || a.pods() != 2 || acceptsOutage(a.own) {
+		return
 	}
-	if g.ofPods() && own == nil && plan.Create == nil { // no label could name a new Policy
-		return nil
+	if a.ofPods() && a.own == nil && a.plan.Create == nil { // no label could name a new Policy
+		return
 	}
 	why := "if each of the 2 members needs the other, as in a strict synchronous mode,"
-	if g.system.votes {
+	if a.system.votes {
 		why = "2 members have no majority while one is away, so"
 	}
-	todo := ToDo{Text: why + " drains and rollouts are held for good; add a third, or accept the outage"}
-	namespace := g.members[0].Namespace
-	name := g.name // as why calls it
-	if name == g.system.Policy {
-		name += "-outage"
-	}
-	switch {
-	case own != nil || plan.Create != nil:
-		todo.Command = g.shell.AcceptOutage(namespace, plan.Policy)
-	case g.policyNamed(name) != nil:
-		todo.Command = g.shell.AcceptOutage(namespace, name) + " && " + g.byHand(name)
-	default:
-		todo.Command = g.shell.NewPolicy(namespace, name, g.system.Policy, "checks", g.shell.Words(cause.OutageAccepted)) + " && " + g.byHand(name)
-	}
-	return []ToDo{todo}
+	patch := func(policy string) string { return a.shell.AcceptOutage(a.members[0].Namespace, policy) }
+	a.add(ToDo{
+		Text:    why + " drains and rollouts are held for good; add a third, or accept the outage",
+		Command: a.writePolicy("-outage", "checks", a.shell.Words(cause.OutageAccepted), patch),
+	})
 }
 
 func acceptsOutage(p *v1alpha1.Policy) bool {

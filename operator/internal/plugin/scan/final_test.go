@@ -25,5 +25,5 @@ func TestAFinalHoldIsAnnounced(t *testing.T) {
 	require.Empty(t, toDo(2, etcd, "own", "{restart: {outage: unavoidable}}"))
 	require.Empty(t, toDo(1, etcd, "etcd"))
 	require.Empty(t, toDo(3, etcd, "etcd"))
-	require.Empty(t, toDo(2, "image: postgres:17", "postgresql"))
+	require.Empty(t, toDo(2, with("postgres:17", "POSTGRES_PASSWORD", "x"), "postgresql"))
 }

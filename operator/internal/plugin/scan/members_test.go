@@ -195,7 +195,7 @@ func TestProtection(t *testing.T) {
 		all = append(all, standIn(name, guards)...)
 	}
 	t.Run("sum", func(t *testing.T) {
-		require.Equal(t, &Sum{5, 7, map[Protection]int{ByAssent: 1, ByPDB: 3, ByNothing: 3}}, sumOf(scannedIn(t, Input{}, Wish{}, all...)))
+		require.Equal(t, &Sum{5, 7, map[Protection]int{ByAssent: 1, ByPDB: 3, ByNothing: 3}, 1}, sumOf(scannedIn(t, Input{}, Wish{}, all...)))
 	})
 	t.Run("PDBs cannot be listed", func(t *testing.T) {
 		a := scannedIn(t, Input{NoBudgets: true}, Wish{}, podOf("", "bare", ""))[0]

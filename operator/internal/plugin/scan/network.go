@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/connection"
@@ -29,13 +28,14 @@ func (g *group) mayAskMembers(own *v1alpha1.Policy) bool {
 
 // noteMesh names the mesh of members that the ACM does not see yet. The scan cannot tell whether mTLS is strict:
 // few accounts may read the mesh's settings.
-func (g *group) noteMesh(a *Access) {
-	for _, m := range g.members {
-		mesh := m.mesh()
-		set := g.set(m.setName())
-		admitted := set != nil && meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionMembersVisible)
-		if mesh != "" && !admitted {
-			a.note("the pods have " + string(mesh) + "'s sidecar; if its mTLS is strict, admit the ACM as docs/service-meshes.md says")
+func (a *advisor) noteMesh() {
+	for _, m := range a.members {
+		if mesh := m.mesh(); mesh != "" {
+			a.addForSight(ToDo{
+				Text:    "the pods have " + string(mesh) + "'s sidecar; if its mTLS is strict, admit the ACM as docs/service-meshes.md says. Once they are guarded, why prints the command",
+				Command: a.shell.Why(m.Namespace, "set/"+m.setName()),
+			})
+			return
 		}
 	}
 }

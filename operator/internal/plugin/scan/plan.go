@@ -83,6 +83,8 @@ func (g *group) staysOut() string {
 	switch m := g.members[0]; {
 	case m.Labels["rook_cluster"] != "" || strings.HasPrefix(m.owner, "CephCluster "):
 		return "Assent should stay out: Rook asks Ceph, and rearranges its own PDBs in a drain"
+	case m.onlyControls():
+		return "the ACM cannot see Strimzi's dedicated controllers, which admit only the cluster's own certificates; the brokers' policy counts their votes"
 	case m.kind == "Job" || m.kind == "CronJob" || m.kind == "DaemonSet":
 		return "Assent guards no pods of a " + m.kind
 	}

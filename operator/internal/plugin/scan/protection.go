@@ -16,9 +16,11 @@ type Protection string
 
 // Protections.
 const (
-	ByAssent  Protection = "Assent"
-	ByPDB     Protection = "PDB"
-	ByNothing Protection = "Nothing"
+	ByAssent Protection = "Assent"
+	// HeldUnseen is for a pod that Assent holds although the ACM cannot see its members.
+	HeldUnseen Protection = "Unseen"
+	ByPDB      Protection = "PDB"
+	ByNothing  Protection = "Nothing"
 	// Unknown: the account may not list what would tell.
 	Unknown Protection = "Unknown"
 )
@@ -32,6 +34,9 @@ type Pod struct {
 	PDBs       []PDB      `json:"pdbs,omitempty"`
 }
 
+// AsksPolicy reports whether the pod's eviction waits for a policy.
+func (p Pod) AsksPolicy() bool { return p.Protection == ByAssent || p.Protection == HeldUnseen }
+
 // PDB is one that Assent does not keep.
 type PDB struct {
 	Name string `json:"name"`
@@ -44,6 +49,8 @@ type Sum struct {
 	Applications int                `json:"applications"`
 	Pods         int                `json:"pods"`
 	ProtectedBy  map[Protection]int `json:"protectedBy"`
+	// PodsOnly counts those that Assent protects by a policy which asks no member.
+	PodsOnly int `json:"podsOnly,omitempty"`
 }
 
 func sumOf(all []Application) *Sum {
@@ -52,6 +59,9 @@ func sumOf(all []Application) *Sum {
 		s.Applications, s.Pods = s.Applications+min(1, len(all[i].Pods)), s.Pods+len(all[i].Pods)
 		for _, p := range all[i].Pods {
 			s.ProtectedBy[p.Protection]++
+			if p.Protection == ByAssent && all[i].Sight == PodsOnly {
+				s.PodsOnly++
+			}
 		}
 	}
 	return s
@@ -88,6 +98,9 @@ func (g *group) protected(p *corev1.Pod) Pod {
 	switch set := g.set(name); {
 	case set != nil && !guard.Observes(set) && look.Holds(set).Has(v1alpha1.HeldDrains):
 		pod.Protection = ByAssent
+		if sight, _ := g.sightOf(set); sight == Unseen {
+			pod.Protection = HeldUnseen
+		}
 	case name != "" && g.in.NoStandIns, g.in.NoBudgets:
 		pod.Protection = Unknown
 	case len(pod.PDBs) > 0:

@@ -18,36 +18,53 @@ import (
 var keepsNoData = regexp.MustCompile(`(^|-)(` + dataless + `)$`)
 
 // risks leaves out what a guard prevents, once there is one.
-func (g *group) risks(now state) (all []string) {
+func (g *group) risks(now state, sight Sight) (all []risk) {
 	pods := g.pods()
 	switch {
 	case pods == 0, g.staysOut() != "":
 		return nil
 	case pods == 1:
-		all = append(all, "a single instance: it is down while its pod moves")
-	case g.system != nil && g.system.plain:
-		all = append(all, "no failover that Assent knows of: writes pause while the primary is away")
+		all = append(all, risk{pauses, "a single instance: it is down while its pod moves"})
+	case g.system != nil && g.system.plain && !g.operatorFailsOver():
+		all = append(all, risk{pauses, "no failover that Assent knows of: writes pause while the primary is away"})
+	}
+	holdsDrains := now.whole && now.holds.Has(v1alpha1.HeldDrains)
+	if holdsDrains && sight == Unseen && pods > 1 {
+		all = append(all, risk{blocks, "it waits, since the ACM cannot see the members"})
 	}
 	if g.members[0].kind == kindBare {
-		all = append(all, "no owner: Kubernetes recreates no evicted pod")
+		all = append(all, risk{weakens, "no owner: Kubernetes recreates no evicted pod"})
 	}
 	if !g.in.NoBudgets {
-		all = append(all, g.budgetRisks(pods, now.whole && now.holds.Has(v1alpha1.HeldDrains))...)
+		all = append(all, g.budgetRisks(pods, holdsDrains)...)
 	}
 	for _, m := range g.members {
-		if g.losesData(m) {
-			all = append(all, m.Name+" has no persistent volume: an evicted pod loses its data")
-		}
-		if now.whole && !m.ofPods() && m.owner != "" && g.selecting(m) == nil {
-			all = append(all, fmt.Sprintf("%s owns %s and may drop its label, which ends the guard", m.owner, m.Name))
-		}
-		if set := g.set(m.setName()); set != nil {
-			if veto := workload.FactsOf(set).Veto; veto != nil && !slices.Contains(all, "it waits: "+veto.Message) {
-				all = append(all, "it waits: "+veto.Message)
+		for _, r := range g.memberRisks(m, now) {
+			if !slices.Contains(all, r) {
+				all = append(all, r)
 			}
 		}
 	}
-	return append(all, g.podRisks()...)
+	all = append(all, g.podRisks()...)
+	if pods == 2 && acceptsOutage(now.own) {
+		all = append(all, risk{pauses, "2 members, and the outage is accepted: it is down while either moves"})
+	}
+	return all
+}
+
+func (g *group) memberRisks(m *member, now state) (all []risk) {
+	if g.losesData(m) {
+		all = append(all, risk{weakens, m.Name + " has no persistent volume: an evicted pod loses its data"})
+	}
+	if now.whole && !m.ofPods() && m.owner != "" && g.selecting(m) == nil {
+		all = append(all, risk{unguarded, fmt.Sprintf("%s owns %s and may drop its label, which ends the guard", m.owner, m.Name)})
+	}
+	if set := g.set(m.setName()); set != nil {
+		if veto := workload.FactsOf(set).Veto; veto != nil {
+			all = append(all, risk{blocks, "it waits: " + veto.Message})
+		}
+	}
+	return all
 }
 
 // losesData: of an unknown system, only an emptyDir shows that it writes at all.
@@ -60,7 +77,7 @@ func (g *group) losesData(m *member) bool {
 	return m.replicas() > 0 && writes && !lasts && !keepsNoData.MatchString(m.Name)
 }
 
-func (g *group) podRisks() (all []string) {
+func (g *group) podRisks() (all []risk) {
 	onNode := map[string][]string{}
 	var down, local []string
 	var pods []*corev1.Pod
@@ -83,13 +100,13 @@ func (g *group) podRisks() (all []string) {
 		}
 	}
 	if len(crowded) > 0 {
-		all = append(all, "several members on one node: "+few(crowded))
+		all = append(all, risk{weakens, "several members on one node: " + few(crowded)})
 	}
 	if len(local) > 0 {
-		all = append(all, "data on local disks, which is lost if a node goes for good; only a LiStatefulSet swaps first: "+few(local))
+		all = append(all, risk{weakens, "data on local disks, which is lost if a node goes for good; only a LiStatefulSet swaps first: " + few(local)})
 	}
 	if len(down) > 0 {
-		all = append(all, "not ready already: "+few(down))
+		all = append(all, risk{weakens, "not ready already: " + few(down)})
 	}
 	return all
 }

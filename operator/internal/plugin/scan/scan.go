@@ -82,10 +82,13 @@ type Application struct {
 	Note string `json:"note,omitempty"`
 	// Risks are what could go wrong in a drain today.
 	Risks  []string `json:"risks,omitempty"`
+	Sight  Sight    `json:"sight,omitempty"`
 	Access `json:",inline"`
 	// Command guards it, or leads to what is in the way.
 	Command string `json:"command,omitempty"`
 	Plan    Plan   `json:"-"`
+	// worst is the severity of its worst risk.
+	worst severity
 }
 
 // Set is one StatefulSet, or the pods of another workload.
@@ -138,20 +141,17 @@ func Make(in Input, systems Systems, shell cause.Shell, wish Wish) *Report {
 		slices.SortFunc(n.Pods, func(a, b corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
 		taken := map[string]bool{}
 		for _, members := range wish.groups(together(n.members(systems))) {
-			g := &group{members: members, system: members[0].system, Namespace: n, in: &in, shell: shell}
+			g := &group{members: members, system: members[0].system, systems: systems, Namespace: n, in: &in, shell: shell}
 			own := g.applicationName(taken)
 			g.name, g.shared, taken[own] = cmp.Or(wish.Application, own), len(members) > 1 || wish.Application != "", true
 			var a Application
 			switch {
 			case wish.Policy != "":
-				a = g.labeled(systems, wish)
+				a = g.labeled(wish)
 			case len(wish.Sets) == 0 || slices.ContainsFunc(wish.Sets, g.has):
-				a = g.application()
+				a = g.application(wish)
 			default:
 				continue
-			}
-			if wish.Observe {
-				g.toTrial(&a.Plan)
 			}
 			r.Applications = append(r.Applications, a)
 		}
@@ -167,10 +167,13 @@ type group struct {
 	*Namespace
 	in      *Input
 	shell   cause.Shell
+	systems Systems
 	members []*member
 	// system is nil when none is recognized.
 	system *System
 	name   string
+	// chosen is the policy that a person has named in the scan's place, if any.
+	chosen string
 	// shared: its sets must be told the application's name.
 	shared bool
 }
@@ -188,35 +191,36 @@ func (g *group) described() Application {
 }
 
 // labeled is the application under the policy that a person has named. That may be a Policy of the namespace.
-func (g *group) labeled(systems Systems, wish Wish) Application {
-	own := g.policyNamed(wish.Policy)
-	if g.system = systems.Named(wish.Policy); own != nil {
-		g.system = systems.Named(own.Spec.Extends)
-	}
+func (g *group) labeled(wish Wish) Application {
+	g.chosen = wish.Policy
+	g.system = g.systemOf(wish.Policy)
 	a := g.described()
-	a.Plan, a.Access = Plan{Policy: wish.Policy, Application: wish.Application, Label: true}, g.access(own, false)
+	a.Plan = Plan{Policy: wish.Policy, Application: wish.Application, Label: true}
 	if g.ofPods() {
 		a.Plan = g.podsUnder(wish.Policy)
 	}
-	a.ToDo = append(a.ToDo, g.finalHold(own, &a.Plan)...)
+	if wish.Observe {
+		g.toTrial(&a.Plan)
+	}
+	g.addAccess(&a, g.policyNamed(wish.Policy))
 	return a
 }
 
-func (g *group) application() Application {
+func (g *group) application(wish Wish) Application {
 	a, now := g.described(), g.state()
 	a.Guarded, a.Guard, a.Holds = now.whole, now.text, now.holds
-	a.Plan, a.Risks = g.plan(now), g.risks(now)
-	if g.pods() == 2 && acceptsOutage(now.own) {
-		a.Risks = append(a.Risks, "2 members, and the outage is accepted: it is down while either moves")
-	}
-	a.Access = g.access(now.own, a.Plan.Create != nil)
-	a.ToDo = append(a.ToDo, g.finalHold(now.own, &a.Plan)...)
+	a.Plan = g.plan(now)
 	switch {
 	case a.Plan.Instead != "":
 		a.Command = a.Plan.Instead
 	case !a.Guarded && a.Plan.Problem == "":
 		a.Command = g.kubectl(append([]string{"assent", "guard"}, a.Names()...)...)
 	}
+	if wish.Observe {
+		g.toTrial(&a.Plan) // before the to-dos, whose commands name the plan's Policy
+	}
+	g.addAccess(&a, now.own)
+	a.setRisks(g.risks(now, a.Sight))
 	return a
 }
 

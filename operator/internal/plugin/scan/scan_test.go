@@ -211,7 +211,7 @@ func TestAccess(t *testing.T) {
 		"policyTypes: [Egress]": false, "podSelector: {matchLabels: {app: log}}": false,
 	} {
 		todo := scanned(t, Wish{}, db, parsed[networkingv1.NetworkPolicy]("{metadata: {name: net}, spec: {%s}}", spec))[0].ToDo
-		require.Equal(t, closed, slices.Contains(todo, ToDo{Text: "NetworkPolicy net closes port 2379; open it to the ACM"}), spec)
+		require.Equal(t, closed, len(todo) == 1 && todo[0].Text == "NetworkPolicy net closes port 2379; open it to the ACM", spec)
 	}
 }
 

@@ -38,6 +38,8 @@ type member struct {
 	system *System
 	// owner, release and chart are empty when it has none. cluster is the value of its system's variable.
 	owner, release, chart, cluster string
+	// watcher has its Sentinels, if they are a set of their own.
+	watcher *member
 	// peers are the sets and Services that it connects to.
 	peers []string
 	// kind is empty for a StatefulSet. operator is as in whoRuns, and managed as in origin.
@@ -111,8 +113,9 @@ func hostsIn(text, namespace string) (names []string) {
 
 // together sorts the sets of one namespace into applications.
 func together(all []*member) (groups [][]*member) {
-	for _, m := range all {
-		m.adoptWatcher(all)
+	servers := plainServers(all)
+	for _, m := range servers {
+		m.adoptWatcher(all, servers)
 	}
 	for _, m := range all {
 		joined := []*member{m}
@@ -130,25 +133,12 @@ func together(all []*member) (groups [][]*member) {
 	return groups
 }
 
-// adoptWatcher: servers look like plain replication when their Sentinels have a set of their own.
-func (m *member) adoptWatcher(all []*member) {
-	if m.system == nil || !m.system.plain {
-		return
-	}
-	for _, o := range all {
-		if o.system != nil && len(o.system.Signs) > 0 && o.system.Runs(m.spec()) && o.system.Listens(o.spec()) && !m.system.Listens(o.spec()) && m.related(o) {
-			m.system = o.system
-			return
-		}
-	}
-}
-
 func unlike(a, b string) bool { return a != "" && b != "" && a != b }
 
 // differs says that two sets are surely not of one cluster.
 func (m *member) differs(o *member) bool {
 	switch {
-	case m.kind != o.kind:
+	case m.kind != o.kind, m.onlyControls() != o.onlyControls():
 		return true
 	case m.ofPods() && m.managed+o.managed != "":
 		return m.Spec.Template.Labels[v1alpha1.LabelApplication] != o.Spec.Template.Labels[v1alpha1.LabelApplication]
@@ -163,6 +153,9 @@ func (m *member) belongsTo(o *member) bool {
 		return false
 	}
 	if m.ofPods() && m.managed != "" {
+		return true
+	}
+	if m.watcher == o || o.watcher == m {
 		return true
 	}
 	if m.cluster == "" || m.cluster != o.cluster {

@@ -9,13 +9,20 @@ import (
 	"assent.dev/assent/operator/internal/plugin/scan"
 )
 
-// Scan is one paragraph for each application.
+// Scan is one paragraph for each application. Unless the style is wide, single pods share one line.
 func Scan(r *scan.Report, style Style) string {
 	p := &page{Style: style}
+	var singles []*scan.Application
 	for i := range r.Applications {
+		a := &r.Applications[i]
+		if a.Replicas() == 1 && a.Sight != scan.Unseen && !p.Wide {
+			singles = append(singles, a)
+			continue
+		}
 		p.paragraph()
-		p.scanned(&r.Applications[i])
+		p.scanned(a)
 	}
+	p.singlePods(singles)
 	switch {
 	case len(r.Applications) == 0:
 		p.line(text("No StatefulSet and no pod with a PVC is here. -n chooses another namespace, and -A all."))
@@ -31,18 +38,51 @@ func Scan(r *scan.Report, style Style) string {
 	return p.String()
 }
 
+func (p *page) singlePods(all []*scan.Application) {
+	if len(all) == 0 {
+		return
+	}
+	var names, blocking []string
+	for _, a := range all {
+		names = append(names, a.Namespace+"/"+a.Name)
+		if a.BlocksDrains() {
+			blocking = append(blocking, a.Namespace+"/"+a.Name)
+		}
+	}
+	line := fmt.Sprintf("%s, each down while its pod moves: %s. ", count(len(all), "application"), firstNames(names))
+	if len(blocking) > 0 {
+		line += "A drain waits for " + firstNames(blocking) + ". "
+	}
+	p.paragraph()
+	p.labeled("Single pod", line+"-o wide shows each")
+}
+
+func firstNames(names []string) string {
+	if len(names) <= maxSingles {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxSingles], ", "), len(names)-maxSingles)
+}
+
 func (p *page) sum(s *scan.Sum) {
 	by := s.ProtectedBy
-	line := fmt.Sprintf("%s with a PVC in %s. Protected in a drain: %d by Assent, %d only by a PDB, %d by nothing",
-		count(s.Pods, "pod"), count(s.Applications, "application"), by[scan.ByAssent], by[scan.ByPDB], by[scan.ByNothing])
+	byAssent := fmt.Sprintf("%d by Assent", by[scan.ByAssent])
+	if s.PodsOnly > 0 {
+		byAssent += fmt.Sprintf(" (%d by readiness alone)", s.PodsOnly)
+	}
+	line := fmt.Sprintf("%s with a PVC in %s. Protected in a drain: %s, %d only by a PDB, %d by nothing",
+		count(s.Pods, "pod"), count(s.Applications, "application"), byAssent, by[scan.ByPDB], by[scan.ByNothing])
 	if by[scan.Unknown] > 0 {
 		line += fmt.Sprintf(", %d unknown", by[scan.Unknown])
+	}
+	if by[scan.HeldUnseen] > 0 {
+		line += fmt.Sprintf(". Held by Assent, but unseen by the ACM: %d", by[scan.HeldUnseen])
 	}
 	p.labeled("In all", line)
 }
 
-// maxNames of pods are listed, unless the style is wide.
-const maxNames = 10
+// maxNames of pods and maxSingles of applications with one pod are listed, unless the style is wide.
+const maxNames, maxSingles = 10, 3
 
 // workloads names the pods too, unless their names follow from a set's.
 func (p *page) workloads(a *scan.Application) {
@@ -68,6 +108,7 @@ func (p *page) scanned(a *scan.Application) {
 	p.line(span{a.Namespace + "/" + a.Name, bold}, text("  %s", cmp.Or(a.System, "no system recognized")))
 	p.workloads(a)
 	p.labeled("Guarded", a.Guard)
+	p.labeled("Members", map[scan.Sight]string{scan.Seen: "the ACM sees them", scan.Unseen: "the ACM cannot see them"}[a.Sight])
 	p.labeled("Protected", prefixed("by PDB ", a.PDBs))
 	if a.Guard == "" && a.PDBs != nil && len(a.PDBs) == 0 {
 		p.labeled("Protected", "by nothing")
@@ -79,26 +120,31 @@ func (p *page) scanned(a *scan.Application) {
 	for i, risk := range a.Risks {
 		p.labeled(first(i, "In a drain"), risk)
 	}
-	p.access(a)
+	p.login(a)
 	p.labeled("Problem", a.Plan.Problem)
 	if a.Command != "" {
 		p.line(label("To guard"), span{a.Command, cyan})
 	}
-	if a.System == "" && a.Guard == "" && a.Command != "" {
+	p.toDo(a)
+	switch {
+	case a.Sight != scan.PodsOnly:
+	case a.Guard == "":
 		p.labeled("Note", "its policy will be default, which looks at pods only")
+	default:
+		p.labeled("Note", "its policy looks at pods only, so the ACM asks no member")
 	}
 }
 
 // Access says which Secret will be used, and what a person has to do for the ACM.
 func Access(a *scan.Application, style Style) string {
 	p := &page{Style: style}
-	p.access(a)
+	p.login(a)
+	p.toDo(a)
 	return p.String()
 }
 
-func (p *page) access(a *scan.Application) {
+func (p *page) login(a *scan.Application) {
 	if a.System == "" {
-		p.toDo(a)
 		return
 	}
 	var secrets []string
@@ -114,15 +160,17 @@ func (p *page) access(a *scan.Application) {
 		p.labeled("User", a.User)
 		p.labeled("Ports", strings.Trim(fmt.Sprint(a.Ports), "[]"))
 	}
-	p.toDo(a)
 }
 
+// toDo prints an entry without a command as a note.
 func (p *page) toDo(a *scan.Application) {
-	for i, todo := range a.ToDo {
-		p.labeled(first(i, "To do"), todo.Text)
-		if todo.Command != "" {
-			p.line(label(""), span{"  " + todo.Command, cyan})
+	for _, todo := range a.ToDo {
+		if todo.Command == "" {
+			p.labeled("Note", todo.Text)
+			continue
 		}
+		p.labeled("To do", todo.Text)
+		p.line(label(""), span{"  " + todo.Command, cyan})
 	}
 }
 

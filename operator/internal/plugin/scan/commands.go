@@ -1,0 +1,125 @@
+package scan
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// These are values of a Policy's spec.connection. What only the user knows is a variable of the shell, so a blind paste changes nothing.
+const (
+	givesPassword   = `{secretRef: {name: ${SECRET:?}, keys: {password: ${KEY:?}}}}`
+	givesToken      = `{secretRef: {name: ${SECRET:?}, keys: {token: ${KEY:?}}}}`
+	givesUser       = `{username: ${LOGIN:?}}`
+	givesCA         = `{tls: {caSecretRef: {name: ${SECRET:?}}}}`
+	givesClientCert = `{tls: {clientSecretRef: {name: ${SECRET:?}}}}`
+)
+
+var variable = regexp.MustCompile(`\$\{([A-Z_]+):\?\}`)
+
+// advisor writes the to-dos of one application.
+type advisor struct {
+	*group
+	// own is the team's Policy, or nil. given is its connection, and is never nil.
+	own   *v1alpha1.Policy
+	given *v1alpha1.PolicyConnection
+	plan  *Plan
+	// seen is true if the ACM sees the members, which settles all doubts about reaching them.
+	seen   bool
+	access Access
+}
+
+func (a *advisor) add(todo ToDo) {
+	if !slices.Contains(a.access.ToDo, todo) {
+		a.access.ToDo = append(a.access.ToDo, todo)
+	}
+}
+
+// addForSight adds a to-do that is only for the ACM to see the members.
+func (a *advisor) addForSight(todo ToDo) {
+	if !a.seen {
+		a.add(todo)
+	}
+}
+
+// needsConnection adds a to-do whose command writes YAML into the Policy's spec.connection. The YAML must have nothing of a user's.
+func (a *advisor) needsConnection(text, yaml string) {
+	var names []string
+	for _, found := range variable.FindAllStringSubmatch(yaml, -1) {
+		if !slices.Contains(names, found[1]) {
+			names = append(names, found[1])
+		}
+	}
+	if len(names) > 0 {
+		text += " (set " + strings.Join(names, " and ") + " first)"
+	}
+	patch := func(policy string) string {
+		return a.kubectl("patch", "policies.assent.dev", policy, "--type=merge") + ` -p "spec: {connection: ` + yaml + `}"`
+	}
+	a.addForSight(ToDo{Text: text, Command: a.writePolicy("-login", "connection", `"`+yaml+`"`, patch)})
+}
+
+// writePolicy returns the command that patches the application's Policy, or creates and names one. The value is a word of the shell.
+func (a *advisor) writePolicy(suffix, field, value string, patch func(policy string) string) string {
+	switch {
+	case a.own != nil:
+		return patch(a.own.Name)
+	case a.plan.Create != nil:
+		return patch(a.plan.Create.Name)
+	}
+	extends := cmp.Or(a.systems.Named(a.plan.Policy), a.system).Policy // a team may have chosen another bundle
+	name := a.name                                                     // as why calls it
+	if name == extends {
+		name += suffix
+	}
+	write := a.shell.NewPolicy(a.members[0].Namespace, name, extends, field, value)
+	if a.policyNamed(name) != nil {
+		write = patch(name)
+	}
+	if m := a.members[0]; m.kind == kindOwn {
+		return write + " && " + a.kubectl("patch", "listatefulsets", m.managed, "--type=merge", "-p", fmt.Sprintf(`{"spec":{"policy":%q}}`, name))
+	}
+	if a.ofPods() { // no label could name the Policy
+		return write
+	}
+	return write + " && " + a.byHand(name)
+}
+
+// addCaveat gives a bundle's caveat its command. A manifest has only the text, so its words choose the command.
+func (a *advisor) addCaveat(m *member, text string) {
+	says := func(words string) bool { return strings.Contains(text, words) }
+	switch {
+	case says("the Cluster's CA"):
+		a.needsConnection(text, givesCAOf(m.Spec.Template.Labels["cnpg.io/cluster"], "-ca"))
+	case says("clientSecretRef"):
+		a.needsConnection(text, givesClientCert)
+	case says("caSecretRef"), says("SCRAM or TLS"):
+		a.needsConnection(text, givesCA)
+	case says("a token"):
+		a.needsConnection(text, givesToken)
+	case says("the management API has TLS"):
+		a.needsConnection(text, `{ports: {rabbitmq: 15671}, tls: {caSecretRef: {name: ${SECRET:?}}}}`)
+	case says("rabbitmq_prometheus"):
+		a.add(ToDo{Text: text, Command: a.inEachPod(m, "rabbitmq-plugins", "enable", "rabbitmq_prometheus")})
+	default:
+		a.add(ToDo{Text: text})
+	}
+}
+
+// inEachPod returns a command that runs in all of the member's pods.
+func (a *advisor) inEachPod(m *member, command ...string) string {
+	var pods []string
+	for _, p := range m.pods {
+		pods = append(pods, p.Name)
+	}
+	if len(pods) == 0 { // as in a file
+		for i := range m.replicas() {
+			pods = append(pods, fmt.Sprintf("%s-%d", m.Name, i))
+		}
+	}
+	return "for pod in " + a.shell.Words(pods...) + "; do " + a.kubectl("exec") + ` "$pod" -- ` + a.shell.Words(command...) + "; done"
+}

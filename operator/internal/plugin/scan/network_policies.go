@@ -1,0 +1,69 @@
+package scan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/internal/plan/cause"
+)
+
+// noteNetworkPolicies adds a to-do if NetworkPolicies isolate the member's pods, and none surely admits the ACM to the port.
+func (a *advisor) noteNetworkPolicies(m *member, port int) {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace}, Spec: *m.spec()}
+	acmNamespace := cmp.Or(a.shell.SystemNamespace, "assent-system")
+	for _, s := range m.shares() {
+		isolating := a.isolating(s.labels)
+		verb := "closes"
+		admitted := len(isolating) == 0
+		for _, n := range isolating {
+			for _, rule := range n.Spec.Ingress {
+				surely, perhaps := cause.AdmitsACM(rule, pod, port, acmNamespace)
+				admitted = admitted || surely
+				if perhaps {
+					verb = "may close"
+				}
+			}
+		}
+		if admitted {
+			continue
+		}
+		shell := a.shell
+		shell.SystemNamespace = acmNamespace
+		a.addForSight(ToDo{
+			Text:    fmt.Sprintf("NetworkPolicy %s %s port %d; open it to the ACM", isolating[0].Name, verb, port),
+			Command: shell.AdmitACM(m.Namespace, m.Name, a.isolatedPodsOf(m, isolating[0]), []int{port}),
+		})
+		return
+	}
+}
+
+// isolating returns the NetworkPolicies that limit a pod's ingress. In a file, policyTypes may be absent.
+func (n *Namespace) isolating(podLabels map[string]string) (all []*networkingv1.NetworkPolicy) {
+	for i := range n.Networks {
+		spec := &n.Networks[i].Spec
+		limitsIngress := len(spec.PolicyTypes) == 0 || slices.Contains(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
+		if limitsIngress && selects(&spec.PodSelector, podLabels) {
+			all = append(all, &n.Networks[i])
+		}
+	}
+	return all
+}
+
+// isolatedPodsOf selects the member's pods among those of a NetworkPolicy. Any other pod would admit only the ACM afterwards.
+func (g *group) isolatedPodsOf(m *member, by *networkingv1.NetworkPolicy) metav1.LabelSelector {
+	own := m.Spec.Selector
+	if m.ofPods() {
+		own = g.targets()
+	}
+	own = cmp.Or(own, &metav1.LabelSelector{})
+	both := metav1.LabelSelector{MatchLabels: map[string]string{}, MatchExpressions: slices.Concat(own.MatchExpressions, by.Spec.PodSelector.MatchExpressions)}
+	maps.Copy(both.MatchLabels, own.MatchLabels)
+	maps.Copy(both.MatchLabels, by.Spec.PodSelector.MatchLabels)
+	return both
+}
