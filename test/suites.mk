@@ -187,6 +187,11 @@ test-systems.untidy: controlplane
 	$(call say,untidy sets: $(APP))
 	@.ci/systems scenarios '$(APP)' -run '^TestUntidy' $(TESTFLAGS)
 
+# OpenSearch with TLS and a login, laid out as its operator does it, is guarded and drained.
+test-systems.operated: controlplane
+	$(call say,pods as an operator lays them out)
+	@.ci/systems scenarios opensearch -run '^TestOperatedOpenSearch$$' $(TESTFLAGS)
+
 # A full disk, no connection left, a crash loop and a replica that never catches up, each with a rollout and a drain, plain and labeled.
 # The disks are mounts, which end with their namespace.
 test-systems.sick: controlplane
@@ -244,7 +249,7 @@ test-all.labeled: test-systems.labeled
 test-all.scenarios: test-systems.scenarios
 test-all.sick: test-systems.sick
 test-all.faults: test-systems.untidy test-systems.faults
-test-all.operators: test-systems.operators
+test-all.operators: test-systems.operators test-systems.operated
 test-all.nodes: test-nodes.default test-nodes.power-cuts test-nodes.maintain
 test-all.nodes-chaos: test-nodes.chaos
 test-all.nodes-cloudnative-pg: test-nodes.cloudnative-pg
