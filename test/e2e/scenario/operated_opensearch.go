@@ -69,16 +69,24 @@ func (r *Run) OperatedLives() []Life {
 	}
 }
 
+// guardOperated runs the plugin in a shell, since kubectl takes no flag before a plugin's name.
 func (r *Run) guardOperated(ctx context.Context) error {
-	if err := r.settles(ctx, "assent guard "+r.app.Name+" --wait=0"); err != nil {
+	said, err := r.s.Shell(ctx, "kubectl assent guard "+r.app.Name+" --wait=0")
+	if err != nil {
+		return fmt.Errorf("running guard: %w\n%s", err, said)
+	}
+	r.rec.Say("$ kubectl assent guard %s\n%s", r.app.Name, indent(said))
+	err = until(ctx, "scan to say that the ACM sees the members", func(ctx context.Context) (err error) {
+		said, err = r.s.Shell(ctx, "kubectl assent scan")
+		isSeen := strings.Contains(said, "the ACM sees them") && strings.Contains(said, "holds only drains")
+		if err != nil || !isSeen || strings.Contains(said, "To do") {
+			return errors.Join(err, fmt.Errorf("it says:\n%s", said))
+		}
+		return nil
+	})
+	if err != nil {
 		return err
 	}
-	if err := r.shows(ctx, []string{"assent", "scan"}, "the ACM sees them"); err != nil {
-		return err
-	}
-	said, err := r.s.Shell(ctx, "kubectl assent scan")
-	if err != nil || strings.Contains(said, "To do") || !strings.Contains(said, "holds only drains") {
-		return errors.Join(err, fmt.Errorf("scan says:\n%s", said))
-	}
-	return errors.Join(r.writesOn(ctx), r.checkStops(0, ""))
+	r.rec.Say("$ kubectl assent scan\n%s", indent(said))
+	return errors.Join(r.settles(ctx), r.writesOn(ctx), r.checkStops(0, ""))
 }
