@@ -1652,6 +1652,30 @@ spec:
                 description: WouldHold is what the set's Policy has let pass under
                   mode Observe.
                 properties:
+                  counted:
+                    description: Counted has the last step of at most 128 pods, so
+                      that a repeated try is not counted again.
+                    items:
+                      description: CountedStep is the last step of a pod.
+                      properties:
+                        id:
+                          description: ID is the same for all tries and stages of
+                            the step.
+                          type: string
+                        outcome:
+                          description: 'Outcome under which the step is counted: Approved,
+                            Held, NoFacts, HeldByPDB or NotJudged.'
+                          type: string
+                        pod:
+                          description: Pod of the step.
+                          type: string
+                      required:
+                      - id
+                      - outcome
+                      - pod
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
                   deferred:
                     description: Deferred counts the steps that would have waited.
                     format: int64
@@ -1660,6 +1684,64 @@ spec:
                     description: Denied counts the steps that would have been denied.
                     format: int64
                     type: integer
+                  example:
+                    description: Example is the newest step with the outcome Held.
+                    properties:
+                      pod:
+                        description: Pod of the step.
+                        type: string
+                      podUID:
+                        description: PodUID tells a repeated try from a new step.
+                        type: string
+                      reason:
+                        description: Reason is the first reason of the verdict.
+                        properties:
+                          author:
+                            description: Author is Operator, ACM or Policy. A policy
+                              may give any code, also one of the system's. Earlier
+                              releases name no author.
+                            type: string
+                          code:
+                            description: Code is the reason code, such as quorum.majority.
+                            type: string
+                          kind:
+                            description: Kind is UnknownFact, Final, Floor, PDB or
+                              SecondPDB, if one of them applies.
+                            type: string
+                          message:
+                            description: Message explains the reason to people.
+                            type: string
+                          subject:
+                            description: Subject names the one pod or PDB that the
+                              reason is about.
+                            type: string
+                        required:
+                        - code
+                        type: object
+                      time:
+                        description: Time of the step.
+                        format: date-time
+                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                        type: string
+                      type:
+                        description: Type of the step.
+                        enum:
+                        - scale-out
+                        - scale-in
+                        - deployment
+                        - disruption
+                        - swap
+                        type: string
+                      verdict:
+                        description: Verdict is defer or deny.
+                        type: string
+                    required:
+                    - pod
+                    - reason
+                    - time
+                    - type
+                    - verdict
+                    type: object
                   last:
                     description: Last are the ten newest of those steps, newest first.
                     items:
@@ -1723,6 +1805,35 @@ spec:
                       type: object
                     type: array
                     x-kubernetes-list-type: atomic
+                  steps:
+                    description: Steps counts each step once, by its outcome. It includes
+                      those that the policy would have approved.
+                    properties:
+                      approved:
+                        description: Approved steps would have gone on.
+                        format: int64
+                        type: integer
+                      held:
+                        description: Held steps would have been held, on facts that
+                          the ACM had.
+                        format: int64
+                        type: integer
+                      heldByPDB:
+                        description: HeldByPDB steps would have been held, but a PDB
+                          refused the eviction too.
+                        format: int64
+                        type: integer
+                      noFacts:
+                        description: NoFacts steps would have been held while a fact
+                          was missing.
+                        format: int64
+                        type: integer
+                      notJudged:
+                        description: NotJudged steps got no verdict, because the ACM
+                          was down or late, or the rules failed.
+                        format: int64
+                        type: integer
+                    type: object
                 required:
                 - deferred
                 - denied

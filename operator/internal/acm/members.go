@@ -53,6 +53,7 @@ func (p Policies) See(ctx context.Context, set *v1alpha1.LiStatefulSet) policy.S
 	for _, m := range r.GetMembers() {
 		sight.Members, sight.SetOf[m.GetPod()] = append(sight.Members, memberOf(m)), m.GetSet()
 	}
+	p.keepFactsFresh(ctx, set, sight)
 	return sight
 }
 

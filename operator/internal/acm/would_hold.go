@@ -3,13 +3,17 @@ package acm
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/policy"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
@@ -22,11 +26,29 @@ const observeLimit = time.Second
 var wouldVerdicts = map[string]question.Verdict{"observe.would_defer": question.Defer, "observe.would_deny": question.Deny}
 
 // WouldHold previews a step that is about to happen. It gives the verdict and the reason; nil if mode Enforce would approve too.
-// Without an answer the step would have waited.
+// Without an answer the step would have waited. It asks again while the ACM is still collecting, as just after its restart.
 func (p Policies) WouldHold(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep {
-	ctx, cancel := context.WithTimeout(ctx, observeLimit)
-	defer cancel()
-	return previewed(p.previewStep(ctx, set, step, pod))
+	held := previewed(nil, status.FromContextError(context.DeadlineExceeded).Err())
+	_ = wait.PollUntilContextTimeout(ctx, factsRetry, observeLimit, true, func(ctx context.Context) (bool, error) { //nolint:errcheck // the last answer stands
+		response, err := p.previewStep(ctx, set, step, pod)
+		if status.Code(err) == codes.DeadlineExceeded {
+			return true, nil
+		}
+		held = previewed(response, err)
+		return held == nil || !strings.HasPrefix(held.Reason.Code, "facts."), nil
+	})
+	return held
+}
+
+// keepFactsFresh keeps the ACM collecting for an application whose steps do not wait. An ACM stops an hour after the last preview.
+// When it begins again it has no facts for a moment, and takes the leader for newly elected, so it would misjudge the next step.
+func (p Policies) keepFactsFresh(ctx context.Context, set *v1alpha1.LiStatefulSet, sight policy.Sight) {
+	visible := slices.ContainsFunc(sight.Members, func(m v1alpha1.PolicyMember) bool { return m.Visible })
+	if !guard.Observes(set) || !sight.Asks || !visible {
+		return
+	}
+	// No pod has this name, so the ACM evaluates nothing.
+	_, _ = p.previewStep(ctx, set, v1alpha1.Disrupt, "-") //nolint:errcheck // the next call comes within a minute
 }
 
 func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) (*acmv1.PreviewResponse, error) {
@@ -54,7 +76,8 @@ func previewed(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedSte
 	if held := wouldHold(d); held != nil || d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(d.GetReasons()) == 0 {
 		return held
 	}
-	return heldFor(question.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
+	held := heldFor(question.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
+	return withKind(held, d.GetReasons())
 }
 
 // wouldHold reads the warning of mode Observe; nil without one.
@@ -62,10 +85,33 @@ func wouldHold(d *acmv1.Decision) *v1alpha1.ObservedStep {
 	for _, w := range d.GetWarnings() {
 		if verdict, ok := wouldVerdicts[w.GetCode()]; ok {
 			code, message, _ := strings.Cut(w.GetMessage(), ": ")
-			return heldFor(verdict, code, message)
+			return withKind(heldFor(verdict, code, message), reasonsBehind(w, code))
 		}
 	}
 	return nil
+}
+
+// reasonsBehind returns what a warning of mode Observe tells of all reasons: their codes, and whether one is an unknown fact.
+func reasonsBehind(warning *acmv1.Reason, firstCode string) []*acmv1.Reason {
+	reasons := []*acmv1.Reason{{Code: firstCode, Kind: warning.GetKind()}}
+	for _, code := range warning.GetDetails().GetFields()["codes"].GetListValue().GetValues() {
+		reasons = append(reasons, &acmv1.Reason{Code: code.GetStringValue()})
+	}
+	return reasons
+}
+
+// withKind marks the step if any reason is about a missing fact. The other reasons may only follow from that one: a member that is
+// unknown also counts against a quorum.
+func withKind(held *v1alpha1.ObservedStep, reasons []*acmv1.Reason) *v1alpha1.ObservedStep {
+	if slices.ContainsFunc(reasons, lacksFact) {
+		held.Reason.Kind = v1alpha1.KindUnknownFact
+	}
+	return held
+}
+
+func lacksFact(r *acmv1.Reason) bool {
+	code := r.GetCode()
+	return question.ReasonOf(r).Kind == v1alpha1.KindUnknownFact || strings.HasPrefix(code, "facts.") || code == "requires.missing"
 }
 
 func heldFor(verdict question.Verdict, code, message string) *v1alpha1.ObservedStep {

@@ -6,7 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/structpb"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -32,6 +34,31 @@ func TestPreviewed(t *testing.T) {
 				got = s.Verdict + "/" + s.Reason.Code + "/" + s.Reason.Message
 			}
 			require.Equal(t, c.want, got)
+		})
+	}
+}
+
+func TestPreviewedKind(t *testing.T) {
+	observed := func(kind acmv1.ReasonKind, all ...any) *acmv1.Decision {
+		details, err := structpb.NewStruct(map[string]any{"codes": all})
+		require.NoError(t, err)
+		warning := &acmv1.Reason{Code: "observe.would_defer", Message: "caught_up.lagging: db-2", Kind: kind, Details: details}
+		return &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_APPROVE, Warnings: []*acmv1.Reason{warning}}
+	}
+	const none = acmv1.ReasonKind_REASON_KIND_UNSPECIFIED
+	for name, c := range map[string]struct {
+		decision *acmv1.Decision
+		want     v1alpha1.ReasonKind
+	}{
+		"all facts are there":        {observed(none, "caught_up.lagging", "quorum.majority"), ""},
+		"a later code is unknown":    {observed(none, "caught_up.lagging", "leader.unknown"), v1alpha1.KindUnknownFact},
+		"a rule has marked a reason": {observed(acmv1.ReasonKind_REASON_KIND_UNKNOWN_FACT, "caught_up.lagging"), v1alpha1.KindUnknownFact},
+		"stale facts beside the cap": {
+			&acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "cap.full"}, {Code: "facts.stale"}}}, v1alpha1.KindUnknownFact,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, c.want, previewed(&acmv1.PreviewResponse{Decisions: []*acmv1.Decision{c.decision}}, nil).Reason.Kind)
 		})
 	}
 }

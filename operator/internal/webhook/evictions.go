@@ -69,6 +69,9 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	}
 	switch {
 	case err != nil && guard.Observes(s.set):
+		if !dry(req, eviction) {
+			e.observeUnreadEviction(ctx, s, err)
+		}
 		return pass(ctx, err)
 	case err != nil:
 		return unread(req.Name, err)

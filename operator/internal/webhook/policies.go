@@ -50,5 +50,6 @@ func (o Options) reviewPolicy(ctx context.Context, req admission.Request) admiss
 	if len(problems) > 0 {
 		return admission.Denied(strings.Join(problems, "\n"))
 	}
+	warnings = append(warnings, o.warnOfUnseenMembers(ctx, old, p)...)
 	return admission.Allowed("").WithWarnings(warnings...)
 }

@@ -5,47 +5,120 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/policy"
+	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/wouldhold"
 )
 
-// observeDeletion records a delete that mode Enforce would have held.
+// observeDeletion records a delete that mode Enforce would have asked the policy about.
 func (o Options) observeDeletion(ctx context.Context, d guard.Delete) error {
 	key, set := client.ObjectKey{Namespace: d.Pod.Namespace, Name: d.Pod.Labels[v1alpha1.LabelSet]}, &v1alpha1.LiStatefulSet{}
 	if _, err := kube.Get(ctx, o.Cached, key, set); err != nil || !guard.Observes(set) || d.Exempt() {
 		return err
 	}
-	rule, err := kube.ReadRule(ctx, o.Writer, key.Namespace)
-	// The label holds only controllers.
-	if rule == nil || !guard.Targeted(set) && !slices.Contains(slices.Concat(rule.StatefulSetControllers, rule.OtherControllers), d.User.Username) {
-		return err
-	}
-	// The controller deletes a surplus pod before a cache has the new replicas.
-	w, err := o.Targets.Workload(ctx, o.Live, key, set, o.Guarded...)
-	if w.Observed() && w.HoldsDelete(d.Pod, slices.Contains(rule.StatefulSetControllers, d.User.Username)) {
-		o.recordStep(ctx, set, w.StepOf(d.Pod), d.Pod)
+	step, err := o.stepOfDeletion(ctx, set, d)
+	switch {
+	case err != nil && set.Spec.Guards.Held().Has(v1alpha1.HeldRollouts):
+		o.recordStep(ctx, set, v1alpha1.Deployment, d.Pod, notAsked(err))
+	case step != "":
+		// The ACM is asked before the webhook answers: afterwards the facts would show the pod as down.
+		o.recordStep(ctx, set, step, d.Pod, o.WouldHold(ctx, set, step, d.Pod.Name))
 	}
 	return err
 }
 
-// observeEviction records an eviction that mode Enforce would have held.
+// stepOfDeletion is empty for a delete that passes in both modes.
+func (o Options) stepOfDeletion(ctx context.Context, set *v1alpha1.LiStatefulSet, d guard.Delete) (v1alpha1.OperationType, error) {
+	rule, err := kube.ReadRule(ctx, o.Writer, set.Namespace)
+	if rule == nil {
+		return "", err
+	}
+	byStatefulSetController := slices.Contains(rule.StatefulSetControllers, d.User.Username)
+	byController := byStatefulSetController || slices.Contains(rule.OtherControllers, d.User.Username)
+	if !guard.Targeted(set) && !byController { // the label holds only controllers
+		return "", nil
+	}
+	// The controller deletes a surplus pod before a cache has the new replicas.
+	w, err := o.Targets.Workload(ctx, o.Live, client.ObjectKeyFromObject(set), set, o.Guarded...)
+	if !w.Observed() || !w.HoldsDelete(d.Pod, byStatefulSetController) {
+		return "", err
+	}
+	return w.StepOf(d.Pod), err
+}
+
+// observeEviction records an eviction that mode Enforce would have asked the policy about.
 func (o Options) observeEviction(ctx context.Context, s subject) {
-	pod := &corev1.Pod{}
-	if guard.Observes(s.set) && o.Cached.Get(ctx, s.key, pod) == nil && s.workload.Has(pod) &&
-		pod.DeletionTimestamp == nil && !statefulpod.Terminal(pod) && pod.Spec.NodeName != "" {
-		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod)
+	pod := o.runningPod(ctx, s.key)
+	if pod != nil && guard.Observes(s.set) && s.workload.Has(pod) {
+		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod, o.WouldHold(ctx, s.set, v1alpha1.Disrupt, pod.Name))
 	}
 }
 
-// recordStep asks before the webhook answers: afterwards the facts would show the pod as down.
-func (o Options) recordStep(ctx context.Context, set *v1alpha1.LiStatefulSet, kind v1alpha1.OperationType, pod *corev1.Pod) {
-	if step := o.WouldHold(ctx, set, kind, pod.Name); step != nil {
-		step.Time, step.Pod, step.PodUID, step.Type = metav1.NewTime(o.Clock.Now()), pod.Name, string(pod.UID), kind
-		o.Recorder.Record(ctx, client.ObjectKeyFromObject(set), *step)
+// observeUnreadEviction records an eviction as not judged, since its workload could not be read.
+func (o Options) observeUnreadEviction(ctx context.Context, s subject, cause error) {
+	pod := o.runningPod(ctx, s.key)
+	if pod != nil && pod.Labels[v1alpha1.LabelSet] == s.set.Name && s.set.Spec.Guards.Held().Has(v1alpha1.HeldDrains) {
+		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod, notAsked(cause))
 	}
+}
+
+// runningPod returns nil for a pod whose eviction is no step.
+func (o Options) runningPod(ctx context.Context, key client.ObjectKey) *corev1.Pod {
+	// The cache lacks a new pod until it has our labels, and may still have its predecessor.
+	for _, reader := range []client.Reader{o.Live, o.Cached} {
+		pod := &corev1.Pod{}
+		found, err := kube.Get(ctx, reader, key, pod)
+		if err != nil {
+			continue
+		}
+		if !found || pod.DeletionTimestamp != nil || statefulpod.Terminal(pod) || pod.Spec.NodeName == "" {
+			return nil
+		}
+		return pod
+	}
+	return nil
+}
+
+func notAsked(cause error) *v1alpha1.ObservedStep {
+	return &v1alpha1.ObservedStep{Verdict: string(question.Defer), Reason: v1alpha1.Reason{Code: question.CodeNotAsked, Message: cause.Error()}}
+}
+
+// recordStep counts the step. held is nil if the policy would have approved it.
+func (o Options) recordStep(ctx context.Context, set *v1alpha1.LiStatefulSet, kind v1alpha1.OperationType, pod *corev1.Pod, held *v1alpha1.ObservedStep) {
+	step := wouldhold.Step{ID: string(kind) + "/" + string(pod.UID)}
+	if held != nil {
+		step.ObservedStep = *held
+		step.RefusedByPDB = kind == v1alpha1.Disrupt && o.refusedByPDB(ctx, pod)
+	}
+	step.Time, step.Pod, step.PodUID, step.Type = metav1.NewTime(o.Clock.Now()), pod.Name, string(pod.UID), kind
+	o.Recorder.Record(ctx, client.ObjectKeyFromObject(set), step)
+}
+
+// refusedByPDB prefers a live read, since the drain's previous eviction may just have used the PDB up.
+func (o Options) refusedByPDB(ctx context.Context, pod *corev1.Pod) bool {
+	for _, reader := range []client.Reader{o.Live, o.Cached} {
+		reads := &kube.Reads{From: reader, Namespace: pod.Namespace}
+		pdbs := kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items
+		if reads.Err == nil {
+			return wouldhold.RefusedByPDB(pod, pdbs)
+		}
+	}
+	return false
+}
+
+// warnOfUnseenMembers warns whoever switches a Policy to mode Enforce while the ACM cannot see the members of its sets.
+func (o Options) warnOfUnseenMembers(ctx context.Context, old, next *v1alpha1.Policy) []string {
+	if old.Spec.Mode != v1alpha1.PolicyObserve || next.Spec.Mode == v1alpha1.PolicyObserve {
+		return nil
+	}
+	reads := &kube.Reads{From: o.Cached, Namespace: old.Namespace}
+	return policy.UnseenWarnings(old.Name, kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items)
 }

@@ -27,10 +27,14 @@ func (j Judgement) Observed() Judgement {
 		if j.Verdict == Deny {
 			code = CodeWouldDeny
 		}
+		unknownFact := false
 		for _, r := range j.Reasons {
 			codes = append(codes, r.Code)
+			unknownFact = unknownFact || r.UnknownFact
 		}
-		out.Warnings = []Reason{{Code: code, Message: j.Reasons[0].Code + ": " + j.Reasons[0].Message, Details: map[string]any{"codes": codes}}}
+		out.Warnings = []Reason{{
+			Code: code, Message: j.Reasons[0].Code + ": " + j.Reasons[0].Message, Details: map[string]any{"codes": codes}, UnknownFact: unknownFact,
+		}}
 	}
 	for _, w := range j.Warnings {
 		w.Need = nil
