@@ -49,7 +49,10 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 	other.says("kubectl assent preview drain "+other.ns+"-1", done, "pg-1: protected by PDB pg-primary, which allows 0 disruptions now", "kubectl assent guard pg ")
 
 	u.does("kubectl assent guard shop-redis-master --as editor", failed, "install Assent .* or add --print")
-	u.does("kubectl assent guard shop-redis-master --print --as editor > patch.yaml", done, `Secret +shop-redis \(pass\)`)
+	answer = u.does("kubectl assent guard shop-redis-master --print --as editor", done, `Secret +shop-redis \(pass\)`, "kind: Policy", "- shop-redis-replicas")
+	require.NotContains(t, answer, "kind: StatefulSet")
+	u.does("kubectl assent guard -A --observe --print", done, "name: shop-redis-guard", "name: foreign-guard")
+	u.does("kubectl assent guard shop-redis-master shop-redis-replicas --policy redis_replication --application shop-redis --print --as editor > patch.yaml", done, "This is a patch")
 	require.NotContains(t, u.kubectl("get statefulsets --show-labels"), "assent.dev")
 	write(t, u.dir, "chart.yaml", strings.ReplaceAll(chart, "TENANT", u.ns))
 	write(t, u.dir, "kustomization.yaml", "{resources: [chart.yaml], patches: [{path: patch.yaml}]}")

@@ -59,6 +59,11 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "guard db --application Shop", want: "--application: write at most 63 lower case"},
 		{args: "guard db --wait=-1s", want: "or 0"},
 		{args: "guard db --policy Redis.Cluster", want: "such as redis_cluster"},
+		{args: "guard --observe", want: "or --all or -A for a trial of many"},
+		{args: "guard db -A --observe", want: "-A and --all are for all applications"},
+		{args: "guard --all --policy etcd", want: "leave --policy and --application out"},
+		{args: "guard -A --observe --off", want: "--off alone"},
+		{args: "status db --trial", want: "--trial is one report for a namespace"},
 		{args: "take-over", want: "as in: kubectl assent take-over db"},
 	} {
 		var out, said strings.Builder

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plugin/change"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
@@ -26,6 +27,7 @@ type guarding struct {
 	policy, application string
 	off, print, dryRun  bool
 	observe             bool
+	all, everywhere     bool
 	wait                time.Duration
 	conn                connection
 }
@@ -33,11 +35,14 @@ type guarding struct {
 func (p *plugin) guard() *cobra.Command {
 	g := &guarding{plugin: p}
 	cmd := &cobra.Command{
-		Use: "guard NAME...", Short: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart",
+		Use: "guard (NAME... | --all | -A)", Short: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart",
 		Long: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart.\n" +
-			"Without --policy it does what scan says, also for the sets that belong to the named ones.",
-		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --observe\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off",
-		Args:    g.check, RunE: g.run,
+			"Without --policy it does what scan says, also for the sets that belong to the named ones.\n" +
+			"With -A or --all, --observe starts a trial for every replicated application, and --off ends it. " +
+			"With neither of the two, it enforces the applications of the trial whose members the ACM sees.",
+		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --observe\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off\n" +
+			"  kubectl assent guard -A --observe\n  kubectl assent guard -A\n  kubectl assent guard -A --off",
+		Args: g.check, RunE: g.run,
 		ValidArgsFunction: func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 			return p.names("", statefulSets)(cmd, nil, typed)
 		},
@@ -46,8 +51,10 @@ func (p *plugin) guard() *cobra.Command {
 	f.StringVar(&g.policy, "policy", "", "policy that decides, such as default, which looks at pods only (without it: the one that scan names)")
 	f.StringVar(&g.application, "application", "", "name shared by sets that have one policy and one cap (default: as scan says; with --policy the set's)")
 	f.BoolVar(&g.observe, "observe", false, "start a trial: a new Policy in mode Observe holds nothing, and records what it would hold")
-	f.BoolVar(&g.off, "off", false, "end the guard")
-	f.BoolVar(&g.print, "print", false, "print the labels or the Policy as YAML, and change nothing")
+	f.BoolVar(&g.all, "all", false, "start, enforce or end a trial for all replicated applications of the namespace")
+	f.BoolVarP(&g.everywhere, "all-namespaces", "A", false, "the same as --all, for all namespaces")
+	f.BoolVar(&g.off, "off", false, "end the guard; with -A or --all, end the trial")
+	f.BoolVar(&g.print, "print", false, "print Policies as YAML, or with --policy the labels, and change nothing")
 	f.BoolVar(&g.dryRun, "dry-run", false, dryRunUsage)
 	f.DurationVar(&g.wait, "wait", 20*time.Second, "how long to wait for the first facts; 0: leave them out")
 	p.acmFlags(cmd)
@@ -56,9 +63,15 @@ func (p *plugin) guard() *cobra.Command {
 }
 
 func (g *guarding) check(cmd *cobra.Command, names []string) error {
+	many := g.all || g.everywhere
+	badName := slices.ContainsFunc(names, func(name string) bool { return len(validation.IsDNS1123Label(name)) > 0 })
 	switch {
-	case len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return len(validation.IsDNS1123Label(name)) > 0 }):
-		return fmt.Errorf("want the names of sets, without their kind, as in: %s db; got %.80q", cmd.CommandPath(), names)
+	case many && len(names) > 0:
+		return fmt.Errorf("-A and --all are for all applications; leave them out, or the names %.80q", names)
+	case many && (cmd.Flags().Changed("policy") || g.application != ""):
+		return errors.New("with -A and --all, each application gets what scan says; leave --policy and --application out, or name the sets")
+	case !many && (len(names) == 0 || badName):
+		return fmt.Errorf("want the names of sets, without their kind, as in: %s db; or --all or -A for a trial of many; got %.80q", cmd.CommandPath(), names)
 	case g.off && (g.policy != "" || g.application != "" || g.print || g.observe):
 		return errors.New("give either --policy, as in --policy default, or --off alone")
 	case g.wait < 0:
@@ -73,6 +86,9 @@ func (g *guarding) run(cmd *cobra.Command, names []string) (err error) {
 	if g.conn, err = g.connect(); err != nil {
 		return err
 	}
+	if g.all || g.everywhere {
+		return g.runTrial(cmd)
+	}
 	ctx := cmd.Context()
 	e, before := g.editor(cmd, g.conn, g.dryRun)
 	if g.off {
@@ -83,11 +99,11 @@ func (g *guarding) run(cmd *cobra.Command, names []string) (err error) {
 		return err
 	}
 	if g.print {
-		return g.printAll(applications)
+		return g.printAll(ctx, applications)
 	}
 	for i := range applications {
 		a := &applications[i]
-		said, err := e.GuardScanned(ctx, a)
+		said, err := g.guardOne(ctx, e, a)
 		if err != nil {
 			return err
 		}
@@ -105,6 +121,27 @@ func (g *guarding) run(cmd *cobra.Command, names []string) (err error) {
 		return nil
 	}
 	return g.firstFacts(cmd, applications, systems)
+}
+
+// guardOne carries out the application's plan, or enforces its trial.
+func (g *guarding) guardOne(ctx context.Context, e change.Editor, a *scan.Application) (string, error) {
+	if !a.Plan.Done || g.observe {
+		return e.GuardScanned(ctx, a)
+	}
+	said, switched, err := e.EnforceNamed(ctx, client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy})
+	switch {
+	case err != nil:
+		return "", err
+	case said == "":
+		return e.GuardScanned(ctx, a)
+	case switched:
+		sets := a.Names()
+		if a.Plan.Group != "" {
+			sets = []string{a.Plan.Group}
+		}
+		g.await(ctx, "the operator does not hold the pods", func(ctx context.Context) (bool, error) { return e.IsEnforced(ctx, a.Namespace, sets) })
+	}
+	return said, nil
 }
 
 func (g *guarding) unguard(ctx context.Context, e change.Editor, before string, names []string) error {
@@ -149,7 +186,14 @@ func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Applicatio
 }
 
 // printAll keeps the standard output for YAML.
-func (g *guarding) printAll(applications []scan.Application) error {
+func (g *guarding) printAll(ctx context.Context, applications []scan.Application) error {
+	if g.policy == "" {
+		policies, err := look.Policies(ctx, g.conn, g.conn.namespace)
+		if err != nil {
+			return err
+		}
+		change.SelectInsteadOfLabel(applications, policies)
+	}
 	var all []string
 	for i := range applications {
 		a := &applications[i]
@@ -160,8 +204,11 @@ func (g *guarding) printAll(applications []scan.Application) error {
 		if len(documents) == 0 {
 			fmt.Fprintf(g.err, "%s has policy %s already, so there is nothing to print\n", a.Name, a.Plan.Policy)
 		}
-		if line := a.OnlyDrains(); line != "" {
-			fmt.Fprintln(screen.Cleaned(g.err), line)
+		if p := a.Plan.Create; p != nil && !p.Spec.Holds.Has(v1alpha1.HeldRollouts) {
+			fmt.Fprintln(screen.Cleaned(g.err), a.OnlyDrains())
+		}
+		if a.Plan.Label && !a.Plan.Done {
+			fmt.Fprintln(g.err, "This is a patch. A chart's value for labels may change the pod template too, which restarts the pods")
 		}
 		all = append(all, documents...)
 		fmt.Fprint(g.err, screen.Access(a, screen.Style{}))

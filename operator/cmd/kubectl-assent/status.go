@@ -11,13 +11,15 @@ import (
 )
 
 func (p *plugin) status() *cobra.Command {
-	var all, watch, untilDone bool
+	var all, watch, untilDone, trial bool
 	cmd := &cobra.Command{
 		Use: "status [SET]", Short: "Show what goes on: revisions, canaries, operations and pods, with what waits first",
-		Example:           "  kubectl assent status\n  kubectl assent status db --watch",
+		Example:           "  kubectl assent status\n  kubectl assent status db --watch\n  kubectl assent status -A --trial",
 		ValidArgsFunction: firstArgument(p.names("", sets)),
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
+			case trial && (len(args) > 0 || watch || untilDone):
+				return errors.New("--trial is one report for a namespace, or with -A for all; leave the name, --watch and --until-done out")
 			case len(args) == 0:
 				return nil
 			case all:
@@ -27,12 +29,22 @@ func (p *plugin) status() *cobra.Command {
 		},
 	}
 	p.reports(cmd, func(ctx context.Context, r *reporting, args []string) error {
-		read := func(ctx context.Context) (*report.Status, error) {
+		newReporter := func() *report.Reporter {
 			reporter := r.reporter()
 			if all {
 				reporter.Namespace = ""
 			}
-			return reporter.Status(ctx, append(args, "")[0])
+			return reporter
+		}
+		if trial {
+			made, err := newReporter().Trial(ctx)
+			if err != nil {
+				return err
+			}
+			return show(r, made, report.Done, screen.Trial)
+		}
+		read := func(ctx context.Context) (*report.Status, error) {
+			return newReporter().Status(ctx, append(args, "")[0])
 		}
 		status, err := read(ctx)
 		switch {
@@ -44,6 +56,7 @@ func (p *plugin) status() *cobra.Command {
 		return show(r, status, status.Outcome, screen.Status)
 	}).limitFlag(cmd)
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show the sets of all namespaces")
+	cmd.Flags().BoolVar(&trial, "trial", false, "show for each application in mode Observe what its Policy would have held")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep it up to date until Ctrl-C")
 	cmd.Flags().BoolVar(&untilDone, "until-done", false, "watch until nothing waits, or a person has to act")
 	return cmd

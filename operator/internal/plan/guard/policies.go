@@ -57,8 +57,13 @@ func (all Policies) ByNamespace() map[string]Policies {
 // selecting are those that select the StatefulSet, the one that decides first: a further Policy never takes a set from one that
 // enforces. The Policy that has selected it so far keeps it through a mistake in its selector.
 func (all Policies) selecting(o metav1.Object, soFar string) (found []*v1alpha1.Policy) {
+	if len(all) == 0 {
+		return nil
+	}
+	// A chart may give its StatefulSet no label of its own, and a new label may restart its pods.
+	withName := labels.Merge(o.GetLabels(), labels.Set{v1alpha1.LabelStatefulSet: o.GetName()})
 	for i := range all {
-		if selector, err := Targets(&all[i]); selector.Matches(labels.Set(o.GetLabels())) || err != nil && all[i].Name == soFar {
+		if selector, err := Targets(&all[i]); selector.Matches(withName) || err != nil && all[i].Name == soFar {
 			found = append(found, &all[i])
 		}
 	}

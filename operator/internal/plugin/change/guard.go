@@ -97,6 +97,13 @@ func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, erro
 	if err != nil {
 		return "", err
 	}
+	for i := range policies {
+		p := &policies[i]
+		if p.Labels[v1alpha1.LabelTrial] != "" && o.GetLabels()[v1alpha1.LabelPolicy] == "" && policies[i:i+1].Select(o) {
+			return "", fmt.Errorf("%s has no label to remove, since Policy %s selects it; to end the guard of its application: %s",
+				key.Name, p.Name, e.Shell.Kubectl(key.Namespace, "delete", "policies.assent.dev", p.Name))
+		}
+	}
 	if policies.Select(o) {
 		return "", fmt.Errorf("a Policy selects %s, so it needs no label to be guarded; change that Policy's spec.targets: %s",
 			key.Name, e.Shell.Kubectl(key.Namespace, "edit", "policies.assent.dev"))

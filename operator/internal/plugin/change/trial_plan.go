@@ -1,0 +1,211 @@
+package change
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/scan"
+)
+
+// The values of v1alpha1.LabelTrial.
+const (
+	trialRunning  = "running"
+	trialEnforced = "enforced"
+)
+
+// annotationACM names the ACM of a StatefulSet.
+const annotationACM = "assent.dev/acm"
+
+// InTrial reports whether the Policy belongs to a trial that still runs. One that has been enforced is its team's from then on,
+// whichever mode the team gives it.
+func InTrial(p *v1alpha1.Policy) bool {
+	return p.Labels[v1alpha1.LabelTrial] == trialRunning && p.Spec.Mode == v1alpha1.PolicyObserve
+}
+
+// TrialPlan is what a trial does about the applications of a scan.
+type TrialPlan struct {
+	// Entries are the replicated applications.
+	Entries []TrialEntry
+	// SinglePods is the number of the other applications.
+	SinglePods int
+}
+
+// TrialEntry is one replicated application. It has a Policy to create, or says why it gets none.
+type TrialEntry struct {
+	Namespace, Name string
+	Create          *v1alpha1.Policy
+	Why             string
+}
+
+// PlanTrial plans a Policy in mode Observe for each replicated application that has no policy. Each Policy selects its application,
+// so that no workload is edited.
+func PlanTrial(in scan.Input, applications []scan.Application) TrialPlan {
+	var plan TrialPlan
+	taken := map[string]bool{}
+	for namespace, n := range in.Namespaces {
+		for i := range n.Policies {
+			taken[namespace+"/"+n.Policies[i].Name] = true
+		}
+	}
+	for i := range applications {
+		a := &applications[i]
+		if podsOf(a) < 2 {
+			plan.SinglePods++
+			continue
+		}
+		entry := TrialEntry{Namespace: a.Namespace, Name: a.Name, Why: whyNoTrial(in.Namespaces[a.Namespace], a)}
+		if entry.Why == "" {
+			entry.Create = selectingPolicy(a, taken)
+			entry.Create.Spec.Mode = v1alpha1.PolicyObserve
+			metav1.SetMetaDataLabel(&entry.Create.ObjectMeta, v1alpha1.LabelTrial, trialRunning)
+		}
+		plan.Entries = append(plan.Entries, entry)
+	}
+	slices.SortFunc(plan.Entries, func(a, b TrialEntry) int {
+		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
+	})
+	return plan
+}
+
+func podsOf(a *scan.Application) int {
+	pods := 0
+	for _, s := range a.Sets {
+		pods += s.Replicas
+	}
+	return pods
+}
+
+// whyNoTrial is empty if the application can get a new Policy.
+func whyNoTrial(n *scan.Namespace, a *scan.Application) string {
+	at := slices.IndexFunc(n.Policies, func(p v1alpha1.Policy) bool { return p.Name == a.Plan.Policy })
+	switch {
+	case a.Plan.Done && at >= 0 && InTrial(&n.Policies[at]):
+		return "is in the trial already"
+	case a.Plan.Done:
+		return "is left alone: it has policy " + a.Plan.Policy + " already"
+	case a.Note != "":
+		return "is left alone: " + a.Note
+	case a.Guard != "":
+		return "is left alone: its team has given a part of it a policy; see: kubectl assent scan -n " + a.Namespace
+	case a.Plan.Problem != "" && !onlyStatefulSets(a): // a StatefulSet can always be selected by its name
+		return "is left alone: " + a.Plan.Problem
+	}
+	for i := range n.Sets {
+		s := &n.Sets[i]
+		// A Policy's mode counts only for sets of the Policy's ACM, so this set would be held.
+		if acm := s.Annotations[annotationACM]; acm != "" && acm != "default" && slices.Contains(a.Names(), s.Name) {
+			return fmt.Sprintf("is left alone: %s names the ACM %s; write a Policy with that spec.acm and mode: Observe", s.Name, acm)
+		}
+	}
+	return ""
+}
+
+func onlyStatefulSets(a *scan.Application) bool {
+	return !slices.ContainsFunc(a.Sets, func(s scan.Set) bool { return s.Kind != "" })
+}
+
+// SelectInsteadOfLabel replaces the labels in the applications' plans by Policies that select their StatefulSets. In a chart, the value
+// for a StatefulSet's labels may change its pod template too. It leaves a plan alone that builds on a policy of the team's.
+func SelectInsteadOfLabel(applications []scan.Application, policies guard.Policies) {
+	taken := map[string]bool{}
+	for i := range policies {
+		taken[policies[i].Namespace+"/"+policies[i].Name] = true
+	}
+	for i := range applications {
+		a := &applications[i]
+		namesOwnPolicy := a.Plan.Create == nil && taken[a.Namespace+"/"+a.Plan.Policy]
+		if !a.Plan.Label || a.Plan.Done || a.Guard != "" || namesOwnPolicy {
+			continue
+		}
+		a.Plan.Create = selectingPolicy(a, taken)
+		a.Plan.Policy, a.Plan.Label = a.Plan.Create.Name, false
+	}
+}
+
+// selectingPolicy returns a Policy that guards the application without a label. It adds its namespace and name to those that are taken.
+func selectingPolicy(a *scan.Application, taken map[string]bool) *v1alpha1.Policy {
+	p := a.Plan.Create.DeepCopy()
+	if p == nil {
+		p = &v1alpha1.Policy{
+			TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: guard.PolicyKind.Kind},
+			ObjectMeta: metav1.ObjectMeta{Namespace: a.Namespace, Name: a.Name},
+			Spec:       v1alpha1.PolicySpec{PolicyRules: v1alpha1.PolicyRules{Extends: a.Plan.Policy}},
+		}
+	}
+	p.Name = freePolicyName(p.Namespace, p.Name, taken)
+	taken[p.Namespace+"/"+p.Name] = true
+	if p.Spec.Targets != nil {
+		return p
+	}
+	p.Spec.Application = a.Plan.Application
+	p.Spec.Targets = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
+		{Key: v1alpha1.LabelStatefulSet, Operator: metav1.LabelSelectorOpIn, Values: a.Names()},
+	}}
+	p.Spec.Holds = v1alpha1.Holds{v1alpha1.HeldDrains}
+	if a.Owner == "" { // as under the label, people may still delete a pod
+		p.Spec.Holds = append(p.Spec.Holds, v1alpha1.HeldRollouts, v1alpha1.HeldScaleIns)
+	}
+	return p
+}
+
+// freePolicyName has a suffix, since a Policy called redis would take the bundle's place for the whole namespace.
+func freePolicyName(namespace, wanted string, taken map[string]bool) string {
+	const maxLength = 63
+	stem := strings.ReplaceAll(strings.TrimSuffix(wanted, "-guard"), ".", "-")
+	if stem[0] < 'a' {
+		stem = "db-" + stem
+	}
+	suffix := "-guard"
+	for n := 2; ; n++ {
+		name := stem[:min(len(stem), maxLength-len(suffix))] + suffix
+		if !taken[namespace+"/"+name] {
+			return name
+		}
+		suffix = fmt.Sprint("-guard-", n)
+	}
+}
+
+// WhyNotEnforced is empty if the ACM sees the members of all applications that a Policy of the trial decides about.
+func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy) string {
+	for i := range trial.Applications {
+		a := &trial.Applications[i]
+		if a.Namespace == p.Namespace && a.Policy == p.Name && a.Members != report.MembersSeen {
+			return a.WhyNotSeen
+		}
+	}
+	return ""
+}
+
+// Enforce switches the Policy's mode, and takes it out of the trial.
+func Enforce(p *v1alpha1.Policy) {
+	p.Spec.Mode = v1alpha1.PolicyEnforce
+	metav1.SetMetaDataLabel(&p.ObjectMeta, v1alpha1.LabelTrial, trialEnforced)
+}
+
+// TrialManifests returns copies of those Policies that a trial has written, in either mode, without what the cluster has added.
+// So a file that is printed again still has all of them.
+func TrialManifests(policies guard.Policies) []*v1alpha1.Policy {
+	var manifests []*v1alpha1.Policy
+	for i := range policies {
+		p := &policies[i]
+		if !metav1.HasLabel(p.ObjectMeta, v1alpha1.LabelTrial) {
+			continue
+		}
+		manifests = append(manifests, &v1alpha1.Policy{
+			TypeMeta: metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: guard.PolicyKind.Kind},
+			ObjectMeta: metav1.ObjectMeta{
+				Namespace: p.Namespace, Name: p.Name, Annotations: guard.OptionsAmong(p.Annotations),
+				Labels: map[string]string{v1alpha1.LabelTrial: p.Labels[v1alpha1.LabelTrial]},
+			},
+			Spec: *p.Spec.DeepCopy(),
+		})
+	}
+	return manifests
+}

@@ -1,0 +1,203 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/look"
+)
+
+// Members says whether the ACM sees an application's members.
+type Members string
+
+// The answers, from good to bad.
+const (
+	MembersSeen Members = "Seen"
+	// MembersNotAsked: the policy looks at pods only.
+	MembersNotAsked Members = "NotAsked"
+	// MembersUnknown: the operator or the ACM has not answered, or no pod is Ready.
+	MembersUnknown Members = "Unknown"
+	MembersNotSeen Members = "NotSeen"
+)
+
+var membersFromGoodToBad = []Members{MembersSeen, MembersNotAsked, MembersUnknown, MembersNotSeen}
+
+// Trial tells what the Policies in mode Observe would have prevented.
+type Trial struct {
+	// Applications: those with the most held steps come first.
+	Applications []TrialApplication `json:"applications"`
+	// Steps is the sum of all applications.
+	Steps TrialSteps `json:"steps"`
+	Lacks []string   `json:"lacks,omitempty"`
+	// Policies are those that the report is based on, in either mode.
+	Policies guard.Policies `json:"-"`
+}
+
+// TrialApplication is one whose Policy has mode Observe. A Policy that has no set yet is listed under its own name.
+type TrialApplication struct {
+	Namespace string   `json:"namespace"`
+	Name      string   `json:"name"`
+	Policy    string   `json:"policy"`
+	Sets      []string `json:"sets,omitempty"`
+	// Since is when the counting began. It is absent for a LiStatefulSet, which keeps its counts in both modes.
+	Since   *metav1.Time `json:"since,omitempty"`
+	Members Members      `json:"members"`
+	// WhyNotSeen is absent if the members are seen.
+	WhyNotSeen string     `json:"whyNotSeen,omitempty"`
+	Steps      TrialSteps `json:"steps"`
+	// Example is the newest step that would have been held for a real reason.
+	Example *v1alpha1.ObservedStep `json:"example,omitempty"`
+}
+
+// TrialSteps counts steps. Each step that was seen has exactly one outcome.
+type TrialSteps struct {
+	Seen                int64 `json:"seen"`
+	v1alpha1.StepCounts `json:",inline"`
+}
+
+func (s *TrialSteps) add(more v1alpha1.StepCounts) {
+	s.Seen += more.Total()
+	s.Approved += more.Approved
+	s.Held += more.Held
+	s.NoFacts += more.NoFacts
+	s.HeldByPDB += more.HeldByPDB
+	s.NotJudged += more.NotJudged
+}
+
+// Count returns how many applications have that answer.
+func (t *Trial) Count(members Members) int {
+	n := 0
+	for i := range t.Applications {
+		if t.Applications[i].Members == members {
+			n++
+		}
+	}
+	return n
+}
+
+// Trial reports on the applications of the namespace, or of all.
+func (r *Reporter) Trial(ctx context.Context) (*Trial, error) {
+	sets, _, err := r.Sets(ctx, r.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	policies := &v1alpha1.PolicyList{}
+	if err := r.List(ctx, "policies", policies, client.InNamespace(r.Namespace)); err != nil {
+		return nil, err
+	}
+	operatorDown := len(sets) > 0 && r.operatorIsDown(ctx, sets[0])
+	trial := trialOf(sets, policies.Items, operatorDown)
+	trial.Lacks = append(trial.Lacks, r.Lacks...)
+	return trial, nil
+}
+
+func trialOf(sets []*look.Set, policies guard.Policies, operatorDown bool) *Trial {
+	trial := &Trial{Applications: []TrialApplication{}, Policies: policies}
+	byPolicy := map[types.NamespacedName][]*v1alpha1.LiStatefulSet{}
+	for _, s := range sets {
+		key := types.NamespacedName{Namespace: s.Namespace, Name: s.Spec.Policy}
+		byPolicy[key] = append(byPolicy[key], s.LiStatefulSet)
+	}
+	for i := range policies {
+		p := &policies[i]
+		if p.Spec.Mode == v1alpha1.PolicyObserve {
+			trial.addPolicy(p, byPolicy[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}])
+		}
+	}
+	for i := range trial.Applications {
+		a := &trial.Applications[i]
+		trial.Steps.add(a.Steps.StepCounts)
+		if operatorDown && a.Members == MembersSeen {
+			a.Members, a.WhyNotSeen = MembersUnknown, "Assent's operator does not answer"
+		}
+	}
+	if operatorDown {
+		trial.Lacks = append(trial.Lacks, "the current state: Assent's operator does not answer. Until it runs, no step is counted")
+	}
+	slices.SortFunc(trial.Applications, func(a, b TrialApplication) int {
+		return cmp.Or(cmp.Compare(b.Steps.Held, a.Steps.Held), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
+	})
+	return trial
+}
+
+// addPolicy adds the applications that the sets of one Policy form.
+func (t *Trial) addPolicy(p *v1alpha1.Policy, sets []*v1alpha1.LiStatefulSet) {
+	if len(sets) == 0 {
+		why := cmp.Or(whyNotReady(p), "the operator has found no set for the Policy yet")
+		t.Applications = append(t.Applications, TrialApplication{Namespace: p.Namespace, Name: p.Name, Policy: p.Name, Members: MembersUnknown, WhyNotSeen: why})
+		return
+	}
+	byName := map[string]*TrialApplication{}
+	for _, set := range sets {
+		name := set.ApplicationName()
+		byName[name] = cmp.Or(byName[name], &TrialApplication{Namespace: p.Namespace, Name: name, Policy: p.Name, Members: MembersSeen})
+		byName[name].addSet(set, p)
+		if w := set.Status.WouldHold; w != nil && w.Deferred+w.Denied > w.Steps.Total() {
+			t.Lacks = append(t.Lacks, "the outcomes of the steps that an earlier release has recorded for "+set.Namespace+"/"+set.Name+"; status shows those")
+		}
+	}
+	for _, a := range byName {
+		t.Applications = append(t.Applications, *a)
+	}
+}
+
+func (a *TrialApplication) addSet(set *v1alpha1.LiStatefulSet, p *v1alpha1.Policy) {
+	a.Sets = append(a.Sets, set.Name)
+	earlier := a.Since == nil || set.CreationTimestamp.Before(a.Since)
+	if guard.Observes(set) && earlier { // a change of the mode replaces the stand-in
+		a.Since = new(set.CreationTimestamp)
+	}
+	members, why := membersOf(set, p)
+	if slices.Index(membersFromGoodToBad, members) > slices.Index(membersFromGoodToBad, a.Members) {
+		a.Members, a.WhyNotSeen = members, why
+	}
+	w := set.Status.WouldHold
+	if w == nil {
+		return
+	}
+	a.Steps.add(w.Steps)
+	if w.Example != nil && (a.Example == nil || a.Example.Time.Before(&w.Example.Time)) {
+		a.Example = w.Example
+	}
+}
+
+// membersOf trusts the set's condition only while the ACM answers about the Policy. Without an answer that condition keeps its value.
+func membersOf(set *v1alpha1.LiStatefulSet, p *v1alpha1.Policy) (members Members, why string) {
+	visible := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionMembersVisible)
+	podsOnly := p.Spec.Extends == "default" && p.Spec.Collectors == nil
+	notReady := whyNotReady(p)
+	switch {
+	case notReady != "":
+		return MembersUnknown, notReady
+	case visible == nil && podsOnly:
+		return MembersNotAsked, "its policy looks at pods only"
+	case visible == nil:
+		return MembersUnknown, "the ACM has not asked the members yet, or the policy has no collector for them"
+	case visible.Status == metav1.ConditionTrue:
+		return MembersSeen, ""
+	case visible.Status == metav1.ConditionFalse:
+		return MembersNotSeen, visible.Message
+	}
+	return MembersUnknown, visible.Message
+}
+
+// whyNotReady is empty if the Policy's current rules decide.
+func whyNotReady(p *v1alpha1.Policy) string {
+	ready := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.PolicyReady)
+	switch {
+	case ready == nil, ready.ObservedGeneration != p.Generation:
+		return "the operator has not checked Policy " + p.Name + " yet"
+	case ready.Status != metav1.ConditionTrue:
+		return "Policy " + p.Name + " is not Ready: " + ready.Message
+	}
+	return ""
+}
