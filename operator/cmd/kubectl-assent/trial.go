@@ -162,11 +162,11 @@ func (t *trial) sayWhatFollows(ctx context.Context) {
 		last = read
 		return last.Count(report.MembersUnknown) == 0, nil
 	})
-	holds := "Nothing is held"
+	holds := "The trial holds nothing"
 	if last != nil {
 		t.say("%s", screen.TrialSight(last))
 		if slices.ContainsFunc(last.Policies, func(p v1alpha1.Policy) bool { return p.Status.Floor != "" }) {
-			holds = "The ACM has a floor, so that floor, the cap and an outage of Assent hold steps. Nothing else is held"
+			holds = "The ACM has a floor, so that floor, the cap and an outage of Assent hold steps. The trial holds nothing else"
 		}
 	}
 	t.say("%s, and no pod restarts.\n  To see what would be held: %s\n  To enforce the trial: %s\n  To end it: %s",
