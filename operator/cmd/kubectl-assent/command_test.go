@@ -64,6 +64,11 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "rebuild db --pod=", want: "--pod: name one member"},
 		{args: "rebuild db --pod db-1 --pod db-2", want: "--pod: name one member"},
 		{args: "rebuild db --all --timeout=-1s", want: "or 0 for no limit"},
+		{args: "guard --observe", want: "or --all or -A for a trial of many"},
+		{args: "guard db -A --observe", want: "-A and --all are for all applications"},
+		{args: "guard --all --policy etcd", want: "leave --policy and --application out"},
+		{args: "guard -A --observe --off", want: "--off alone"},
+		{args: "status db --trial", want: "--trial is one report for a namespace"},
 		{args: "take-over", want: "as in: kubectl assent take-over db"},
 	} {
 		var out, said strings.Builder
