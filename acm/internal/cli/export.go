@@ -207,7 +207,7 @@ func imported(ctx context.Context, dir string) (p policyDocument, base *bundle.C
 func importedWhole(ctx context.Context, p policyDocument, base, folder *bundle.Content) (policyDocument, *bundle.Content, error) {
 	written, err := withCollected(ctx, base)
 	switch {
-	case err != nil || maps.EqualFunc(written, folder.All(), slices.Equal):
+	case err != nil || maps.EqualFunc(written, folder.All(), bundle.SameText):
 		return p, base, err
 	case p.Spec.Bundle.Files == nil:
 		return p, nil, errors.New("the Policy's bundle is elsewhere, so the edits cannot go into it; publish the folder there, as acm bundle build packs it")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"sync"
 
@@ -117,7 +118,8 @@ func command(env Env) *cobra.Command {
 		SilenceErrors: true,
 		Version:       buildinfo.Version(),
 	}
-	root.AddCommand(serveCommand(env), newCommand(), checkCommand(), testCommand(), policyCommand(), exportCommand(), collectCommand(), evalCommand(), explainCommand(), replayCommand(), previewCommand(), inspectCommand(), bundleCommand(), agentCommand(env), versionCommand())
+	root.AddCommand(forPods(runtime.GOOS, serveCommand(env)), forPods(runtime.GOOS, agentCommand(env)))
+	root.AddCommand(newCommand(), checkCommand(), testCommand(), policyCommand(), exportCommand(), collectCommand(), evalCommand(), explainCommand(), replayCommand(), previewCommand(), inspectCommand(), bundleCommand(), versionCommand())
 	return root
 }
 

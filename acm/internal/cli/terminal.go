@@ -14,7 +14,7 @@ type asText struct{ to io.Writer }
 // Write takes whole characters.
 func (t asText) Write(p []byte) (int, error) {
 	var text strings.Builder
-	for _, r := range string(p) {
+	for _, r := range strings.ReplaceAll(string(p), "\r\n", "\n") { // as in a file from Windows
 		if unicode.IsControl(r) && r != '\n' && r != '\t' || unicode.Is(unicode.Bidi_Control, r) {
 			fmt.Fprintf(&text, `\u%04x`, r) // as JSON writes it, so JSON stays JSON
 		} else {

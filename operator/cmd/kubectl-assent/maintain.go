@@ -128,6 +128,9 @@ func userProgram(text string) (maintain.Program, error) {
 	case err == nil:
 		return runs([]string{text}), nil
 	case len(strings.Fields(text)) > 1:
+		if _, err := exec.LookPath("sh"); err != nil { // Windows has none, unless Git's is on the PATH
+			return nil, fmt.Errorf("a command of several words needs sh: %w", err)
+		}
 		return runs([]string{"sh", "-c", text, "sh"}), nil
 	}
 	return nil, err

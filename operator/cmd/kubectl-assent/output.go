@@ -81,7 +81,7 @@ func (p *plugin) terminal() (width, height int, is bool) {
 		return 0, 0, false
 	}
 	width, height, err := term.GetSize(int(f.Fd()))
-	return width, height, err == nil
+	return width, height, err == nil && enableEscapeSequences(f)
 }
 
 // rendered is a report in the format that was asked for.

@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 
 	"k8s.io/utils/clock"
 
@@ -22,6 +21,7 @@ import (
 	"assent.dev/assent/acm/internal/model/contract"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/acm/internal/systems/common/web"
@@ -83,7 +83,7 @@ func answerOf(address *url.URL, pod string, status int, body []byte, err error) 
 		a.Port, _ = strconv.Atoi(address.Port()) //nolint:errcheck // a pod's address has one
 	}
 	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case ask.IsConnectionRefused(err):
 		a.Error = refused
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		a.Error = timedOut

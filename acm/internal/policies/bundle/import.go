@@ -34,17 +34,17 @@ func (c *Content) Imported(ctx context.Context, was Extension, folder *Content) 
 	e, recordings := was, base.Manifest.testData(recordingsKey)
 	own := []string{manifestName, dataName, ownRules, ownTests, recordings, base.Manifest.testData(collectedKey)}
 	for _, rel := range slices.Concat(sortedKeys(written), sortedKeys(folder.Files)) {
-		if !slices.Contains(own, rel) && !sameText(written[rel], folder.Files[rel]) {
+		if !slices.Contains(own, rel) && !SameText(written[rel], folder.Files[rel]) {
 			return was, problemsIn(path.Join(folder.Name, rel), "a Policy cannot say this change; put rules into %s and tests into %s, "+
 				"or delete %s/policy.json to ship the folder as a whole bundle", ownRules, ownTests, ExportFolder)
 		}
 	}
 	for rel, field := range map[string]*string{ownRules: &e.Rego, ownTests: &e.Tests} {
-		if raw := WithoutBOM(folder.Files[rel]); !sameText(written[rel], raw) {
+		if raw := WithoutBOM(folder.Files[rel]); !SameText(written[rel], raw) {
 			*field = writtenHeader.ReplaceAllString(strings.ReplaceAll(string(raw), "\r\n", "\n"), "")
 		}
 	}
-	if !sameText(written[recordings], folder.Files[recordings]) {
+	if !SameText(written[recordings], folder.Files[recordings]) {
 		e.Recordings = WithoutBOM(folder.Files[recordings])
 	}
 	if err := e.takeSettings(c, base, folder, now); err != nil {
@@ -53,8 +53,8 @@ func (c *Content) Imported(ctx context.Context, was Extension, folder *Content) 
 	return e, c.givesSettings(base, e, folder, now)
 }
 
-// sameText forgives what git does to line ends.
-func sameText(a, b []byte) bool {
+// SameText reports whether two texts are equal but for their line ends, which git may convert.
+func SameText(a, b []byte) bool {
 	return bytes.Equal(bytes.ReplaceAll(a, []byte("\r"), nil), bytes.ReplaceAll(b, []byte("\r"), nil))
 }
 

@@ -7,9 +7,15 @@ import (
 	"time"
 )
 
-// Only developers run the ACM on other systems. There a sandbox has no limit on memory, and counts the clock's time.
+// Only developers and authors of policies run the ACM on other systems. There a sandbox has no limit on memory, and counts the clock's time.
 
-func self() string { return os.Args[0] }
+func self() string {
+	binary, err := os.Executable()
+	if err != nil {
+		return os.Args[0]
+	}
+	return binary
+}
 
 func limit(uint64, bool) error { return nil }
 

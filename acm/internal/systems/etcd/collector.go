@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -161,7 +160,7 @@ func cause(ctx context.Context, err error, address string) error {
 	case codes.DeadlineExceeded:
 		return context.DeadlineExceeded
 	case codes.Unavailable:
-		if dialing := ask.Listens(ctx, address); errors.Is(dialing, syscall.ECONNREFUSED) {
+		if dialing := ask.Listens(ctx, address); ask.IsConnectionRefused(dialing) {
 			return dialing
 		}
 	}

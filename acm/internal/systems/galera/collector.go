@@ -3,12 +3,10 @@ package galera
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"assent.dev/assent/acm/internal/model/credentials"
@@ -82,7 +80,7 @@ func (c *Collector) look(ctx context.Context, p *facts.Pod) (*member, error) {
 	if err == nil {
 		return &member{status: status}, nil
 	}
-	if !errors.Is(err, syscall.ECONNREFUSED) {
+	if !ask.IsConnectionRefused(err) {
 		return nil, err
 	}
 	if ask.Listens(ctx, at(ports.Group)) == nil { // a member does so as soon as it tries to join

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"syscall"
 )
 
 // ReplaceFile writes a server's file whole or not at all: os.WriteFile leaves it empty if the disk is full or the agent dies.
@@ -28,10 +27,7 @@ func writeLike(file, model, text string) error {
 	}
 	_, err = f.WriteString(text)
 	if was, missing := os.Stat(model); missing == nil {
-		err = errors.Join(err, f.Chmod(was.Mode()))
-		if owner, known := was.Sys().(*syscall.Stat_t); known && os.Geteuid() == 0 {
-			err = errors.Join(err, f.Chown(int(owner.Uid), int(owner.Gid)))
-		}
+		err = errors.Join(err, f.Chmod(was.Mode()), copyOwner(f, was))
 	}
 	return errors.Join(err, f.Sync(), f.Close())
 }

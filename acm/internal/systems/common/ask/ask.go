@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"assent.dev/assent/acm/internal/model/facts"
@@ -84,7 +83,7 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 			if p.Unasked == "" {
 				says, err := question(ctx, p)
 				a = answerOf(p, says, err, late)
-				if IsAsReleased(ctx) && errors.Is(err, syscall.ECONNREFUSED) {
+				if IsAsReleased(ctx) && IsConnectionRefused(err) {
 					a = Answer[T]{Refused: NotListening}
 				}
 			}
@@ -99,7 +98,7 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 
 func answerOf[T any](p *facts.Pod, says *T, err error, late func() string) Answer[T] {
 	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case IsConnectionRefused(err):
 		return ClosedPort[T](p, dialedPort(err))
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return Answer[T]{Failure: late()}

@@ -2,11 +2,9 @@ package ask
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/http/httptrace"
 	"sync"
-	"syscall"
 	"time"
 )
 
@@ -63,7 +61,7 @@ func limited(ctx context.Context) (_ context.Context, _ context.CancelFunc, late
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		ConnectStart: func(_, address string) { d.note(address, false) },
 		ConnectDone: func(_, address string, err error) {
-			d.note(address, err == nil || errors.Is(err, syscall.ECONNREFUSED))
+			d.note(address, err == nil || IsConnectionRefused(err))
 		},
 	})
 	ctx, cancel := context.WithTimeout(ctx, max(Timeout, time.Until(p.end))) //nolint:forbidigo // as above
