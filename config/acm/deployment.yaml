@@ -91,7 +91,8 @@ spec:
           resources:
             requests:
               cpu: 200m
-              memory: 256Mi
+              # With 100 labeled sets, an idle replica and its sandboxes use up to 315 MiB: see docs/performance.md.
+              memory: 384Mi
             limits:
               # Half of it is for the sandboxes, in which the Rego and jq of teams run.
               memory: 2Gi
