@@ -83,10 +83,13 @@ func chart(root string, o Options) (files, error) {
 		}
 	}
 	f["templates/assent-acm.networkpolicy.yaml"] = strings.Replace(f["templates/assent-acm.networkpolicy.yaml"], "  ingress:\n", fromNodes, 1)
-	var errValues, errSchema error
+	var errValues, errSchema, errReadme error
 	f["values.yaml"], errValues = values(o, deployments)
 	f["values.schema.json"], errSchema = valuesSchema()
-	return f, errors.Join(errValues, errSchema, f.addMonitoring(root, o), f.addTemplates())
+	f["README.md"], errReadme = readme(o, f["values.yaml"])
+	err := errors.Join(errValues, errSchema, errReadme, f.addMonitoring(root, o), f.addTemplates())
+	f.applyConventions()
+	return f, err
 }
 
 func (f files) addMonitoring(root string, o Options) error {

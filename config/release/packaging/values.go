@@ -3,19 +3,26 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
-	"sigs.k8s.io/yaml"
 )
 
 const valuesFile = `# The images are <repository>/operator:<tag> and <repository>/acm:<tag>.
 image:
   repository: %q
   tag: %q
+  # Pins an image, as sha256:HEX. The file digests.txt of a release has both. A digest wins over the tag.
+  digest:
+    operator: ""
+    acm: ""
+  # As in a Pod. Empty: Kubernetes' default.
+  pullPolicy: ""
 
 # Further bundles, each under the name of its root apps/<name>: {files: {PATH: TEXT}}, or {configMap: NAME} for one of your own.
 bundles: {}
@@ -61,22 +68,12 @@ monitoring:
 console:
   enabled: false
 
-# Resources and scheduling, as in a Pod. GOMEMLIMIT follows the memory limit.
 %s`
-
-// podValues are those of each Deployment. All but Resources are fields of its pod.
-type podValues struct {
-	Resources                 corev1.ResourceRequirements       `json:"resources"`
-	NodeSelector              map[string]string                 `json:"nodeSelector"`
-	Tolerations               []corev1.Toleration               `json:"tolerations"`
-	Affinity                  corev1.Affinity                   `json:"affinity"`
-	PriorityClassName         string                            `json:"priorityClassName"`
-	TopologySpreadConstraints []corev1.TopologySpreadConstraint `json:"topologySpreadConstraints"`
-}
 
 // values is values.yaml, with the defaults that the Deployments have.
 func values(o Options, deployments []*object) (string, error) {
 	pods := map[string]podValues{}
+	replicas := int32(0)
 	for _, each := range deployments {
 		var d appsv1.Deployment
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(each.Object, &d); err != nil {
@@ -85,19 +82,18 @@ func values(o Options, deployments []*object) (string, error) {
 		pod := d.Spec.Template.Spec
 		pods[pod.Containers[0].Name] = podValues{
 			Resources: pod.Containers[0].Resources, PriorityClassName: pod.PriorityClassName, TopologySpreadConstraints: pod.TopologySpreadConstraints,
-			NodeSelector: map[string]string{}, Tolerations: []corev1.Toleration{},
 		}
+		replicas = *d.Spec.Replicas
 	}
-	text, err := yaml.Marshal(pods)
-	return fmt.Sprintf(valuesFile, o.Repository, o.Tag, text), err
+	text, err := podValuesText(pods)
+	return fmt.Sprintf(valuesFile, o.Repository, o.Tag, fmt.Sprintf(conventionalValues, replicas)+text), err
 }
 
 // valuesSchema refuses a misspelled value, which Helm would ignore, and a number as the tag, since 1.10 would become 1.1.
 // A parent chart passes global, and may switch this chart with enabled.
 func valuesSchema() (string, error) {
 	flag, pod := fields{"type": "boolean"}, schemaOf(reflect.TypeFor[podValues]())
-	image := closed(fields{"repository": matching("."), "tag": matching(".")})
-	image["required"] = []string{"repository", "tag"}
+	pod["properties"].(fields)["replicas"] = replicasSchema
 	const pathElement = `\.?[\w-][\w.-]*`
 	source := closed(fields{
 		"configMap": matching(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`),
@@ -107,8 +103,8 @@ func valuesSchema() (string, error) {
 		},
 	})
 	source["oneOf"] = []fields{{"required": []string{"files"}}, {"required": []string{"configMap"}}}
-	text, err := json.MarshalIndent(closed(fields{
-		"global": fields{"type": "object"}, "enabled": flag, "image": image, "operator": pod, "acm": pod,
+	properties := fields{
+		"global": fields{"type": "object"}, "enabled": flag, "image": imageSchema(), "operator": pod, "acm": pod,
 		// The name becomes part of a volume's, which has at most 63 characters.
 		"bundles": fields{"type": "object", "propertyNames": matching(`^[a-z]([a-z0-9_]{0,50}[a-z0-9])?$`), "additionalProperties": source},
 		"floor":   fields{"type": "string"},
@@ -125,7 +121,9 @@ func valuesSchema() (string, error) {
 		"neverHold":        fields{"type": "array", "items": matching(`^[!-~]([ -~]*[!-~])?$`)},
 		"webhookPort":      fields{"type": "integer", "minimum": 1024, "maximum": 65535},
 		"imagePullSecrets": schemaOf(reflect.TypeFor[[]corev1.LocalObjectReference]()),
-	}), "", " ")
+	}
+	maps.Copy(properties, conventionalSchema())
+	text, err := json.MarshalIndent(closed(properties), "", " ")
 	return string(text) + "\n", err
 }
 
@@ -137,8 +135,13 @@ func matching(pattern string) fields { return fields{"type": "string", "pattern"
 
 // schemaOf knows the types that podValues is made of.
 func schemaOf(t reflect.Type) fields {
-	if t == reflect.TypeFor[corev1.ResourceRequirements]() {
-		quantity := fields{"type": []string{"string", "number"}}
+	quantity := fields{"type": []string{"string", "number"}}
+	switch t {
+	case reflect.TypeFor[resource.Quantity]():
+		return quantity
+	case reflect.TypeFor[corev1.Volume](): // its thirty sources would double the schema; the API server checks them
+		return fields{"type": "object", "required": []string{"name"}}
+	case reflect.TypeFor[corev1.ResourceRequirements]():
 		list := closed(fields{"cpu": quantity, "ephemeral-storage": quantity, "memory": matching(`^[0-9]+(\.[0-9]+)?[MG]i?$`)})
 		return closed(fields{"requests": list, "limits": list})
 	}
@@ -153,7 +156,12 @@ func schemaOf(t reflect.Type) fields {
 		properties := fields{}
 		for i := range t.NumField() {
 			name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
-			properties[name] = schemaOf(t.Field(i).Type)
+			field := schemaOf(t.Field(i).Type)
+			if name == "" { // an embedded struct
+				maps.Copy(properties, field["properties"].(fields))
+				continue
+			}
+			properties[name] = field
 		}
 		return closed(properties)
 	case reflect.String:

@@ -9,10 +9,15 @@
 {{- $pod := $deployment.spec.template.spec -}}
 {{- $container := first $pod.containers -}}
 {{- $_ := set $deployment.metadata "namespace" $root.Release.Namespace -}}
-{{- $_ = set $container "image" (printf "%s/%s:%s" $root.Values.image.repository $name $root.Values.image.tag) -}}
-{{- range $field, $value := omit $values "resources" -}}
+{{- $_ = set $container "image" (include "assent.image" .) -}}
+{{- with $root.Values.image.pullPolicy }}{{ $_ = set $container "imagePullPolicy" . }}{{ end -}}
+{{- $_ = include "assent.replicas" . | int | set $deployment.spec "replicas" -}}
+{{- range $field, $value := pick $values "priorityClassName" "topologySpreadConstraints" -}}
   {{- $_ = unset $pod $field -}}
   {{- if $value }}{{ $_ = set $pod $field $value }}{{ end -}}
+{{- end -}}
+{{- range $field := list "nodeSelector" "tolerations" "affinity" -}}
+  {{- with index $values $field | default (index $root.Values $field) }}{{ $_ = set $pod $field . }}{{ end -}}
 {{- end -}}
 {{- with $root.Values.imagePullSecrets }}{{ $_ = set $pod "imagePullSecrets" . }}{{ end -}}
 {{- with $values.resources -}}

@@ -31,4 +31,5 @@
 {{- with .Values.drainUnseenAfter }}{{ $args = printf "--drain-unseen-after=%s" . | append $args }}{{ end -}}
 {{- if (.Values.console).enabled }}{{ $args = append $args "--console=127.0.0.1:8082" }}{{ end -}}
 {{- $_ := set $container "args" $args -}}
+{{- include "assent.addExtras" (list . "acm" $deployment) -}}
 {{ toYaml $deployment }}

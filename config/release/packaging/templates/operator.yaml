@@ -16,4 +16,5 @@
   {{- $_ = set $pod "dnsPolicy" "ClusterFirstWithHostNet" -}}
   {{- $_ = dict "rollingUpdate" (dict "maxSurge" 0 "maxUnavailable" 1) | set $deployment.spec "strategy" -}}
 {{- end -}}
+{{- include "assent.addExtras" (list . "operator" $deployment) -}}
 {{ toYaml $deployment }}
