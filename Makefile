@@ -13,6 +13,7 @@ BUF      := go tool -modfile=$(CURDIR)/test/tools/buf/go.mod buf
 GOLANGCI := go tool -modfile=$(CURDIR)/test/tools/golangci/go.mod golangci-lint
 OPA      := $(TOOL) opa
 ACTIONLINT := go tool -modfile=$(CURDIR)/test/tools/actionlint/go.mod actionlint
+GOVULNCHECK := go tool -modfile=$(CURDIR)/test/tools/govulncheck/go.mod govulncheck
 # Tests and benchmarks run in a network that has only loopback. What they download, they must name as a prerequisite.
 OFFLINE  := go run ./test/cmd/offline
 # go test, but it knows the tiers and fails a test that hangs.
@@ -38,6 +39,9 @@ ARCHITECTURES ?=
 CLUSTER    ?=
 INSTALL    ?= kustomize
 PUSH       ?=
+SIGN       ?=
+COSIGN_FLAGS ?=
+DOWNLOAD_URL ?=
 # SUITE selects one kind of a target's tests, from the files that are included below. The environment does not set it.
 SUITE      :=
 
@@ -54,11 +58,13 @@ check_suite = $(if $(filter $(2),$(call suites,$(1))),,$(error make $(1) $(if $(
 GIVEN_VERSION = $(filter-out 0.0.0,$(VERSION))
 stamp = -X assent.dev/assent/proto/telemetry/buildinfo.release=$(1)
 
-# $(call for_linux,FOLDER,ARCHITECTURES,VERSION,PACKAGES) builds into FOLDER/linux-ARCHITECTURE. The instruction sets are
+# $(call build_for,SYSTEM,FOLDER,ARCHITECTURES,VERSION,PACKAGES) builds into FOLDER/SYSTEM-ARCHITECTURE. The instruction sets are
 # Go's defaults, named so that the caller's settings do not make programs that some nodes cannot run.
-for_linux = for architecture in $(2); do echo "building $(1)/linux-$$architecture"; \
-	CGO_ENABLED=0 GOOS=linux GOARCH=$$architecture GOAMD64=v1 GOARM64=v8.0 \
-	go build -trimpath -ldflags='-w $(call stamp,$(3))' -o $(1)/linux-$$architecture/ $(4); done
+build_for = for architecture in $(3); do echo "building $(2)/$(1)-$$architecture"; \
+	CGO_ENABLED=0 GOOS=$(1) GOARCH=$$architecture GOAMD64=v1 GOARM64=v8.0 \
+	go build -trimpath -ldflags='-w $(call stamp,$(4))' -o $(2)/$(1)-$$architecture/ $(5); done
+COMMAND_LINE_TOOLS    := ./acm ./operator/cmd/kubectl-assent
+RELEASE_ARCHITECTURES  = $(or $(ARCHITECTURES),amd64 arm64)
 # $(call demo,PACKAGES) builds the demo with these, and runs it. On a fresh machine most of its time is the compiler's.
 # So it compiles no other database's client and no loader of Go plugins, optimizes nothing, and collects garbage late.
 demo = echo 'Compiling the demo. On a fresh machine that takes about three minutes.' && \
@@ -102,7 +108,7 @@ build: ## Build the operator, the ACM and the kubectl plugin into bin/
 images: ## Pack both binaries as container images, without a container engine (REPOSITORY=registry.example.com/assent TAG=1.0 PUSH=1: send them there; ARCHITECTURES='amd64 arm64')
 	$(call say,images of the operator and the ACM)
 	@rm -rf bin/linux-*
-	@$(call for_linux,bin,$(or $(ARCHITECTURES),$$(go env GOARCH)),$(GIVEN_VERSION),./operator ./acm)
+	@$(call build_for,linux,bin,$(or $(ARCHITECTURES),$$(go env GOARCH)),$(GIVEN_VERSION),./operator ./acm)
 	@$(PACK) --dir='$(CURDIR)/bin' --version='$(GIVEN_VERSION)' operator acm
 
 .PHONY: packages
@@ -114,14 +120,19 @@ packages: ## Write install.yaml, the Helm chart and the OLM bundle into bin/pack
 # The bytes must not depend on the caller's flags, or on whether the source lies in a git repository.
 .PHONY: release
 release: export GOFLAGS = -buildvcs=false
-release: ## Write binaries, images, packages, a bill of materials and checksums into bin/release (VERSION=1.2.3 REPOSITORY=registry.example.com/assent PUSH=1)
+release: ## Write binaries for Linux, macOS and Windows, images, packages and checksums into bin/release (VERSION=1.2.3 REPOSITORY=registry.example.com/assent PUSH=1 SIGN=1)
 	$(call say,release $(VERSION))
 	@[[ '$(VERSION)' =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$$ ]] || { echo 'VERSION=$(VERSION): write it as 1.2.3 or 1.2.3-rc.1' >&2; exit 1; }
+	@[[ -z '$(SIGN)' || -n '$(PUSH)' ]] || { echo 'SIGN=1 signs what is in the registry: add PUSH=1' >&2; exit 1; }
+	@[[ -z '$(SIGN)' ]] || command -v cosign >/dev/null || { echo 'SIGN=1 needs cosign 3 on the PATH' >&2; exit 1; }
 	@rm -rf bin/release
 	@$(PACKAGING) --out=bin/release
 	@cp LICENSE bin/release/
-	@$(call for_linux,bin/release,$(or $(ARCHITECTURES),amd64 arm64),$(VERSION),./operator ./acm ./operator/cmd/kubectl-assent)
-	@$(PACK) --dir='$(CURDIR)/bin/release' --version='$(VERSION)' --release operator acm
+	@$(call build_for,linux,bin/release,$(RELEASE_ARCHITECTURES),$(VERSION),./operator $(COMMAND_LINE_TOOLS))
+	@$(call build_for,darwin,bin/release,$(RELEASE_ARCHITECTURES),$(VERSION),$(COMMAND_LINE_TOOLS))
+	@$(call build_for,windows,bin/release,$(RELEASE_ARCHITECTURES),$(VERSION),$(COMMAND_LINE_TOOLS))
+	@$(PACK) --dir='$(CURDIR)/bin/release' --version='$(VERSION)' --download-url='$(DOWNLOAD_URL)' --release operator acm
+	@$(if $(SIGN),config/release/sign bin/release $(COSIGN_FLAGS))
 
 ##@ Test
 
@@ -246,6 +257,11 @@ policy-check:
 	@$(OPA) fmt --diff --fail $(POLICY_TREES)
 	@mkdir -p $(SCRATCH)
 	@for bundle in $(filter-out policies,$(POLICY_TREES)); do $(OPA) build -b $$bundle --ignore '*_test.rego' -o $(SCRATCH)/bundle.tar.gz; done
+
+.PHONY: vulnerabilities
+vulnerabilities: ## Fail if a binary can reach code with a known vulnerability (asks Go's vulnerability database)
+	$(call say,looking for known vulnerabilities)
+	@$(GOVULNCHECK) ./operator $(COMMAND_LINE_TOOLS)
 
 # Fail if anything differs from the last commit.
 .PHONY: clean-tree

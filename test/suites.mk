@@ -145,12 +145,16 @@ test-integration.oldest test-integration.next: controlplane
 	@ASSENT_APP=etcd $(OFFLINE) go test -tags integration,systems -count=1 -timeout 30m -run 'TheMainJob|Labeled|^TestWholeLife' $(TESTFLAGS) ./test/e2e
 	@$(OFFLINE) go test -tags integration -count=1 -timeout 30m -run '^(TestModel|TestALabelGuardsAStatefulSet|TestLabeledStories)$$' $(TESTFLAGS) ./test/simulation/kubernetes ./test/install
 
-# go install in both ways with the main job, and make release twice. It compiles everything for two architectures.
+# A tiny release is pushed, signed and verified. Then go install in both ways with the main job, and make release twice,
+# which compiles everything for three systems and two architectures.
 test-integration.packaging: controlplane
+	$(call say,a signed release in a local registry)
+	@.ci/install release
+	@$(OFFLINE) go test -C config/release/images -tags integration -count=1 -timeout 10m -run '^TestPublishedRelease$$' $(TESTFLAGS) .
 	$(call say,binaries from go install)
 	@go test -tags release -count=1 -timeout 60m $(TESTFLAGS) ./test/release
 	$(call say,the same release twice)
-	@go test -C config/release/images -tags release -count=1 -timeout 60m $(TESTFLAGS) .
+	@go test -C config/release/images -tags release -count=1 -timeout 90m $(TESTFLAGS) .
 
 # make tour with kustomize and with Helm, and make demo CLUSTER=current.
 test-integration.tour: integration-tools controlplane

@@ -25,7 +25,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 )
+
+const root = "../../.."
 
 // This file reads a written folder back, for the tests with a tiny program and for those with the real ones.
 
@@ -134,6 +137,51 @@ func requirePushed(t *testing.T, ref, dir, program string) {
 	require.NoError(t, err)
 	entry, _ := unpack(t, dir, program)
 	require.Equal(t, entry.Digest, digest)
+}
+
+// requireDigestsPushed checks that digests.txt lists these tags, each with the digest that the registry has for it.
+func requireDigestsPushed(t *testing.T, dir string, refs ...string) {
+	t.Helper()
+	want := ""
+	for _, ref := range refs {
+		tag, err := name.NewTag(ref)
+		require.NoError(t, err)
+		pushed, err := remote.Head(tag)
+		require.NoError(t, err)
+		want += fmt.Sprintf("%s@%s\n", ref, pushed.Digest)
+	}
+	require.Equal(t, want, string(read(t, dir, "digests.txt")))
+}
+
+// requireKrewManifest takes krew's steps for each platform: check the archive's sum, unpack it, and look for the binary.
+func requireKrewManifest(t *testing.T, dir, urlPrefix string, platforms ...string) {
+	t.Helper()
+	var manifest struct {
+		Metadata struct{ Name string }
+		Spec     struct {
+			Version   string
+			Platforms []struct {
+				Selector struct {
+					Labels struct{ OS, Arch string } `yaml:"matchLabels"`
+				}
+				URI, SHA256, Bin string
+			}
+		}
+	}
+	require.NoError(t, yaml.Unmarshal(read(t, dir, "assent.yaml"), &manifest))
+	require.Equal(t, "assent", manifest.Metadata.Name)
+	require.Equal(t, "v1.2.3", manifest.Spec.Version)
+	var listed []string
+	for _, p := range manifest.Spec.Platforms {
+		platform := p.Selector.Labels.OS + "-" + p.Selector.Labels.Arch
+		listed = append(listed, platform)
+		file := "kubectl-assent-" + platform + ".tar.gz"
+		require.Equal(t, urlPrefix+file, p.URI)
+		require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(read(t, dir, file))), p.SHA256)
+		shell(t, t.TempDir(), `tar -xzf "$DIR/$FILE"; test -x "$BIN"; cmp "$BIN" "$DIR/$PLATFORM/$BIN"; cmp LICENSE "$DIR/LICENSE"`,
+			"DIR="+dir, "FILE="+file, "BIN="+p.Bin, "PLATFORM="+platform)
+	}
+	require.Equal(t, platforms, listed)
 }
 
 // readBill checks the bill of materials against CycloneDX's own schema, and returns its components and what each holds.

@@ -40,7 +40,7 @@ func newImage(o options, programName string, programs []program) (image, error) 
 	}
 	i := image{ref: ref, index: empty.Index}
 	for _, p := range programs {
-		if p.name() != programName {
+		if p.name() != programName || p.system() != "linux" {
 			continue
 		}
 		one, err := imageOf(o, p)
@@ -90,9 +90,14 @@ func layerOf(file string) (v1.Layer, error) {
 	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 }
 
-func (i image) push() error {
-	if err := remote.WriteIndex(i.ref, i.index, remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
-		return fmt.Errorf("sending %s: %w; check the repository, and that docker login lets you write there", i.ref, err)
+func (i image) upload() error {
+	return remote.WriteIndex(i.ref, i.index, remote.WithAuthFromKeychain(authn.DefaultKeychain))
+}
+
+func artifactsOf(images []image) []artifact {
+	var artifacts []artifact
+	for _, i := range images {
+		artifacts = append(artifacts, artifact{ref: i.ref, digest: i.digest, upload: i.upload})
 	}
-	return nil
+	return artifacts
 }

@@ -1,5 +1,5 @@
-// Command images packs programs into container images, without a container engine. For a release it also writes the
-// bill of materials and the checksums. The same programs give the same bytes.
+// Command images packs programs into container images, without a container engine. For a release it also packs the chart and
+// the command-line tools, and writes the krew manifest, the bill of materials and the checksums. The same programs give the same bytes.
 package main
 
 import (
@@ -16,6 +16,7 @@ packs DIR/linux-*/NAME into DIR/NAME.tar, one image for all architectures`
 
 type options struct {
 	dir, repository, tag, version string
+	downloadURL                   string
 	release, push                 bool
 	// names of the programs that get an image.
 	names []string
@@ -27,8 +28,9 @@ func main() {
 	flag.StringVar(&o.repository, "repository", "assent", "where the images belong: REPOSITORY/NAME:TAG")
 	flag.StringVar(&o.tag, "tag", "dev", "tag of the images")
 	flag.StringVar(&o.version, "version", "", "version of the binaries, for the images' label and the bill of materials")
-	flag.BoolVar(&o.release, "release", false, "also write DIR/"+billFile+" for all binaries, and DIR/"+checksumFile+" for all files")
-	flag.BoolVar(&o.push, "push", false, "also send the images to the repository's registry, with the credentials that docker login left")
+	flag.BoolVar(&o.release, "release", false, "also pack DIR/chart, DIR/olm and the command-line tools, and write DIR/"+billFile+" and DIR/"+checksumFile)
+	flag.StringVar(&o.downloadURL, "download-url", "", "where the release's files will be, for the krew manifest")
+	flag.BoolVar(&o.push, "push", false, "also send the images, and a release's chart, to the repository's registry, with the credentials that docker login left")
 	flag.Usage = func() {
 		fmt.Fprintln(flag.CommandLine.Output(), usage)
 		flag.PrintDefaults()
@@ -48,6 +50,9 @@ func run(o options, out io.Writer) error {
 	if o.release && o.version == "" {
 		return errors.New("--release needs a version, as in --version 1.2.3")
 	}
+	if err := checkDownloadURL(o.downloadURL); err != nil {
+		return err
+	}
 	programs, err := readPrograms(o.dir)
 	if err != nil {
 		return err
@@ -65,24 +70,16 @@ func run(o options, out io.Writer) error {
 		fmt.Fprintf(out, "%s.tar: image %s@%s\n", name, i.ref, i.digest)
 		images = append(images, i)
 	}
+	artifacts := artifactsOf(images)
 	if o.release {
-		if err := writeBill(o.dir, o.version, programs, images); err != nil {
-			return fmt.Errorf("writing %s: %w", billFile, err)
+		artifacts, err = writeRelease(o, programs, images, out)
+		if err != nil {
+			return err
 		}
-		if err := writeChecksums(o.dir); err != nil {
-			return fmt.Errorf("writing %s: %w", checksumFile, err)
-		}
-		fmt.Fprintf(out, "wrote %s and %s\n", billFile, checksumFile)
 	}
 	if !o.push {
 		return nil
 	}
 	// Last, so that nothing is published of a release that could not be written.
-	for _, i := range images {
-		if err := i.push(); err != nil {
-			return err
-		}
-		fmt.Fprintf(out, "sent %s\n", i.ref)
-	}
-	return nil
+	return pushArtifacts(artifacts, out)
 }

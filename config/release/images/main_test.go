@@ -18,15 +18,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// tiny is a release that waits to be packed: hello gets an image, plugin gets none.
+// tiny is a release that waits to be packed: hello gets an image, and the plugin gets an archive.
 func tiny(t *testing.T) options {
 	t.Helper()
 	dir := t.TempDir()
 	shell(t, ".", `for a in amd64 arm64; do
 			CGO_ENABLED=0 GOOS=linux GOARCH=$a go build -buildvcs=false -ldflags=-w -o "$DIR/linux-$a/" ./testdata/hello
-			cp "$DIR/linux-$a/hello" "$DIR/linux-$a/plugin"
+			cp "$DIR/linux-$a/hello" "$DIR/linux-$a/kubectl-assent"
 		done
-		mkdir "$DIR/chart" && echo 'name: assent' > "$DIR/chart/Chart.yaml"`, "DIR="+dir)
+		cd "$DIR"
+		mkdir -p chart/templates olm
+		echo '{apiVersion: v2, name: assent, version: 1.2.3}' > chart/Chart.yaml
+		echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: from-the-chart}}' > chart/templates/one.yaml
+		echo 'FROM scratch' > olm/bundle.Dockerfile
+		echo 'the license' > LICENSE`, "DIR="+dir)
 	return options{dir: dir, repository: "assent", tag: "1.2.3", version: "1.2.3", release: true, names: []string{"hello"}}
 }
 
@@ -70,13 +75,22 @@ func TestAReleaseOfATinyProgram(t *testing.T) {
 		module := strings.TrimSpace(shell(t, ".", "go list -m -f '{{.Path}}@{{.Version}}' github.com/google/go-containerregistry"))
 		linked := []string{"pkg:golang/stdlib@v" + strings.TrimPrefix(runtime.Version(), "go"), "pkg:golang/" + module}
 		require.Equal(t, map[string][]string{
-			"release":            {"linux-amd64/hello", "linux-amd64/plugin", "linux-arm64/hello", "linux-arm64/plugin", "assent/hello:1.2.3"},
+			"release":            {"linux-amd64/hello", "linux-amd64/kubectl-assent", "linux-arm64/hello", "linux-arm64/kubectl-assent", "assent/hello:1.2.3"},
 			"assent/hello:1.2.3": {"linux-amd64/hello", "linux-arm64/hello"},
-			"linux-amd64/hello":  linked, "linux-amd64/plugin": linked, "linux-arm64/hello": linked, "linux-arm64/plugin": linked,
+			"linux-amd64/hello":  linked, "linux-amd64/kubectl-assent": linked, "linux-arm64/hello": linked, "linux-arm64/kubectl-assent": linked,
 		}, holds)
 		require.Equal(t, "1.2.3", components["release"].Version)
 		require.Equal(t, entry.Digest.Hex, (*components["assent/hello:1.2.3"].Hashes)[0].Value)
 		require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(read(t, o.dir, "linux-arm64/hello"))), (*components["linux-arm64/hello"].Hashes)[0].Value)
+	})
+
+	t.Run("the krew manifest has the checksum and the binary of each archive", func(t *testing.T) {
+		requireKrewManifest(t, o.dir, "", "linux-amd64", "linux-arm64")
+	})
+
+	t.Run("the archives of the chart and the OLM bundle hold their folders", func(t *testing.T) {
+		shell(t, t.TempDir(), `tar -xzf "$DIR/assent-1.2.3.tgz"; diff -r assent "$DIR/chart"
+			tar -xzf "$DIR/olm.tar.gz"; diff -r olm "$DIR/olm"`, "DIR="+o.dir)
 	})
 
 	t.Run("sha256sum accepts the checksums", func(t *testing.T) { requireChecksumsOfAllFiles(t, o.dir) })
@@ -104,6 +118,7 @@ func TestAReleaseOfATinyProgram(t *testing.T) {
 		o.push = true
 		require.NoError(t, run(o, io.Discard))
 		requirePushed(t, address+"/team/hello:1.2.3", o.dir, "hello")
+		requireDigestsPushed(t, o.dir, address+"/team/hello:1.2.3", address+"/team/charts/assent:1.2.3")
 	})
 
 	t.Run("bad input says what to do", func(t *testing.T) {
@@ -114,6 +129,9 @@ func TestAReleaseOfATinyProgram(t *testing.T) {
 			`repository "Team" and tag "1.2.3"`:            func(o *options) { o.repository = "Team" },
 			`repository "assent" and tag "1+2"`:            func(o *options) { o.tag = "1+2" },
 			"repository is empty; write them as":           func(o *options) { o.repository = "" },
+			"chart: it has the version 1.2.3, not 1.2.4":   func(o *options) { o.version = "1.2.4" },
+			`download URL "example.com/a": want`:           func(o *options) { o.downloadURL = "example.com/a" },
+			"*/kubectl-assent: build it first":             func(o *options) { shell(t, o.dir, "rm */kubectl-assent") },
 			"keep only Go binaries in":                     func(o *options) { shell(t, o.dir, "cp chart/Chart.yaml linux-amd64/") },
 			"linux-arm64/hello is built for linux-amd64: ": func(o *options) { shell(t, o.dir, "cp linux-amd64/hello linux-arm64/") },
 			"build it with CGO_ENABLED=0": func(o *options) {

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// program is a Go program for Linux that needs no other file.
+// program is a Go program that needs no other file.
 type program struct {
 	// path within the folder, such as linux-arm64/acm.
 	path string
@@ -17,6 +17,8 @@ type program struct {
 }
 
 func (p program) name() string { return path.Base(p.path) }
+
+func (p program) system() string { return p.setting("GOOS") }
 
 func (p program) architecture() string { return p.setting("GOARCH") }
 
@@ -29,11 +31,15 @@ func (p program) setting(key string) string {
 	return ""
 }
 
-// readPrograms reads dir/linux-*/*, sorted by path.
+// readPrograms reads dir/SYSTEM-ARCHITECTURE/*, sorted by path.
 func readPrograms(dir string) ([]program, error) {
-	paths, err := fs.Glob(os.DirFS(dir), "linux-*/*")
-	if err != nil {
-		return nil, err
+	var paths []string
+	for _, system := range []string{"darwin", "linux", "windows"} {
+		found, err := fs.Glob(os.DirFS(dir), system+"-*/*")
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, found...)
 	}
 	var programs []program
 	for _, found := range paths {
@@ -43,7 +49,7 @@ func readPrograms(dir string) ([]program, error) {
 			return nil, fmt.Errorf("%w; keep only Go binaries in %s", err, filepath.Dir(file))
 		}
 		p := program{path: found, info: info}
-		if platform := p.setting("GOOS") + "-" + p.architecture(); platform != path.Dir(found) {
+		if platform := p.system() + "-" + p.architecture(); platform != path.Dir(found) {
 			return nil, fmt.Errorf("%s is built for %s: set GOOS and GOARCH as its folder says", file, platform)
 		}
 		if p.setting("CGO_ENABLED") != "0" {

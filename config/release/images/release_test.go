@@ -14,8 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const root = "../../.."
-
 func TestMakeReleaseGivesTheSameBytesTwice(t *testing.T) {
 	t.Setenv("MAKEFLAGS", "") // it holds the variables of the make that runs this test
 	_, address := startRegistry(t)
@@ -26,7 +24,7 @@ func TestMakeReleaseGivesTheSameBytesTwice(t *testing.T) {
 	t.Log(shell(t, second, `umask 077
 		chmod -R go= . && find . -exec touch -t 200102030405 {} +
 		git init -q && mkdir -p bin/release && touch bin/release/left-over
-		`+commands(t, "Publish the images", repository), "TZ=Asia/Tokyo", "GOAMD64=v3", "GOFLAGS=-tags=other", "CGO_ENABLED=1"))
+		`+commands(t, "Publish images and chart", repository), "TZ=Asia/Tokyo", "GOAMD64=v3", "GOFLAGS=-tags=other", "CGO_ENABLED=1"))
 	dir := filepath.Join(first, "bin", "release")
 	require.Equal(t, sums(t, dir), sums(t, filepath.Join(second, "bin", "release")))
 	requireChecksumsOfAllFiles(t, dir)
@@ -50,6 +48,12 @@ func TestMakeReleaseGivesTheSameBytesTwice(t *testing.T) {
 		requirePushed(t, ref, dir, program)
 		require.Contains(t, holds, ref)
 		require.Contains(t, string(read(t, dir, "install.yaml")), "image: "+ref+"\n")
+	}
+	requireDigestsPushed(t, dir, repository+"/operator:1.2.3", repository+"/acm:1.2.3", repository+"/charts/assent:1.2.3")
+	platforms := []string{"darwin-amd64", "darwin-arm64", "linux-amd64", "linux-arm64", "windows-amd64", "windows-arm64"}
+	requireKrewManifest(t, dir, "", platforms...)
+	for _, platform := range platforms {
+		require.FileExists(t, filepath.Join(dir, "acm-"+platform+".tar.gz"))
 	}
 	require.FileExists(t, filepath.Join(dir, "chart", "Chart.yaml"))
 	require.DirExists(t, filepath.Join(dir, "olm"))

@@ -1,0 +1,87 @@
+# Users verify signatures against the path of this file, so it must keep its name: see docs/releases.md.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions: {}
+
+concurrency:
+  group: release-${{ github.ref }}
+
+jobs:
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - run: make vulnerabilities
+
+  publish:
+    needs: vulnerabilities
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: read
+      packages: write
+      # cosign signs as this workflow, so there is no key to keep.
+      id-token: write
+    env:
+      ASSENT_CACHE: /tmp/assent
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # No cache: what another run has left must not get into a signed binary.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - run: .ci/install release
+      - run: .ci/release publish
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          # The files, without the folders that they were packed from.
+          path: |
+            bin/release/*.*
+            bin/release/LICENSE
+            bin/release/SHA256SUMS
+          if-no-files-found: error
+          retention-days: 7
+
+  # The only job that may write to the repository compiles nothing.
+  attach:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+          path: bin/release
+      - run: .ci/release attach
+        env:
+          GH_TOKEN: ${{ github.token }}
