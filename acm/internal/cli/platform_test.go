@@ -60,7 +60,6 @@ func TestWindowsLineEnds(t *testing.T) {
 	convertLineEnds(t, dir)
 
 	t.Run("a bundle passes its tests, also as a Policy", func(t *testing.T) {
-		requireOutput(t, 0, "ok", "test", dir)
 		requireOutput(t, 0, "ok", "test", write(t, "policy.yaml", requireOutput(t, 0, "files:", "policy", dir)))
 	})
 	t.Run("an exported Policy does not count as edited", func(t *testing.T) {

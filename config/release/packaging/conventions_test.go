@@ -65,7 +65,7 @@ console: {enabled: true}`))
 		require.Subset(t, acm.Template.Annotations, map[string]string{"note": "{{ no }}", "assent.dev/ask-secret": "assent-ask"})
 		require.Equal(t, map[string]string{"app.kubernetes.io/name": "assent-acm"}, acm.Selector.MatchLabels)
 
-		require.True(t, strings.HasSuffix(strings.Join(operatorContainer.Args, " "), " --shared --own"), operatorContainer.Args)
+		require.Equal(t, []string{"--shared", "--own"}, operatorContainer.Args[len(operatorContainer.Args)-2:])
 		require.Equal(t, "--console=127.0.0.1:9000", acmContainer.Args[len(acmContainer.Args)-1])
 		require.NotContains(t, acmContainer.Args, "--shared")
 		require.Contains(t, acmContainer.Env, corev1.EnvVar{Name: "GOGC", Value: "100"})
