@@ -41,6 +41,8 @@ type options struct {
 	evaluateTimeout   time.Duration
 	kubeconfig        string
 	developmentOutput bool
+
+	excludedNamespaces []string
 }
 
 // command is the program, with the options that its flags set.
@@ -79,6 +81,7 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 	c.MarkFlagsRequiredTogether("acm-tls-cert", "acm-tls-key", "acm-tls-ca")
 	f.StringVar(&o.cluster, "cluster", "default", "name of this cluster, as ACMs and policies know it")
 	f.StringVar(&o.namespace, "namespace", "", "watch only this namespace (default: all)")
+	f.StringSliceVar(&o.excludedNamespaces, "exclude-namespaces", nil, "namespaces that are not watched. Exclude them from the webhooks and admission policies too, as config/components/exclude-namespaces does")
 	f.StringArrayVar(&o.guardKinds, "guard-kind", nil, "a kind besides StatefulSet that the label assent.dev/policy guards, as Kind.group, repeatable")
 	f.StringArrayVar(&o.drainers, "drainer", nil, "what drains nodes here, repeatable: a preset, options, or both, as in karpenter,wait=1h. Presets: "+
 		strings.Join(maintenance.Presets(), ", ")+". Options: taint=, label=, annotation=, condition=, on=, user=, wait=, at=, forces, early, permanent, marks")
@@ -128,6 +131,9 @@ func (o *options) check() error {
 	}
 	if o.leaderElect && o.leaderNamespace == "" {
 		return fmt.Errorf("--leader-election-namespace: needed with --leader-elect")
+	}
+	if err := o.checkExcludedNamespaces(); err != nil {
+		return err
 	}
 	if _, err := maintenance.ParseDrainers(o.drainers); err != nil {
 		return err

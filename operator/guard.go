@@ -54,7 +54,7 @@ func checkRule(ctx context.Context, log logr.Logger, c client.Client, namespace 
 		log.Error(err, "cannot tell whether labeled StatefulSets are guarded")
 		return
 	case rule == nil:
-		log.Info("labeled StatefulSets are not guarded: " + guard.NoRule)
+		log.Info("labeled StatefulSets are not guarded: Assent is suspended, or " + guard.NoRule)
 		return
 	}
 	// The controller manager creates this account only with --use-service-account-credentials. Otherwise all its controllers have

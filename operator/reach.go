@@ -22,6 +22,8 @@ type reach struct {
 	scheme *runtime.Scheme
 	// targets is set once there is a manager, if Policies and StatefulSets may be read.
 	targets *kube.Targets
+	// suspension is set then too, if it may be read.
+	suspension *kube.Suspension
 	// nodes may be read and annotated, which a role for one namespace cannot grant.
 	nodes bool
 	// policies says that the CRD Policy is there and may be read.

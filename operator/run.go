@@ -66,6 +66,9 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	if r.targets, err = addTargets(ctx, mgr, o, r); err != nil {
 		return err
 	}
+	if r.suspension, err = addSuspension(ctx, mgr, o); err != nil {
+		return err
+	}
 	keeper, security, err := addCertificates(mgr, o)
 	if err != nil {
 		return fmt.Errorf("adding the certificates: %w", err)
@@ -142,9 +145,7 @@ func newManager(config *rest.Config, o *options, lease *session.Lease, r reach) 
 		kinds = append(kinds, kube.OfKind(kind))
 		cached.ByObject[kube.OfKind(kind)] = cache.ByObject{Label: asking}
 	}
-	if o.namespace != "" {
-		cached.DefaultNamespaces = map[string]cache.Config{o.namespace: {}}
-	}
+	cached.DefaultNamespaces = o.watchedNamespaces()
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
 		Scheme: r.scheme, Cache: cached,
 		Metrics:                metricsserver.Options{BindAddress: o.metricsAddress},
@@ -195,7 +196,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *sessio
 		Cached: view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: asking.Clock,
 		Session: sessionID(), Term: asking.Clock.Now().Unix(), Asker: acm.New(ctx, asking), Timeout: asking.Timeout,
 		Parallel: parallelCalls, Nodes: r.nodes, Namespace: o.namespace, Events: mgr.GetEventRecorder(leaseName), Metrics: asking.Metrics,
-		Tracer: tracer, Targets: r.targets, Drainers: o.drainers,
+		Tracer: tracer, Targets: r.targets, Suspension: r.suspension, Drainers: o.drainers,
 	}
 	c.Guard.Kinds, c.Guard.FindPolicy = r.guarded, acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.Find
 	if r.policies {

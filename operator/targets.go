@@ -19,9 +19,7 @@ func addTargets(ctx context.Context, mgr ctrl.Manager, o *options, r reach) (*ku
 		return nil, nil
 	}
 	options := cache.Options{HTTPClient: mgr.GetHTTPClient(), Scheme: r.scheme, Mapper: mgr.GetRESTMapper(), DefaultTransform: kube.SlimForTargets}
-	if o.namespace != "" {
-		options.DefaultNamespaces = map[string]cache.Config{o.namespace: {}}
-	}
+	options.DefaultNamespaces = o.watchedNamespaces()
 	c, err := cache.New(mgr.GetConfig(), options)
 	if err != nil {
 		return nil, fmt.Errorf("creating the cache of targets: %w", err)

@@ -51,7 +51,7 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 		Targets: r.targets, WouldHold: policies.WouldHold, Foresee: policies.Foresee,
 		Recorder: wouldhold.Recorder{Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Events: mgr.GetEventRecorder(leaseName)},
 		ACMs:     slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
-		PodSecrets: policies.Secrets,
+		PodSecrets: policies.Secrets, Suspension: r.suspension,
 	}, callers)))
 	server := webhook.NewServer(webhook.Options{Host: host, Port: port, WebhookMux: mux, TLSOpts: []func(*tls.Config){
 		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where stoppable would end shared connections.

@@ -29,7 +29,7 @@ SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 list_packages = $(patsubst assent.dev/assent/%,./%,$(shell go list -find -e -tags integration $(1)))
 # These packages test the product. The others test our own test tools.
-PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/...)) \
+PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/... ./internal/...)) \
 	./bundles ./policies ./test/limits ./test/manual ./test/release ./test/released ./test/tiers
 TOOL_PACKAGES = $(filter-out $(PRODUCT_PACKAGES) ./test/realnode,$(call list_packages,./...))
 
@@ -193,10 +193,10 @@ test-systems.sick: controlplane
 	$(call say,sick servers: $(APP))
 	@unshare --mount .ci/systems scenarios '$(APP)' -run '^TestSickServers$$' $(TESTFLAGS)
 
-# Each call of a built-in action is refused, is late, and is the ACM's last.
+# Each call of a built-in action is refused, is late, and is the ACM's last. Assent is suspended and uninstalled under etcd.
 test-systems.faults: controlplane
 	$(call say,actions under faults: $(APP))
-	@.ci/systems scenarios '$(APP)' -run '^TestActionsUnderFaults$$' $(TESTFLAGS)
+	@.ci/systems scenarios '$(APP)' -run '^Test(ActionsUnderFaults|SwitchOff)$$' $(TESTFLAGS)
 
 test-systems.race: export CGO_ENABLED = 1
 test-systems.race: integration-tools controlplane

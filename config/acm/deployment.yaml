@@ -48,6 +48,7 @@ spec:
             - --listen=:50051
             - --metrics=:8080
             - --health=:8081
+            - --webhook=:9444
             - --peers=$(ACM_SERVICE).$(POD_NAMESPACE).svc:50051
             - --decision-log=-
             - --tls-cert=/tls/tls.crt
@@ -77,6 +78,8 @@ spec:
               containerPort: 8080
             - name: health
               containerPort: 8081
+            - name: webhook
+              containerPort: 9444
           livenessProbe:
             httpGet:
               path: /healthz

@@ -19,4 +19,5 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: assent-acm
-    - ports: [{port: metrics}]
+    # No selector can name the API server, which calls the webhook.
+    - ports: [{port: webhook}, {port: metrics}]

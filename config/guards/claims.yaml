@@ -35,7 +35,7 @@ spec:
         !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid) &&
         (params == null || o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')))
       reason: Forbidden
-      message: "Assent deletes this PVC once its policy approves; see: kubectl get op"
+      message: "Assent deletes this PVC once its policy approves; see: kubectl get op. While Assent is suspended or uninstalled, set whenScaled: Retain, and delete the PVC yourself"
 ---
 # The StatefulSet is a parameter so that the hold begins and ends with its label, also while the operator is away.
 apiVersion: admissionregistration.k8s.io/v1

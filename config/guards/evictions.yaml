@@ -8,6 +8,9 @@
 #
 # The operator's own evictions are marked. It learns whether a rule holds, and whether the webhook answers, by a dry run of the Revision
 # assent-eviction-probe, which takes the same way and needs no pod.
+#
+# A rule cannot answer 429 (reasonToCode in k8s.io/apiserver), and kubectl drain retries nothing else. So two further webhooks turn
+# these refusals into a 429. They learn of one by a dry run of an Inspection with the pod's name: see internal/probe.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -32,9 +35,15 @@ spec:
         operations: [CREATE]
         resources: [revisions]
         resourceNames: [assent-eviction-probe]
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [inspections]
   matchConditions:
     - name: unanswered
-      expression: "request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+      expression: >-
+        request.resource.resource == 'inspections' ? object.metadata.?labels[?'assent.dev/probe'] == optional.of('eviction') :
+        request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))
     - name: its-pod
       expression: >-
         request.resource.resource == 'revisions' ?
@@ -43,6 +52,10 @@ spec:
     # Setting: the accounts that are never held. config/components/never-hold fills the list.
     - name: held
       expression: "!(request.userInfo.username in [])"
+  variables:
+    # Setting: eviction.unanswered of the sets that have none. config/components/unanswered-pdb changes it.
+    - name: unansweredDefault
+      expression: "'Refuse'"
   validations:
     - expression: "request.resource.resource != 'revisions'"
       messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
@@ -50,7 +63,7 @@ spec:
         request.resource.resource == 'revisions' ||
         has(params.metadata.deletionTimestamp) || params.spec.updateStrategy.type == 'Recreate' ||
         params.metadata.?annotations[?'assent.dev/observed'] == params.metadata.?labels[?'assent.dev/policy'] ||
-        params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue('').trim() == 'PDB'
+        params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue(variables.unansweredDefault).trim() == 'PDB'
       reason: Forbidden
       messageExpression: >-
         'the Assent operator did not answer, so nobody knows whether ' + request.name + ' can be spared. Try again, and see: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. To let the PodDisruptionBudget decide meanwhile: kubectl annotate statefulset ' + params.metadata.name + ' -n ' + request.namespace + ' assent.dev/eviction.unanswered=PDB'
@@ -59,6 +72,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-evictions
+  labels: {assent.dev/suspendable: "true"}
 spec:
   policyName: assent-guarded-evictions
   paramRef:
@@ -108,9 +122,15 @@ spec:
         operations: [CREATE]
         resources: [revisions]
         resourceNames: [assent-eviction-probe]
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [inspections]
   matchConditions:
     - name: unanswered
-      expression: "request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+      expression: >-
+        request.resource.resource == 'inspections' ? object.metadata.?labels[?'assent.dev/probe'] == optional.of('eviction') :
+        request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))
     # Other kinds than StatefulSet may generate the end of a name. The stand-in of pods that a Policy selects lists them.
     - name: its-pod
       expression: >-
@@ -122,17 +142,23 @@ spec:
     # Setting: the accounts that are never held. config/components/never-hold fills the list.
     - name: held
       expression: "!(request.userInfo.username in [])"
+  variables:
+    # Setting: eviction.unanswered of the sets that have none. config/components/unanswered-pdb changes it.
+    - name: unansweredDefault
+      expression: "'Refuse'"
   validations:
     - expression: "request.resource.resource != 'revisions'"
       messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+    # The rule above decides about a labeled StatefulSet. But it cannot see a Policy that says Refuse against the default PDB.
     - expression: >-
-        request.resource.resource == 'revisions' ||
-        has(params.metadata.deletionTimestamp) || params.spec.?guards.?hold.orValue('') == 'by-owner' ||
-        params.spec.?eviction.?unanswered.orValue('') == 'PDB'
+        request.resource.resource == 'revisions' || has(params.metadata.deletionTimestamp) ||
+        (params.spec.?guards.?hold.orValue('') == 'by-owner' && variables.unansweredDefault != 'PDB') ||
+        params.spec.?eviction.?unanswered.orValue(variables.unansweredDefault) == 'PDB'
       reason: Forbidden
       messageExpression: >-
         'the Assent operator did not answer, so nobody knows whether ' + request.name + ' can be spared. Try again, and see: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. ' + (has(params.spec.guards) ? 'If you know that it can: kubectl delete pod ' + request.name + ' -n ' + request.namespace : 'To let the PodDisruptionBudget decide meanwhile: kubectl patch lss ' + params.metadata.name + ' -n ' + request.namespace + " --type=merge -p '{\"spec\":{\"eviction\":{\"unanswered\":\"PDB\"}}}'")
 ---
+# Only the operator brings a LiStatefulSet's pod back. So this binding stays through a suspension and an uninstall.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -140,6 +166,22 @@ metadata:
 spec:
   policyName: assent-evictions
   paramRef:
-    selector: {}
+    selector:
+      matchExpressions:
+        - {key: assent.dev/guard, operator: DoesNotExist}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-evictions-of-stand-ins
+  labels: {assent.dev/suspendable: "true"}
+spec:
+  policyName: assent-evictions
+  paramRef:
+    selector:
+      matchExpressions:
+        - {key: assent.dev/guard, operator: Exists}
     parameterNotFoundAction: Allow
   validationActions: [Deny]

@@ -87,6 +87,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-pods
+  labels: {assent.dev/suspendable: "true"}
 spec:
   policyName: assent-guarded-pods
   matchResources:
@@ -105,6 +106,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-pods-by-label
+  labels: {assent.dev/suspendable: "true"}
 spec:
   policyName: assent-guarded-pods
   matchResources:
@@ -118,6 +120,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-pods-in-part
+  labels: {assent.dev/suspendable: "true"}
 spec:
   policyName: assent-guarded-pods
   matchResources:

@@ -28,7 +28,7 @@ spec:
     - expression: "!variables.operator || variables.standIn"
       reason: Forbidden
       message: "the operator writes only LiStatefulSets with spec.guards"
-    # targets.yaml finds stand-ins by this label.
+    # targets.yaml and evictions.yaml find stand-ins by this label.
     - expression: >-
         !variables.standIn || request.operation != 'UPDATE' || variables.operator ||
         object.metadata.?labels[?'assent.dev/guard'] == oldObject.metadata.?labels[?'assent.dev/guard']

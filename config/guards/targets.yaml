@@ -78,6 +78,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-targeted-pods
+  labels: {assent.dev/suspendable: "true"}
 spec:
   policyName: assent-targeted-pods
   matchResources:
@@ -95,6 +96,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-targeted-pods-by-label
+  labels: {assent.dev/suspendable: "true"}
 spec:
   policyName: assent-targeted-pods
   matchResources:
@@ -132,7 +134,7 @@ spec:
         !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid) &&
         o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
       reason: Forbidden
-      message: "Assent deletes this PVC once its policy approves; see: kubectl get op"
+      message: "Assent deletes this PVC once its policy approves; see: kubectl get op. While Assent is suspended or uninstalled, set whenScaled: Retain, and delete the PVC yourself"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

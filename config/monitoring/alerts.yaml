@@ -204,13 +204,23 @@ spec:
 
     - name: assent.programs
       rules:
+        - alert: AssentSuspended
+          expr: max(assent_operator_suspended) == 1
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: Assent is suspended.
+            description: Guarded sets roll, scale and drain without their policies, until a cluster admin runs kubectl assent resume.
+            command: kubectl get validatingadmissionpolicybindings --selector assent.dev/suspendable --output yaml
+            runbook_url: https://assent.dev/docs/runbook.md#assentsuspended
+
         - alert: AssentOperatorDown
           expr: absent(assent_operator_leading == 1)
           for: 5m
           labels: {severity: critical}
           annotations:
             summary: No replica of the operator leads.
-            description: Lost pods of LiStatefulSets do not come back, updates wait, drains fail, and no alert tells of them.
+            description: Lost pods of LiStatefulSets do not come back, updates and drains wait, and no alert tells of them.
             command: kubectl describe pods --all-namespaces --selector app.kubernetes.io/name=assent-operator
             runbook_url: https://assent.dev/docs/runbook.md#assentoperatordown
 

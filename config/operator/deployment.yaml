@@ -49,6 +49,7 @@ spec:
             - --ask-secret=$(ASK_SECRET)
             # The account has the Service's name.
             - --acm-account=$(ACM_SERVICE)
+            - --acm-host=$(ACM_WEBHOOK).$(POD_NAMESPACE).svc
           env:
             - name: POD_NAMESPACE
               valueFrom:
@@ -66,6 +67,8 @@ spec:
               value: assent-operator-webhook
             - name: ASK_SECRET
               value: assent-ask
+            - name: ACM_WEBHOOK
+              value: assent-acm-webhook
           ports:
             - name: metrics
               containerPort: 8080

@@ -2,7 +2,8 @@
 # must hold at any time is in the rules of the kinds and in config/guards.
 # The operator writes each caBundle, and each path: that has the token by which it knows the API server. State neither here, or
 # each apply takes them back.
-# Overlays patch the webhooks by their position, so a new one goes last.
+# Overlays patch the webhooks by their position, so a new one goes last. The API server calls the mutating ones in this order,
+# and all of them before any admission policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -105,6 +106,10 @@ webhooks:
         apiVersions: [v1alpha1]
         operations: [CREATE]
         resources: [inspections]
+    # The admission policies answer probes, and must not wait for an operator that hangs.
+    objectSelector:
+      matchExpressions:
+        - {key: assent.dev/probe, operator: DoesNotExist}
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 5
@@ -128,6 +133,55 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 1
+  # Is called only if evictions.assent.dev did not answer, on a new connection. It answers 429 where an admission policy would refuse
+  # with a 403. It never marks an eviction, so it lets none pass that would be refused.
+  - name: retry.evictions.assent.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: assent-operator-webhook
+        namespace: assent-system
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods/eviction]
+    objectSelector:
+      matchExpressions:
+        - {key: assent.dev/answered, operator: DoesNotExist}
+    matchConditions:
+      - name: unanswered
+        expression: "!('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+      # Setting: the accounts that are never held. config/components/never-hold fills the list.
+      - name: held
+        expression: "!(request.userInfo.username in [])"
+    failurePolicy: Ignore
+    sideEffects: None
+    timeoutSeconds: 2
+  # Does the same in the ACM, for the time in which no replica of the operator answers.
+  - name: acm.evictions.assent.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: assent-acm-webhook
+        namespace: assent-system
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods/eviction]
+    objectSelector:
+      matchExpressions:
+        - {key: assent.dev/answered, operator: DoesNotExist}
+    matchConditions:
+      - name: unanswered
+        expression: "!('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+      # Setting: the accounts that are never held. config/components/never-hold fills the list.
+      - name: held
+        expression: "!(request.userInfo.username in [])"
+    failurePolicy: Ignore
+    sideEffects: None
+    timeoutSeconds: 2
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

@@ -56,7 +56,7 @@ type (
 	Standing = PolicyStatus
 )
 
-// Options of a chain. All fields but Inherited, Leads, RunAction, Drainers, Guard, Targets, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
+// Options of a chain. All fields but Inherited, Leads, RunAction, Drainers, Guard, Targets, Suspension, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
 type Options struct {
 	// Cached reads may lag; Live reads come from the API server.
 	Cached, Live client.Reader
@@ -84,6 +84,8 @@ type Options struct {
 	Guard guard.Options
 	// Targets is nil where there are no Policies.
 	Targets *kube.Targets
+	// Suspension is nil where Assent cannot be suspended.
+	Suspension *kube.Suspension
 	// Parallel is how many calls of one controller's step may be under way at once; up to 1: they are made in a fixed order.
 	Parallel int
 	// RestAtAnySize lets blocks rest in small applications too. It is for tests.
@@ -132,7 +134,7 @@ func New(o Options) ([]Link, error) {
 		Cached: o.Cached, Live: o.Live, Writer: metrics.CountWrites(o.Writer, m), Clock: o.Clock,
 		Session: session.New(o.Session, o.Term, o.Clock), Approvals: session.NewApprovals(o.Clock), Events: recorder, Metrics: m,
 		StatefulPods: kube.NewWritten[*v1alpha1.StatefulPod](o.Clock), Marks: &kube.Marks{}, Nodes: o.Nodes, Parallel: o.Parallel,
-		Traces: traces.New(o.Tracer, o.Cached, o.Clock), Actions: o.RunAction != nil, Targets: o.Targets,
+		Traces: traces.New(o.Tracer, o.Cached, o.Clock), Actions: o.RunAction != nil, Targets: o.Targets, Suspension: o.Suspension,
 	}
 	if !o.RestAtAnySize {
 		deps.WholeUpTo = v1alpha1.BlockSize

@@ -128,6 +128,11 @@ func TestActionsUnderFaults(t *testing.T) {
 	twoAtATime(t, chosen(t, all))
 }
 
+// TestSwitchOff is part of `make test-systems SUITE=faults`. It suspends and uninstalls Assent under a labeled etcd.
+func TestSwitchOff(t *testing.T) {
+	twoAtATime(t, chosen(t, []system{{"etcd", scenario.PlainEtcd(), scenario.Nodes(), (*scenario.Run).SwitchOffLives}}))
+}
+
 // TestWholeLife is `make test-systems SUITE=scenarios`.
 func TestWholeLife(t *testing.T) {
 	all := chosen(t, systems())

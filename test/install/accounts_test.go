@@ -94,7 +94,7 @@ func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
 			// Of webhook configurations and Secrets it may touch the one of its own name.
 			"get core/secrets assent-system", "create core/secrets assent-system",
 			"update admissionregistration.k8s.io/validatingwebhookconfigurations -", "create admissionregistration.k8s.io/mutatingwebhookconfigurations -",
-			"update admissionregistration.k8s.io/validatingadmissionpolicies -",
+			"update admissionregistration.k8s.io/validatingadmissionpolicies -", "patch admissionregistration.k8s.io/validatingadmissionpolicybindings -",
 			"override assent.dev/listatefulsets default",
 		},
 	}, {

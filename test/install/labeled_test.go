@@ -32,6 +32,7 @@ func TestALabelGuardsAStatefulSet(t *testing.T) {
 		requireNothingForbidden(t, acm, operator)
 	})
 	t.Run("without the operator", func(t *testing.T) { withoutOperator(away.in(t)) })
+	t.Run("switching off", func(t *testing.T) { switchingOff(t, cp, c) })
 	t.Run("with a wrong, a missing and a reinstalled admission policy", func(t *testing.T) { brokenRule(away.in(t), address) })
 }
 

@@ -114,7 +114,7 @@ images:
 	args := expanded(operator.Containers[0], "platform")
 	require.Contains(t, args, "--acm=default=dns:///team-assent-acm-eu.platform.svc:50051")
 	require.Contains(t, args, "--webhook-name="+webhook)
-	require.Subset(t, args, []string{"--acm-secret=team-assent-acm-eu", "--ask-secret=" + ask})
+	require.Subset(t, args, []string{"--acm-secret=team-assent-acm-eu", "--ask-secret=" + ask, "--acm-host=team-assent-acm-webhook-eu.platform.svc"})
 	pod := deployment(t, objects, "team-assent-acm-eu").Spec.Template
 	require.Equal(t, ask, pod.Annotations["assent.dev/ask-secret"])
 	require.Equal(t, "team-assent-acm-eu", pod.Spec.Volumes[0].Secret.SecretName)

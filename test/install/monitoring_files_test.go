@@ -107,6 +107,7 @@ func TestAlertsWaitAsLongAsTheManualSays(t *testing.T) {
 		"AssentGuardEnded":       {`assent_operator_guards_ended_total`: "0+1x100"},
 		"AssentPolicyRefused":    {`assent_acm_bundle_invalid{pod="a"}`: "1x100", `assent_acm_bundle_invalid{pod="b"}`: "1x100"},
 		"AssentCollectorFailing": {`assent_acm_collector_ok{collector="etcd"}`: "0x100"},
+		"AssentSuspended":        {`assent_operator_suspended{pod="a"}`: "1x100", `assent_operator_suspended{pod="b"}`: "1x100"},
 		"AssentOperatorDown":     {`assent_operator_leading{pod="a"}`: "0x100", `assent_operator_leading{pod="b"}`: "0x100"},
 		"AssentACMDown":          {`up{job="assent-acm"}`: "0x100", `up{job="assent-operator"}`: "1x100"},
 		"AssentACMNotAnswering":  {`assent_operator_acm_up`: "0x100", `assent_operator_acm_request_seconds_count{outcome="timeout"}`: "0+12x100"},

@@ -79,6 +79,10 @@ func TestEachAlertFiresForItsCauseAndEachPanelShowsSomething(t *testing.T) {
 	w.alerts(`AssentNotGuarded{namespace="TENANT", set="db"}`)
 	w.kubectl("label --overwrite statefulset db assent.dev/policy=default")
 	w.alerts()
+	w.shell(reader{T: t}.block("switch-off.md", "Suspend with kubectl alone"))
+	w.alerts(`AssentSuspended`)
+	w.shell(reader{T: t}.block("switch-off.md", "Resume with kubectl alone"))
+	w.alerts()
 	w.kubectl("label statefulset db assent.dev/policy-")
 	w.alerts(`AssentGuardEnded`)
 
@@ -254,6 +258,7 @@ var explains = map[model.LabelValue]string{
 	"AssentPolicyRefused":    `seeing/typo\.rego:\d+`,
 	"AssentCollectorFailing": `http +false`,
 	"AssentGuardEnded":       `statefulset/db +policy default no longer decides`,
+	"AssentSuspended":        `validationActions:\s+- Audit`,
 	"AssentOperatorDown":     `Name: +assent-operator-`,
 	"AssentACMDown":          `Name: +assent-acm-`,
 	"AssentACMNotAnswering":  `acm\.unavailable`,

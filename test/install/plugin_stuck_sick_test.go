@@ -104,7 +104,7 @@ func operatorIsDown(u *onCall) {
 	require.NoError(u, u.operator.cmd.Process.Signal(syscall.SIGTERM))
 	wait.For(u.T, "the operator to end", func() bool { return u.operator.cmd.Process.Signal(syscall.Signal(0)) != nil })
 
-	u.says("kubectl assent why db"+editor, done, "A drain would fail, since Assent's operator does not answer")
+	u.says("kubectl assent why db"+editor, done, "A drain would not end, since Assent's operator does not answer")
 	u.kubectl("set image statefulset log main=v2")
 	u.takesFirstWay(u.says("kubectl assent why log"+editor, waits, "operator does not answer"), "confirm-deletion")
 	u.prints("get pods -l app=log -o jsonpath={.items[*].spec.containers[0].image}", "v2 v2 v2")

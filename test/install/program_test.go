@@ -28,8 +28,10 @@ type program struct {
 	health, metrics string
 	// bundles is where an ACM's are mounted, and address where it listens.
 	bundles, address string
-	log              child.Buffer
-	cmd              *exec.Cmd
+	// webhook is the address of an ACM's webhook.
+	webhook string
+	log     child.Buffer
+	cmd     *exec.Cmd
 }
 
 // racingFlags make up for the detector's cost. After a request that has run out of time, the next begins with another pod,
@@ -58,8 +60,8 @@ func arguments(c corev1.Container, here ...string) []string {
 // Deployment's readiness probe passes; here are pairs of what the arguments say and what they have to say on this machine.
 func start(t *testing.T, c corev1.Container, kubeconfig string, here ...string) *program {
 	t.Helper()
-	p := &program{name: c.Name, health: "http://" + freeAddress(t), metrics: "http://" + freeAddress(t)}
-	here = append(here, ":8081", strings.TrimPrefix(p.health, "http://"), ":8080", strings.TrimPrefix(p.metrics, "http://"))
+	p := &program{name: c.Name, health: "http://" + freeAddress(t), metrics: "http://" + freeAddress(t), webhook: freeAddress(t)}
+	here = append(here, ":8081", strings.TrimPrefix(p.health, "http://"), ":8080", strings.TrimPrefix(p.metrics, "http://"), ":9444", p.webhook)
 	p.cmd = exec.Command(binary(t, filepath.Base(c.Command[0])), arguments(c, here...)...)
 	if binaries.WithRaceDetector {
 		p.cmd.Args = append(p.cmd.Args, racingFlags[filepath.Base(c.Command[0])])

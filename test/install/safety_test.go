@@ -109,5 +109,5 @@ func TestOnlyOperatorAndACMReachTheACMsPort(t *testing.T) {
 			}
 		}
 	}
-	require.ElementsMatch(t, []string{"acm grpc: operator acm", "acm metrics: all", "operator webhook: all", "operator metrics: all"}, open)
+	require.ElementsMatch(t, []string{"acm grpc: operator acm", "acm webhook: all", "acm metrics: all", "operator webhook: all", "operator metrics: all"}, open)
 }

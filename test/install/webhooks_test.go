@@ -3,6 +3,7 @@ package install_test
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,7 +38,7 @@ func hooks(t *testing.T, objects []*unstructured.Unstructured) []hook {
 			all = append(all, hook{h.Name, h.ClientConfig, h.FailurePolicy, h.TimeoutSeconds, h.NamespaceSelector})
 		}
 	}
-	require.Len(t, all, 9)
+	require.Len(t, all, 11)
 	return all
 }
 
@@ -46,7 +47,7 @@ func TestAnOperatorThatIsAwayHoldsNothingUp(t *testing.T) {
 		for _, h := range hooks(t, build(t, layer)) {
 			require.Equal(t, admissionv1.Ignore, *h.policy, "%s in %s", h.name, layer)
 			require.LessOrEqual(t, *h.limit, int32(5), h.name)
-			if h.name == "evictions.assent.dev" {
+			if strings.HasSuffix(h.name, "evictions.assent.dev") {
 				require.EqualValues(t, 2, *h.limit, "it sees every eviction of the cluster")
 			}
 		}
@@ -63,8 +64,8 @@ func TestTheWebhooksAreReachedThroughAServiceInTheOperatorsNamespaceWhereverThat
 	for dir, ns := range map[string]string{here: namespace, elsewhere: "elsewhere"} {
 		objects, err := install.Build(dir)
 		require.NoError(t, err)
-		pod := deployment(t, objects, "assent-operator").Spec.Template
 		for _, h := range hooks(t, objects) {
+			pod := deployment(t, objects, strings.TrimSuffix(h.client.Service.Name, "-webhook")).Spec.Template
 			require.Equal(t, ns, h.client.Service.Namespace, h.name)
 			require.Empty(t, h.client.CABundle, "the operator writes it")
 			require.Nil(t, h.client.Service.Path, "an apply would take the token away")

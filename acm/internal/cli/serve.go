@@ -62,7 +62,7 @@ type serveOptions struct {
 	bundles, listen, metrics, health string
 	shadow, floor                    string
 	reach                            []string
-	pprof, console                   string
+	pprof, console, webhook          string
 	kubeconfig                       string
 	decisionLog                      string
 	logSize, logKeep                 int
@@ -112,6 +112,7 @@ Without them nothing is encrypted, which suits only a single machine.`,
 	f.StringVar(&o.health, "health", ":8081", "address of /healthz and /readyz, which also say what is wrong with bundles and caches; empty: none")
 	f.StringVar(&o.pprof, "pprof", "", "address of /debug/pprof/. Profiles show what is in memory, so keep it private; empty: none")
 	f.StringVar(&o.console, "console", "", "loopback address of the console, a page that shows what waits and why, for example 127.0.0.1:8082; empty: none")
+	f.StringVar(&o.webhook, "webhook", "", "address of the admission webhook that makes drains wait while no operator answers, such as :9444. It needs --tls-cert; empty: none")
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig; empty: $KUBECONFIG, or the cluster it runs in")
 	f.String("namespace", "", "has no effect; accepted for manifests that set it")
 	f.StringVar(&o.decisionLog, "decision-log", "", "file that decisions are appended to as JSON lines. It is recreated if it is moved or deleted; - is standard output, empty: none")
@@ -148,6 +149,9 @@ func (o *serveOptions) check() error {
 	}
 	if err := console.CheckAddress(o.console); err != nil && o.console != "" {
 		return fmt.Errorf("--console: %w", err)
+	}
+	if o.webhook != "" && o.tls.Certificate == "" {
+		return errors.New("--webhook: the API server calls webhooks only with TLS; add --tls-cert, --tls-key and --tls-ca")
 	}
 	if len(o.mask) > 0 && o.decisionLog == "" && o.console == "" {
 		return errors.New("--decision-log-mask hides facts from a log that is not written; add --decision-log FILE")
@@ -305,6 +309,9 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 		if views, err = p.addConsole(config, console.Options{Gate: gate, Candidate: candidate, Clock: system}); err != nil {
 			return nil, err
 		}
+	}
+	if err := p.addWebhook(o, config); err != nil {
+		return nil, err
 	}
 	if err := p.listen(o, views); err != nil {
 		return nil, err

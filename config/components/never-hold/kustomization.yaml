@@ -14,5 +14,6 @@ replacements:
         fieldPaths: ["spec.matchConditions.[name=held].expression"]
       - select: {kind: MutatingWebhookConfiguration, name: assent-operator-webhook}
         fieldPaths:
+          # kustomize reads a name as a pattern, so the first path also selects retry.evictions and acm.evictions.
           - webhooks.[name=evictions.assent.dev].matchConditions.[name=held].expression
           - webhooks.[name=deletions.assent.dev].matchConditions.[name=held].expression

@@ -44,6 +44,12 @@ patches:
       - op: add
         path: /webhooks/4/namespaceSelector
         value: *here
+      - op: add
+        path: /webhooks/5/namespaceSelector
+        value: *here
+      - op: add
+        path: /webhooks/6/namespaceSelector
+        value: *here
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook

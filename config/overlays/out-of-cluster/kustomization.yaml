@@ -31,6 +31,12 @@ patches:
       - op: replace
         path: /webhooks/4/clientConfig
         value: {url: "https://127.0.0.1:9443"}
+      - op: replace
+        path: /webhooks/5/clientConfig
+        value: {url: "https://127.0.0.1:9443"}
+      - op: replace
+        path: /webhooks/6/clientConfig
+        value: {url: "https://127.0.0.1:9444"}
   - target:
       kind: ValidatingWebhookConfiguration
       name: assent-operator-webhook

@@ -16,6 +16,12 @@ rules:
 - apiGroups:
   - assent.dev
   resources:
+  - inspections
+  verbs:
+  - create
+- apiGroups:
+  - assent.dev
+  resources:
   - listatefulsets
   - policies
   verbs:

@@ -55,11 +55,14 @@ const fromNodes = "  ingress:\n{{- if .Values.hostNetwork }}\n  - ports: [{port:
 func chart(root string, o Options) (files, error) {
 	f := files{"Chart.yaml": fmt.Sprintf(chartFile, o.semver(), o.Version)}
 	var deployments []*object
-	// The kinds are templates, since Helm never upgrades those in crds/. They and the guards outlive the release, as they
-	// outlive `kubectl delete -k config/default`.
+	// The kinds are templates, since Helm never upgrades those in crds/. They outlive the release, and so do the guards
+	// that need no operator.
 	for layer, kept := range map[string]bool{"crd": true, "guards": true, "default": false} {
 		objects, err := overlay{Options: o, layer: layer, namespace: someNamespace}.build(root)
 		if err != nil {
+			return nil, err
+		}
+		if err := markSwitches(objects); err != nil {
 			return nil, err
 		}
 		for _, each := range objects {
@@ -67,7 +70,7 @@ func chart(root string, o Options) (files, error) {
 			case each.GetKind() == "Namespace": // Helm stores the release in the namespace, so the namespace has to exist first.
 			case each.GetKind() == "Deployment":
 				deployments, err = append(deployments, each), f.add("deployments", each)
-			case kept:
+			case kept && !isSuspendable(each):
 				err = errors.Join(unstructured.SetNestedField(each.Object, "keep", "metadata", "annotations", resourcePolicy), f.add("templates", each))
 			default:
 				err = f.add("templates", each)
@@ -79,7 +82,7 @@ func chart(root string, o Options) (files, error) {
 	}
 	for name, text := range f {
 		if strings.HasPrefix(name, "templates/") {
-			f[name] = setting.ReplaceAllString(templating.Replace(text), keptSetting)
+			f[name] = switchTemplates.Replace(setting.ReplaceAllString(templating.Replace(text), keptSetting))
 		}
 	}
 	f["templates/assent-acm.networkpolicy.yaml"] = strings.Replace(f["templates/assent-acm.networkpolicy.yaml"], "  ingress:\n", fromNodes, 1)

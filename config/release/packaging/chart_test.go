@@ -66,14 +66,14 @@ func patchOfControllers(t *testing.T) string {
 func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 	t.Parallel()
 	c := newShell(t).withPackages().withHelm().withCluster()
-	commands := page(t, "With Helm", 3)
-	install, upgrade, uninstall := commands[0], commands[1], commands[2]
+	commands := page(t, "With Helm", 2)
+	install, upgrade, uninstall := commands[0], commands[1], switchOffPage(t, "Uninstall with Helm")
 	c.must(install)
 	c.requireWorks("assent-system", "")
 
 	const certificates = `kubectl get secrets -n assent-system --field-selector type=Opaque -o jsonpath='{.items[*].data}'
 		kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations -o jsonpath='{..caBundle}'`
-	const sets = "kubectl get listatefulsets,revisions -o jsonpath='{range .items[*]}{.metadata.uid} {.metadata.generation} {.metadata.deletionTimestamp}{end}'"
+	const sets = "kubectl get lss/prometheus $(kubectl get revisions -l assent.dev/set=prometheus -o name) -o jsonpath='{range .items[*]}{.metadata.uid} {.metadata.generation} {.metadata.deletionTimestamp}{end}'"
 	certificatesBefore, setsBefore := c.must(certificates), c.must(sets)
 	const settings = "kubectl get validatingadmissionpolicy assent-guarded-pods -o jsonpath='{.spec.variables[0,1].expression}'"
 	c.must(patchOfControllers(t))
@@ -89,12 +89,20 @@ func TestHelmInstallsUpgradesAndRemovesAndTheSetsStay(t *testing.T) {
 	require.Contains(t, c.must("kubectl get configmap assent-own-bundle-freeze -n assent-system -o yaml"), "package apps.freeze")
 	require.Equal(t, patched, c.must(settings))
 
+	c.requireHoldsNewSet("before")
+	c.must(switchOffPage(t, "Suspend with Helm or GitOps"))
+	c.requireLeavesToKubernetes("before")
+	c.must("helm rollback assent --namespace assent-system")
+	c.requireHoldsNewSet("before")
+
 	c.must(uninstall)
+	c.requireLeavesToKubernetes("before")
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
 	c.awaitRefused("kubectl delete crd revisions.assent.dev --dry-run=server", "deleting this CRD deletes all its objects")
 	require.Equal(t, setsBefore, c.must(sets))
 
 	c.must(install) // It takes over the kinds and the guards that stayed.
+	c.requireHoldsNewSet("after")
 	require.Equal(t, setsBefore, c.must(sets))
 
 	c.must(uninstall)

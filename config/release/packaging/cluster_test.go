@@ -142,11 +142,12 @@ func (c *cluster) webhooks(name string) (hooks []admissionv1.WebhookClientConfig
 }
 
 // reachable checks that a Service exists, and that the Secret of its name has a certificate for it from the CAs.
+// Both Services of the ACM share one Secret.
 func (c *cluster) reachable(service, namespace string, authorities []byte) error {
 	if _, err := c.api.CoreV1().Services(namespace).Get(c.t.Context(), service, metav1.GetOptions{}); err != nil {
 		return err
 	}
-	secret, err := c.api.CoreV1().Secrets(namespace).Get(c.t.Context(), service, metav1.GetOptions{})
+	secret, err := c.api.CoreV1().Secrets(namespace).Get(c.t.Context(), strings.Replace(service, "acm-webhook", "acm", 1), metav1.GetOptions{})
 	if err != nil {
 		return err
 	}

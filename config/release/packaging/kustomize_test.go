@@ -5,6 +5,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,7 +39,7 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	t.Log("removing everything")
 	c.dir = root
 	c.must("kubectl delete lss --all; kubectl wait namespace assent-system --for=delete --timeout=3m; kubectl apply --server-side -k config/all")
-	c.must(page(t, "Remove the CRDs", 1)[0])
+	c.must(switchOffPage(t, "Remove the CRDs"))
 	require.Empty(t, c.must("kubectl get crd,validatingadmissionpolicies,validatingadmissionpolicybindings -o name"))
 }
 
@@ -53,12 +54,18 @@ func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
 		c.must("kubectl get validatingadmissionpolicybindings -o jsonpath='{range .items[*]}{.spec.policyName}{\"\\n\"}{end}' | sort -u"),
 		"every policy is bound, and every binding finds its policy")
 
-	const guards = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name | grep -v break-glass" // that one goes with its webhook
+	const guards = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name -l '!assent.dev/suspendable' | grep -v break-glass" // that one goes with its webhook
 	before := c.must(guards)
-	c.must(page(t, "Uninstall an overlay", 1)[0])
+	c.requireHoldsNewSet("before")
+	c.must(strings.Replace(switchOffPage(t, "Uninstall with kubectl"), "config/all", "assent", 1))
+	c.requireLeavesToKubernetes("before")
+	c.must(switchOffPage(t, "Clean up after an uninstall"))
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
 	require.Equal(t, before, c.must(guards))
 	c.must("kubectl get lss prometheus")
+
+	c.must("kubectl apply --server-side -k assent")
+	c.requireHoldsNewSet("after")
 }
 
 func TestTheCommandWritesOneFileThatInstallsEverything(t *testing.T) {

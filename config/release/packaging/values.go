@@ -40,7 +40,7 @@ drainers: []
 
 # The users whose evictions and deletes are never held.
 neverHold: []
-
+` + switchValues + `
 # The port of the operator's webhooks. GKE's private clusters need 10250.
 webhookPort: 9443
 
@@ -120,6 +120,7 @@ func valuesSchema() (string, error) {
 		}),
 		"console":    closed(fields{"enabled": flag}),
 		"podSecrets": flag, "lastNode": flag, "hostNetwork": flag,
+		"suspended": flag, "eviction": evictionSchema, "excludeNamespaces": namespacesSchema,
 		"drainUnseenAfter": matching(`^([0-9]+[hms])*$`),
 		"drainers":         fields{"type": "array", "items": matching(`^[^$]+$`)},
 		"neverHold":        fields{"type": "array", "items": matching(`^[!-~]([ -~]*[!-~])?$`)},

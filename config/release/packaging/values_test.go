@@ -96,6 +96,8 @@ func TestValues(t *testing.T) {
 		for component, values := range map[string]string{
 			"webhook-port": `webhookPort: 10250`, "host-network": `hostNetwork: true`, "pull-secrets": `imagePullSecrets: [{name: assent-registry}]`,
 			"never-hold": `neverHold: ["system:serviceaccount:platform:emergency-drain"]`,
+			"suspended":  `suspended: true`, "unanswered-pdb": `eviction: {unanswered: PDB}`,
+			"exclude-namespaces": `excludeNamespaces: [kube-system, kube-node-lease]`,
 		} {
 			built, err := overlay{Options: release, layer: "all", component: "components/" + component}.build(root)
 			require.NoError(t, err)

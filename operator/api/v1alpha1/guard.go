@@ -10,7 +10,7 @@ import (
 const (
 	// LabelPolicy on a StatefulSet: this label turns the guard on, and names the policy.
 	LabelPolicy = "assent.dev/policy"
-	// LabelGuard on a Pod or PVC: this label marks it as guarded. The value is the stand-in's spec.guards.hold.
+	// LabelGuard on a Pod or PVC: this label marks it as guarded. A stand-in and its PDB have it too. The value is the stand-in's spec.guards.hold.
 	LabelGuard = "assent.dev/guard"
 	// LabelHolds on a Pod or PVC: this label lists the steps that are held, with dots between them, unless all are.
 	LabelHolds = "assent.dev/holds"
@@ -20,6 +20,11 @@ const (
 	// LabelUnguarded on a Pod or PVC: this label frees it, although its StatefulSet names a policy. The value is that policy, so a
 	// corrected name holds at once.
 	LabelUnguarded = "assent.dev/unguarded"
+	// LabelSuspendable on a ValidatingAdmissionPolicyBinding: this label marks the bindings that a suspension patches, and that an
+	// uninstall deletes.
+	LabelSuspendable = "assent.dev/suspendable"
+	// LabelProbe on an Inspection: this label makes it a question to the admission policies, which answer by a refusal. A binding has it too.
+	LabelProbe = "assent.dev/probe"
 	// AnnotationDeletionWish on a StatefulPod: this annotation has the UID of the last Pod that its controller was not allowed to
 	// delete.
 	AnnotationDeletionWish = "assent.dev/deletion-wish"
@@ -33,6 +38,9 @@ const (
 	AnnotationDeletionWishBy = "assent.dev/deletion-wish-by"
 	// AnnotationGuardedBy on a stand-in: this annotation names the policy, once all pods are held as it asks.
 	AnnotationGuardedBy = "assent.dev/guarded-by"
+	// AnnotationBindings on a stand-in: this annotation is a hash of the versions of the suspendable bindings. By a different one the
+	// operator learns of a suspension or an uninstall while it was down.
+	AnnotationBindings = "assent.dev/bindings"
 	// AnnotationObserved on a StatefulSet: this annotation names its Policy under mode Observe, since admission policies cannot read the
 	// Policy. It counts only while it equals the label.
 	AnnotationObserved = "assent.dev/observed"
@@ -143,6 +151,9 @@ type Guards struct {
 	// Refused is the API server's answer while it refuses to label or create a pod.
 	// +optional
 	Refused string `json:"refused,omitempty"`
+	// SuspendedSince is when the operator saw that Assent is suspended. Kubernetes alone handles the pods meanwhile.
+	// +optional
+	SuspendedSince *metav1.Time `json:"suspendedSince,omitempty"`
 }
 
 // Held is Holds, and nil for all. The lists of Guards are pointers, since released programs may compare a Guards with ==.

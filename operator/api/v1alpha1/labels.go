@@ -67,7 +67,8 @@ const (
 	AnnotationFreed = "assent.dev/freed"
 	// GateInService on a Pod: the readiness gate for spec.trafficDrain. It is a Pod condition, not an annotation.
 	GateInService = "assent.dev/in-service"
-	// AnnotationAbandoned on a Pod: changes the resourceVersion, so that a late delete fails its precondition.
+	// AnnotationAbandoned on a Pod: changes the resourceVersion, so that a late delete fails its precondition. After a
+	// suspension has begun, the change also makes the StatefulSet controller retry at once.
 	AnnotationAbandoned = "assent.dev/abandoned"
 	// AnnotationEcho on a Pod: a probe in a large application. Once the operator's watch shows it, the watch is known to be current.
 	AnnotationEcho = "assent.dev/echo"

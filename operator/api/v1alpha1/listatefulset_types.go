@@ -443,7 +443,7 @@ type Unseen struct {
 
 // Summary answers "how far, and what is it waiting for". It is derived for people and never read by a controller.
 type Summary struct {
-	// State in one word: Stable, ScalingOut, ScalingIn, Updating, Disrupted, Swapping, Restoring, Waiting, Denied, Paused, Invalid, Observing.
+	// State in one word: Stable, ScalingOut, ScalingIn, Updating, Disrupted, Swapping, Restoring, Waiting, Denied, Paused, Invalid, Observing, Suspended.
 	// +optional
 	State string `json:"state,omitempty"`
 	// WaitingFor says who waits for what: "etcd-1: quorum.majority: 1 of 3 voters would be up, 2 needed".

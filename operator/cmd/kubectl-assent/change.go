@@ -73,10 +73,14 @@ func (p *plugin) pause() *cobra.Command {
 }
 
 func (p *plugin) resume() *cobra.Command {
-	cmd := &cobra.Command{Use: "resume SET", Short: "End a pause", Example: "  kubectl assent resume db"}
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
+	cmd := &cobra.Command{
+		Use: "resume [SET]", Short: "End the pause of a set. Without a set, end the suspension of Assent",
+		Example: "  kubectl assent resume db\n  kubectl assent resume",
+	}
+	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
 		return e.Pause(ctx, set, "")
 	})
+	return p.alsoEndsSuspension(cmd)
 }
 
 func (p *plugin) restart() *cobra.Command {

@@ -58,7 +58,7 @@ func (p *plugin) command() *cobra.Command {
 		commands []*cobra.Command
 	}{
 		{"Look (exit code 0: nothing waits, 1: error, 2: something waits, 3: a person has to act):", []*cobra.Command{p.scan(), p.status(), p.why(), p.preview(), p.record()}},
-		{"Change:", []*cobra.Command{p.guard(), p.pause(), p.resume(), p.restart(), p.undo(), p.override(), p.maintain(), p.takeOver(), p.giveBack()}},
+		{"Change:", []*cobra.Command{p.guard(), p.pause(), p.suspend(), p.resume(), p.restart(), p.undo(), p.override(), p.maintain(), p.takeOver(), p.giveBack()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
 		for _, cmd := range group.commands {

@@ -59,6 +59,9 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "guard db --application Shop", want: "--application: write at most 63 lower case"},
 		{args: "guard db --wait=-1s", want: "or 0"},
 		{args: "guard db --policy Redis.Cluster", want: "such as redis_cluster"},
+		{args: "suspend db", want: "use: kubectl assent pause db"},
+		{args: "suspend -n shop", want: "is for the whole cluster"},
+		{args: "resume -n shop", want: "as in: kubectl assent resume db"},
 		{args: "take-over", want: "as in: kubectl assent take-over db"},
 	} {
 		var out, said strings.Builder

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/screen"
@@ -49,7 +50,8 @@ func (p *plugin) reports(cmd *cobra.Command, run func(ctx context.Context, r *re
 		}
 		defer acm.Close()
 		r.reporter = func() *report.Reporter {
-			return &report.Reporter{Cluster: &look.Cluster{Client: r.conn}, Reviews: r.conn, ACM: acm, Namespace: r.conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
+			cluster := &look.Cluster{Client: r.conn, Probes: kube.Probes(r.conn)}
+			return &report.Reporter{Cluster: cluster, Reviews: r.conn, ACM: acm, Namespace: r.conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
 		}
 		return run(cmd.Context(), r, args)
 	}

@@ -39,8 +39,8 @@ const (
 	// ReasonGuardIncomplete on a StatefulSet: warning. An option has no effect, a part of the installation is missing, or the API server
 	// refuses to label or create a pod.
 	ReasonGuardIncomplete = "GuardIncomplete"
-	// ReasonGuardEnded on a set or StatefulSet: warning. The policy, ACM or application has changed, or the label or the stand-in was
-	// removed. A new policy is asked only after this event. The message names the field manager; the audit log has the user.
+	// ReasonGuardEnded on a set or StatefulSet: warning. The policy, ACM or application has changed, the label or the stand-in was
+	// removed, or Assent is suspended. A new policy is asked only after this event. The message names the field manager; the audit log has the user.
 	ReasonGuardEnded = "GuardEnded"
 	// ReasonStoppedPodDeleted on a StatefulSet: warning. A program was refused the delete of a pod, and that pod is down.
 	ReasonStoppedPodDeleted = "StoppedPodDeleted"

@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/traces"
 )
 
-// Deps is what every controller is made of. All fields but Targets, Traces, Actions, WholeUpTo, Nodes, NoTurns and Parallel are needed.
+// Deps is what every controller is made of. All fields but Targets, Suspension, Traces, Actions, WholeUpTo, Nodes, NoTurns and Parallel are needed.
 type Deps struct {
 	// Cached reads lag arbitrarily; nothing that must be right depends on them.
 	Cached client.Reader
@@ -36,6 +36,8 @@ type Deps struct {
 	Actions bool
 	// Targets is nil where there are no Policies.
 	Targets *Targets
+	// Suspension is nil where Assent cannot be suspended.
+	Suspension *Suspension
 	// Marks tell how new the cached Pods are.
 	Marks *Marks
 	// WholeUpTo is the size up to which every reconcile reads all pods of a set or an application. In larger ones it skips idle blocks.

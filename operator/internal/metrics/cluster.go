@@ -30,7 +30,7 @@ var (
 	stalledDesc   = describe("set_stalled_since_timestamp_seconds", "Unix time since which the set is Stalled.", "namespace", "set", "reason")
 	waitingDesc   = describe("set_waiting_since_timestamp_seconds", "Unix time since which the set is Waiting, Denied, Paused or Invalid. The reason is a reason code or comes from a condition; beyond 200 reasons or 128 bytes it is other.", "namespace", "set", "reason")
 	claimsDesc    = describe("set_claims_pending_since_timestamp_seconds", "Unix time since which the condition ClaimsAsWanted is False. The reason is Growing or Waiting.", "namespace", "set", "reason")
-	guardedDesc   = describe("workload_guarded", "1 if the labeled or targeted workload's rollouts, scale-ins and evictions are all held, else 0. Absent under mode Observe.", "namespace", "set")
+	guardedDesc   = describe("workload_guarded", "1 if the labeled or targeted workload's rollouts, scale-ins and evictions are all held, else 0. Absent under mode Observe, and while Assent is suspended.", "namespace", "set")
 	wouldDesc     = describe("would_hold_total", "Steps of the set that went on only because its Policy has mode Observe.", "namespace", "set", "verdict")
 	drainableDesc = describe("set_drainable", "1 if nothing would hold the idle set's next drain, else 0. The reason is the reason code, and planned is true for an intended hold, such as a closed window. Absent while the condition Drainable is Unknown, or the set is changing.", "namespace", "set", "reason", "planned")
 	drainDesc     = describe("node_drain_waiting_since_timestamp_seconds", "Unix time since which a pod waits to leave the node, or a marked node is not Clear. The longest wait counts.", "node", "reason")
@@ -97,7 +97,7 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric, sets []v1alpha1.LiStatefulSet) error {
 	held, observed := map[types.UID]bool{}, map[types.NamespacedName]bool{}
 	for i := range sets {
-		observed[client.ObjectKeyFromObject(&sets[i])] = guard.Observes(&sets[i])
+		observed[client.ObjectKeyFromObject(&sets[i])] = guard.HoldsNothing(&sets[i])
 		if owner, ok := guard.Held(&sets[i]); ok {
 			held[owner] = true
 		}
@@ -127,7 +127,7 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 		}
 	}
 	for i := range sets {
-		if _, ok := guard.Held(&sets[i]); guard.IsGroup(&sets[i]) && !guard.Observes(&sets[i]) {
+		if _, ok := guard.Held(&sets[i]); guard.IsGroup(&sets[i]) && !guard.HoldsNothing(&sets[i]) {
 			byName[client.ObjectKeyFromObject(&sets[i])] = ok
 		}
 	}

@@ -64,6 +64,16 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 	if !s.ours() {
 		return answered(eviction, nil)
 	}
+	if e.mayBeSuspended(s) {
+		// "Go" needs a live read: the suspension may have just ended.
+		suspended, err := e.Suspension.ReadLive(ctx)
+		if err != nil {
+			return unread(req.Name, err)
+		}
+		if suspended {
+			return answered(eviction, nil)
+		}
+	}
 	if s.targeted != "" {
 		s.workload, err = e.Targets.Workload(ctx, e.Live, types.NamespacedName{Namespace: req.Namespace, Name: s.targeted}, s.set, guard.StatefulSetKind)
 	}
@@ -79,6 +89,12 @@ func (e *evictions) Handle(ctx context.Context, req admission.Request) admission
 		e.observeEviction(ctx, s)
 	}
 	return answered(eviction, nil)
+}
+
+// mayBeSuspended reports whether the last polls saw a suspension that applies to the pod. None applies to a LiStatefulSet's.
+func (e *evictions) mayBeSuspended(s subject) bool {
+	ofLiStatefulSet := s.statefulPod != nil && !s.statefulPod.Spec.Guarded
+	return !ofLiStatefulSet && e.Suspension.Active()
 }
 
 func unread(pod string, err error) admission.Response {

@@ -32,6 +32,7 @@ var paths = map[string]string{
 	"policies.assent.dev": PathPolicy, "inspections.assent.dev": PathInspect, "successors.assent.dev": PathSuccessor,
 	"orders.assent.dev": PathStamp, "sets.assent.dev": PathReview, "evictions.assent.dev": PathEviction,
 	"guards.assent.dev": PathGuard, "guard-ends.assent.dev": PathGuardEnd, "deletions.assent.dev": PathDeletion,
+	"retry.evictions.assent.dev": PathRetry,
 }
 
 // Callers tells the API server from others who reach the port.
@@ -120,7 +121,7 @@ func (e *evictions) serveStranger(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s, err := e.find(r.Context(), types.NamespacedName{Namespace: review.Request.Namespace, Name: review.Request.Name})
-	if err != nil || !s.ours() || guard.Observes(s.set) {
+	if err != nil || !s.ours() || guard.Observes(s.set) || e.mayBeSuspended(s) {
 		http.Error(w, untrustedMessage, http.StatusForbidden)
 		return
 	}

@@ -46,6 +46,8 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	}
 	switch rule, err := kube.ReadRule(ctx, o.Writer, req.Namespace); {
 	case err != nil:
+	case rule == nil && o.Suspension.Active():
+		warnings = append(warnings, guard.SuspendedText)
 	case rule == nil:
 		warnings = append(warnings, guard.NoRule)
 	case rule.Old:

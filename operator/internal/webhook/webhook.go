@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
+	"assent.dev/assent/internal/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/question"
@@ -27,6 +28,7 @@ const (
 	PathGuardEnd  = "/review-guard-ends"
 	PathDeletion  = "/hear-deletions"
 	PathSuccessor = "/label-successors"
+	PathRetry     = "/delay-unanswered-evictions"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch;create
@@ -57,6 +59,8 @@ type Options struct {
 	Targets   *kube.Targets
 	WouldHold func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep
 	Recorder  wouldhold.Recorder
+	// Suspension may be nil.
+	Suspension *kube.Suspension
 	// PolicyFault asks an ACM what is wrong with a policy as such; empty when nothing, or when nobody can tell.
 	PolicyFault func(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string
 	// FindPolicy asks the set's ACM whether it has the set's policy.
@@ -81,4 +85,5 @@ func Register(s webhook.Server, o Options) {
 		// A panic that is recovered is a refusal; one that breaks the connection lets the request pass.
 		s.Register(path, (&admission.Webhook{Handler: handler}).WithRecoverPanic(false))
 	}
+	s.Register(PathRetry, probe.UnansweredEvictions(kube.Probes(o.Writer)))
 }

@@ -245,6 +245,9 @@ func (s *Stack) install(ctx context.Context) error {
 	return s.apply(ctx, s.sourceOf(Operator))
 }
 
+// Reinstall applies the manifests again, as after an uninstall.
+func (s *Stack) Reinstall(ctx context.Context) error { return s.apply(ctx, s.sourceOf(Operator)) }
+
 func (s *Stack) apply(ctx context.Context, source string) error {
 	// The accounts and roles of config/default without its pods: the nodes here would try to run those too.
 	for _, layer := range []string{"crd", "guards", "overlays/out-of-cluster"} {

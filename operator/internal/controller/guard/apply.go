@@ -45,7 +45,11 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		return err
 	}
 	if p.StandIn != nil {
-		return c.store(ctx, in, p.StandIn)
+		err := c.store(ctx, in, p.StandIn)
+		if err == nil && p.Suspended != "" {
+			event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonGuardEnded, p.Suspended)
+		}
+		return err
 	}
 	claims := slices.Concat(p.Detached, p.PVCs)
 	if err := c.relabel(ctx, claims, func(m metav1.ObjectMeta) client.Object { return &corev1.PersistentVolumeClaim{ObjectMeta: m} }); err != nil {

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/event"
@@ -143,5 +144,5 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	for _, kind := range c.Kinds {
 		b = b.Watches(kube.OfKind(kind), gathered).Watches(kube.OfKind(kind), gone)
 	}
-	return c.watchPolicies(b).Complete(c)
+	return c.watchPolicies(b).WatchesRawSource(source.Func(c.followSuspension)).Complete(c)
 }

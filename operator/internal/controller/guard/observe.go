@@ -20,7 +20,8 @@ import (
 
 // observe reads what a cache has too: the workload, and what has our labels.
 func (c *Controller) observe(ctx context.Context, r client.Reader, key types.NamespacedName) (in plan.Input, err error) {
-	in.Now = c.deps.Clock.Now()
+	suspension := c.deps.Suspension.State()
+	in.Now, in.Suspended, in.Bindings = c.deps.Clock.Now(), suspension.Suspended, suspension.Bindings
 	if in.Policies, err = c.deps.Targets.Policies(ctx, key.Namespace); err != nil {
 		return in, err
 	}
@@ -73,7 +74,7 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 		}
 	}
 	if plan.NeedsProbes(in) {
-		if err := c.probe(ctx, &in); err != nil {
+		if err := c.probeUnlessSuspended(ctx, &in); err != nil {
 			return in, err
 		}
 	}

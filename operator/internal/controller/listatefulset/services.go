@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	applycore "k8s.io/client-go/applyconfigurations/core/v1"
 	applymeta "k8s.io/client-go/applyconfigurations/meta/v1"
@@ -35,7 +37,13 @@ func (c *Controller) applyServices(ctx context.Context, p plan.Plan) error {
 func (c *Controller) applyBudgets(ctx context.Context, p plan.Plan) error {
 	var failed []error
 	if b := p.Budget; b != nil {
-		if err := c.deps.Writer.Apply(ctx, budgetConfiguration(b), fieldOwner, client.ForceOwnership); err != nil {
+		err := c.deps.Writer.Apply(ctx, budgetConfiguration(b), fieldOwner, client.ForceOwnership)
+		if apierrors.IsInvalid(err) && strings.Contains(err.Error(), "cannot be both set") {
+			// An apply cannot remove a field of another manager, such as a restore, and a PDB may not have both limits
+			// (ValidatePodDisruptionBudgetSpec in Kubernetes). The next reconcile creates the PDB again.
+			err = errors.Join(err, client.IgnoreNotFound(c.deps.Writer.Delete(ctx, b)))
+		}
+		if err != nil {
 			failed = append(failed, fmt.Errorf("applying PDB %s: %w", b.Name, err))
 		}
 	}
@@ -74,10 +82,10 @@ func serviceConfiguration(s *corev1.Service) *applycore.ServiceApplyConfiguratio
 }
 
 func budgetConfiguration(b *policyv1.PodDisruptionBudget) *applypolicy.PodDisruptionBudgetApplyConfiguration {
+	spec := applypolicy.PodDisruptionBudgetSpec().WithSelector(selectorConfiguration(b.Spec.Selector))
+	spec.MinAvailable, spec.MaxUnavailable = b.Spec.MinAvailable, b.Spec.MaxUnavailable
 	return applypolicy.PodDisruptionBudget(b.Name, b.Namespace).WithLabels(b.Labels).
-		WithOwnerReferences(ownerConfiguration(b.OwnerReferences[0])).
-		WithSpec(applypolicy.PodDisruptionBudgetSpec().WithMinAvailable(*b.Spec.MinAvailable).
-			WithSelector(selectorConfiguration(b.Spec.Selector)))
+		WithOwnerReferences(ownerConfiguration(b.OwnerReferences[0])).WithSpec(spec)
 }
 
 func selectorConfiguration(s *metav1.LabelSelector) *applymeta.LabelSelectorApplyConfiguration {

@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // observe looks at a block through the cache. It returns false if the block is gone or going.
@@ -170,11 +171,14 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 }
 
 // ofASet says whether a Pod with our label has a StatefulPod or a set. Anybody may write the label, and nobody would ever move such a Pod.
-// Nor would anybody move one that is only observed.
+// Nor would anybody move one that is only observed, or whose set is suspended.
 func ofASet(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, error) {
 	reads := &kube.Reads{From: r, Namespace: pod.Namespace}
-	set := pod.Labels[v1alpha1.LabelSet]
-	found := reads.Get(ctx, pod.Name, &v1alpha1.StatefulPod{}) || set != "" && reads.Get(ctx, set, &v1alpha1.LiStatefulSet{})
+	name, set := pod.Labels[v1alpha1.LabelSet], &v1alpha1.LiStatefulSet{}
+	found := reads.Get(ctx, pod.Name, &v1alpha1.StatefulPod{})
+	if !found && name != "" {
+		found = reads.Get(ctx, name, set) && !workload.FactsOf(set).Suspended
+	}
 	return found && pod.Labels[v1alpha1.LabelGuard] != string(v1alpha1.HoldNone), reads.Err
 }
 

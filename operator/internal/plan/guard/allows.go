@@ -13,7 +13,7 @@ import (
 func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod, present *corev1.Pod) bool {
 	g := standIn.Spec.Guards
 	wanted, known := Indices(standIn)
-	if !known || !w.Asks() || w.Observed() || w.GetGeneration() != g.Generation {
+	if !known || !w.Asks() || w.Observed() || Suspended(standIn) || w.GetGeneration() != g.Generation {
 		return false
 	}
 	returns := slices.Contains(wanted, pod.Spec.Index)

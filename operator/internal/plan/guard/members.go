@@ -108,7 +108,8 @@ func wantedIndices(in Input, members []member) []int32 {
 	case w.statefulSet != nil:
 		indices := w.ordinals()
 		for _, m := range members {
-			if !w.HoldsBack(v1alpha1.HeldScaleIns) && !w.wants(m.index) { // it counts until its controller has deleted it
+			leftToController := in.Suspended || !w.HoldsBack(v1alpha1.HeldScaleIns)
+			if leftToController && !w.wants(m.index) { // it counts until its controller has deleted it
 				indices = append(indices, m.index)
 			}
 		}

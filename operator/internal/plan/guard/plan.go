@@ -48,6 +48,10 @@ type Input struct {
 	NoPolicyRules bool
 	// EvictionProblem is why evictions would not wait for the policy; empty when they would.
 	EvictionProblem string
+	// Suspended: the admission policies hold no pod for now, and the operator must not act on any.
+	Suspended bool
+	// Bindings is the value for AnnotationBindings; empty if it is not known.
+	Bindings string
 	// Refused is why the API server rejects the stand-in. PodsRefused is why it has just refused to label or create a pod.
 	Refused, PodsRefused string
 	Now                  time.Time
@@ -61,9 +65,11 @@ type Plan struct {
 	Remove bool
 	// Ended says that the pods go on unguarded, and why.
 	Ended string
+	// Suspended describes a suspension that begins with StandIn.
+	Suspended string
 	// ExpiredRequests are StatefulPods whose deletion request has expired.
 	ExpiredRequests []Relabel
-	// Removed are StatefulPods to delete, since the workload has removed their members.
+	// Removed are StatefulPods to delete, since the workload has removed their members, or Assent is suspended.
 	Removed []*v1alpha1.StatefulPod
 	// Stopped is a Pod to delete without an approval, or nil: it is down, and a controller's delete of it was refused.
 	Stopped *corev1.Pod
@@ -137,6 +143,9 @@ func step(in Input) Plan {
 	if !w.statusIsCurrent() {
 		return Plan{} // its controller writes the status, and the watch brings it
 	}
+	if in.Suspended {
+		return whileSuspended(in, toMembers(in))
+	}
 	return keep(in, toMembers(in))
 }
 
@@ -144,12 +153,18 @@ func step(in Input) Plan {
 // A complete guard that only waits for Pods or labels them needs no newer one, and a probe costs the API server time for each
 // labeled StatefulSet of the namespace.
 func NeedsProbes(in Input) bool {
+	if in.Suspended {
+		return false
+	}
 	p := Make(in)
 	return p.StandIn != nil || p.recreates() || in.Hold == v1alpha1.HoldByPod
 }
 
 // keep plans for a workload that is guarded. The stand-in comes first: everything else is derived from it.
 func keep(in Input, members []member) Plan {
+	if gone := scaledInUnseen(in, members); len(gone) > 0 {
+		return Plan{Removed: gone, Again: podRetry}
+	}
 	var p Plan
 	expire(in, members, &p)
 	p.Removed = removed(in, wantedIndices(in, members))
@@ -159,6 +174,9 @@ func keep(in Input, members []member) Plan {
 		p.again(podRetry)
 	}
 	set := toStandIn(in, members)
+	if in.Bindings != "" {
+		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.AnnotationBindings, in.Bindings)
+	}
 	if in.Set == nil || !equality.Semantic.DeepEqual(set.Spec, in.Set.Spec) || !equality.Semantic.DeepEqual(set.ObjectMeta, in.Set.ObjectMeta) {
 		p.StandIn = set
 		return p
@@ -198,9 +216,14 @@ func keep(in Input, members []member) Plan {
 	return p
 }
 
+// MissesPart reports whether a probe has found an admission policy or the eviction webhook out of force.
+func (in *Input) MissesPart() bool { return in.missingPart() != "" }
+
 // missingPart says what the installation lacks to hold deletes, PVCs and evictions; empty when nothing.
 func (in *Input) missingPart() string {
 	switch {
+	case in.Suspended:
+		return ""
 	case in.NoPolicyRules:
 		return NoPolicyRules
 	case in.Hold == "":

@@ -97,18 +97,17 @@ func unlessEmpty[L ~[]E, E any](list L) *L {
 	return &list
 }
 
-// addTarget writes what config/guards/targets.yaml reads. The Policy is a second owner, so that the stand-in outlasts its
-// StatefulSet while the operator is away, and holds the successor's pods.
+// addTarget writes what targets.yaml and evictions.yaml of config/guards read. The Policy is a second owner, so that the stand-in
+// outlasts its StatefulSet while the operator is away, and holds the successor's pods.
 func (w *Workload) addTarget(set *v1alpha1.LiStatefulSet) {
 	g, r := set.Spec.Guards, w.resolved
 	g.TargetedBy = r.targetedBy
-	delete(set.Labels, v1alpha1.LabelGuard)
+	metav1.SetMetaDataLabel(&set.ObjectMeta, v1alpha1.LabelGuard, string(g.Hold))
 	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == PolicyKind.Kind && w.group == nil })
 	if g.Hold != v1alpha1.HoldByTarget && g.Hold != v1alpha1.HoldPartial {
 		return
 	}
 	g.ConfirmReplicas = fmt.Sprintf("%.40s", w.GetAnnotations()[v1alpha1.AnnotationConfirmReplicas])
-	metav1.SetMetaDataLabel(&set.ObjectMeta, v1alpha1.LabelGuard, string(g.Hold))
 	if r.targetedUID != "" && w.group == nil {
 		set.OwnerReferences = append(set.OwnerReferences,
 			metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: PolicyKind.Kind, Name: r.targetedBy, UID: r.targetedUID})

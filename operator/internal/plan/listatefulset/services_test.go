@@ -248,3 +248,28 @@ func TestClaimsThatAreBehindAreNamed(t *testing.T) {
 	})
 	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionClaimsAsWanted, metav1.ConditionFalse, "db-1: its storage class cannot grow")
 }
+
+func TestPDBOfAStandInOutlastsTheOperator(t *testing.T) {
+	selector := &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}
+	for name, c := range map[string]struct {
+		wanted      int32
+		mode        v1alpha1.PDBMode
+		selector    *metav1.LabelSelector
+		followsSize bool
+	}{
+		"a StatefulSet":     {3, v1alpha1.PDBManaged, selector, true},
+		"during a scale-in": {2, v1alpha1.PDBManaged, selector, false},
+		"DenyAll":           {3, v1alpha1.PDBDenyAll, selector, false},
+		"another kind":      {3, v1alpha1.PDBManaged, nil, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := set("db", 3, "a").settle().replicas(c.wanted).Input
+			in.Set.Spec.Guards = &v1alpha1.Guards{Hold: v1alpha1.HoldByOwner, Selector: c.selector}
+			in.Set.Spec.Eviction = &v1alpha1.Eviction{PDB: c.mode}
+			b := toBudgets(in).apply
+			require.Equal(t, "by-owner", b.Labels[v1alpha1.LabelGuard])
+			require.Equal(t, c.followsSize, b.Spec.MaxUnavailable != nil)
+			require.Equal(t, c.followsSize, b.Spec.MinAvailable == nil)
+		})
+	}
+}

@@ -40,6 +40,8 @@ const (
 	stateInvalid = "Invalid"
 	// stateObserving: the Policy has mode Observe, so Kubernetes alone handles the pods.
 	stateObserving = "Observing"
+	// stateSuspended: Assent is suspended, so Kubernetes alone handles the pods.
+	stateSuspended = "Suspended"
 )
 
 // Waits says whether a set has no step in flight, and is kept from what its spec wants.
@@ -123,6 +125,8 @@ func (v *view) headline() v1alpha1.Summary {
 func (v *view) idle() v1alpha1.Summary {
 	waiting := v.firstOpen(func(*v1alpha1.Operation) bool { return true })
 	switch {
+	case workload.FactsOf(v.in.Set).Suspended:
+		return v1alpha1.Summary{State: stateSuspended, WaitingFor: workload.FactsOf(v.in.Set).Problem}
 	case workload.FactsOf(v.in.Set).Observed:
 		return v1alpha1.Summary{State: stateObserving}
 	case v.paused():

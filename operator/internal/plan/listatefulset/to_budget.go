@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/workload"
@@ -32,6 +33,7 @@ func BudgetName(set *v1alpha1.LiStatefulSet) string { return set.Name + "-evicti
 // nothing refuses. Those of others are never touched; one that selects our pods is told of.
 func toBudgets(in Input) budgets {
 	want := budget(in.Set, minAvailable(in))
+	outlastOperator(in, want)
 	var mine *policyv1.PodDisruptionBudget
 	var others []string
 	for i := range in.Budgets {
@@ -59,8 +61,12 @@ func toBudgets(in Input) budgets {
 		out.apply = want
 	}
 	out.guard = guarded(want.Name, budgetMode(in.Set), taken, others)
-	if e := in.Set.Spec.Eviction; e == nil || e.Unanswered != v1alpha1.UnansweredPDB {
-		out.guard.Message += ". spec.eviction.unanswered is Refuse, so config/guards refuses such evictions before any PodDisruptionBudget is asked"
+	const refuses = ", so config/guards refuses such evictions before any PodDisruptionBudget is asked"
+	switch ptr.Deref(in.Set.Spec.Eviction, v1alpha1.Eviction{}).Unanswered {
+	case v1alpha1.UnansweredRefuse:
+		out.guard.Message += ". spec.eviction.unanswered is Refuse" + refuses
+	case "":
+		out.guard.Message += ". Unless the installation has another default, spec.eviction.unanswered is Refuse" + refuses
 	}
 	return out
 }
@@ -113,7 +119,22 @@ func budget(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 	}}
 }
 
+// outlastOperator prepares a stand-in's PDB for a suspension or an uninstall. The label lets people delete all such PDBs at once.
+// One that stays must follow the StatefulSet's replicas by itself: after a scale-in, its minAvailable would block every drain.
+// While pods are still to leave, only minAvailable counts them.
+func outlastOperator(in Input, b *policyv1.PodDisruptionBudget) {
+	if workload.Of(in.Set).Creates() {
+		return
+	}
+	facts := workload.FactsOf(in.Set)
+	b.Labels[v1alpha1.LabelGuard] = string(facts.Hold)
+	ofStatefulSet := facts.Selector != nil
+	if ofStatefulSet && budgetMode(in.Set) == v1alpha1.PDBManaged && in.Size() <= Replicas(in.Set) {
+		b.Spec.MinAvailable, b.Spec.MaxUnavailable = nil, new(intstr.FromInt32(1))
+	}
+}
+
 func budgetIsAsWanted(have, want *policyv1.PodDisruptionBudget) bool {
 	return carries(have.Labels, want.Labels) && reflect.DeepEqual(have.Spec.MinAvailable, want.Spec.MinAvailable) &&
-		have.Spec.MaxUnavailable == nil && equality.Semantic.DeepEqual(have.Spec.Selector, want.Spec.Selector)
+		reflect.DeepEqual(have.Spec.MaxUnavailable, want.Spec.MaxUnavailable) && equality.Semantic.DeepEqual(have.Spec.Selector, want.Spec.Selector)
 }

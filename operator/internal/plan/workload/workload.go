@@ -86,10 +86,12 @@ type Facts struct {
 	Revision string
 	// Selector finds the pods from their creation on; nil when only our labels do.
 	Selector *metav1.LabelSelector
+	// Hold is the value of the label assent.dev/guard.
+	Hold v1alpha1.Hold
 	// Refused is what the API server does not let the guard do, and Problem what the workload asks for and does not get.
 	Refused, Problem string
-	// Observed: nothing is held, and the pods have no StatefulPods.
-	Observed bool
+	// Observed: nothing is held, and the pods have no StatefulPods. Suspended: that is for a suspension, and not for mode Observe.
+	Observed, Suspended bool
 	// DrainsPass and RolloutsPass are true if the Policy's spec.holds leaves those steps out.
 	DrainsPass, RolloutsPass bool
 }
@@ -101,8 +103,8 @@ func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
 	}
 	g := set.Spec.Guards
 	return Facts{
-		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Refused: g.Refused, Problem: g.Problem,
-		Observed: guard.Observes(set), Maker: guard.Maker(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto,
+		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Hold: g.Hold, Refused: g.Refused, Problem: g.Problem,
+		Observed: guard.HoldsNothing(set), Suspended: guard.Suspended(set), Maker: guard.Maker(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto,
 		DrainsPass: !g.Held().Has(v1alpha1.HeldDrains), RolloutsPass: !g.Held().Has(v1alpha1.HeldRollouts),
 	}
 }

@@ -42,6 +42,9 @@ func (s guardedSource) pause(ctx context.Context, mode any) error {
 	if mode != nil && guard.Observes(s.set.LiStatefulSet) {
 		return fmt.Errorf("policy %s has mode Observe, so nothing of %s can be paused; write mode: Enforce first", s.set.Spec.Policy, s.set.Name)
 	}
+	if mode != nil && guard.Suspended(s.set.LiStatefulSet) {
+		return fmt.Errorf("nothing of %s can be paused while Assent is suspended; use the StatefulSet's partition, or ask a cluster admin to resume", s.set.Name)
+	}
 	owner := metav1.GetControllerOf(s.set)
 	if owner == nil {
 		return fmt.Errorf("the stand-in %s has no owner, and the operator is about to recreate it; try again", s.set.Name)
@@ -121,6 +124,8 @@ func (s guardedSource) supposed(live, edited client.Object, history []earlier) (
 	}
 	w.Resolve(s.set.Policies, s.set.LiStatefulSet)
 	switch {
+	case s.set.Suspended:
+		return report.Edit{}, fmt.Errorf("since Assent is suspended, Kubernetes would carry out this edit of %s without asking", s.set.Name)
 	case w.Observed():
 		return report.Edit{}, fmt.Errorf("policy %s has mode Observe, so Kubernetes would carry out this edit of %s without asking", w.Policy(), s.set.Name)
 	case !w.Asks() && guard.Targeted(s.set.LiStatefulSet):

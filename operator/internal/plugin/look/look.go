@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/internal/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 )
@@ -24,6 +25,9 @@ import (
 // Cluster is one look at a cluster.
 type Cluster struct {
 	Client client.Reader
+	// Probes ask whether Assent is suspended, and may be nil. Suspended is true once a suspended set has been read.
+	Probes    probe.DryRun
+	Suspended bool
 	// Lacks has one line for each thing that could not be learned.
 	Lacks []string
 }
@@ -156,6 +160,7 @@ func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, names
 			unguarded = append(unguarded, w)
 		}
 	}
+	c.readSuspension(ctx, sets)
 	for _, s := range sets {
 		s.Application = byApplication[s.ApplicationKey()]
 		if err := c.readFaults(ctx, s); err != nil {

@@ -23,6 +23,8 @@ type Set struct {
 	Policies guard.Policies
 	// Application has all sets that share this one's policy and cap, this one included.
 	Application []*Set
+	// Suspended: it is guarded, and Assent is suspended.
+	Suspended bool
 	// Network is read only for why, and only while the ACM cannot see the members.
 	Network *cause.Network
 
@@ -40,6 +42,9 @@ func (s *Set) WorkloadKind() string { return workload.FactsOf(s.LiStatefulSet).K
 
 // Behind says whether the status is about an earlier edit.
 func (s *Set) Behind() bool {
+	if s.Suspended { // no edit waits for the operator
+		return false
+	}
 	return s.Status.ObservedGeneration < s.Generation || s.Workload != nil && workload.FactsOf(s.LiStatefulSet).Generation < s.Workload.Generation
 }
 

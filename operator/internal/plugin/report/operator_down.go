@@ -32,8 +32,11 @@ func (r *Reporter) addOperatorDown(ctx context.Context, a *Why, set *look.Set, p
 // noteOperatorDown warns that the statuses in a report may be outdated, and reports whether it has.
 func (r *Reporter) noteOperatorDown(ctx context.Context, set *look.Set) bool {
 	down := r.operatorIsDown(ctx, set)
-	if down {
-		r.Lack("the current state: Assent's operator does not answer. Until it runs, updates and scale-ins wait, and drains fail")
+	switch {
+	case down && r.Suspended:
+		r.Lack("the current state: Assent's operator does not answer")
+	case down:
+		r.Lack("the current state: Assent's operator does not answer. Until it runs, updates, scale-ins and drains do not go on")
 	}
 	return down
 }

@@ -25,6 +25,8 @@ const MaxTrees = 10
 // Status tells what goes on.
 type Status struct {
 	Outcome Outcome `json:"outcome"`
+	// Suspended: Assent holds no guarded pod.
+	Suspended bool `json:"suspended,omitempty"`
 	// Sets: those that need a person come first, and those at rest last.
 	Sets []Set `json:"sets"`
 	// Unguarded StatefulSets have the label, and it has no effect.
@@ -132,7 +134,7 @@ func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
 		status.Outcome = worse(status.Outcome, status.Sets[i].Outcome)
 		r.place(ctx, &status.Sets[i], zones, status.InFull(i))
 	}
-	status.Lacks = r.Lacks
+	status.Lacks, status.Suspended = r.Lacks, r.Suspended
 	return status, nil
 }
 
@@ -192,6 +194,9 @@ func (r *Reporter) setOf(s *look.Set) Set {
 	if set.Unheld = guard.Observes(s.LiStatefulSet); s.Observed() {
 		set.WouldHold = cmp.Or(s.Status.WouldHold, &v1alpha1.WouldHold{})
 	}
+	if s.Suspended {
+		set.Unheld, set.Veto, set.WaitingFor = true, nil, strings.Join(s.LeftBySuspension(), "; ")
+	}
 	if s.Behind() {
 		set.Summary, set.Cause = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: causes.Behind().Message}, nil
 	}
@@ -203,6 +208,9 @@ func (r *Reporter) setOf(s *look.Set) Set {
 
 // outcomeOf is the same for status and why.
 func outcomeOf(s *look.Set, pods []Pod, causes *cause.Finder) Outcome {
+	if s.Suspended {
+		return outcomeOfSuspended(s)
+	}
 	if s.Behind() { // all else is about an earlier edit
 		return Waits
 	}
@@ -223,7 +231,7 @@ func outcomeOf(s *look.Set, pods []Pod, causes *cause.Finder) Outcome {
 }
 
 func revisionsOf(s *look.Set) []Revision {
-	if guard.Observes(s.LiStatefulSet) || guard.IsGroup(s.LiStatefulSet) {
+	if s.Suspended || guard.Observes(s.LiStatefulSet) || guard.IsGroup(s.LiStatefulSet) {
 		return nil
 	}
 	pods := map[string]int{}

@@ -32,6 +32,8 @@ type Why struct {
 	// Subject is such as pod/db-1.
 	Subject string  `json:"subject"`
 	Outcome Outcome `json:"outcome"`
+	// Suspended: Assent holds no guarded pod.
+	Suspended bool `json:"suspended,omitempty"`
 	// Note is what there is to say beside the causes, or in their place.
 	Note   string  `json:"note,omitempty"`
 	Causes []Cause `json:"causes"`
@@ -68,6 +70,7 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 		answer := &Why{Subject: try.kind + "/" + name, Outcome: Done, Causes: []Cause{}}
 		if found, err := try.why(ctx, answer, name); err != nil || found {
 			r.finish(ctx, answer)
+			answer.Suspended = r.Suspended
 			return answer, err
 		}
 	}
@@ -141,6 +144,10 @@ func (r *Reporter) whyPod(ctx context.Context, a *Why, name string) (bool, error
 	if set == nil {
 		return false, err
 	}
+	if set.Suspended {
+		a.explainSuspended(set)
+		return true, nil
+	}
 	r.podCauses(ctx, a, set, func(p *Pod) bool { return p.Name == name })
 	if len(a.Causes) == 0 {
 		a.Note = "is available, and no Operation concerns it"
@@ -166,7 +173,7 @@ func (r *Reporter) setOfPod(ctx context.Context, name string) (*look.Set, error)
 	switch {
 	case errors.Is(err, look.ErrNoSet):
 		return nil, nil
-	case err == nil && guard.Observes(set.LiStatefulSet): // its pods have no StatefulPods
+	case err == nil && (set.Suspended || guard.HoldsNothing(set.LiStatefulSet)): // its pods have no StatefulPods
 		if found, err := r.get(ctx, r.Namespace, name, &corev1.Pod{}); !found {
 			return nil, err
 		}
@@ -200,6 +207,10 @@ func (r *Reporter) whySet(ctx context.Context, a *Why, name string) (bool, error
 	} else if err != nil {
 		return false, err
 	}
+	if set.Suspended {
+		a.explainSuspended(set)
+		return true, nil
+	}
 	r.podCauses(ctx, a, set, func(*Pod) bool { return true })
 	r.addSet(ctx, a, set)
 	if a.Outcome = worse(a.Outcome, r.setOf(set).Outcome); len(a.Causes) == 0 {
@@ -208,7 +219,7 @@ func (r *Reporter) whySet(ctx context.Context, a *Why, name string) (bool, error
 		nextDrain := drainable.Current(set.LiStatefulSet)
 		switch {
 		case r.operatorIsDown(ctx, set):
-			a.Note += ". A drain would fail, since Assent's operator does not answer"
+			a.Note += ". A drain would not end, since Assent's operator does not answer"
 		case veto != nil:
 			a.Note += ". A drain would wait (" + veto.Code + "): " + veto.Message
 		case strings.Contains(a.Note, "held for good"): // finalHold has said more

@@ -86,7 +86,7 @@ func (g *group) protected(p *corev1.Pod) Pod {
 	}
 	name := p.Labels[v1alpha1.LabelSet]
 	switch set := g.set(name); {
-	case set != nil && !guard.Observes(set) && look.Holds(set).Has(v1alpha1.HeldDrains):
+	case set != nil && !guard.HoldsNothing(set) && look.Holds(set).Has(v1alpha1.HeldDrains):
 		pod.Protection = ByAssent
 	case name != "" && g.in.NoStandIns, g.in.NoBudgets:
 		pod.Protection = Unknown

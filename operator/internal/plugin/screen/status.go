@@ -25,6 +25,7 @@ const (
 // Status is a tree for each set that is shown in full, and a table of the others.
 func Status(s *report.Status, style Style) string {
 	p := &page{Style: style}
+	p.suspension(s.Suspended)
 	rows := [][]span{heading("SET", "KIND", "POLICY", "AVAILABLE", "STATE", "SINCE", "DRAINABLE", "WAITING FOR")}
 	for i := range s.Sets {
 		set := &s.Sets[i]

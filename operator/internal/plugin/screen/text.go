@@ -60,7 +60,7 @@ func colorOf(word string) color {
 		return green
 	case "Denied", "deny", "Invalid", "Unavailable", "NotGuarded":
 		return red
-	case "Waiting", "defer", "Paused", "Restoring", "Holding":
+	case "Waiting", "defer", "Paused", "Restoring", "Holding", "Suspended":
 		return yellow
 	}
 	return cyan

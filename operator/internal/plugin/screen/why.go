@@ -28,6 +28,7 @@ const labelWidth = 13
 // Why is a paragraph for the gravest cause, and a line for each other one. With Wide, each has a paragraph with all its reasons.
 func Why(w *report.Why, style Style) string {
 	p := &page{Style: style}
+	p.suspension(w.Suspended)
 	if w.Note != "" {
 		p.prose(span{w.Subject + " ", bold}, "", span{text: w.Note})
 	}

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) { controlplane.Main(m) }
 const home = "assent-system"
 
 // webhooks is how many config/webhook has.
-const webhooks = 9
+const webhooks = 11
 
 // installed is an API server with an empty Secret and configurations without a CA, as they are first applied.
 func installed(t *testing.T) (*controlplane.ControlPlane, client.Client) {

@@ -1,0 +1,50 @@
+# The bindings with the label assent.dev/suspendable hold pods for the operator. See docs/switch-off.md.
+#
+# A suspension patches their validationActions from Deny to Audit. Warn would not do: applying the manifests adds Deny again, and
+# the API server refuses a binding with both Deny and Warn.
+#
+# An uninstall deletes them. Each paramKind keeps a binding that stays, since the API server stops watching a built-in kind with
+# its last binding, and never begins again (calculatePolicyData in k8s.io/apiserver).
+#
+# The role view may not read bindings, and neither may an operator for one namespace. Both ask this policy by two dry runs.
+# Assent is suspended if the probe "hold" passes and the probe "installed" is refused.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  # Answers the dry runs that ask whether Assent is suspended.
+  name: assent-suspension
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [assent.dev]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [inspections]
+  validations:
+    - expression: "false"
+      message: this refusal answers a probe
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-suspension-hold
+  labels: {assent.dev/suspendable: "true"}
+spec:
+  policyName: assent-suspension
+  matchResources:
+    objectSelector:
+      matchLabels: {assent.dev/probe: hold}
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: assent-suspension-installed
+  labels: {assent.dev/probe: installed}
+spec:
+  policyName: assent-suspension
+  matchResources:
+    objectSelector:
+      matchLabels: {assent.dev/probe: installed}
+  validationActions: [Deny]

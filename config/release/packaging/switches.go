@@ -1,0 +1,80 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// switchValues is the part of values.yaml that does the same as three folders of config/components.
+const switchValues = `
+# Whether guarded sets roll, scale and drain as in plain Kubernetes, as after kubectl assent suspend.
+suspended: false
+
+# What becomes of an eviction that the operator does not answer, unless its set says otherwise: Refuse or PDB.
+eviction:
+  unanswered: Refuse
+
+# The namespaces that the operator does not watch, and whose pods are never held.
+excludeNamespaces: []
+`
+
+var (
+	evictionSchema   = closed(fields{"unanswered": fields{"enum": []string{"Refuse", "PDB"}}})
+	namespacesSchema = fields{"type": "array", "items": matching(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)}
+)
+
+// podHolders are the admission policies that config/components/exclude-namespaces changes.
+var podHolders = []string{"assent-evictions", "assent-guarded-evictions", "assent-guarded-pods", "assent-targeted-pods"}
+
+// Placeholders, which markSwitches writes into objects, and switchTemplates replaces in their text.
+const (
+	someActions      = "helm-validation-actions"
+	someSelector     = "helm-selector"
+	optionalSelector = "helm-optional-selector"
+)
+
+var switchTemplates = strings.NewReplacer(
+	someActions, `[{{ if .Values.suspended }}Audit{{ else }}Deny{{ end }}]`,
+	someSelector, `{{ include "assent.namespaceSelector" . }}`,
+	"namespaceSelector: "+optionalSelector, `{{ if .Values.excludeNamespaces }}namespaceSelector: {{ include "assent.namespaceSelector" . }}{{ end }}`,
+	"expression: '''Refuse'''\n", `expression: {{ (.Values.eviction).unanswered | default "Refuse" | squote | toJson }}`+"\n",
+)
+
+// isSuspendable reports whether the object is a binding that holds pods for the operator. Those go with the release.
+func isSuspendable(o *object) bool { return o.GetLabels()["assent.dev/suspendable"] != "" }
+
+// markSwitches puts placeholders into the fields that the values change.
+func markSwitches(objects []*object) error {
+	var failed []error
+	for _, o := range objects {
+		switch {
+		case isSuspendable(o):
+			failed = append(failed, unstructured.SetNestedField(o.Object, someActions, "spec", "validationActions"))
+		case o.GetKind() == "ValidatingAdmissionPolicy" && slices.Contains(podHolders, o.GetName()):
+			constraints, _, err := unstructured.NestedFieldNoCopy(o.Object, "spec", "matchConstraints")
+			failed = append(failed, err, markSelector(constraints))
+		case strings.HasSuffix(o.GetKind(), "WebhookConfiguration"):
+			for _, hook := range o.Object["webhooks"].([]any) {
+				failed = append(failed, markSelector(hook))
+			}
+		}
+	}
+	return errors.Join(failed...)
+}
+
+func markSelector(parent any) error {
+	content, isObject := parent.(map[string]any)
+	if !isObject {
+		return fmt.Errorf("a namespaceSelector cannot be added to %T", parent)
+	}
+	placeholder := optionalSelector
+	if content["namespaceSelector"] != nil {
+		placeholder = someSelector
+	}
+	content["namespaceSelector"] = placeholder
+	return nil
+}

@@ -1,0 +1,6 @@
+{{- /* assent.namespaceSelector selects all namespaces but excludeNamespaces. config/guards/pods.yaml says why it is never empty. */ -}}
+{{- define "assent.namespaceSelector" -}}
+{{- $term := dict "key" "kubernetes.io/metadata.name" "operator" "Exists" -}}
+{{- with .Values.excludeNamespaces }}{{ $term = dict "key" $term.key "operator" "NotIn" "values" . }}{{ end -}}
+{{- dict "matchExpressions" (list $term) | toJson -}}
+{{- end -}}

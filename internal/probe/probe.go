@@ -1,0 +1,59 @@
+// Package probe asks Assent's admission policies what they would do, by dry runs of Inspections. The answer is what the API server
+// enforces now, and needs no right beyond those of the role view. The operator, the ACM and the kubectl plugin share this package.
+package probe
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// DryRun creates the Inspection in a dry run.
+type DryRun func(context.Context, *v1alpha1.Inspection) error
+
+// Values of the label v1alpha1.LabelProbe, and the texts by which config/guards answers them.
+const (
+	kindEviction  = "eviction"
+	kindHold      = "hold"
+	kindInstalled = "installed"
+
+	evictionAnswer   = "the Assent operator did not answer"
+	suspensionAnswer = "this refusal answers a probe"
+)
+
+// Suspended reports whether Assent is suspended or uninstalled. It is false where config/guards is missing, or older than suspension.
+func (create DryRun) Suspended(ctx context.Context, namespace string) (bool, error) {
+	const name = "assent-suspension-probe"
+	holds, err := create.refusal(ctx, namespace, name, kindHold, suspensionAnswer)
+	if err != nil || holds != "" {
+		return false, err
+	}
+	installed, err := create.refusal(ctx, namespace, name, kindInstalled, suspensionAnswer)
+	return installed != "", err
+}
+
+// EvictionRefusal returns the message with which an eviction of the pod is refused unless the operator has marked it, or "".
+func (create DryRun) EvictionRefusal(ctx context.Context, namespace, pod string) (string, error) {
+	return create.refusal(ctx, namespace, pod, kindEviction, evictionAnswer)
+}
+
+// refusal returns the API server's message from the expected text on, or "" if the probe passes.
+func (create DryRun) refusal(ctx context.Context, namespace, name, kind, expected string) (string, error) {
+	err := create(ctx, &v1alpha1.Inspection{
+		TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Inspection"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{v1alpha1.LabelProbe: kind}},
+		Spec:       v1alpha1.InspectionSpec{Call: v1alpha1.InspectMembers},
+	})
+	if err == nil {
+		return "", nil
+	}
+	_, after, found := strings.Cut(err.Error(), expected)
+	if !found {
+		return "", fmt.Errorf("asking the admission policies by a dry run of an Inspection: %w", err)
+	}
+	return expected + after, nil
+}

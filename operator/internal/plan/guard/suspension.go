@@ -1,0 +1,174 @@
+package guard
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// SuspendedText says what a suspension means for a guarded set.
+const SuspendedText = "Assent is suspended, so Kubernetes alone updates, scales in and evicts guarded pods"
+
+// wakeDelay covers the second in which the API server takes up a patched binding, and the rounding of SuspendedSince.
+const wakeDelay = 3 * time.Second
+
+// Suspended reports whether the set is a stand-in that the operator has suspended. A nil set is not.
+func Suspended(set *v1alpha1.LiStatefulSet) bool {
+	return set.StandsIn() && set.Spec.Guards.SuspendedSince != nil
+}
+
+// HoldsNothing reports whether the set is a stand-in whose pods Kubernetes alone handles.
+func HoldsNothing(set *v1alpha1.LiStatefulSet) bool { return Observes(set) || Suspended(set) }
+
+// whileSuspended plans for a guarded workload during a suspension. Unlike mode Observe, it keeps the stand-in and all labels as they
+// are. So PVCs stay protected, undos stay recorded, and the API server holds the pods again at a resume, even without the operator.
+func whileSuspended(in Input, members []member) Plan {
+	in.Hold = suspendedHold(in)
+	set := toStandIn(in, members)
+	suspendStandIn(in, set)
+	if in.Set == nil || !equality.Semantic.DeepEqual(set.Spec, in.Set.Spec) || !equality.Semantic.DeepEqual(set.ObjectMeta, in.Set.ObjectMeta) {
+		p := Plan{StandIn: set}
+		if in.Set != nil && !HoldsNothing(in.Set) {
+			p.Suspended = strings.Join(slices.Insert(Leftovers(in.Set, in.Policies), 0, SuspendedText), "; ")
+		}
+		return p
+	}
+	p := onlyLabel(in, members)
+	p.Detached = detachPVCs(in)
+	// Without StatefulPods, the chain withdraws its Operations, undoes their preparations, and has nothing to act on.
+	for i := range in.StatefulPods {
+		s := &in.StatefulPods[i]
+		switch {
+		case !metav1.IsControlledBy(s, in.Set):
+		case awaitsWithdrawal(in, s):
+			p.again(podRetry)
+		default:
+			p.Removed = append(p.Removed, s)
+		}
+	}
+	wakeController(in, members, &p)
+	return p
+}
+
+// suspendedHold is the hold that follows from the label. The probes that would tell it all pass during a suspension.
+func suspendedHold(in Input) v1alpha1.Hold {
+	if in.Workload.statefulSet == nil || in.Hold == v1alpha1.HoldByPod {
+		return v1alpha1.HoldByPod
+	}
+	return v1alpha1.HoldByOwner
+}
+
+func suspendStandIn(in Input, set *v1alpha1.LiStatefulSet) {
+	g := set.Spec.Guards
+	g.SuspendedSince = &metav1.Time{Time: in.Now.Truncate(time.Second)}
+	if Suspended(in.Set) {
+		g.SuspendedSince = in.Set.Spec.Guards.SuspendedSince
+	}
+	g.Problem = cmp.Or(HeldForPVCs(set, in.Workload.statefulSet), g.Problem)
+	made(&set.Spec.Eviction).PDB = v1alpha1.PDBNone
+	delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
+}
+
+// awaitsWithdrawal reports whether a scale-in of the pod is open, though the stand-in has called it off. A scale-in that loses its
+// StatefulPod counts as succeeded, and its preparation would not be undone.
+func awaitsWithdrawal(in Input, s *v1alpha1.StatefulPod) bool {
+	wanted, _ := Indices(in.Set)
+	if s.Spec.State != v1alpha1.Running || !slices.Contains(wanted, s.Spec.Index) {
+		return false
+	}
+	reservesPod := func(i v1alpha1.ClaimedInstance) bool { return i.Index == s.Spec.Index && !i.Released }
+	for i := range in.Indexes {
+		for _, reservation := range in.Indexes[i].Status.Claims {
+			if reservation.Type == v1alpha1.ScaleIn && slices.ContainsFunc(reservation.Instances, reservesPod) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// scaledInUnseen returns the StatefulPods of surplus pods that are gone, if the operator may have missed a suspension or an uninstall.
+// Kubernetes has then finished their scale-in. Otherwise they would count as lost before their approval, and be recreated.
+func scaledInUnseen(in Input, members []member) (gone []*v1alpha1.StatefulPod) {
+	if in.Set == nil || in.Workload.statefulSet == nil {
+		return nil
+	}
+	seen := in.Set.Annotations[v1alpha1.AnnotationBindings]
+	if seen == "" || in.Bindings == "" || seen == in.Bindings {
+		return nil
+	}
+	for i := range in.StatefulPods {
+		s := &in.StatefulPods[i]
+		runs := slices.ContainsFunc(members, func(m member) bool { return m.statefulPod == s && m.pod.DeletionTimestamp == nil })
+		if metav1.IsControlledBy(s, in.Set) && s.Spec.State == v1alpha1.Running && !in.Workload.wants(s.Spec.Index) && !runs {
+			gone = append(gone, s)
+		}
+	}
+	return gone
+}
+
+// wakeController annotates one Pod of a StatefulSet. After many refusals its controller backs off for up to 1000 s
+// (DefaultTypedControllerRateLimiter in client-go), unless one of its Pods changes.
+func wakeController(in Input, members []member, p *Plan) {
+	if in.Workload.statefulSet == nil || len(members) == 0 || len(p.Pods) > 0 {
+		return
+	}
+	since := in.Set.Spec.Guards.SuspendedSince.Time
+	mark := since.UTC().Format(time.RFC3339)
+	if slices.ContainsFunc(members, func(m member) bool { return m.pod.Annotations[v1alpha1.AnnotationAbandoned] == mark }) {
+		return
+	}
+	if left := since.Add(wakeDelay).Sub(in.Now); left > 0 {
+		p.again(left)
+		return
+	}
+	from := &members[0].pod.ObjectMeta
+	to := from.DeepCopy()
+	metav1.SetMetaDataAnnotation(to, v1alpha1.AnnotationAbandoned, mark)
+	p.Pods = []Relabel{{From: from, To: to}}
+}
+
+// HeldForPVCs describes a scale-in that waits during a suspension, because config/guards/claims.yaml protects its PVCs. It is empty
+// if there is none. The StatefulSet may be nil.
+func HeldForPVCs(standIn *v1alpha1.LiStatefulSet, s *appsv1.StatefulSet) string {
+	if s == nil || !deletesData(s) || s.Status.Replicas <= ptr.Deref(s.Spec.Replicas, 1) {
+		return ""
+	}
+	if Observes(standIn) || !standIn.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) {
+		return ""
+	}
+	return fmt.Sprintf("its scale-in would delete PVCs, so it still waits, and so does its rollout; "+
+		"set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or raise spec.replicas to %d", s.Status.Replicas)
+}
+
+// Leftovers describes what preparations have done to the set's members, and what is not undone yet.
+func Leftovers(set *v1alpha1.LiStatefulSet, policies Policies) []string {
+	records := slices.Clone(set.Status.Actions)
+	for i := range policies {
+		records = append(records, policies[i].Status.Actions...)
+	}
+	var lines []string
+	for i := range records {
+		if r := &records[i]; r.Set == set.Name && r.OwesUndo() {
+			lines = append(lines, fmt.Sprintf("the action %s for %s is not undone yet, which needs the operator and the ACM", r.Need.Action, r.Pod))
+		}
+	}
+	wanted, _ := Indices(set)
+	for _, m := range set.Status.RemovedMembers {
+		stays := slices.ContainsFunc(wanted, func(index int32) bool { return v1alpha1.PodName(set.Name, index, 0) == m.Pod })
+		scalesIn := set.Status.Replicas > int32(len(wanted))
+		if stays || scalesIn {
+			lines = append(lines, fmt.Sprintf("the ACM has removed %s from its cluster, so it must join again if its pod stays", m.Pod))
+		}
+	}
+	return lines
+}

@@ -1,0 +1,149 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/listatefulset"
+	"assent.dev/assent/operator/internal/plugin/look"
+)
+
+// switchPatience is how long the API server has to take up the patched bindings.
+const switchPatience = time.Minute
+
+// Suspend leaves all guarded sets to Kubernetes. It needs neither the operator nor the ACM, and may be run again.
+// The text says what was done, also beside an error.
+func (e Editor) Suspend(ctx context.Context) (string, error) {
+	// The operator begins to clean up as soon as the bindings are patched, so the report is of the time before.
+	sets, _, err := (&look.Cluster{Client: e.Client}).Sets(ctx, "")
+	if err := e.switchBindings(ctx, admissionregistrationv1.Audit); err != nil {
+		return "", err
+	}
+	lines := []string{guard.SuspendedText + ". No policy protects their databases."}
+	own := 0
+	for _, set := range sets {
+		if !set.StandsIn() {
+			own++
+			continue
+		}
+		needs, errPods := e.releasePods(ctx, set)
+		err = errors.Join(err, errPods, e.deletePDB(ctx, set))
+		for _, line := range append(set.LeftBySuspension(), needs...) {
+			lines = append(lines, fmt.Sprintf("%s/%s: %s", set.Namespace, set.Name, line))
+		}
+	}
+	if own > 0 {
+		lines = append(lines, fmt.Sprintf("LiStatefulSets still need the operator and their policies. This cluster has %d.", own))
+	}
+	lines = append(lines, "Applying Assent's manifests ends the suspension, as in an upgrade or under GitOps. So does: "+e.Shell.Kubectl("", "assent", "resume"))
+	if err != nil {
+		err = fmt.Errorf("some sets may still be held; run the command again: %w", err)
+	}
+	return strings.Join(lines, "\n"), err
+}
+
+// EndSuspension lets the admission policies hold guarded pods again. The operator does the rest once it runs.
+func (e Editor) EndSuspension(ctx context.Context) (string, error) {
+	if err := e.switchBindings(ctx, admissionregistrationv1.Deny); err != nil {
+		return "", err
+	}
+	return "Assent is not suspended: guarded pods wait for their policies, which needs the operator and the ACM. " +
+		"Paused sets stay paused. See: " + e.Shell.Kubectl("", "assent", "status", "-A"), nil
+}
+
+// switchBindings patches the bindings, and waits until the API server enforces that. It never deletes one: see
+// config/guards/suspension.yaml.
+func (e Editor) switchBindings(ctx context.Context, action admissionregistrationv1.ValidationAction) error {
+	bindings, err := kube.SuspendableBindings(ctx, e.Client)
+	if err != nil {
+		return withAdminHint(err)
+	}
+	if len(bindings) == 0 {
+		return fmt.Errorf("no ValidatingAdmissionPolicyBinding has the label %s: Assent is not installed, or its admission policies are of an earlier release; "+
+			"check --context, or apply config/all", v1alpha1.LabelSuspendable)
+	}
+	// The binding that answers the probe goes last, so the probe speaks for all.
+	for _, last := range []bool{false, true} {
+		for i := range bindings {
+			b := &bindings[i]
+			if strings.Contains(b.Spec.PolicyName, "assent-suspension") != last {
+				continue
+			}
+			if err := e.patch(ctx, b, object{"spec": object{"validationActions": []any{action}}}); err != nil {
+				return withAdminHint(fmt.Errorf("patching the binding %s; run the command again to finish: %w", b.Name, err))
+			}
+		}
+	}
+	if e.DryRun {
+		return nil
+	}
+	wanted := action == admissionregistrationv1.Audit
+	err = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, switchPatience, true, func(ctx context.Context) (bool, error) {
+		suspended, err := kube.Probes(e.Client).Suspended(ctx, metav1.NamespaceDefault)
+		return suspended == wanted, err
+	})
+	if err != nil {
+		return fmt.Errorf("the bindings are patched, but that is not seen to be in force; if a GitOps tool reverts it, make the change in Git: %w", err)
+	}
+	return nil
+}
+
+func withAdminHint(err error) error {
+	if apierrors.IsForbidden(err) {
+		return fmt.Errorf("%w; this is for the whole cluster, so ask a cluster admin", err)
+	}
+	return err
+}
+
+// releasePods does what the operator would do for a suspended set. It removes the needs, so that agents end their preparations, and
+// describes those. It also changes one Pod, which ends the back-off of the StatefulSet controller.
+func (e Editor) releasePods(ctx context.Context, set *look.Set) (needs []string, err error) {
+	pods := &corev1.PodList{}
+	if err := e.Client.List(ctx, pods, client.InNamespace(set.Namespace), client.MatchingLabels{v1alpha1.LabelSet: set.Name}); err != nil {
+		return nil, fmt.Errorf("listing the pods of %s/%s: %w", set.Namespace, set.Name, err)
+	}
+	woken := false
+	for i := range pods.Items {
+		pod := &pods.Items[i]
+		asked := pod.Annotations[v1alpha1.AnnotationNeeds]
+		if asked == "" && (woken || pod.DeletionTimestamp != nil) {
+			continue
+		}
+		if asked != "" {
+			needs = append(needs, fmt.Sprintf("a preparation of %s is called off, so check that member: %.300s", pod.Name, asked))
+		}
+		failed := e.patch(ctx, pod, annotations(object{v1alpha1.AnnotationNeeds: nil, v1alpha1.AnnotationAbandoned: e.Now.UTC().Format(time.RFC3339Nano)}))
+		woken = woken || failed == nil
+		if client.IgnoreNotFound(failed) != nil {
+			err = errors.Join(err, fmt.Errorf("annotating pod %s/%s: %w", pod.Namespace, pod.Name, failed))
+		}
+	}
+	return needs, err
+}
+
+// deletePDB deletes the PDB that the operator has created for a stand-in. The operator creates it again after the suspension.
+func (e Editor) deletePDB(ctx context.Context, set *look.Set) error {
+	pdb := &policyv1.PodDisruptionBudget{}
+	found, err := kube.Get(ctx, e.Client, client.ObjectKey{Namespace: set.Namespace, Name: listatefulset.BudgetName(set.LiStatefulSet)}, pdb)
+	if !found || !metav1.IsControlledBy(pdb, set.LiStatefulSet) {
+		return err
+	}
+	if err := e.Client.Delete(ctx, pdb, client.Preconditions{UID: &pdb.UID}); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("deleting PDB %s/%s: %w", pdb.Namespace, pdb.Name, err)
+	}
+	return nil
+}

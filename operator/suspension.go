@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	ctrl "sigs.k8s.io/controller-runtime"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/metrics"
+)
+
+// addSuspension reads the suspension once before anything acts, and then keeps polling it.
+func addSuspension(ctx context.Context, mgr ctrl.Manager, o *options) (*kube.Suspension, error) {
+	bindings := schema.GroupResource{Group: "admissionregistration.k8s.io", Resource: "validatingadmissionpolicybindings"}
+	mayList, err := may(ctx, mgr.GetClient(), "", bindings, "list")
+	if err != nil {
+		return nil, err
+	}
+	s := &kube.Suspension{Read: func(ctx context.Context) (kube.SuspensionState, error) {
+		return kube.ReadSuspension(ctx, mgr.GetAPIReader())
+	}}
+	if !mayList {
+		// Each probe is a refusal in the audit log, so only an operator without rights in the cluster uses them.
+		mayProbe, err := may(ctx, mgr.GetClient(), o.namespace, schema.GroupResource{Group: "assent.dev", Resource: "inspections"}, "create")
+		if err != nil {
+			return nil, err
+		}
+		if !mayProbe || o.namespace == "" {
+			mgr.GetLogger().Info("a suspension does not reach this operator, since its role is of an earlier release; apply config/rbac, and restart")
+			return nil, nil
+		}
+		s.Read = func(ctx context.Context) (kube.SuspensionState, error) {
+			suspended, err := kube.Probes(mgr.GetClient()).Suspended(ctx, o.namespace)
+			return kube.SuspensionState{Suspended: suspended}, err
+		}
+	}
+	s.Poll(ctx)
+	if err := errors.Join(mgr.Add(s), ctrlmetrics.Registry.Register(metrics.Suspended(s.Active))); err != nil {
+		return nil, fmt.Errorf("adding the poll of the suspension: %w", err)
+	}
+	return s, nil
+}
