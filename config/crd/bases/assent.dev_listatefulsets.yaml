@@ -237,7 +237,8 @@ spec:
                     type: string
                   unanswered:
                     description: |-
-                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse (default) needs config/guards.
+                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse needs config/guards, and is the
+                      default unless the installation sets another.
                       PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
                     enum:
                     - Refuse
@@ -430,6 +431,12 @@ spec:
                         type: object
                     type: object
                     x-kubernetes-map-type: atomic
+                  suspendedSince:
+                    description: SuspendedSince is when the operator saw that Assent
+                      is suspended. Kubernetes alone handles the pods meanwhile.
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
+                    type: string
                   targetedBy:
                     description: TargetedBy is the Policy whose spec.targets selects
                       the workload.
@@ -1610,7 +1617,7 @@ spec:
                   state:
                     description: 'State in one word: Stable, ScalingOut, ScalingIn,
                       Updating, Disrupted, Swapping, Restoring, Waiting, Denied, Paused,
-                      Invalid, Observing.'
+                      Invalid, Observing, Suspended.'
                     type: string
                   waitingFor:
                     description: 'WaitingFor says who waits for what: "etcd-1: quorum.majority:

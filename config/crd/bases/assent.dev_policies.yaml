@@ -582,7 +582,8 @@ spec:
                     type: string
                   unanswered:
                     description: |-
-                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse (default) needs config/guards.
+                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse needs config/guards, and is the
+                      default unless the installation sets another.
                       PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
                     enum:
                     - Refuse

@@ -70,6 +70,12 @@ rules:
   - get
   - update
 - apiGroups:
+  - admissionregistration.k8s.io
+  resources:
+  - validatingadmissionpolicybindings
+  verbs:
+  - list
+- apiGroups:
   - apps
   resources:
   - controllerrevisions
@@ -100,6 +106,12 @@ rules:
   - statefulsets
   verbs:
   - get
+- apiGroups:
+  - assent.dev
+  resources:
+  - inspections
+  verbs:
+  - create
 - apiGroups:
   - assent.dev
   resources:
