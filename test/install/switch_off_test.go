@@ -160,7 +160,7 @@ func (s *switchOff) suspendWithoutOperator() {
 		plain.awaitsAnswer("db-0", "<nil>")
 		plain.kubectl("label pod db-0 woken=again") // as the page says: the commands may have been quicker than the API server
 		plain.awaits(fmt.Sprintf(allAt, "v3"))
-		plain.drains(plain.pods()["db-1"].Spec.NodeName)()
+		plain.tenant.drains(plain.pods()["db-1"].Spec.NodeName)()
 		plain.awaits(fmt.Sprintf(allAt, "v3"))
 	}
 	s.shrinking.kubectl("scale statefulset db --replicas=1")

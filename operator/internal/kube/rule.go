@@ -27,7 +27,7 @@ var ruleAnswer = regexp.MustCompile(`statefulSetControllers=\[(.*)\] otherContro
 
 // ReadRule asks the API server by a dry run, so the answer is what is in force. It is nil without the admission policy.
 func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, error) {
-	return probe(ctx, c, metav1.ObjectMeta{Namespace: namespace, Labels: map[string]string{v1alpha1.LabelGuard: string(v1alpha1.HoldByPod)}})
+	return probeRule(ctx, c, metav1.ObjectMeta{Namespace: namespace, Labels: map[string]string{v1alpha1.LabelGuard: string(v1alpha1.HoldByPod)}})
 }
 
 // HoldOf says how the API server would hold the workload's Pods; empty without the admission policy.
@@ -36,7 +36,7 @@ func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, er
 // not begin again when it comes back (ensureParamsForPolicyLocked in k8s.io/apiserver starts a shared informer only once).
 func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (hold v1alpha1.Hold, old bool, err error) {
 	hold = v1alpha1.HoldByOwner
-	rule, err := probe(ctx, c, metav1.ObjectMeta{
+	rule, err := probeRule(ctx, c, metav1.ObjectMeta{
 		Namespace: w.GetNamespace(), OwnerReferences: []metav1.OwnerReference{w.AsOwner()}, Labels: map[string]string{appsv1.StatefulSetPodNameLabel: ""},
 	})
 	if err == nil && rule == nil {
@@ -49,9 +49,9 @@ func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (hold v1alp
 	return hold, rule.Old, nil
 }
 
-// probe shows the admission policy an object with a Pod's labels or owner. It is a Revision, since a cluster's own rules for Pods
+// probeRule shows the admission policy an object with a Pod's labels or owner. It is a Revision, since a cluster's own rules for Pods
 // might refuse a Pod first.
-func probe(ctx context.Context, c client.Writer, like metav1.ObjectMeta) (*Rule, error) {
+func probeRule(ctx context.Context, c client.Writer, like metav1.ObjectMeta) (*Rule, error) {
 	like.Name = "assent-guard-probe"
 	err := c.Create(ctx, &v1alpha1.Revision{ObjectMeta: like, Spec: v1alpha1.RevisionSpec{Template: runtime.RawExtension{Raw: []byte("{}")}}}, client.DryRunAll)
 	if err == nil {
