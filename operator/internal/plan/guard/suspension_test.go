@@ -32,7 +32,7 @@ func guardedSet(t *testing.T, change func(*appsv1.StatefulSet)) Input {
 	return in
 }
 
-func scaledToTwo(s *appsv1.StatefulSet) { s.Spec.Replicas = ptr.To[int32](2) }
+func twoReplicas(s *appsv1.StatefulSet) { s.Spec.Replicas = ptr.To[int32](2) }
 
 func TestSuspension(t *testing.T) {
 	t.Run("keeps the labels, drops the StatefulPods and the PDB, and ends", func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestSuspension(t *testing.T) {
 	})
 
 	t.Run("calls a scale-in off before its StatefulPod goes", func(t *testing.T) {
-		in := guardedSet(t, scaledToTwo)
+		in := guardedSet(t, twoReplicas)
 		require.Equal(t, "0-1", in.Set.Spec.Guards.Indices)
 		in.Indexes = make([]v1alpha1.PodIndex, 1)
 		in.Indexes[0].Status.Claims = []v1alpha1.Claim{{Type: v1alpha1.ScaleIn, Instances: []v1alpha1.ClaimedInstance{{Index: 2}}}}
@@ -87,7 +87,7 @@ func TestSuspension(t *testing.T) {
 
 	t.Run("a pod that was scaled in while the operator was down does not come back", func(t *testing.T) {
 		for bindings, comesBack := range map[string]bool{"as before": true, "patched since": false} {
-			in := guardedSet(t, scaledToTwo)
+			in := guardedSet(t, twoReplicas)
 			in.Bindings = "as before"
 			settle(t, &in)
 			in.Pods, in.Bindings = in.Pods[:2], bindings
@@ -100,7 +100,7 @@ func TestSuspension(t *testing.T) {
 	t.Run("reports a scale-in that waits for its PVCs", func(t *testing.T) {
 		for retention, waits := range map[appsv1.PersistentVolumeClaimRetentionPolicyType]bool{"Delete": true, "Retain": false} {
 			in := guardedSet(t, func(s *appsv1.StatefulSet) {
-				scaledToTwo(s)
+				twoReplicas(s)
 				s.Spec.VolumeClaimTemplates = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}}}
 				s.Spec.PersistentVolumeClaimRetentionPolicy = &appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{WhenScaled: retention}
 			})
