@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -155,10 +156,13 @@ func (s *switchOff) suspendWithOperator() {
 func (s *switchOff) suspendWithoutOperator() {
 	u := s.labeled
 	s.stop()
-	u.does(s.fromPage("Suspend with kubectl alone"), done)
+	said := u.sh(s.fromPage("Suspend with kubectl alone"))
+	require.Contains(u, said, "annotated")
+	withoutRolledPods := regexp.MustCompile(`Error from server \(NotFound\): pods .*`).ReplaceAllString(said, "")
+	require.NotRegexp(u, "(?i)error", withoutRolledPods)
 	for _, plain := range []*onCall{u, s.targeted} {
 		plain.awaitsAnswer("db-0", "<nil>")
-		plain.kubectl("label pod db-0 woken=again") // as the page says: the commands may have been quicker than the API server
+		plain.kubectl("annotate statefulset db woken=again") // the commands may have been quicker than the API server
 		plain.awaits(fmt.Sprintf(allAt, "v3"))
 		plain.tenant.drains(plain.pods()["db-1"].Spec.NodeName)()
 		plain.awaits(fmt.Sprintf(allAt, "v3"))
