@@ -159,7 +159,29 @@ func (c *apiClient) apply(ac runtime.ApplyConfiguration, status bool) error {
 	if err != nil {
 		return err
 	}
+	if gvk.Kind == "PodDisruptionBudget" && !status {
+		if data, err = withBothLimits(data); err != nil {
+			return apierrors.NewBadRequest(err.Error())
+		}
+	}
 	return c.merge(nil, old, data, types.MergePatchType, status)
+}
+
+// withBothLimits sets the limit that a PodDisruptionBudget leaves out to null. A real API server removes a field
+// that its owner no longer applies, and the operator changes from one limit to the other that way.
+func withBothLimits(data []byte) ([]byte, error) {
+	budget := map[string]any{}
+	if err := json.Unmarshal(data, &budget); err != nil {
+		return nil, fmt.Errorf("reading a PodDisruptionBudget: %w", err)
+	}
+	if spec, ok := budget["spec"].(map[string]any); ok {
+		for _, limit := range []string{"minAvailable", "maxUnavailable"} {
+			if _, set := spec[limit]; !set {
+				spec[limit] = nil
+			}
+		}
+	}
+	return json.Marshal(budget)
 }
 
 func (c *apiClient) Status() client.SubResourceWriter { return &statusClient{c} }
