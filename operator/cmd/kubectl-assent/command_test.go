@@ -69,6 +69,9 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "guard --all --policy etcd", want: "leave --policy and --application out"},
 		{args: "guard -A --observe --off", want: "--off alone"},
 		{args: "status db --trial", want: "--trial is one report for a namespace"},
+		{args: "suspend db", want: "use: kubectl assent pause db"},
+		{args: "suspend -n shop", want: "is for the whole cluster"},
+		{args: "resume -n shop", want: "as in: kubectl assent resume db"},
 		{args: "take-over", want: "as in: kubectl assent take-over db"},
 	} {
 		var out, said strings.Builder

@@ -96,7 +96,7 @@ func (g *group) protected(p *corev1.Pod) Pod {
 	}
 	name := p.Labels[v1alpha1.LabelSet]
 	switch set := g.set(name); {
-	case set != nil && !guard.Observes(set) && look.Holds(set).Has(v1alpha1.HeldDrains):
+	case set != nil && !guard.HoldsNothing(set) && look.Holds(set).Has(v1alpha1.HeldDrains):
 		pod.Protection = ByAssent
 		if sight, _ := g.sightOf(set); sight == Unseen {
 			pod.Protection = HeldUnseen
