@@ -253,8 +253,8 @@ func losesALocalDisk(u *onCall) {
 	u.prints("get node "+second+` -o jsonpath={.metadata.annotations.assent\.dev/maintenance-status}`, `"Clear"`)
 	u.awaits("pod db-1 v1 down")
 	u.kubectl("delete node " + second)
-	answer := u.asksWhy("db-1"+u.editor(), needsPerson, "pvc.lost", "PVC data-db-1 was on the local disk")
-	u.takesFirstWay(answer, "delete pvc data-db-1")
+	answer := u.asksWhy("db-1"+u.editor(), needsPerson, "pvc.lost", "PVC data-db-1 was on the local disk", "assent rebuild db --pod db-1")
+	u.does(u.command(answer, "delete pvc data-db-1"), done) // this Policy does not state that a member rejoins
 	u.awaits("set db 3 Stable")
 	u.requireReplaced(before, "db-1")
 }
