@@ -133,11 +133,16 @@ func (r Rebuilder) chooseRebuilds(ctx context.Context, set *look.Set) (rebuilds 
 	if r.Pod != "" && statefulPodOf(set, name) == nil {
 		return nil, fmt.Errorf("--pod: set %s has no pod %.80q; write a name such as %s", set.Name, r.Pod, v1alpha1.PodName(set.Name, set.FirstIndex(), 0))
 	}
+	// If one member has not rejoined, the next would fare no better. It would be taken as soon as the first is back.
+	cancelsOthers := r.Cancel && hasStartedRebuild(statefulPodOf(set, name))
 	for i := range set.StatefulPods {
 		s := &set.StatefulPods[i]
+		isOther := r.Pod != "" && s.Name != name
 		var f *followed
 		switch {
-		case r.Pod != "" && s.Name != name:
+		case isOther && cancelsOthers:
+			f = r.callOffWaitingRebuild(set, s)
+		case isOther:
 		case r.Cancel:
 			f, err = r.chooseWayBack(set, s)
 		default:
@@ -159,6 +164,22 @@ func statefulPodOf(set *look.Set, name string) *v1alpha1.StatefulPod {
 		return nil
 	}
 	return &set.StatefulPods[at]
+}
+
+// hasStartedRebuild reports whether the pod's PVCs may be deleted by now. The StatefulPod may be nil.
+func hasStartedRebuild(s *v1alpha1.StatefulPod) bool {
+	active := statefulpod.ActiveRebuild(s)
+	return active != nil && active.Started
+}
+
+// callOffWaitingRebuild returns nil if the pod has no rebuild that waits for its turn.
+func (r Rebuilder) callOffWaitingRebuild(set *look.Set, s *v1alpha1.StatefulPod) *followed {
+	id, isCanceled := openRebuild(set, s)
+	if id == "" || isCanceled || hasStartedRebuild(s) {
+		return nil
+	}
+	r.say("%s: its rebuild is called off too, and it keeps its volumes", s.Name)
+	return &followed{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}
 }
 
 // openRebuild returns the id of the pod's rebuild that is active or not read yet. The id is empty if there is none.
