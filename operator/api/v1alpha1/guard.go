@@ -20,7 +20,7 @@ const (
 	// LabelUnguarded on a Pod or PVC: this label frees it, although its StatefulSet names a policy. The value is that policy, so a
 	// corrected name holds at once.
 	LabelUnguarded = "assent.dev/unguarded"
-	// LabelStatefulSet in a Policy's targets: this label selects a StatefulSet by its name. No object needs to have it.
+	// LabelStatefulSet: in a Policy's targets, this label selects a StatefulSet by its name. No object needs to have it.
 	LabelStatefulSet = "assent.dev/statefulset"
 	// LabelTrial on a Policy: `kubectl assent guard` has written the Policy for a trial of many applications. The value is `running`
 	// until that command enforces it, and `enforced` afterwards.
