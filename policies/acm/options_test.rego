@@ -184,7 +184,7 @@ test_errors_in_overrides if {
 	overridden({"match": {"set": 1}, "checks": {}}) == {"overrides[0].match.set: number, want string"}
 	overridden({"match": {"type": "deploy"}, "checks": {}}) == {"overrides[0].match.type: no such word \"deploy\"; known: deployment, disruption, scale-in, scale-out, swap"}
 	overridden({"match": {"stage": "Remove"}, "checks": {}}) == {"overrides[0].match.stage: no such word \"Remove\"; known: add, drain, release, remove, update"}
-	overridden({"match": {"cause": "fun"}, "checks": {}}) == {"overrides[0].match.cause: no such word \"fun\"; known: canary, edit, eviction, maintenance, node-lost, restart, restore, rollout"}
+	overridden({"match": {"cause": "fun"}, "checks": {}}) == {"overrides[0].match.cause: no such word \"fun\"; known: canary, edit, eviction, maintenance, node-lost, rebuild, restart, restore, rollout"}
 }
 
 test_the_second_override_is_looked_at_too if {

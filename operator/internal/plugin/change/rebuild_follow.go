@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/rebuild"
@@ -81,6 +82,8 @@ func (r Rebuilder) lookAtRebuilds(ctx context.Context, rebuilds []*followed) (fa
 		progress := rebuild.ProgressOf(f.id, set.LiStatefulSet, s, steps[f.pod])
 		switch {
 		case f.ended:
+		case s == nil && f.last.State == rebuild.Unread && wantsPod(set, f.pod):
+			// The StatefulSet was recreated a moment ago, and the operator is recreating its StatefulPods.
 		case progress.State == rebuild.Canceled && steps[f.pod] != nil: // the next command would take that step's reasons for its own
 		case progress.State.Ended():
 			f.ended = true
@@ -96,6 +99,16 @@ func (r Rebuilder) lookAtRebuilds(ctx context.Context, rebuilds []*followed) (fa
 		}
 	}
 	return failures, nil
+}
+
+// wantsPod reports whether the pod is among the set's replicas.
+func wantsPod(set *look.Set, pod string) bool {
+	for i := range ptr.Deref(set.Spec.Replicas, 1) {
+		if v1alpha1.PodName(set.Name, set.FirstIndex()+i, 0) == pod {
+			return true
+		}
+	}
+	return false
 }
 
 // withdraw cancels a refused rebuild. It would otherwise delete the PVCs on the day on which somebody lifts the refusal.
