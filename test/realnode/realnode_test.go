@@ -108,7 +108,8 @@ func (f *fixture) followTour(t *testing.T) {
 
 func (f *fixture) describe(t *testing.T) {
 	out, err := exec.Command("bash", "-c", `kubectl get nodes,pods -A -o wide; kubectl get lss,op,spod -A
-		kubectl events -A --types=Warning | tail -n 30`).CombinedOutput()
+		kubectl events -A --types=Warning | tail -n 30
+		kubectl logs -n `+sampleNamespace+` -l assent.dev/set=etcd -c agent --prefix --tail=10`).CombinedOutput()
 	t.Logf("the cluster (%v):\n%s", err, out)
 }
 
