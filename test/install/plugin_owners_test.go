@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/test/wait"
 )
 
 // ownerReference creates a ConfigMap that stands for an operator's resource. It tells no size.
@@ -43,7 +45,11 @@ func guardsPodsOfAnOwner(u *onCall) {
 	u.does("kubectl assent guard pg --wait 2m"+as, done, "Policy pg-guard is created", "Only drains are held", "Would wait .*owner.size_unknown")
 	u.says("kubectl assent status pg"+as, done, `Pods, policy pg-guard \(holds only drains\)`, "drains wait: owner.size_unknown")
 	u.kubectl("cordon " + node)
-	require.Error(u, u.evict("pg-2"))
+	// On a busy machine the webhook may time out, and then the refusal leaves no record. So this retries as a drainer does.
+	wait.For(u.T, "an Operation for the eviction of pg-2", func() bool {
+		require.Error(u, u.evict("pg-2"))
+		return strings.Contains(u.kubectl("get operations -o name"), "-dis-")
+	})
 	answer := u.says("kubectl assent why pg-2"+as, needsPerson, "owner.size_unknown")
 	u.does("kubectl assent pause pg"+as, failed, "^[^\n]*holds only drains.*pause pg --all")
 	u.does("kubectl assent pause pg --all"+as, done, "Policy pg-guard, so this concerns all its applications")
