@@ -170,7 +170,9 @@ func TestAMemberThatDoesNotRejoinHoldsAllOthers(t *testing.T) {
 	w.cancel("db-2")
 	w.cancel("db-1")
 	w.requireCanceled("db-1")
-	require.Len(t, w.storage.watch.discarded, 2)
+	// The provisioner may be quicker than the binding of the old PV, so the way back can discard more than the first two.
+	require.GreaterOrEqual(t, len(w.storage.watch.discarded), 2)
+	require.ElementsMatch(t, w.storage.watch.discarded, w.status("db-1").KeptVolumes)
 }
 
 // The seeds of the other simulations, with all their faults but those that hit other members.

@@ -214,6 +214,12 @@ func TestSystemAndSilenceHaveCodesOfTheirOwnAndNoneApproves(t *testing.T) {
 	take(c.ask(waits(1), waits(2)))
 
 	take(askWithOnlyCopy(t, losesDisk(1)))
+	rejoins := map[string]any{"rejoins_empty": "always"}
+	take([]decision.Decision{
+		rebuildCase{}.ask(t),
+		rebuildCase{checks: map[string]any{"guard": rejoins}, change: func(f *facts.Facts) { f.Members[pod(2)].CaughtUp = new(false) }}.ask(t),
+		rebuildCase{checks: map[string]any{"guard": rejoins, "primary": map[string]any{"collector": "x"}}, change: func(f *facts.Facts) { f.Election.Leader = pod(1) }}.ask(t),
+	})
 
 	operators := []acmv1.ReasonCode{ // the operator's own, and those of ACMs that keep a ledger
 		acmv1.ReasonCode_REASON_CODE_ACM_STARTING, acmv1.ReasonCode_REASON_CODE_ACM_NOT_DECIDING, acmv1.ReasonCode_REASON_CODE_SESSION_SUPERSEDED,
