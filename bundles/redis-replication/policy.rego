@@ -114,8 +114,7 @@ defer contains r if {
 # title: A replica has the primary's data
 # description: The operator promotes only a pod of its own.
 has_successor if {
-	some pod, _ in data.facts.pods
-	data.acm.storage.keeps_data(pod)
+	some pod in data.acm.storage.keepers
 	data.facts.members[pod].role == "follower"
 }
 

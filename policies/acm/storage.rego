@@ -275,3 +275,11 @@ cannot_persist(name) if {
 	input.operation.leaves == true
 	data.facts.members[name].persists == false
 }
+
+# METADATA
+# title: The other pods whose members keep the data
+# description: A bundle is built without this library, so it can read a set but cannot call a function.
+keepers contains name if {
+	some name, _ in data.facts.pods
+	keeps_data(name)
+}
