@@ -80,7 +80,7 @@ func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector
 	encrypted := c.findEncryption(ctx, a, collector, named, pods, found)
 	current, err := c.currentLogins(named, pods, found, encrypted)
 	if len(encrypted.byRevision) > 0 {
-		folder = withTLS(folder, encrypted.common)
+		folder = trustingCA(folder, encrypted.common)
 	}
 	common, failed := folder.Whole()
 	if err := cmp.Or(err, failed); err != nil {
@@ -117,7 +117,7 @@ func (c access) currentLogins(named credentials.Folder, pods *facts.Table[facts.
 		if _, read := logins[v]; !read {
 			folder := c.with(named, items)
 			if v.encrypted {
-				folder = withTLS(folder, encrypted.byRevision[v.revision])
+				folder = trustingCA(folder, encrypted.byRevision[v.revision])
 			}
 			login, err := folder.Whole()
 			if err != nil {

@@ -121,8 +121,8 @@ func (e *encryption) readCAs(ctx context.Context, n *namespace, places []connect
 	return strings.Join(all, "\n")
 }
 
-// withTLS returns a copy of the folder that speaks only TLS. Without a CA it trusts those of the system.
-func withTLS(folder credentials.Folder, ca string) credentials.Folder {
+// trustingCA returns a copy of the folder that speaks only TLS. Without a CA it trusts those of the system.
+func trustingCA(folder credentials.Folder, ca string) credentials.Folder {
 	given := *cmp.Or(folder.Given, &credentials.Given{})
 	items := map[string]string{}
 	maps.Copy(items, given.Items)
