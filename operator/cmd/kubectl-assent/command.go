@@ -22,6 +22,7 @@ type plugin struct {
 	in       io.Reader
 	out, err io.Writer
 	clock    clock.Clock
+	newID    func() string
 	cluster
 	// exitCode of a command that has not failed.
 	exitCode int

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/go-logr/logr"
+	"github.com/google/uuid"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -14,5 +15,5 @@ import (
 func main() {
 	log.SetLogger(logr.Discard())
 	klog.SetLogger(logr.Discard())
-	os.Exit(run(signals.SetupSignalHandler(), os.Args, &plugin{in: os.Stdin, out: os.Stdout, err: os.Stderr, clock: clock.RealClock{}}))
+	os.Exit(run(signals.SetupSignalHandler(), os.Args, &plugin{in: os.Stdin, out: os.Stdout, err: os.Stderr, clock: clock.RealClock{}, newID: uuid.NewString}))
 }

@@ -16,7 +16,7 @@ func (p *plugin) rebuild() *cobra.Command {
 		Example: "  kubectl assent rebuild db --pod db-1\n  kubectl assent rebuild db --pod db-1 --cancel\n  kubectl assent rebuild db --all",
 		Args:    oneSet, ValidArgsFunction: firstArgument(p.names("", sets)),
 	}
-	var r change.Rebuilder
+	r := change.Rebuilder{NewID: p.newID}
 	f := cmd.Flags()
 	pods := f.StringSlice("pod", nil, "the member")
 	all := f.Bool("all", false, "each member whose PVC differs from its template, in the policy's order")

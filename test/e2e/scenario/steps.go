@@ -131,17 +131,6 @@ func (d *demo) show(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// shell runs a command line with kubectl and its plugin, and prints what that says.
-func (d *demo) shell(ctx context.Context, line string) error {
-	d.rec.Say("$ %s", line)
-	said, err := d.s.Shell(ctx, line)
-	if err != nil {
-		return fmt.Errorf("%s: %w\n%s", line, err, said)
-	}
-	d.rec.Say("%s", indent(said))
-	return nil
-}
-
 // shows waits until kubectl shows one of the texts, and prints that: between two answers of a policy a status may say something else.
 func (d *demo) shows(ctx context.Context, args []string, texts ...string) error {
 	return until(ctx, "kubectl to show "+strings.Join(texts, " or "), func(ctx context.Context) error {

@@ -147,10 +147,8 @@ func (snap *snapshot) wake(p *Plan) {
 			consider(i.since(snap.in.Now).Add(drainFor(i.set)))
 		}
 	}
+	snap.wakeForRebuilds(consider)
 	for _, s := range snap.statefulPods {
-		if r := statefulpod.ActiveRebuild(s); r != nil && r.Node != "" {
-			consider(snap.in.Now.Add(rebuildRetry))
-		}
 		if s.Spec.MinReadySeconds == 0 && !statefulpod.Open(s) {
 			continue // time alone does not make it available
 		}

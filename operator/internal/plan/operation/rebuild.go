@@ -221,3 +221,13 @@ func anyActiveRebuild(in Input) bool {
 	}
 	return false
 }
+
+// wakeForRebuilds has the node of an active rebuild read again.
+func (snap *snapshot) wakeForRebuilds(consider func(time.Time)) {
+	for _, s := range snap.statefulPods {
+		r := statefulpod.ActiveRebuild(s)
+		if r != nil && r.Node != "" {
+			consider(snap.in.Now.Add(rebuildRetry))
+		}
+	}
+}

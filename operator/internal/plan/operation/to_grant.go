@@ -27,13 +27,7 @@ func (snap *snapshot) grant(p *Plan) {
 			p.Grants = append(p.Grants, snap.bring(i))
 		}
 	}
-	var held []approval.Held
-	for i := range snap.in.Held {
-		if snap.in.Held[i].Phase == approval.Received {
-			held = append(held, snap.in.Held[i])
-		}
-	}
-	slices.SortFunc(held, func(a, b approval.Held) int { return strings.Compare(a.Decision, b.Decision) })
+	held := snap.receivedApprovals()
 	for i := range held {
 		h := &held[i]
 		inst := snap.instanceOf(h.Operation, h.Pod)
@@ -61,6 +55,18 @@ func (snap *snapshot) grant(p *Plan) {
 		}
 		p.Grants = append(p.Grants, snap.record(inst, h))
 	}
+}
+
+// receivedApprovals returns the approvals that are not recorded yet, in the order of their decisions.
+func (snap *snapshot) receivedApprovals() []approval.Held {
+	var held []approval.Held
+	for i := range snap.in.Held {
+		if snap.in.Held[i].Phase == approval.Received {
+			held = append(held, snap.in.Held[i])
+		}
+	}
+	slices.SortFunc(held, func(a, b approval.Held) int { return strings.Compare(a.Decision, b.Decision) })
+	return held
 }
 
 // putOff voids or keeps an approval that cannot be recorded now, and says whether it did.

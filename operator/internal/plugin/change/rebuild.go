@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -41,6 +40,8 @@ type Rebuilder struct {
 	// Timeout is zero for none.
 	Timeout time.Duration
 	Out     io.Writer
+	// NewID returns a name that no other rebuild has.
+	NewID func() string
 }
 
 // followed is one rebuild that the command waits for.
@@ -80,7 +81,7 @@ func (r Rebuilder) Run(ctx context.Context) error {
 }
 
 func (r Rebuilder) say(format string, args ...any) {
-	_, _ = fmt.Fprintf(r.Out, format+"\n", args...) //nolint:errcheck // the exit code tells the result
+	_, _ = fmt.Fprintf(r.Out, format+"\n", args...) // the exit code tells the result
 }
 
 func (r Rebuilder) readSet(ctx context.Context) (*look.Set, error) {
@@ -205,7 +206,7 @@ func (r Rebuilder) chooseRebuild(ctx context.Context, set *look.Set, s *v1alpha1
 		r.say("%s: its rebuild is requested already", s.Name)
 		return &followed{pod: s.Name, id: id}, nil
 	}
-	request := &rebuild.Request{ID: uuid.NewString()}
+	request := &rebuild.Request{ID: r.NewID()}
 	var names, differences []string
 	for i := range set.Spec.VolumeClaimTemplates {
 		template, claim := &set.Spec.VolumeClaimTemplates[i], &corev1.PersistentVolumeClaim{}

@@ -9,9 +9,8 @@ import (
 type severity int
 
 const (
-	harmless severity = iota
-	// pauses: the application is away for a moment, whatever guards it.
-	pauses
+	// pauses: the application is away for a moment, whatever guards it. Zero means that a drain does no harm.
+	pauses severity = iota + 1
 	// unguarded: nothing asks the members before one goes.
 	unguarded
 	// weakens: a copy or a spare member is lost, or missing already.
