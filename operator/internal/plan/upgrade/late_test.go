@@ -13,6 +13,7 @@ func TestCommandThatEndsBeforeItsEffect(t *testing.T) {
 	for name, c := range map[string]struct {
 		rebootsInTime bool
 		resumes       bool
+		addsReplaces  bool
 		after         time.Duration
 		effect        func(*fixture)
 		advice        string
@@ -20,6 +21,7 @@ func TestCommandThatEndsBeforeItsEffect(t *testing.T) {
 		"a late reboot stops the run":           {effect: reboot, advice: "resume with --reboots"},
 		"a late replacement stops the run":      {effect: replace, advice: "resume with --replaces"},
 		"it stops a resumed run too":            {effect: replace, resumes: true, advice: "resume with --replaces"},
+		"but not one that has the flag by then": {effect: replace, resumes: true, addsReplaces: true},
 		"a much later one has another cause":    {effect: replace, after: lateEffectWithin},
 		"so has one after the command's reboot": {effect: reboot, rebootsInTime: true},
 	} {
@@ -34,6 +36,7 @@ func TestCommandThatEndsBeforeItsEffect(t *testing.T) {
 			f.requireMarked("n1")
 			if c.resumes {
 				f.Memory = Memory{}
+				f.State.Replaces = c.addsReplaces
 			}
 			f.Now = f.Now.Add(c.after)
 			c.effect(f)

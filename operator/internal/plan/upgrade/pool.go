@@ -245,7 +245,7 @@ func (p *planner) noteOrphanedPods(m *member) {
 
 func (p *planner) pickNodes(waiting, candidates []*member, free int) {
 	if pending := p.pendingPods(); len(pending) > 0 {
-		p.waitOrLeaveOut(waiting, "moved pods that are Pending ("+listOf(pending)+")")
+		p.waitOrLeaveOut(waiting, "moved pods that are Pending or on a deleted node ("+listOf(pending)+")")
 		return
 	}
 	var names []string
@@ -265,7 +265,8 @@ func (p *planner) pickNodes(waiting, candidates []*member, free int) {
 	}
 }
 
-// pendingPods names the moved pods that are Pending, or on a deleted node. It also forgets the owners whose pods are back, which keeps the State small.
+// pendingPods names the moved pods that are Pending, or on a deleted node.
+// It also forgets the owners whose pods are back, which keeps the State small.
 func (p *planner) pendingPods() (names []string) {
 	for _, m := range p.members {
 		missing := m.missingPods(p.in.Survey.Pods)
