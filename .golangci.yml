@@ -60,10 +60,12 @@ linters:
         # one of them is a decision made while doing.
         planners:
           list-mode: strict
-          files: ["${base-path}/operator/internal/plan/**", "!$test"]
+          files: ["${base-path}/operator/internal/{plan,model,diagnose}/**", "!$test"]
           allow:
             - $gostd
             - assent.dev/assent/operator/api
+            - assent.dev/assent/operator/internal/diagnose
+            - assent.dev/assent/operator/internal/model
             - assent.dev/assent/operator/internal/plan
             - assent.dev/assent/proto/acm/v1 # the question is made in the protocol's own types
             - google.golang.org/protobuf/types/known
@@ -104,7 +106,7 @@ linters:
             - "${base-path}/operator/**"
             - "!${base-path}/operator/internal/acm/**"
             - "!${base-path}/operator/internal/plan/operation/**"
-            - "!${base-path}/operator/internal/plan/question/**"
+            - "!${base-path}/operator/internal/model/acmrequest/**"
             - "!${base-path}/operator/chain/**"
             - "!$test"
           deny:
@@ -361,7 +363,7 @@ linters:
         linters: [forbidigo]
         text: wait through test/wait
       # The chain knows the two kinds of set through one interface. That is built on plan/statefulpod, which tells whose a Pod or a claim is.
-      - path-except: ^operator/internal/(plan|controller)/
+      - path-except: ^operator/internal/(plan|model|diagnose|controller)/
         linters: [forbidigo]
         text: ask a workload\.Kind
       - path: (/(guard|workload)/|/plan/statefulpod/(evidence|to_claim)\.go$|_test\.go$)

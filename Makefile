@@ -169,7 +169,7 @@ test-stuck: controlplane ## Stuck changes, each completed by what kubectl assent
 	@mkdir -p $(SCRATCH)
 	@$(OFFLINE) go test -tags integration -count=1 -v -parallel 4 -run '^TestKubectlAssent$$/^stuck$$' ./test/install > $(SCRATCH)/stuck.log || { cat $(SCRATCH)/stuck.log; exit 1; }
 	@printf '| situation | completed | by |\n|---|---|---|\n'; sed -n 's/.*_test.go:[0-9]*: |/|/p' $(SCRATCH)/stuck.log | sort
-	@$(OFFLINE) go test -count=1 -v -run '^TestEveryCodeHasAWayForward$$' ./operator/internal/plan/cause | sed -n 's/.*_test.go:[0-9]*: //p'
+	@$(OFFLINE) go test -count=1 -v -run '^TestEveryCodeHasAWayForward$$' ./operator/internal/diagnose/cause | sed -n 's/.*_test.go:[0-9]*: //p'
 
 .PHONY: simulate
 simulate: modules ## Random faults, stale reads and answers against the whole chain in memory (SEEDS=1000, or SEED=17 for one)

@@ -60,7 +60,7 @@ func TestTheManualNamesEveryStateReasonCodeEventMetricAndFlag(t *testing.T) {
 		constants(t, "internal/plan/listatefulset/conditions.go", "reason"),
 		constants(t, "internal/plan/listatefulset/summary.go", "state"),
 		constants(t, "internal/plan/statefulpod/conditions.go", "reason"),
-		constants(t, "internal/plan/question/codes.go", "Code"),
+		constants(t, "internal/model/acmrequest/codes.go", "Code"),
 	} {
 		for _, name := range list {
 			named(t, pages, "`"+name+"`")

@@ -17,22 +17,22 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap/live"
 )
 
-func accepted(t *testing.T, d *acmv1.Decision) question.Decision {
+func accepted(t *testing.T, d *acmv1.Decision) acmrequest.Decision {
 	t.Helper()
 	d.Stage, d.DecisionId = acmv1.Stage_STAGE_REMOVE, strings.Repeat("x", acmv1.MaxDecisionID)
-	answer := acm.Decode(&acmv1.EvaluateResponse{Decisions: []*acmv1.Decision{d}}, question.Question{})
+	answer := acm.Decode(&acmv1.EvaluateResponse{Decisions: []*acmv1.Decision{d}}, acmrequest.Question{})
 	require.Empty(t, answer.Message)
 	return answer.Decisions[0]
 }
 
 // largestDenial has what JSON writes six times as long, and needs that use up their room.
-func largestDenial(t *testing.T) question.Decision {
+func largestDenial(t *testing.T) acmrequest.Decision {
 	odd := strings.Repeat("<\x00\u2028😀", 1000)
 	need := func(size int) *acmv1.Need {
 		parameters, err := structpb.NewStruct(map[string]any{"": nil, "\x00": []any{1e308, map[string]any{}}, "p": strings.Repeat("x", size)})

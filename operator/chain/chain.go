@@ -29,8 +29,8 @@ import (
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/metrics"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	maintenanceplan "assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/session"
 	"assent.dev/assent/operator/internal/traces"
 	"assent.dev/assent/operator/internal/webhook"
@@ -43,13 +43,13 @@ type (
 	// Asker asks an ACM.
 	Asker = operation.Asker
 	// Question is the whole live state of one application.
-	Question = question.Question
+	Question = acmrequest.Question
 	// Answer is how a question ended.
-	Answer = question.Answer
+	Answer = acmrequest.Answer
 	// PolicyStatus is what an ACM says of a policy.
-	PolicyStatus = question.PolicyStatus
+	PolicyStatus = acmrequest.PolicyStatus
 	// PolicyLookup is whether an ACM has a policy.
-	PolicyLookup = question.PolicyLookup
+	PolicyLookup = acmrequest.PolicyLookup
 	// Standing is the former name of PolicyStatus.
 	//
 	// Deprecated: Use PolicyStatus.

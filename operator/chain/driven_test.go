@@ -28,7 +28,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/simulation/apiserver"
 	"assent.dev/assent/test/wrap"
@@ -78,10 +78,10 @@ func newDriven(t testing.TB, pods int32) *driven {
 	return d
 }
 
-func (d *driven) highestFirst() func(question.Question, *acmv1.Instance) question.Decision {
+func (d *driven) highestFirst() func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
 	var asked uint64
 	var highest int32
-	return func(q question.Question, i *acmv1.Instance) question.Decision {
+	return func(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 		if q.Number != asked {
 			asked, highest = q.Number, 0
 			d.costs["named"] += len(q.State.Pods) + len(q.State.Instances)
@@ -90,10 +90,10 @@ func (d *driven) highestFirst() func(question.Question, *acmv1.Instance) questio
 			}
 		}
 		if d.allow == 0 || i.Index < highest || len(q.State.Caps[0].Taken) > 0 {
-			return deferred(question.CodeCapFull, "no more may be down")
+			return deferred(acmrequest.CodeCapFull, "no more may be down")
 		}
 		d.allow--
-		return question.Decision{Verdict: question.Approve}
+		return acmrequest.Decision{Verdict: acmrequest.Approve}
 	}
 }
 

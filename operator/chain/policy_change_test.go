@@ -9,7 +9,7 @@ import (
 	"k8s.io/client-go/tools/events"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -27,12 +27,12 @@ func TestPolicyChange(t *testing.T) {
 		}
 		return ended
 	}
-	w.acm.evaluate = func(q question.Question, _ *acmv1.Instance) question.Decision {
+	w.acm.evaluate = func(q acmrequest.Question, _ *acmv1.Instance) acmrequest.Decision {
 		if q.Policy == "default" {
-			return question.Decision{Verdict: question.Deny, Reasons: []v1alpha1.Reason{{Code: "x.keep"}}}
+			return acmrequest.Decision{Verdict: acmrequest.Deny, Reasons: []v1alpha1.Reason{{Code: "x.keep"}}}
 		}
 		require.NotEmpty(t, read(), "the other policy is asked only after the event")
-		return question.Decision{Verdict: question.Approve}
+		return acmrequest.Decision{Verdict: acmrequest.Approve}
 	}
 	w.edit("db", image("app:2"))
 	w.until("a denial", func() bool { return w.status("db").Summary.State == "Denied" })

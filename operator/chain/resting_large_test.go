@@ -11,8 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -82,11 +82,11 @@ func TestSlowPodsAreConfirmedByAnEchoAndNotByAList(t *testing.T) {
 
 func TestAStepInARestingBlockGoesWhenThePolicyDefersAllOthers(t *testing.T) {
 	d := large(t)
-	d.acm.evaluate = func(_ question.Question, i *acmv1.Instance) question.Decision {
+	d.acm.evaluate = func(_ acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 		if i.Pod != "db-5" {
 			return deferred("zone.other", "another zone is being updated")
 		}
-		return question.Decision{Verdict: question.Approve}
+		return acmrequest.Decision{Verdict: acmrequest.Approve}
 	}
 	began := d.clock.Now()
 	d.until("db-5 goes", func() bool { return slices.Contains(d.deleted, "db-5") })

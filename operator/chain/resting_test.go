@@ -19,15 +19,15 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	setplan "assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/wrap"
 )
 
 // withinCaps approves what the caps allow, and the highest index first, as Assent's ACM does.
-func withinCaps(q question.Question, i *acmv1.Instance) question.Decision {
+func withinCaps(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 	free := int(q.State.Caps[0].Limit) - len(q.State.Caps[0].Taken)
 	for _, other := range q.State.Instances {
 		if other.CapUnit != "" && other.Index > i.Index {
@@ -35,9 +35,9 @@ func withinCaps(q question.Question, i *acmv1.Instance) question.Decision {
 		}
 	}
 	if i.CapUnit != "" && !i.CapExempt && free < 1 {
-		return deferred(question.CodeCapFull, "no more may be down")
+		return deferred(acmrequest.CodeCapFull, "no more may be down")
 	}
-	return question.Decision{Verdict: question.Approve}
+	return acmrequest.Decision{Verdict: acmrequest.Approve}
 }
 
 func TestALookWithoutTheBlocksAtRestPlansWhatAWholeOneDoes(t *testing.T) {

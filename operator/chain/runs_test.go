@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
@@ -84,13 +84,13 @@ func TestABadImageThenRollBackTouchesOnlyTheBrokenPod(t *testing.T) {
 }
 
 // lastFirst approves the highest waiting index, and nothing while a pod is in flight.
-func lastFirst(q question.Question, i *acmv1.Instance) question.Decision {
+func lastFirst(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 	for _, other := range q.State.Instances {
 		if other.State == acmv1.InstanceState_INSTANCE_STATE_WAITING && other.Index > i.Index {
 			return deferred("test.order", "the highest first")
 		}
 	}
-	return question.Decision{Verdict: question.Approve}
+	return acmrequest.Decision{Verdict: acmrequest.Approve}
 }
 
 func TestAFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
@@ -389,7 +389,7 @@ func TestInANamespaceThatIsBeingDeletedNothingIsMadeAgain(t *testing.T) {
 
 func TestEveryWaitSaysWhoAndWhat(t *testing.T) {
 	w := three(t)
-	w.acm.evaluate = func(question.Question, *acmv1.Instance) question.Decision {
+	w.acm.evaluate = func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
 		return deferred("quorum.majority", "1 of 3 voters would be up, 2 needed")
 	}
 	w.edit("db", image("app:2"))

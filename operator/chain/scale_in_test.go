@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
@@ -44,7 +44,7 @@ func TestAScaleInIsNotGrantedOnAStaleCache(t *testing.T) {
 			restaged = true
 		}
 	}
-	approved := slices.ContainsFunc(w.acm.questions, func(q question.Question) bool {
+	approved := slices.ContainsFunc(w.acm.questions, func(q acmrequest.Question) bool {
 		return slices.ContainsFunc(q.State.Instances, func(i *acmv1.Instance) bool { return i.Type == acmv1.OperationType_OPERATION_TYPE_SCALE_IN })
 	})
 	require.True(t, approved, "the ACM was asked, and approves everything")
@@ -92,7 +92,7 @@ func TestAScaleInGoesOneByOneAndKeepsTheClaims(t *testing.T) {
 
 func TestAScaleInThatIsWithdrawnBeforeTheActRemovesNothingAndAfterItIsUndoneByAScaleOut(t *testing.T) {
 	w := three(t)
-	w.acm.evaluate = func(question.Question, *acmv1.Instance) question.Decision { return deferred("test.no", "not yet") }
+	w.acm.evaluate = func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision { return deferred("test.no", "not yet") }
 	w.edit("db", replicas(2))
 	w.until("the wait", w.has("db-0-in-2 db-2 Waiting test.no"))
 	before := w.uids()

@@ -8,22 +8,22 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // scripted is an ACM.
 type scripted struct {
 	// evaluate answers one waiting instance; nil approves.
-	evaluate func(question.Question, *acmv1.Instance) question.Decision
+	evaluate func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision
 	// away: nobody answers, a call fails at once. silent: the call never ends.
 	away, silent bool
 	// whole: it does not say that it takes requests that omit something.
 	whole bool
 	// questions so far.
-	questions []question.Question
-	pending   *question.Question
-	answer    *question.Answer
+	questions []acmrequest.Question
+	pending   *acmrequest.Question
+	answer    *acmrequest.Answer
 	decisions int
 	epoch     int64
 	notified  bool
@@ -32,14 +32,14 @@ type scripted struct {
 	told    bool
 }
 
-func (s *scripted) Ask(q question.Question) {
+func (s *scripted) Ask(q acmrequest.Question) {
 	s.questions = append(s.questions, q)
 	s.pending, s.answer = &q, nil
 }
 
-func (s *scripted) Answer(types.NamespacedName) (question.Answer, bool) {
+func (s *scripted) Answer(types.NamespacedName) (acmrequest.Answer, bool) {
 	if s.answer == nil {
-		return question.Answer{}, false
+		return acmrequest.Answer{}, false
 	}
 	a := *s.answer
 	s.answer = nil
@@ -56,10 +56,10 @@ func (s *scripted) Notified(types.NamespacedName) bool {
 	return n
 }
 
-func (s *scripted) PolicyStatus(types.NamespacedName) (question.PolicyStatus, bool) {
+func (s *scripted) PolicyStatus(types.NamespacedName) (acmrequest.PolicyStatus, bool) {
 	told := s.told
 	s.told = false
-	return question.PolicyStatus{Policy: "default", Problem: s.problem}, told
+	return acmrequest.PolicyStatus{Policy: "default", Problem: s.problem}, told
 }
 
 func (s *scripted) Changed() <-chan event.TypedGenericEvent[types.NamespacedName] { return nil }
@@ -74,10 +74,10 @@ func (s *scripted) deliver() {
 	s.answer = s.answerTo(q)
 }
 
-func (s *scripted) answerTo(q question.Question) *question.Answer {
-	a := &question.Answer{Session: q.Session, Number: q.Number, Problem: s.problem, TakesOmitted: !s.whole}
+func (s *scripted) answerTo(q acmrequest.Question) *acmrequest.Answer {
+	a := &acmrequest.Answer{Session: q.Session, Number: q.Number, Problem: s.problem, TakesOmitted: !s.whole}
 	if s.away {
-		a.Failure, a.Message = question.CodeUnavailable, "no ACM can be reached"
+		a.Failure, a.Message = acmrequest.CodeUnavailable, "no ACM can be reached"
 		return a
 	}
 	for _, i := range q.State.Instances {
@@ -88,19 +88,19 @@ func (s *scripted) answerTo(q question.Question) *question.Answer {
 	return a
 }
 
-func (s *scripted) decide(q question.Question, i *acmv1.Instance) question.Decision {
-	d := question.Decision{Verdict: question.Approve}
+func (s *scripted) decide(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
+	d := acmrequest.Decision{Verdict: acmrequest.Approve}
 	if s.evaluate != nil {
 		d = s.evaluate(q, i)
 	}
 	s.decisions++
 	d.ID, d.Operation, d.Pod, d.Stage = fmt.Sprintf("e%d-d%d", s.epoch, s.decisions), i.Operation, i.Pod, v1alpha1.Stage(i.Stage.Code())
-	if d.Verdict == question.Approve && d.ExpiresAfter == 0 {
+	if d.Verdict == acmrequest.Approve && d.ExpiresAfter == 0 {
 		d.ExpiresAfter = 30 * time.Second
 	}
 	return d
 }
 
-func deferred(code, message string) question.Decision {
-	return question.Decision{Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: code, Message: message}}}
+func deferred(code, message string) acmrequest.Decision {
+	return acmrequest.Decision{Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{{Code: code, Message: message}}}
 }

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
@@ -154,7 +154,7 @@ func TestASmallerVolumeIsRefusedNothingIsDeletedAndTheRestGoesOn(t *testing.T) {
 }
 
 // oneByOne approves the highest waiting index, and nothing while a pod is in flight.
-func oneByOne(q question.Question, i *acmv1.Instance) question.Decision {
+func oneByOne(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 	for _, other := range q.State.Instances {
 		if v1alpha1.InstanceState(other.State.Code()).InFlight() {
 			return deferred("test.order", "one at a time")
@@ -166,19 +166,19 @@ func oneByOne(q question.Question, i *acmv1.Instance) question.Decision {
 // An upgrade of the operator is a new leadership term on objects as the old one left them. Whatever they wait for, one
 // look of all four controllers writes nothing, and neither does the answer that only repeats what is known.
 func TestAnUpgradeWithUnchangedObjectsWritesNothing(t *testing.T) {
-	answer := func(v question.Verdict) func(question.Question, *acmv1.Instance) question.Decision {
-		return func(question.Question, *acmv1.Instance) question.Decision {
-			return question.Decision{Verdict: v, Reasons: []v1alpha1.Reason{{Code: "team.freeze", Message: "not this week"}}}
+	answer := func(v acmrequest.Verdict) func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
+		return func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
+			return acmrequest.Decision{Verdict: v, Reasons: []v1alpha1.Reason{{Code: "team.freeze", Message: "not this week"}}}
 		}
 	}
 	for name, leave := range map[string]func(*world){
 		"at rest":    func(*world) {},
-		"deferred":   func(w *world) { w.acm.evaluate = answer(question.Defer); w.edit("db", image("app:2")) },
-		"denied":     func(w *world) { w.acm.evaluate = answer(question.Deny); w.edit("db", image("app:2")) },
+		"deferred":   func(w *world) { w.acm.evaluate = answer(acmrequest.Defer); w.edit("db", image("app:2")) },
+		"denied":     func(w *world) { w.acm.evaluate = answer(acmrequest.Deny); w.edit("db", image("app:2")) },
 		"no ACM":     func(w *world) { w.acm.away = true; w.edit("db", image("app:2")) },
 		"broken pod": func(w *world) { w.acm.evaluate = oneByOne; w.edit("db", image("app:bad")) },
-		"to grow":    func(w *world) { w.acm.evaluate = answer(question.Defer); w.edit("db", replicas(5)) },
-		"to shrink":  func(w *world) { w.acm.evaluate = answer(question.Defer); w.edit("db", replicas(1)) },
+		"to grow":    func(w *world) { w.acm.evaluate = answer(acmrequest.Defer); w.edit("db", replicas(5)) },
+		"to shrink":  func(w *world) { w.acm.evaluate = answer(acmrequest.Defer); w.edit("db", replicas(1)) },
 		"template not valid": func(w *world) {
 			w.edit("db", func(s *v1alpha1.LiStatefulSetSpec) { s.Template.Raw = []byte(`{"spec":{}}`) })
 		},

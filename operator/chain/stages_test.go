@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/wrap"
 )
@@ -95,9 +95,9 @@ func TestAnUpdateInPlaceKeepsEveryPod(t *testing.T) {
 	w := newSmallWorld(t).startsWith(3, func(s *v1alpha1.LiStatefulSetSpec) { s.Update = v1alpha1.UpdateInPlaceIfPossible })
 	before := w.uids()
 	var stages []v1alpha1.Stage
-	w.acm.evaluate = func(_ question.Question, i *acmv1.Instance) question.Decision {
+	w.acm.evaluate = func(_ acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 		stages = append(stages, v1alpha1.Stage(i.Stage.Code()))
-		return question.Decision{Verdict: question.Approve}
+		return acmrequest.Decision{Verdict: acmrequest.Approve}
 	}
 	w.edit("db", image("app:2"))
 	w.comes("all at the new image", w.runs("db-0=app:2", "db-1=app:2", "db-2=app:2"))
@@ -108,11 +108,11 @@ func TestAnUpdateInPlaceKeepsEveryPod(t *testing.T) {
 
 func TestAPodIsOutOfServiceBeforeItIsStopped(t *testing.T) {
 	w := newSmallWorld(t).startsWith(3, func(s *v1alpha1.LiStatefulSetSpec) { s.TrafficDrain = &v1alpha1.TrafficDrain{} })
-	w.acm.evaluate = func(_ question.Question, i *acmv1.Instance) question.Decision {
+	w.acm.evaluate = func(_ acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 		if i.Stage == acmv1.Stage_STAGE_REMOVE {
 			require.Equal(t, corev1.ConditionFalse, of(w.pod(i.Pod), v1alpha1.GateInService), "%s was asked about while it served", i.Pod)
 		}
-		return question.Decision{Verdict: question.Approve}
+		return acmrequest.Decision{Verdict: acmrequest.Approve}
 	}
 	w.edit("db", image("app:2"))
 	w.comes("all at the new image", w.runs("db-0=app:2", "db-1=app:2", "db-2=app:2"))
@@ -141,7 +141,7 @@ func TestClaimsGoWithWhatIsScaledInOnlyWhereTheSetWantsItAndOnceApproved(t *test
 
 func TestALostPodIsAskedAboutWhereTheSetWantsThat(t *testing.T) {
 	w := newSmallWorld(t).startsWith(3, func(s *v1alpha1.LiStatefulSetSpec) { s.Restore = v1alpha1.RestoreRequireApproval })
-	w.acm.evaluate = func(question.Question, *acmv1.Instance) question.Decision {
+	w.acm.evaluate = func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
 		return deferred("who.first", "a person decides")
 	}
 	for _, name := range []string{"db-0", "db-1", "db-2"} {

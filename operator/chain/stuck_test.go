@@ -22,7 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/wrap"
@@ -37,12 +37,12 @@ var situations = []struct {
 	come func(*world)
 }{
 	{"the policy says: not now", func(w *world) {
-		w.threeUp().acm.evaluate = says(question.Defer, "quorum.majority", "1 of 3 voters would be up, 2 needed")
+		w.threeUp().acm.evaluate = says(acmrequest.Defer, "quorum.majority", "1 of 3 voters would be up, 2 needed")
 		w.edit("db", image("app:2"))
 		w.until("a reason", w.has("db-0-dep-2 db-2 Waiting quorum.majority"))
 	}},
 	{"the policy says: not in this form", func(w *world) {
-		w.threeUp().acm.evaluate = says(question.Deny, "db.audit_freeze", "no deployments until the audit is over; ask the storage team")
+		w.threeUp().acm.evaluate = says(acmrequest.Deny, "db.audit_freeze", "no deployments until the audit is over; ask the storage team")
 		w.edit("db", image("app:2"))
 		w.until("a denial", w.has("db-0-dep-2 db-2 Denied db.audit_freeze"))
 	}},
@@ -63,11 +63,11 @@ var situations = []struct {
 	}},
 	{"one pod is down already, and the next may not go", func(w *world) {
 		w.threeUp().crash("db-0")
-		w.acm.evaluate = func(_ question.Question, i *acmv1.Instance) question.Decision {
+		w.acm.evaluate = func(_ acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 			if i.Pod == "db-0" {
 				return deferred("quorum.lost", "only a restart of a member that is down can help; allowed 60 s after the loss")
 			}
-			return question.Decision{Verdict: question.Approve}
+			return acmrequest.Decision{Verdict: acmrequest.Approve}
 		}
 		w.edit("db", image("app:2"))
 		w.until("a spent budget", w.has("db-0-dep-2 db-2 Waiting cap.full"))
@@ -159,9 +159,9 @@ var situations = []struct {
 	}},
 }
 
-func says(verdict question.Verdict, code, message string) func(question.Question, *acmv1.Instance) question.Decision {
-	return func(question.Question, *acmv1.Instance) question.Decision {
-		return question.Decision{Verdict: verdict, Reasons: []v1alpha1.Reason{{Code: code, Message: message}}}
+func says(verdict acmrequest.Verdict, code, message string) func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
+	return func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
+		return acmrequest.Decision{Verdict: verdict, Reasons: []v1alpha1.Reason{{Code: code, Message: message}}}
 	}
 }
 

@@ -76,4 +76,4 @@ bench.planning: modules
 	$(call say,planning an upgrade of 8 nodes with 3 sets ten times over and of 80 nodes with 30 sets once)
 	@mkdir -p $(SCRATCH); for times in 1 10; do \
 		$(OFFLINE) go test -run '^$$' -bench "Pool/times=$$times$$" -benchtime $$((10 / times))x -o $(SCRATCH)/pool.test -cpuprofile $(SCRATCH)/pool.cpu ./test/simulation > $(SCRATCH)/pool.log || { cat $(SCRATCH)/pool.log; exit 1; }; \
-		go tool pprof -top -nodefraction=0 -focus 'operator/internal/plan/' $(SCRATCH)/pool.cpu 2>&1 | sed -n "s/^Showing nodes accounting for \([^,]*\),.*/times=$$times: \1 in planners/p"; done
+		go tool pprof -top -nodefraction=0 -focus 'operator/internal/(plan|model|diagnose)/' $(SCRATCH)/pool.cpu 2>&1 | sed -n "s/^Showing nodes accounting for \([^,]*\),.*/times=$$times: \1 in planners/p"; done

@@ -14,7 +14,7 @@ import (
 )
 
 // checked are the packages below operator/internal that have been renamed. Add a package once it passes.
-var checked = []string{"controller/operation", "plan/operation", "plan/guard", "plan/cause", "kube", "webhook", "webhook/certificate"}
+var checked = []string{"controller/operation", "plan/operation", "plan/guard", "diagnose/cause", "kube", "webhook", "webhook/certificate"}
 
 // refused maps words to what to write instead. Words with a proper use in Kubernetes, such as kind and guard, are left to reviews.
 var refused = map[string]string{

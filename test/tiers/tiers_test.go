@@ -189,7 +189,7 @@ func TestUnitTier(t *testing.T) {
 	// Go's test cache does not see what a child process reads.
 	t.Run("a test that starts a process notes its inputs", func(t *testing.T) {
 		// These start only themselves, or read files from outside the repository.
-		harmless := strings.Fields(`acm/internal/cli operator operator/internal/plan/cause operator/internal/plugin/scan test/released`)
+		harmless := strings.Fields(`acm/internal/cli operator operator/internal/diagnose/cause operator/internal/plugin/scan test/released`)
 		for line := range strings.Lines(list("-e", "-f", `{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}`)) {
 			imports := strings.Fields(line)
 			if slices.Contains(imports, "os/exec") && !slices.Contains(harmless, imports[0]) {

@@ -15,8 +15,8 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plugin/change"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 const dryRunUsage = "let the API server check the edit, but change nothing"
@@ -50,10 +50,10 @@ func (p *plugin) edits(cmd *cobra.Command, edit func(context.Context, change.Edi
 }
 
 // editsSet is edits for a LiStatefulSet or a guarded workload.
-func (p *plugin) editsSet(cmd *cobra.Command, edit func(context.Context, change.Editor, *look.Set) (string, error)) *cobra.Command {
+func (p *plugin) editsSet(cmd *cobra.Command, edit func(context.Context, change.Editor, *snapshot.Set) (string, error)) *cobra.Command {
 	cmd.ValidArgsFunction = firstArgument(p.names("", sets))
 	return p.edits(cmd, func(ctx context.Context, e change.Editor, key client.ObjectKey) (string, error) {
-		set, err := (&look.Cluster{Client: e.Client}).Set(ctx, key.Namespace, key.Name)
+		set, err := (&snapshot.Cluster{Client: e.Client}).Set(ctx, key.Namespace, key.Name)
 		if err != nil {
 			return "", err
 		}
@@ -64,7 +64,7 @@ func (p *plugin) editsSet(cmd *cobra.Command, edit func(context.Context, change.
 func (p *plugin) pause() *cobra.Command {
 	cmd := &cobra.Command{Use: "pause SET", Short: "Begin no further update or restart", Example: "  kubectl assent pause db"}
 	all := cmd.Flags().Bool("all", false, "hold back scaling and drains too")
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
+	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		if *all {
 			return e.Pause(ctx, set, v1alpha1.PausedAll)
 		}
@@ -77,7 +77,7 @@ func (p *plugin) resume() *cobra.Command {
 		Use: "resume [SET]", Short: "End the pause of a set. Without a set, end the suspension of Assent",
 		Example: "  kubectl assent resume db\n  kubectl assent resume",
 	}
-	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
+	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		return e.Pause(ctx, set, "")
 	})
 	return p.alsoEndsSuspension(cmd)
@@ -87,7 +87,7 @@ func (p *plugin) restart() *cobra.Command {
 	cmd := &cobra.Command{Use: "restart SET", Short: "Restart pods, as the policy allows", Example: "  kubectl assent restart db\n  kubectl assent restart db --pod db-1"}
 	pods := cmd.Flags().StringSlice("pod", nil, "restart only these pods")
 	complete(cmd, "pod", p.names("", statefulPods))
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
+	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		return e.Restart(ctx, set, *pods)
 	})
 }
@@ -100,7 +100,7 @@ func (p *plugin) undo() *cobra.Command {
 	to := cmd.Flags().String("to", "", "revision to go to (default: the one before the rollout that is under way)")
 	cancel := cmd.Flags().Bool("cancel", false, "end an undo of a LiStatefulSet: spec.template counts again")
 	complete(cmd, "to", p.names("", revisions, controllerRevisions))
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
+	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		switch {
 		case *cancel && *to != "":
 			return "", errors.New("give either --to or --cancel")
@@ -127,7 +127,7 @@ func (p *plugin) override() *cobra.Command {
 	end := f.Bool("end", false, "remove the override")
 	complete(cmd, "pod", p.names("", statefulPods))
 	complete(cmd, "force", p.names("", operations))
-	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *look.Set) (string, error) {
+	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		switch {
 		case *end && (len(o.Checks)+len(o.Pods) > 0 || o.Force != ""):
 			return "", errors.New("--end removes the whole override; leave --check, --force and --pod out")

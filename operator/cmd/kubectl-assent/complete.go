@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Kinds whose names are offered.
@@ -104,7 +104,7 @@ func (p *plugin) subjects(cmd *cobra.Command, args []string, typed string) ([]st
 
 func (p *plugin) nodesAndZones(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	return p.offer(func(ctx context.Context, conn connection, _ []string) (names []string) {
-		zones, err := (&look.Cluster{Client: conn}).Zones(ctx)
+		zones, err := (&snapshot.Cluster{Client: conn}).Zones(ctx)
 		if err != nil {
 			return nil
 		}

@@ -15,10 +15,10 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plugin/change"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // guarding is one run of guard.
@@ -188,7 +188,7 @@ func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Applicatio
 // printAll keeps the standard output for YAML.
 func (g *guarding) printAll(ctx context.Context, applications []scan.Application) error {
 	if g.policy == "" {
-		policies, err := look.Policies(ctx, g.conn, g.conn.namespace)
+		policies, err := snapshot.Policies(ctx, g.conn, g.conn.namespace)
 		if err != nil {
 			return err
 		}
@@ -225,7 +225,7 @@ func (g *guarding) firstFacts(cmd *cobra.Command, applications []scan.Applicatio
 	defer acm.Close()
 	for i := range applications {
 		a := &applications[i]
-		r := &report.Reporter{Cluster: &look.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.shell(cmd), Now: g.clock.Now()}
+		r := &report.Reporter{Cluster: &snapshot.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.shell(cmd), Now: g.clock.Now()}
 		asks := systems.Named(a.Plan.Policy) != nil || a.Plan.Create != nil && a.System != ""
 		begun := report.Begun{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asks}
 		if a.Plan.Group != "" {

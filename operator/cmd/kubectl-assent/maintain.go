@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/maintain"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // maintaining are the flags of maintain.
@@ -155,7 +155,7 @@ func (p *plugin) forecast(cmd *cobra.Command, conn connection, m *maintaining) e
 		return err
 	}
 	defer acm.Close()
-	r := &report.Reporter{Cluster: &look.Cluster{Client: conn}, Reviews: conn, ACM: acm, Namespace: conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
+	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: conn}, Reviews: conn, ACM: acm, Namespace: conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
 	sets, err := r.Everywhere(cmd.Context(), r.Namespace)
 	if err != nil {
 		return err

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/term"
 
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 var formats = []string{"table", "wide", "json", "yaml"}
@@ -50,7 +50,7 @@ func (p *plugin) reports(cmd *cobra.Command, run func(ctx context.Context, r *re
 		}
 		defer acm.Close()
 		r.reporter = func() *report.Reporter {
-			cluster := &look.Cluster{Client: r.conn, Probes: kube.Probes(r.conn)}
+			cluster := &snapshot.Cluster{Client: r.conn, Probes: kube.Probes(r.conn)}
 			return &report.Reporter{Cluster: cluster, Reviews: r.conn, ACM: acm, Namespace: r.conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
 		}
 		return run(cmd.Context(), r, args)

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"assent.dev/assent/operator/internal/plugin/change"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // maxReplicas is the limit of a LiStatefulSet.
@@ -98,7 +98,7 @@ func (p *plugin) previewUpdate() *cobra.Command {
 				return nil, fmt.Errorf("-f: %s is in namespace %s, and -n says %s; leave -n out", m.GetName(), m.GetNamespace(), given)
 			}
 			set, err := r.Set(ctx, cmp.Or(m.GetNamespace(), r.Namespace), m.GetName())
-			if errors.Is(err, look.ErrNoSet) && len(manifests) > 1 {
+			if errors.Is(err, snapshot.ErrNoSet) && len(manifests) > 1 {
 				r.Lack("a preview of %s: it is new, or not guarded", m.GetName())
 				continue
 			} else if err != nil {

@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/internal/acm/inspect"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // recordingName is a name that Rego can write after a dot.
@@ -41,7 +41,7 @@ func (p *plugin) printRecording(cmd *cobra.Command, setName, name string) error 
 	if err != nil {
 		return err
 	}
-	set, err := (&look.Cluster{Client: conn}).Set(cmd.Context(), conn.namespace, setName)
+	set, err := (&snapshot.Cluster{Client: conn}).Set(cmd.Context(), conn.namespace, setName)
 	if err != nil {
 		return err
 	}

@@ -17,10 +17,10 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/plugin/change"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // trialPoll is the pause between two checks of whether the operator has followed.
@@ -97,7 +97,7 @@ func (t *trial) guardCommand(flags ...string) string {
 }
 
 func (t *trial) read(ctx context.Context) (*report.Trial, error) {
-	r := &report.Reporter{Cluster: &look.Cluster{Client: t.conn}, ACM: t.acmClient, Namespace: t.conn.namespace, Shell: t.shell(t.cmd), Now: t.clock.Now()}
+	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: t.conn}, ACM: t.acmClient, Namespace: t.conn.namespace, Shell: t.shell(t.cmd), Now: t.clock.Now()}
 	if t.everywhere {
 		r.Namespace = ""
 	}

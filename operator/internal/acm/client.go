@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"assent.dev/assent/operator/internal/metrics"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -51,9 +51,9 @@ type Client struct {
 // application is what is known of one application's question.
 type application struct {
 	// pending question; answers to any other are dropped.
-	pending *question.Question
+	pending *acmrequest.Question
 	cancel  context.CancelFunc
-	answer  *question.Answer
+	answer  *acmrequest.Answer
 	// unreachable: the last question found no ACM, so any sign of one is a reason to ask again.
 	unreachable bool
 
@@ -63,7 +63,7 @@ type application struct {
 	// stateWanted: a preview waits for a request.
 	stateWanted bool
 	// policyStatus is what the stream last said of the policy; told is set until somebody takes it.
-	policyStatus question.PolicyStatus
+	policyStatus acmrequest.PolicyStatus
 	told         bool
 }
 
@@ -81,7 +81,7 @@ func New(ctx context.Context, o Options) *Client {
 func (c *Client) Changed() <-chan event.TypedGenericEvent[types.NamespacedName] { return c.changed }
 
 // Ask sends a question and returns at once.
-func (c *Client) Ask(q question.Question) {
+func (c *Client) Ask(q acmrequest.Question) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.mu.Lock()
 	a := c.application(q.Application)
@@ -94,10 +94,10 @@ func (c *Client) Ask(q question.Question) {
 }
 
 // Answer takes the end of the last question, once.
-func (c *Client) Answer(name types.NamespacedName) (question.Answer, bool) {
-	var taken *question.Answer
+func (c *Client) Answer(name types.NamespacedName) (acmrequest.Answer, bool) {
+	var taken *acmrequest.Answer
 	c.ifKnown(name, func(a *application) { taken, a.answer = a.answer, nil })
-	return ptr.Deref(taken, question.Answer{}), taken != nil
+	return ptr.Deref(taken, acmrequest.Answer{}), taken != nil
 }
 
 // ifKnown calls visit with the lock held, unless the application is unknown.
@@ -119,16 +119,16 @@ func (c *Client) application(name types.NamespacedName) *application {
 	return a
 }
 
-func (c *Client) ask(ctx context.Context, q question.Question) {
+func (c *Client) ask(ctx context.Context, q acmrequest.Question) {
 	began := c.o.Clock.Now()
-	result := make(chan question.Answer, 1)
+	result := make(chan acmrequest.Answer, 1)
 	// The ACM is told how long it has.
 	call, cancel := context.WithTimeout(ctx, c.o.Timeout)
 	defer cancel()
 	timeout := c.o.Clock.NewTimer(c.o.Timeout)
 	defer timeout.Stop()
 	go func() { result <- c.call(call, q) }()
-	var answer question.Answer
+	var answer acmrequest.Answer
 	select {
 	case <-ctx.Done():
 		return
@@ -145,11 +145,11 @@ func (c *Client) measure(acm, failure string, took time.Duration) {
 	outcome := "answered"
 	switch failure {
 	case "":
-	case question.CodeTimeout:
+	case acmrequest.CodeTimeout:
 		outcome = "timeout"
-	case question.CodeUnavailable:
+	case acmrequest.CodeUnavailable:
 		outcome = "unavailable"
-	case question.CodeRefused:
+	case acmrequest.CodeRefused:
 		outcome = "refused"
 	default:
 		outcome = "malformed"
@@ -158,10 +158,10 @@ func (c *Client) measure(acm, failure string, took time.Duration) {
 }
 
 // call asks one ACM, and its other replicas when the first does not decide for this application or goes away.
-func (c *Client) call(ctx context.Context, q question.Question) question.Answer {
+func (c *Client) call(ctx context.Context, q acmrequest.Question) acmrequest.Answer {
 	conn := c.o.Connections[q.ACM]
 	if conn == nil {
-		return failed(q, question.CodeUnavailable, fmt.Sprintf("spec.acm: no ACM %q is configured; the operator knows %s", q.ACM, c.names()))
+		return failed(q, acmrequest.CodeUnavailable, fmt.Sprintf("spec.acm: no ACM %q is configured; the operator knows %s", q.ACM, c.names()))
 	}
 	client, request := acmv1.NewClusterManagerServiceClient(conn), Encode(c.o.Cluster, q)
 	ctx = c.route(ctx, q.Application)
@@ -189,28 +189,28 @@ func (c *Client) names() string {
 }
 
 // failed cuts the message, which may quote an ACM and becomes the reason of every pod that waits.
-func failed(q question.Question, code, message string) question.Answer {
-	return question.Answer{Session: q.Session, Number: q.Number, Failure: code, Message: acmv1.CutText(message, acmv1.MaxReasonMessage)}
+func failed(q acmrequest.Question, code, message string) acmrequest.Answer {
+	return acmrequest.Answer{Session: q.Session, Number: q.Number, Failure: code, Message: acmv1.CutText(message, acmv1.MaxReasonMessage)}
 }
 
-func (c *Client) late(q question.Question) question.Answer {
-	return failed(q, question.CodeTimeout, fmt.Sprintf("ACM %q did not answer within %s; asked again until it does", q.ACM, c.o.Timeout))
+func (c *Client) late(q acmrequest.Question) acmrequest.Answer {
+	return failed(q, acmrequest.CodeTimeout, fmt.Sprintf("ACM %q did not answer within %s; asked again until it does", q.ACM, c.o.Timeout))
 }
 
-func (c *Client) failedCall(q question.Question, err error) question.Answer {
+func (c *Client) failedCall(q acmrequest.Question, err error) acmrequest.Answer {
 	s := status.Convert(err)
 	switch s.Code() {
 	case codes.DeadlineExceeded:
 		return c.late(q)
 	case codes.ResourceExhausted:
-		return failed(q, question.CodeRefused, fmt.Sprintf("request or answer is larger than the operator or ACM %q takes; raise the limit of "+
+		return failed(q, acmrequest.CodeRefused, fmt.Sprintf("request or answer is larger than the operator or ACM %q takes; raise the limit of "+
 			"that ACM, or make the application smaller: %s", q.ACM, s.Message()))
 	case codes.PermissionDenied, codes.Unauthenticated:
-		return failed(q, question.CodeRefused, fmt.Sprintf("ACM %q does not answer this operator: %s", q.ACM, s.Message()))
+		return failed(q, acmrequest.CodeRefused, fmt.Sprintf("ACM %q does not answer this operator: %s", q.ACM, s.Message()))
 	case codes.InvalidArgument, codes.Unimplemented, codes.OutOfRange:
-		return failed(q, question.CodeMalformed, fmt.Sprintf("ACM %q refuses the request (%s): %s", q.ACM, s.Code(), s.Message()))
+		return failed(q, acmrequest.CodeMalformed, fmt.Sprintf("ACM %q refuses the request (%s): %s", q.ACM, s.Code(), s.Message()))
 	}
-	return failed(q, question.CodeUnavailable, fmt.Sprintf("ACM %q cannot be reached, so nothing is disrupted until it can: %s", q.ACM, plain(s)))
+	return failed(q, acmrequest.CodeUnavailable, fmt.Sprintf("ACM %q cannot be reached, so nothing is disrupted until it can: %s", q.ACM, plain(s)))
 }
 
 // plain is what went wrong without the layers through which it was passed on.
@@ -230,14 +230,14 @@ func plain(s *status.Status) string {
 
 // deliver keeps an answer for whoever asked, unless a newer question has been asked. What the answer is worth
 // is for the planner to say.
-func (c *Client) deliver(q question.Question, answer question.Answer) {
+func (c *Client) deliver(q acmrequest.Question, answer acmrequest.Answer) {
 	c.ifKnown(q.Application, func(a *application) {
 		if a.pending == nil || a.pending.Session != q.Session || a.pending.Number != q.Number {
 			return
 		}
 		a.cancel()
 		a.pending, a.cancel, a.answer = nil, nil, &answer
-		a.unreachable = answer.Failure == question.CodeUnavailable
+		a.unreachable = answer.Failure == acmrequest.CodeUnavailable
 		c.signal(q.Application)
 	})
 }

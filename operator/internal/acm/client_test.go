@@ -22,7 +22,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/metrics"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/wait"
@@ -109,8 +109,8 @@ func newClientWith(t *testing.T, address string, c clock.WithTicker, files Files
 	return New(ctx, Options{Cluster: "c", Connections: connections, Timeout: timeout, Clock: c, Metrics: m})
 }
 
-func ask(number uint64) question.Question {
-	return question.Question{
+func ask(number uint64) acmrequest.Question {
+	return acmrequest.Question{
 		Application: etcd, Policy: "etcd", ACM: "default", Session: "s", Number: number,
 		State: &acmv1.EvaluateRequest{Session: &acmv1.Session{Term: 3}, Instances: []*acmv1.Instance{{
 			Operation: "etcd-0-dep-1", Type: acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, Stage: acmv1.Stage_STAGE_REMOVE, Set: "etcd", Pod: "etcd-2", Index: 2,
@@ -127,7 +127,7 @@ func approve(r *acmv1.EvaluateRequest, epoch int64) *acmv1.EvaluateResponse {
 }
 
 // take waits for the answer that Changed announces.
-func take(t *testing.T, c *Client) question.Answer {
+func take(t *testing.T, c *Client) acmrequest.Answer {
 	t.Helper()
 	require.Equal(t, etcd, wait.Receive(t, "an answer", c.Changed()).Object)
 	a, ok := c.Answer(etcd)
@@ -148,8 +148,8 @@ func TestAnApprovalComesBackAsAsked(t *testing.T) {
 	c.Ask(ask(7))
 	a := take(t, c)
 	require.Empty(t, a.Failure, a.Message)
-	require.Equal(t, []question.Decision{{
-		ID: "d", Operation: "etcd-0-dep-1", Pod: "etcd-2", Stage: v1alpha1.StageRemove, Verdict: question.Approve, ExpiresAfter: 30 * time.Second,
+	require.Equal(t, []acmrequest.Decision{{
+		ID: "d", Operation: "etcd-0-dep-1", Pod: "etcd-2", Stage: v1alpha1.StageRemove, Verdict: acmrequest.Approve, ExpiresAfter: 30 * time.Second,
 	}}, a.Decisions)
 	require.Equal(t, "c", seen.GetApplication().GetCluster())
 	require.Equal(t, acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, seen.GetInstances()[0].GetType())
@@ -159,7 +159,7 @@ func TestAnApprovalComesBackAsAsked(t *testing.T) {
 func TestNoEndpointIsUnavailable(t *testing.T) {
 	c := newClient(t, "127.0.0.1:1", clock.RealClock{})
 	c.Ask(ask(1))
-	require.Equal(t, question.CodeUnavailable, take(t, c).Failure)
+	require.Equal(t, acmrequest.CodeUnavailable, take(t, c).Failure)
 }
 
 func TestALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
@@ -173,7 +173,7 @@ func TestALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
 	c.Ask(ask(1)) // returns at once: the worker is free
 	<-asked
 	clk.Step(longTimeout)
-	require.Equal(t, question.CodeTimeout, take(t, c).Failure)
+	require.Equal(t, acmrequest.CodeTimeout, take(t, c).Failure)
 	close(release)
 	_, late := c.Answer(etcd)
 	require.False(t, late)
@@ -217,7 +217,7 @@ func TestAnAnswerForAnotherQuestionOrWithoutReasonsIsMalformed(t *testing.T) {
 			}}), clock.RealClock{})
 			c.Ask(ask(1))
 			a := take(t, c)
-			require.Equal(t, question.CodeMalformed, a.Failure)
+			require.Equal(t, acmrequest.CodeMalformed, a.Failure)
 			require.Empty(t, a.Decisions)
 		})
 	}
@@ -229,12 +229,12 @@ func TestAReplicaThatDoesNotDecideIsFollowedByAnother(t *testing.T) {
 		response := approve(r, 1)
 		if calls.Add(1) == 1 {
 			response.Decisions[0].Verdict = acmv1.Verdict_VERDICT_DEFER
-			response.Decisions[0].Reasons = []*acmv1.Reason{{Code: question.CodeNotDeciding}}
+			response.Decisions[0].Reasons = []*acmv1.Reason{{Code: acmrequest.CodeNotDeciding}}
 		}
 		return response, nil
 	}}), clock.RealClock{})
 	c.Ask(ask(1))
-	require.Equal(t, question.Approve, take(t, c).Decisions[0].Verdict)
+	require.Equal(t, acmrequest.Approve, take(t, c).Decisions[0].Verdict)
 	require.EqualValues(t, 2, calls.Load())
 }
 
@@ -244,7 +244,7 @@ func TestAnUnknownACMIsNamedTogetherWithTheKnown(t *testing.T) {
 	q.ACM = "other"
 	c.Ask(q)
 	a := take(t, c)
-	require.Equal(t, question.CodeUnavailable, a.Failure)
+	require.Equal(t, acmrequest.CodeUnavailable, a.Failure)
 	require.Contains(t, a.Message, `no ACM "other" is configured; the operator knows "default"`)
 }
 
@@ -262,7 +262,7 @@ func TestHowThePolicyStandsIsHeardWithAnswersAndByItself(t *testing.T) {
 	require.Regexp(t, `^etcd/policy.rego:7: ä+\.\.\.$`, problem)
 
 	c.Follow(etcd, "etcd", "default")
-	hear := func(r *acmv1.WatchResponse) (question.PolicyStatus, bool, bool) {
+	hear := func(r *acmv1.WatchResponse) (acmrequest.PolicyStatus, bool, bool) {
 		s.notifications <- r
 		<-c.Changed()
 		policyStatus, told := c.PolicyStatus(etcd)
@@ -271,11 +271,11 @@ func TestHowThePolicyStandsIsHeardWithAnswersAndByItself(t *testing.T) {
 		return policyStatus, told, c.Notified(etcd)
 	}
 	policyStatus, told, notified := hear(&acmv1.WatchResponse{BundleError: proto.String("etcd/policy.rego:7: oops")})
-	require.Equal(t, question.PolicyStatus{Policy: "etcd", Problem: "etcd/policy.rego:7: oops"}, policyStatus)
+	require.Equal(t, acmrequest.PolicyStatus{Policy: "etcd", Problem: "etcd/policy.rego:7: oops"}, policyStatus)
 	require.True(t, told)
 	require.False(t, notified, "nothing changed")
 	policyStatus, told, notified = hear(&acmv1.WatchResponse{Cause: "bundle", BundleError: proto.String("")})
-	require.Equal(t, question.PolicyStatus{Policy: "etcd"}, policyStatus)
+	require.Equal(t, acmrequest.PolicyStatus{Policy: "etcd"}, policyStatus)
 	require.True(t, told)
 	require.True(t, notified)
 	for _, older := range []*acmv1.WatchResponse{{Cause: "facts"}, {}} {

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/certs"
@@ -59,11 +59,11 @@ func TestTheOperatorShowsItsCertificateAndAsksNobodyElse(t *testing.T) {
 	impostor := serve(t, &scripted{evaluate: approving})
 	c = newClientWith(t, impostor, clock.RealClock{}, filesIn(ours), longTimeout)
 	c.Ask(ask(1))
-	require.Equal(t, question.CodeUnavailable, take(t, c).Failure, "an ACM without a certificate approves nothing")
+	require.Equal(t, acmrequest.CodeUnavailable, take(t, c).Failure, "an ACM without a certificate approves nothing")
 }
 
 func TestAQuestionThatIsTooLargeIsRefusedWithWhatToDo(t *testing.T) {
-	large := func(bytes int) question.Question {
+	large := func(bytes int) acmrequest.Question {
 		q := ask(1)
 		q.State.Pods = []*acmv1.PodVersion{{Name: strings.Repeat("x", bytes)}}
 		return q
@@ -73,7 +73,7 @@ func TestAQuestionThatIsTooLargeIsRefusedWithWhatToDo(t *testing.T) {
 	for _, size := range []int{5 << 20, transport.MaxRequest} {
 		c.Ask(large(size))
 		a := take(t, c)
-		require.Equal(t, question.CodeRefused, a.Failure)
+		require.Equal(t, acmrequest.CodeRefused, a.Failure)
 		require.Contains(t, a.Message, `larger than the operator or ACM "default" takes; raise the limit of that ACM`)
 	}
 	c = newClient(t, serve(t, &scripted{evaluate: approving}), clock.RealClock{})
@@ -87,7 +87,7 @@ func TestAnOperatorThatMayNotAskIsToldWhatToChange(t *testing.T) {
 	}}), clock.RealClock{})
 	c.Ask(ask(1))
 	a := take(t, c)
-	require.Equal(t, question.CodeRefused, a.Failure)
+	require.Equal(t, acmrequest.CodeRefused, a.Failure)
 	require.Equal(t, `ACM "default" does not answer this operator: client "x" may not ask about namespace "default"`, a.Message)
 }
 
@@ -203,11 +203,11 @@ func TestBothSidesFindAHalfOpenConnectionWithinHalfAMinute(t *testing.T) {
 
 	w.lose()
 	connections := w.accepted.Load()
-	require.Equal(t, question.CodeTimeout, failure(), "nobody waits longer than for one answer")
+	require.Equal(t, acmrequest.CodeTimeout, failure(), "nobody waits longer than for one answer")
 	// Each timeout takes two seconds or more, so their number is a clock that a slow machine does not advance.
 	timeouts := 1
 	wait.For(t, "a new connection", func() bool {
-		if failure() == question.CodeTimeout {
+		if failure() == acmrequest.CodeTimeout {
 			timeouts++
 		}
 		return w.accepted.Load() > connections
@@ -283,7 +283,7 @@ func TestReplacingTheReplicasOneAfterAnotherLosesNoDecision(t *testing.T) {
 			response := approve(r, 1)
 			if holder.Load() != number {
 				response.Decisions[0].Verdict = acmv1.Verdict_VERDICT_DEFER
-				response.Decisions[0].Reasons = []*acmv1.Reason{{Code: question.CodeNotDeciding}}
+				response.Decisions[0].Reasons = []*acmv1.Reason{{Code: acmrequest.CodeNotDeciding}}
 			}
 			return response, nil
 		}})
@@ -299,7 +299,7 @@ func TestReplacingTheReplicasOneAfterAnotherLosesNoDecision(t *testing.T) {
 		c.Ask(ask(number))
 		a := take(t, c)
 		require.Empty(t, a.Failure, a.Message)
-		require.Equal(t, question.Approve, a.Decisions[0].Verdict, "question %d", number)
+		require.Equal(t, acmrequest.Approve, a.Decisions[0].Verdict, "question %d", number)
 	}
 	// connected waits until a replica is asked: one application stays with one replica, but others are looked into elsewhere.
 	connected := func(replica int32, meanwhile func()) {

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/drainable"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -45,7 +45,7 @@ func drainPreviewOf(response *acmv1.PreviewResponse, err error) drainable.Previe
 		preview.Needs = len(d.GetNeeds())
 	}
 	for _, r := range d.GetReasons() {
-		reason := question.ReasonOf(r)
+		reason := acmrequest.ReasonOf(r)
 		reason.Message = acmv1.CutText(r.GetMessage(), acmv1.MaxReasonMessage)
 		preview.Reasons = append(preview.Reasons, reason)
 	}

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -18,13 +18,13 @@ const factsLimit, factsRetry = 1500 * time.Millisecond, 100 * time.Millisecond
 
 // Foresee says what would hold a step of the pod's drain. The code is empty if the policy approves, now or after its preparation.
 func (p Policies) Foresee(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) (why v1alpha1.Reason) {
-	why = v1alpha1.Reason{Code: question.CodeTimeout, Message: "the ACM has not answered yet; ask again"}
+	why = v1alpha1.Reason{Code: acmrequest.CodeTimeout, Message: "the ACM has not answered yet; ask again"}
 	_ = wait.PollUntilContextTimeout(ctx, factsRetry, factsLimit, true, func(ctx context.Context) (bool, error) { //nolint:errcheck // the last reason stands
 		response, err := p.previewStep(ctx, set, step, pod)
 		if ctx.Err() == nil {
 			why = foreseen(response, err)
 		}
-		return !strings.HasPrefix(question.SystemCode(why), "facts."), nil
+		return !strings.HasPrefix(acmrequest.SystemCode(why), "facts."), nil
 	})
 	return why
 }
@@ -38,11 +38,13 @@ func foreseen(response *acmv1.PreviewResponse, err error) v1alpha1.Reason {
 		return held.Reason
 	}
 	d := response.GetDecisions()[0]
-	at := slices.IndexFunc(d.GetReasons(), func(r *acmv1.Reason) bool { return !question.PassesInHealthyDrain(r.GetCode(), len(d.GetNeeds()) > 0) })
+	at := slices.IndexFunc(d.GetReasons(), func(r *acmv1.Reason) bool {
+		return !acmrequest.PassesInHealthyDrain(r.GetCode(), len(d.GetNeeds()) > 0)
+	})
 	if at < 0 {
 		return v1alpha1.Reason{}
 	}
-	why := question.ReasonOf(d.GetReasons()[at])
+	why := acmrequest.ReasonOf(d.GetReasons()[at])
 	why.Message = acmv1.CutText(d.GetReasons()[at].GetMessage(), acmv1.MaxReasonMessage)
 	return why
 }

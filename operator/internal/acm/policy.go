@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -36,18 +36,18 @@ func (p Policies) Fault(ctx context.Context, acm string, application types.Names
 }
 
 // Find asks the set's ACM whether it has the set's policy.
-func (p Policies) Find(ctx context.Context, set *v1alpha1.LiStatefulSet) question.PolicyLookup {
+func (p Policies) Find(ctx context.Context, set *v1alpha1.LiStatefulSet) acmrequest.PolicyLookup {
 	if p.Connections[set.ACMName()] == nil {
-		return question.PolicyLookup{Missing: fmt.Sprintf("the operator has no --acm named %q", set.ACMName())}
+		return acmrequest.PolicyLookup{Missing: fmt.Sprintf("the operator has no --acm named %q", set.ACMName())}
 	}
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
 	application := types.NamespacedName{Namespace: set.Namespace, Name: set.ApplicationName()}
 	r, answered := p.preview(ctx, set.ACMName(), application, set.Spec.Policy, v1alpha1.PodName(set.Name, 0, 0))
-	if r.GetCode() == question.CodeNoBundle {
-		return question.PolicyLookup{Missing: acmv1.CutText(r.GetMessage(), acmv1.MaxReasonMessage)}
+	if r.GetCode() == acmrequest.CodeNoBundle {
+		return acmrequest.PolicyLookup{Missing: acmv1.CutText(r.GetMessage(), acmv1.MaxReasonMessage)}
 	}
-	return question.PolicyLookup{Found: answered}
+	return acmrequest.PolicyLookup{Found: answered}
 }
 
 // preview returns the first reason against disrupting the pod, unless a rule gave it, and whether an ACM answered.
@@ -70,9 +70,9 @@ func (p Policies) preview(ctx context.Context, acm string, application types.Nam
 		if err != nil || len(response.GetDecisions()) == 0 || len(response.GetDecisions()[0].GetReasons()) == 0 {
 			return nil, err == nil || status.Code(err) == codes.Unimplemented // an ACM without previews will never say more
 		}
-		if r := response.GetDecisions()[0].GetReasons()[0]; question.ByPolicy(question.ReasonOf(r)) {
+		if r := response.GetDecisions()[0].GetReasons()[0]; acmrequest.ByPolicy(acmrequest.ReasonOf(r)) {
 			return nil, true
-		} else if r.GetCode() != question.CodeNotDeciding { // else another replica decides
+		} else if r.GetCode() != acmrequest.CodeNotDeciding { // else another replica decides
 			return r, true
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -69,16 +69,16 @@ func TestAPolicyIsAtFaultOnlyWhenTheReplicaThatDecidesSaysSo(t *testing.T) {
 
 // A missing policy frees a guarded set's pods, so nothing else may pass for one.
 func TestAPolicyIsMissingOnlyWhenAnACMSaysSo(t *testing.T) {
-	found, missing := question.PolicyLookup{Found: true}, question.PolicyLookup{Missing: "why"}
+	found, missing := acmrequest.PolicyLookup{Found: true}, acmrequest.PolicyLookup{Missing: "why"}
 	for name, c := range map[string]struct {
 		acm  *previewing
-		want question.PolicyLookup
+		want acmrequest.PolicyLookup
 	}{
 		"there is none":             {&previewing{codes: []string{"bundle.missing"}}, missing},
 		"none, and the pod unknown": {&previewing{err: status.Error(codes.Unavailable, "bundle.missing: why")}, missing},
 		"it is broken":              {&previewing{codes: []string{"bundle.invalid"}}, found},
 		"the ACM has no previews":   {&previewing{err: status.Error(codes.Unimplemented, "")}, found},
-		"the ACM still loads":       {&previewing{err: status.Error(codes.Unavailable, "bundles and caches are not loaded yet")}, question.PolicyLookup{}},
+		"the ACM still loads":       {&previewing{err: status.Error(codes.Unavailable, "bundles and caches are not loaded yet")}, acmrequest.PolicyLookup{}},
 	} {
 		connections, closeAll, err := Dial(map[string]string{"default": serve(t, c.acm)}, Security{}, clock.RealClock{}, testr.New(t))
 		require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/wait"
 )
@@ -113,7 +113,7 @@ func TestAReplicaThatHangsCostsOneQuestionItsTime(t *testing.T) {
 	_, failures := f.round(t, 50)
 	require.NotEmpty(t, failures, "some application is looked into by the one that hangs")
 	for _, failure := range failures {
-		require.Equal(t, question.CodeTimeout, failure)
+		require.Equal(t, acmrequest.CodeTimeout, failure)
 	}
 	_, failures = f.round(t, 50)
 	require.Empty(t, failures, "whoever asks next turns to the other one")

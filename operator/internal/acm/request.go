@@ -3,12 +3,12 @@ package acm
 import (
 	"google.golang.org/protobuf/proto"
 
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // Encode is the whole request: the state, and who asks about which application.
-func Encode(cluster string, q question.Question) *acmv1.EvaluateRequest {
+func Encode(cluster string, q acmrequest.Question) *acmv1.EvaluateRequest {
 	r := &acmv1.EvaluateRequest{
 		Application:   &acmv1.Application{Cluster: cluster, Namespace: q.Application.Namespace, Name: q.Application.Name, Policy: q.Policy},
 		Session:       &acmv1.Session{Id: q.Session},

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -26,18 +26,18 @@ const (
 )
 
 // Decode is the end of a question to which a response came: an answer, or acm.malformed.
-func Decode(r *acmv1.EvaluateResponse, q question.Question) question.Answer {
+func Decode(r *acmv1.EvaluateResponse, q acmrequest.Question) acmrequest.Answer {
 	answer, err := answerOf(r, q)
 	if err != nil {
-		return failed(q, question.CodeMalformed, fmt.Sprintf("ACM %q: %v", q.ACM, err))
+		return failed(q, acmrequest.CodeMalformed, fmt.Sprintf("ACM %q: %v", q.ACM, err))
 	}
 	return answer
 }
 
 // answerOf reads a response to the question with that leadership term and number. What does not fit the question makes
 // the whole answer malformed; a decision about a pod that was not asked about is harmless and stays.
-func answerOf(r *acmv1.EvaluateResponse, q question.Question) (question.Answer, error) {
-	a := question.Answer{Session: q.Session, Number: q.Number, Problem: acmv1.CutBundleError(r.GetBundleError()), TakesOmitted: r.GetTakesOmitted()}
+func answerOf(r *acmv1.EvaluateResponse, q acmrequest.Question) (acmrequest.Answer, error) {
+	a := acmrequest.Answer{Session: q.Session, Number: q.Number, Problem: acmv1.CutBundleError(r.GetBundleError()), TakesOmitted: r.GetTakesOmitted()}
 	if r.GetSessionId() != q.Session || r.GetRequestNumber() != q.Number {
 		return a, fmt.Errorf("the answer is for request %d of session %q, the request was %d of %q",
 			r.GetRequestNumber(), r.GetSessionId(), q.Number, q.Session)
@@ -52,10 +52,10 @@ func answerOf(r *acmv1.EvaluateResponse, q question.Question) (question.Answer, 
 	return a, nil
 }
 
-func decisionOf(d *acmv1.Decision) (question.Decision, error) {
-	out := question.Decision{
+func decisionOf(d *acmv1.Decision) (acmrequest.Decision, error) {
+	out := acmrequest.Decision{
 		ID: d.GetDecisionId(), Operation: d.GetOperation(), Pod: d.GetPod(), Stage: v1alpha1.Stage(d.GetStage().Code()),
-		Verdict: question.Verdict(d.GetVerdict().Code()), RetryAfter: min(positive(d.GetRetryAfter()), acmv1.MaxRetryAfter),
+		Verdict: acmrequest.Verdict(d.GetVerdict().Code()), RetryAfter: min(positive(d.GetRetryAfter()), acmv1.MaxRetryAfter),
 		Reasons: reasonsOf(d.GetReasons()), Revision: acmv1.CutBundleError(d.GetBundleRevision()),
 	}
 	if out.Stage == "" {
@@ -76,7 +76,7 @@ func decisionOf(d *acmv1.Decision) (question.Decision, error) {
 func reasonsOf(all []*acmv1.Reason) (out []v1alpha1.Reason) {
 	left := maxReasonBytes
 	for _, r := range all[:min(len(all), acmv1.MaxReasons)] {
-		read := question.ReasonOf(r)
+		read := acmrequest.ReasonOf(r)
 		if left -= reasonFrame + acmv1.TextSize(read.Code); read.Kind != "" {
 			left -= len(`,"kind":""`) + len(read.Kind)
 		}
@@ -119,9 +119,9 @@ func needsOf(all []*acmv1.Need) (out []v1alpha1.Need, err error) {
 }
 
 // evaluate checks what each verdict must come with.
-func evaluate(out *question.Decision, d *acmv1.Decision) error {
+func evaluate(out *acmrequest.Decision, d *acmv1.Decision) error {
 	switch out.Verdict {
-	case question.Approve:
+	case acmrequest.Approve:
 		out.ExpiresAfter, out.WouldHold = positive(d.GetExpiresAfter()), wouldHold(d)
 		out.RebuildChecked = d.GetRebuildChecked()
 		if out.ID == "" || out.ExpiresAfter == 0 {
@@ -134,7 +134,7 @@ func evaluate(out *question.Decision, d *acmv1.Decision) error {
 			out.Parameters = maps.Clone(d.GetParameters())
 		}
 		return acmv1.CheckParameters(out.Parameters)
-	case question.Defer, question.Deny:
+	case acmrequest.Defer, acmrequest.Deny:
 		if len(out.Reasons) == 0 {
 			return fmt.Errorf("a %s needs a reason", out.Verdict)
 		}

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -22,7 +22,7 @@ import (
 func xs(n int) string { return strings.Repeat("x", n) }
 
 // decoded is what the operator makes of a decision, which is a denial unless it says otherwise; nil if it is malformed.
-func decoded(t *testing.T, d *acmv1.Decision) *question.Decision {
+func decoded(t *testing.T, d *acmv1.Decision) *acmrequest.Decision {
 	t.Helper()
 	whole := &acmv1.Decision{DecisionId: "d", Stage: acmv1.Stage_STAGE_REMOVE, Verdict: acmv1.Verdict_VERDICT_DENY, ExpiresAfter: durationpb.New(time.Minute)}
 	if proto.Merge(whole, d); len(d.Reasons) == 0 {
@@ -30,7 +30,7 @@ func decoded(t *testing.T, d *acmv1.Decision) *question.Decision {
 	}
 	a := Decode(&acmv1.EvaluateResponse{SessionId: "s", RequestNumber: 1, Decisions: []*acmv1.Decision{whole}}, ask(1))
 	if a.Failure != "" {
-		require.Equal(t, question.CodeMalformed, a.Failure)
+		require.Equal(t, acmrequest.CodeMalformed, a.Failure)
 		return nil
 	}
 	return &a.Decisions[0]

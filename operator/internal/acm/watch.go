@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 	"k8s.io/apimachinery/pkg/types"
 
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -73,10 +73,10 @@ func (c *Client) StateWanted(name types.NamespacedName) (wanted bool) {
 }
 
 // PolicyStatus takes what the ACM told of the application's policy by itself since it was last taken.
-func (c *Client) PolicyStatus(name types.NamespacedName) (status question.PolicyStatus, told bool) {
+func (c *Client) PolicyStatus(name types.NamespacedName) (status acmrequest.PolicyStatus, told bool) {
 	c.ifKnown(name, func(a *application) {
 		status, told = a.policyStatus, a.told
-		a.policyStatus, a.told = question.PolicyStatus{}, false
+		a.policyStatus, a.told = acmrequest.PolicyStatus{}, false
 	})
 	return status, told
 }
@@ -128,7 +128,7 @@ func (c *Client) listen(ctx context.Context, application types.NamespacedName, c
 func (c *Client) hear(name types.NamespacedName, policy string, r *acmv1.WatchResponse) {
 	c.ifKnown(name, func(a *application) {
 		if r.BundleError != nil {
-			a.policyStatus, a.told = question.PolicyStatus{Policy: policy, Problem: acmv1.CutBundleError(r.GetBundleError())}, true
+			a.policyStatus, a.told = acmrequest.PolicyStatus{Policy: policy, Problem: acmv1.CutBundleError(r.GetBundleError())}, true
 		}
 		a.stateWanted = a.stateWanted || r.GetCause() == acmv1.CausePreview
 		a.notified = a.notified || a.unreachable || r.GetCause() != "" || r.BundleError == nil

@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/policy"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -23,7 +23,7 @@ import (
 const observeLimit = time.Second
 
 // wouldVerdicts are the warnings with which an ACM approves under mode Observe. Their message is "<code>: <message>".
-var wouldVerdicts = map[string]question.Verdict{"observe.would_defer": question.Defer, "observe.would_deny": question.Deny}
+var wouldVerdicts = map[string]acmrequest.Verdict{"observe.would_defer": acmrequest.Defer, "observe.would_deny": acmrequest.Deny}
 
 // WouldHold previews a step that is about to happen. It gives the verdict and the reason; nil if mode Enforce would approve too.
 // Without an answer the step would have waited. It asks again while the ACM is still collecting, as just after its restart.
@@ -72,18 +72,18 @@ func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, 
 func previewed(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {
 	switch {
 	case status.Code(err) == codes.DeadlineExceeded:
-		return heldFor(question.Defer, question.CodeTimeout, fmt.Sprintf("the ACM did not answer within %s", observeLimit))
+		return heldFor(acmrequest.Defer, acmrequest.CodeTimeout, fmt.Sprintf("the ACM did not answer within %s", observeLimit))
 	case err != nil:
-		return heldFor(question.Defer, question.CodeUnavailable, status.Convert(err).Message())
+		return heldFor(acmrequest.Defer, acmrequest.CodeUnavailable, status.Convert(err).Message())
 	case len(response.GetDecisions()) == 0:
-		return heldFor(question.Defer, question.CodeFactsBehind, "the ACM has not seen this pod yet")
+		return heldFor(acmrequest.Defer, acmrequest.CodeFactsBehind, "the ACM has not seen this pod yet")
 	}
 	d := response.GetDecisions()[0]
 	// The policy's own reason says more than a full cap.
 	if held := wouldHold(d); held != nil || d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(d.GetReasons()) == 0 {
 		return held
 	}
-	held := heldFor(question.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
+	held := heldFor(acmrequest.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
 	return withKind(held, d.GetReasons())
 }
 
@@ -118,10 +118,10 @@ func withKind(held *v1alpha1.ObservedStep, reasons []*acmv1.Reason) *v1alpha1.Ob
 
 func lacksFact(r *acmv1.Reason) bool {
 	code := r.GetCode()
-	return question.ReasonOf(r).Kind == v1alpha1.KindUnknownFact || strings.HasPrefix(code, "facts.") || code == "requires.missing"
+	return acmrequest.ReasonOf(r).Kind == v1alpha1.KindUnknownFact || strings.HasPrefix(code, "facts.") || code == "requires.missing"
 }
 
-func heldFor(verdict question.Verdict, code, message string) *v1alpha1.ObservedStep {
+func heldFor(verdict acmrequest.Verdict, code, message string) *v1alpha1.ObservedStep {
 	reason := v1alpha1.Reason{Code: acmv1.CutText(code, acmv1.MaxCode), Message: acmv1.CutText(message, acmv1.MaxReasonMessage)}
 	return &v1alpha1.ObservedStep{Verdict: string(verdict), Reason: reason}
 }

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 )
 
 // Recorder takes events. The manager's GetEventRecorder returns one.
@@ -186,7 +186,7 @@ func Staged(r Recorder, set *v1alpha1.LiStatefulSet, index *v1alpha1.PodIndex, w
 // OperationCreated tells of a new Operation.
 func OperationCreated(r Recorder, index *v1alpha1.PodIndex, op *v1alpha1.Operation) {
 	tell(r, index, op, ReasonOperationCreated, "CreateOperation",
-		fmt.Sprintf("created Operation %s: %s of %d pods, cause %s", op.Name, explain.Type(op.Spec.Type, op.Spec.Cause), len(op.Spec.Instances), op.Spec.Cause))
+		fmt.Sprintf("created Operation %s: %s of %d pods, cause %s", op.Name, waitreason.Type(op.Spec.Type, op.Spec.Cause), len(op.Spec.Instances), op.Spec.Cause))
 }
 
 // OperationRemoved tells that a complete Operation was kept long enough, or that nobody owned one.

@@ -11,14 +11,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // Create creates an object of one of Kubernetes' kinds with the fields that its Go type lacks. After a nil error, o is as answered.
 //
 // With such fields the request is JSON and strict: the API server refuses a field that it does not know either, with
 // 400 Bad Request and the field's path. By default it would drop the field (Kubernetes API concepts, field validation).
-func Create(ctx context.Context, c client.Writer, o client.Object, fields unknown.Fields, options ...client.CreateOption) error {
+func Create(ctx context.Context, c client.Writer, o client.Object, fields unknownfields.Fields, options ...client.CreateOption) error {
 	if fields.None() {
 		return c.Create(ctx, o, options...)
 	}

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // Pods is the narrow seam through which Pods and PVCs change. Every verb sends one request. All but the creating ones
@@ -25,7 +25,7 @@ func NewPods(c client.Client) *Pods { return &Pods{client: c} }
 
 // CreatePod creates a Pod. After a nil error it exists as answered, in pod. AlreadyExists is an error: the caller checks who owns the
 // existing Pod.
-func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod, fields unknown.Fields) error {
+func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod, fields unknownfields.Fields) error {
 	if err := Create(ctx, p.client, pod, fields); err != nil {
 		return fmt.Errorf("creating pod %s: %w", pod.Name, err)
 	}
@@ -89,7 +89,7 @@ func (p *Pods) Abandon(ctx context.Context, o client.Object, decision string) er
 }
 
 // CreatePVC creates a PVC. AlreadyExists is an error: the caller checks who owns the existing PVC.
-func (p *Pods) CreatePVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim, fields unknown.Fields) error {
+func (p *Pods) CreatePVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim, fields unknownfields.Fields) error {
 	if err := Create(ctx, p.client, pvc, fields); err != nil {
 		return fmt.Errorf("creating PVC %s: %w", pvc.Name, err)
 	}

@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // wait is for what and since when something waits. The zero value waits for nothing.
@@ -74,7 +74,7 @@ func waitsFor(set *v1alpha1.LiStatefulSet, step wait) string {
 	stalled := meta.FindStatusCondition(conditions, v1alpha1.ConditionStalled)
 	switch {
 	case listatefulset.Paused(set.Status.Summary):
-		return question.CodePaused
+		return acmrequest.CodePaused
 	case step.reason != "" && !meta.IsStatusConditionFalse(conditions, v1alpha1.ConditionTemplateValid):
 		return step.reason
 	case stalled != nil && stalled.Status == metav1.ConditionTrue:

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/approval"
 )
 
 // Outcome of an act.

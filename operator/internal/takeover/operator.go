@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/admission"
+	"assent.dev/assent/operator/internal/model/admission"
 )
 
 // askOperator finds out whether the operator runs and its ACM has the set's policy, while the StatefulSet still brings lost

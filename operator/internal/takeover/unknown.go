@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
-	"assent.dev/assent/operator/internal/plan/unknown"
 )
 
 // passedOn matches the places in a StatefulSet whose unknown fields a LiStatefulSet can hold.
@@ -33,18 +33,18 @@ type claimSpec struct {
 // readUnknown finds the unknown fields in the JSON of a StatefulSet's spec.
 func (v *view) readUnknown(written []byte) (err error) {
 	v.written = written
-	if v.unknown, err = unknown.Decode(written, &appsv1.StatefulSet{}); err != nil {
+	if v.unknown, err = unknownfields.Decode(written, &appsv1.StatefulSet{}); err != nil {
 		return fmt.Errorf("reading the templates of %s: %w", v.name, err)
 	}
 	return nil
 }
 
 // unknownOf are the fields that the Go type of an object lacks. A LiStatefulSet holds its own.
-func (v *view) unknownOf(o client.Object) unknown.Fields {
+func (v *view) unknownOf(o client.Object) unknownfields.Fields {
 	if typeOf(o) == statefulSetKind {
 		return v.unknown
 	}
-	return unknown.Fields{}
+	return unknownfields.Fields{}
 }
 
 // takeUnknown copies the StatefulSet's unknown fields into the set.
@@ -68,7 +68,7 @@ func takeUnknown(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
 		}
 		set.Spec.VolumeClaimTemplates[i].UnknownSpec = read.UnknownSpec
 	}
-	fields, err := unknown.Decode(old.Spec.Template, &corev1.PodTemplateSpec{})
+	fields, err := unknownfields.Decode(old.Spec.Template, &corev1.PodTemplateSpec{})
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // view is one look at everything that a move concerns. What does not exist is nil.
@@ -29,7 +29,7 @@ type view struct {
 
 	statefulSet *appsv1.StatefulSet
 	// unknown are the fields that the StatefulSet has, or is to get, and that its Go type lacks. They are found in written.
-	unknown unknown.Fields
+	unknown unknownfields.Fields
 	written []byte
 	// The LiStatefulSet of the name is either a real set or the guard's stand-in.
 	set, standIn *v1alpha1.LiStatefulSet

@@ -19,9 +19,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/proto/telemetry/tracing"
 )
@@ -104,7 +104,7 @@ func origin(op *v1alpha1.Operation) string {
 
 // Answered takes the end of a question, with what the planner made of it. It sends a span for each pod that hears
 // something new: the operator asks about all waiting pods every few seconds.
-func (t *Traces) Answered(asked *operation.Asked, answer *question.Answer, approvals []approval.Approval, before, after map[operation.Ref]operation.LastDecision) {
+func (t *Traces) Answered(asked *operation.Asked, answer *acmrequest.Answer, approvals []approval.Approval, before, after map[operation.Ref]operation.LastDecision) {
 	if t == nil {
 		return
 	}
@@ -122,7 +122,7 @@ func (t *Traces) Answered(asked *operation.Asked, answer *question.Answer, appro
 		var heard []attribute.KeyValue
 		switch last, refused := after[ref]; {
 		case approved[ref] != "":
-			heard = append(heard, tracing.Verdict.String(string(question.Approve)), tracing.Decision.String(approved[ref]))
+			heard = append(heard, tracing.Verdict.String(string(acmrequest.Approve)), tracing.Decision.String(approved[ref]))
 		case refused && len(last.Reasons) > 0 && (last.Verdict != old.Verdict || last.Code() != old.Code()):
 			heard = append(heard, tracing.Verdict.String(string(last.Verdict)), tracing.Reason.String(last.Code()), tracing.Message.String(last.Reasons[0].Message))
 		default:

@@ -18,9 +18,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/proto/telemetry/tracing"
@@ -45,14 +45,14 @@ func granted(name string, stage v1alpha1.Stage, finished string) *v1alpha1.State
 
 var (
 	replacement = operation.Ref{Operation: "db-0-swap-2", Pod: "db-1-i1"}
-	asked       = &operation.Asked{Request: question.Question{
+	asked       = &operation.Asked{Request: acmrequest.Question{
 		Application: types.NamespacedName{Namespace: "shop", Name: "db"},
 		State:       &acmv1.EvaluateRequest{Instances: []*acmv1.Instance{{Operation: "db-0-swap-2", Pod: "db-1-i1", Index: 1, Key: "7c1d/1/add//"}}},
 	}}
 )
 
 func deferred(code, message string) map[operation.Ref]operation.LastDecision {
-	return map[operation.Ref]operation.LastDecision{replacement: {Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: code, Message: message}}}}
+	return map[operation.Ref]operation.LastDecision{replacement: {Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{{Code: code, Message: message}}}}
 }
 
 // recording returns the spans so far as name, pod, reason and failure. They have to be of one trace.
@@ -79,10 +79,10 @@ func TestBothPodsOfASwapAreInOneTraceAndNothingIsToldTwice(t *testing.T) {
 	traces, spans := recording(t)
 	refused := errors.New("refused")
 	traces.Stored(swap(v1alpha1.Waiting), &v1alpha1.OperationStatus{})
-	traces.Answered(asked, &question.Answer{Failure: "acm.timeout"}, nil, nil, deferred("acm.timeout", ""))
-	traces.Answered(asked, &question.Answer{}, nil, deferred("acm.timeout", ""), deferred("pace.wait", "9 s left"))
-	traces.Answered(asked, &question.Answer{}, nil, deferred("pace.wait", "9 s left"), deferred("pace.wait", "5 s left"))
-	traces.Answered(asked, &question.Answer{}, []approval.Approval{{Decision: "d1", Operation: "db-0-swap-2", Pod: "db-1-i1"}}, nil, nil)
+	traces.Answered(asked, &acmrequest.Answer{Failure: "acm.timeout"}, nil, nil, deferred("acm.timeout", ""))
+	traces.Answered(asked, &acmrequest.Answer{}, nil, deferred("acm.timeout", ""), deferred("pace.wait", "9 s left"))
+	traces.Answered(asked, &acmrequest.Answer{}, nil, deferred("pace.wait", "9 s left"), deferred("pace.wait", "5 s left"))
+	traces.Answered(asked, &acmrequest.Answer{}, []approval.Approval{{Decision: "d1", Operation: "db-0-swap-2", Pod: "db-1-i1"}}, nil, nil)
 	traces.Stored(swap(v1alpha1.Granted), &swap(v1alpha1.Waiting).Status)
 	require.ErrorIs(t, traces.Act(granted("db-1-i1", v1alpha1.StageAdd, ""), statefulpod.CreatePod, func(context.Context) error { return refused })(t.Context()), refused)
 	traces.Reported(t.Context(), granted("db-1-i1", v1alpha1.StageAdd, ""), granted("db-1-i1", v1alpha1.StageAdd, "d1"))
@@ -116,7 +116,7 @@ func TestTracingThatIsOffAllocatesNothing(t *testing.T) {
 	after, forced := deferred("pace.wait", ""), &operation.Forced{}
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		off.Stored(op, &v1alpha1.OperationStatus{})
-		off.Answered(asked, &question.Answer{}, nil, nil, after)
+		off.Answered(asked, &acmrequest.Answer{}, nil, nil, after)
 		off.Forced(forced)
 		off.Act(open, statefulpod.CreatePod, func(context.Context) error { return nil })
 		off.Reported(t.Context(), open, finished)

@@ -9,12 +9,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/dryrun"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/suppose"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // foresee answers a dry run as a real eviction would be answered in the end. Nil lets it go on to the PDBs and the other rules.
@@ -24,14 +24,14 @@ func (e *evictions) foresee(ctx context.Context, r plan.EvictionRequest) *plan.R
 		return &plan.Refusal{Text: fmt.Sprintf("the set of pod %s could not be looked at; ask again", r.Pod.Name)}
 	}
 	why, step := e.obstacle(ctx, reads, set, r), v1alpha1.Disrupt
-	if kind := workload.Of(set); why.Code == question.CodePodBusy && !kind.Creates() && kind.ComesBackAt(set, r.StatefulPod) != r.StatefulPod.Spec.Revision {
+	if kind := workload.Of(set); why.Code == acmrequest.CodePodBusy && !kind.Creates() && kind.ComesBackAt(set, r.StatefulPod) != r.StatefulPod.Spec.Revision {
 		why, step = v1alpha1.Reason{}, v1alpha1.Deployment // it leaves by its update
 	}
 	switch {
 	case reads.Err != nil:
 		return &plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", r.Pod.Name, reads.Err)}
 	case why.Code == "" && e.Foresee == nil:
-		why.Code, why.Message = question.CodeNotAsked, "this operator previews nothing"
+		why.Code, why.Message = acmrequest.CodeNotAsked, "this operator previews nothing"
 	case why.Code == "":
 		why = e.Foresee(ctx, set, step, r.Pod.Name)
 	}
@@ -62,11 +62,11 @@ func (e *evictions) obstacle(ctx context.Context, reads *kube.Reads, set *v1alph
 		PDBs:         kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items,
 	}
 	if e.losesDisk(r) {
-		if why := suppose.LostDisk(in, r.StatefulPod); why.Code != "" {
+		if why := dryrun.LostDisk(in, r.StatefulPod); why.Code != "" {
 			return why
 		}
 	}
-	for _, step := range suppose.Drain(in, map[string]bool{r.Pod.Spec.NodeName: true}) {
+	for _, step := range dryrun.Drain(in, map[string]bool{r.Pod.Spec.NodeName: true}) {
 		if step.Pod == r.Pod.Name && step.Type == v1alpha1.Disrupt {
 			return step.Obstacle
 		}

@@ -25,8 +25,8 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
-	plan "assent.dev/assent/operator/internal/plan/admission"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	plan "assent.dev/assent/operator/internal/model/admission"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // dryRunLimit bounds the dry run of a template. A problem that it misses shows when the first Pod is created.
@@ -162,7 +162,7 @@ func (s *sets) try(ctx context.Context, set *v1alpha1.LiStatefulSet, v *plan.Ver
 	}
 	for _, path := range slices.Sorted(maps.Keys(v.Claims)) {
 		pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{GenerateName: set.Name + "-", Namespace: set.Namespace}, Spec: v.Claims[path].Spec}
-		fields, err := unknown.OfClaim(v.Claims[path])
+		fields, err := unknownfields.OfClaim(v.Claims[path])
 		if err == nil {
 			err = kube.Create(ctx, s.Writer, pvc, fields, client.DryRunAll)
 		}

@@ -14,8 +14,8 @@ import (
 	"assent.dev/assent/internal/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/wouldhold"
 )
 
@@ -67,7 +67,7 @@ type Options struct {
 	// PolicyFault asks an ACM what is wrong with a policy as such; empty when nothing, or when nobody can tell.
 	PolicyFault func(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string
 	// FindPolicy asks the set's ACM whether it has the set's policy.
-	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) question.PolicyLookup
+	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) acmrequest.PolicyLookup
 	// PodSecrets asks the set's ACM which Secrets it would read for such pods. It may be nil.
 	PodSecrets func(context.Context, *v1alpha1.LiStatefulSet, *corev1.PodSpec) []string
 }

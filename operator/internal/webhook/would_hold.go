@@ -11,9 +11,9 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/policy"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/wouldhold"
 )
@@ -88,7 +88,7 @@ func (o Options) runningPod(ctx context.Context, key client.ObjectKey) *corev1.P
 }
 
 func notAsked(cause error) *v1alpha1.ObservedStep {
-	return &v1alpha1.ObservedStep{Verdict: string(question.Defer), Reason: v1alpha1.Reason{Code: question.CodeNotAsked, Message: cause.Error()}}
+	return &v1alpha1.ObservedStep{Verdict: string(acmrequest.Defer), Reason: v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: cause.Error()}}
 }
 
 // recordStep counts the step. held is nil if the policy would have approved it.

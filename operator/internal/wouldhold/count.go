@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 const (
@@ -99,7 +99,7 @@ func addToLast(sum *v1alpha1.WouldHold, s v1alpha1.ObservedStep) {
 	if listed { // by an earlier release
 		return
 	}
-	if s.Verdict == string(question.Deny) {
+	if s.Verdict == string(acmrequest.Deny) {
 		sum.Denied++
 	} else {
 		sum.Deferred++

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/event"
-	"assent.dev/assent/operator/internal/plan/explain"
 )
 
 // recordLimit is for all tries to store a step, on a busy API server.
@@ -57,7 +57,7 @@ func (r Recorder) Record(ctx context.Context, key client.ObjectKey, steps ...Ste
 	for _, s := range counted {
 		if !s.approved() {
 			event.Emit(r.Events, set, event.ReasonWouldHold,
-				fmt.Sprintf("%s: policy %s would %s the %s: %s: %s", s.Pod, set.Spec.Policy, s.Verdict, explain.Type(s.Type, ""), s.Reason.Code, s.Reason.Message))
+				fmt.Sprintf("%s: policy %s would %s the %s: %s: %s", s.Pod, set.Spec.Policy, s.Verdict, waitreason.Type(s.Type, ""), s.Reason.Code, s.Reason.Message))
 		}
 	}
 }

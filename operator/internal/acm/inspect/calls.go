@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -155,9 +155,9 @@ func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 
 // Verdict is what the ACM would say about one pod.
 type Verdict struct {
-	Pod     string            `json:"pod"`
-	Verdict question.Verdict  `json:"verdict"`
-	Reasons []v1alpha1.Reason `json:"reasons,omitempty"`
+	Pod     string             `json:"pod"`
+	Verdict acmrequest.Verdict `json:"verdict"`
+	Reasons []v1alpha1.Reason  `json:"reasons,omitempty"`
 	// Needs are the actions that the policy wants of the application first.
 	Needs []string `json:"needs,omitempty"`
 }
@@ -183,9 +183,9 @@ func (c *Client) PreviewLostDisk(ctx context.Context, set *v1alpha1.LiStatefulSe
 func verdictsOf(response *acmv1.PreviewResponse) []Verdict {
 	var verdicts []Verdict
 	for _, d := range response.GetDecisions() {
-		v := Verdict{Pod: d.GetPod(), Verdict: question.Verdict(d.GetVerdict().Code())}
+		v := Verdict{Pod: d.GetPod(), Verdict: acmrequest.Verdict(d.GetVerdict().Code())}
 		for _, r := range d.GetReasons() {
-			reason := question.ReasonOf(r)
+			reason := acmrequest.ReasonOf(r)
 			reason.Message = r.GetMessage()
 			v.Reasons = append(v.Reasons, reason)
 		}

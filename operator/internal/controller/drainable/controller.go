@@ -21,10 +21,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/dryrun"
 	"assent.dev/assent/operator/internal/kube"
 	plan "assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/suppose"
 )
 
 const (
@@ -149,8 +149,8 @@ func (c *Controller) check(ctx context.Context, set *v1alpha1.LiStatefulSet, in 
 
 // obstacleOf returns what would keep the operator from asking the ACM, if the pod's node were drained.
 func obstacleOf(in operation.Input, pod *v1alpha1.StatefulPod) v1alpha1.Reason {
-	steps := suppose.Drain(in, map[string]bool{pod.Status.Node: true})
-	at := slices.IndexFunc(steps, func(s suppose.Step) bool { return s.Pod == pod.Name && s.Type == v1alpha1.Disrupt })
+	steps := dryrun.Drain(in, map[string]bool{pod.Status.Node: true})
+	at := slices.IndexFunc(steps, func(s dryrun.Step) bool { return s.Pod == pod.Name && s.Type == v1alpha1.Disrupt })
 	if at < 0 {
 		return v1alpha1.Reason{}
 	}

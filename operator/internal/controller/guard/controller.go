@@ -19,8 +19,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	plan "assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // The admission policy assent-stand-ins limits the writes of LiStatefulSets to stand-ins.
@@ -47,7 +47,7 @@ type Options struct {
 	// Kinds of workloads. Where two have the same name, the earlier kind is guarded.
 	Kinds []schema.GroupVersionKind
 	// FindPolicy asks the set's ACM whether it has the set's policy.
-	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) question.PolicyLookup
+	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) acmrequest.PolicyLookup
 }
 
 // Controller reconciles workloads by name.

@@ -11,9 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plan/explain"
 	plan "assent.dev/assent/operator/internal/plan/guard"
 )
 
@@ -69,7 +69,7 @@ func (c *Controller) withHeld(ctx context.Context, in plan.Input, ended string) 
 	if reads.Err != nil {
 		return ended
 	}
-	held, _ := explain.Held(in.Set.Name, operations.Items)
+	held, _ := waitreason.Held(in.Set.Name, operations.Items)
 	return ended + "; " + held
 }
 

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plan/cause"
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/event"
-	"assent.dev/assent/operator/internal/plan/admission"
+	"assent.dev/assent/operator/internal/model/admission"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // writeStatus stores what changed in the set's and its Revisions' statuses: at once when the plan says so, otherwise at

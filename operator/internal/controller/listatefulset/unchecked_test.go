@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/override"
+	"assent.dev/assent/operator/internal/model/override"
 )
 
 // This API server has no webhooks, so it stores what they would refuse.

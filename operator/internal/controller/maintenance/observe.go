@@ -13,8 +13,8 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // observe looks at a block through the cache. It returns false if the block is gone or going.

@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/approval"
 	plan "assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/session"

@@ -18,7 +18,7 @@ import (
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/metrics"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/approval"
 	plan "assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/session"
 	"assent.dev/assent/test/simulation/apiserver"

@@ -7,8 +7,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	plan "assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // receiveAnswer takes the result of the outstanding request, and says whether it approves anything. Approvals go to the register;
@@ -16,7 +16,7 @@ import (
 func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) bool {
 	now := c.deps.Clock.Now()
 	answer, arrived := c.asker.Answer(name)
-	var end *question.Answer
+	var end *acmrequest.Answer
 	if arrived { // time spent here on a large application's statuses does not make the answer late
 		end = app.requestState.Receive(answer, cmp.Or(answer.ArrivedAt, now), c.timeout)
 	}
@@ -24,7 +24,7 @@ func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) 
 		end = app.requestState.GiveUp(now, c.timeout)
 	}
 	if end != nil && end.Failure == "" && !end.NotDeciding() {
-		app.policyStatus = &question.PolicyStatus{Policy: app.requestState.Asked.Request.Policy, Problem: end.Problem}
+		app.policyStatus = &acmrequest.PolicyStatus{Policy: app.requestState.Asked.Request.Policy, Problem: end.Problem}
 	}
 	// A status that the ACM has pushed is newer than the answer, so it is applied last.
 	if policyStatus, told := c.asker.PolicyStatus(name); told {

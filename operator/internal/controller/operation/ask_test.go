@@ -19,22 +19,22 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/test/simulation/apiserver"
 	"assent.dev/assent/test/wrap"
 )
 
 // ear hears what is asked and never answers.
-type ear struct{ asked []question.Question }
+type ear struct{ asked []acmrequest.Question }
 
-func (e *ear) Ask(q question.Question)                                            { e.asked = append(e.asked, q) }
-func (*ear) Answer(types.NamespacedName) (a question.Answer, ok bool)             { return a, false }
-func (*ear) Follow(types.NamespacedName, string, string)                          {}
-func (*ear) Unfollow(types.NamespacedName)                                        {}
-func (*ear) Notified(types.NamespacedName) bool                                   { return false }
-func (*ear) PolicyStatus(types.NamespacedName) (s question.PolicyStatus, ok bool) { return s, false }
-func (*ear) Changed() <-chan event.TypedGenericEvent[types.NamespacedName]        { return nil }
+func (e *ear) Ask(q acmrequest.Question)                                            { e.asked = append(e.asked, q) }
+func (*ear) Answer(types.NamespacedName) (a acmrequest.Answer, ok bool)             { return a, false }
+func (*ear) Follow(types.NamespacedName, string, string)                            {}
+func (*ear) Unfollow(types.NamespacedName)                                          {}
+func (*ear) Notified(types.NamespacedName) bool                                     { return false }
+func (*ear) PolicyStatus(types.NamespacedName) (s acmrequest.PolicyStatus, ok bool) { return s, false }
+func (*ear) Changed() <-chan event.TypedGenericEvent[types.NamespacedName]          { return nil }
 
 // fleet is a set of running pods that are all to be replaced, and an ACM that hears the requests.
 func (b *bench) fleet(n int32) *ear {
@@ -215,8 +215,8 @@ func TestRequestDecisions(t *testing.T) {
 			}
 		})
 		b.reconcile()
-		acm.answer = &question.Answer{Session: "s1", Number: 1, Decisions: []question.Decision{{
-			ID: "d3", Operation: "op", Pod: "db-0", Stage: v1alpha1.StageRemove, Verdict: question.Approve, ExpiresAfter: 30 * time.Second,
+		acm.answer = &acmrequest.Answer{Session: "s1", Number: 1, Decisions: []acmrequest.Decision{{
+			ID: "d3", Operation: "op", Pod: "db-0", Stage: v1alpha1.StageRemove, Verdict: acmrequest.Approve, ExpiresAfter: 30 * time.Second,
 		}}}
 		for range 3 {
 			b.reconcile()
@@ -239,8 +239,8 @@ func TestRequestDecisions(t *testing.T) {
 			b := newBench(t)
 			acm := b.fleet(3)
 			b.reconcile()
-			b.c.asker = &answering{acm, question.Answer{Session: "s1", Number: 1, ArrivedAt: noon.Add(c.arrives), Decisions: []question.Decision{
-				{ID: "d2", Operation: "op", Pod: "db-2", Stage: v1alpha1.StageRemove, Verdict: question.Approve, ExpiresAfter: 30 * time.Second},
+			b.c.asker = &answering{acm, acmrequest.Answer{Session: "s1", Number: 1, ArrivedAt: noon.Add(c.arrives), Decisions: []acmrequest.Decision{
+				{ID: "d2", Operation: "op", Pod: "db-2", Stage: v1alpha1.StageRemove, Verdict: acmrequest.Approve, ExpiresAfter: 30 * time.Second},
 			}}}
 			b.pass(c.taken)
 			b.reconcile()
@@ -287,12 +287,12 @@ func (b *bench) statefulPodNamed(name string) *v1alpha1.StatefulPod {
 // voice is an ACM whose answer the test gives.
 type voice struct {
 	*ear
-	answer *question.Answer
+	answer *acmrequest.Answer
 }
 
-func (v *voice) Answer(types.NamespacedName) (question.Answer, bool) {
+func (v *voice) Answer(types.NamespacedName) (acmrequest.Answer, bool) {
 	if v.answer == nil {
-		return question.Answer{}, false
+		return acmrequest.Answer{}, false
 	}
 	a := *v.answer
 	v.answer = nil
@@ -309,10 +309,10 @@ func (b *bench) editSet(change func(*v1alpha1.LiStatefulSet)) {
 // answering has one answer ready.
 type answering struct {
 	*ear
-	answer question.Answer
+	answer acmrequest.Answer
 }
 
-func (a *answering) Answer(types.NamespacedName) (question.Answer, bool) { return a.answer, true }
+func (a *answering) Answer(types.NamespacedName) (acmrequest.Answer, bool) { return a.answer, true }
 
 // previewing is an ACM at which a preview waits.
 type previewing struct{ *ear }

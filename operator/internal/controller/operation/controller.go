@@ -21,9 +21,9 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	plan "assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // +kubebuilder:rbac:groups=assent.dev,resources=statefulpods,verbs=get;list;watch;create;update;delete
@@ -97,7 +97,7 @@ type application struct {
 	requestState  plan.RequestState
 	lastDecisions map[plan.Ref]plan.LastDecision
 	// policyStatus as last heard in this leadership term; nil before.
-	policyStatus *question.PolicyStatus
+	policyStatus *acmrequest.PolicyStatus
 	// placeholdersDeleted: no placeholder of an earlier release is left.
 	placeholdersDeleted bool
 	// dryRuns by Revision, for the targets of open updates.

@@ -11,11 +11,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // errPolicyChanged ends a reconcile that has read a set which is outdated.
@@ -44,7 +44,7 @@ func (c *Controller) recordPolicyChanges(ctx context.Context, in plan.Input) err
 		if was.ACM != is.ACM {
 			field, now = "acm", fmt.Sprintf("policy %s of ACM %s, not of %s,", is.Policy, is.ACM, was.ACM)
 		}
-		held, frees := explain.Held(set.Name, in.Operations)
+		held, frees := waitreason.Held(set.Name, in.Operations)
 		event.Emit(c.deps.Events, set, event.ReasonGuardEnded, fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s does%s; %s",
 			was.Policy, set.Name, now, c.author(ctx, set, field), held))
 		c.deps.Metrics.PolicyChanged(frees)
@@ -66,11 +66,11 @@ func (c *Controller) emitLifted(in plan.Input, app *application) {
 func (c *Controller) author(ctx context.Context, set *v1alpha1.LiStatefulSet, field string) string {
 	owner := metav1.GetControllerOf(set)
 	if owner == nil || workload.Of(set).Creates() {
-		return explain.WrittenBy(set, field)
+		return waitreason.WrittenBy(set, field)
 	}
 	o := kube.OfKind(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
 	if c.deps.Live.Get(ctx, client.ObjectKeyFromObject(set), o) != nil {
 		return ""
 	}
-	return explain.WrittenBy(o, v1alpha1.GroupVersion.Group+"/"+field)
+	return waitreason.WrittenBy(o, v1alpha1.GroupVersion.Group+"/"+field)
 }

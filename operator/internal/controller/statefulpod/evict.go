@@ -10,10 +10,10 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods/eviction,verbs=create
@@ -36,7 +36,7 @@ func (c *Controller) evict(ctx context.Context, pods *kube.Pods, in plan.Input) 
 	switch {
 	case kube.RefusedByAdmission(err):
 		return evictionRefused{v1alpha1.Reason{
-			Code: question.CodeEvictionRefused, Message: fmt.Sprintf("the policy approves, and Kubernetes refuses the eviction: %.512s", errors.Unwrap(err).Error()),
+			Code: acmrequest.CodeEvictionRefused, Message: fmt.Sprintf("the policy approves, and Kubernetes refuses the eviction: %.512s", errors.Unwrap(err).Error()),
 		}}
 	case kube.RefusedByPDB(err):
 		if err := c.onlyOwnPDB(ctx, in); err != nil {
@@ -54,7 +54,7 @@ func (c *Controller) onlyOwnPDB(ctx context.Context, in plan.Input) error {
 	own, others := workload.PDBsOf(in.Pod, in.StatefulPod.Spec.Set, kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items)
 	switch {
 	case reads.Err != nil, !own && len(others) == 0:
-		return evictionRefused{v1alpha1.Reason{Code: question.CodeCapFull, Message: "a PodDisruptionBudget refuses the eviction; it is tried again"}}
+		return evictionRefused{v1alpha1.Reason{Code: acmrequest.CodeCapFull, Message: "a PodDisruptionBudget refuses the eviction; it is tried again"}}
 	case own && (len(others) == 0 || len(others) == 1 && others[0].Status.DisruptionsAllowed > 0):
 		return nil
 	}

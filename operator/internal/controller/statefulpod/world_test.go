@@ -26,7 +26,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/metrics"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/session"
 	"assent.dev/assent/test/controlplane"
 	"assent.dev/assent/test/install"

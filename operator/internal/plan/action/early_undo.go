@@ -6,7 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/inplace"
+	"assent.dev/assent/operator/internal/model/inplace"
 )
 
 // podPoll is how often an awaited pod is read from the cache. The controller does not watch pods, since few actions need them.

@@ -11,8 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/workload"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // Reasons of the condition. A reason may have no dot, so the reason code is in the message.
@@ -130,7 +130,7 @@ func (f Finding) same(other Finding) bool {
 // plannedCodes are holds that a person has asked for, or that end without a repair.
 var plannedCodes = []string{
 	"window.closed", "window.freeze", "pace.canary", "pace.rate", "pace.soak", "traffic.busy", "mongodb.backup", "rabbitmq.stream_copying",
-	question.CodePaused, question.CodeOwnerBusy,
+	acmrequest.CodePaused, acmrequest.CodeOwnerBusy,
 }
 
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.
@@ -164,7 +164,7 @@ func isPlanned(r v1alpha1.Reason) bool { return slices.Contains(plannedCodes, r.
 // failure also covers an ACM that answers only that it cannot decide now.
 func (p Preview) failure() string {
 	for _, r := range p.Reasons {
-		if strings.HasPrefix(question.SystemCode(r), "acm.") {
+		if strings.HasPrefix(acmrequest.SystemCode(r), "acm.") {
 			return r.Code + ": " + r.Message
 		}
 	}
@@ -177,9 +177,9 @@ func (p Preview) holds() []v1alpha1.Reason {
 	unexplainedNeeds := p.Needs
 	for _, r := range p.Reasons {
 		switch {
-		case question.PassesInHealthyDrain(r.Code, false):
+		case acmrequest.PassesInHealthyDrain(r.Code, false):
 		case r.Code == "cloudnative_pg.primary": // a drain cordons the node, and CloudNativePG then switches over
-		case question.PassesInHealthyDrain(r.Code, p.Needs > 0):
+		case acmrequest.PassesInHealthyDrain(r.Code, p.Needs > 0):
 			unexplainedNeeds = p.Needs - 1
 		case isPlanned(r):
 			planned = append(planned, r)
@@ -197,7 +197,7 @@ func (p Preview) holds() []v1alpha1.Reason {
 // obstacleHolds reports whether the operator's own obstacle would last.
 func obstacleHolds(set *v1alpha1.LiStatefulSet, r v1alpha1.Reason) bool {
 	switch r.Code {
-	case "", question.CodePodBusy, question.CodeNodeTurn, question.CodeNodeOthers, question.CodeNoPlace:
+	case "", acmrequest.CodePodBusy, acmrequest.CodeNodeTurn, acmrequest.CodeNodeOthers, acmrequest.CodeNoPlace:
 		return false // these only order the steps of a drain
 	}
 	// Operators such as CloudNativePG keep a closed PDB on the primary, and switch over once its node is cordoned.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/util/jsonpath"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 // vetoTTL is how long a busy owner holds drains. Any status can get stuck, and then the policy decides alone.
@@ -37,7 +37,7 @@ const subjectBackup = "backup"
 
 // IsBackup reports whether the veto is for nothing but a backup. That is a preference, unlike a switchover or an upgrade.
 func IsBackup(veto *v1alpha1.Reason) bool {
-	return veto != nil && veto.Code == question.CodeOwnerBusy && veto.Subject == subjectBackup
+	return veto != nil && veto.Code == acmrequest.CodeOwnerBusy && veto.Subject == subjectBackup
 }
 
 func showsBackup(s v1alpha1.OwnerStatus) bool {
@@ -127,7 +127,7 @@ func busy(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
 	}
 	// A role of an earlier release must hold no drain that nobody has asked to hold.
 	if o.Forbidden != "" && len(own) > 0 {
-		return strongerVeto(veto, &v1alpha1.Reason{Code: question.CodeOwnerBusy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
+		return strongerVeto(veto, &v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
 			"Assent's operator may not read the status that the Policy's spec.busyWhen is about; the platform team can allow it to get %s", o.Forbidden)})
 	}
 	return veto
@@ -139,7 +139,7 @@ func vetoFor(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) *v1alpha
 	if value == "" {
 		return nil
 	}
-	veto := &v1alpha1.Reason{Code: question.CodeOwnerBusy, Message: fmt.Sprintf(
+	veto := &v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Message: fmt.Sprintf(
 		"%s %s is busy: %s is %q; asked once that is over, or has lasted an hour", object.GetKind(), object.GetName(), s.Path[1:], value)}
 	if showsBackup(s) {
 		veto.Subject = subjectBackup

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 func selectingDB(spec v1alpha1.PolicySpec) Policies {
@@ -106,7 +106,7 @@ func TestOwners(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := groupWith(t, c.spec, c.owners...)
-			g := Make(Input{Workload: w, Pods: w.group.pods, Policy: question.PolicyLookup{Found: true}}).StandIn.Spec.Guards
+			g := Make(Input{Workload: w, Pods: w.group.pods, Policy: acmrequest.PolicyLookup{Found: true}}).StandIn.Spec.Guards
 			require.Equal(t, c.indices, g.Indices)
 			if require.Equal(t, c.veto != "", g.Veto != nil, "%v", g.Veto); g.Veto != nil {
 				require.Contains(t, g.Veto.Message, c.veto)

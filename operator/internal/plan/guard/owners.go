@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 // maxOwners of one group's pods are read.
@@ -121,7 +121,7 @@ func (w *Workload) learnSize(owners []Owner) *v1alpha1.Reason {
 		return nil
 	}
 	w.replicas = 0
-	return &v1alpha1.Reason{Code: question.CodeSizeUnknown, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
+	return &v1alpha1.Reason{Code: acmrequest.CodeSizeUnknown, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
 		"a missing pod of %s would go unnoticed, since its size is not known: %s; or write spec.size in Policy %s", w.GetName(), unknown, g.policy.Name)}
 }
 

@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 const (
@@ -39,7 +39,7 @@ type Input struct {
 	// Policies of the namespace.
 	Policies Policies
 	// Policy is the ACM's answer about the policy that the workload names.
-	Policy question.PolicyLookup
+	Policy acmrequest.PolicyLookup
 	// Hold is how the API server would hold the pods; empty when the admission policy is not installed.
 	Hold v1alpha1.Hold
 	// OldRules: the admission policies are of a release that held neither PVCs nor evictions.

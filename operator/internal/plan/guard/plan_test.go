@@ -13,7 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 func statefulSet(t *testing.T, change func(*appsv1.StatefulSet)) *Workload {
@@ -36,7 +36,7 @@ func statefulSet(t *testing.T, change func(*appsv1.StatefulSet)) *Workload {
 }
 
 func running(w *Workload) Input {
-	in := Input{Workload: w, Hold: v1alpha1.HoldByOwner, Policy: question.PolicyLookup{Found: true}}
+	in := Input{Workload: w, Hold: v1alpha1.HoldByOwner, Policy: acmrequest.PolicyLookup{Found: true}}
 	for i := range 3 {
 		in.Pods = append(in.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 			Name: fmt.Sprint("db-", i), OwnerReferences: []metav1.OwnerReference{w.AsOwner()},
@@ -82,10 +82,10 @@ func TestPlan(t *testing.T) {
 	})
 
 	t.Run("only a policy that was never found frees the pods", func(t *testing.T) {
-		away, missing, found := question.PolicyLookup{}, question.PolicyLookup{Missing: "no such bundle"}, question.PolicyLookup{Found: true}
+		away, missing, found := acmrequest.PolicyLookup{}, acmrequest.PolicyLookup{Missing: "no such bundle"}, acmrequest.PolicyLookup{Found: true}
 		in := running(statefulSet(t, nil))
 		for i, step := range []struct {
-			answer  question.PolicyLookup
+			answer  acmrequest.PolicyLookup
 			guarded bool
 		}{{away, true}, {missing, false}, {away, false}, {found, true}, {missing, true}, {away, true}} {
 			in.Policy = step.answer

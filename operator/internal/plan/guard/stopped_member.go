@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -57,7 +57,7 @@ func unreadySince(pod *corev1.Pod) time.Time {
 // onlyDeferred reports whether the policy has answered about the pod, with nothing that an unapproved delete must respect: a denial,
 // the platform's floor, a risk to the member's data, or a preparation. No step of any pod may be in flight.
 func onlyDeferred(operations []v1alpha1.Operation, pod string) bool {
-	mustHold := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindFloor || question.ProtectsData(r) }
+	mustHold := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindFloor || acmrequest.ProtectsData(r) }
 	answered := false
 	for o := range operations {
 		for _, step := range operations[o].Status.Instances {
@@ -70,7 +70,7 @@ func onlyDeferred(operations []v1alpha1.Operation, pod string) bool {
 			if step.State == v1alpha1.Denied || len(step.NeedsSince) > 0 || slices.ContainsFunc(step.Reasons, mustHold) {
 				return false
 			}
-			answered = answered || slices.ContainsFunc(step.Reasons, question.ByPolicy)
+			answered = answered || slices.ContainsFunc(step.Reasons, acmrequest.ByPolicy)
 		}
 	}
 	return answered

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 // NextRevision stands for a revision that a StatefulSet does not have yet. Its controller alone knows the name.
@@ -25,7 +25,7 @@ func Suppose(standIn *v1alpha1.LiStatefulSet, live *appsv1.StatefulSet, edited *
 		s.Status.UpdateRevision = revisionFor(s, history)
 	}
 	s.Status.CurrentRevision, w.statefulSet = s.Status.UpdateRevision, s
-	in := Input{Workload: &w, Set: standIn, Hold: standIn.Spec.Guards.Hold, Policy: question.PolicyLookup{Found: true}}
+	in := Input{Workload: &w, Set: standIn, Hold: standIn.Spec.Guards.Hold, Policy: acmrequest.PolicyLookup{Found: true}}
 	return toStandIn(in, nil), FromTheTop(s)
 }
 

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 )
 
 // left describes why the stand-in's policy no longer decides; empty if it never held the pods. The API server holds their deletes, and
@@ -52,7 +52,7 @@ func orphaned(in Input) bool {
 func leftApplication(in Input) string {
 	now := in.Workload.Options()
 	return left(in, fmt.Sprintf("it has left application %s for %s%s, under policy %s",
-		in.Set.ApplicationName(), now.ApplicationName(), explain.WrittenBy(in.Workload, v1alpha1.LabelApplication), now.Spec.Policy))
+		in.Set.ApplicationName(), now.ApplicationName(), waitreason.WrittenBy(in.Workload, v1alpha1.LabelApplication), now.Spec.Policy))
 }
 
 // leftWithItsOwner is empty if a workload that has taken another's name is decided about in the same way.
@@ -70,7 +70,7 @@ func Interrupted(in Input, unlabeled types.UID) string {
 	if !in.Workload.Asks() || in.Workload.GetUID() != unlabeled || !in.Workload.labeled() || Targeted(in.Set) {
 		return ""
 	}
-	return left(in, "the label "+v1alpha1.LabelPolicy+" was gone for a moment, and is back"+explain.WrittenBy(in.Workload, v1alpha1.LabelPolicy))
+	return left(in, "the label "+v1alpha1.LabelPolicy+" was gone for a moment, and is back"+waitreason.WrittenBy(in.Workload, v1alpha1.LabelPolicy))
 }
 
 // StandInDeleted describes that somebody has deleted in.Set; empty if its workload goes too. Nothing else would tell of a label that

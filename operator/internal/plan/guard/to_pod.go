@@ -13,18 +13,18 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // ToPod is the missing Pod, built from a ControllerRevision, with the fields that its Go type lacks.
-func (w *Workload) ToPod(m Recreation, revision *appsv1.ControllerRevision) (*corev1.Pod, unknown.Fields, error) {
+func (w *Workload) ToPod(m Recreation, revision *appsv1.ControllerRevision) (*corev1.Pod, unknownfields.Fields, error) {
 	var patch struct {
 		Spec struct {
 			Template map[string]json.RawMessage `json:"template"`
 		} `json:"spec"`
 	}
 	if err := json.Unmarshal(revision.Data.Raw, &patch); err != nil {
-		return nil, unknown.Fields{}, fmt.Errorf("reading ControllerRevision %s: %w", revision.Name, err)
+		return nil, unknownfields.Fields{}, fmt.Errorf("reading ControllerRevision %s: %w", revision.Name, err)
 	}
 	delete(patch.Spec.Template, "$patch")
 	from := podSource{set: w.GetName(), namespace: w.GetNamespace(), service: w.statefulSet.Spec.ServiceName, owners: []metav1.OwnerReference{w.AsOwner()}}
@@ -40,7 +40,7 @@ func (w *Workload) ToPod(m Recreation, revision *appsv1.ControllerRevision) (*co
 
 // Successor is the Pod that a StatefulSet would create from a stand-in's Revision. Its owner and Service are copied from any other Pod
 // of the set.
-func Successor(s *v1alpha1.StatefulPod, revision *v1alpha1.Revision, sibling *corev1.Pod) (*corev1.Pod, unknown.Fields, error) {
+func Successor(s *v1alpha1.StatefulPod, revision *v1alpha1.Revision, sibling *corev1.Pod) (*corev1.Pod, unknownfields.Fields, error) {
 	from := podSource{set: s.Spec.Set, namespace: s.Namespace, service: sibling.Spec.Subdomain}
 	if owner := metav1.GetControllerOf(sibling); owner != nil {
 		owner.BlockOwnerDeletion = nil // to set it needs a right to change the owner
@@ -61,7 +61,7 @@ type podSource struct {
 }
 
 // toPod follows newStatefulSetPod in Kubernetes.
-func (s podSource) toPod(index int32, revision string, template any) (*corev1.Pod, unknown.Fields, error) {
+func (s podSource) toPod(index int32, revision string, template any) (*corev1.Pod, unknownfields.Fields, error) {
 	pod := &corev1.Pod{}
 	fields, err := decode(template, pod)
 	if err != nil {
@@ -85,8 +85,8 @@ func (s podSource) toPod(index int32, revision string, template any) (*corev1.Po
 }
 
 // ToClaim is the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
-func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, unknown.Fields, error) {
-	pvc, fields := &corev1.PersistentVolumeClaim{}, unknown.Fields{}
+func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, unknownfields.Fields, error) {
+	pvc, fields := &corev1.PersistentVolumeClaim{}, unknownfields.Fields{}
 	templates, _, err := unstructured.NestedSlice(w.Object, "spec", "volumeClaimTemplates")
 	if err == nil {
 		fields, err = decode(templates[n], pvc)
@@ -99,10 +99,10 @@ func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, un
 	return pvc, fields, nil
 }
 
-func decode(written, into any) (unknown.Fields, error) {
+func decode(written, into any) (unknownfields.Fields, error) {
 	raw, err := json.Marshal(written)
 	if err != nil {
-		return unknown.Fields{}, err
+		return unknownfields.Fields{}, err
 	}
-	return unknown.Decode(raw, into)
+	return unknownfields.Decode(raw, into)
 }

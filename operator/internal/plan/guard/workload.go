@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // StatefulSetKind is the one kind whose controller's intent can be read from its fields.
@@ -69,7 +69,7 @@ func Read(o *unstructured.Unstructured) (*Workload, error) {
 		w.Selector, err = metav1.LabelSelectorAsSelector(s.Selector)
 	}
 	if err == nil && o.GroupVersionKind() == StatefulSetKind {
-		if w.unreadable = unknown.CheckQuantities(o.Object, reflect.TypeFor[appsv1.StatefulSet]()); w.unreadable == nil {
+		if w.unreadable = unknownfields.CheckQuantities(o.Object, reflect.TypeFor[appsv1.StatefulSet]()); w.unreadable == nil {
 			w.statefulSet = &appsv1.StatefulSet{}
 			err = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, w.statefulSet)
 		}

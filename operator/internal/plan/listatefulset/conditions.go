@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/workload"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // Reasons of the set's conditions.
@@ -216,7 +216,7 @@ func (v *view) refused() string {
 	}
 	for _, o := range v.open {
 		for i := range o.Status.Instances {
-			if s := &o.Status.Instances[i]; len(s.Reasons) > 0 && question.SystemCode(s.Reasons[0]) == question.CodePodRefused {
+			if s := &o.Status.Instances[i]; len(s.Reasons) > 0 && acmrequest.SystemCode(s.Reasons[0]) == acmrequest.CodePodRefused {
 				return s.Pod + ": " + s.Reasons[0].Message
 			}
 		}

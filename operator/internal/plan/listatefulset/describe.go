@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/model/indexrange"
 )
 
 // Describe tells a block as people read it: "0-2 at db-55c631b23c; 3 at db-91ab6f2c00 as canary new; 4 absent".

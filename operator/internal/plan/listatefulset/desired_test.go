@@ -11,7 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/model/indexrange"
 )
 
 // blockOf tells a block as "r1: 0-2; absent: 3".

@@ -8,9 +8,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plan/explain"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 // lookAgain is how often a failure is looked at again: its cause may change and nothing announce that.
@@ -97,8 +97,8 @@ func (v *view) heldBack() (*cause.Failure, time.Time) {
 				moved = s.Since.Time
 			}
 			// A whole pool may be marked, and the last node's turn is hours away. Whoever holds the line is late instead.
-			inLine := len(s.Reasons) == 0 || question.SystemCode(s.Reasons[0]) == question.CodeNodeTurn
-			if first == nil && s.State == v1alpha1.Waiting && s.Verdict == string(question.Defer) && !inLine {
+			inLine := len(s.Reasons) == 0 || acmrequest.SystemCode(s.Reasons[0]) == acmrequest.CodeNodeTurn
+			if first == nil && s.State == v1alpha1.Waiting && s.Verdict == string(acmrequest.Defer) && !inLine {
 				first = s
 			}
 		}
@@ -107,8 +107,8 @@ func (v *view) heldBack() (*cause.Failure, time.Time) {
 		return nil, moved
 	}
 	class := cause.ClassPolicy
-	if strings.HasPrefix(question.SystemCode(first.Reasons[0]), "acm.") {
+	if strings.HasPrefix(acmrequest.SystemCode(first.Reasons[0]), "acm.") {
 		class = cause.ClassPlatform // nobody to ask
 	}
-	return &cause.Failure{Class: class, Kind: "deferred", Text: explain.ForSet(first)}, moved
+	return &cause.Failure{Class: class, Kind: "deferred", Text: waitreason.ForSet(first)}, moved
 }

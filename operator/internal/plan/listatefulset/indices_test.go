@@ -8,7 +8,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/model/indexrange"
 )
 
 func (w *world) reserve(indices ...int32) *world {

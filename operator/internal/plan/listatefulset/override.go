@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/indexrange"
-	"assent.dev/assent/operator/internal/plan/override"
+	"assent.dev/assent/operator/internal/model/indexrange"
+	"assent.dev/assent/operator/internal/model/override"
 )
 
 // overrideStatus is an override as the set's status shows it.

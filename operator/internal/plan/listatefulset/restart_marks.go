@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // restartKey matches the annotation of kubectl rollout restart, kubectl.kubernetes.io/restartedAt, and its imitations.
@@ -25,7 +25,7 @@ func restartMark(key, value string) bool {
 // unmarkedIs says whether a Revision is the wanted template, but for restart marks that the template has lost.
 func unmarkedIs(r *v1alpha1.Revision, want *Template) bool {
 	have := &corev1.PodTemplateSpec{}
-	if fields, err := unknown.Decode(r.Spec.Template.Raw, have); err != nil || unknown.Difference(fields, want.Unknown) != "" {
+	if fields, err := unknownfields.Decode(r.Spec.Template.Raw, have); err != nil || unknownfields.Difference(fields, want.Unknown) != "" {
 		return false
 	}
 	before := len(have.Annotations)

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 func requireCondition(t require.TestingT, s v1alpha1.LiStatefulSetStatus, kind string, want metav1.ConditionStatus, message string) {
@@ -177,7 +177,7 @@ func TestAPodThatTheAPIServerRefusesStallsTheSet(t *testing.T) {
 func TestASetWhosePodsWouldBeRefusedIsStalledThoughAllOfThemRun(t *testing.T) {
 	w := set("db", 3, "a").settle()
 	w.Operations = []v1alpha1.Operation{{Status: v1alpha1.OperationStatus{Instances: []v1alpha1.InstanceStatus{
-		{Pod: "db-0", State: v1alpha1.Waiting, Reasons: []v1alpha1.Reason{{Code: question.CodePodRefused, Message: "no root here"}}},
+		{Pod: "db-0", State: v1alpha1.Waiting, Reasons: []v1alpha1.Reason{{Code: acmrequest.CodePodRefused, Message: "no root here"}}},
 	}}}}
 	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionStalled, metav1.ConditionTrue, "db-0: no root here")
 }

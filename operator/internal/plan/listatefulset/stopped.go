@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/model/indexrange"
 )
 
 // stopped are the indices that still have claims while the set has zero replicas. Such a set is stopped, not empty: its

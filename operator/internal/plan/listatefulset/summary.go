@@ -9,9 +9,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/workload"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // States of the summary.
@@ -116,7 +116,7 @@ func (v *view) headline() v1alpha1.Summary {
 		return v1alpha1.Summary{State: state, WaitingFor: denied}
 	}
 	if working != nil {
-		return v1alpha1.Summary{State: workingStates[working.Spec.Type], WaitingFor: explain.OperationForSet(working), Since: working.Status.Since}
+		return v1alpha1.Summary{State: workingStates[working.Spec.Type], WaitingFor: waitreason.OperationForSet(working), Since: working.Status.Since}
 	}
 	return v.idle()
 }
@@ -131,10 +131,10 @@ func (v *view) idle() v1alpha1.Summary {
 		return v1alpha1.Summary{State: stateObserving}
 	case v.paused():
 		return v1alpha1.Summary{State: statePaused, WaitingFor: v.in.Set.PausedBy() + ": " + string(v.in.Set.Spec.Paused) + "; remove it to go on"}
-	case waiting != nil && (waiting.Status.Reason == "" || waiting.Status.Reason == question.CodeNotAsked):
-		return v1alpha1.Summary{State: workingStates[waiting.Spec.Type], WaitingFor: explain.OperationForSet(waiting)}
+	case waiting != nil && (waiting.Status.Reason == "" || waiting.Status.Reason == acmrequest.CodeNotAsked):
+		return v1alpha1.Summary{State: workingStates[waiting.Spec.Type], WaitingFor: waitreason.OperationForSet(waiting)}
 	case waiting != nil:
-		return v1alpha1.Summary{State: stateWaiting, WaitingFor: explain.OperationForSet(waiting), Since: waiting.Status.Since}
+		return v1alpha1.Summary{State: stateWaiting, WaitingFor: waitreason.OperationForSet(waiting), Since: waiting.Status.Since}
 	case v.in.Taken != "":
 		return v1alpha1.Summary{State: stateWaiting, WaitingFor: v.taken()}
 	case workload.FactsOf(v.in.Set).Refused != "":
@@ -219,7 +219,7 @@ func (v *view) denied() string {
 	for _, o := range v.open {
 		for i := range o.Status.Instances {
 			if s := &o.Status.Instances[i]; s.State == v1alpha1.Denied {
-				return explain.ForSet(s)
+				return waitreason.ForSet(s)
 			}
 		}
 	}

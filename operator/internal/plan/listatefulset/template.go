@@ -13,7 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // Template is a pod template that can be used.
@@ -23,7 +23,7 @@ type Template struct {
 	// Decoded is the same as the API's type.
 	Decoded corev1.PodTemplateSpec
 	// Unknown is what that type lacks: fields of a newer Kubernetes, or typos. All are under spec.
-	Unknown unknown.Fields
+	Unknown unknownfields.Fields
 }
 
 // reservedPrefix precedes the labels and annotations that are ours.
@@ -39,7 +39,7 @@ func ReadTemplateAt(path string, raw []byte) (Template, error) {
 		return Template{}, fmt.Errorf("%s: %w", path, err)
 	}
 	t := Template{Canonical: canonical}
-	if t.Unknown, err = unknown.Decode(canonical, &t.Decoded); err != nil {
+	if t.Unknown, err = unknownfields.Decode(canonical, &t.Decoded); err != nil {
 		return Template{}, fmt.Errorf("%s: %w", path, err)
 	}
 	// Only fields under spec reach the API server. Without containers, a misspelled name is the likely cause.

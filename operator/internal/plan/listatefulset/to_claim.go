@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -101,7 +101,7 @@ func claimsAsWanted(in Input) metav1.Condition {
 	for i := range in.StatefulPods {
 		if why := statefulpod.TerminatingClaims(&in.StatefulPods[i]); why != "" {
 			if in.StatefulPods[i].Status.Available {
-				why += "; " + explain.ClaimDeletedAdvice
+				why += "; " + waitreason.ClaimDeletedAdvice
 			}
 			terminating = append(terminating, in.StatefulPods[i].Name+": "+why)
 		} else if line := claimsBehind(&in.StatefulPods[i], wanted); line != "" {

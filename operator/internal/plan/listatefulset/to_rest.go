@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/indexrange"
-	"assent.dev/assent/operator/internal/plan/workload"
+	"assent.dev/assent/operator/internal/model/indexrange"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // Block is all that a look needs of a block at rest. Each of its wanted indices has one pod, which is available and no canary.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/workload"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // Scale lets a PDB with maxUnavailable or a percentage count the set's pods.

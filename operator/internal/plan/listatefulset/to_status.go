@@ -12,13 +12,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/model/hardcap"
+	"assent.dev/assent/operator/internal/model/indexrange"
+	"assent.dev/assent/operator/internal/model/override"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/action"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plan/hardcap"
-	"assent.dev/assent/operator/internal/plan/indexrange"
-	"assent.dev/assent/operator/internal/plan/override"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // facts is what the other parts of the plan found out.

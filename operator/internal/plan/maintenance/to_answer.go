@@ -12,10 +12,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // NodeView is a Node with our objects on it. The planner does not change it.
@@ -72,7 +72,7 @@ func onlyCountsDown(before *Answer, next Answer, now time.Time) bool {
 	if before == nil || next.Pods >= before.Pods || !now.Before(before.Since.Add(countInterval)) {
 		return false
 	}
-	onTheirWay := next.Code() == question.CodeMaintenanceUnderway || next.Code() == question.CodeMaintenanceReturning
+	onTheirWay := next.Code() == acmrequest.CodeMaintenanceUnderway || next.Code() == acmrequest.CodeMaintenanceReturning
 	next.Pods = before.Pods
 	return onTheirWay && !next.ByPolicy && next.SameAs(before)
 }
@@ -86,26 +86,26 @@ func (h *NodeView) marked(mark *Mark) Answer {
 	denied, others = cmp.Or(denied, cannotLeave), cmp.Or(others, h.keptForRebuild(), notClosed)
 	switch {
 	case mark.Mode == "":
-		a.State, a.Reason = Denied, reason(question.CodeMaintenanceInvalid, mark.Problem)
+		a.State, a.Reason = Denied, reason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
 	case denied != "":
 		a.State, a.Reason = Denied, denied
 	case len(left) > 0 && mark.Problem != "":
-		a.Reason = reason(question.CodeMaintenanceInvalid, mark.Problem)
+		a.Reason = reason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
 	case len(left) > 0 && mark.Mode == Permanent && unreachable(h.Node) && !Lost(h.Node):
-		a.Reason = reason(question.CodeNodeUnproven, fmt.Sprintf("%s: may still run, though nobody hears of node %s; if that is off for good, delete the Node, or taint it %s",
+		a.Reason = reason(acmrequest.CodeNodeUnproven, fmt.Sprintf("%s: may still run, though nobody hears of node %s; if that is off for good, delete the Node, or taint it %s",
 			first(left), h.Node.Name, corev1.TaintNodeOutOfService))
 	case len(left) > 0 && others != "":
 		a.Reason = others
 	case len(left) > 0:
-		a.Reason = reason(question.CodeNotAsked, first(left)+": no Operation asks for it yet")
+		a.Reason = reason(acmrequest.CodeNotAsked, first(left)+": no Operation asks for it yet")
 	case !closed(h.Node) && !Lost(h.Node):
-		a.Reason = reason(question.CodeMaintenanceSchedulable, "none of ours is here, but pods may still be put here; "+
+		a.Reason = reason(acmrequest.CodeMaintenanceSchedulable, "none of ours is here, but pods may still be put here; "+
 			"cordon the node, or make the mark a taint: "+v1alpha1.AnnotationMaintenance+"="+mark.Mode+":NoSchedule")
 	default:
 		a.State = Clear
 	}
 	a.ByPolicy = slices.ContainsFunc(h.live(), func(l part) bool {
-		return len(l.status.Reasons) > 0 && question.ByPolicy(l.status.Reasons[0]) && explain.ForNode(l.op, l.status) == a.Reason
+		return len(l.status.Reasons) > 0 && acmrequest.ByPolicy(l.status.Reasons[0]) && waitreason.ForNode(l.op, l.status) == a.Reason
 	})
 	return a
 }
@@ -123,7 +123,7 @@ func (h *NodeView) guarded(mark *Mark) (denied, notClosed string) {
 		}
 	}
 	if len(bound) > 0 {
-		denied = reason(question.CodeMaintenanceInvalid, first(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
+		denied = reason(acmrequest.CodeMaintenanceInvalid, first(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
 			"move its data yourself, or run kubectl assent take-over on its StatefulSet")
 	}
 	for i := range h.Pods {
@@ -132,15 +132,15 @@ func (h *NodeView) guarded(mark *Mark) (denied, notClosed string) {
 		}
 	}
 	if len(ownerless) > 0 {
-		denied = cmp.Or(denied, reason(question.CodeMaintenanceInvalid, first(ownerless)+": it has no owner that would recreate it, so a mark does not move it; "+
+		denied = cmp.Or(denied, reason(acmrequest.CodeMaintenanceInvalid, first(ownerless)+": it has no owner that would recreate it, so a mark does not move it; "+
 			"move it yourself, or run kubectl drain --force"))
 	}
 	switch {
 	case len(all) == 0:
 	case !closed(h.Node):
-		notClosed = reason(question.CodeMaintenanceSchedulable, first(all)+": its controller might put it back here; cordon the node")
+		notClosed = reason(acmrequest.CodeMaintenanceSchedulable, first(all)+": its controller might put it back here; cordon the node")
 	default:
-		notClosed = reason(question.CodeNotAsked, first(all)+": no Operation asks for it yet; none will if the pod tolerates "+
+		notClosed = reason(acmrequest.CodeNotAsked, first(all)+": no Operation asks for it yet; none will if the pod tolerates "+
 			"the cordon and the node's taints, since it would come straight back: add a NoSchedule taint that it does not tolerate, or narrow its tolerations")
 	}
 	return denied, notClosed
@@ -161,7 +161,7 @@ func (h *NodeView) unmarked() Answer {
 	if len(back) == 0 {
 		return Answer{State: Returned}
 	}
-	return Answer{State: Waiting, Pods: len(back), Reason: reason(question.CodeMaintenanceReturning, first(back)+": is not back yet")}
+	return Answer{State: Waiting, Pods: len(back), Reason: reason(acmrequest.CodeMaintenanceReturning, first(back)+": is not back yet")}
 }
 
 // left are the pods that the node is not clear of: those that run there, and of a permanent mark also StatefulPods that
@@ -214,7 +214,7 @@ func (h *NodeView) keptForRebuild() string {
 	if len(pods) == 0 {
 		return ""
 	}
-	return reason(question.CodeMaintenanceUnderway, first(pods)+": it is being rebuilt, and its old disk is needed until it has caught up")
+	return reason(acmrequest.CodeMaintenanceUnderway, first(pods)+": it is being rebuilt, and its old disk is needed until it has caught up")
 }
 
 // part is one pod's part of an Operation that is about the node and has not ended.
@@ -261,14 +261,14 @@ func statusOf(op *v1alpha1.Operation, i *v1alpha1.OperationInstance) *v1alpha1.I
 func (h *NodeView) reasons(left map[string]bool) (denied, others string) {
 	underway, inLine := "", ""
 	for _, l := range h.live() {
-		r := explain.ForNode(l.op, l.status)
+		r := waitreason.ForNode(l.op, l.status)
 		switch {
 		case !left[l.pod()]:
 		case l.status.State == v1alpha1.Denied:
 			denied = cmp.Or(denied, r)
 		case l.status.State.InFlight():
 			underway = cmp.Or(underway, r)
-		case len(l.status.Reasons) > 0 && slices.Contains([]string{question.CodeNodeTurn, question.CodeNodeOthers}, question.SystemCode(l.status.Reasons[0])):
+		case len(l.status.Reasons) > 0 && slices.Contains([]string{acmrequest.CodeNodeTurn, acmrequest.CodeNodeOthers}, acmrequest.SystemCode(l.status.Reasons[0])):
 			inLine = cmp.Or(inLine, r)
 		default:
 			others = cmp.Or(others, r)

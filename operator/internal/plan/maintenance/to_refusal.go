@@ -10,7 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -105,7 +105,7 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	if r.DryRun && op == nil {
 		return &Refusal{Foresee: true}
 	}
-	answer := &Refusal{Text: explain.ForEviction(r.StatefulPod, op, instance)}
+	answer := &Refusal{Text: waitreason.ForEviction(r.StatefulPod, op, instance)}
 	emptied := r.emptied()
 	first := last == nil || last.PodUID != string(p.UID) || last.Lapsed && (last.User != r.User || r.Now.Sub(last.LastSeen) >= evictionLasts)
 	// A closed node speaks for itself. Elsewhere a client may take a refusal for final and try the next pod, as the descheduler does.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -16,7 +16,7 @@ const defaultDenialTTL = 10 * time.Minute
 
 // Asked is a request that was sent.
 type Asked struct {
-	Request question.Question
+	Request acmrequest.Question
 	About   map[Ref]About
 	SentAt  time.Time
 }
@@ -24,7 +24,7 @@ type Asked struct {
 // Take turns an answer into approvals, and into the last decisions about the other instances. A decision that is
 // missing, malformed, duplicated or not asked for approves nothing. The caller has checked that the answer belongs to
 // this request.
-func Take(asked Asked, answer question.Answer, lastDecisions map[Ref]LastDecision, now time.Time) ([]approval.Approval, map[Ref]LastDecision) {
+func Take(asked Asked, answer acmrequest.Answer, lastDecisions map[Ref]LastDecision, now time.Time) ([]approval.Approval, map[Ref]LastDecision) {
 	decisions := strictest(answer.Decisions)
 	var approvals []approval.Approval
 	said := map[Ref]LastDecision{}
@@ -46,7 +46,7 @@ func Take(asked Asked, answer question.Answer, lastDecisions map[Ref]LastDecisio
 			if i.State == acmv1.InstanceState_INSTANCE_STATE_WAITING {
 				said[ref] = systemDeferral(old, malformed("it says nothing about this pod and stage"))
 			}
-		case d.Verdict == question.Approve:
+		case d.Verdict == acmrequest.Approve:
 			a, why := approve(asked, i, d, about, now)
 			if why.Code == "" && seen[d.ID] {
 				why = malformed(fmt.Sprintf("decision id %s is used twice", d.ID))
@@ -65,12 +65,12 @@ func Take(asked Asked, answer question.Answer, lastDecisions map[Ref]LastDecisio
 }
 
 // strictest keeps one decision per instance: the one that allows least.
-func strictest(all []question.Decision) map[Ref]question.Decision {
-	rank := map[question.Verdict]int{question.Deny: 0, question.Defer: 1, question.Approve: 2}
-	byRef := map[Ref]question.Decision{}
+func strictest(all []acmrequest.Decision) map[Ref]acmrequest.Decision {
+	rank := map[acmrequest.Verdict]int{acmrequest.Deny: 0, acmrequest.Defer: 1, acmrequest.Approve: 2}
+	byRef := map[Ref]acmrequest.Decision{}
 	for _, d := range all {
 		if _, known := rank[d.Verdict]; !known {
-			d = question.Decision{ID: d.ID, Operation: d.Operation, Pod: d.Pod, Stage: d.Stage, Verdict: question.Defer}
+			d = acmrequest.Decision{ID: d.ID, Operation: d.Operation, Pod: d.Pod, Stage: d.Stage, Verdict: acmrequest.Defer}
 		}
 		ref := Ref{d.Operation, d.Pod}
 		if old, ok := byRef[ref]; !ok || rank[d.Verdict] < rank[old.Verdict] {
@@ -80,7 +80,7 @@ func strictest(all []question.Decision) map[Ref]question.Decision {
 	return byRef
 }
 
-func approve(asked Asked, i *acmv1.Instance, d question.Decision, about About, now time.Time) (approval.Approval, v1alpha1.Reason) {
+func approve(asked Asked, i *acmv1.Instance, d acmrequest.Decision, about About, now time.Time) (approval.Approval, v1alpha1.Reason) {
 	deadline := asked.SentAt.Add(d.ExpiresAfter)
 	switch {
 	case d.ID == "":
@@ -88,7 +88,7 @@ func approve(asked Asked, i *acmv1.Instance, d question.Decision, about About, n
 	case d.ExpiresAfter <= 0:
 		return approval.Approval{}, malformed("an approval does not say when it expires")
 	case !now.Before(deadline):
-		return approval.Approval{}, reasonOf(question.CodeGrantExpired)
+		return approval.Approval{}, reasonOf(acmrequest.CodeGrantExpired)
 	case i.Cause == v1alpha1.CauseRebuild && !d.RebuildChecked:
 		return approval.Approval{}, uncheckedRebuild
 	}
@@ -100,7 +100,7 @@ func approve(asked Asked, i *acmv1.Instance, d question.Decision, about About, n
 	}, v1alpha1.Reason{}
 }
 
-func refuse(old LastDecision, d question.Decision, about About, now time.Time) LastDecision {
+func refuse(old LastDecision, d acmrequest.Decision, about About, now time.Time) LastDecision {
 	if len(d.Reasons) == 0 {
 		return systemDeferral(old, malformed("it gives no reason"))
 	}
@@ -111,7 +111,7 @@ func refuse(old LastDecision, d question.Decision, about About, now time.Time) L
 	if last.MaxPreparing == 0 && unheard(last) {
 		last.MaxPreparing = old.MaxPreparing
 	}
-	if d.Verdict == question.Deny {
+	if d.Verdict == acmrequest.Deny {
 		last.DecisionID, last.Key, last.DenialToken = d.ID, about.Key, d.DenialToken
 		last.RetryAt = now.Add(cmp.Or(max(0, d.RetryAfter), defaultDenialTTL))
 	}
@@ -119,7 +119,7 @@ func refuse(old LastDecision, d question.Decision, about About, now time.Time) L
 }
 
 func malformed(what string) v1alpha1.Reason {
-	r := reasonOf(question.CodeMalformed)
+	r := reasonOf(acmrequest.CodeMalformed)
 	r.Message = "the ACM's answer cannot be used (" + what + "); it is asked again"
 	return r
 }

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/property"
 )
@@ -18,7 +18,7 @@ const op1 = "db-0-dep-1"
 
 // asked is a request about db-0 to db-2: waiting, waiting and denied; db-3 is in flight.
 func asked() Asked {
-	a := Asked{About: map[Ref]About{}, SentAt: noon, Request: question.Question{Session: "s1", Number: 1, State: &acmv1.EvaluateRequest{}}}
+	a := Asked{About: map[Ref]About{}, SentAt: noon, Request: acmrequest.Question{Session: "s1", Number: 1, State: &acmv1.EvaluateRequest{}}}
 	for i, state := range []v1alpha1.InstanceState{v1alpha1.Waiting, v1alpha1.Waiting, v1alpha1.Denied, v1alpha1.Verifying} {
 		pod := v1alpha1.PodName("db", int32(i), 0)
 		a.Request.State.Instances = append(a.Request.State.Instances, &acmv1.Instance{
@@ -32,9 +32,9 @@ func asked() Asked {
 	return a
 }
 
-func says(pod string, v question.Verdict, change ...func(*question.Decision)) question.Decision {
-	d := question.Decision{ID: "d-" + pod, Operation: op1, Pod: pod, Stage: v1alpha1.StageRemove, Verdict: v, ExpiresAfter: 30 * time.Second}
-	if v != question.Approve {
+func says(pod string, v acmrequest.Verdict, change ...func(*acmrequest.Decision)) acmrequest.Decision {
+	d := acmrequest.Decision{ID: "d-" + pod, Operation: op1, Pod: pod, Stage: v1alpha1.StageRemove, Verdict: v, ExpiresAfter: 30 * time.Second}
+	if v != acmrequest.Approve {
 		d.Reasons = []v1alpha1.Reason{{Code: "check.code", Message: "because"}}
 	}
 	for _, f := range change {
@@ -45,9 +45,9 @@ func says(pod string, v question.Verdict, change ...func(*question.Decision)) qu
 
 func TestAnswer(t *testing.T) {
 	t.Run("approvals and last decisions", func(t *testing.T) {
-		approvals, lastDecisions := Take(asked(), question.Answer{Decisions: []question.Decision{
-			says("db-0", question.Approve, func(d *question.Decision) { d.Parameters = map[string]string{"a": "b"} }),
-			says("db-1", question.Defer), says("db-2", question.Deny, func(d *question.Decision) { d.RetryAfter = time.Minute }),
+		approvals, lastDecisions := Take(asked(), acmrequest.Answer{Decisions: []acmrequest.Decision{
+			says("db-0", acmrequest.Approve, func(d *acmrequest.Decision) { d.Parameters = map[string]string{"a": "b"} }),
+			says("db-1", acmrequest.Defer), says("db-2", acmrequest.Deny, func(d *acmrequest.Decision) { d.RetryAfter = time.Minute }),
 		}}, map[Ref]LastDecision{{op1, "db-1"}: {WaitingSince: noon.Add(-time.Hour)}}, noon.Add(time.Second))
 		require.Len(t, approvals, 1)
 		require.Equal(t, "d-db-0", approvals[0].Decision)
@@ -56,7 +56,7 @@ func TestAnswer(t *testing.T) {
 		require.Equal(t, map[string]string{"a": "b"}, approvals[0].Parameters)
 		require.Equal(t, LastDecision{
 			Stage:   v1alpha1.StageRemove,
-			Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: "check.code", Message: "because"}}, WaitingSince: noon.Add(-time.Hour),
+			Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{{Code: "check.code", Message: "because"}}, WaitingSince: noon.Add(-time.Hour),
 		}, lastDecisions[Ref{op1, "db-1"}])
 		require.Equal(t, "key", lastDecisions[Ref{op1, "db-2"}].Key)
 		require.Equal(t, noon.Add(61*time.Second), lastDecisions[Ref{op1, "db-2"}].RetryAt)
@@ -64,50 +64,50 @@ func TestAnswer(t *testing.T) {
 
 	t.Run("unclear decision approves nothing", func(t *testing.T) {
 		for name, c := range map[string]struct {
-			decisions []question.Decision
+			decisions []acmrequest.Decision
 			code      string
 		}{
-			"nothing said":           {nil, question.CodeMalformed},
-			"no decision id":         {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ID = "" })}, question.CodeMalformed},
-			"no expiry":              {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ExpiresAfter = 0 })}, question.CodeMalformed},
-			"expired on arrival":     {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.ExpiresAfter = time.Millisecond })}, question.CodeGrantExpired},
-			"another stage":          {[]question.Decision{says("db-0", question.Approve, func(d *question.Decision) { d.Stage = v1alpha1.StageAdd })}, question.CodeMalformed},
-			"an unknown verdict":     {[]question.Decision{says("db-0", "yes", func(d *question.Decision) { d.Reasons = nil })}, question.CodeMalformed},
-			"no reason":              {[]question.Decision{says("db-0", question.Defer, func(d *question.Decision) { d.Reasons = nil })}, question.CodeMalformed},
-			"approved and deferred":  {[]question.Decision{says("db-0", question.Approve), says("db-0", question.Defer)}, "check.code"},
-			"deferred and approved":  {[]question.Decision{says("db-0", question.Defer), says("db-0", question.Approve)}, "check.code"},
-			"a pod nobody asked for": {[]question.Decision{says("db-9", question.Approve)}, question.CodeMalformed},
-			"a pod in flight":        {[]question.Decision{says("db-3", question.Approve)}, question.CodeMalformed},
-			"a failure":              {[]question.Decision{says("db-0", question.Approve)}, question.CodeTimeout},
+			"nothing said":           {nil, acmrequest.CodeMalformed},
+			"no decision id":         {[]acmrequest.Decision{says("db-0", acmrequest.Approve, func(d *acmrequest.Decision) { d.ID = "" })}, acmrequest.CodeMalformed},
+			"no expiry":              {[]acmrequest.Decision{says("db-0", acmrequest.Approve, func(d *acmrequest.Decision) { d.ExpiresAfter = 0 })}, acmrequest.CodeMalformed},
+			"expired on arrival":     {[]acmrequest.Decision{says("db-0", acmrequest.Approve, func(d *acmrequest.Decision) { d.ExpiresAfter = time.Millisecond })}, acmrequest.CodeGrantExpired},
+			"another stage":          {[]acmrequest.Decision{says("db-0", acmrequest.Approve, func(d *acmrequest.Decision) { d.Stage = v1alpha1.StageAdd })}, acmrequest.CodeMalformed},
+			"an unknown verdict":     {[]acmrequest.Decision{says("db-0", "yes", func(d *acmrequest.Decision) { d.Reasons = nil })}, acmrequest.CodeMalformed},
+			"no reason":              {[]acmrequest.Decision{says("db-0", acmrequest.Defer, func(d *acmrequest.Decision) { d.Reasons = nil })}, acmrequest.CodeMalformed},
+			"approved and deferred":  {[]acmrequest.Decision{says("db-0", acmrequest.Approve), says("db-0", acmrequest.Defer)}, "check.code"},
+			"deferred and approved":  {[]acmrequest.Decision{says("db-0", acmrequest.Defer), says("db-0", acmrequest.Approve)}, "check.code"},
+			"a pod nobody asked for": {[]acmrequest.Decision{says("db-9", acmrequest.Approve)}, acmrequest.CodeMalformed},
+			"a pod in flight":        {[]acmrequest.Decision{says("db-3", acmrequest.Approve)}, acmrequest.CodeMalformed},
+			"a failure":              {[]acmrequest.Decision{says("db-0", acmrequest.Approve)}, acmrequest.CodeTimeout},
 		} {
-			a := question.Answer{Decisions: c.decisions}
+			a := acmrequest.Answer{Decisions: c.decisions}
 			if name == "a failure" {
-				a.Failure, a.Message = question.CodeTimeout, "too late"
+				a.Failure, a.Message = acmrequest.CodeTimeout, "too late"
 			}
 			approvals, lastDecisions := Take(asked(), a, nil, noon.Add(time.Second))
 			require.Empty(t, approvals, name)
 			require.Equal(t, c.code, lastDecisions[Ref{op1, "db-0"}].Code(), name)
-			require.Equal(t, question.Defer, lastDecisions[Ref{op1, "db-0"}].Verdict, name)
+			require.Equal(t, acmrequest.Defer, lastDecisions[Ref{op1, "db-0"}].Verdict, name)
 			require.NotContains(t, lastDecisions, Ref{op1, "db-2"}, "what was denied stays denied: "+name)
 			require.NotContains(t, lastDecisions, Ref{op1, "db-3"}, name)
 		}
 	})
 
 	t.Run("one decision ID approves one pod", func(t *testing.T) {
-		same := func(d *question.Decision) { d.ID = "d" }
-		approvals, lastDecisions := Take(asked(), question.Answer{Decisions: []question.Decision{
-			says("db-0", question.Approve, same), says("db-1", question.Approve, same),
+		same := func(d *acmrequest.Decision) { d.ID = "d" }
+		approvals, lastDecisions := Take(asked(), acmrequest.Answer{Decisions: []acmrequest.Decision{
+			says("db-0", acmrequest.Approve, same), says("db-1", acmrequest.Approve, same),
 		}}, nil, noon)
 		require.Len(t, approvals, 1)
-		require.Equal(t, question.CodeMalformed, lastDecisions[Ref{op1, "db-1"}].Code())
+		require.Equal(t, acmrequest.CodeMalformed, lastDecisions[Ref{op1, "db-1"}].Code())
 	})
 
 	// This covers every failure code.
 	t.Run("no error path approves", func(t *testing.T) {
 		for _, code := range []string{
-			question.CodeUnavailable, question.CodeTimeout, question.CodeNotDeciding, question.CodeMalformed, question.CodeRefused,
+			acmrequest.CodeUnavailable, acmrequest.CodeTimeout, acmrequest.CodeNotDeciding, acmrequest.CodeMalformed, acmrequest.CodeRefused,
 		} {
-			approvals, lastDecisions := Take(asked(), question.Answer{Failure: code}, nil, noon)
+			approvals, lastDecisions := Take(asked(), acmrequest.Answer{Failure: code}, nil, noon)
 			require.Empty(t, approvals)
 			require.Equal(t, code, lastDecisions[Ref{op1, "db-0"}].Code())
 		}
@@ -117,11 +117,11 @@ func TestAnswer(t *testing.T) {
 		d, q := requestState()
 		require.Nil(t, d.GiveUp(noon.Add(answerTimeout), answerTimeout))
 		end := d.Receive(answerTo(q), noon.Add(answerTimeout+1), answerTimeout)
-		require.Equal(t, question.CodeTimeout, end.Failure)
+		require.Equal(t, acmrequest.CodeTimeout, end.Failure)
 		require.Empty(t, end.Decisions)
 
 		d, q = requestState()
-		require.Equal(t, question.CodeTimeout, d.GiveUp(noon.Add(answerTimeout+1), answerTimeout).Failure)
+		require.Equal(t, acmrequest.CodeTimeout, d.GiveUp(noon.Add(answerTimeout+1), answerTimeout).Failure)
 		require.Nil(t, d.Receive(answerTo(q), noon.Add(30*time.Second), answerTimeout), "given up already")
 	})
 
@@ -142,7 +142,7 @@ func TestAnswer(t *testing.T) {
 		property.Check(t, func(t *rapid.T) {
 			d := &RequestState{}
 			now := noon
-			var sent []question.Question
+			var sent []acmrequest.Question
 			sentAt, used := map[uint64]time.Time{}, map[uint64]bool{}
 			for range rapid.IntRange(1, 30).Draw(t, "steps") {
 				now = now.Add(time.Duration(rapid.IntRange(0, 1500).Draw(t, "ms")) * time.Millisecond)
@@ -170,13 +170,13 @@ func TestAnswer(t *testing.T) {
 	})
 }
 
-func requestState() (*RequestState, question.Question) {
+func requestState() (*RequestState, acmrequest.Question) {
 	d, q := &RequestState{}, asked().Request
 	return d, d.Ask(q, asked().About, noon)
 }
 
-func answerTo(q question.Question) question.Answer {
-	return question.Answer{Session: q.Session, Number: q.Number, Decisions: []question.Decision{says("db-0", question.Approve)}}
+func answerTo(q acmrequest.Question) acmrequest.Answer {
+	return acmrequest.Answer{Session: q.Session, Number: q.Number, Decisions: []acmrequest.Decision{says("db-0", acmrequest.Approve)}}
 }
 
 const answerTimeout = 2 * time.Second
@@ -185,7 +185,7 @@ func TestRequestState(t *testing.T) {
 	t.Run("notification ends the backoff", func(t *testing.T) {
 		d, q := requestState()
 		d.Fails = 10
-		d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeUnavailable}, noon, answerTimeout)
+		d.Receive(acmrequest.Answer{Session: q.Session, Number: q.Number, Failure: acmrequest.CodeUnavailable}, noon, answerTimeout)
 		_, at := d.Due(q, noon, answerTimeout)
 		require.Equal(t, noon.Add(lastRetry), at)
 		d.Notified = true
@@ -195,7 +195,7 @@ func TestRequestState(t *testing.T) {
 
 	t.Run("due on change notification and heartbeat", func(t *testing.T) {
 		d, q := requestState()
-		due := func(d *RequestState, q question.Question, after time.Duration) bool {
+		due := func(d *RequestState, q acmrequest.Question, after time.Duration) bool {
 			yes, at := d.Due(q, noon.Add(after), answerTimeout)
 			require.True(t, yes || at.After(noon.Add(after)), "either now or at a time to come")
 			return yes
@@ -223,8 +223,8 @@ func TestRequestState(t *testing.T) {
 
 	t.Run("refusal is retried slowly", func(t *testing.T) {
 		d, q := requestState()
-		end := d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeRefused}, noon, answerTimeout)
-		require.Equal(t, question.CodeRefused, end.Failure)
+		end := d.Receive(acmrequest.Answer{Session: q.Session, Number: q.Number, Failure: acmrequest.CodeRefused}, noon, answerTimeout)
+		require.Equal(t, acmrequest.CodeRefused, end.Failure)
 		yes, at := d.Due(q, noon, answerTimeout)
 		require.False(t, yes)
 		require.Equal(t, noon.Add(time.Minute), at)
@@ -235,7 +235,7 @@ func TestRequestState(t *testing.T) {
 		var last time.Duration
 		now := noon
 		for range 10 {
-			d.Receive(question.Answer{Session: q.Session, Number: q.Number, Failure: question.CodeTimeout}, now, answerTimeout)
+			d.Receive(acmrequest.Answer{Session: q.Session, Number: q.Number, Failure: acmrequest.CodeTimeout}, now, answerTimeout)
 			d.Notified = true
 			changed := asked().Request
 			changed.State.ApplicationMaxUnavailable++
@@ -248,8 +248,8 @@ func TestRequestState(t *testing.T) {
 			q = d.Ask(q, nil, now)
 		}
 		require.Equal(t, 5*time.Second, last)
-		notMe := question.Answer{Session: q.Session, Number: q.Number, Decisions: []question.Decision{says("db-0", question.Defer, func(d *question.Decision) {
-			d.Reasons[0].Code = question.CodeNotDeciding
+		notMe := acmrequest.Answer{Session: q.Session, Number: q.Number, Decisions: []acmrequest.Decision{says("db-0", acmrequest.Defer, func(d *acmrequest.Decision) {
+			d.Reasons[0].Code = acmrequest.CodeNotDeciding
 		})}}
 		d.Fails = 0
 		require.Empty(t, d.Receive(notMe, now, answerTimeout).Failure)

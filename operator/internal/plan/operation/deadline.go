@@ -6,8 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
@@ -99,7 +99,7 @@ func (snap *snapshot) wakeForDeadline(i *instance, consider func(time.Time)) {
 		return
 	}
 	if at := snap.goesAt(i); !at.IsZero() {
-		consider(at.Add(-question.NearDeadline))
+		consider(at.Add(-acmrequest.NearDeadline))
 	}
 	if i.handsOver() {
 		consider(i.lastDecision.WaitingSince.Add(handoverTimeout))

@@ -11,9 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
@@ -51,9 +51,9 @@ func requested(p Plan) []string {
 }
 
 // answerAll plans, and gives that decision for all that the plan asks.
-func (w *store) answerAll(d question.Decision) {
+func (w *store) answerAll(d acmrequest.Decision) {
 	p := w.step()
-	var answer question.Answer
+	var answer acmrequest.Answer
 	for _, i := range p.Request.State.Instances {
 		d.ID, d.ExpiresAfter = "decision-"+w.version(), time.Minute
 		d.Operation, d.Pod, d.Stage = i.Operation, i.Pod, v1alpha1.Stage(i.Stage.Code())
@@ -68,10 +68,10 @@ func (w *store) answerAll(d question.Decision) {
 	}
 }
 
-var approved = question.Decision{Verdict: question.Approve}
+var approved = acmrequest.Decision{Verdict: acmrequest.Approve}
 
-func refusedWith(verdict question.Verdict, code string, needs ...v1alpha1.Need) question.Decision {
-	return question.Decision{Verdict: verdict, Reasons: []v1alpha1.Reason{{Code: code, Author: v1alpha1.AuthorPolicy}}, Needs: needs}
+func refusedWith(verdict acmrequest.Verdict, code string, needs ...v1alpha1.Need) acmrequest.Decision {
+	return acmrequest.Decision{Verdict: verdict, Reasons: []v1alpha1.Reason{{Code: code, Author: v1alpha1.AuthorPolicy}}, Needs: needs}
 }
 
 func TestDeadline(t *testing.T) {
@@ -124,7 +124,7 @@ func TestDeadline(t *testing.T) {
 	t.Run("only an owner's backup gives way", func(t *testing.T) {
 		for subject, want := range map[string][]string{"backup": {"db-0"}, "": {}} {
 			w := leaving(t, 0, karpenterTaint, "karpenter,wait=1h").guarded()
-			w.Sets[0].Spec.Guards.Veto = &v1alpha1.Reason{Code: question.CodeOwnerBusy, Subject: subject}
+			w.Sets[0].Spec.Guards.Veto = &v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Subject: subject}
 			w.Now = noon.Add(50*time.Minute - time.Second)
 			require.Equal(t, []string{"db-0 Waiting owner.busy"}, states(w.step(), w, w.Operations[0].Name))
 			w.Now = noon.Add(50 * time.Minute)
@@ -140,7 +140,7 @@ func TestDeadline(t *testing.T) {
 
 func TestHandoverBeforeASwap(t *testing.T) {
 	handover, addition := []string{"disruption drain db-0"}, []string{"swap add db-0-i1"}
-	transfer := refusedWith(question.Defer, "leader.transfer_first", v1alpha1.Need{Action: "leader.transfer", Subject: "db-0"})
+	transfer := refusedWith(acmrequest.Defer, "leader.transfer_first", v1alpha1.Need{Action: "leader.transfer", Subject: "db-0"})
 	swapping := func(t *testing.T, flag string) *store {
 		w := marked(maintenance.Permanent)
 		w.leaveNode(v1alpha1.SwapPods)
@@ -184,11 +184,11 @@ func TestHandoverBeforeASwap(t *testing.T) {
 	})
 
 	t.Run("a refusal without a need does not delay the replacement", func(t *testing.T) {
-		for _, verdict := range []question.Verdict{question.Defer, question.Deny} {
+		for _, verdict := range []acmrequest.Verdict{acmrequest.Defer, acmrequest.Deny} {
 			w := swapping(t, "aws-spot")
 			w.answerAll(refusedWith(verdict, "quorum.majority"))
 			require.Equal(t, addition, requested(w.step()))
-			w.answerAll(refusedWith(question.Defer, "quorum.join"))
+			w.answerAll(refusedWith(acmrequest.Defer, "quorum.join"))
 			require.Equal(t, addition, requested(w.step()), "the handover is not asked for again")
 		}
 	})

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // evictionLapsed says whether the step serves only an eviction whose caller has been refused for good. The PodIndex hears of that a

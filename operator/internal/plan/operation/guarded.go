@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // follow approves a guarded Pod as its controller created it, after the previous Pod failed or a person deleted it. The status must
@@ -40,9 +40,9 @@ func (snap *snapshot) doesAsAsked(i *instance) v1alpha1.Reason {
 	switch {
 	case kind.Creates() || s == nil || i.op.Spec.Type == v1alpha1.ScaleIn:
 	case pod == nil, !statefulpod.AtApproved(s, pod):
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: workload.FactsOf(i.set).Maker + " is recreating the Pod"}
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: workload.FactsOf(i.set).Maker + " is recreating the Pod"}
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
 	case i.op.Spec.Type == v1alpha1.Deployment && snap.updatedToLeave(i):
 		return snap.lowerFirst(i)
@@ -60,7 +60,7 @@ func (snap *snapshot) createdFirst(i *instance) v1alpha1.Reason {
 	if n == 0 || snap.down(i.statefulPod()) || snap.forced(i) || snap.leavesNode(i) {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
+	return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 		"%s has yet to create %d of its pods; asked once they exist", workload.FactsOf(i.set).Maker, n)}
 }
 

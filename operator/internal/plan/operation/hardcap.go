@@ -9,10 +9,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // indexKey is one index of one set.
@@ -224,7 +224,7 @@ func (snap *snapshot) overtaken(i *instance) string {
 		return ""
 	}
 	if snap.predatesLoss(i.side().approval, g.Repair) {
-		return texts[question.CodeCapFull]
+		return texts[acmrequest.CodeCapFull]
 	}
 	return snap.full(i, g.Stage, g.Repair)
 }
@@ -233,7 +233,7 @@ func (snap *snapshot) overtaken(i *instance) string {
 func (snap *snapshot) revertOvertaken() {
 	for _, i := range snap.instances {
 		if a := i.side().approval; a != nil && a.Revocable() && snap.overtaken(i) != "" {
-			i.status.todo, i.status.code = todoReturn, question.CodeCapFull
+			i.status.todo, i.status.code = todoReturn, acmrequest.CodeCapFull
 			return
 		}
 	}

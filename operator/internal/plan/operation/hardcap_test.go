@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/property"
 )
@@ -228,7 +228,7 @@ func TestHardCap(t *testing.T) {
 		p := w.step()
 		require.Len(t, p.Returns, 1, "one is enough")
 		require.False(t, p.Returns[0].Certain, "an act may be on its way")
-		require.Equal(t, question.CodeCapFull, p.Returns[0].Why.Code)
+		require.Equal(t, acmrequest.CodeCapFull, p.Returns[0].Why.Code)
 		require.Nil(t, w.statefulPod("db-3").Spec.Grant)
 		require.Equal(t, "r1", w.statefulPod("db-3").Spec.Revision)
 		require.Empty(t, Overtaken(w.Input))

@@ -6,27 +6,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/policy"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 func TestHold(t *testing.T) {
-	refusal := func(code, revision string) question.Decision {
-		return question.Decision{Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: code}}, Revision: revision}
+	refusal := func(code, revision string) acmrequest.Decision {
+		return acmrequest.Decision{Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{{Code: code}}, Revision: revision}
 	}
-	approval := func(revision string) question.Decision {
-		return question.Decision{Verdict: question.Approve, Revision: revision}
+	approval := func(revision string) acmrequest.Decision {
+		return acmrequest.Decision{Verdict: acmrequest.Approve, Revision: revision}
 	}
 	for name, c := range map[string]struct {
-		answers []question.Decision
+		answers []acmrequest.Decision
 		lifted  int
 	}{
-		"the facts have changed":        {[]question.Decision{approval("a")}, 0},
-		"the rule is gone":              {[]question.Decision{approval("b")}, 1},
-		"after a wait for facts":        {[]question.Decision{refusal("facts.behind", "b"), approval("b")}, 1},
-		"another rule holds for now":    {[]question.Decision{refusal("leader.last", "b"), approval("b")}, 1},
-		"another edit, then the facts":  {[]question.Decision{refusal("db.keep", "b"), approval("b")}, 0},
-		"an ACM that names no revision": {[]question.Decision{approval("")}, 0},
+		"the facts have changed":        {[]acmrequest.Decision{approval("a")}, 0},
+		"the rule is gone":              {[]acmrequest.Decision{approval("b")}, 1},
+		"after a wait for facts":        {[]acmrequest.Decision{refusal("facts.behind", "b"), approval("b")}, 1},
+		"another rule holds for now":    {[]acmrequest.Decision{refusal("leader.last", "b"), approval("b")}, 1},
+		"another edit, then the facts":  {[]acmrequest.Decision{refusal("db.keep", "b"), approval("b")}, 0},
+		"an ACM that names no revision": {[]acmrequest.Decision{approval("")}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, lifted := Hold{}.after(refusal("db.keep", "a")), 0
@@ -47,20 +47,20 @@ func TestPolicyDeleted(t *testing.T) {
 		then func(*store)
 		want string
 	}{
-		"steps wait": {func(*store) {}, question.CodeNoBundle},
+		"steps wait": {func(*store) {}, acmrequest.CodeNoBundle},
 		"a denial goes with it": {func(w *store) {
 			w.Policy = loaded
 			ref := Ref{"db-0-dep-1", "db-1"}
-			denial := question.Decision{Stage: v1alpha1.StageRemove, Verdict: question.Deny, Reasons: []v1alpha1.Reason{{Code: "db.keep"}}}
+			denial := acmrequest.Decision{Stage: v1alpha1.StageRemove, Verdict: acmrequest.Deny, Reasons: []v1alpha1.Reason{{Code: "db.keep"}}}
 			about := w.step().About[ref]
 			w.LastDecisions[ref] = refuse(LastDecision{}, denial, about, w.Now)
 			w.step()
 			require.Equal(t, v1alpha1.Denied, w.Operations[0].Status.Instances[0].State)
 			w.Policy = nil
-		}, question.CodeNoBundle},
-		"it is back":           {func(w *store) { w.Policy = loaded }, question.CodeNotAsked},
-		"another is named":     {func(w *store) { w.Sets[0].Status.DecidedBy.Policy = "former" }, question.CodeNotAsked},
-		"a bundle has decided": {func(w *store) { w.Sets[0].Status.PolicyObject = false }, question.CodeNotAsked},
+		}, acmrequest.CodeNoBundle},
+		"it is back":           {func(w *store) { w.Policy = loaded }, acmrequest.CodeNotAsked},
+		"another is named":     {func(w *store) { w.Sets[0].Status.DecidedBy.Policy = "former" }, acmrequest.CodeNotAsked},
+		"a bundle has decided": {func(w *store) { w.Sets[0].Status.PolicyObject = false }, acmrequest.CodeNotAsked},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := app().set("db", 2, "r2").running("db", "r1", 0, 1)
@@ -70,7 +70,7 @@ func TestPolicyDeleted(t *testing.T) {
 			asked := w.step().About
 			require.Equal(t, v1alpha1.Waiting, w.Operations[0].Status.Instances[0].State)
 			require.Equal(t, c.want, w.Operations[0].Status.Instances[0].Reasons[0].Code)
-			require.Equal(t, c.want == question.CodeNoBundle, len(asked) == 0)
+			require.Equal(t, c.want == acmrequest.CodeNoBundle, len(asked) == 0)
 		})
 	}
 }

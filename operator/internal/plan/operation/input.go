@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -22,7 +22,7 @@ type Ref struct{ Operation, Pod string }
 type LastDecision struct {
 	// Stage that it is about; empty for whatever stage the instance is at.
 	Stage   v1alpha1.Stage
-	Verdict question.Verdict
+	Verdict acmrequest.Verdict
 	// DecisionID of a denial or of the approval that was recorded.
 	DecisionID string
 	Reasons    []v1alpha1.Reason
@@ -58,7 +58,7 @@ func (w LastDecision) systemCode() string {
 	if len(w.Reasons) == 0 {
 		return ""
 	}
-	return question.SystemCode(w.Reasons[0])
+	return acmrequest.SystemCode(w.Reasons[0])
 }
 
 // Input is what one reconcile has read of an application. Nothing in it is changed. Objects that belong to none of the sets by owner
@@ -106,7 +106,7 @@ type Input struct {
 	Held          []approval.Held
 	LastDecisions map[Ref]LastDecision
 	// PolicyStatus as last heard in this leadership term; nil before.
-	PolicyStatus *question.PolicyStatus
+	PolicyStatus *acmrequest.PolicyStatus
 	Now          time.Time
 }
 
@@ -143,7 +143,7 @@ type Plan struct {
 	// Full: the caps allow none of the steps that wait, so nothing begins before a pod is back.
 	Full bool
 	// Request to ask, without its number.
-	Request question.Question
+	Request acmrequest.Question
 	// About is what the request says of the pods that it asks about.
 	About map[Ref]About
 	// Idle are the blocks that the next reconcile may skip unless they change, by name. Woken: it has to ask about more of them.

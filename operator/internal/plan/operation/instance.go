@@ -8,9 +8,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/inplace"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/inplace"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // instance is one index's part of one Operation.
@@ -81,7 +81,7 @@ func (snap *snapshot) deriveStatus(i *instance) {
 	v.rules.handOverFirst = snap.needsHandover(i)
 	v.parked = func(stage v1alpha1.Stage, next bool) bool {
 		last := snap.lastDecisionOf(i, stage, next)
-		return last.Verdict == question.Deny && last.Key == snap.keyOf(i, stage) && snap.in.Now.Before(last.RetryAt)
+		return last.Verdict == acmrequest.Deny && last.Key == snap.keyOf(i, stage) && snap.in.Now.Before(last.RetryAt)
 	}
 	i.status = project(v)
 	i.ref = Ref{i.op.Name, i.named(i.status.next)}
@@ -217,10 +217,10 @@ func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, next boo
 		return LastDecision{Stage: stage}
 	}
 	last := LastDecision{
-		Stage: stage, Verdict: question.Verdict(b.Verdict), DecisionID: b.DecisionID, Reasons: withoutFailedAction(b.Reasons), Needs: b.Needs,
+		Stage: stage, Verdict: acmrequest.Verdict(b.Verdict), DecisionID: b.DecisionID, Reasons: withoutFailedAction(b.Reasons), Needs: b.Needs,
 		Key: b.Key, DenialToken: b.DenialToken, MaxPreparing: b.MaxPreparing,
 	}
-	if last.Verdict == question.Deny {
+	if last.Verdict == acmrequest.Deny {
 		last.Hold.Code = last.Code()
 	}
 	if b.RetryAt != nil {

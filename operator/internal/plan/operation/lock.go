@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // lock is who executes on an index.
@@ -101,7 +101,7 @@ func (snap *snapshot) obstacle(i *instance) v1alpha1.Reason {
 		return snap.holdsRelease(i)
 	}
 	if snap.evictionLapsed(i) {
-		return reasonOf(question.CodeStateChanged)
+		return reasonOf(acmrequest.CodeStateChanged)
 	}
 	if why := cmp.Or(snap.keepsOnlyCopy(i), snap.heldByRebuild(i), snap.vetoed(i), snap.deletionRequestOutdated(i), snap.doesAsAsked(i)); why.Code != "" {
 		return why
@@ -118,19 +118,19 @@ func (snap *snapshot) obstacle(i *instance) v1alpha1.Reason {
 // inTheWay is what the application itself puts in the way.
 func (snap *snapshot) inTheWay(i *instance) v1alpha1.Reason {
 	if snap.conflict != "" {
-		return v1alpha1.Reason{Code: question.CodeConflict, Message: snap.conflict}
+		return v1alpha1.Reason{Code: acmrequest.CodeConflict, Message: snap.conflict}
 	}
 	if i.set != nil {
 		paused := i.set.Spec.Paused
 		if paused == v1alpha1.PausedAll || paused == v1alpha1.PausedRollout && i.op.Spec.Type == v1alpha1.Deployment {
-			return v1alpha1.Reason{Code: question.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, paused, i.set.PausedBy())}
+			return v1alpha1.Reason{Code: acmrequest.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, paused, i.set.PausedBy())}
 		}
 	}
 	if held := snap.holder(i.indexKey()); held != nil && held.operation != i.op.Name && !snap.yields(held.by, i) && !restores(i, held) {
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("Operation %s has the pod; asked once that has ended", held.operation)}
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s has the pod; asked once that has ended", held.operation)}
 	}
 	if name := i.named(i.status.next); i.statefulPod() == nil && snap.others[name] {
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 			"StatefulPod %s exists and is not this set's; asked once it is, or is gone", name)}
 	}
 	switch i.op.Spec.Type {
@@ -176,7 +176,7 @@ func keepsData(i *instance) v1alpha1.Reason {
 	if terminating == "" {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: question.CodeClaimDeleted, Message: terminating + "; " + explain.ClaimDeletedAdvice}
+	return v1alpha1.Reason{Code: acmrequest.CodeClaimDeleted, Message: terminating + "; " + waitreason.ClaimDeletedAdvice}
 }
 
 func (snap *snapshot) noteScaleIn(s *v1alpha1.StatefulPod) {
@@ -197,7 +197,7 @@ func (snap *snapshot) oneLeaves(i *instance) v1alpha1.Reason {
 				// The policy may hold the other one because this pod is down, and nobody repairs a pod that is not wanted.
 				message += "; to have this pod repaired first, scale out again"
 			}
-			return v1alpha1.Reason{Code: question.CodePodBusy, Message: message}
+			return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: message}
 		}
 	}
 	return v1alpha1.Reason{}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -34,7 +34,7 @@ func (snap *snapshot) keepsOnlyCopy(i *instance) v1alpha1.Reason {
 	if !snap.losesDisk(i) || snap.anotherPodStaysUp(i) {
 		return v1alpha1.Reason{}
 	}
-	why := v1alpha1.Reason{Code: question.CodeOnlyCopy}
+	why := v1alpha1.Reason{Code: acmrequest.CodeOnlyCopy}
 	others := "no pod of the application is available on another node"
 	if len(snap.byIndex) == 1 {
 		why.Kind, others = v1alpha1.KindFinal, "the application has no other pod"

@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // onLocalDisks is a guarded set whose pods each have a node: db-0 is on n0. Karpenter has tainted the first nodes.
@@ -101,7 +101,7 @@ func TestLostDisk(t *testing.T) {
 		op := w.evict(0)
 		w.answerAll(approved)
 		require.Equal(t, loss, requested(w.step()))
-		w.answerAll(refusedWith(question.Deny, "primary.stays"))
+		w.answerAll(refusedWith(acmrequest.Deny, "primary.stays"))
 		require.Equal(t, []string{"db-0 Denied primary.stays"}, states(w.step(), w, op))
 		cordon(maintenance.Temporary)(w)
 		require.Equal(t, restart, requested(w.step()))
@@ -111,7 +111,7 @@ func TestLostDisk(t *testing.T) {
 		w := onLocalDisks(t, 3, 1)
 		op := w.evict(0)
 		require.Equal(t, restart, requested(w.step()))
-		w.answerAll(refusedWith(question.Deny, "team.keep"))
+		w.answerAll(refusedWith(acmrequest.Deny, "team.keep"))
 		require.Equal(t, []string{"db-0 Denied team.keep"}, states(w.step(), w, op))
 	})
 
@@ -125,7 +125,7 @@ func TestLostDisk(t *testing.T) {
 		p := w.step()
 		require.Empty(t, p.Grants)
 		require.Equal(t, loss, requested(p))
-		w.answerAll(refusedWith(question.Defer, "caught_up.lagging"))
+		w.answerAll(refusedWith(acmrequest.Defer, "caught_up.lagging"))
 		require.Equal(t, loss, requested(w.step()))
 		w.answerAll(approved)
 		require.Equal(t, []string{"db-0"}, granted(w.step()))

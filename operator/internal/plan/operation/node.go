@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // group are the live disruptions of a set's pods on one node.
@@ -70,7 +70,7 @@ func (snap *snapshot) surplus(set string) int32 {
 func (snap *snapshot) wholeNode(i *instance) v1alpha1.Reason {
 	node := i.op.Spec.Target.Node
 	if d := snap.denied[node]; d != nil && d != i {
-		return v1alpha1.Reason{Code: question.CodeNodeDenied, Message: fmt.Sprintf(
+		return v1alpha1.Reason{Code: acmrequest.CodeNodeDenied, Message: fmt.Sprintf(
 			"%s may not leave node %s (%s); half a drain helps nobody, so this one stays until that changes", d.spec.Pod, node, d.lastDecision.Code())}
 	}
 	if i.set == nil || NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether || !snap.emptied(i) {
@@ -80,7 +80,7 @@ func (snap *snapshot) wholeNode(i *instance) v1alpha1.Reason {
 	if size <= limit {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: question.CodeNodeGroup, Message: fmt.Sprintf(
+	return v1alpha1.Reason{Code: acmrequest.CodeNodeGroup, Message: fmt.Sprintf(
 		"%d pods of set %s would wait for node %s and at most %d may be down; raise spec.maxUnavailable, or let spec.disruption.nodeGroup be "+
 			"Together or Swap", size, i.set.Name, node, limit)}
 }
@@ -139,7 +139,7 @@ func (snap *snapshot) fewSwaps(i *instance) v1alpha1.Reason {
 	if open < limit {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: question.CodeSwaps, Message: fmt.Sprintf(
+	return v1alpha1.Reason{Code: acmrequest.CodeSwaps, Message: fmt.Sprintf(
 		"%d of at most %d pods of set %s are being moved (%s); asked once that has ended", open, limit, i.op.Spec.Set, first)}
 }
 

@@ -7,9 +7,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // lowerFirst: with OrderedReady, a pod is added once all lower indices are available. A lost Pod does not wait: the lower
@@ -24,7 +24,7 @@ func (snap *snapshot) lowerFirst(i *instance) v1alpha1.Reason {
 		snap.missing[i.set.Name] = missing
 	}
 	if lower, _ := slices.BinarySearch(missing, i.spec.Index); lower > 0 {
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf(
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 			"spec.podManagementPolicy is OrderedReady; asked once index %d is available", missing[lower-1])}
 	}
 	return v1alpha1.Reason{}

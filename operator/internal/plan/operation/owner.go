@@ -2,10 +2,10 @@ package operation
 
 import (
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // vetoed keeps a serving pod on its node while its owner is busy, or while nobody knows how many pods there should be.
@@ -32,7 +32,7 @@ func (snap *snapshot) deletionRequestOutdated(i *instance) v1alpha1.Reason {
 	if rolls || snap.leavesNode(i) || snap.forced(i) || snap.down(s) || !snap.changedSinceRequest(s) {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: question.CodePodBusy, Message: "another pod has changed since this one's delete was refused; asked once that is tried again"}
+	return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "another pod has changed since this one's delete was refused; asked once that is tried again"}
 }
 
 func (snap *snapshot) changedSinceRequest(s *v1alpha1.StatefulPod) bool {

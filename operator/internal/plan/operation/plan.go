@@ -7,8 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -39,7 +39,7 @@ func (snap *snapshot) planReturns(p *Plan) {
 	for _, i := range snap.instances {
 		if i.status.todo == todoReturn {
 			why := reasonOf(i.status.code)
-			if why.Code == question.CodeEvictionRefused {
+			if why.Code == acmrequest.CodeEvictionRefused {
 				why = i.statefulPod().Status.EvictionRefused.Reason
 			}
 			p.Returns = append(p.Returns, snap.giveBack(i.returns(), i.status, i.ref, why))
@@ -54,7 +54,7 @@ func (snap *snapshot) planReturns(p *Plan) {
 		v := view{operation: g.Operation, kind: g.Type, desiredChange: changeCalledOff, side: snap.sideOf(s.Name), session: snap.in.Session, now: snap.in.Now}
 		if st := single(v); st.todo == todoReturn || g.Replacement != "" {
 			st.certain = st.certain || g.Replacement != ""
-			why := v1alpha1.Reason{Code: question.CodeStateChanged, Message: fmt.Sprintf("Operation %s is gone", g.Operation)}
+			why := v1alpha1.Reason{Code: acmrequest.CodeStateChanged, Message: fmt.Sprintf("Operation %s is gone", g.Operation)}
 			p.Returns = append(p.Returns, snap.giveBack(s, st, Ref{g.Operation, s.Name}, why))
 		}
 	}
@@ -137,7 +137,7 @@ func (snap *snapshot) wake(p *Plan) {
 		if i.status.state == v1alpha1.Denied {
 			consider(i.lastDecision.RetryAt)
 		}
-		if i.status.state == v1alpha1.Waiting && i.lastDecision.systemCode() == question.CodeNoPlace {
+		if i.status.state == v1alpha1.Waiting && i.lastDecision.systemCode() == acmrequest.CodeNoPlace {
 			consider(snap.in.Now.Add(placeRetry))
 		}
 		snap.wakeForEviction(i, consider)
@@ -162,7 +162,7 @@ func (snap *snapshot) wake(p *Plan) {
 func systemDeferral(old LastDecision, r v1alpha1.Reason) LastDecision {
 	r.Author = v1alpha1.AuthorOperator
 	return LastDecision{
-		Stage: old.Stage, Verdict: question.Defer, Reasons: []v1alpha1.Reason{r}, WaitingSince: old.WaitingSince,
+		Stage: old.Stage, Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{r}, WaitingSince: old.WaitingSince,
 		NeedsSince: old.NeedsSince, MaxPreparing: old.MaxPreparing, Hold: old.Hold, Prechecked: old.Prechecked, PrecheckExpires: old.PrecheckExpires,
 	}
 }
@@ -174,9 +174,9 @@ func reasonOf(code string) v1alpha1.Reason {
 
 // texts say what a code means and what ends the wait.
 var texts = map[string]string{
-	question.CodeNotAsked:     "not answered yet; the ACM is being asked",
-	question.CodeGrantExpired: "the approval ran out before it could be acted on; it is asked for again",
-	question.CodeCapFull:      "more pods have gone down since this was approved; it is asked for again",
-	question.CodeStateChanged: "the pod or what is wanted of it changed since the approval was asked for; it is asked for again",
-	question.CodeMalformed:    "the ACM's answer cannot be used; it is asked again",
+	acmrequest.CodeNotAsked:     "not answered yet; the ACM is being asked",
+	acmrequest.CodeGrantExpired: "the approval ran out before it could be acted on; it is asked for again",
+	acmrequest.CodeCapFull:      "more pods have gone down since this was approved; it is asked for again",
+	acmrequest.CodeStateChanged: "the pod or what is wanted of it changed since the approval was asked for; it is asked for again",
+	acmrequest.CodeMalformed:    "the ACM's answer cannot be used; it is asked again",
 }

@@ -13,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/test/property"
 )
@@ -306,24 +306,24 @@ func TestPlan(t *testing.T) {
 			change func(*store)
 			code   string
 		}{
-			"another pod":                      {func(w *store) { w.start("db-1", "r1") }, question.CodeStateChanged},
-			"no pod":                           {func(w *store) { w.stop("db-1") }, question.CodeStateChanged},
-			"evaluated as down, and back":      {func(w *store) { w.held("d1").PodDown = true }, question.CodeStateChanged},
-			"another stage":                    {func(w *store) { w.held("d1").Stage = v1alpha1.StageRelease }, question.CodeStateChanged},
-			"expired":                          {func(w *store) { w.Now = w.Now.Add(30 * time.Second) }, question.CodeGrantExpired},
-			"PodIndex not seen":                {func(w *store) { w.index("db").Generation = 1 }, question.CodeStateChanged},
-			"paused":                           {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedAll }, question.CodePaused},
-			"rollout paused":                   {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedRollout }, question.CodePaused},
-			"cap spent":                        {func(w *store) { w.fail("db-0") }, question.CodeCapFull},
-			"a pod of which nothing is seen":   {func(w *store) { w.stop("db-0") }, question.CodeCapFull},
-			"a decision that was used already": {func(w *store) { w.statefulPod("db-1").Status.Finished = "d1" }, question.CodeMalformed},
+			"another pod":                      {func(w *store) { w.start("db-1", "r1") }, acmrequest.CodeStateChanged},
+			"no pod":                           {func(w *store) { w.stop("db-1") }, acmrequest.CodeStateChanged},
+			"evaluated as down, and back":      {func(w *store) { w.held("d1").PodDown = true }, acmrequest.CodeStateChanged},
+			"another stage":                    {func(w *store) { w.held("d1").Stage = v1alpha1.StageRelease }, acmrequest.CodeStateChanged},
+			"expired":                          {func(w *store) { w.Now = w.Now.Add(30 * time.Second) }, acmrequest.CodeGrantExpired},
+			"PodIndex not seen":                {func(w *store) { w.index("db").Generation = 1 }, acmrequest.CodeStateChanged},
+			"paused":                           {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedAll }, acmrequest.CodePaused},
+			"rollout paused":                   {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedRollout }, acmrequest.CodePaused},
+			"cap spent":                        {func(w *store) { w.fail("db-0") }, acmrequest.CodeCapFull},
+			"a pod of which nothing is seen":   {func(w *store) { w.stop("db-0") }, acmrequest.CodeCapFull},
+			"a decision that was used already": {func(w *store) { w.statefulPod("db-1").Status.Finished = "d1" }, acmrequest.CodeMalformed},
 		} {
 			w, op := begin()
 			c.change(w)
 			p := w.step()
 			require.Empty(t, p.Grants, name)
 			require.Equal(t, []string{"d1"}, p.Void, name)
-			if c.code == question.CodeCapFull {
+			if c.code == acmrequest.CodeCapFull {
 				require.Contains(t, asks(p), "db-1", "asked about again at once: "+name)
 			}
 			require.Equal(t, c.code, w.LastDecisions[Ref{op, "db-1"}].Code(), name)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 // A precheck is a request that comes before the one whose approval is granted. Its own approval is never acted on.
@@ -32,12 +32,12 @@ func (snap *snapshot) precheckEnded(i *instance) bool {
 func awaitsHandover(last LastDecision, now time.Time) bool {
 	timedOut := !last.WaitingSince.IsZero() && now.Sub(last.WaitingSince) >= handoverTimeout
 	switch {
-	case timedOut, last.Verdict == question.Deny, last.systemCode() == question.CodeCapFull:
+	case timedOut, last.Verdict == acmrequest.Deny, last.systemCode() == acmrequest.CodeCapFull:
 		return false
 	case len(last.Needs) > 0, len(last.Reasons) == 0:
 		return true
 	}
-	return !question.ByPolicy(last.Reasons[0])
+	return !acmrequest.ByPolicy(last.Reasons[0])
 }
 
 // needsHandover reports whether the old pod of a swap is to hand over before its replacement is added.
@@ -60,7 +60,7 @@ func (snap *snapshot) inPrecheck(i *instance) bool {
 func (snap *snapshot) endPrecheck(i *instance, deadline time.Time) {
 	i.prechecked = true
 	snap.deriveStatus(i)
-	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(question.CodeNotAsked))
+	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(acmrequest.CodeNotAsked))
 	i.lastDecision.PrecheckExpires = deadline
 }
 
@@ -74,7 +74,7 @@ func (snap *snapshot) precheckExpired(i *instance) bool {
 func (snap *snapshot) repeatPrecheck(i *instance) {
 	i.prechecked = false
 	i.key = snap.keyOf(i, i.status.stage)
-	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(question.CodeNotAsked))
+	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(acmrequest.CodeNotAsked))
 	i.lastDecision.Prechecked = false
 }
 

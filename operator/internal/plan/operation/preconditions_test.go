@@ -16,18 +16,18 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/test/property"
 )
 
 func needing(action, subject string) LastDecision {
 	return LastDecision{
-		Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: "etcd.not_yet"}},
+		Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{{Code: "etcd.not_yet"}},
 		Needs: []v1alpha1.Need{{Action: action, Subject: subject}},
 	}
 }
 
-func said(verdict question.Verdict, code string) LastDecision {
+func said(verdict acmrequest.Verdict, code string) LastDecision {
 	w := LastDecision{Verdict: verdict}
 	if code != "" {
 		w.Reasons = []v1alpha1.Reason{{Code: code}}
@@ -96,17 +96,17 @@ func TestPreconditions(t *testing.T) {
 	t.Run("canceled when no longer needed", func(t *testing.T) {
 		for name, lastDecisions := range map[string]func(Ref) map[Ref]LastDecision{
 			"withdrawn, superseded or done":  func(Ref) map[Ref]LastDecision { return nil },
-			"the policy asks for it no more": func(r Ref) map[Ref]LastDecision { return map[Ref]LastDecision{r: said(question.Defer, "budget.set")} },
+			"the policy asks for it no more": func(r Ref) map[Ref]LastDecision { return map[Ref]LastDecision{r: said(acmrequest.Defer, "budget.set")} },
 			"the set is paused": func(r Ref) map[Ref]LastDecision {
-				return map[Ref]LastDecision{r: said(question.Defer, question.CodePaused)}
+				return map[Ref]LastDecision{r: said(acmrequest.Defer, acmrequest.CodePaused)}
 			},
 			"another operation has the pod": func(r Ref) map[Ref]LastDecision {
-				return map[Ref]LastDecision{r: said(question.Defer, question.CodePodBusy)}
+				return map[Ref]LastDecision{r: said(acmrequest.Defer, acmrequest.CodePodBusy)}
 			},
 			"others are being moved first": func(r Ref) map[Ref]LastDecision {
-				return map[Ref]LastDecision{r: said(question.Defer, question.CodeSwaps)}
+				return map[Ref]LastDecision{r: said(acmrequest.Defer, acmrequest.CodeSwaps)}
 			},
-			"the policy denies it altogether": func(r Ref) map[Ref]LastDecision { return map[Ref]LastDecision{r: said(question.Deny, "etcd.never")} },
+			"the policy denies it altogether": func(r Ref) map[Ref]LastDecision { return map[Ref]LastDecision{r: said(acmrequest.Deny, "etcd.never")} },
 		} {
 			t.Run(name, func(t *testing.T) {
 				w := fourMembers()
@@ -120,8 +120,8 @@ func TestPreconditions(t *testing.T) {
 
 	t.Run("kept in flight and without the policy", func(t *testing.T) {
 		for _, last := range []LastDecision{
-			said(question.Approve, ""), said(question.Defer, question.CodeUnavailable), said(question.Defer, "facts.stale"),
-			said(question.Defer, question.CodeGrantExpired), said(question.Defer, question.CodeCapFull), said(question.Defer, question.CodeNotAsked),
+			said(acmrequest.Approve, ""), said(acmrequest.Defer, acmrequest.CodeUnavailable), said(acmrequest.Defer, "facts.stale"),
+			said(acmrequest.Defer, acmrequest.CodeGrantExpired), said(acmrequest.Defer, acmrequest.CodeCapFull), said(acmrequest.Defer, acmrequest.CodeNotAsked),
 		} {
 			w := fourMembers()
 			ref := Ref{w.addOperation("db", v1alpha1.ScaleOut, 1, "r1", 4), "db-4"}
@@ -142,7 +142,7 @@ func TestPreconditions(t *testing.T) {
 		s.Name, s.UID, s.Spec.Incarnation = "db-3-i1", "identity-new", 1
 		w.StatefulPods = append(w.StatefulPods, s)
 		w.start("db-3-i1", "r1").fail("db-3-i1")
-		require.Equal(t, before, w.publish(map[Ref]LastDecision{coming: said(question.Approve, "")}), "nobody takes its coming for a cancel")
+		require.Equal(t, before, w.publish(map[Ref]LastDecision{coming: said(acmrequest.Approve, "")}), "nobody takes its coming for a cancel")
 		require.Equal(t, []string{"db-3: " + op + " db-3 member.remove db-3"}, w.publish(map[Ref]LastDecision{leaving: needing("member.remove", "db-3")}))
 	})
 
@@ -150,7 +150,7 @@ func TestPreconditions(t *testing.T) {
 		w := fourMembers()
 		ref := Ref{w.addOperation("db", v1alpha1.ScaleOut, 1, "r1", 4), "db-4"}
 		require.Len(t, w.publish(map[Ref]LastDecision{ref: needing("member.add", "db-4")}), 3)
-		require.Empty(t, w.publish(map[Ref]LastDecision{ref: said(question.Defer, "etcd.one_at_a_time")}), "for a moment something else stood against it")
+		require.Empty(t, w.publish(map[Ref]LastDecision{ref: said(acmrequest.Defer, "etcd.one_at_a_time")}), "for a moment something else stood against it")
 		w.approve("d1", ref.Operation, ref.Pod)
 		w.held("d1").Needs = []v1alpha1.Need{{Action: "member.add", Subject: "db-4"}}
 		w.step()
@@ -180,7 +180,7 @@ func TestPreconditions(t *testing.T) {
 		w.running("db", "r1", 4).fail("db-4")
 		next := Ref{w.addOperation("db", v1alpha1.Deployment, 1, "r2", 4), "db-4"}
 		w.Now = w.Now.Add(unresponsiveAfter)
-		got := w.publish(map[Ref]LastDecision{next: said(question.Defer, question.CodeNotAsked)})
+		got := w.publish(map[Ref]LastDecision{next: said(acmrequest.Defer, acmrequest.CodeNotAsked)})
 		require.Contains(t, got, "db-0: db-0-dep-1 db-4 member.add db-4")
 		require.NotContains(t, strings.Join(got, "\n"), "db-0-out-1")
 	})
@@ -247,7 +247,7 @@ func TestPreconditions(t *testing.T) {
 				kind := rapid.SampledFrom([]v1alpha1.OperationType{v1alpha1.ScaleOut, v1alpha1.ScaleIn, v1alpha1.Deployment}).Draw(t, "type")
 				ref := Ref{w.addOperation("db", kind, int64(i+1), "r1", i), v1alpha1.PodName("db", i, 0)}
 				lastDecisions[ref] = rapid.SampledFrom([]LastDecision{
-					needing("a", "b"), needing("a", "c"), said(question.Approve, ""), said(question.Defer, "budget.set"), said(question.Defer, question.CodeTimeout),
+					needing("a", "b"), needing("a", "c"), said(acmrequest.Approve, ""), said(acmrequest.Defer, "budget.set"), said(acmrequest.Defer, acmrequest.CodeTimeout),
 				}).Draw(t, "word")
 			}
 			for _, name := range rapid.SliceOfDistinct(rapid.SampledFrom([]string{"db-0", "db-1", "db-2", "db-3"}), func(s string) string { return s }).Draw(t, "down") {

@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/action"
-	"assent.dev/assent/operator/internal/plan/question"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -17,7 +17,7 @@ const maxActionName = 63
 
 // withheld says whether the ACM keeps the step's needs back, because other pods prepare.
 func (w LastDecision) withheld() bool {
-	return slices.ContainsFunc(w.Reasons, func(r v1alpha1.Reason) bool { return question.SystemCode(r) == question.CodePreparing })
+	return slices.ContainsFunc(w.Reasons, func(r v1alpha1.Reason) bool { return acmrequest.SystemCode(r) == acmrequest.CodePreparing })
 }
 
 // needsSince adds the last decision's needs to those that the step had before.
@@ -150,7 +150,7 @@ func (snap *snapshot) reasonsOf(i *instance) []v1alpha1.Reason {
 	}
 	for _, r := range snap.records() {
 		if r.Failure != "" && r.Application == snap.in.Application.Name && (r.Pod == i.spec.Pod || r.UndoingSince != nil && last.withheld()) {
-			failed := v1alpha1.Reason{Code: question.CodeActionFailed, Message: action.Describe(&r), Author: v1alpha1.AuthorOperator}
+			failed := v1alpha1.Reason{Code: acmrequest.CodeActionFailed, Message: action.Describe(&r), Author: v1alpha1.AuthorOperator}
 			return append([]v1alpha1.Reason{failed}, last.Reasons...)
 		}
 	}
@@ -159,7 +159,7 @@ func (snap *snapshot) reasonsOf(i *instance) []v1alpha1.Reason {
 
 // withoutFailedAction gives the reasons of the decision that a status shows.
 func withoutFailedAction(shown []v1alpha1.Reason) []v1alpha1.Reason {
-	if len(shown) > 1 && question.SystemCode(shown[0]) == question.CodeActionFailed {
+	if len(shown) > 1 && acmrequest.SystemCode(shown[0]) == acmrequest.CodeActionFailed {
 		return shown[1:]
 	}
 	return shown

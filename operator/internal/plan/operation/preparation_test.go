@@ -8,13 +8,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 func TestPreparation(t *testing.T) {
 	ref := Ref{"db-0-dep-1", "db-1"}
 	answer := func(w *store, d LastDecision) {
-		w.LastDecisions[ref] = refuse(w.LastDecisions[ref], question.Decision{Verdict: d.Verdict, Reasons: d.Reasons, Needs: d.Needs, MaxPreparing: d.MaxPreparing}, About{}, w.Now)
+		w.LastDecisions[ref] = refuse(w.LastDecisions[ref], acmrequest.Decision{Verdict: d.Verdict, Reasons: d.Reasons, Needs: d.Needs, MaxPreparing: d.MaxPreparing}, About{}, w.Now)
 	}
 	// db-1 was asked to evict at noon, a minute ago.
 	begin := func() *store {
@@ -27,13 +27,13 @@ func TestPreparation(t *testing.T) {
 	}
 	ofSeveral := func(code string) func(*store) {
 		return func(w *store) {
-			answer(w, LastDecision{Verdict: question.Defer, Reasons: []v1alpha1.Reason{{Code: code}}, MaxPreparing: 2})
+			answer(w, LastDecision{Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{{Code: code}}, MaxPreparing: 2})
 		}
 	}
 	ofRule := func(r v1alpha1.Reason) func(*store) {
 		r.Author = v1alpha1.AuthorPolicy
 		return func(w *store) {
-			answer(w, LastDecision{Verdict: question.Defer, Reasons: []v1alpha1.Reason{r}})
+			answer(w, LastDecision{Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{r}})
 		}
 	}
 	type times = map[string]time.Time
@@ -44,14 +44,14 @@ func TestPreparation(t *testing.T) {
 		"asked again":                {func(w *store) { answer(w, needing("evict", "db-1")) }, times{"evict": noon}},
 		"a further need":             {func(w *store) { answer(w, needing("flush", "db-1")) }, times{"evict": noon, "flush": noon.Add(time.Minute)}},
 		"operator restart":           {func(w *store) { w.LastDecisions = nil }, times{"evict": noon}},
-		"stale facts":                {func(w *store) { answer(w, said(question.Defer, "facts.stale")) }, times{"evict": noon}},
+		"stale facts":                {func(w *store) { answer(w, said(acmrequest.Defer, "facts.stale")) }, times{"evict": noon}},
 		"in flight":                  {func(w *store) { w.approve("d", ref.Operation, ref.Pod).step() }, times{"evict": noon}},
-		"another reason":             {func(w *store) { answer(w, said(question.Defer, "leader.last")) }, times{}},
+		"another reason":             {func(w *store) { answer(w, said(acmrequest.Defer, "leader.last")) }, times{}},
 		"an unknown fact":            {ofRule(v1alpha1.Reason{Code: "db.silent", Kind: v1alpha1.KindUnknownFact}), times{"evict": noon}},
 		"a rule with the ACM's code": {ofRule(v1alpha1.Reason{Code: "facts.stale"}), times{}},
-		"no approval":                {func(w *store) { answer(w, said(question.Defer, "policy.no_approval")) }, times{}},
+		"no approval":                {func(w *store) { answer(w, said(acmrequest.Defer, "policy.no_approval")) }, times{}},
 		"one of several waits":       {ofSeveral("pace.soak"), times{"evict": noon}},
-		"one of several gives way":   {ofSeveral(question.CodePreparing), times{}},
+		"one of several gives way":   {ofSeveral(acmrequest.CodePreparing), times{}},
 		"paused":                     {func(w *store) { w.Sets[0].Spec.Paused = v1alpha1.PausedAll }, times{}},
 		"called off":                 {func(w *store) { w.stage("db", "r1") }, times{}},
 	} {
@@ -81,13 +81,13 @@ func TestPreparation(t *testing.T) {
 		}
 		require.True(t, urgentAfter(needing("flush", "db-1")), "a further call")
 		require.True(t, urgentAfter(needing("flush", "db-0")), "another subject")
-		require.True(t, urgentAfter(said(question.Defer, "leader.last")), "an undo")
-		require.False(t, urgentAfter(said(question.Defer, "window.closed")), "only another reason")
+		require.True(t, urgentAfter(said(acmrequest.Defer, "leader.last")), "an undo")
+		require.False(t, urgentAfter(said(acmrequest.Defer, "window.closed")), "only another reason")
 		require.True(t, urgentAfter(needing("evict", "db-1")), "a first call")
 		w.Operations[0].Status = v1alpha1.OperationStatus{}
 		require.True(t, urgentAfter(needing("evict", "db-1")), "a call in the first status")
 		w.Operations[0].Status = v1alpha1.OperationStatus{}
-		require.False(t, urgentAfter(said(question.Defer, "leader.last")), "a first status without a call")
+		require.False(t, urgentAfter(said(acmrequest.Defer, "leader.last")), "a first status without a call")
 	})
 	t.Run("records", func(t *testing.T) {
 		w := begin()
@@ -102,7 +102,7 @@ func TestPreparation(t *testing.T) {
 		require.Equal(t, []string{"db-1 Waiting etcd.not_yet"}, states(p, w, ref.Operation))
 		require.Equal(t, w.Now, p.Request.State.Instances[0].Needs["evict"].CalledAt.AsTime())
 
-		answer(w, said(question.Defer, "leader.last"))
+		answer(w, said(acmrequest.Defer, "leader.last"))
 		require.Len(t, w.step().Request.State.Preparing, 1, "the undo is owed")
 		answer(w, needing("evict", "db-1"))
 		require.Nil(t, w.step().Request.State.Instances[0].Needs["evict"].CalledAt, "that call is being undone")

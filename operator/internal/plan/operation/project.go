@@ -7,10 +7,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // desiredChange says whether the instance's change is still desired.
@@ -157,7 +157,7 @@ func underGrant(v view) status {
 		// The ACM evaluated another Pod, or the approved change is impossible. A late delete of the other Pod cannot
 		// hit this Pod.
 		return status{
-			state: v1alpha1.Granted, stage: g.Stage, todo: todoReturn, certain: true, another: gone || evidence == statefulpod.Changed, code: question.CodeStateChanged,
+			state: v1alpha1.Granted, stage: g.Stage, todo: todoReturn, certain: true, another: gone || evidence == statefulpod.Changed, code: acmrequest.CodeStateChanged,
 		}
 	case evidence == statefulpod.Acted:
 		return acted(v)
@@ -325,7 +325,7 @@ func stopped(v view) status {
 func notActed(v view) status {
 	g := v.statefulPod.Spec.Grant
 	granted := status{state: v1alpha1.Granted}
-	back := status{state: v1alpha1.Granted, todo: todoReturn, code: question.CodeGrantExpired}
+	back := status{state: v1alpha1.Granted, todo: todoReturn, code: acmrequest.CodeGrantExpired}
 	abandoned := v.pod != nil && v.pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision
 	// These acts are harmless when they come late: a Pod that is created is found and asked about, and one that goes out of service is put
 	// back.
@@ -348,12 +348,12 @@ func notActed(v view) status {
 	case !v.approval.Revocable():
 		return granted
 	case statefulpod.EvictionRefused(v.statefulPod):
-		back.code = question.CodeEvictionRefused
+		back.code = acmrequest.CodeEvictionRefused
 		return back
 	case v.approval.Expired(v.now):
 		return back
 	case v.desiredChange == changeCalledOff, statefulpod.Recovered(v.statefulPod, v.pod):
-		back.code = question.CodeStateChanged
+		back.code = acmrequest.CodeStateChanged
 		return back
 	}
 	return granted

@@ -11,8 +11,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 )
 
 // scene is what an instance is projected from, in words.
@@ -131,7 +131,7 @@ func TestInstanceStates(t *testing.T) {
 	back := func(code string, certain bool) status {
 		return status{state: g, todo: todoReturn, code: code, certain: certain}
 	}
-	expired, changed := question.CodeGrantExpired, question.CodeStateChanged
+	expired, changed := acmrequest.CodeGrantExpired, acmrequest.CodeStateChanged
 	another := status{state: g, todo: todoReturn, code: changed, certain: true, another: true}
 	for name, c := range map[string]struct {
 		scene scene

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/rebuild"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -208,7 +208,7 @@ func releaseOldVolumes(i *instance, h *approval.Held) Adjustment {
 
 // uncheckedRebuild is the reason for an approval from an ACM that takes a rebuild for any other swap.
 var uncheckedRebuild = v1alpha1.Reason{
-	Code: question.CodeRebuildRefused, Kind: v1alpha1.KindFinal,
+	Code: acmrequest.CodeRebuildRefused, Kind: v1alpha1.KindFinal,
 	Message: "this ACM does not check whether an empty member rejoins; upgrade it",
 }
 

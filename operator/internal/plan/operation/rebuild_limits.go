@@ -6,22 +6,22 @@ import (
 	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/rebuild"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // The limits of this file hold whatever a policy says. No override lifts those of a step that deletes PVCs.
 
 func rebuildRefused(message string) v1alpha1.Reason {
-	return v1alpha1.Reason{Code: question.CodeRebuildRefused, Kind: v1alpha1.KindFinal, Message: message}
+	return v1alpha1.Reason{Code: acmrequest.CodeRebuildRefused, Kind: v1alpha1.KindFinal, Message: message}
 }
 
 func rebuildWaits(format string, args ...any) v1alpha1.Reason {
-	return v1alpha1.Reason{Code: question.CodeRebuildWaiting, Message: fmt.Sprintf(format, args...)}
+	return v1alpha1.Reason{Code: acmrequest.CodeRebuildWaiting, Message: fmt.Sprintf(format, args...)}
 }
 
-var rebuildIsPrepared = v1alpha1.Reason{Code: question.CodeNotAsked, Message: "asked once the old PVs have the reclaim policy Retain"}
+var rebuildIsPrepared = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "asked once the old PVs have the reclaim policy Retain"}
 
 // findRebuilds notes the StatefulPods whose rebuild has started and not ended, and whether one is being prepared.
 func (snap *snapshot) findRebuilds() {
@@ -76,13 +76,13 @@ func (snap *snapshot) holdsRemoval(i *instance) v1alpha1.Reason {
 	case !needsRemoval(s) || r.Canceled:
 		return rebuildWaits("the last rebuild of %s has not ended", s.Name)
 	case snap.followRequest(s) != nil, snap.whyRebuildLapsed(s) != "":
-		return reasonOf(question.CodeStateChanged)
+		return reasonOf(acmrequest.CodeStateChanged)
 	case snap.preparesRebuild: // the policy can order only the members that are asked about together
 		return rebuildIsPrepared
 	case statefulpod.HasRebuildGrant(s) && s.Spec.Grant.Operation != i.op.Name:
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("Operation %s is replacing its volumes", s.Spec.Grant.Operation)}
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s is replacing its volumes", s.Spec.Grant.Operation)}
 	case snap.leavesToDrain(i):
-		return v1alpha1.Reason{Code: question.CodePodBusy, Message: fmt.Sprintf("it gets its new volumes when it leaves node %s", r.Node)}
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("it gets its new volumes when it leaves node %s", r.Node)}
 	}
 	return snap.needsOthers(i)
 }
@@ -107,7 +107,7 @@ func (snap *snapshot) refusesRebuild(i *instance) v1alpha1.Reason {
 		members += len(snap.wanted[set]) + idle
 	}
 	if members < 2 {
-		return v1alpha1.Reason{Code: question.CodeOnlyCopy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
+		return v1alpha1.Reason{Code: acmrequest.CodeOnlyCopy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
 			"%s is the application's only pod, so it could copy its data from nowhere", i.spec.Pod)}
 	}
 	return v1alpha1.Reason{}
@@ -157,7 +157,7 @@ func (snap *snapshot) holdsOtherStep(i *instance) v1alpha1.Reason {
 		phase := statefulpod.RebuildPhase(s)
 		losesPVCs := phase == v1alpha1.RebuildInterrupted || phase == v1alpha1.RebuildReplacing
 		if r.Canceled || (losesPVCs && i.op.Spec.Type != v1alpha1.ScaleIn) {
-			return v1alpha1.Reason{Code: question.CodePodBusy, Message: "its volumes are being replaced; asked once that is done"}
+			return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "its volumes are being replaced; asked once that is done"}
 		}
 	}
 	if snap.down(s) {
@@ -181,7 +181,7 @@ func (snap *snapshot) holdsRelease(i *instance) v1alpha1.Reason {
 		unavailable := statefulpod.AvailabilityOf(s, pod, snap.in.Now).Message
 		return rebuildWaits("%s has not started on its new volumes: %s", s.Name, cmp.Or(unavailable, "its Pod is about to be recorded"))
 	case snap.followRequest(s) != nil:
-		return reasonOf(question.CodeStateChanged)
+		return reasonOf(acmrequest.CodeStateChanged)
 	}
 	return v1alpha1.Reason{}
 }
@@ -195,7 +195,7 @@ func (snap *snapshot) overtakesRebuildGrant(i *instance) string {
 	r := statefulpod.ActiveRebuild(i.old.statefulPod)
 	switch {
 	case r == nil || r.ID != g.Rebuild || (r.Canceled && !i.isRebuild()):
-		return texts[question.CodeStateChanged]
+		return texts[acmrequest.CodeStateChanged]
 	case r.Canceled:
 		return ""
 	}

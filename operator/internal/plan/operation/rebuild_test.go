@@ -7,11 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/rebuild"
 )
 
-var approvedRebuild = question.Decision{Verdict: question.Approve, RebuildChecked: true}
+var approvedRebuild = acmrequest.Decision{Verdict: acmrequest.Approve, RebuildChecked: true}
 
 func withTemplate(s *v1alpha1.LiStatefulSetSpec) {
 	s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}

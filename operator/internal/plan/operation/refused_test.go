@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -30,7 +30,7 @@ func TestRefusedPod(t *testing.T) {
 		})
 		w.Now = w.Now.Add(2 * time.Second)
 		w.step()
-		require.Equal(t, question.CodePodRefused, w.operation(op).Status.Reason)
+		require.Equal(t, acmrequest.CodePodRefused, w.operation(op).Status.Reason)
 		require.Equal(t, "db-0: "+why, w.operation(op).Status.Message)
 
 		meta.RemoveStatusCondition(&w.statefulPod("db-0").Status.Conditions, v1alpha1.ConditionPodAccepted)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 const (
@@ -45,19 +45,19 @@ type RequestState struct {
 
 // Receive takes the end of a request. It is nil if the answer is for another request, or came later than timeout after
 // the request was sent: that one has been given up, whatever it says.
-func (d *RequestState) Receive(a question.Answer, now time.Time, timeout time.Duration) *question.Answer {
+func (d *RequestState) Receive(a acmrequest.Answer, now time.Time, timeout time.Duration) *acmrequest.Answer {
 	if !d.Outstanding || a.Number != d.Number || a.Session != d.Asked.Request.Session {
 		return nil
 	}
 	d.Outstanding = false
 	if now.After(d.Asked.SentAt.Add(timeout)) && a.Failure == "" {
-		a = question.Answer{Failure: question.CodeTimeout, Message: timeoutText(timeout)}
+		a = acmrequest.Answer{Failure: acmrequest.CodeTimeout, Message: timeoutText(timeout)}
 	}
-	d.Unreachable = a.Failure == question.CodeUnavailable
+	d.Unreachable = a.Failure == acmrequest.CodeUnavailable
 	if a.Failure != "" || a.NotDeciding() {
 		d.Fails++
 		d.RetryAt = now.Add(backoff(d.Fails))
-		if a.Failure == question.CodeRefused {
+		if a.Failure == acmrequest.CodeRefused {
 			d.RetryAt = now.Add(refusedRetry)
 		}
 	} else {
@@ -67,14 +67,14 @@ func (d *RequestState) Receive(a question.Answer, now time.Time, timeout time.Du
 }
 
 // GiveUp ends a request whose answer is overdue; nil while it is not.
-func (d *RequestState) GiveUp(now time.Time, timeout time.Duration) *question.Answer {
+func (d *RequestState) GiveUp(now time.Time, timeout time.Duration) *acmrequest.Answer {
 	if !d.Outstanding || !now.After(d.Asked.SentAt.Add(timeout)) {
 		return nil
 	}
 	d.Outstanding = false
 	d.Fails++
 	d.RetryAt = now.Add(backoff(d.Fails))
-	return &question.Answer{Failure: question.CodeTimeout, Message: timeoutText(timeout)}
+	return &acmrequest.Answer{Failure: acmrequest.CodeTimeout, Message: timeoutText(timeout)}
 }
 
 func timeoutText(timeout time.Duration) string {
@@ -87,7 +87,7 @@ func backoff(fails int) time.Duration {
 
 // Due says whether to ask now, and otherwise when to reconcile again: on a change or a notification at once, else by
 // heartbeat, and after a failure only when its back-off has passed.
-func (d *RequestState) Due(q question.Question, now time.Time, timeout time.Duration) (bool, time.Time) {
+func (d *RequestState) Due(q acmrequest.Question, now time.Time, timeout time.Duration) (bool, time.Time) {
 	if d.Outstanding {
 		return false, d.Asked.SentAt.Add(timeout + time.Millisecond)
 	}
@@ -109,7 +109,7 @@ func (d *RequestState) Due(q question.Question, now time.Time, timeout time.Dura
 
 // EndReported says whether an application with nothing open needs no further request: the last request said the same, or the ACM is
 // unreachable and will forget by itself.
-func (d *RequestState) EndReported(q question.Question) bool {
+func (d *RequestState) EndReported(q acmrequest.Question) bool {
 	if d.Wanted {
 		return false
 	}
@@ -117,7 +117,7 @@ func (d *RequestState) EndReported(q question.Question) bool {
 }
 
 // Ask numbers the request and notes it as sent.
-func (d *RequestState) Ask(q question.Question, about map[Ref]About, now time.Time) question.Question {
+func (d *RequestState) Ask(q acmrequest.Question, about map[Ref]About, now time.Time) acmrequest.Question {
 	d.Number++
 	d.Fingerprint = fingerprintOf(q)
 	q.Number = d.Number
@@ -128,7 +128,7 @@ func (d *RequestState) Ask(q question.Question, about map[Ref]About, now time.Ti
 
 // fingerprintOf hashes the parts of a request that may change the answer. It leaves out ages, and Pod versions that do
 // not change readiness.
-func fingerprintOf(q question.Question) uint64 {
+func fingerprintOf(q acmrequest.Question) uint64 {
 	h := fnv.New64a()
 	fmt.Fprintln(h, q.Application, q.Policy, q.State.GetApplicationMaxUnavailable(), q.State.GetOmitted().GetDigest())
 	for _, s := range q.State.GetSets() {

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -19,8 +19,8 @@ func TestRequest(t *testing.T) {
 		op := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0, 1)
 		p := w.step()
 		asked := Asked{Request: p.Request, About: p.About, SentAt: w.Now}
-		_, lastDecisions := Take(asked, question.Answer{Decisions: []question.Decision{
-			{ID: "no", DenialToken: "token", Operation: op, Pod: "db-1", Stage: v1alpha1.StageRemove, Verdict: question.Deny, Reasons: []v1alpha1.Reason{{Code: "team.freeze", Message: "not this week"}}},
+		_, lastDecisions := Take(asked, acmrequest.Answer{Decisions: []acmrequest.Decision{
+			{ID: "no", DenialToken: "token", Operation: op, Pod: "db-1", Stage: v1alpha1.StageRemove, Verdict: acmrequest.Deny, Reasons: []v1alpha1.Reason{{Code: "team.freeze", Message: "not this week"}}},
 		}}, w.LastDecisions, w.Now)
 		for r, last := range lastDecisions {
 			w.LastDecisions[r] = last
@@ -136,7 +136,7 @@ func TestRequest(t *testing.T) {
 		require.Len(t, asks(p), maxAdded-60)
 		require.NotContains(t, asks(p), asked[0])
 		waits := w.operation(op).Status.Instances
-		require.Equal(t, question.CodeNotAsked, waits[255].Reasons[0].Code)
+		require.Equal(t, acmrequest.CodeNotAsked, waits[255].Reasons[0].Code)
 		require.Equal(t, "asked about once some of the 200 before it are created", waits[255].Reasons[0].Message)
 	})
 

@@ -13,7 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	acmv1 "assent.dev/assent/proto/acm/v1"

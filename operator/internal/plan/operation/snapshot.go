@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/hardcap"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/hardcap"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/turn"
 )

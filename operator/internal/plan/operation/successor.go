@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 // Successors are, by Revision, pods as open updates want them, one of each: the API server is asked about their Pods before any
@@ -40,6 +40,6 @@ func (snap *snapshot) hasSuccessor(i *instance) v1alpha1.Reason {
 	if refusal.Text == "" || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: question.CodePodRefused, Message: fmt.Sprintf(
+	return v1alpha1.Reason{Code: acmrequest.CodePodRefused, Message: fmt.Sprintf(
 		"no pod is taken down for Revision %s while the API server would refuse its Pod: %s", i.op.Spec.Target.Revision, refusal.Text)}
 }

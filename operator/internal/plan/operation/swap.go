@@ -2,7 +2,7 @@ package operation
 
 import (
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -151,19 +151,19 @@ func swapComing(v view) status {
 	case !brought && v.desiredChange == changeCalledOff && n.statefulPod != nil:
 		return v.undo()
 	case !brought && v.undone():
-		return status{state: v1alpha1.Granted, stage: v1alpha1.StageRemove, todo: todoReturn, certain: true, code: question.CodeStateChanged}
+		return status{state: v1alpha1.Granted, stage: v1alpha1.StageRemove, todo: todoReturn, certain: true, code: acmrequest.CodeStateChanged}
 	case !brought && v.mayBring() && !v.beingAdded():
 		st.todo = todoBring
 		return st
 	case !brought:
-		return status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, todo: todoReturn, certain: true, code: question.CodeGrantExpired}
+		return status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, todo: todoReturn, certain: true, code: acmrequest.CodeGrantExpired}
 	}
 	coming := single(v.about(n, v1alpha1.ScaleOut))
 	if v.desiredChange == changeCalledOff && coming.todo == todoNothing && coming.state == v1alpha1.Verifying {
 		return v.undo()
 	}
 	if v.desiredChange == changeCalledOff && coming.todo == todoNothing && n.approval != nil && n.approval.Revocable() {
-		coming.todo, coming.code = todoReturn, question.CodeStateChanged
+		coming.todo, coming.code = todoReturn, acmrequest.CodeStateChanged
 	}
 	if coming.state == v1alpha1.Succeeded {
 		coming.state = v1alpha1.Verifying // seen as finished before it is seen as available

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/override"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/override"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -122,28 +122,28 @@ func (snap *snapshot) against(i *instance, h *approval.Held) v1alpha1.Reason {
 	undoes := i.status.next && h.Stage == v1alpha1.StageRemove
 	switch {
 	case h.Expired(snap.in.Now):
-		return reasonOf(question.CodeGrantExpired)
+		return reasonOf(acmrequest.CodeGrantExpired)
 	case i.desiredChange != changeDesired && !undoes && !i.arrived(), h.Stage != i.status.stage, h.Pod != i.ref.Pod, i.set == nil:
-		return reasonOf(question.CodeStateChanged)
+		return reasonOf(acmrequest.CodeStateChanged)
 	case h.Policy != i.set.Spec.Policy, h.ACM != i.set.ACMName(), h.Type != snap.askedType(i), h.Rebuild != snap.askedAsRebuild(i):
-		return reasonOf(question.CodeStateChanged)
+		return reasonOf(acmrequest.CodeStateChanged)
 	case pod == nil && h.PodUID != "", pod != nil && string(pod.UID) != h.PodUID:
-		return reasonOf(question.CodeStateChanged)
+		return reasonOf(acmrequest.CodeStateChanged)
 	case s != nil && used(s, h.Decision), i.carrier() != nil && used(i.carrier(), h.Decision):
-		return v1alpha1.Reason{Code: question.CodeMalformed, Message: fmt.Sprintf("the ACM used decision id %s twice", h.Decision)}
+		return v1alpha1.Reason{Code: acmrequest.CodeMalformed, Message: fmt.Sprintf("the ACM used decision id %s twice", h.Decision)}
 	}
 	if why := snap.obstacle(i); why.Code != "" {
 		return why
 	}
 	down := snap.down(s)
 	if h.PodDown && !down {
-		return reasonOf(question.CodeStateChanged)
+		return reasonOf(acmrequest.CodeStateChanged)
 	}
 	if why := snap.full(i, h.Stage, down); why != "" {
-		return v1alpha1.Reason{Code: question.CodeCapFull, Message: why}
+		return v1alpha1.Reason{Code: acmrequest.CodeCapFull, Message: why}
 	}
 	if snap.predatesLoss(h, down) {
-		return reasonOf(question.CodeCapFull)
+		return reasonOf(acmrequest.CodeCapFull)
 	}
 	return v1alpha1.Reason{}
 }

@@ -13,10 +13,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/indexrange"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/indexrange"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -81,7 +81,7 @@ func (snap *snapshot) firstAsked() time.Time {
 
 // queued says whether a step is only waiting for its turn. Facts that are behind come within moments.
 func (w LastDecision) queued() bool {
-	return w.Verdict == question.Defer && len(w.Needs) == 0 && (w.systemCode() == question.CodeCapFull || w.systemCode() == question.CodeFactsBehind)
+	return w.Verdict == acmrequest.Defer && len(w.Needs) == 0 && (w.systemCode() == acmrequest.CodeCapFull || w.systemCode() == acmrequest.CodeFactsBehind)
 }
 
 // BlocksToReload are the blocks with a decision other than waiting for a turn: see queued.
@@ -161,7 +161,7 @@ func (snap *snapshot) stepsIdle(b *Block, list []*instance) bool {
 			continue
 		}
 		waits := i.op.Spec.Type == v1alpha1.Deployment && i.status.state == v1alpha1.Waiting && i.status.todo == todoNothing
-		if !waits || !(i.asks && i.lastDecision.queued() || i.lastDecision.systemCode() == question.CodePaused) {
+		if !waits || !(i.asks && i.lastDecision.queued() || i.lastDecision.systemCode() == acmrequest.CodePaused) {
 			return false
 		}
 		b.waiting, live[i.op.Name] = b.waiting+1, true

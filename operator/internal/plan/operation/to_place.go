@@ -8,11 +8,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/override"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/override"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 const (
@@ -42,7 +42,7 @@ func (snap *snapshot) hasPlace(i *instance) v1alpha1.Reason {
 	if !snap.in.Now.Before(until) || !allClosed(snap.in.Nodes, i.old.pod) {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: question.CodeNoPlace, Message: fmt.Sprintf(
+	return v1alpha1.Reason{Code: acmrequest.CodeNoPlace, Message: fmt.Sprintf(
 		"all other nodes are cordoned, tainted or marked; it stays until one is open, at most until %s", until.UTC().Format(time.RFC3339))}
 }
 

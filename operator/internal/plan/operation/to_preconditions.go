@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -186,12 +186,12 @@ func unheard(w LastDecision) bool {
 		return false
 	}
 	code := w.systemCode()
-	if w.Verdict == question.Approve || code == question.CodeCapFull || code == question.CodeNodeOthers ||
-		w.MaxPreparing > 1 && len(w.Needs) == 0 && code != question.CodePaused && code != question.CodeNodeTurn {
+	if w.Verdict == acmrequest.Approve || code == acmrequest.CodeCapFull || code == acmrequest.CodeNodeOthers ||
+		w.MaxPreparing > 1 && len(w.Needs) == 0 && code != acmrequest.CodePaused && code != acmrequest.CodeNodeTurn {
 		return true
 	}
 	unknown := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindUnknownFact }
-	if w.Verdict == question.Defer && len(w.Needs) == 0 && slices.ContainsFunc(w.Reasons, unknown) {
+	if w.Verdict == acmrequest.Defer && len(w.Needs) == 0 && slices.ContainsFunc(w.Reasons, unknown) {
 		return true
 	}
 	family, _, _ := strings.Cut(code, ".")

@@ -12,17 +12,17 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // obstacles are codes that say why nobody was asked; they are out of date as soon as somebody is.
 var obstacles = map[string]bool{
-	question.CodeConflict: true, question.CodePaused: true, question.CodePodBusy: true, question.CodePodRefused: true, question.CodeNoPlace: true,
-	question.CodeNodeTurn: true,
+	acmrequest.CodeConflict: true, acmrequest.CodePaused: true, acmrequest.CodePodBusy: true, acmrequest.CodePodRefused: true, acmrequest.CodeNoPlace: true,
+	acmrequest.CodeNodeTurn: true,
 }
 
 // maxAdded is how many approvals of new pods may be requested and held at once. Nothing else bounds them, and an approval that expires
@@ -40,10 +40,10 @@ func (snap *snapshot) assignReasons(p *Plan) {
 		}
 		why := snap.obstacle(i)
 		switch {
-		case state == v1alpha1.Waiting && why.Code != "", why.Code == question.CodeNoBundle: // a denial goes with its Policy
+		case state == v1alpha1.Waiting && why.Code != "", why.Code == acmrequest.CodeNoBundle: // a denial goes with its Policy
 			i.status.state, i.lastDecision = v1alpha1.Waiting, systemDeferral(i.lastDecision, why)
 		case i.status.todo != todoNothing:
-			i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: question.CodeNotAsked, Message: "not wanted anymore; what was prepared is being undone"})
+			i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "not wanted anymore; what was prepared is being undone"})
 		case i.desiredChange != changeDesired && !i.forward(), i.set == nil, i.old.statefulPod == nil && i.op.Spec.Type != v1alpha1.ScaleOut:
 			i.sayNotAsked("the operator has not seen yet the PodIndex that asks for this; it asks once it has")
 		case why.Code == "" && i.op.Spec.Type == v1alpha1.ScaleOut && state == v1alpha1.Waiting && !pending[i.ref] && added >= maxAdded:
@@ -53,7 +53,7 @@ func (snap *snapshot) assignReasons(p *Plan) {
 				added++
 			}
 			i.asks = !pending[i.ref]
-			i.sayNotAsked(texts[question.CodeNotAsked])
+			i.sayNotAsked(texts[acmrequest.CodeNotAsked])
 			if i.lastDecision.WaitingSince.IsZero() {
 				i.lastDecision.WaitingSince = snap.firstAsked()
 			}
@@ -80,10 +80,10 @@ func (snap *snapshot) unused(p *Plan) (pending map[Ref]bool, added int) {
 func (i *instance) sayNotAsked(why string) {
 	last := i.lastDecision
 	// The ACM gives bundle.missing too.
-	outdated := last.Code() == "" || obstacles[last.systemCode()] || last.Code() == question.CodeNoBundle && last.Reasons[0].Author == v1alpha1.AuthorOperator
-	outdated = outdated || (last.Code() == question.CodeRebuildWaiting && last.Reasons[0].Author == v1alpha1.AuthorOperator)
-	if i.status.state == v1alpha1.Waiting && (outdated || last.Verdict != question.Defer) {
-		i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: question.CodeNotAsked, Message: why})
+	outdated := last.Code() == "" || obstacles[last.systemCode()] || last.Code() == acmrequest.CodeNoBundle && last.Reasons[0].Author == v1alpha1.AuthorOperator
+	outdated = outdated || (last.Code() == acmrequest.CodeRebuildWaiting && last.Reasons[0].Author == v1alpha1.AuthorOperator)
+	if i.status.state == v1alpha1.Waiting && (outdated || last.Verdict != acmrequest.Defer) {
+		i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: why})
 	}
 }
 
@@ -95,7 +95,7 @@ func (i *instance) forward() bool {
 // buildRequest builds the request to the ACM from all live instances.
 func (snap *snapshot) buildRequest(p *Plan) {
 	q := &acmv1.EvaluateRequest{Session: &acmv1.Session{Term: snap.in.Term, Age: durationpb.New(snap.in.Age), ExclusiveFor: durationpb.New(snap.in.ExclusiveFor)}}
-	p.Request = question.Question{Application: snap.in.Application, Session: snap.in.Session, State: q}
+	p.Request = acmrequest.Question{Application: snap.in.Application, Session: snap.in.Session, State: q}
 	if len(snap.names) > 0 && snap.conflict == "" {
 		first := snap.sets[snap.names[0]]
 		p.Request.Policy, p.Request.ACM = first.Spec.Policy, first.ACMName()

@@ -9,9 +9,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/explain"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -67,7 +67,7 @@ func (snap *snapshot) fleeting(op *v1alpha1.Operation, next *v1alpha1.OperationS
 	var until time.Time
 	if h := list[0].side().approval; h != nil && list[0].status.state == v1alpha1.Granted {
 		until = h.At.Add(fleetingFor)
-	} else if len(op.Status.Instances) == 0 && list[0].lastDecision.systemCode() == question.CodeNotAsked {
+	} else if len(op.Status.Instances) == 0 && list[0].lastDecision.systemCode() == acmrequest.CodeNotAsked {
 		until = op.CreationTimestamp.Add(fleetingFor)
 	}
 	snap.refreshAt = append(snap.refreshAt, until)
@@ -98,7 +98,7 @@ func (snap *snapshot) noteApproval(i *instance) {
 	}
 	if s := i.status.state; s.InFlight() || s == v1alpha1.Succeeded && !i.before.State.Ended() {
 		i.lastDecision = LastDecision{
-			Stage: i.status.stage, Verdict: question.Approve, DecisionID: g.Decision, Needs: i.preconditionsUnder(g.Decision), WaitingSince: i.lastDecision.WaitingSince,
+			Stage: i.status.stage, Verdict: acmrequest.Approve, DecisionID: g.Decision, Needs: i.preconditionsUnder(g.Decision), WaitingSince: i.lastDecision.WaitingSince,
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (i *instance) preconditionsUnder(decision string) []v1alpha1.Need {
 			return h.Needs
 		}
 	}
-	if i.lastDecision.DecisionID == decision && i.lastDecision.Verdict == question.Approve {
+	if i.lastDecision.DecisionID == decision && i.lastDecision.Verdict == acmrequest.Approve {
 		return i.lastDecision.Needs
 	}
 	return nil
@@ -142,7 +142,7 @@ func (snap *snapshot) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha
 	next.Reason, next.Message = "", snap.describeWait(shown)
 	switch refusal := refused(shown); {
 	case refusal != "":
-		next.Reason, next.Message = question.CodePodRefused, shown.spec.Pod+": "+refusal
+		next.Reason, next.Message = acmrequest.CodePodRefused, shown.spec.Pod+": "+refusal
 	case !shown.status.state.InFlight():
 		next.Reason = LastDecision{Reasons: snap.reasonsOf(shown)}.Code()
 	}
@@ -205,7 +205,7 @@ func (snap *snapshot) instanceStatus(i *instance) v1alpha1.InstanceStatus {
 	if i.status.state == v1alpha1.Superseded && s.SupersededBy == "" {
 		s.SupersededBy = snap.successor(i)
 	}
-	if i.lastDecision.Verdict == question.Deny {
+	if i.lastDecision.Verdict == acmrequest.Deny {
 		s.Key, s.DenialToken, s.RetryAt = i.lastDecision.Key, i.lastDecision.DenialToken, seconds(i.lastDecision.RetryAt)
 	}
 	if !i.lastDecision.WaitingSince.IsZero() {
@@ -249,7 +249,7 @@ func instanceToShow(list []*instance) *instance {
 		if refused(i) != "" {
 			return -1
 		}
-		if c := i.lastDecision.systemCode(); i.status.state == v1alpha1.Waiting && (c == question.CodeCapFull || c == question.CodeNotAsked || c == question.CodeNodeTurn || i.lastDecision.withheld()) {
+		if c := i.lastDecision.systemCode(); i.status.state == v1alpha1.Waiting && (c == acmrequest.CodeCapFull || c == acmrequest.CodeNotAsked || c == acmrequest.CodeNodeTurn || i.lastDecision.withheld()) {
 			r++
 		}
 		return r
@@ -275,7 +275,7 @@ func (snap *snapshot) describeWait(i *instance) string {
 	if snap.restartsAsUsual(i, status.Since.Time) {
 		unavailable = "it is being recreated and started"
 	}
-	return explain.ForOperation(i.op, &status, unavailable)
+	return waitreason.ForOperation(i.op, &status, unavailable)
 }
 
 // restartsAsUsual reports whether a drained pod has been coming back since then without trouble, and for no longer than most do.
@@ -331,7 +331,7 @@ func differs(a, b *v1alpha1.OperationStatus) bool {
 // sameCodes ignores what the CRD of an earlier release drops from the stored reasons.
 func sameCodes(stored, next []v1alpha1.Reason) bool {
 	return slices.EqualFunc(stored, next, func(x, y v1alpha1.Reason) bool {
-		return x.Code == y.Code && (x.Author == "" || question.ByPolicy(x) == question.ByPolicy(y) && x.Kind == y.Kind)
+		return x.Code == y.Code && (x.Author == "" || acmrequest.ByPolicy(x) == acmrequest.ByPolicy(y) && x.Kind == y.Kind)
 	})
 }
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
@@ -58,7 +58,7 @@ func (snap *snapshot) takesTurn(i *instance) string {
 }
 
 func waitsForTurn(node string) v1alpha1.Reason {
-	return v1alpha1.Reason{Code: question.CodeNodeTurn, Message: fmt.Sprintf("node %s waits for its turn: other nodes come first, or another application holds it", node)}
+	return v1alpha1.Reason{Code: acmrequest.CodeNodeTurn, Message: fmt.Sprintf("node %s waits for its turn: other nodes come first, or another application holds it", node)}
 }
 
 // outOfTurn keeps a step from being asked about. One that has held its node is still asked: that is how the hold's end is noticed.
@@ -73,7 +73,7 @@ func (snap *snapshot) outOfTurn(i *instance) v1alpha1.Reason {
 	case !t.HasTicket() && held, t.HasTicket() && snap.line.First == node:
 		return v1alpha1.Reason{}
 	case t == nil:
-		return v1alpha1.Reason{Code: question.CodeNotAsked, Message: fmt.Sprintf("asked once node %s has its place among the nodes that are emptied", node)}
+		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: fmt.Sprintf("asked once node %s has its place among the nodes that are emptied", node)}
 	}
 	return waitsForTurn(node)
 }
@@ -88,9 +88,9 @@ func (snap *snapshot) tooEarly(i *instance, h *approval.Held) (why v1alpha1.Reas
 	case !t.HasTicket():
 		return waitsForTurn(node), false
 	case t.State == turn.Asking:
-		return v1alpha1.Reason{Code: question.CodeNodeOthers, Message: fmt.Sprintf("approved; it stops once the other applications on node %s are approved too", node)}, true
+		return v1alpha1.Reason{Code: acmrequest.CodeNodeOthers, Message: fmt.Sprintf("approved; it stops once the other applications on node %s are approved too", node)}, true
 	case h.At.Before(t.Since.Add(-maxKeptAge)):
-		return reasonOf(question.CodeStateChanged), false
+		return reasonOf(acmrequest.CodeStateChanged), false
 	}
 	return why, false
 }
@@ -112,7 +112,7 @@ func concernsTurn(before, next *v1alpha1.OperationStatus) bool {
 			was = before.Instances[n]
 		}
 		held := len(was.Reasons) > 0 && !turn.InLine(code(was))
-		if code(s) != code(was) && (code(s) == question.CodeNodeOthers || code(s) == question.CodeNodeTurn && held) {
+		if code(s) != code(was) && (code(s) == acmrequest.CodeNodeOthers || code(s) == acmrequest.CodeNodeTurn && held) {
 			return true
 		}
 	}

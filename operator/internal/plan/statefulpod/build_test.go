@@ -10,7 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/approval"
 )
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/inplace"
+	"assent.dev/assent/operator/internal/model/inplace"
 )
 
 // Owned says whether the Pod belongs to this very StatefulPod, not to a predecessor of the same name. A nil Pod does

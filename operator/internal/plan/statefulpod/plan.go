@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
-	"assent.dev/assent/operator/internal/plan/inplace"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/approval"
+	"assent.dev/assent/operator/internal/model/inplace"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // waitRetry is when to look again at something that is waited for and that no watch announces.
@@ -146,7 +146,7 @@ type Plan struct {
 	// Pod to create, or what the Pod is to become.
 	Pod *corev1.Pod
 	// Unknown are the fields of the Pod to create that its type lacks.
-	Unknown unknown.Fields
+	Unknown unknownfields.Fields
 	// Restores: the Pod to create replaces one that nobody was allowed to take away.
 	Restores bool
 	// Wait says what the Pod's creation, or a step, waits for; empty when for nothing.

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/test/property"
 )
 

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // claims is what the StatefulPod's claims are like.
@@ -210,13 +210,13 @@ func newClaim(spod *v1alpha1.StatefulPod, t *v1alpha1.VolumeClaimTemplate, name 
 }
 
 // UnknownOfClaim are the fields of one of the StatefulPod's claims that a claim's type lacks.
-func UnknownOfClaim(spod *v1alpha1.StatefulPod, name string) (unknown.Fields, error) {
+func UnknownOfClaim(spod *v1alpha1.StatefulPod, name string) (unknownfields.Fields, error) {
 	for i := range spod.Spec.Claims {
 		if t := &spod.Spec.Claims[i]; t.UnknownSpec != "" && claimName(spod, t.Name) == name {
-			return unknown.OfClaim(t)
+			return unknownfields.OfClaim(t)
 		}
 	}
-	return unknown.Fields{}, nil
+	return unknownfields.Fields{}, nil
 }
 
 // namedAfter is the replacement number in the names of the StatefulPod's claims.

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // nodeName is the only field of nodes that a selector may name.
@@ -43,7 +43,7 @@ func hasData(spod *v1alpha1.StatefulPod, node string) bool {
 
 // nextPod is the Pod to create now. It names no node that it need not avoid: Karpenter adds no node for a Pod with matchFields or
 // with a requirement on the hostname (Provisioner.Validate), and a Pod that names a node cannot return there after a reboot.
-func nextPod(in Input) (*corev1.Pod, unknown.Fields, error) {
+func nextPod(in Input) (*corev1.Pod, unknownfields.Fields, error) {
 	spod := *in.StatefulPod
 	spod.Spec.AvoidNodes = slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(n string) bool { return slices.Contains(in.Unavoided, n) })
 	return ToPod(&spod, in.Revision)

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // Environment variables that every container gets, before the template's own, so that those may refer to them. Zone and
@@ -30,9 +30,9 @@ const (
 
 // ToPod makes the StatefulPod's Pod from the approved Revision, and returns the fields that the Pod's type lacks. It errs if
 // the Revision's template is no pod template.
-func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod, unknown.Fields, error) {
+func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod, unknownfields.Fields, error) {
 	template := corev1.PodTemplateSpec{}
-	fields, err := unknown.Decode(revision.Spec.Template.Raw, &template)
+	fields, err := unknownfields.Decode(revision.Spec.Template.Raw, &template)
 	if err != nil {
 		return nil, fields, fmt.Errorf("reading the template of Revision %s: %w", revision.Name, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/inplace"
+	"assent.dev/assent/operator/internal/model/inplace"
 )
 
 // patience is how long a step that goes as approved may take before the status tells of the time in between: most pods

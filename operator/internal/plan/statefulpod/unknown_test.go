@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/unknown"
+	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
 // The operator adds variables, volumes, tolerations and requirements for nodes. That moves the template's own.
@@ -39,7 +39,7 @@ spec:
 	require.NoError(t, err)
 
 	known := &corev1.Pod{}
-	passed, err := unknown.Decode(sent, known)
+	passed, err := unknownfields.Decode(sent, known)
 	require.NoError(t, err)
 	require.Equal(t, pod, known, "nothing else changes")
 	variable := slices.IndexFunc(pod.Spec.Containers[1].Env, func(e corev1.EnvVar) bool { return e.Name == "NEW" })

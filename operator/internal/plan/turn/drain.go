@@ -8,8 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 )
 
 // drain is a node that is being emptied.
@@ -48,11 +48,11 @@ func (h *hold) aboutTurn() bool { return InLine(h.ours) }
 
 // InLine says whether a step with that system code waits only for the order of nodes, or has no answer yet. It then holds no node.
 func InLine(code string) bool {
-	return code == question.CodeNodeTurn || code == question.CodeNodeOthers || code == question.CodeNotAsked
+	return code == acmrequest.CodeNodeTurn || code == acmrequest.CodeNodeOthers || code == acmrequest.CodeNotAsked
 }
 
 // finalCodes are the system's reasons that last until somebody edits something.
-var finalCodes = []string{question.CodePaused, question.CodeConflict, question.CodeNodeGroup, question.CodeClaimDeleted, question.CodeNodeDenied}
+var finalCodes = []string{acmrequest.CodePaused, acmrequest.CodeConflict, acmrequest.CodeNodeGroup, acmrequest.CodeClaimDeleted, acmrequest.CodeNodeDenied}
 
 // holdsOf lists, by pod, the waiting steps that would take it down.
 func holdsOf(operations []v1alpha1.Operation) map[types.NamespacedName][]*hold {
@@ -68,7 +68,7 @@ func holdsOf(operations []v1alpha1.Operation) map[types.NamespacedName][]*hold {
 				continue
 			}
 			r, key := s.Reasons[0], types.NamespacedName{Namespace: op.Namespace, Name: s.Pod}
-			h := &hold{Holder: Holder{Namespace: op.Namespace, Set: op.Spec.Set, Pod: s.Pod, Code: r.Code}, ours: question.SystemCode(r), prepares: len(s.Needs) > 0}
+			h := &hold{Holder: Holder{Namespace: op.Namespace, Set: op.Spec.Set, Pod: s.Pod, Code: r.Code}, ours: acmrequest.SystemCode(r), prepares: len(s.Needs) > 0}
 			h.Final = s.State == v1alpha1.Denied || r.Kind == v1alpha1.KindFinal || slices.Contains(finalCodes, h.ours)
 			if op.Status.Since != nil {
 				h.since = op.Status.Since.Time
@@ -86,10 +86,10 @@ func holdsOf(operations []v1alpha1.Operation) map[types.NamespacedName][]*hold {
 
 // holdOf is the step that tells most about a pod; nil without one.
 func holdOf(steps []*hold) *hold {
-	if at := slices.IndexFunc(steps, func(h *hold) bool { return h.ours == question.CodeNodeOthers }); at >= 0 {
+	if at := slices.IndexFunc(steps, func(h *hold) bool { return h.ours == acmrequest.CodeNodeOthers }); at >= 0 {
 		return steps[at]
 	}
-	if at := slices.IndexFunc(steps, func(h *hold) bool { return h.ours != question.CodePodBusy }); at >= 0 {
+	if at := slices.IndexFunc(steps, func(h *hold) bool { return h.ours != acmrequest.CodePodBusy }); at >= 0 {
 		return steps[at]
 	}
 	if len(steps) == 0 {
@@ -175,8 +175,8 @@ func (p *part) add(h *hold) {
 	case h == nil:
 		p.inLine = true
 	case h.aboutTurn():
-		p.inLine, p.approved = true, p.approved || h.ours == question.CodeNodeOthers
-	case p.hold == nil || p.hold.ours == question.CodeNodeDenied:
+		p.inLine, p.approved = true, p.approved || h.ours == acmrequest.CodeNodeOthers
+	case p.hold == nil || p.hold.ours == acmrequest.CodeNodeDenied:
 		p.hold = h
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 const (
@@ -273,7 +273,7 @@ func (p *planner) listAsked(plan *Plan, d *drain) {
 			asked.Holder = h.Holder
 			// Near a deadline a hold is news at once: half of the time may be over in a minute.
 			lasts := !d.next.HasTicket() || IsNear(d.deadline(), p.in.Now) || p.overdue(&part{application: m.set.application, hold: h}, h.since)
-			if lasts && h.ours != question.CodeNodeDenied && !named[m.set.application] && len(d.next.Holders) < maxHolders {
+			if lasts && h.ours != acmrequest.CodeNodeDenied && !named[m.set.application] && len(d.next.Holders) < maxHolders {
 				named[m.set.application], d.next.Holders = true, append(d.next.Holders, h.Holder)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
 // State is how far a node is.
@@ -80,7 +80,7 @@ func (t *Turn) GoesAt() time.Time {
 
 // IsNear says whether a node that goes at that time is about to. The zero time is never.
 func IsNear(goesAt, now time.Time) bool {
-	return !goesAt.IsZero() && !now.Before(goesAt.Add(-question.NearDeadline))
+	return !goesAt.IsZero() && !now.Before(goesAt.Add(-acmrequest.NearDeadline))
 }
 
 // WaitsFor says who holds the node; empty when nobody does.

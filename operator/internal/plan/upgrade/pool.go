@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
@@ -204,7 +204,7 @@ func (p *planner) setAsideHeldNode() bool {
 			continue
 		}
 		// A node that has its turn and waits for a cap is on its way: the pods before it are moving.
-		held := slices.ContainsFunc(t.Holders, func(h turn.Holder) bool { return !t.HasTicket() || h.Code != question.CodeCapFull })
+		held := slices.ContainsFunc(t.Holders, func(h turn.Holder) bool { return !t.HasTicket() || h.Code != acmrequest.CodeCapFull })
 		if held {
 			m.setAside = true
 			p.giveBack(m, EventGivenBack, "comes later: it waits for "+t.WaitsFor())

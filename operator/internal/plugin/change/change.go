@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Editor edits on behalf of a person. Its methods return what to tell that person.
@@ -44,17 +44,17 @@ func (e Editor) patch(ctx context.Context, o client.Object, patch object, option
 }
 
 // Pause holds back new steps. The empty mode resumes.
-func (e Editor) Pause(ctx context.Context, set *look.Set, mode v1alpha1.PauseMode) (string, error) {
+func (e Editor) Pause(ctx context.Context, set *snapshot.Set, mode v1alpha1.PauseMode) (string, error) {
 	var value any // null removes it
 	said := set.Name + " is resumed"
 	if mode != "" {
 		what := map[v1alpha1.PauseMode]string{v1alpha1.PausedRollout: "no update or restart begins", v1alpha1.PausedAll: "no step begins"}[mode]
-		if holds := look.Holds(set.LiStatefulSet); holds != nil {
+		if holds := snapshot.Holds(set.LiStatefulSet); holds != nil {
 			if mode == v1alpha1.PausedRollout && !holds.Has(v1alpha1.HeldRollouts) && !holds.Has(v1alpha1.HeldDeletes) {
 				return "", fmt.Errorf("policy %s holds only %s, so no rollout of %s can be paused; to pause what it holds: %s",
-					set.Spec.Policy, look.InWords(holds), set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name, "--all"))
+					set.Spec.Policy, snapshot.InWords(holds), set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name, "--all"))
 			}
-			what += " that its policy holds, and that is only " + look.InWords(holds)
+			what += " that its policy holds, and that is only " + snapshot.InWords(holds)
 		}
 		value, said = mode, fmt.Sprintf("%s is paused: %s. Approved steps finish. To go on: %s", set.Name, what, e.Shell.Kubectl(set.Namespace, "assent", "resume", set.Name))
 	}
@@ -68,7 +68,7 @@ func (e Editor) Pause(ctx context.Context, set *look.Set, mode v1alpha1.PauseMod
 }
 
 // Restart restarts the named pods, or all, one approval at a time.
-func (e Editor) Restart(ctx context.Context, set *look.Set, pods []string) (string, error) {
+func (e Editor) Restart(ctx context.Context, set *snapshot.Set, pods []string) (string, error) {
 	if err := e.sourceOf(set).restart(ctx, pods); err != nil {
 		return "", err
 	}
@@ -80,22 +80,22 @@ func (e Editor) Restart(ctx context.Context, set *look.Set, pods []string) (stri
 }
 
 // asAllowed says what such a step waits for.
-func asAllowed(set *look.Set, step v1alpha1.Held) string {
+func asAllowed(set *snapshot.Set, step v1alpha1.Held) string {
 	switch {
 	case !set.HoldsBack(step):
-		return "without asking its policy, which holds only " + look.InWords(look.Holds(set.LiStatefulSet))
+		return "without asking its policy, which holds only " + snapshot.InWords(snapshot.Holds(set.LiStatefulSet))
 	case set.Spec.Paused != "":
 		return "as its policy allows, once it is resumed"
 	}
 	return "as its policy allows"
 }
 
-func (e Editor) watch(set *look.Set) string {
+func (e Editor) watch(set *snapshot.Set) string {
 	return e.Shell.Kubectl(set.Namespace, append([]string{"assent", "status", set.Name, "--watch"}, e.Shell.ACMFlags...)...)
 }
 
 // indicesOf is nil for no pods.
-func indicesOf(set *look.Set, pods []string) ([]int32, error) {
+func indicesOf(set *snapshot.Set, pods []string) ([]int32, error) {
 	byName := map[string]int32{}
 	for _, step := range set.Steps() {
 		byName[step.Pod] = step.Index

@@ -15,7 +15,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 func (e Editor) statefulSet(ctx context.Context, key client.ObjectKey) (*unstructured.Unstructured, error) {
@@ -93,7 +93,7 @@ func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, erro
 	if err != nil {
 		return "", err
 	}
-	policies, err := look.Policies(ctx, e.Client, key.Namespace)
+	policies, err := snapshot.Policies(ctx, e.Client, key.Namespace)
 	if err != nil {
 		return "", err
 	}

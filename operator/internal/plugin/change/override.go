@@ -11,8 +11,8 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/override"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/model/override"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // longestReason keeps conditions, events and the decision log readable.
@@ -26,7 +26,7 @@ type Override struct {
 }
 
 // Override skips checks or forces an Operation, in the name by which the API server knows the person.
-func (e Editor) Override(ctx context.Context, set *look.Set, o Override) (string, error) {
+func (e Editor) Override(ctx context.Context, set *snapshot.Set, o Override) (string, error) {
 	switch {
 	case (len(o.Checks) == 0) == (o.Force == ""):
 		return "", errors.New("give either --check with the checks to skip, or --force with one Operation")
@@ -83,7 +83,7 @@ func (e Editor) whoAmI(ctx context.Context) (string, error) {
 	return who.Status.UserInfo.Username, nil
 }
 
-func describe(set *look.Set, o Override) string {
+func describe(set *snapshot.Set, o Override) string {
 	what, whom := "skips "+strings.Join(o.Checks, ", "), "all pods of "+set.Name
 	if o.Force != "" {
 		what = "forces " + o.Force
@@ -95,6 +95,6 @@ func describe(set *look.Set, o Override) string {
 }
 
 // EndOverride needs only the right to edit the set.
-func (e Editor) EndOverride(ctx context.Context, set *look.Set) (string, error) {
+func (e Editor) EndOverride(ctx context.Context, set *snapshot.Set) (string, error) {
 	return set.Name + " has no override now", e.patch(ctx, set.DeepCopy(), annotations(object{v1alpha1.AnnotationBreakGlass: nil, v1alpha1.AnnotationBreakGlassBy: nil}))
 }

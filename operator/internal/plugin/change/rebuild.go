@@ -18,9 +18,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/model/rebuild"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 const (
@@ -84,16 +84,16 @@ func (r Rebuilder) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.Out, format+"\n", args...) // the exit code tells the result
 }
 
-func (r Rebuilder) readSet(ctx context.Context) (*look.Set, error) {
-	return (&look.Cluster{Client: r.Client}).Set(ctx, r.Set.Namespace, r.Set.Name)
+func (r Rebuilder) readSet(ctx context.Context) (*snapshot.Set, error) {
+	return (&snapshot.Cluster{Client: r.Client}).Set(ctx, r.Set.Namespace, r.Set.Name)
 }
 
 // readSettledSet waits until the stand-in reflects the StatefulSet, which may have been recreated a moment ago.
-func (r Rebuilder) readSettledSet(ctx context.Context) (set *look.Set, err error) {
+func (r Rebuilder) readSettledSet(ctx context.Context) (set *snapshot.Set, err error) {
 	waitErr := wait.PollUntilContextTimeout(ctx, rebuildLook, operatorPatience, true, func(context.Context) (bool, error) {
 		set, err = r.readSet(ctx)
 		if err != nil {
-			return !errors.Is(err, look.ErrNoSet) || !r.asksForGuard(ctx), nil
+			return !errors.Is(err, snapshot.ErrNoSet) || !r.asksForGuard(ctx), nil
 		}
 		return r.Cancel || isSettled(set), nil
 	})
@@ -110,14 +110,14 @@ func (r Rebuilder) readSettledSet(ctx context.Context) (set *look.Set, err error
 }
 
 func (r Rebuilder) asksForGuard(ctx context.Context) bool {
-	sets, unguarded, err := (&look.Cluster{Client: r.Client}).Sets(ctx, r.Set.Namespace)
-	hasStandIn := slices.ContainsFunc(sets, func(s *look.Set) bool { return s.Name == r.Set.Name })
+	sets, unguarded, err := (&snapshot.Cluster{Client: r.Client}).Sets(ctx, r.Set.Namespace)
+	hasStandIn := slices.ContainsFunc(sets, func(s *snapshot.Set) bool { return s.Name == r.Set.Name })
 	isUnguarded := slices.ContainsFunc(unguarded, func(s appsv1.StatefulSet) bool { return s.Name == r.Set.Name })
 	return err == nil && (hasStandIn || isUnguarded)
 }
 
 // isSettled reports whether the operator's objects tell what a rebuild would meet.
-func isSettled(set *look.Set) bool {
+func isSettled(set *snapshot.Set) bool {
 	if rebuild.Refusal(set.LiStatefulSet) != "" {
 		return true
 	}
@@ -129,7 +129,7 @@ func isSettled(set *look.Set) bool {
 	return hasAllPods && !set.Behind()
 }
 
-func (r Rebuilder) chooseRebuilds(ctx context.Context, set *look.Set) (rebuilds []*followed, err error) {
+func (r Rebuilder) chooseRebuilds(ctx context.Context, set *snapshot.Set) (rebuilds []*followed, err error) {
 	name := strings.TrimPrefix(r.Pod, "pod/")
 	if r.Pod != "" && statefulPodOf(set, name) == nil {
 		return nil, fmt.Errorf("--pod: set %s has no pod %.80q; write a name such as %s", set.Name, r.Pod, v1alpha1.PodName(set.Name, set.FirstIndex(), 0))
@@ -159,7 +159,7 @@ func (r Rebuilder) chooseRebuilds(ctx context.Context, set *look.Set) (rebuilds 
 	return rebuilds, nil
 }
 
-func statefulPodOf(set *look.Set, name string) *v1alpha1.StatefulPod {
+func statefulPodOf(set *snapshot.Set, name string) *v1alpha1.StatefulPod {
 	at := slices.IndexFunc(set.StatefulPods, func(s v1alpha1.StatefulPod) bool { return s.Name == name })
 	if at < 0 {
 		return nil
@@ -174,7 +174,7 @@ func hasStartedRebuild(s *v1alpha1.StatefulPod) bool {
 }
 
 // callOffWaitingRebuild returns nil if the pod has no rebuild that waits for its turn.
-func (r Rebuilder) callOffWaitingRebuild(set *look.Set, s *v1alpha1.StatefulPod) *followed {
+func (r Rebuilder) callOffWaitingRebuild(set *snapshot.Set, s *v1alpha1.StatefulPod) *followed {
 	id, isCanceled := openRebuild(set, s)
 	if id == "" || isCanceled || hasStartedRebuild(s) {
 		return nil
@@ -184,7 +184,7 @@ func (r Rebuilder) callOffWaitingRebuild(set *look.Set, s *v1alpha1.StatefulPod)
 }
 
 // openRebuild returns the id of the pod's rebuild that is active or not read yet. The id is empty if there is none.
-func openRebuild(set *look.Set, s *v1alpha1.StatefulPod) (id string, isCanceled bool) {
+func openRebuild(set *snapshot.Set, s *v1alpha1.StatefulPod) (id string, isCanceled bool) {
 	request := rebuild.RequestFor(set.LiStatefulSet, s.Name)
 	if active := statefulpod.ActiveRebuild(s); active != nil {
 		isAboutToBeCanceled := request.ID == active.ID && request.Cancel && active.CaughtUp == ""
@@ -197,7 +197,7 @@ func openRebuild(set *look.Set, s *v1alpha1.StatefulPod) (id string, isCanceled 
 }
 
 // chooseRebuild returns nil for a pod that --all leaves out.
-func (r Rebuilder) chooseRebuild(ctx context.Context, set *look.Set, s *v1alpha1.StatefulPod) (*followed, error) {
+func (r Rebuilder) chooseRebuild(ctx context.Context, set *snapshot.Set, s *v1alpha1.StatefulPod) (*followed, error) {
 	id, isCanceled := openRebuild(set, s)
 	switch {
 	case isCanceled:
@@ -235,7 +235,7 @@ func (r Rebuilder) chooseRebuild(ctx context.Context, set *look.Set, s *v1alpha1
 }
 
 // chooseWayBack returns nil for a pod that --all leaves out.
-func (r Rebuilder) chooseWayBack(set *look.Set, s *v1alpha1.StatefulPod) (*followed, error) {
+func (r Rebuilder) chooseWayBack(set *snapshot.Set, s *v1alpha1.StatefulPod) (*followed, error) {
 	id, _ := openRebuild(set, s)
 	last := s.Spec.Rebuild
 	hasCaughtUp := last != nil && last.CaughtUp != "" && (id == "" || id == last.ID)
@@ -254,7 +254,7 @@ func (r Rebuilder) chooseWayBack(set *look.Set, s *v1alpha1.StatefulPod) (*follo
 }
 
 // writeRequests writes all in one patch, so that the policy can order the pods.
-func (r Rebuilder) writeRequests(ctx context.Context, set *look.Set, rebuilds ...*followed) error {
+func (r Rebuilder) writeRequests(ctx context.Context, set *snapshot.Set, rebuilds ...*followed) error {
 	values := object{}
 	for _, f := range rebuilds {
 		if f.request != nil {

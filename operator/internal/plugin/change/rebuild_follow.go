@@ -12,9 +12,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/rebuild"
+	"assent.dev/assent/operator/internal/model/rebuild"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // follow waits until all rebuilds have ended. Without Wait it only learns whether the operator can prepare them.
@@ -34,7 +34,7 @@ func (r Rebuilder) follow(ctx context.Context, rebuilds []*followed) error {
 		failed, err := r.lookAtRebuilds(ctx, rebuilds)
 		failures = append(failures, failed...)
 		switch {
-		case errors.Is(err, look.ErrNoSet), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err):
+		case errors.Is(err, snapshot.ErrNoSet), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err):
 			return false, err
 		case err != nil && ctx.Err() == nil && err.Error() != lastTrouble: // copying takes hours, and an API server may restart meanwhile
 			lastTrouble = err.Error()
@@ -102,7 +102,7 @@ func (r Rebuilder) lookAtRebuilds(ctx context.Context, rebuilds []*followed) (fa
 }
 
 // wantsPod reports whether the pod is among the set's replicas.
-func wantsPod(set *look.Set, pod string) bool {
+func wantsPod(set *snapshot.Set, pod string) bool {
 	for i := range ptr.Deref(set.Spec.Replicas, 1) {
 		if v1alpha1.PodName(set.Name, set.FirstIndex()+i, 0) == pod {
 			return true
@@ -112,7 +112,7 @@ func wantsPod(set *look.Set, pod string) bool {
 }
 
 // withdraw cancels a refused rebuild. It would otherwise delete the PVCs on the day on which somebody lifts the refusal.
-func (r Rebuilder) withdraw(ctx context.Context, set *look.Set, f *followed, progress rebuild.Progress) error {
+func (r Rebuilder) withdraw(ctx context.Context, set *snapshot.Set, f *followed, progress rebuild.Progress) error {
 	if f.refusal != "" {
 		return nil
 	}

@@ -6,9 +6,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"assent.dev/assent/operator/internal/plan/workload"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // source is the object in which users write what they want of a set: the LiStatefulSet itself, or a guarded workload.
@@ -27,7 +27,7 @@ type source interface {
 	supposed(live, edited client.Object, history []earlier) (report.Edit, error)
 }
 
-func (e Editor) sourceOf(set *look.Set) source {
+func (e Editor) sourceOf(set *snapshot.Set) source {
 	if workload.Of(set.LiStatefulSet).Creates() {
 		return ownSource{e, set}
 	}

@@ -15,14 +15,14 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // guardedSource is the owner of a stand-in.
 type guardedSource struct {
 	Editor
-	set *look.Set
+	set *snapshot.Set
 }
 
 // statefulSet reads it. Other kinds have fields that Assent does not know.

@@ -7,14 +7,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // ownSource is a LiStatefulSet.
 type ownSource struct {
 	Editor
-	set *look.Set
+	set *snapshot.Set
 }
 
 func (s ownSource) patchSpec(ctx context.Context, spec object) error {

@@ -17,18 +17,18 @@ import (
 
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Supposer finds what an edit would make of a set, and changes nothing.
 type Supposer struct {
 	Editor
-	*look.Cluster
+	*snapshot.Cluster
 }
 
 // Scale supposes another number of replicas.
-func (s Supposer) Scale(ctx context.Context, set *look.Set, replicas int32) (report.Edit, error) {
+func (s Supposer) Scale(ctx context.Context, set *snapshot.Set, replicas int32) (report.Edit, error) {
 	live, err := s.sourceOf(set).live(ctx)
 	if err != nil {
 		return report.Edit{}, err
@@ -37,7 +37,7 @@ func (s Supposer) Scale(ctx context.Context, set *look.Set, replicas int32) (rep
 }
 
 // Apply supposes kubectl apply. That merges three ways: with the live object, and with the manifest that was applied last.
-func (s Supposer) Apply(ctx context.Context, set *look.Set, manifest *unstructured.Unstructured) (report.Edit, error) {
+func (s Supposer) Apply(ctx context.Context, set *snapshot.Set, manifest *unstructured.Unstructured) (report.Edit, error) {
 	if manifest.GetKind() != set.WorkloadKind() && !guard.IsGroup(set.LiStatefulSet) { // live refuses a group
 		return report.Edit{}, fmt.Errorf("%s is a %s in the file and a %s in the cluster; take-over and give-back change the kind", set.Name, manifest.GetKind(), set.WorkloadKind())
 	}
@@ -73,7 +73,7 @@ func (s Supposer) Apply(ctx context.Context, set *look.Set, manifest *unstructur
 }
 
 // patched lets the API server try the patch, with its defaults and refusals. For an account that may not, it patches a copy.
-func (s Supposer) patched(ctx context.Context, set *look.Set, live client.Object, patch []byte) (report.Edit, error) {
+func (s Supposer) patched(ctx context.Context, set *snapshot.Set, live client.Object, patch []byte) (report.Edit, error) {
 	edited, kind := s.sourceOf(set).blank()
 	edited.SetNamespace(set.Namespace)
 	edited.SetName(set.Name)
@@ -90,7 +90,7 @@ func (s Supposer) patched(ctx context.Context, set *look.Set, live client.Object
 }
 
 // withHistory makes the edit. From the set's revisions, rules learn the images and whether the edit goes back.
-func (s Supposer) withHistory(ctx context.Context, set *look.Set, live, edited client.Object) (report.Edit, error) {
+func (s Supposer) withHistory(ctx context.Context, set *snapshot.Set, live, edited client.Object) (report.Edit, error) {
 	history, err := s.sourceOf(set).history(ctx)
 	if apierrors.IsForbidden(err) {
 		s.Lack("earlier images and revisions of %s: you may not list controllerrevisions", set.Name)

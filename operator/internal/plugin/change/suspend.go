@@ -19,7 +19,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // switchPatience is how long the API server has to take up the patched bindings.
@@ -29,7 +29,7 @@ const switchPatience = time.Minute
 // The text says what was done, also beside an error.
 func (e Editor) Suspend(ctx context.Context) (string, error) {
 	// The operator begins to clean up as soon as the bindings are patched, so the report is of the time before.
-	sets, _, err := (&look.Cluster{Client: e.Client}).Sets(ctx, "")
+	sets, _, err := (&snapshot.Cluster{Client: e.Client}).Sets(ctx, "")
 	if err := e.switchBindings(ctx, admissionregistrationv1.Audit); err != nil {
 		return "", err
 	}
@@ -111,7 +111,7 @@ func withAdminHint(err error) error {
 
 // releasePods does what the operator would do for a suspended set. It removes the needs, so that agents end their preparations, and
 // describes those. It also changes one Pod, which ends the back-off of the StatefulSet controller.
-func (e Editor) releasePods(ctx context.Context, set *look.Set) (needs []string, err error) {
+func (e Editor) releasePods(ctx context.Context, set *snapshot.Set) (needs []string, err error) {
 	pods := &corev1.PodList{}
 	if err := e.Client.List(ctx, pods, client.InNamespace(set.Namespace), client.MatchingLabels{v1alpha1.LabelSet: set.Name}); err != nil {
 		return nil, fmt.Errorf("listing the pods of %s/%s: %w", set.Namespace, set.Name, err)
@@ -136,7 +136,7 @@ func (e Editor) releasePods(ctx context.Context, set *look.Set) (needs []string,
 }
 
 // deletePDB deletes the PDB that the operator has created for a stand-in. The operator creates it again after the suspension.
-func (e Editor) deletePDB(ctx context.Context, set *look.Set) error {
+func (e Editor) deletePDB(ctx context.Context, set *snapshot.Set) error {
 	pdb := &policyv1.PodDisruptionBudget{}
 	found, err := kube.Get(ctx, e.Client, client.ObjectKey{Namespace: set.Namespace, Name: listatefulset.BudgetName(set.LiStatefulSet)}, pdb)
 	if !found || !metav1.IsControlledBy(pdb, set.LiStatefulSet) {

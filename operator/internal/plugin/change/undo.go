@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // earlier is a revision that a set may go back to.
@@ -27,7 +27,7 @@ type earlier struct {
 
 // Undo goes back to a revision. Without a name it calls off the rollout that is under way. It never guesses after a finished rollout:
 // the revision before may be a canary's that was given up.
-func (e Editor) Undo(ctx context.Context, set *look.Set, to string) (string, error) {
+func (e Editor) Undo(ctx context.Context, set *snapshot.Set, to string) (string, error) {
 	if to == "" && set.Behind() {
 		return "", errors.New("the operator has not seen the newest edit yet, so nobody knows what to go back to; try again, or give --to")
 	}
@@ -54,7 +54,7 @@ func (e Editor) Undo(ctx context.Context, set *look.Set, to string) (string, err
 }
 
 // choices has a command for each other revision, the newest first.
-func (e Editor) choices(set *look.Set, all []earlier) string {
+func (e Editor) choices(set *snapshot.Set, all []earlier) string {
 	all = slices.DeleteFunc(all, func(r earlier) bool { return r.name == set.Status.UpdateRevision })
 	if len(all) == 0 {
 		return "; it has no other revision"
@@ -86,7 +86,7 @@ func images(template []byte) string {
 }
 
 // CancelUndo lets spec.template count again.
-func (e Editor) CancelUndo(ctx context.Context, set *look.Set) (string, error) {
+func (e Editor) CancelUndo(ctx context.Context, set *snapshot.Set) (string, error) {
 	if err := e.sourceOf(set).cancelUndo(ctx); err != nil {
 		return "", err
 	}

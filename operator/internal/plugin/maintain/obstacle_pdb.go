@@ -8,9 +8,9 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/turn"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // sickAfter is how long a pod on a node may be not Ready before it is no longer taken to be starting.

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Blockers has a line for each application that would hold a drain of these nodes now. A handover, or a leader that goes last, is no hold.
-func (r *Reporter) Blockers(ctx context.Context, sets []*look.Set, nodes []string) (lines []string, err error) {
+func (r *Reporter) Blockers(ctx context.Context, sets []*snapshot.Set, nodes []string) (lines []string, err error) {
 	chosen := map[string]bool{}
 	for _, name := range nodes {
 		chosen[name] = true

@@ -11,10 +11,10 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/action"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Cause is one root cause, with the first pod, set or node that waits for it.
@@ -55,7 +55,7 @@ type Cause struct {
 	Alike []string `json:"alike,omitempty"`
 
 	root cause.Cause
-	set  *look.Set
+	set  *snapshot.Set
 	// ofPolicy: a rule gave one of the Reasons.
 	ofPolicy bool
 }
@@ -64,7 +64,7 @@ type Cause struct {
 const maxCauses = 10
 
 // podCauses adds a cause for the chosen pods that are not at rest. Pods with the same root share one.
-func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *look.Set, chosen func(*Pod) bool) {
+func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *snapshot.Set, chosen func(*Pod) bool) {
 	r.readNetwork(ctx, set)
 	causes := set.Causes(r.Shell, nil)
 	isIdleOrOther := func(p Pod) bool { return p.own.Subject == "" || !chosen(&p) }
@@ -102,7 +102,7 @@ func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *look.Set, ch
 }
 
 // unhealthy is newer than the set's status, which learns of a dead member within half a minute.
-func (r *Reporter) unhealthy(ctx context.Context, set *look.Set) map[string]cause.Sickness {
+func (r *Reporter) unhealthy(ctx context.Context, set *snapshot.Set) map[string]cause.Sickness {
 	pods := map[string]cause.Sickness{}
 	members, _ := r.members(ctx, set)
 	led := slices.ContainsFunc(slices.Collect(maps.Values(members)), func(m inspect.Member) bool { return m.Role == "leader" })
@@ -120,7 +120,7 @@ func (r *Reporter) unhealthy(ctx context.Context, set *look.Set) map[string]caus
 	return pods
 }
 
-func podCause(set *look.Set, p *Pod, root cause.Cause) Cause {
+func podCause(set *snapshot.Set, p *Pod, root cause.Cause) Cause {
 	c := causeOf(set, p.State, root)
 	c.Subject, c.Outcome, c.Since, c.Verdict = "pod/"+p.Name, worse(c.Outcome, p.outcome()), p.Since, p.Verdict
 	c.Reasons = []inspect.Reason{{Code: p.Reason, Message: p.Message}}
@@ -130,7 +130,7 @@ func podCause(set *look.Set, p *Pod, root cause.Cause) Cause {
 	}
 	c.Operation, c.Type, c.Cause, c.Stage, c.Decision = op.Name, op.Spec.Type, op.Spec.Cause, p.step.Stage, p.step.DecisionID
 	if !p.step.State.InFlight() {
-		c.ofPolicy = slices.ContainsFunc(p.step.Reasons, question.ByPolicy)
+		c.ofPolicy = slices.ContainsFunc(p.step.Reasons, acmrequest.ByPolicy)
 		for _, further := range p.step.Reasons[min(1, len(p.step.Reasons)):] {
 			c.Reasons = append(c.Reasons, inspect.Reason{Code: further.Code, Message: further.Message})
 		}
@@ -139,7 +139,7 @@ func podCause(set *look.Set, p *Pod, root cause.Cause) Cause {
 }
 
 // causeOf is about the root's own subject. The set may be nil.
-func causeOf(set *look.Set, state string, root cause.Cause) Cause {
+func causeOf(set *snapshot.Set, state string, root cause.Cause) Cause {
 	c := Cause{
 		Subject: root.Subject, Outcome: Waits, State: state, Since: root.Since, Root: root.Status(), EndsWhen: root.EndsWhen(),
 		Reasons: []inspect.Reason{{Code: root.Code, Message: root.Message}}, root: root, set: set,
@@ -230,7 +230,7 @@ func indexOf(reasons []inspect.Reason, code string) int {
 }
 
 // decision is the ACM's newest about a step. asked is false if the ACM could not be reached.
-func (r *Reporter) decision(ctx context.Context, set *look.Set, operation, pod string) (e inspect.Explanation, asked bool) {
+func (r *Reporter) decision(ctx context.Context, set *snapshot.Set, operation, pod string) (e inspect.Explanation, asked bool) {
 	answered, unknown := r.ask(set, "rules and facts", func() (err error) {
 		e, err = r.ACM.Explain(ctx, set.LiStatefulSet, operation, pod)
 		return err

@@ -8,14 +8,14 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // factsPatience is how long why waits for the first facts of an idle application.
 const factsPatience = 3 * time.Second
 
 // finalHold says what would hold two members at rest for good, and what settles that. It is empty if nothing would.
-func (r *Reporter) finalHold(ctx context.Context, set *look.Set) string {
+func (r *Reporter) finalHold(ctx context.Context, set *snapshot.Set) string {
 	var pods int32
 	for _, s := range set.Application {
 		pods += s.Status.Replicas

@@ -13,10 +13,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/dryrun"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
-	"assent.dev/assent/operator/internal/plan/suppose"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 const (
@@ -50,7 +50,7 @@ type Begun struct {
 // FirstFacts waits at most so long for the ACM to see the members and have facts. It does not fail: the guard has begun whatever it learns.
 func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Duration) *FirstFacts {
 	f := &FirstFacts{}
-	var sets []*look.Set
+	var sets []*snapshot.Set
 	refusals := 0
 	waiting, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -83,9 +83,9 @@ func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Durati
 }
 
 // begun is nil until the operator has taken in all sets and their pods.
-func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*look.Set, err error) {
+func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*snapshot.Set, err error) {
 	first, err := r.Set(ctx, r.Namespace, b.Sets[0])
-	if errors.Is(err, look.ErrNoSet) {
+	if errors.Is(err, snapshot.ErrNoSet) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -103,18 +103,18 @@ func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*look.Set, err er
 	return sets, nil
 }
 
-func invisible(s *look.Set) bool {
+func invisible(s *snapshot.Set) bool {
 	return meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionMembersVisible)
 }
 
-func (b Begun) unseen(s *look.Set) bool {
+func (b Begun) unseen(s *snapshot.Set) bool {
 	if c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible); c != nil {
 		return c.Status != metav1.ConditionTrue
 	}
 	return b.AsksMembers
 }
 
-func (f *FirstFacts) visibility(sets []*look.Set) {
+func (f *FirstFacts) visibility(sets []*snapshot.Set) {
 	for _, s := range sets {
 		f.Secrets = append(f.Secrets, s.Status.Secrets...)
 		c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible)
@@ -147,7 +147,7 @@ func settles(s Step) bool {
 }
 
 // whoCouldGo asks until the answer rests on facts, or the waiting ends.
-func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *look.Set, f *FirstFacts) {
+func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *snapshot.Set, f *FirstFacts) {
 	in, err := r.plannersInput(ctx, set)
 	if err != nil {
 		r.Lack("who could go: %v", err)
@@ -157,9 +157,9 @@ func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *look.Set, f *Fi
 	if len(pods) > maxTurns {
 		r.Lack("who could go: only the first %d of %d pods were asked about", maxTurns, len(pods))
 	}
-	var evictions []suppose.Step
+	var evictions []dryrun.Step
 	for _, p := range pods[:min(len(pods), maxTurns)] {
-		evictions = append(evictions, slices.DeleteFunc(suppose.Drain(in, map[string]bool{p.Status.Node: true}), func(s suppose.Step) bool { return s.Pod != p.Name })...)
+		evictions = append(evictions, slices.DeleteFunc(dryrun.Drain(in, map[string]bool{p.Status.Node: true}), func(s dryrun.Step) bool { return s.Pod != p.Name })...)
 	}
 	answered := false
 	_ = wait.PollUntilContextCancel(waiting, lookEvery, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
@@ -178,10 +178,10 @@ func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *look.Set, f *Fi
 }
 
 // eachAlone judges each eviction as if it were the only one.
-func (r *Reporter) eachAlone(ctx context.Context, set *look.Set, evictions []suppose.Step) (steps []Step, answered bool) {
+func (r *Reporter) eachAlone(ctx context.Context, set *snapshot.Set, evictions []dryrun.Step) (steps []Step, answered bool) {
 	for _, eviction := range evictions {
 		t := &turns{Reporter: r, set: set, preview: &Preview{}}
-		t.take(ctx, []suppose.Step{eviction}, false)
+		t.take(ctx, []dryrun.Step{eviction}, false)
 		if t.preview.Unanswered {
 			return steps, false
 		}

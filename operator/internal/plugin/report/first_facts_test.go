@@ -17,7 +17,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 	"assent.dev/assent/test/wrap"
 )
 
@@ -31,7 +31,7 @@ func reporterOf(t *testing.T, visible metav1.ConditionStatus) *Reporter {
 	set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}}
 	set.Spec.Policy, set.Status.Secrets = "etcd", []string{"auth"}
 	set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: visible, Reason: "NotVisible", Message: "write a password"}}
-	return &Reporter{Cluster: &look.Cluster{Client: fake.NewClientBuilder().WithScheme(schemeOf(t)).WithObjects(set).Build()}, Namespace: "shop"}
+	return &Reporter{Cluster: &snapshot.Cluster{Client: fake.NewClientBuilder().WithScheme(schemeOf(t)).WithObjects(set).Build()}, Namespace: "shop"}
 }
 
 func TestFirstFactsSayWhyThereAreNone(t *testing.T) {
@@ -78,7 +78,7 @@ func withOnePod(t *testing.T, acm collecting) *Reporter {
 	for _, o := range objects {
 		o.SetOwnerReferences([]metav1.OwnerReference{*metav1.NewControllerRef(set, v1alpha1.GroupVersion.WithKind("LiStatefulSet"))})
 	}
-	r := &Reporter{Cluster: &look.Cluster{Client: fake.NewClientBuilder().WithScheme(schemeOf(t)).WithObjects(append(objects, set)...).Build()}, Namespace: "shop"}
+	r := &Reporter{Cluster: &snapshot.Cluster{Client: fake.NewClientBuilder().WithScheme(schemeOf(t)).WithObjects(append(objects, set)...).Build()}, Namespace: "shop"}
 	var err error
 	r.ACM, err = inspect.Open(inspect.Options{Namespace: "assent-system", Timeout: time.Second}, nil, acm)
 	require.NoError(t, err)

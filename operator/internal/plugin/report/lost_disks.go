@@ -10,18 +10,18 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
+	"assent.dev/assent/operator/internal/diagnose/dryrun"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/rebuild"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/rebuild"
-	"assent.dev/assent/operator/internal/plan/suppose"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // judgeLostDisk asks about the loss of a guarded pod's local disk, as the operator does once the drain itself is approved.
 // The answer holds the step if the node is known to go for good. Otherwise it is a note.
-func (r *Reporter) judgeLostDisk(ctx context.Context, preview *Preview, a *Application, set *look.Set, in operation.Input, p *v1alpha1.StatefulPod) {
+func (r *Reporter) judgeLostDisk(ctx context.Context, preview *Preview, a *Application, set *snapshot.Set, in operation.Input, p *v1alpha1.StatefulPod) {
 	note := fmt.Sprintf("if node %s goes for good, the data of %s goes with it", p.Status.Node, p.Name)
 	switch {
 	case rebuild.HasConsent(set.LiStatefulSet, p):
@@ -35,7 +35,7 @@ func (r *Reporter) judgeLostDisk(ctx context.Context, preview *Preview, a *Appli
 	case len(held.Reasons) == 0:
 	case at < 0 || !r.goesForGood(ctx, p.Status.Node):
 		note += fmt.Sprintf(". That would be held: %s: %s", held.Reasons[0].Code, held.Reasons[0].Message)
-	case a.Steps[at].Verdict != string(question.Deny):
+	case a.Steps[at].Verdict != string(acmrequest.Deny):
 		step := &a.Steps[at]
 		step.Turn, step.Note, step.Verdict, step.Reasons = 0, "", string(held.Verdict), held.Reasons
 		preview.Outcome = worse(preview.Outcome, step.outcome())
@@ -44,15 +44,15 @@ func (r *Reporter) judgeLostDisk(ctx context.Context, preview *Preview, a *Appli
 }
 
 // holdOfLoss returns a verdict without reasons if nothing is known to hold the loss.
-func (r *Reporter) holdOfLoss(ctx context.Context, set *look.Set, in operation.Input, p *v1alpha1.StatefulPod) (held inspect.Verdict) {
-	if why := suppose.LostDisk(in, p); why.Code != "" {
-		return inspect.Verdict{Verdict: question.Defer, Reasons: []v1alpha1.Reason{why}}
+func (r *Reporter) holdOfLoss(ctx context.Context, set *snapshot.Set, in operation.Input, p *v1alpha1.StatefulPod) (held inspect.Verdict) {
+	if why := dryrun.LostDisk(in, p); why.Code != "" {
+		return inspect.Verdict{Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{why}}
 	}
 	r.ask(set, "verdicts", func() (err error) {
-		held, err = r.ACM.PreviewLostDisk(ctx, set.LiStatefulSet, p.Name, suppose.CauseOfLoss(set.LiStatefulSet, p))
+		held, err = r.ACM.PreviewLostDisk(ctx, set.LiStatefulSet, p.Name, dryrun.CauseOfLoss(set.LiStatefulSet, p))
 		return err
 	})
-	if held.Verdict == question.Approve {
+	if held.Verdict == acmrequest.Approve {
 		return inspect.Verdict{}
 	}
 	return held

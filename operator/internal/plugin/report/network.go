@@ -13,16 +13,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/plugin/scan"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // unansweredPort finds a port in the ACM's words. Nothing else tells the ports of a bundle that is not shipped.
 var unansweredPort = regexp.MustCompile(`port (\d{1,5}) takes no connection`)
 
 // readNetwork fills in the Network of a set whose members the ACM cannot see. A report can do without, so errors are only noted.
-func (r *Reporter) readNetwork(ctx context.Context, set *look.Set) {
+func (r *Reporter) readNetwork(ctx context.Context, set *snapshot.Set) {
 	if set.Network != nil || !invisible(set) {
 		return
 	}

@@ -13,8 +13,8 @@ import (
 
 	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 func TestWhyNetwork(t *testing.T) {
@@ -25,7 +25,7 @@ func TestWhyNetwork(t *testing.T) {
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0"}}
 		pod.Labels = map[string]string{v1alpha1.LabelSet: "db", v1alpha1.LabelApplication: "db"}
 		reader := fake.NewClientBuilder().WithScheme(schemeOf(t)).WithObjects(set, pod).WithObjects(objects...).Build()
-		r := &Reporter{Cluster: &look.Cluster{Client: reader}, Namespace: "shop", Shell: cause.Shell{SystemNamespace: "assent-system"}}
+		r := &Reporter{Cluster: &snapshot.Cluster{Client: reader}, Namespace: "shop", Shell: cause.Shell{SystemNamespace: "assent-system"}}
 		why, err := r.Why(t.Context(), "set/db")
 		require.NoError(t, err)
 		require.Len(t, why.Causes, 1)

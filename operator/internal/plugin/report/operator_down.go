@@ -8,11 +8,11 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // operatorIsDown asks once for each report. The role edit may not read the operator's pods or its Lease, but it may create an Inspection.
-func (r *Reporter) operatorIsDown(ctx context.Context, set *look.Set) bool {
+func (r *Reporter) operatorIsDown(ctx context.Context, set *snapshot.Set) bool {
 	if r.operatorDown == nil {
 		r.operatorDown = new(r.ACM != nil && r.ACM.OperatorIsSilent(ctx, set.LiStatefulSet))
 	}
@@ -21,7 +21,7 @@ func (r *Reporter) operatorIsDown(ctx context.Context, set *look.Set) bool {
 
 // addOperatorDown adds the cause that comes before all others, which are from before the operator stopped.
 // The pod is one that is to leave its node, or "".
-func (r *Reporter) addOperatorDown(ctx context.Context, a *Why, set *look.Set, pod string) {
+func (r *Reporter) addOperatorDown(ctx context.Context, a *Why, set *snapshot.Set, pod string) {
 	if !r.operatorIsDown(ctx, set) {
 		return
 	}
@@ -30,7 +30,7 @@ func (r *Reporter) addOperatorDown(ctx context.Context, a *Why, set *look.Set, p
 }
 
 // noteOperatorDown warns that the statuses in a report may be outdated, and reports whether it has.
-func (r *Reporter) noteOperatorDown(ctx context.Context, set *look.Set) bool {
+func (r *Reporter) noteOperatorDown(ctx context.Context, set *snapshot.Set) bool {
 	down := r.operatorIsDown(ctx, set)
 	switch {
 	case down && r.Suspended:

@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 func TestWhyTellsOfTheOperatorOnTheLastNode(t *testing.T) {
@@ -21,7 +21,7 @@ func TestWhyTellsOfTheOperatorOnTheLastNode(t *testing.T) {
 		pdb := &policyv1.PodDisruptionBudget{ObjectMeta: own, Status: policyv1.PodDisruptionBudgetStatus{DisruptionsAllowed: allowed}}
 		pdb.Spec.Selector = &metav1.LabelSelector{MatchLabels: own.Labels}
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "last"}, Spec: corev1.NodeSpec{Unschedulable: true}}
-		r := &Reporter{Cluster: &look.Cluster{Client: fake.NewClientBuilder().WithScheme(schemeOf(t)).WithObjects(pod, pdb, node).Build()}}
+		r := &Reporter{Cluster: &snapshot.Cluster{Client: fake.NewClientBuilder().WithScheme(schemeOf(t)).WithObjects(pod, pdb, node).Build()}}
 		r.Shell = cause.Shell{SystemNamespace: "system"}
 		why, err := r.Why(t.Context(), "node/last")
 		require.NoError(t, err)

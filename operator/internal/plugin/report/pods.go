@@ -8,9 +8,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // States of a pod without a step. A pod with one has the step's.
@@ -86,7 +86,7 @@ func (p *Pod) outcome() Outcome {
 }
 
 // podsOf lists a set's pods, what waits first.
-func podsOf(set *look.Set, causes *cause.Finder) []Pod {
+func podsOf(set *snapshot.Set, causes *cause.Finder) []Pod {
 	byName, stepped := make(map[string]*v1alpha1.StatefulPod, len(set.StatefulPods)), map[string]bool{}
 	for i := range set.StatefulPods {
 		byName[set.StatefulPods[i].Name] = &set.StatefulPods[i]
@@ -137,7 +137,7 @@ func withStep(step cause.Step, s *v1alpha1.StatefulPod) Pod {
 
 // waitsInLine says whether the code only says that other pods come first.
 func waitsInLine(code string) bool {
-	return code == question.CodeCapFull || code == question.CodeNotAsked
+	return code == acmrequest.CodeCapFull || code == acmrequest.CodeNotAsked
 }
 
 // Obstacle is a pod that uses up what the application can spare.
@@ -151,7 +151,7 @@ type Obstacle struct {
 const maxObstacles = 5
 
 // obstacles are the application's pods that are down or in flight, but for one.
-func obstacles(set *look.Set, but string) []Obstacle {
+func obstacles(set *snapshot.Set, but string) []Obstacle {
 	var all []Obstacle
 	for _, c := range set.Causes(cause.Shell{}, nil).Obstacles() {
 		if pod, _ := c.Pod(); pod != "" && pod != but && len(all) < maxObstacles {

@@ -13,13 +13,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/dryrun"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/operation"
-	"assent.dev/assent/operator/internal/plan/suppose"
-	"assent.dev/assent/operator/internal/plan/workload"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/scan"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Preview tells what would happen. Nothing is changed or reserved.
@@ -65,7 +65,7 @@ type Step struct {
 // PreviewDrain is about a node, or about all nodes of a zone: zone=NAME.
 func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, error) {
 	scanned, err := r.scanned(ctx)
-	var sets []*look.Set
+	var sets []*snapshot.Set
 	if err == nil && !scanned.NotInstalled {
 		sets, err = r.Everywhere(ctx, r.Namespace)
 	}
@@ -84,8 +84,8 @@ func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, e
 	return preview, nil
 }
 
-func (r *Reporter) previewNodes(ctx context.Context, sets []*look.Set, nodes map[string]bool) (*Preview, error) {
-	preview, seen := &Preview{Outcome: Done, Applications: []Application{}}, map[*look.Set]bool{}
+func (r *Reporter) previewNodes(ctx context.Context, sets []*snapshot.Set, nodes map[string]bool) (*Preview, error) {
+	preview, seen := &Preview{Outcome: Done, Applications: []Application{}}, map[*snapshot.Set]bool{}
 	for _, set := range sets {
 		if seen[set.Application[0]] || !set.HoldsBack(v1alpha1.HeldDrains) ||
 			!slices.ContainsFunc(set.StatefulPods, func(p v1alpha1.StatefulPod) bool { return nodes[p.Status.Node] }) {
@@ -96,7 +96,7 @@ func (r *Reporter) previewNodes(ctx context.Context, sets []*look.Set, nodes map
 		if err != nil {
 			return nil, err
 		}
-		a := r.judge(ctx, preview, set, suppose.Drain(in, nodes), false)
+		a := r.judge(ctx, preview, set, dryrun.Drain(in, nodes), false)
 		for _, own := range set.Application {
 			for i := range own.StatefulPods {
 				if p := &own.StatefulPods[i]; nodes[p.Status.Node] && maintenance.CannotSwap(p) {
@@ -109,7 +109,7 @@ func (r *Reporter) previewNodes(ctx context.Context, sets []*look.Set, nodes map
 	return preview, nil
 }
 
-func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*look.Set, scanned *scan.Report) (map[string]bool, error) {
+func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*snapshot.Set, scanned *scan.Report) (map[string]bool, error) {
 	zones, err := r.Zones(ctx)
 	if err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*look.Set,
 }
 
 // zonesOfPods stands in for the list of nodes, for an account that may not read it.
-func (r *Reporter) zonesOfPods(ctx context.Context, sets []*look.Set, scanned *scan.Report, askACM bool) map[string]string {
+func (r *Reporter) zonesOfPods(ctx context.Context, sets []*snapshot.Set, scanned *scan.Report, askACM bool) map[string]string {
 	if askACM {
 		r.Lack("nodes without Assent's pods: you may not list nodes")
 	} else {
@@ -171,7 +171,7 @@ func (r *Reporter) zonesOfPods(ctx context.Context, sets []*look.Set, scanned *s
 }
 
 // plannersInput is the set's application as the operator's planners take it. They cannot do with a part.
-func (r *Reporter) plannersInput(ctx context.Context, set *look.Set) (operation.Input, error) {
+func (r *Reporter) plannersInput(ctx context.Context, set *snapshot.Set) (operation.Input, error) {
 	in := operation.Input{Application: set.ApplicationKey(), Now: r.Now}
 	revisions, statefulPods := &v1alpha1.RevisionList{}, &v1alpha1.StatefulPodList{}
 	indexes, pods, budgets := &v1alpha1.PodIndexList{}, &corev1.PodList{}, &policyv1.PodDisruptionBudgetList{}
@@ -191,7 +191,7 @@ func (r *Reporter) plannersInput(ctx context.Context, set *look.Set) (operation.
 
 // Edit is a set as it would be. FromTheTop: its pods are updated from the highest index down.
 type Edit struct {
-	Set        *look.Set
+	Set        *snapshot.Set
 	Edited     *v1alpha1.LiStatefulSet
 	FromTheTop bool
 	// History has the set's revisions, by name.
@@ -199,7 +199,7 @@ type Edit struct {
 }
 
 func (e Edit) notHeld() (steps v1alpha1.Holds) {
-	holds, now := look.Holds(e.Edited), e.Set.LiStatefulSet
+	holds, now := snapshot.Holds(e.Edited), e.Set.LiStatefulSet
 	if !holds.Has(v1alpha1.HeldRollouts) && workload.FactsOf(e.Edited).Revision != workload.FactsOf(now).Revision {
 		steps = append(steps, v1alpha1.HeldRollouts)
 	}
@@ -218,12 +218,12 @@ func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, er
 			return nil, err
 		}
 		in.Templates = e.History
-		steps, err := suppose.Edit(in, e.Edited)
+		steps, err := dryrun.Edit(in, e.Edited)
 		if err != nil {
 			return nil, fmt.Errorf("set %s: %w", e.Set.Name, err)
 		}
-		holds := look.Holds(e.Edited)
-		steps = slices.DeleteFunc(steps, func(s suppose.Step) bool {
+		holds := snapshot.Holds(e.Edited)
+		steps = slices.DeleteFunc(steps, func(s dryrun.Step) bool {
 			return s.Type == v1alpha1.Deployment && !holds.Has(v1alpha1.HeldRollouts) || s.Type == v1alpha1.ScaleIn && !holds.Has(v1alpha1.HeldScaleIns)
 		})
 		a := r.judge(ctx, preview, e.Set, steps, e.FromTheTop)

@@ -6,7 +6,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Progress counts the steps of what goes on in a set.
@@ -27,7 +27,7 @@ const (
 )
 
 // progressOf is nil while no Operation is open.
-func progressOf(s *look.Set, now time.Time) *Progress {
+func progressOf(s *snapshot.Set, now time.Time) *Progress {
 	steps := s.Steps()
 	if len(steps) == 0 {
 		return nil

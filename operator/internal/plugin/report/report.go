@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/internal/acm/inspect"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Outcome sums a report up for scripts.
@@ -39,7 +39,7 @@ func worse(a, b Outcome) Outcome {
 
 // Reporter makes one report.
 type Reporter struct {
-	*look.Cluster
+	*snapshot.Cluster
 	// ACM may be nil: then the objects alone are read.
 	ACM *inspect.Client
 	// Namespace of the names that are asked about; empty for all.
@@ -56,7 +56,7 @@ type Reporter struct {
 }
 
 // ask makes a call that a report can do without. It says whether there is an answer; else one line tells what is lacking.
-func (r *Reporter) ask(set *look.Set, what string, call func() error) (answered, unknown bool) {
+func (r *Reporter) ask(set *snapshot.Set, what string, call func() error) (answered, unknown bool) {
 	if r.ACM == nil || r.silent[set.ACMName()] {
 		return false, false
 	}
@@ -73,7 +73,7 @@ func (r *Reporter) ask(set *look.Set, what string, call func() error) (answered,
 }
 
 // members are empty when the ACM does not tell.
-func (r *Reporter) members(ctx context.Context, set *look.Set) (members map[string]inspect.Member, unknown bool) {
+func (r *Reporter) members(ctx context.Context, set *snapshot.Set) (members map[string]inspect.Member, unknown bool) {
 	_, unknown = r.ask(set, "roles", func() (err error) {
 		members, err = r.ACM.Members(ctx, set.LiStatefulSet)
 		return err

@@ -8,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
@@ -51,7 +51,7 @@ func TestProgressCountsOneChangeAndEstimatesByItsPace(t *testing.T) {
 		"an old rollout does not": {[]v1alpha1.Operation{made(dep, -900, -800), made(dep, 0, 0)}, 20, &Progress{0, 1, nil}},
 		"a scale-in, pod by pod":  {[]v1alpha1.Operation{made(in, 0, 10), made(in, 11, 20), made(in, 21, 0)}, 20, &Progress{2, 5, new(30)}},
 	} {
-		set := &look.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{}, Operations: c.operations}
+		set := &snapshot.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{}, Operations: c.operations}
 		set.Status.Replicas = 4
 		require.Equal(t, c.want, progressOf(set, at(c.now).Time), name)
 	}
@@ -65,7 +65,7 @@ func TestAPodThatWaitsForItsNodeComesBeforeThoseThatWaitForIt(t *testing.T) {
 		{Pod: "db-1", Index: 1, State: v1alpha1.Holding},
 	}
 	op.Spec.Instances = []v1alpha1.OperationInstance{{Pod: "db-0"}, {Pod: "db-1", Index: 1}}
-	set := &look.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{}, Operations: []v1alpha1.Operation{op}}
+	set := &snapshot.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{}, Operations: []v1alpha1.Operation{op}}
 	pods := podsOf(set, set.Causes(cause.Shell{}, nil))
 	require.Equal(t, []string{"db-1", "db-0"}, []string{pods[0].Name, pods[1].Name})
 }

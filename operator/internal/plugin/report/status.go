@@ -11,12 +11,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
-	"assent.dev/assent/operator/internal/plan/workload"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // MaxTrees is how many sets are shown in full. Each costs a call to the ACM.
@@ -75,7 +75,7 @@ type Set struct {
 	// Why is the command that explains the set; empty when nothing waits.
 	Why string `json:"why,omitempty"`
 
-	source *look.Set
+	source *snapshot.Set
 }
 
 // Revision is one that pods run, or are to run.
@@ -104,11 +104,11 @@ func (s *Status) InFull(i int) bool {
 
 // Status reports on one set, or on all when the name is empty.
 func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
-	status, sets := &Status{Outcome: Done, Sets: []Set{}}, make([]*look.Set, 1)
+	status, sets := &Status{Outcome: Done, Sets: []Set{}}, make([]*snapshot.Set, 1)
 	var err error
 	if name != "" {
 		sets[0], err = r.Set(ctx, r.Namespace, name)
-		if errors.Is(err, look.ErrNoSet) {
+		if errors.Is(err, snapshot.ErrNoSet) {
 			return r.unguarded(ctx, name, err)
 		}
 	} else {
@@ -148,7 +148,7 @@ func (r *Reporter) unguarded(ctx context.Context, name string, noSet error) (*St
 	return status, err
 }
 
-func (r *Reporter) allSets(ctx context.Context, status *Status) ([]*look.Set, error) {
+func (r *Reporter) allSets(ctx context.Context, status *Status) ([]*snapshot.Set, error) {
 	sets, unguarded, err := r.Sets(ctx, r.Namespace)
 	for i := range unguarded {
 		w := &unguarded[i]
@@ -181,14 +181,14 @@ func (r *Reporter) place(ctx context.Context, s *Set, zones map[string]string, a
 	}
 }
 
-func (r *Reporter) setOf(s *look.Set) Set {
+func (r *Reporter) setOf(s *snapshot.Set) Set {
 	causes := s.Causes(r.Shell, nil)
 	set := Set{
 		Namespace: s.Namespace, Name: s.Name, Kind: s.WorkloadKind(), Application: s.ApplicationName(), Policy: s.Spec.Policy,
 		Summary: s.Status.Summary, Wanted: listatefulset.Replicas(s.LiStatefulSet), Available: s.Status.AvailableReplicas, Updated: s.Status.UpdatedReplicas,
 		Paused: s.Spec.Paused, Override: s.Status.Override, Canaries: s.Status.Canaries, Progress: progressOf(s, r.Now),
 		Revisions: revisionsOf(s), Operations: operationsOf(s), Pods: podsOf(s, causes), Cause: causes.Status(), source: s,
-		Holds: look.Holds(s.LiStatefulSet), Veto: workload.FactsOf(s.LiStatefulSet).Veto, Drainable: drainable.Current(s.LiStatefulSet),
+		Holds: snapshot.Holds(s.LiStatefulSet), Veto: workload.FactsOf(s.LiStatefulSet).Veto, Drainable: drainable.Current(s.LiStatefulSet),
 	}
 	set.Leaving = max(0, s.Status.Replicas-set.Wanted)
 	if set.Unheld = guard.Observes(s.LiStatefulSet); s.Observed() {
@@ -207,7 +207,7 @@ func (r *Reporter) setOf(s *look.Set) Set {
 }
 
 // outcomeOf is the same for status and why.
-func outcomeOf(s *look.Set, pods []Pod, causes *cause.Finder) Outcome {
+func outcomeOf(s *snapshot.Set, pods []Pod, causes *cause.Finder) Outcome {
 	if s.Suspended {
 		return outcomeOfSuspended(s)
 	}
@@ -230,7 +230,7 @@ func outcomeOf(s *look.Set, pods []Pod, causes *cause.Finder) Outcome {
 	return outcome
 }
 
-func revisionsOf(s *look.Set) []Revision {
+func revisionsOf(s *snapshot.Set) []Revision {
 	if s.Suspended || guard.Observes(s.LiStatefulSet) || guard.IsGroup(s.LiStatefulSet) {
 		return nil
 	}
@@ -256,7 +256,7 @@ func revisionsOf(s *look.Set) []Revision {
 }
 
 // operationsOf puts those last that only wait in line.
-func operationsOf(s *look.Set) []Operation {
+func operationsOf(s *snapshot.Set) []Operation {
 	var first, last []Operation
 	for i := range s.Operations {
 		o := &s.Operations[i]

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-func outcomeOfSuspended(set *look.Set) Outcome {
+func outcomeOfSuspended(set *snapshot.Set) Outcome {
 	if len(set.LeftBySuspension()) > 0 {
 		return NeedsPerson
 	}
@@ -15,7 +15,7 @@ func outcomeOfSuspended(set *look.Set) Outcome {
 }
 
 // explainSuspended is the whole answer about a suspended set, or about one of its pods.
-func (a *Why) explainSuspended(set *look.Set) {
+func (a *Why) explainSuspended(set *snapshot.Set) {
 	a.Note = strings.Join(slices.Insert(set.LeftBySuspension(), 0, "waits for no policy"), "; ")
 	a.Outcome = outcomeOfSuspended(set)
 }

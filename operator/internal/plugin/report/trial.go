@@ -13,7 +13,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Members says whether the ACM sees an application's members.
@@ -100,7 +100,7 @@ func (r *Reporter) Trial(ctx context.Context) (*Trial, error) {
 	return trial, nil
 }
 
-func trialOf(sets []*look.Set, policies guard.Policies, operatorDown bool) *Trial {
+func trialOf(sets []*snapshot.Set, policies guard.Policies, operatorDown bool) *Trial {
 	trial := &Trial{Applications: []TrialApplication{}, Policies: policies}
 	byPolicy := map[types.NamespacedName][]*v1alpha1.LiStatefulSet{}
 	for _, s := range sets {

@@ -9,7 +9,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 func observingPolicy(name, extends string) v1alpha1.Policy {
@@ -20,14 +20,14 @@ func observingPolicy(name, extends string) v1alpha1.Policy {
 }
 
 // observedSet has a Policy and an application of the same name.
-func observedSet(name, application string, visible metav1.ConditionStatus, steps v1alpha1.StepCounts) *look.Set {
+func observedSet(name, application string, visible metav1.ConditionStatus, steps v1alpha1.StepCounts) *snapshot.Set {
 	set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}}
 	set.Spec.Application, set.Spec.Policy, set.Spec.Guards = application, application, &v1alpha1.Guards{Hold: v1alpha1.HoldNone}
 	set.Status.WouldHold = &v1alpha1.WouldHold{Steps: steps}
 	if visible != "" {
 		set.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionMembersVisible, Status: visible, Message: "port refused"}}
 	}
-	return &look.Set{LiStatefulSet: set}
+	return &snapshot.Set{LiStatefulSet: set}
 }
 
 func TestTrial(t *testing.T) {
@@ -35,7 +35,7 @@ func TestTrial(t *testing.T) {
 	const yes, no = metav1.ConditionTrue, metav1.ConditionFalse
 
 	t.Run("an application sums its sets", func(t *testing.T) {
-		sets := []*look.Set{observedSet("a", "db", yes, counts{Held: 1, Approved: 2}), observedSet("b", "db", no, counts{Held: 1, NotJudged: 1})}
+		sets := []*snapshot.Set{observedSet("a", "db", yes, counts{Held: 1, Approved: 2}), observedSet("b", "db", no, counts{Held: 1, NotJudged: 1})}
 		for i, s := range sets {
 			s.Status.WouldHold.Example = &v1alpha1.ObservedStep{Pod: s.Name, Time: metav1.NewTime(time.Unix(int64(i+1), 0))}
 		}
@@ -48,7 +48,7 @@ func TestTrial(t *testing.T) {
 	})
 
 	t.Run("real holds come first, and enforced sets are left out", func(t *testing.T) {
-		sets := []*look.Set{
+		sets := []*snapshot.Set{
 			observedSet("blind", "blind", no, counts{NoFacts: 7}), observedSet("enforced", "enforced", yes, counts{}), observedSet("lags", "lags", yes, counts{Held: 1}),
 		}
 		policies := guard.Policies{observingPolicy("blind", "etcd"), observingPolicy("enforced", "etcd"), observingPolicy("lags", "etcd"), observingPolicy("new", "etcd")}
@@ -78,7 +78,7 @@ func TestTrial(t *testing.T) {
 			if c.edit != nil {
 				c.edit(&p)
 			}
-			a := trialOf([]*look.Set{observedSet("db", "db", c.visible, counts{})}, guard.Policies{p}, c.operatorDown).Applications[0]
+			a := trialOf([]*snapshot.Set{observedSet("db", "db", c.visible, counts{})}, guard.Policies{p}, c.operatorDown).Applications[0]
 			require.Equal(t, c.want, a.Members)
 			require.NotEmpty(t, a.WhyNotSeen)
 		})

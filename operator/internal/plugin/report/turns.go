@@ -11,10 +11,10 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plan/question"
-	"assent.dev/assent/operator/internal/plan/suppose"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/diagnose/dryrun"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Limits of one application's preview. The ACM evaluates and logs each pod of each turn.
@@ -37,20 +37,20 @@ const (
 // turns finds the order of one application's steps. It asks about all that are left, takes those that are approved, and asks again.
 type turns struct {
 	*Reporter
-	set     *look.Set
+	set     *snapshot.Set
 	preview *Preview
 	turn    int
 	steps   []Step
 }
 
 // judge adds the application to the preview. What it returns is valid until the next one is added.
-func (r *Reporter) judge(ctx context.Context, preview *Preview, set *look.Set, steps []suppose.Step, fromTheTop bool) *Application {
+func (r *Reporter) judge(ctx context.Context, preview *Preview, set *snapshot.Set, steps []dryrun.Step, fromTheTop bool) *Application {
 	t := &turns{Reporter: r, set: set, preview: preview, steps: []Step{}}
 	for _, kind := range []v1alpha1.OperationType{v1alpha1.Disrupt, v1alpha1.ScaleIn, v1alpha1.SwapPods, v1alpha1.Deployment, v1alpha1.ScaleOut} {
-		left := slices.DeleteFunc(slices.Clone(steps), func(s suppose.Step) bool { return s.Type != kind })
+		left := slices.DeleteFunc(slices.Clone(steps), func(s dryrun.Step) bool { return s.Type != kind })
 		topDown := kind == v1alpha1.Deployment && fromTheTop
 		if topDown {
-			slices.SortFunc(left, func(a, b suppose.Step) int { return cmp.Compare(b.Index, a.Index) })
+			slices.SortFunc(left, func(a, b dryrun.Step) int { return cmp.Compare(b.Index, a.Index) })
 		}
 		t.take(ctx, left, topDown || kind == v1alpha1.ScaleIn)
 	}
@@ -63,7 +63,7 @@ func (r *Reporter) judge(ctx context.Context, preview *Preview, set *look.Set, s
 	if outcome != Done {
 		a.InTheWay = obstacles(set, "")
 	}
-	if len(a.Steps) > 1 && slices.ContainsFunc(a.Steps, func(s Step) bool { return s.Type == v1alpha1.Disrupt && s.Verdict == string(question.Deny) }) {
+	if len(a.Steps) > 1 && slices.ContainsFunc(a.Steps, func(s Step) bool { return s.Type == v1alpha1.Disrupt && s.Verdict == string(acmrequest.Deny) }) {
 		a.Notes = append(a.Notes, "while one pod is denied, the application's other pods on that node stay too")
 	}
 	if at := slices.IndexFunc(a.Steps, func(s Step) bool { return len(s.Needs) > 0 }); at >= 0 {
@@ -90,14 +90,14 @@ func (s *Step) outcome() Outcome {
 	switch {
 	case len(s.Reasons) == 0:
 		return Done
-	case s.Verdict == string(question.Deny) || cause.NeedsPerson(s.Reasons[0]):
+	case s.Verdict == string(acmrequest.Deny) || cause.NeedsPerson(s.Reasons[0]):
 		return NeedsPerson
 	}
 	return Waits
 }
 
 // describe adds nodes and roles.
-func (r *Reporter) describe(ctx context.Context, set *look.Set, steps []Step) {
+func (r *Reporter) describe(ctx context.Context, set *snapshot.Set, steps []Step) {
 	if len(steps) == 0 {
 		return
 	}
@@ -114,7 +114,7 @@ func (r *Reporter) describe(ctx context.Context, set *look.Set, steps []Step) {
 }
 
 // take places steps of one type. With inLine they go one after another, as they are listed.
-func (t *turns) take(ctx context.Context, left []suppose.Step, inLine bool) {
+func (t *turns) take(ctx context.Context, left []dryrun.Step, inLine bool) {
 	note := ""
 	if !inLine {
 		left = slices.DeleteFunc(left, t.heldBack)
@@ -134,7 +134,7 @@ func (t *turns) take(ctx context.Context, left []suppose.Step, inLine bool) {
 		default:
 			var placed map[string]bool
 			placed, note = t.oneTurn(ctx, asked, inLine)
-			left = slices.DeleteFunc(left, func(s suppose.Step) bool { return placed[s.Pod] })
+			left = slices.DeleteFunc(left, func(s dryrun.Step) bool { return placed[s.Pod] })
 		}
 	}
 	for _, s := range left {
@@ -143,16 +143,16 @@ func (t *turns) take(ctx context.Context, left []suppose.Step, inLine bool) {
 }
 
 // heldBack places the step if the operator itself would not ask about it. A new pod that waits for a lower one is not held for long.
-func (t *turns) heldBack(s suppose.Step) bool {
-	if s.Obstacle.Code == "" || s.Type == v1alpha1.ScaleOut && s.Obstacle.Code == question.CodePodBusy {
+func (t *turns) heldBack(s dryrun.Step) bool {
+	if s.Obstacle.Code == "" || s.Type == v1alpha1.ScaleOut && s.Obstacle.Code == acmrequest.CodePodBusy {
 		return false
 	}
-	t.steps = append(t.steps, Step{Pod: s.Pod, Type: s.Type, Verdict: string(question.Defer), Reasons: []v1alpha1.Reason{s.Obstacle}})
+	t.steps = append(t.steps, Step{Pod: s.Pod, Type: s.Type, Verdict: string(acmrequest.Defer), Reasons: []v1alpha1.Reason{s.Obstacle}})
 	return true
 }
 
 // oneTurn asks once. A note ends the turns, and is for the steps that are not placed.
-func (t *turns) oneTurn(ctx context.Context, asked []suppose.Step, inLine bool) (placed map[string]bool, note string) {
+func (t *turns) oneTurn(ctx context.Context, asked []dryrun.Step, inLine bool) (placed map[string]bool, note string) {
 	verdicts, answered := t.verdicts(ctx, asked)
 	if !answered {
 		t.preview.Unanswered = true
@@ -163,7 +163,7 @@ func (t *turns) oneTurn(ctx context.Context, asked []suppose.Step, inLine bool) 
 		staysDown[s.Pod] = s.StaysDown
 	}
 	for _, v := range verdicts {
-		if v.Verdict == question.Approve {
+		if v.Verdict == acmrequest.Approve {
 			step := Step{Turn: t.turn + 1, Pod: v.Pod, Type: asked[0].Type, Verdict: string(v.Verdict)}
 			if staysDown[v.Pod] {
 				step.Note, last = noteStayOut, true // the others were judged with this pod down, and that does not end
@@ -191,14 +191,14 @@ func (t *turns) oneTurn(ctx context.Context, asked []suppose.Step, inLine bool) 
 }
 
 // verdicts waits for an ACM that has only begun to collect facts.
-func (t *turns) verdicts(ctx context.Context, asked []suppose.Step) (verdicts []inspect.Verdict, answered bool) {
+func (t *turns) verdicts(ctx context.Context, asked []dryrun.Step) (verdicts []inspect.Verdict, answered bool) {
 	var pods []string
 	for _, s := range asked {
 		pods = append(pods, s.Pod)
 	}
 	answered, unknown := t.ask(t.set, "verdicts", func() (err error) {
 		_ = wait.PollUntilContextTimeout(ctx, time.Second/2, firstFacts, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
-			verdicts, err = t.ACM.Preview(ctx, t.set.LiStatefulSet, asked[0].Type, pods, suppose.Updates(asked)...)
+			verdicts, err = t.ACM.Preview(ctx, t.set.LiStatefulSet, asked[0].Type, pods, dryrun.Updates(asked)...)
 			return err != nil || !slices.ContainsFunc(verdicts, lacksFacts), nil
 		})
 		return err
@@ -210,5 +210,5 @@ func (t *turns) verdicts(ctx context.Context, asked []suppose.Step) (verdicts []
 }
 
 func lacksFacts(v inspect.Verdict) bool {
-	return len(v.Reasons) > 0 && strings.HasPrefix(question.SystemCode(v.Reasons[0]), "facts.")
+	return len(v.Reasons) > 0 && strings.HasPrefix(acmrequest.SystemCode(v.Reasons[0]), "facts.")
 }

@@ -11,8 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"assent.dev/assent/operator/internal/plan/cause"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 
 // warnings are Kubernetes' newest Warning events about a pod that is down, its PVCs and its workload.
 // They tell what no status does: a failed mount, a probe's output, a Pod that the controller may not create.
-func (r *Reporter) warnings(ctx context.Context, set *look.Set, root cause.Cause) (lines []string) {
+func (r *Reporter) warnings(ctx context.Context, set *snapshot.Set, root cause.Cause) (lines []string) {
 	if !root.OfPod() {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (r *Reporter) warnings(ctx context.Context, set *look.Set, root cause.Cause
 	return lines
 }
 
-func concerns(e *corev1.Event, set *look.Set, root cause.Cause) bool {
+func concerns(e *corev1.Event, set *snapshot.Set, root cause.Cause) bool {
 	pod, _ := root.Pod()
 	switch o := e.InvolvedObject; o.Kind {
 	case "Pod":

@@ -7,7 +7,7 @@ import (
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 )
 
 // Withheld is a way out that takes a right which the user lacks.

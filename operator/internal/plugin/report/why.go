@@ -17,14 +17,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/maintenance"
-	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/turn"
-	"assent.dev/assent/operator/internal/plan/workload"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Why tells what a subject waits for.
@@ -113,7 +113,7 @@ func (r *Reporter) get(ctx context.Context, namespace, name string, into client.
 func (a *Why) add(c Cause) { a.Causes, a.Outcome = append(a.Causes, c), worse(a.Outcome, c.Outcome) }
 
 // addSet adds what is wrong with the set itself. Past the progress deadline, a pod's wait needs a person.
-func (r *Reporter) addSet(ctx context.Context, a *Why, set *look.Set) {
+func (r *Reporter) addSet(ctx context.Context, a *Why, set *snapshot.Set) {
 	if len(a.Causes) > 0 && meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionStalled) {
 		a.Outcome = NeedsPerson
 	}
@@ -160,7 +160,7 @@ func (r *Reporter) whyPod(ctx context.Context, a *Why, name string) (bool, error
 }
 
 // setOfPod also finds a pod that only an Operation names so far. It is nil when there is none.
-func (r *Reporter) setOfPod(ctx context.Context, name string) (*look.Set, error) {
+func (r *Reporter) setOfPod(ctx context.Context, name string) (*snapshot.Set, error) {
 	pod := &v1alpha1.StatefulPod{}
 	found, err := r.get(ctx, r.Namespace, name, pod)
 	if err != nil {
@@ -171,7 +171,7 @@ func (r *Reporter) setOfPod(ctx context.Context, name string) (*look.Set, error)
 	}
 	set, err := r.Set(ctx, r.Namespace, name[:max(0, strings.LastIndex(name, "-"))])
 	switch {
-	case errors.Is(err, look.ErrNoSet):
+	case errors.Is(err, snapshot.ErrNoSet):
 		return nil, nil
 	case err == nil && (set.Suspended || guard.HoldsNothing(set.LiStatefulSet)): // its pods have no StatefulPods
 		if found, err := r.get(ctx, r.Namespace, name, &corev1.Pod{}); !found {
@@ -202,7 +202,7 @@ func (r *Reporter) whyOperation(ctx context.Context, a *Why, name string) (bool,
 
 func (r *Reporter) whySet(ctx context.Context, a *Why, name string) (bool, error) {
 	set, err := r.Set(ctx, r.Namespace, name)
-	if errors.Is(err, look.ErrNoSet) {
+	if errors.Is(err, snapshot.ErrNoSet) {
 		return r.whyUnguarded(ctx, a, name)
 	} else if err != nil {
 		return false, err
@@ -326,7 +326,7 @@ func (r *Reporter) addAnswer(a *Why, node *corev1.Node) {
 	}
 	a.Outcome = worse(a.Outcome, Waits)
 	// The node may be back since the answer, and a Ready node must never be declared lost.
-	if code := answer.Code(); !answer.ByPolicy && (strings.HasPrefix(code, "maintenance.") || code == question.CodeNodeUnproven && cause.NodeOf(node).Dead) {
+	if code := answer.Code(); !answer.ByPolicy && (strings.HasPrefix(code, "maintenance.") || code == acmrequest.CodeNodeUnproven && cause.NodeOf(node).Dead) {
 		reason := v1alpha1.Reason{Code: code, Message: strings.TrimPrefix(answer.Reason, code+": ")}
 		a.add(causeOf(nil, string(answer.State), cause.OfNode(r.Shell, node, reason, &answer.Since)))
 	}

@@ -12,7 +12,7 @@ import (
 
 	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 )
 
 // Access is how the ACM will reach the members. It never has a password.

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 )
 
 // noteFinalHold announces that two members can never spare one.

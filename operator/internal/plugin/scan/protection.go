@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Protection is the best that a pod has in a drain.
@@ -96,7 +96,7 @@ func (g *group) protected(p *corev1.Pod) Pod {
 	}
 	name := p.Labels[v1alpha1.LabelSet]
 	switch set := g.set(name); {
-	case set != nil && !guard.HoldsNothing(set) && look.Holds(set).Has(v1alpha1.HeldDrains):
+	case set != nil && !guard.HoldsNothing(set) && snapshot.Holds(set).Has(v1alpha1.HeldDrains):
 		pod.Protection = ByAssent
 		if sight, _ := g.sightOf(set); sight == Unseen {
 			pod.Protection = HeldUnseen

@@ -22,12 +22,12 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Read looks at a namespace, or with everywhere at all. What the account may not list is noted, and left out.
 func Read(ctx context.Context, r client.Reader, namespace string, everywhere bool) (Input, error) {
-	c, sets, where := &look.Cluster{Client: r}, &appsv1.StatefulSetList{}, client.InNamespace(namespace)
+	c, sets, where := &snapshot.Cluster{Client: r}, &appsv1.StatefulSetList{}, client.InNamespace(namespace)
 	if everywhere {
 		where = ""
 	}
@@ -50,7 +50,7 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	if in.NotInstalled = meta.IsNoMatchError(err) || apierrors.IsNotFound(err); in.NotInstalled {
 		err = nil
 	} else if err == nil {
-		policies.Items, err = look.Policies(ctx, r, string(where))
+		policies.Items, err = snapshot.Policies(ctx, r, string(where))
 	}
 	if err := cmp.Or(err,
 		c.List(ctx, "pods", pods, where),
@@ -76,7 +76,7 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 }
 
 // readOwners lists the kinds that stand between a pod with a PVC and its top owner, if there is such a pod.
-func readOwners(ctx context.Context, c *look.Cluster, where client.InNamespace, pods []corev1.Pod) (lists []runtime.Object, err error) {
+func readOwners(ctx context.Context, c *snapshot.Cluster, where client.InNamespace, pods []corev1.Pod) (lists []runtime.Object, err error) {
 	for _, k := range []struct {
 		ofPod, resource string
 		list            schema.GroupVersionKind

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 var keepsNoData = regexp.MustCompile(`(^|-)(` + dataless + `)$`)

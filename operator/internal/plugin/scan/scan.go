@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // podsOnly is the policy for a system that is not recognized.
@@ -72,7 +72,7 @@ func (g *group) state() state {
 		s.asked = true
 		s.whole, s.text = g.effect(policy, s.own)
 		if s.whole && s.holds != nil {
-			s.text += ", which holds only " + look.InWords(s.holds)
+			s.text += ", which holds only " + snapshot.InWords(s.holds)
 		}
 	}
 	return s

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
-	"assent.dev/assent/operator/internal/plugin/look"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Preview is a table of steps for each application.
@@ -75,7 +75,7 @@ func (p *page) application(a *report.Application) {
 		}
 	}
 	if len(a.NotHeld) > 0 {
-		p.labeled("Not held", look.InWords(a.NotHeld)+": Kubernetes or the set's owner goes on without asking the policy")
+		p.labeled("Not held", snapshot.InWords(a.NotHeld)+": Kubernetes or the set's owner goes on without asking the policy")
 	} else if len(shown) == 0 {
 		p.line(text("  no pod would be touched"))
 	}
@@ -102,6 +102,6 @@ func (p *page) step(policy string, s report.Step) []span {
 	if p.Wide {
 		node = s.Node
 	}
-	step := explain.Type(s.Type, v1alpha1.CauseRollout) // a preview is of an edit
+	step := waitreason.Type(s.Type, v1alpha1.CauseRollout) // a preview is of an edit
 	return []span{{text: turn}, {text: s.Pod}, {text: roleName(policy, s.Role)}, {text: node}, {text: step}, state(s.Verdict), {text: cmp.Or(strings.Join(reasons, "; "), s.Note)}}
 }

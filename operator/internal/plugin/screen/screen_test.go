@@ -19,10 +19,10 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
-	"assent.dev/assent/operator/internal/plan/cause"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/plan/drainable"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
@@ -59,7 +59,7 @@ func large(t *testing.T) *report.Reporter {
 	scheme := runtime.NewScheme()
 	require.NoError(t, clientgoscheme.AddToScheme(scheme))
 	require.NoError(t, v1alpha1.AddToScheme(scheme))
-	return &report.Reporter{Cluster: &look.Cluster{Client: fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()}, Namespace: "shop", Now: noon}
+	return &report.Reporter{Cluster: &snapshot.Cluster{Client: fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()}, Namespace: "shop", Now: noon}
 }
 
 func TestTenThousandPodsFitOnAScreenWithWhatWaitsFirst(t *testing.T) {

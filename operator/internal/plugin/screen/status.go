@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/look"
 	"assent.dev/assent/operator/internal/plugin/report"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // How much is listed before the rest is summed up.
@@ -69,7 +69,7 @@ func policyOf(s *report.Set) string {
 	if len(s.Holds) == 0 {
 		return s.Policy
 	}
-	return s.Policy + " (holds only " + look.InWords(s.Holds) + ")"
+	return s.Policy + " (holds only " + snapshot.InWords(s.Holds) + ")"
 }
 
 func vetoLine(s *report.Set) string {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/plugin/report"
 )
 
@@ -58,7 +58,7 @@ func (p *page) heldExample(s *v1alpha1.ObservedStep) string {
 	if !p.Wide {
 		message = shortened(message, maxExample)
 	}
-	return fmt.Sprintf("%s of %s: %s: %s", explain.Type(s.Type, ""), s.Pod, s.Reason.Code, message)
+	return fmt.Sprintf("%s of %s: %s: %s", waitreason.Type(s.Type, ""), s.Pod, s.Reason.Code, message)
 }
 
 func (p *page) unseenMembers(t *report.Trial) {

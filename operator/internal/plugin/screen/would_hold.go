@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/explain"
+	"assent.dev/assent/operator/internal/diagnose/waitreason"
 )
 
 // wouldHoldLine sums up mode Observe; empty in the other mode.
@@ -30,7 +30,7 @@ func (p *page) wouldHold(w *v1alpha1.WouldHold) {
 	}
 	var rows [][]span
 	for _, s := range w.Last {
-		rows = append(rows, []span{{text: s.Pod}, {text: explain.Type(s.Type, "")}, state(s.Verdict), {text: s.Reason.Code}, {text: p.age(&s.Time)}})
+		rows = append(rows, []span{{text: s.Pod}, {text: waitreason.Type(s.Type, "")}, state(s.Verdict), {text: s.Reason.Code}, {text: p.age(&s.Time)}})
 	}
 	p.branch("would have held", rows)
 }

@@ -38,7 +38,7 @@ func reasonCodes(p *page) {
 	for _, c := range p.constants("acm/internal/model/decision/unseen.go", "CodeDrainedUnseen") {
 		all.add(c.value, "ACM", "", c.meaning)
 	}
-	for _, c := range p.constants("operator/internal/plan/cause/codes.go", "CodeNodeUnreachable") {
+	for _, c := range p.constants("operator/internal/diagnose/cause/codes.go", "CodeNodeUnreachable") {
 		all.add(c.value, "operator, in `status.cause`", "", c.meaning)
 	}
 	for _, file := range p.files(".rego", "policies", "bundles") {

@@ -1,0 +1,260 @@
+package cause
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+// The commands of this file let a held step go on with the rights of the role edit, whatever its reason is.
+
+const unchecked = "the application may stop or lose data"
+
+// goAhead returns the command that gives up the least and still completes the step. It returns none against the platform's floor.
+func goAhead(s situation) Way {
+	if s.step == nil || heldByFloor(s.step) {
+		return Way{}
+	}
+	switch {
+	case s.isRebuild(): // deleting the Pod rebuilds nothing, and the end of the guard would leave the old PVs behind
+		return Way{}
+	case s.endsWithDelete():
+		return deletePod(s).risks(s.riskOfDelete())
+	case s.allReasons(isCapFull):
+		return raiseCap(s)
+	case s.allReasons(isPreference) && s.takesOverride():
+		return liftChecks(s)
+	case s.lacksRules():
+		return useDefaultPolicy(s)
+	case s.allReasons(endsUnderObserve):
+		return observe(s)
+	}
+	return endGuard(s)
+}
+
+func heldByFloor(step *v1alpha1.InstanceStatus) bool {
+	return slices.ContainsFunc(step.Reasons, func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindFloor })
+}
+
+// allReasons reports whether the step has reasons, and the function holds for each.
+func (s situation) allReasons(holds func(v1alpha1.Reason) bool) bool {
+	fails := func(r v1alpha1.Reason) bool { return !holds(r) }
+	return len(s.step.Reasons) > 0 && !slices.ContainsFunc(s.step.Reasons, fails)
+}
+
+func isCapFull(r v1alpha1.Reason) bool {
+	isPDB := r.Kind == v1alpha1.KindPDB || r.Kind == v1alpha1.KindSecondPDB
+	return acmrequest.SystemCode(r) == acmrequest.CodeCapFull && !isPDB
+}
+
+// preferences are the library's checks that can be turned off while all checks of the members' health stay on.
+var preferences = []string{"old_claims", "pace", "placement", "requires", "traffic", "window", "zones"}
+
+func checkOf(code string) string {
+	check, _, _ := strings.Cut(code, ".")
+	return check
+}
+
+func isPreference(r v1alpha1.Reason) bool {
+	return acmrequest.ByPolicy(r) && slices.Contains(preferences, checkOf(r.Code))
+}
+
+// endsUnderObserve reports whether a Policy in mode Observe would not give the reason, or the cap can be raised past it.
+func endsUnderObserve(r v1alpha1.Reason) bool {
+	ofRulesOrFacts := []string{"bundle.invalid", "facts.missing", "facts.stale", acmrequest.CodePreparing, acmrequest.CodeActionFailed}
+	return acmrequest.ByPolicy(r) || isCapFull(r) || checkOf(r.Code) == "policy" || slices.Contains(ofRulesOrFacts, r.Code)
+}
+
+// lacksRules reports whether the set names no policy that a new Policy could extend.
+func (s situation) lacksRules() bool {
+	return slices.ContainsFunc(s.step.Reasons, func(r v1alpha1.Reason) bool {
+		code := acmrequest.SystemCode(r)
+		return code == acmrequest.CodeNoBundle || (code == "bundle.invalid" && !s.ownPolicy())
+	})
+}
+
+// endsWithDelete reports whether deleting the pod is all that the step does. A LiStatefulSet would restore the pod as it was.
+func (s situation) endsWithDelete() bool {
+	switch spec := &s.op.Spec; spec.Type {
+	case v1alpha1.Disrupt:
+		return s.guarded() || spec.Cause == v1alpha1.CauseEviction
+	case v1alpha1.Deployment:
+		// Kubernetes alone would not update an unready pod, so mode Observe does not help it.
+		return s.guarded() && (s.isUnavailable(s.pod) || spec.Cause == v1alpha1.CauseRestart)
+	default:
+		return false
+	}
+}
+
+func (in *Input) isUnavailable(pod string) bool {
+	return slices.ContainsFunc(in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && !p.Status.Available })
+}
+
+// riskOfDelete returns what the step's first reason of health or data warns of.
+func (s situation) riskOfDelete() string {
+	for _, r := range s.step.Reasons {
+		if acmrequest.ProtectsData(r) || r.Code == redisNotOnDisk {
+			return "what the member has not saved to a PVC is lost"
+		}
+	}
+	for _, r := range s.step.Reasons {
+		check := checkOf(r.Code)
+		onlyCountsPods := check == "budget" || check == "guard"
+		if !onlyCountsPods && riskOf(r.Code) != "" {
+			return riskOf(r.Code)
+		}
+	}
+	return "the pod stops without an approval, so " + unchecked
+}
+
+// deletePod stops one pod past the policy. Where deletes are held, the annotation lets this one pass.
+func deletePod(s situation) Way {
+	w := offer("delete "+s.pod+" yourself", s.kubectl("delete", "pod", s.pod), s.may("delete", "pods", s.pod))
+	if !guard.Targeted(s.Set) {
+		return w
+	}
+	confirm := s.kubectl("annotate", "--overwrite", "pod", s.pod, v1alpha1.AnnotationConfirmDeletion+"=true")
+	return offer(w.Does, confirm, s.may("patch", "pods", s.pod)).then(w)
+}
+
+// raiseCap allows one pod more than the application has down.
+func raiseCap(s situation) Way {
+	pods := s.Set.Status.Replicas - s.Set.Status.AvailableReplicas
+	for i := range s.Siblings {
+		pods += s.Siblings[i].Set.Status.Replicas - s.Siblings[i].Set.Status.AvailableReplicas
+	}
+	pods = max(pods, 1) + 1
+	does := fmt.Sprintf("let %d pods be down at once", pods)
+	w := s.limit(does, "maxUnavailable", pods)
+	if s.Set.Spec.ApplicationMaxUnavailable != nil {
+		w = w.then(s.limit(does, "applicationMaxUnavailable", pods))
+	}
+	return w.risks("that holds for all later steps, until you set it back")
+}
+
+// limit sets a number of the set's spec, which a guarded workload takes as an annotation.
+func (s situation) limit(does, field string, pods int32) Way {
+	if s.guarded() {
+		return s.edit(does, "annotate", "--overwrite", s.workload(), fmt.Sprintf("%s=%d", guard.Option(field), pods))
+	}
+	return s.patch(does, fmt.Sprintf(`{%q:%d}`, field, pods))
+}
+
+// takesOverride reports whether an entry can be added to the Policy's spec.overrides without losing the others, or to a new Policy.
+func (in *Input) takesOverride() bool {
+	if in.ownPolicy() {
+		return in.decidingPolicy() != nil
+	}
+	return isShipped(in.Set.Spec.Policy)
+}
+
+// isShipped reports whether every team can extend the bundle. One of the platform's may read a server that no Policy may reach.
+func isShipped(bundle string) bool {
+	withoutOwnCodes := []string{"consul", "default", "mysql_replication", "vault"}
+	return slices.Contains(shipped, bundle) || slices.Contains(withoutOwnCodes, bundle)
+}
+
+// liftChecks turns the step's checks off, for this application and this type of Operation. Their settings stay in the Policy.
+func liftChecks(s situation) Way {
+	var names []string
+	checks := map[string]bool{}
+	for _, r := range s.step.Reasons {
+		names = append(names, checkOf(r.Code))
+		checks[checkOf(r.Code)] = false
+	}
+	slices.Sort(names)
+	entry := s.overrideEntry(s.op.Spec.Type, checks)
+	does := fmt.Sprintf("turn the check %s off for each %s", strings.Join(slices.Compact(names), " and "), s.op.Spec.Type)
+	const risk = "it stays off until you remove that entry from the Policy's spec.overrides"
+	policy := s.decidingPolicy()
+	if policy == nil {
+		return s.newPolicy(does, "-rules", "overrides", s.Shell.Words("["+entry+"]")).risks(risk)
+	}
+	return s.addOverride(does, policy, entry).risks(risk)
+}
+
+func useDefaultPolicy(s situation) Way {
+	if guard.Targeted(s.Set) || s.Set.Spec.Policy == "default" {
+		return endGuard(s)
+	}
+	return s.useEverywhere("let the policy default decide, which looks at pods only", "default").risks(unchecked)
+}
+
+// observe stops the rules from holding anything. Unlike the end of the guard, it leaves the platform's floor in force.
+func observe(s situation) Way {
+	const does = "let the Policy only observe"
+	if s.guarded() && s.deletesPVCs() { // the switch is refused until the stand-in shows Retain
+		return endGuard(s)
+	}
+	var w Way
+	risk := unchecked + ", until you set the Policy's mode to Enforce"
+	switch {
+	case guard.Targeted(s.Set), s.ownPolicy() && s.othersUnderPolicy() == "":
+		w = s.patchPolicy(does, fmt.Sprintf(`{"mode":%q}`, v1alpha1.PolicyObserve))
+		risk = s.riskForAll(risk)
+	case !s.ownPolicy() && isShipped(s.Set.Spec.Policy):
+		w = s.newPolicy(does, "-observe", "mode", string(v1alpha1.PolicyObserve))
+	default: // a Policy for this application alone
+		w = s.createAndUsePolicy(does, s.Set.ApplicationName()+"-observe", "default", "mode", string(v1alpha1.PolicyObserve))
+		risk = unchecked + ", until you name the policy " + s.Set.Spec.Policy + " again"
+	}
+	if !s.guarded() && slices.ContainsFunc(s.step.Reasons, isCapFull) {
+		raise := raiseCap(s)
+		w = w.then(raise)
+		w.Does += ", and " + raise.Does
+	}
+	return s.retainingPVCs(w).risks(risk)
+}
+
+// endGuard leaves a workload to Kubernetes. It needs no ACM. A LiStatefulSet has no other controller.
+func endGuard(s situation) Way {
+	const does = "end the guard, so that Kubernetes goes on alone"
+	if !s.guarded() {
+		return Way{}
+	}
+	w := s.edit(does, "label", s.workload(), v1alpha1.LabelPolicy+"-")
+	risk := unchecked + ", until you label it again"
+	if guard.Targeted(s.Set) {
+		w = s.patchPolicy(does, `{"targets":null}`)
+		risk = s.riskForAll(unchecked + ", until you restore the Policy's spec.targets")
+	}
+	return s.retainingPVCs(w).risks(risk)
+}
+
+// deletesPVCs reports whether a scale-in is open that would delete PVCs.
+func (s situation) deletesPVCs() bool {
+	retention := cmp.Or(s.Set.Spec.Retention, &v1alpha1.Retention{})
+	shrinks := slices.ContainsFunc(s.Operations, func(op *v1alpha1.Operation) bool { return op.Spec.Type == v1alpha1.ScaleIn })
+	return shrinks && retention.WhenScaled == v1alpha1.RetentionDelete
+}
+
+// retainingPVCs keeps the PVCs of a scale-in that goes on unchecked. The admission policies refuse the command otherwise.
+func (s situation) retainingPVCs(w Way) Way {
+	if !s.deletesPVCs() {
+		return w
+	}
+	field := "retention"
+	if s.guarded() {
+		field = "persistentVolumeClaimRetentionPolicy"
+	}
+	return s.patch("keep the PVCs, and "+w.Does, fmt.Sprintf(`{%q:{"whenScaled":"Retain"}}`, field)).then(w)
+}
+
+// waitsForRepair reports whether the held step can only follow the repair of the pod that is down.
+func (c Cause) waitsForRepair() bool {
+	down, held := &c.at, c.holds
+	if down.down == nil || held.op.Spec.Type == v1alpha1.Disrupt || held.pod == down.pod {
+		return false
+	}
+	// The next pod would get the revision that has just failed. And under OrderedReady, Kubernetes stops at an unready pod.
+	failedItsUpdate := down.op != nil && down.op.Spec.Type == v1alpha1.Deployment && held.op.Spec.Type == v1alpha1.Deployment
+	ordered := held.guarded() && held.Set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
+	return failedItsUpdate || (ordered && down.Set == held.Set && !held.endsWithDelete())
+}

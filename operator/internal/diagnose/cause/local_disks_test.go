@@ -1,0 +1,45 @@
+package cause
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+)
+
+func TestLostVolume(t *testing.T) {
+	pending := func(node Node, local ...string) Cause {
+		in := rollout().with(labeled, down(""))
+		in.Pods[0].Spec.NodeName = ""
+		in.Nodes = map[string]Node{"n2": node}
+		member := &in.StatefulPods[2]
+		member.Spec.Guarded, member.Status.NodeBound, member.Status.LocalClaims = true, true, local
+		return New(*in).Own("db-2", Step{})
+	}
+	c := pending(Node{Lost: true}, "data-db-2")
+	require.Equal(t, CodePVCLost, c.Code)
+	require.Contains(t, c.Message, "PVC data-db-2 was on the local disk of node n2")
+	require.True(t, c.NeedsPerson())
+	require.Equal(t, "kubectl delete pvc data-db-2 --wait=false -n shop && kubectl delete pod db-2 -n shop", firstForEditor(c).Command)
+	require.Contains(t, firstForEditor(c).Risk, "without its data")
+
+	require.Equal(t, CodeNodeUnreachable, pending(Node{Dead: true}, "data-db-2").Code, "the node may return")
+	require.NotEqual(t, CodePVCLost, pending(Node{Lost: true}).Code, "a network volume outlives its node")
+}
+
+func TestOnlyCopy(t *testing.T) {
+	held := func(kind v1alpha1.ReasonKind, changes ...func(*Input)) Cause {
+		in := rollout(acmrequest.CodeOnlyCopy).with(labeled, drained).with(changes...)
+		step := Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}
+		step.Reasons[0].Kind = kind
+		return New(*in).Root("db-0", step)
+	}
+	c := held(v1alpha1.KindFinal)
+	require.True(t, c.NeedsPerson())
+	require.Equal(t, "kubectl delete pod db-0 -n shop", firstForEditor(c).Command)
+	require.Contains(t, firstForEditor(c).Risk, "lost with its node")
+
+	require.Equal(t, CodeCrashes, held("", down("CrashLoopBackOff")).Code, "the repair of another pod comes first")
+}

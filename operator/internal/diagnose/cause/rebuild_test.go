@@ -1,0 +1,79 @@
+package cause
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+)
+
+const rebuildCommand = "kubectl assent rebuild db --pod db-2 -n shop"
+
+func onLocalDisk(in *Input) {
+	member := &in.StatefulPods[2]
+	member.Spec.Guarded, member.Status.NodeBound, member.Status.LocalClaims = true, true, []string{"data-db-2"}
+}
+
+func nodeLost(in *Input) {
+	in.Pods[0].Spec.NodeName = ""
+	in.Nodes = map[string]Node{"n2": {Lost: true}}
+}
+
+func rebuilding(in *Input) {
+	in.StatefulPods[2].Spec.Rebuild = &v1alpha1.Rebuild{ID: "b1", Started: true}
+}
+
+func commandsOf(c Cause) (commands []string) {
+	for _, w := range c.Ways() {
+		commands = append(commands, w.Command)
+	}
+	return commands
+}
+
+func TestRebuildIsOffered(t *testing.T) {
+	standby := func(in *Input) { in.Unhealthy = map[string]Sickness{"db-2": {NeedsRebuild: true}} }
+	for name, changes := range map[string][]func(*Input){
+		"a lost volume":              {down(""), onLocalDisk, nodeLost},
+		"a dead node":                {down(""), onLocalDisk, deadNode},
+		"a disk that may be corrupt": {down("CrashLoopBackOff")},
+		"a standby that is lost":     {standby},
+	} {
+		t.Run(name, func(t *testing.T) {
+			causeIn := func(more ...func(*Input)) Cause {
+				return New(*rollout().with(withPVC).with(changes...).with(more...)).Own("db-2", Step{})
+			}
+			require.Contains(t, commandsOf(causeIn(labeled)), rebuildCommand)
+			require.NotContains(t, commandsOf(causeIn()), rebuildCommand, "a LiStatefulSet swaps")
+
+			commands := commandsOf(causeIn(labeled, rebuilding))
+			require.Contains(t, commands, "kubectl assent rebuild db --pod db-2 --cancel -n shop")
+			require.False(t, slices.ContainsFunc(commands, func(c string) bool { return c == rebuildCommand || strings.Contains(c, "delete pvc") }))
+		})
+	}
+}
+
+func TestLostVolumeNamesTheConsent(t *testing.T) {
+	const consent = "kubectl annotate --overwrite statefulset/db assent.dev/disruption.lostDisk=Rebuild -n shop"
+	in := rollout().with(labeled, withPVC, down(""), onLocalDisk, nodeLost)
+	in.StatefulPods[2].Spec.Claims, in.StatefulPods[2].Spec.Set, in.StatefulPods[2].Spec.Index = in.Set.Spec.VolumeClaimTemplates, "db", 2
+	commands := commandsOf(New(*in).Own("db-2", Step{}))
+	require.Equal(t, rebuildCommand, commands[0])
+	require.Contains(t, commands, consent)
+
+	in.Set.Spec.Disruption = &v1alpha1.Disruption{LostDisk: v1alpha1.LostDiskRebuild}
+	require.NotContains(t, commandsOf(New(*in).Own("db-2", Step{})), consent)
+
+	in.Set.Spec.Policy = "default"
+	require.Contains(t, commandsOf(New(*in).Own("db-2", Step{}))[0], "delete pvc", "that policy refuses a rebuild")
+}
+
+func TestAStepThatWaitsForARebuildOffersItsWayBack(t *testing.T) {
+	in := rollout(acmrequest.CodeRebuildWaiting).with(labeled, withPVC, drained, rebuilding)
+	step := Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}
+	step.Reasons[0].Author, step.Reasons[0].Subject = v1alpha1.AuthorOperator, "db-2"
+	require.Contains(t, firstForEditor(New(*in).Root("db-0", step)).Command, "--pod db-2 --cancel")
+}

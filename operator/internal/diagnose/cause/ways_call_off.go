@@ -1,0 +1,56 @@
+package cause
+
+import (
+	"fmt"
+
+	"k8s.io/utils/ptr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/indexrange"
+)
+
+func (w Way) callingOff() Way {
+	w.CallsOff = true
+	return w
+}
+
+// callOff takes back what caused a step that waits. Once a rollout has updated pods, going back would wait for the same reason.
+func callOff(s situation) Way {
+	switch {
+	case s.isRebuild():
+		return cancelRebuild(s)
+	case s.op == nil, s.op.Spec.Cause == v1alpha1.CauseRollout && s.Set.Status.UpdatedReplicas > 0:
+		return Way{}
+	case s.op.Spec.Cause == v1alpha1.CauseMaintenance:
+		return s.reopen("call the maintenance of node " + s.node + " off, if nobody works on it; " + s.pod + " stays").callingOff()
+	case s.op.Spec.Cause == v1alpha1.CauseEviction:
+		return s.reopen("call the drain off, so that " + s.pod + " stays (stop kubectl drain first)").callingOff()
+	}
+	return takeBack(s)
+}
+
+// takeBack undoes the edit that caused the step.
+func takeBack(s situation) Way { return undoEdit(s).callingOff() }
+
+func undoEdit(s situation) Way {
+	switch status := &s.Set.Status; {
+	case s.op == nil:
+	case s.op.Spec.Cause == v1alpha1.CauseEdit:
+		if served, err := indexrange.Parse(status.EverAvailable); err == nil {
+			return s.scaleTo(len(indexrange.Indices(served)))
+		}
+	case s.op.Spec.Cause == v1alpha1.CauseRollout && status.CurrentRevision != "" && status.CurrentRevision != status.UpdateRevision && s.supported():
+		return s.edit("call the rollout off, and go back to revision "+status.CurrentRevision, "assent", "undo", s.Set.Name)
+	case s.op.Spec.Cause == v1alpha1.CauseRollout, s.op.Spec.Cause == v1alpha1.CauseCanary:
+		return editSet(s)
+	}
+	return Way{}
+}
+
+// scaleTo patches the workload, since the role edit lacks the subresource scale of a LiStatefulSet.
+func (s situation) scaleTo(pods int) Way {
+	if pods == 0 || pods == int(ptr.Deref(s.Set.Spec.Replicas, 1)) || !s.supported() {
+		return editSet(s)
+	}
+	return s.patch(fmt.Sprintf("go back to %d pods", pods), fmt.Sprintf(`{"replicas":%d}`, pods)).callingOff()
+}

@@ -1,0 +1,198 @@
+// Package dryrun runs the operator's planners on an edit or a drain that has not happened. It tells which steps would follow, and
+// what the operator itself would put in their way.
+package dryrun
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/listatefulset"
+	"assent.dev/assent/operator/internal/plan/maintenance"
+	"assent.dev/assent/operator/internal/plan/operation"
+	"assent.dev/assent/operator/internal/plan/podindex"
+)
+
+// Step is what would be done to one pod.
+type Step struct {
+	Set, Pod string
+	Index    int32
+	Type     v1alpha1.OperationType
+	// Obstacle keeps the operator from asking the ACM; its code is empty when nothing does.
+	Obstacle v1alpha1.Reason
+	// StaysDown: the pod comes back only when its node does.
+	StaysDown bool
+	// Update is what a deployment brings, without Pods; nil for other steps.
+	Update *v1alpha1.InspectionUpdate
+}
+
+// Updates are those of the steps, each with all its pods.
+func Updates(steps []Step) (all []v1alpha1.InspectionUpdate) {
+	for _, s := range steps {
+		if s.Update == nil {
+			continue
+		}
+		at := slices.IndexFunc(all, func(u v1alpha1.InspectionUpdate) bool {
+			return u.RevisionFrom == s.Update.RevisionFrom && u.RevisionTo == s.Update.RevisionTo
+		})
+		if at < 0 {
+			at, all = len(all), append(all, *s.Update)
+		}
+		all[at].Pods = append(all[at].Pods, s.Pod)
+	}
+	return all
+}
+
+// Edit gives the steps that bring the pods to the edited set, those that are wanted already included. Scale-ins come in their order.
+// The input is the application as it is; its Operations do not matter. Its Templates are the set's history.
+func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
+	in.Sets = slices.Clone(in.Sets)
+	in.Sets[slices.IndexFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Name == edited.Name })] = *edited
+	pods := ofSet(in.StatefulPods, edited)
+	plan := listatefulset.Make(listatefulset.Input{
+		Set: edited, Revisions: ofSet(in.Revisions, edited), Indexes: ofSet(in.Indexes, edited), StatefulPods: pods, Now: in.Now,
+	})
+	if plan.Stale {
+		return nil, errors.New("the set was edited meanwhile; try again")
+	}
+	if c := meta.FindStatusCondition(plan.Status.Conditions, v1alpha1.ConditionTemplateValid); c != nil && c.Status == metav1.ConditionFalse {
+		return nil, errors.New(c.Message)
+	}
+	history := in.Templates
+	in.Templates = map[string]operation.Template{}
+	for i := range plan.Revisions {
+		in.Templates[plan.Revisions[i].Name] = operation.ReadTemplate(plan.Revisions[i].Spec.Template.Raw, time.Time{})
+	}
+	maps.Copy(in.Templates, history)
+	in.Indexes = fresh(in.Indexes)
+	for _, x := range plan.IndexChanges.Update {
+		in.Indexes[slices.IndexFunc(in.Indexes, func(old v1alpha1.PodIndex) bool { return old.Name == x.Name })].Spec.Indices = x.Spec.Indices
+	}
+	for _, x := range plan.IndexChanges.Create {
+		x.UID = types.UID(x.Name)
+		x.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(edited, v1alpha1.GroupVersion.WithKind("LiStatefulSet"))}
+		in.Indexes = append(in.Indexes, x)
+	}
+	steps := stepsOf(in, func(op *v1alpha1.Operation) bool { return op.Spec.Set == edited.Name })
+	return withAllScaleIns(steps, edited, ofSet(in.Indexes, edited), pods), nil
+}
+
+// withAllScaleIns adds the removals that follow the first: the planner opens one at a time.
+func withAllScaleIns(steps []Step, set *v1alpha1.LiStatefulSet, blocks []v1alpha1.PodIndex, pods []v1alpha1.StatefulPod) []Step {
+	first := slices.IndexFunc(steps, func(s Step) bool { return s.Type == v1alpha1.ScaleIn })
+	if first < 0 {
+		return steps
+	}
+	absent := map[int32]bool{}
+	for i := range blocks {
+		for _, e := range blocks[i].Spec.Indices {
+			absent[e.Index] = e.Presence == v1alpha1.Absent
+		}
+	}
+	var later []*v1alpha1.StatefulPod
+	for i := range pods {
+		if index := pods[i].Spec.Index; absent[index] && index != steps[first].Index {
+			later = append(later, &pods[i])
+		}
+	}
+	podindex.SortForRemoval(set, later)
+	for _, p := range later {
+		steps = append(steps, Step{Set: set.Name, Pod: p.Name, Index: p.Spec.Index, Type: v1alpha1.ScaleIn})
+	}
+	return steps
+}
+
+// Drain gives the steps that follow when the nodes are cordoned and their pods are evicted.
+func Drain(in operation.Input, nodes map[string]bool) []Step {
+	in.Indexes = fresh(in.Indexes)
+	blocks := map[string]*v1alpha1.PodIndex{}
+	for i := range in.Indexes {
+		blocks[in.Indexes[i].Name] = &in.Indexes[i]
+	}
+	for i := range in.StatefulPods {
+		p := &in.StatefulPods[i]
+		if x := blocks[v1alpha1.PodIndexName(p.Spec.Set, p.Spec.Index/v1alpha1.BlockSize)]; x != nil && nodes[p.Status.Node] {
+			x.Spec.Maintenance = append(x.Spec.Maintenance, v1alpha1.MaintenanceWish{
+				Index: p.Spec.Index, Mode: maintenance.Temporary, Cause: v1alpha1.CauseEviction, Node: p.Status.Node, PodUID: p.Status.PodUID, Emptied: true,
+			})
+		}
+	}
+	return stepsOf(in, func(op *v1alpha1.Operation) bool { return nodes[op.Spec.Target.Node] })
+}
+
+// fresh are the blocks without reservations and maintenance, so that each wanted step is planned anew.
+func fresh(indexes []v1alpha1.PodIndex) []v1alpha1.PodIndex {
+	indexes = slices.Clone(indexes)
+	for i := range indexes {
+		indexes[i].Status.Claims, indexes[i].Spec.Maintenance = nil, nil
+	}
+	return indexes
+}
+
+// stepsOf plans the Operations of all blocks, and asks the next planner about those that are chosen.
+func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
+	in.Operations = nil
+	sets, pods := map[string]*v1alpha1.LiStatefulSet{}, map[string]*v1alpha1.StatefulPod{}
+	for s := range in.Sets {
+		set := &in.Sets[s]
+		blocks, own := ofSet(in.Indexes, set), ofSet(in.StatefulPods, set)
+		sets[set.Name] = set
+		for i := range own {
+			pods[own[i].Name] = &own[i]
+		}
+		for i := range blocks {
+			reserved := podindex.Make(podindex.Input{Index: &blocks[i], Blocks: blocks, StatefulPods: own, Set: set, Now: in.Now}).Reserved
+			in.Operations = append(in.Operations, slices.DeleteFunc(reserved, func(op v1alpha1.Operation) bool { return !chosen(&op) })...)
+		}
+	}
+	decisions := operation.Make(in).LastDecisions
+	var steps []Step
+	for o := range in.Operations {
+		op := &in.Operations[o]
+		for _, i := range op.Spec.Instances {
+			step := Step{Set: op.Spec.Set, Pod: i.Pod, Index: i.Index, Type: op.Spec.Type}
+			d := decisions[operation.Ref{Operation: op.Name, Pod: i.Pod}]
+			if code := d.Code(); code != "" && code != acmrequest.CodeNotAsked {
+				step.Obstacle = d.Reasons[0]
+			}
+			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && maintenance.WaitsForNode(sets[op.Spec.Set], pods[i.Pod])
+			if op.Spec.Type == v1alpha1.Deployment {
+				step.Update = update(sets[op.Spec.Set], in.Templates, i.RevisionFrom, op.Spec.Target.Revision)
+			}
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+func update(set *v1alpha1.LiStatefulSet, templates map[string]operation.Template, from, to string) *v1alpha1.InspectionUpdate {
+	u := &v1alpha1.InspectionUpdate{
+		RevisionFrom: from, ImagesFrom: templates[from].Images, ImagesTo: templates[to].Images, Rollback: operation.Rollback(set, templates, from, to),
+	}
+	if to != guard.NextRevision(set.Name) { // a rule may ask a person to approve the name
+		u.RevisionTo = to
+	}
+	return u
+}
+
+// ofSet are the objects that the set owns.
+func ofSet[T any, P interface {
+	*T
+	metav1.Object
+}](all []T, set *v1alpha1.LiStatefulSet) []T {
+	var own []T
+	for i := range all {
+		if metav1.IsControlledBy(P(&all[i]), set) {
+			own = append(own, all[i])
+		}
+	}
+	return own
+}

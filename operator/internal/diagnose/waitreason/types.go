@@ -1,0 +1,17 @@
+package waitreason
+
+import "assent.dev/assent/operator/api/v1alpha1"
+
+// Type names a type of Operation for people, to whom "deployment" means Kubernetes' Deployment.
+// Only the cause tells an update from a restart. It is empty if it is not known.
+func Type(t v1alpha1.OperationType, cause string) string {
+	switch {
+	case t != v1alpha1.Deployment:
+		return string(t)
+	case cause == v1alpha1.CauseRestart:
+		return "restart"
+	case cause == "":
+		return "update or restart"
+	}
+	return "update"
+}

@@ -1,0 +1,250 @@
+package admission
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/hardcap"
+	"assent.dev/assent/operator/internal/model/override"
+	"assent.dev/assent/operator/internal/model/unknownfields"
+	"assent.dev/assent/operator/internal/model/workload"
+	"assent.dev/assent/operator/internal/plan/listatefulset"
+)
+
+// Edit is a LiStatefulSet that somebody writes.
+type Edit struct {
+	Set *v1alpha1.LiStatefulSet
+	// Old is the set as it was; nil for a new one.
+	Old *v1alpha1.LiStatefulSet
+	// Namesake is the StatefulSet that has the name of a new set; nil when there is none.
+	Namesake *appsv1.StatefulSet
+	// ACMs that the operator knows by name; empty: any will do.
+	ACMs []string
+	// Operations of the set; needed only when the override changes.
+	Operations []v1alpha1.Operation
+	Now        time.Time
+}
+
+// Verdict on an edit.
+type Verdict struct {
+	// Problems refuse it. Each names the field and says what to write instead.
+	Problems []string
+	// Warnings are for whoever writes it.
+	Warnings []string
+	// Templates that are new here and can be read, by field: worth trying out on the API server.
+	Templates map[string]Template
+	// Claims are the claim templates whose unknown fields are new here, by field. Only the API server can check those.
+	Claims map[string]*v1alpha1.VolumeClaimTemplate
+}
+
+// Template is a pod template with the volumes of the set's claims.
+type Template struct {
+	corev1.PodTemplateSpec
+	Unknown unknownfields.Fields
+}
+
+// Review looks at everything that the edit changes, and at nothing else: what was let in once, by an earlier version or
+// while nobody looked, never stands in the way of another edit.
+func Review(e Edit) Verdict {
+	r := &review{Edit: e, out: Verdict{Templates: map[string]Template{}, Claims: map[string]*v1alpha1.VolumeClaimTemplate{}}}
+	if r.created = e.Old == nil; r.created {
+		r.Old = &v1alpha1.LiStatefulSet{}
+	}
+	if ChangesOverride(e.Set, e.Old) {
+		r.breakGlass()
+	}
+	if workload.Of(e.Set).Creates() && !reflect.DeepEqual(r.Old.Spec, e.Set.Spec) {
+		for _, check := range []func(){r.namesake, r.acm, r.templates, r.claims, r.canaries, r.clientService, r.budget} {
+			check()
+		}
+	}
+	return r.out
+}
+
+// Problems are what Review would refuse in the spec of a stored set, which the webhook may never have seen.
+func Problems(set *v1alpha1.LiStatefulSet, namesake *appsv1.StatefulSet) []string {
+	return Review(Edit{Set: set, Old: &v1alpha1.LiStatefulSet{ObjectMeta: set.ObjectMeta}, Namesake: namesake}).Problems
+}
+
+// ChangesOverride says whether the edit adds or changes an override.
+func ChangesOverride(set, old *v1alpha1.LiStatefulSet) bool {
+	text, there := set.Annotations[v1alpha1.AnnotationBreakGlass]
+	return there && (old == nil || old.Annotations[v1alpha1.AnnotationBreakGlass] != text)
+}
+
+type review struct {
+	Edit
+	created bool
+	out     Verdict
+	// main is the template of spec.template, once it was read.
+	main *corev1.PodTemplateSpec
+}
+
+func (r *review) refuse(format string, args ...any) {
+	r.out.Problems = append(r.out.Problems, fmt.Sprintf(format, args...))
+}
+
+func (r *review) warn(format string, args ...any) {
+	r.out.Warnings = append(r.out.Warnings, fmt.Sprintf(format, args...))
+}
+
+// breakGlass checks the break-glass annotation.
+func (r *review) breakGlass() {
+	o, err := override.Parse(r.Set.Annotations[v1alpha1.AnnotationBreakGlass])
+	name := "metadata.annotations[" + v1alpha1.AnnotationBreakGlass + "]"
+	switch {
+	case err != nil:
+		r.refuse("%s", err)
+	case !o.Until.After(r.Now):
+		r.refuse("%s: until: %s is past; write a time ahead, or remove the annotation", name, o.Until.UTC().Format(time.RFC3339))
+	case override.TooLong(o, r.Now) != nil:
+		r.refuse("%s", override.TooLong(o, r.Now))
+	default:
+		if err := override.Missing(o, r.Operations); err != nil {
+			r.refuse("%s", err)
+		}
+		if idle := override.Idle(o, r.Operations); idle != "" {
+			r.warn("%s: checks: %s", name, idle)
+		}
+	}
+}
+
+func (r *review) acm() {
+	changed := r.created || r.Set.ACMName() != r.Old.ACMName()
+	if len(r.ACMs) > 0 && changed && !slices.Contains(r.ACMs, r.Set.ACMName()) {
+		r.refuse("spec.acm: the operator knows no %q; write one of %s, or add it to the operator's --acm flags",
+			r.Set.ACMName(), strings.Join(slices.Sorted(slices.Values(r.ACMs)), ", "))
+	}
+}
+
+func (r *review) templates() {
+	r.main = r.template("spec.template", r.Set.Spec.Template.Raw, r.Old.Spec.Template.Raw)
+	if chosen := r.Set.Spec.Revision; chosen != "" && !r.created && !bytes.Equal(r.Set.Spec.Template.Raw, r.Old.Spec.Template.Raw) {
+		r.warn("spec.template: has no effect while spec.revision is %s; remove spec.revision to roll the template out", chosen)
+	}
+	old := map[string][]byte{}
+	for i := range r.Old.Spec.Canaries {
+		old[r.Old.Spec.Canaries[i].Name] = r.Old.Spec.Canaries[i].Template.Raw
+	}
+	for i := range r.Set.Spec.Canaries {
+		c := &r.Set.Spec.Canaries[i]
+		r.template(fmt.Sprintf("spec.canaries[%s].template", c.Name), c.Template.Raw, old[c.Name])
+	}
+}
+
+func (r *review) claims() {
+	for i := range r.Set.Spec.VolumeClaimTemplates {
+		t := &r.Set.Spec.VolumeClaimTemplates[i]
+		same := func(old v1alpha1.VolumeClaimTemplate) bool {
+			return old.Name == t.Name && old.UnknownSpec == t.UnknownSpec
+		}
+		if t.UnknownSpec != "" && !slices.ContainsFunc(r.Old.Spec.VolumeClaimTemplates, same) {
+			r.out.Claims["spec.volumeClaimTemplates["+t.Name+"]"] = t
+		}
+	}
+}
+
+// template reads one; nil when it cannot be used. What is wrong with an old one is not said again.
+func (r *review) template(path string, raw, old []byte) *corev1.PodTemplateSpec {
+	t, err := listatefulset.ReadTemplateAt(path, raw)
+	changed := !bytes.Equal(raw, old)
+	if err != nil {
+		if changed {
+			r.refuse("%s", err)
+		}
+		return nil
+	}
+	if changed {
+		r.names(path, &t.Decoded.Spec)
+	}
+	if changed || !reflect.DeepEqual(r.Set.Spec.VolumeClaimTemplates, r.Old.Spec.VolumeClaimTemplates) {
+		if r.mounts(path, &t.Decoded) {
+			r.out.Templates[path] = Template{r.withClaims(t.Decoded), t.Unknown}
+		}
+	}
+	return &t.Decoded
+}
+
+// mounts holds that every mount has a volume, and warns of claims that nobody mounts.
+func (r *review) mounts(path string, t *corev1.PodTemplateSpec) bool {
+	volumes, used := map[string]bool{}, map[string]bool{}
+	for i := range t.Spec.Volumes {
+		volumes[t.Spec.Volumes[i].Name] = true
+	}
+	for i := range r.Set.Spec.VolumeClaimTemplates {
+		volumes[r.Set.Spec.VolumeClaimTemplates[i].Name] = true
+	}
+	complete := true
+	check := func(at, name string) {
+		if used[name] = true; !volumes[name] {
+			complete = false
+			known := "there are none yet"
+			if len(volumes) > 0 {
+				known = "there are " + strings.Join(slices.Sorted(maps.Keys(volumes)), ", ")
+			}
+			r.refuse("%s.%s.name: there is no volume %q; add it to spec.volumeClaimTemplates or to %s.spec.volumes (%s)", path, at, name, path, known)
+		}
+	}
+	for _, group := range []struct {
+		field string
+		all   []corev1.Container
+	}{{"initContainers", t.Spec.InitContainers}, {"containers", t.Spec.Containers}} {
+		for i := range group.all {
+			for j, m := range group.all[i].VolumeMounts {
+				check(fmt.Sprintf("spec.%s[%d].volumeMounts[%d]", group.field, i, j), m.Name)
+			}
+			for j, d := range group.all[i].VolumeDevices {
+				check(fmt.Sprintf("spec.%s[%d].volumeDevices[%d]", group.field, i, j), d.Name)
+			}
+		}
+	}
+	for i := range r.Set.Spec.VolumeClaimTemplates {
+		if name := r.Set.Spec.VolumeClaimTemplates[i].Name; !used[name] {
+			r.warn("spec.volumeClaimTemplates[%s]: no container of %s mounts it, so nothing is kept there", name, path)
+		}
+	}
+	return complete
+}
+
+// withClaims adds a volume for each claim that a pod of the template will have.
+func (r *review) withClaims(t corev1.PodTemplateSpec) corev1.PodTemplateSpec {
+	for i := range r.Set.Spec.VolumeClaimTemplates {
+		name := r.Set.Spec.VolumeClaimTemplates[i].Name
+		volume := corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
+			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: v1alpha1.ClaimName(name, v1alpha1.PodName(r.Set.Name, 0, 0))},
+		}}
+		at := slices.IndexFunc(t.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
+		if at < 0 {
+			t.Spec.Volumes = append(t.Spec.Volumes, volume)
+		} else {
+			t.Spec.Volumes[at] = volume
+		}
+	}
+	return t
+}
+
+// budget tells what a percentage comes to, where that may surprise.
+func (r *review) budget() {
+	m, n := r.Set.Spec.MaxUnavailable, listatefulset.Replicas(r.Set)
+	same := reflect.DeepEqual(m, r.Old.Spec.MaxUnavailable) && r.Old.Spec.Replicas != nil && n == listatefulset.Replicas(r.Old)
+	if m == nil || n == 0 || same {
+		return
+	}
+	pods := hardcap.Of(m, int(n))
+	switch {
+	case pods >= n && n > 1:
+		r.warn("spec.maxUnavailable: %s is all %d pods: the operator's own cap never holds anything back", m.String(), n)
+	case m.Type == intstr.String:
+		r.warn("spec.maxUnavailable: %s of %d pods is %d at a time, rounded up", m.String(), n, pods)
+	}
+}

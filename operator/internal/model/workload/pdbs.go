@@ -1,0 +1,40 @@
+package workload
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
+)
+
+// PDBsOf says whether the set's own PDB selects the Pod, and lists the others that do.
+func PDBsOf(pod *corev1.Pod, set string, all []policyv1.PodDisruptionBudget) (own bool, others []*policyv1.PodDisruptionBudget) {
+	for i := range all {
+		switch owner := metav1.GetControllerOfNoCopy(&all[i]); {
+		case !Selects(&all[i], *pod):
+		case owner != nil && owner.Kind == "LiStatefulSet" && owner.Name == set:
+			own = true
+		default:
+			others = append(others, &all[i])
+		}
+	}
+	return own, others
+}
+
+// HeldBy is the reason of a step whose eviction these PDBs refuse. There is at least one.
+func HeldBy(pdbs []*policyv1.PodDisruptionBudget) v1alpha1.Reason {
+	name := pdbs[0].Name
+	if len(pdbs) > 1 {
+		first, second := min(name, pdbs[1].Name), max(name, pdbs[1].Name)
+		return v1alpha1.Reason{Code: acmrequest.CodeCapFull, Kind: v1alpha1.KindSecondPDB, Subject: second, Message: fmt.Sprintf(
+			"PodDisruptionBudgets %s and %s both select the pod, and Kubernetes evicts no such pod; delete one", first, second)}
+	}
+	return v1alpha1.Reason{
+		Code: acmrequest.CodeCapFull, Kind: v1alpha1.KindPDB, Subject: name,
+		Message: fmt.Sprintf("PodDisruptionBudget %s allows no disruption; asked once it does", name),
+	}
+}

@@ -1,0 +1,110 @@
+// Package workload holds what differs between the two kinds of set that the chain works on: a LiStatefulSet that a user wrote, and
+// the stand-in of a guarded workload. The planners and controllers of the chain ask a Kind, and never look at spec.guards themselves.
+package workload
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/unknownfields"
+	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// Kind answers four questions: which members are desired, who creates a pod, what a deleted pod comes back as, and whether an
+// approved delete may still be sent.
+type Kind interface {
+	// Indices are the wanted ones, ascending; known is false when they cannot be read. top is the end of the indices in use.
+	Indices(set *v1alpha1.LiStatefulSet, top int32) (indices []int32, known bool)
+	// Member is what is wanted of one of them.
+	Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIndex
+	// RollsOut says whether a new template reaches the index without another cause, such as a drain.
+	RollsOut(set *v1alpha1.LiStatefulSet, index int32) bool
+
+	// Creates says whether the operator creates the pods. Whoever does also chooses their names and nodes, lets them join, and
+	// has their claims and Services.
+	Creates() bool
+	// Step plans what to do about one pod.
+	Step(in statefulpod.Input) statefulpod.Plan
+
+	// ComesBackAt is the revision that the pod has after a delete.
+	ComesBackAt(set *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod) string
+	// NextPod is the Pod that would be made of the pod's Revision, which may be nil; nil when that cannot be known. others are the
+	// Pods of the application.
+	NextPod(pod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, others []corev1.Pod) (*corev1.Pod, unknownfields.Fields, error)
+
+	// MayDelete is the last check before the Pod, or its claims, are deleted: whether that still has the approved effect.
+	MayDelete(live Live, pod *v1alpha1.StatefulPod, present *corev1.Pod) (bool, error)
+}
+
+// Member is what is seen of a wanted index.
+type Member struct {
+	// BySpec is what the set's own template, canaries and restart ask of it.
+	BySpec v1alpha1.StagedIndex
+	// Pod is nil when it has no StatefulPod.
+	Pod *v1alpha1.StatefulPod
+	// Available: the pod serves, and is not about to stop. Leaves: it is to leave its node.
+	Available, Leaves bool
+}
+
+// Live reads what belongs to one StatefulPod from the API server, not from a cache. What does not exist is nil.
+type Live interface {
+	Set() (*v1alpha1.LiStatefulSet, error)
+	// Workload is the object that owns a stand-in.
+	Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error)
+	Claim(name string) (*corev1.PersistentVolumeClaim, error)
+}
+
+// Of is the kind of a set. A nil set is no stand-in.
+func Of(set *v1alpha1.LiStatefulSet) Kind {
+	if set.StandsIn() {
+		return guarded{}
+	}
+	return own{}
+}
+
+// OfPod is the kind of the set that a StatefulPod was made for.
+func OfPod(pod *v1alpha1.StatefulPod) Kind {
+	if pod.Spec.Guarded {
+		return guarded{}
+	}
+	return own{}
+}
+
+// Facts are what a stand-in says of its workload beyond a LiStatefulSet's fields.
+type Facts struct {
+	// Kind of the object that users edit, and the Generation of it that the stand-in was made from.
+	Kind       string
+	Generation int64
+	// Maker names who creates the pods, such as "StatefulSet db". Owned: an operator runs the workload.
+	Maker string
+	Owned bool
+	// Veto is why drains wait; nil if they need not.
+	Veto *v1alpha1.Reason
+	// Revision is the workload's name for its template; empty when the operator names it.
+	Revision string
+	// Selector finds the pods from their creation on; nil when only our labels do.
+	Selector *metav1.LabelSelector
+	// Hold is the value of the label assent.dev/guard.
+	Hold v1alpha1.Hold
+	// Refused is what the API server does not let the guard do, and Problem what the workload asks for and does not get.
+	Refused, Problem string
+	// Observed: nothing is held, and the pods have no StatefulPods. Suspended: that is for a suspension, and not for mode Observe.
+	Observed, Suspended bool
+	// DrainsPass and RolloutsPass are true if the Policy's spec.holds leaves those steps out.
+	DrainsPass, RolloutsPass bool
+}
+
+// FactsOf has only a Kind for a set that is no stand-in.
+func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
+	if !set.StandsIn() {
+		return Facts{Kind: "LiStatefulSet"}
+	}
+	g := set.Spec.Guards
+	return Facts{
+		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Hold: g.Hold, Refused: g.Refused, Problem: g.Problem,
+		Observed: guard.HoldsNothing(set), Suspended: guard.Suspended(set), Maker: guard.Maker(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto,
+		DrainsPass: !g.Held().Has(v1alpha1.HeldDrains), RolloutsPass: !g.Held().Has(v1alpha1.HeldRollouts),
+	}
+}

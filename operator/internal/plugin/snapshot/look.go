@@ -1,0 +1,198 @@
+// Package snapshot reads the objects that the kubectl plugin reports on. What an account may not read is noted, and the rest still counts.
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/internal/probe"
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+// Cluster is one look at a cluster.
+type Cluster struct {
+	Client client.Reader
+	// Probes ask whether Assent is suspended, and may be nil. Suspended is true once a suspended set has been read.
+	Probes    probe.DryRun
+	Suspended bool
+	// Lacks has one line for each thing that could not be learned.
+	Lacks []string
+}
+
+// Lack notes what could not be learned, once.
+func (c *Cluster) Lack(format string, args ...any) {
+	if line := fmt.Sprintf(format, args...); !slices.Contains(c.Lacks, line) {
+		c.Lacks = append(c.Lacks, line)
+	}
+}
+
+// List fills the list, or notes that the account may not.
+func (c *Cluster) List(ctx context.Context, resource string, list client.ObjectList, options ...client.ListOption) error {
+	switch err := c.Client.List(ctx, list, options...); {
+	case apierrors.IsForbidden(err):
+		c.Lack("%s: you may not list them", resource)
+	case err != nil:
+		return fmt.Errorf("listing %s: %w", resource, err)
+	}
+	return nil
+}
+
+// Sets are those of a namespace, or of all when it is empty. Unguarded are StatefulSets that are labeled or targeted, and have no stand-in.
+func (c *Cluster) Sets(ctx context.Context, namespace string) (sets []*Set, unguarded []appsv1.StatefulSet, err error) {
+	list, err := c.sets(ctx, namespace)
+	if err != nil {
+		return nil, nil, err
+	}
+	return c.fill(ctx, list, namespace, client.MatchingLabels{})
+}
+
+// ErrNoSet says that a namespace has no set of a name.
+var ErrNoSet = errors.New("no LiStatefulSet and no guarded StatefulSet")
+
+// Set reads one set, and the other sets of its application.
+func (c *Cluster) Set(ctx context.Context, namespace, name string) (*Set, error) {
+	list, err := c.sets(ctx, namespace)
+	if err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(list, func(s v1alpha1.LiStatefulSet) bool { return s.Name == name })
+	if at < 0 {
+		hint := known(list)
+		if c.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &appsv1.StatefulSet{}) == nil {
+			hint = "the StatefulSet of that name is not guarded: see kubectl assent scan"
+		}
+		return nil, fmt.Errorf("%w is called %s in namespace %s; %s", ErrNoSet, name, namespace, hint)
+	}
+	application := list[at].ApplicationName()
+	list = slices.DeleteFunc(list, func(s v1alpha1.LiStatefulSet) bool { return s.ApplicationName() != application })
+	sets, _, err := c.fill(ctx, list, namespace, client.MatchingLabels{v1alpha1.LabelApplication: application})
+	if err != nil {
+		return nil, err
+	}
+	return sets[slices.IndexFunc(sets, func(s *Set) bool { return s.Name == name })], nil
+}
+
+func known(sets []v1alpha1.LiStatefulSet) string {
+	const most = 10
+	if len(sets) == 0 {
+		return "nothing is guarded there: check -n"
+	}
+	var names []string
+	for i := range sets[:min(len(sets), most)] {
+		names = append(names, sets[i].Name)
+	}
+	if len(sets) > most {
+		names = append(names, "...")
+	}
+	return "it has " + strings.Join(names, ", ")
+}
+
+func (c *Cluster) sets(ctx context.Context, namespace string) ([]v1alpha1.LiStatefulSet, error) {
+	list := &v1alpha1.LiStatefulSetList{}
+	switch err := c.Client.List(ctx, list, client.InNamespace(namespace)); {
+	case meta.IsNoMatchError(err):
+		return nil, errors.New("this cluster has no LiStatefulSet CRD; install Assent (docs/install.md), or check --context")
+	case apierrors.IsForbidden(err):
+		return nil, fmt.Errorf("%w; ask for the ClusterRole view", err)
+	case err != nil:
+		return nil, fmt.Errorf("listing the sets: %w", err)
+	}
+	slices.SortFunc(list.Items, func(a, b v1alpha1.LiStatefulSet) int {
+		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
+	})
+	return list.Items, nil
+}
+
+// fill lists each kind once, however many sets there are.
+func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, namespace string, of client.MatchingLabels) ([]*Set, []appsv1.StatefulSet, error) {
+	revisions, operations, pods, workloads := &v1alpha1.RevisionList{}, &v1alpha1.OperationList{}, &v1alpha1.StatefulPodList{}, &appsv1.StatefulSetList{}
+	in := client.InNamespace(namespace)
+	all, err := Policies(ctx, c.Client, namespace)
+	policies, asking := all.ByNamespace(), []client.ListOption{in}
+	if len(all) == 0 && !slices.ContainsFunc(list, func(s v1alpha1.LiStatefulSet) bool { return guard.Targeted(&s) }) {
+		asking = append(asking, client.HasLabels{v1alpha1.LabelPolicy})
+	}
+	if err := cmp.Or(err,
+		c.List(ctx, "revisions", revisions, in, of), c.List(ctx, "operations", operations, in, of), c.List(ctx, "statefulpods", pods, in, of),
+		c.List(ctx, "statefulsets", workloads, asking...),
+	); err != nil {
+		return nil, nil, err
+	}
+	sets, byName, byApplication := make([]*Set, len(list)), map[types.NamespacedName]*Set{}, map[types.NamespacedName][]*Set{}
+	for i := range list {
+		sets[i] = &Set{LiStatefulSet: &list[i], Policies: policies[list[i].Namespace]}
+		byName[client.ObjectKeyFromObject(sets[i])] = sets[i]
+		byApplication[sets[i].ApplicationKey()] = append(byApplication[sets[i].ApplicationKey()], sets[i])
+	}
+	owner := func(namespace, name string) *Set { // what a deleted set has left behind goes into a set that nobody sees
+		return cmp.Or(byName[types.NamespacedName{Namespace: namespace, Name: name}], &Set{})
+	}
+	for _, r := range revisions.Items {
+		s := owner(r.Namespace, r.Spec.Set)
+		s.Revisions = append(s.Revisions, r)
+	}
+	for _, o := range operations.Items {
+		s := owner(o.Namespace, o.Spec.Set)
+		s.Operations = append(s.Operations, o)
+	}
+	for _, p := range pods.Items {
+		s := owner(p.Namespace, p.Spec.Set)
+		s.StatefulPods = append(s.StatefulPods, p)
+	}
+	var unguarded []appsv1.StatefulSet
+	for _, w := range workloads.Items {
+		if s := owner(w.Namespace, w.Name); s.StandsIn() && !guard.IsGroup(s.LiStatefulSet) {
+			s.Workload = &w
+		} else if metav1.HasLabel(w.ObjectMeta, v1alpha1.LabelPolicy) || policies[w.Namespace].Select(&w) {
+			unguarded = append(unguarded, w)
+		}
+	}
+	c.readSuspension(ctx, sets)
+	for _, s := range sets {
+		s.Application = byApplication[s.ApplicationKey()]
+		if err := c.readFaults(ctx, s); err != nil {
+			return nil, nil, err
+		}
+	}
+	return sets, unguarded, nil
+}
+
+// Zones has the zone of each node, which may be empty. It is nil when the account may not list nodes, as with the ClusterRole view.
+func (c *Cluster) Zones(ctx context.Context) (map[string]string, error) {
+	nodes := &metav1.PartialObjectMetadataList{}
+	nodes.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
+	switch err := c.Client.List(ctx, nodes); {
+	case apierrors.IsForbidden(err):
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("listing nodes: %w", err)
+	}
+	zones := map[string]string{}
+	for i := range nodes.Items {
+		zones[nodes.Items[i].Name] = nodes.Items[i].Labels[corev1.LabelTopologyZone]
+	}
+	return zones, nil
+}
+
+// Everywhere reads the sets of all namespaces, as a question about a node needs. An account that may not gets those of its own.
+func (c *Cluster) Everywhere(ctx context.Context, own string) ([]*Set, error) {
+	sets, _, err := c.Sets(ctx, "")
+	if apierrors.IsForbidden(err) {
+		c.Lack("other namespaces than %s: you may not list their sets", own)
+		sets, _, err = c.Sets(ctx, own)
+	}
+	return sets, err
+}

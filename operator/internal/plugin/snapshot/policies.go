@@ -1,0 +1,33 @@
+package snapshot
+
+import (
+	"context"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+// Policies are those of a namespace, or of all. An installation without the CRD, or a role from before it, shows none.
+func Policies(ctx context.Context, r client.Reader, namespace string) (guard.Policies, error) {
+	list := &v1alpha1.PolicyList{}
+	err := r.List(ctx, list, client.InNamespace(namespace))
+	if client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) && !apierrors.IsForbidden(err) {
+		return nil, fmt.Errorf("listing policies: %w", err)
+	}
+	return list.Items, nil
+}
+
+// Observed says whether the set's Policy has mode Observe.
+func (s *Set) Observed() bool {
+	for i := range s.Policies {
+		if p := &s.Policies[i]; p.Name == s.Spec.Policy {
+			return p.Spec.Mode == v1alpha1.PolicyObserve
+		}
+	}
+	return guard.Observes(s.LiStatefulSet)
+}

@@ -1,0 +1,67 @@
+package snapshot
+
+import (
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/model/workload"
+	"assent.dev/assent/operator/internal/plan/guard"
+)
+
+// Set is a LiStatefulSet or a stand-in, with the objects that the operator makes of it.
+type Set struct {
+	*v1alpha1.LiStatefulSet
+	Revisions    []v1alpha1.Revision
+	Operations   []v1alpha1.Operation
+	StatefulPods []v1alpha1.StatefulPod
+	// Workload is the StatefulSet of a stand-in; nil for other sets and kinds, and when it cannot be read.
+	Workload *appsv1.StatefulSet
+	// Policies are those of its namespace.
+	Policies guard.Policies
+	// Application has all sets that share this one's policy and cap, this one included.
+	Application []*Set
+	// Suspended: it is guarded, and Assent is suspended.
+	Suspended bool
+	// Network is read only for why, and only while the ACM cannot see the members.
+	Network *cause.Network
+
+	pods  []corev1.Pod
+	nodes map[string]cause.Node
+}
+
+// ApplicationKey names the set's application within the cluster.
+func (s *Set) ApplicationKey() types.NamespacedName {
+	return types.NamespacedName{Namespace: s.Namespace, Name: s.ApplicationName()}
+}
+
+// WorkloadKind is the kind of the object that users edit.
+func (s *Set) WorkloadKind() string { return workload.FactsOf(s.LiStatefulSet).Kind }
+
+// Behind says whether the status is about an earlier edit.
+func (s *Set) Behind() bool {
+	if s.Suspended { // no edit waits for the operator
+		return false
+	}
+	return s.Status.ObservedGeneration < s.Generation || s.Workload != nil && workload.FactsOf(s.LiStatefulSet).Generation < s.Workload.Generation
+}
+
+// Steps are those that have not ended. A step without a status yet is Waiting.
+func (s *Set) Steps() []cause.Step {
+	var steps []cause.Step
+	for o := range s.Operations {
+		op := &s.Operations[o]
+		for i, wanted := range op.Spec.Instances {
+			status := &v1alpha1.InstanceStatus{Index: wanted.Index, Pod: wanted.Pod, State: v1alpha1.Waiting, Since: &op.CreationTimestamp}
+			if i < len(op.Status.Instances) { // the status has the order of the spec
+				status = &op.Status.Instances[i]
+			}
+			if !status.State.Ended() {
+				steps = append(steps, cause.Step{Operation: op, InstanceStatus: status})
+			}
+		}
+	}
+	return steps
+}
