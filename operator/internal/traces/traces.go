@@ -37,14 +37,14 @@ const (
 	node         = attribute.Key("k8s.node.name")
 )
 
-// Traces takes what the controllers do. Every method of a nil Traces returns at once. Safe for concurrent use.
+// Traces turns what the controllers do into spans. Every method of a nil Traces returns at once. Safe for concurrent use.
 type Traces struct {
 	tracer *tracing.Tracer
 	cache  client.Reader
 	clock  clock.PassiveClock
 }
 
-// New is nil without a tracer.
+// New returns a Traces, or nil without a tracer.
 func New(tracer *tracing.Tracer, cache client.Reader, clock clock.PassiveClock) *Traces {
 	if tracer == nil {
 		return nil
@@ -56,8 +56,8 @@ func changeOf(op *v1alpha1.Operation, index int32) tracing.Change {
 	return tracing.Change{Namespace: op.Namespace, Operation: op.Name, UID: string(op.UID), Index: int(index)}
 }
 
-// Stored takes an Operation whose status was written. The first status sends what caused each change, and the end of an
-// instance sends its root. The API server accepts each of these writes once, whichever process makes it.
+// Stored sends the spans for an Operation whose status was written: the cause of each change with the first status, and an instance's
+// root span when it ends. The API server accepts each of these writes once, whichever process makes it.
 func (t *Traces) Stored(op *v1alpha1.Operation, before *v1alpha1.OperationStatus) {
 	if t == nil {
 		return
@@ -83,7 +83,7 @@ func (t *Traces) Stored(op *v1alpha1.Operation, before *v1alpha1.OperationStatus
 			revisionFrom.String(from[is.Index]), revisionTo.String(op.Spec.Target.Revision),
 		}
 		if !known {
-			t.tracer.Child(changeOf(op, is.Index), tracing.Span{Name: origin(op), Start: created, End: created, Pod: is.Pod, Attributes: about})
+			t.tracer.Child(changeOf(op, is.Index), tracing.Span{Name: firstSpanName(op), Start: created, End: created, Pod: is.Pod, Attributes: about})
 		}
 		if ends {
 			t.tracer.Root(changeOf(op, is.Index), tracing.Span{
@@ -93,8 +93,8 @@ func (t *Traces) Stored(op *v1alpha1.Operation, before *v1alpha1.OperationStatus
 	}
 }
 
-// origin names the first span.
-func origin(op *v1alpha1.Operation) string {
+// firstSpanName returns the name of a change's first span, which is its cause.
+func firstSpanName(op *v1alpha1.Operation) string {
 	switch op.Spec.Cause {
 	case v1alpha1.CauseRollout, v1alpha1.CauseCanary, v1alpha1.CauseRestart:
 		return v1alpha1.CauseEdit
@@ -102,9 +102,9 @@ func origin(op *v1alpha1.Operation) string {
 	return op.Spec.Cause
 }
 
-// Answered takes the end of a question, with what the planner made of it. It sends a span for each pod that hears
-// something new: the operator asks about all waiting pods every few seconds.
-func (t *Traces) Answered(asked *operation.Asked, answer *acmrequest.Answer, approvals []approval.Approval, before, after map[operation.Ref]operation.LastDecision) {
+// Answered sends a span for each pod whose verdict or reason code an answer has changed. It skips the others, since the operator
+// asks about all waiting pods every few seconds.
+func (t *Traces) Answered(asked *operation.SentRequest, answer *acmrequest.Answer, approvals []approval.Approval, before, after map[operation.Ref]operation.LastDecision) {
 	if t == nil {
 		return
 	}
@@ -120,7 +120,8 @@ func (t *Traces) Answered(asked *operation.Asked, answer *acmrequest.Answer, app
 		ref := operation.Ref{Operation: i.Operation, Pod: i.Pod}
 		old := before[ref]
 		var heard []attribute.KeyValue
-		switch last, refused := after[ref]; {
+		last, refused := after[ref]
+		switch {
 		case approved[ref] != "":
 			heard = append(heard, tracing.Verdict.String(string(acmrequest.Approve)), tracing.Decision.String(approved[ref]))
 		case refused && len(last.Reasons) > 0 && (last.Verdict != old.Verdict || last.Code() != old.Code()):
@@ -136,16 +137,16 @@ func (t *Traces) Answered(asked *operation.Asked, answer *acmrequest.Answer, app
 	}
 }
 
-// Forced takes a step that an override lets go on without an approval.
+// Forced sends the span of a step that an override lets go on without an approval.
 func (t *Traces) Forced(f *operation.Forced) {
 	if t == nil {
 		return
 	}
-	t.tracer.Child(changeOf(f.Operation, f.Index), t.instant("override", f.Pod,
+	t.tracer.Child(changeOf(f.Operation, f.Index), t.instantSpan("override", f.Pod,
 		tracing.Stage.String(string(f.Stage)), tracing.Decision.String(f.Decision), by.String(f.Override.By), tracing.Message.String(f.Override.Reason)))
 }
 
-// Act wraps a call that changes a Pod or its claims. A call without an open grant belongs to no change, and stays as it is.
+// Act wraps a call that changes a Pod or its PVCs in a span. A call without an open grant belongs to no change, and is returned as it is.
 func (t *Traces) Act(s *v1alpha1.StatefulPod, verb statefulpod.Verb, act func(context.Context) error) func(context.Context) error {
 	if t == nil || act == nil || !statefulpod.Open(s) {
 		return act
@@ -157,12 +158,12 @@ func (t *Traces) Act(s *v1alpha1.StatefulPod, verb statefulpod.Verb, act func(co
 		if err != nil {
 			span.Failure = err.Error()
 		}
-		t.underGrant(ctx, s, span)
+		t.addGrantSpan(ctx, s, span)
 		return err
 	}
 }
 
-// Reported takes a StatefulPod whose status was written. It sends a span when a grant has ended in an available pod.
+// Reported sends the span ready if a write of the StatefulPod's status has finished a grant with an available pod.
 func (t *Traces) Reported(ctx context.Context, before, after *v1alpha1.StatefulPod) {
 	if t == nil || !statefulpod.Open(before) || statefulpod.Open(after) || !after.Status.Available {
 		return
@@ -170,13 +171,14 @@ func (t *Traces) Reported(ctx context.Context, before, after *v1alpha1.StatefulP
 	if after.Spec.Grant.Stage == v1alpha1.StageDrain { // the pod has left its Service, and its node has not noticed yet
 		return
 	}
-	t.underGrant(ctx, after, t.instant("ready", after.Name, node.String(after.Status.Node)))
+	t.addGrantSpan(ctx, after, t.instantSpan("ready", after.Name, node.String(after.Status.Node)))
 }
 
-// underGrant adds a span to the change that a StatefulPod's grant is for. A grant names its Operation without the UID, so the
+// addGrantSpan adds a span to the change that a StatefulPod's grant is for. A grant names its Operation without the UID, so the
 // span is dropped when the Operation is gone.
-func (t *Traces) underGrant(ctx context.Context, s *v1alpha1.StatefulPod, span tracing.Span) {
-	g, op := s.Spec.Grant, &v1alpha1.Operation{}
+func (t *Traces) addGrantSpan(ctx context.Context, s *v1alpha1.StatefulPod, span tracing.Span) {
+	g := s.Spec.Grant
+	op := &v1alpha1.Operation{}
 	if t.cache.Get(ctx, types.NamespacedName{Namespace: s.Namespace, Name: g.Operation}, op, client.UnsafeDisableDeepCopy) != nil {
 		return
 	}
@@ -184,7 +186,7 @@ func (t *Traces) underGrant(ctx context.Context, s *v1alpha1.StatefulPod, span t
 	t.tracer.Child(changeOf(op, s.Spec.Index), span)
 }
 
-func (t *Traces) instant(name, pod string, attributes ...attribute.KeyValue) tracing.Span {
+func (t *Traces) instantSpan(name, pod string, attributes ...attribute.KeyValue) tracing.Span {
 	now := t.clock.Now()
 	return tracing.Span{Name: name, Start: now, End: now, Pod: pod, Attributes: attributes}
 }

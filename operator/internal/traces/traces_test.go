@@ -45,7 +45,7 @@ func granted(name string, stage v1alpha1.Stage, finished string) *v1alpha1.State
 
 var (
 	replacement = operation.Ref{Operation: "db-0-swap-2", Pod: "db-1-i1"}
-	asked       = &operation.Asked{Request: acmrequest.Question{
+	asked       = &operation.SentRequest{Request: acmrequest.Question{
 		Application: types.NamespacedName{Namespace: "shop", Name: "db"},
 		State:       &acmv1.EvaluateRequest{Instances: []*acmv1.Instance{{Operation: "db-0-swap-2", Pod: "db-1-i1", Index: 1, Key: "7c1d/1/add//"}}},
 	}}

@@ -11,7 +11,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
 
-// readPolicy adds the Policy that the sets name, for the calls that its status records.
+// readPolicy adds the Policy that the sets name to the input. Its status has the records of the actions.
 func (c *Controller) readPolicy(ctx context.Context, in *plan.Input) error {
 	if !c.deps.Actions || len(in.Sets) == 0 {
 		return nil
@@ -25,8 +25,8 @@ func (c *Controller) readPolicy(ctx context.Context, in *plan.Input) error {
 	return client.IgnoreNotFound(err)
 }
 
-// applicationsOfPolicy are those that name the Policy, and those with records in it. It is called before and after each
-// change, so a removed record counts too.
+// applicationsOfPolicy returns the applications that name the Policy, and those with records in it. It is called with the Policy before
+// and after each change, so a removed record counts too.
 func (c *Controller) applicationsOfPolicy(ctx context.Context, o client.Object) (requests []reconcile.Request) {
 	// The cache of sets has started before this controller, so its list does not fail.
 	sets := kube.List(ctx, &kube.Reads{From: c.deps.Cached, Namespace: o.GetNamespace()}, &v1alpha1.LiStatefulSetList{}, client.UnsafeDisableDeepCopy).Items

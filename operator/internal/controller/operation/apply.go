@@ -20,9 +20,9 @@ import (
 	"assent.dev/assent/operator/internal/session"
 )
 
-// apply writes the plan's changes to StatefulPods, in order. It returns whether anything was written or found to differ, which calls
+// applyPlan writes the plan's changes to StatefulPods, in order. It returns whether anything was written or found to differ, which calls
 // for a second plan, and when to retry what was postponed.
-func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) (again bool, wait time.Duration, err error) {
+func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) (again bool, wait time.Duration, err error) {
 	for _, decision := range p.Recorded {
 		c.deps.Approvals.Record(decision)
 	}
@@ -33,20 +33,22 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) (aga
 		c.deps.Approvals.Forget(decision)
 	}
 	for i := range p.Returns {
-		did, err := c.revert(ctx, &p.Returns[i])
+		did, err := c.revertGrant(ctx, &p.Returns[i])
 		if err != nil {
 			return again, 0, err
 		}
-		again, wait = again || did, kube.Sooner(wait, putOff(did))
+		again = again || did
+		wait = kube.Sooner(wait, retryUnlessDone(did))
 	}
 	for i := range p.Removals {
-		did, err := c.remove(ctx, &p.Removals[i])
+		did, err := c.deleteStatefulPod(ctx, &p.Removals[i])
 		if err != nil {
 			return again, 0, err
 		}
-		again, wait = again || did, kube.Sooner(wait, putOff(did))
+		again = again || did
+		wait = kube.Sooner(wait, retryUnlessDone(did))
 	}
-	if err := kube.Each(len(p.Adjustments), c.deps.Parallel, func(i int) error { return c.adjust(ctx, &p.Adjustments[i]) }); err != nil {
+	if err := kube.Each(len(p.Adjustments), c.deps.Parallel, func(i int) error { return c.writeAdjustment(ctx, &p.Adjustments[i]) }); err != nil {
 		return again, 0, err
 	}
 	again = again || len(p.Adjustments) > 0
@@ -57,50 +59,55 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) (aga
 		c.deps.Traces.Forced(f)
 		again = true
 	}
-	granted, putOff, err := c.grants(ctx, in, p.Grants)
-	return again || granted || len(p.Recorded) > 0, kube.Sooner(wait, putOff), err
+	granted, grantWait, err := c.writeGrants(ctx, in, p.Grants)
+	return again || granted || len(p.Recorded) > 0, kube.Sooner(wait, grantWait), err
 }
 
-// grants records approvals, several at once: the plan has counted them all, so none depends on another.
-func (c *Controller) grants(ctx context.Context, in plan.Input, grants []plan.Grant) (again bool, wait time.Duration, err error) {
+// writeGrants records approvals, several at once: the plan has counted them all, so none depends on another. Its results are as for applyPlan.
+func (c *Controller) writeGrants(ctx context.Context, in plan.Input, grants []plan.Grant) (again bool, wait time.Duration, err error) {
 	did := make([]bool, len(grants))
 	err = kube.Each(len(grants), c.deps.Parallel, func(i int) (err error) {
-		did[i], err = c.grant(ctx, in, &grants[i])
+		did[i], err = c.writeGrant(ctx, in, &grants[i])
 		return err
 	})
 	c.recordObserved(ctx, in, grants)
 	for i := range did {
-		again, wait = again || did[i], kube.Sooner(wait, putOff(did[i]))
+		again = again || did[i]
+		wait = kube.Sooner(wait, retryUnlessDone(did[i]))
 	}
 	return again, wait, err
 }
 
-// recorded says whether there are grants, and all are stored.
-func (c *Controller) recorded(grants []plan.Grant) bool {
+// allGrantsStored reports whether there are grants, and all of them are stored.
+func (c *Controller) allGrantsStored(grants []plan.Grant) bool {
 	return len(grants) > 0 && !slices.ContainsFunc(grants, func(g plan.Grant) bool {
 		h, known := c.deps.Approvals.Get(g.Decision)
 		return !known || h.Phase == approval.Received
 	})
 }
 
-func putOff(did bool) time.Duration {
+// retryUnlessDone returns when to retry a write that was postponed, or zero if it was made.
+func retryUnlessDone(did bool) time.Duration {
 	if did {
 		return 0
 	}
 	return postponedRetry
 }
 
-// revert restores the StatefulPod's spec from before a grant that can no longer be acted on.
-func (c *Controller) revert(ctx context.Context, r *plan.Return) (bool, error) {
+// revertGrant restores the StatefulPod's spec from before a grant that can no longer be acted on. It returns false if that has to wait.
+func (c *Controller) revertGrant(ctx context.Context, r *plan.Return) (bool, error) {
 	if r.WithoutPod || r.EvaluatedUID != "" {
 		pod, err := c.podOf(ctx, r.StatefulPod)
-		if err != nil || pod != nil && (r.WithoutPod || pod.UID == r.EvaluatedUID) {
+		if err != nil {
 			return false, err
+		}
+		if pod != nil && (r.WithoutPod || pod.UID == r.EvaluatedUID) {
+			return false, nil
 		}
 	}
 	switch {
 	case r.EvaluatedUID != "":
-		// If a delete was sent, it may be what took that Pod. No status says so, hence the register keeps the decision's id as spent.
+		// If a delete was sent, it may be what removed that Pod. No status shows that, so Approvals keeps the decision's id as used.
 		if !c.deps.Approvals.Revoke(r.Decision) {
 			c.deps.Approvals.Settle(r.Decision, session.Done)
 		}
@@ -110,17 +117,17 @@ func (c *Controller) revert(ctx context.Context, r *plan.Return) (bool, error) {
 		return false, nil
 	}
 	if err := c.statefulPods.Update(ctx, r.StatefulPod); err != nil {
-		return true, c.refresh(ctx, r.StatefulPod, err)
+		return true, c.rereadAfterError(ctx, r.StatefulPod, err)
 	}
 	c.deps.StatefulPods.Note(r.StatefulPod)
 	event.GrantReturned(c.deps.Events, r.StatefulPod, r.Decision, r.Why.Message)
 	return true, nil
 }
 
-// adjust stores what a StatefulPod may become without an approval.
-func (c *Controller) adjust(ctx context.Context, a *plan.Adjustment) error {
+// writeAdjustment stores a change of a StatefulPod that needs no approval, and emits its Event.
+func (c *Controller) writeAdjustment(ctx context.Context, a *plan.Adjustment) error {
 	if err := c.statefulPods.Update(ctx, a.StatefulPod); err != nil {
-		return c.refresh(ctx, a.StatefulPod, err)
+		return c.rereadAfterError(ctx, a.StatefulPod, err)
 	}
 	c.deps.StatefulPods.Note(a.StatefulPod)
 	if a.Why != "" {
@@ -129,7 +136,7 @@ func (c *Controller) adjust(ctx context.Context, a *plan.Adjustment) error {
 	return nil
 }
 
-// podOf is the StatefulPod's Pod by a live read; nil when there is none.
+// podOf returns the StatefulPod's Pod by a live read; nil when there is none.
 func (c *Controller) podOf(ctx context.Context, s *v1alpha1.StatefulPod) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
 	err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(s), pod)
@@ -142,20 +149,21 @@ func (c *Controller) podOf(ctx context.Context, s *v1alpha1.StatefulPod) (*corev
 	return pod, nil
 }
 
-// remove deletes a StatefulPod whose Pod a live read shows to be gone.
-func (c *Controller) remove(ctx context.Context, r *plan.Removal) (bool, error) {
+// deleteStatefulPod deletes the StatefulPod if a live read shows that its Pod is gone. It returns false if the Pod still exists.
+func (c *Controller) deleteStatefulPod(ctx context.Context, r *plan.Removal) (bool, error) {
 	if pod, err := c.podOf(ctx, r.StatefulPod); err != nil || pod != nil {
 		return false, err
 	}
 	if err := c.statefulPods.Delete(ctx, r.StatefulPod); err != nil {
-		return true, c.refresh(ctx, r.StatefulPod, err)
+		return true, c.rereadAfterError(ctx, r.StatefulPod, err)
 	}
 	c.deps.StatefulPods.NoteGone(r.StatefulPod)
 	return true, nil
 }
 
-// grant records an approval: the write-ahead record of the act that it allows.
-func (c *Controller) grant(ctx context.Context, in plan.Input, g *plan.Grant) (bool, error) {
+// writeGrant stores an approval in the StatefulPod, as the write-ahead record of the call that it allows. It returns false if a live
+// read contradicts the plan, or if another process may lead.
+func (c *Controller) writeGrant(ctx context.Context, in plan.Input, g *plan.Grant) (bool, error) {
 	if g.ConfirmAbsent {
 		if ok, err := c.confirmAbsent(ctx, in.Application, g); err != nil || !ok {
 			return false, err
@@ -165,7 +173,8 @@ func (c *Controller) grant(ctx context.Context, in plan.Input, g *plan.Grant) (b
 		err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(g.StatefulPod), &corev1.Pod{})
 		if client.IgnoreNotFound(err) != nil {
 			return false, fmt.Errorf("looking for Pod %s: %w", g.StatefulPod.Name, err)
-		} else if err == nil {
+		}
+		if err == nil {
 			return false, nil
 		}
 	}
@@ -179,7 +188,7 @@ func (c *Controller) grant(ctx context.Context, in plan.Input, g *plan.Grant) (b
 		write = c.statefulPods.Create
 	}
 	if err := write(call, g.StatefulPod); err != nil {
-		return true, c.refresh(ctx, g.StatefulPod, err)
+		return true, c.rereadAfterError(ctx, g.StatefulPod, err)
 	}
 	c.deps.StatefulPods.Note(g.StatefulPod)
 	c.deps.Approvals.Record(g.Decision)
@@ -191,7 +200,7 @@ func (c *Controller) grant(ctx context.Context, in plan.Input, g *plan.Grant) (b
 	return true, nil
 }
 
-// confirmAbsent reads the PodIndex and the set live. An index is removed only if both agree that it is not wanted.
+// confirmAbsent reports whether live reads of the PodIndex and of the set agree that the grant's index is not wanted.
 func (c *Controller) confirmAbsent(ctx context.Context, app types.NamespacedName, g *plan.Grant) (bool, error) {
 	index := &v1alpha1.PodIndex{}
 	err := c.deps.Live.Get(ctx, types.NamespacedName{Namespace: app.Namespace, Name: g.Operation.Spec.PodIndex}, index)
@@ -213,9 +222,9 @@ func (c *Controller) confirmAbsent(ctx context.Context, app types.NamespacedName
 	return true, nil
 }
 
-// refresh reads a StatefulPod live after a write with an unclear outcome, so that the next plan starts from the stored state. A
+// rereadAfterError reads a StatefulPod live after a write with an unclear outcome, so that the next plan starts from the stored state. A
 // conflict is no error.
-func (c *Controller) refresh(ctx context.Context, s *v1alpha1.StatefulPod, cause error) error {
+func (c *Controller) rereadAfterError(ctx context.Context, s *v1alpha1.StatefulPod, cause error) error {
 	if kube.IsNamespaceTerminating(cause) {
 		return nil
 	}
@@ -231,7 +240,8 @@ func (c *Controller) refresh(ctx context.Context, s *v1alpha1.StatefulPod, cause
 	default:
 		c.deps.StatefulPods.Note(now)
 	}
-	if kube.OutcomeOf(cause) == session.Refused && (apierrors.IsConflict(cause) || apierrors.IsNotFound(cause) || apierrors.IsAlreadyExists(cause)) {
+	wasOutdated := apierrors.IsConflict(cause) || apierrors.IsNotFound(cause) || apierrors.IsAlreadyExists(cause)
+	if kube.OutcomeOf(cause) == session.Refused && wasOutdated {
 		return nil
 	}
 	return cause

@@ -91,7 +91,7 @@ func TestApply(t *testing.T) {
 		r := b.back()
 		_, ok := b.c.deps.Approvals.Begin("d1")
 		require.True(t, ok)
-		did, err := b.c.revert(t.Context(), r)
+		did, err := b.c.revertGrant(t.Context(), r)
 		require.NoError(t, err)
 		require.False(t, did)
 		require.NotNil(t, b.stored().Spec.Grant)
@@ -99,7 +99,7 @@ func TestApply(t *testing.T) {
 
 	t.Run("reverted grant cannot be acted on", func(t *testing.T) {
 		b := newBench(t)
-		did, err := b.c.revert(t.Context(), b.back())
+		did, err := b.c.revertGrant(t.Context(), b.back())
 		require.NoError(t, err)
 		require.True(t, did)
 		require.Nil(t, b.stored().Spec.Grant)
@@ -112,7 +112,7 @@ func TestApply(t *testing.T) {
 		b.makePod()
 		r := b.back()
 		r.WithoutPod = true
-		did, err := b.c.revert(t.Context(), r)
+		did, err := b.c.revertGrant(t.Context(), r)
 		require.NoError(t, err)
 		require.False(t, did)
 		require.NotNil(t, b.stored().Spec.Grant)
@@ -121,7 +121,7 @@ func TestApply(t *testing.T) {
 	t.Run("StatefulPod with a Pod is not deleted", func(t *testing.T) {
 		b := newBench(t)
 		b.makePod()
-		did, err := b.c.remove(t.Context(), &plan.Removal{StatefulPod: b.stored()})
+		did, err := b.c.deleteStatefulPod(t.Context(), &plan.Removal{StatefulPod: b.stored()})
 		require.NoError(t, err)
 		require.False(t, did)
 		require.NotNil(t, b.stored())
@@ -132,7 +132,7 @@ func TestApply(t *testing.T) {
 		r := &plan.Removal{StatefulPod: b.stored()}
 		b.s.Spec.Revision = "r3"
 		require.NoError(t, b.Update(t.Context(), b.s))
-		_, err := b.c.remove(t.Context(), r)
+		_, err := b.c.deleteStatefulPod(t.Context(), r)
 		require.NoError(t, err)
 		require.Equal(t, "r3", b.stored().Spec.Revision)
 	})
@@ -141,7 +141,7 @@ func TestApply(t *testing.T) {
 		b := newBench(t)
 		b.c.deps.Approvals.Receive(approval.Approval{Decision: "d2", Application: app, Deadline: noon.Add(time.Minute)})
 		b.server.Hooks.Stored = func(apiserver.Write) error { return apiserver.ErrLost }
-		_, err := b.c.grant(t.Context(), plan.Input{}, b.regrant())
+		_, err := b.c.writeGrant(t.Context(), plan.Input{}, b.regrant())
 		require.ErrorIs(t, err, apiserver.ErrLost)
 		held, _ := b.c.deps.Approvals.Get("d2")
 		require.Equal(t, approval.Received, held.Phase, "it is held until it is seen")
@@ -156,7 +156,7 @@ func TestApply(t *testing.T) {
 		g := b.regrant()
 		b.s.Spec.Revision = "r3"
 		require.NoError(t, b.Update(t.Context(), b.s))
-		did, err := b.c.grant(t.Context(), plan.Input{}, g)
+		did, err := b.c.writeGrant(t.Context(), plan.Input{}, g)
 		require.NoError(t, err, "a conflict is no error")
 		require.True(t, did)
 		held, _ := b.c.deps.Approvals.Get("d2")
@@ -169,7 +169,7 @@ func TestApply(t *testing.T) {
 		b := newBench(t)
 		refused := errors.New("the API server is away")
 		b.server.Hooks.Admit = func(apiserver.Write) error { return refused }
-		_, err := b.c.grant(t.Context(), plan.Input{}, b.regrant())
+		_, err := b.c.writeGrant(t.Context(), plan.Input{}, b.regrant())
 		require.ErrorIs(t, err, refused)
 	})
 }

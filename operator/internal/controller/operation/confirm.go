@@ -23,17 +23,17 @@ const (
 	lagPerPod = 2 * time.Millisecond
 )
 
-// lag is how old the count of an application's pods may be.
-func lag(in plan.Input) time.Duration {
+// allowedCacheLag returns how old the count of an application's pods may be.
+func allowedCacheLag(in plan.Input) time.Duration {
 	if in.Size() <= fewPods {
 		return 0
 	}
 	return min(time.Duration(in.Size())*lagPerPod, kube.MarksLast)
 }
 
-// confirm proves once, for all grants of a reconcile, that the cache was as new as the API server. If it was not, confirm corrects the
+// confirmInput proves once, for all grants of a reconcile, that the cache was as new as the API server. If it was not, it corrects the
 // input and returns false. StatefulPods and Operations need no proof: this process writes them.
-func (c *Controller) confirm(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) (bool, error) {
+func (c *Controller) confirmInput(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) (bool, error) {
 	sets, err := kube.ByName[v1alpha1.LiStatefulSet](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.Sets))
 	if err != nil {
 		return false, err
@@ -46,7 +46,7 @@ func (c *Controller) confirm(ctx context.Context, in *plan.Input, grants []plan.
 	blocks, err := c.confirmBlocks(ctx, in)
 	switch {
 	case err != nil, c.podCacheIsFresh(in, app):
-		app.touched = time.Time{}
+		app.echoSentAt = time.Time{}
 		return same && blocks, err
 	case len(in.Idle) > 0:
 		return false, c.sendEcho(ctx, in, grants, app)
@@ -55,8 +55,8 @@ func (c *Controller) confirm(ctx context.Context, in *plan.Input, grants []plan.
 	return same && blocks && pods, err
 }
 
-// confirmBlocks reads the PodIndexes that their set does not vouch for: those of another generation, and those in which a pod is
-// about to leave its node, since maintenance is called off without an edit.
+// confirmBlocks reads live the PodIndexes that may have changed although their set has not, and reports whether the cache had the same.
+// Those are the ones of another generation, and those in which a pod is about to leave its node, since maintenance is canceled without an edit.
 func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, error) {
 	leaving := map[string]bool{}
 	for i := range in.Held {
@@ -81,15 +81,22 @@ func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, e
 	return kube.Same(unsure, live), err
 }
 
-// podCacheIsFresh says whether the cached Pods are new enough. That takes no request while the operator's own writes of Pods come back through the cache.
+// podCacheIsFresh reports whether the cached Pods are new enough. That takes no request while the operator's own writes of Pods come back through the cache.
 func (c *Controller) podCacheIsFresh(in *plan.Input, app *application) bool {
-	allowed := lag(*in)
-	return in.Size() == 0 || allowed > 0 && (onlyAdds(in) || c.deps.Marks.Prove(app.newestPod, c.deps.Clock.Now().Add(-allowed)))
+	allowed := allowedCacheLag(*in)
+	if in.Size() == 0 {
+		return true
+	}
+	if allowed <= 0 {
+		return false
+	}
+	return onlyAdds(in) || c.deps.Marks.Prove(app.newestPod, c.deps.Clock.Now().Add(-allowed))
 }
 
-// confirmPods compares the cached Pods with a live list.
+// confirmPods replaces the input's Pods by a live list, and reports whether the cache had the same.
 func (c *Controller) confirmPods(ctx context.Context, in *plan.Input) (bool, error) {
-	now, live := c.deps.Clock.Now(), &corev1.PodList{}
+	now := c.deps.Clock.Now()
+	live := &corev1.PodList{}
 	err := c.deps.Live.List(ctx, live, client.InNamespace(in.Application.Namespace), client.MatchingLabels{v1alpha1.LabelApplication: in.Application.Name})
 	if err != nil {
 		return false, fmt.Errorf("listing pods: %w", err)
@@ -100,7 +107,7 @@ func (c *Controller) confirmPods(ctx context.Context, in *plan.Input) (bool, err
 	return same, nil
 }
 
-// onlyAdds says whether every approval that may become a grant is for a new pod. No cap counts for those.
+// onlyAdds reports whether every approval that may become a grant is for a new pod. No cap counts for those.
 func onlyAdds(in *plan.Input) bool {
 	return !slices.ContainsFunc(in.Held, func(h approval.Held) bool { return h.Phase != approval.Acted && h.Type != v1alpha1.ScaleOut })
 }

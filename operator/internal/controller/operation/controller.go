@@ -46,8 +46,8 @@ const (
 	postponedRetry = 100 * time.Millisecond
 	// coalesceDelay gathers the changes of pods, of which one step causes several.
 	coalesceDelay = 20 * time.Millisecond
-	// always is longer than any approval lasts.
-	always = 365 * 24 * time.Hour
+	// longerThanAnyApproval is added to ExclusiveFor where no earlier leader can hold an approval.
+	longerThanAnyApproval = 365 * 24 * time.Hour
 	// workers serve different applications.
 	workers = 16
 )
@@ -72,11 +72,11 @@ type Controller struct {
 
 // application is what the controller remembers about one application. Losing it costs only time.
 type application struct {
-	// readMu is held while the application is read. It protects live, gone and count.
+	// readMu is held while the application is read. It protects wasReadLive, gone and count.
 	readMu sync.Mutex
-	// live: it was read live once in this leadership term.
-	live  bool
-	count capCount
+	// wasReadLive is true once the application was read live in this leadership term.
+	wasReadLive bool
+	count       capCount
 	// gone are Operations that live reads proved gone. Never changed, but replaced.
 	gone map[string]bool
 	// createdInTerm: this leadership term has seen the application without StatefulPods, so no earlier leader holds an approval for the
@@ -86,12 +86,12 @@ type application struct {
 	// blocks are the idle blocks. newestPod is how far the watch of Pods was when the last reconcile began.
 	blocks    kube.Blocks[*plan.Block]
 	newestPod uint64
-	// lifted has, by set, an event that is still to be emitted: see plan.Lifted.
+	// lifted has, by set, an event that is still to be emitted: see plan.LiftedRules.
 	lifted map[string]string
-	// acceptsOmitted: the ACM's last answer said so.
+	// acceptsOmitted is true if the ACM's last answer had takes_omitted.
 	acceptsOmitted bool
-	// touched is when a Pod was written to whose echo is awaited; zero when none is.
-	touched time.Time
+	// echoSentAt is when sendEcho wrote to a Pod; zero while no such write is awaited in the cache.
+	echoSentAt time.Time
 
 	pace          pace
 	requestState  plan.RequestState
@@ -115,15 +115,16 @@ func New(deps kube.Deps, asker Asker, timeout time.Duration) *Controller {
 	}
 }
 
-// Reconcile brings one application, named by the request, one step on.
+// Reconcile handles one application: it takes the ACM's answer, plans, writes the grants, sends the next request and writes the statuses.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	app := c.application(req.NamespacedName)
+	app := c.applicationState(req.NamespacedName)
 	approved := c.receiveAnswer(req.NamespacedName, app)
-	if left := app.pace.left(c.deps.Clock.Now(), app.requestState.Asked.SentAt); left > 0 && !approved {
+	left := app.pace.remainingDelay(c.deps.Clock.Now(), app.requestState.Sent.SentAt)
+	if left > 0 && !approved {
 		return reconcile.Result{RequeueAfter: left}, nil
 	}
 	app.pace.resetCounts()
-	in, p, err := c.decide(ctx, req.NamespacedName, app)
+	in, p, err := c.planOnConfirmedInput(ctx, req.NamespacedName, app)
 	if errors.Is(err, errAwaitEcho) || errors.Is(err, errPolicyChanged) {
 		return reconcile.Result{RequeueAfter: postponedRetry}, nil
 	}
@@ -131,45 +132,48 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return reconcile.Result{}, err
 	}
 	if len(in.Sets) == 0 && len(in.Operations) == 0 && len(in.StatefulPods) == 0 {
-		c.forget(req.NamespacedName, p)
+		c.forgetApplication(req.NamespacedName, p)
 		return reconcile.Result{}, nil
 	}
 	if len(p.Forced) > 0 {
 		app.requestState.Outstanding = false // an answer that does not know of a forced step may approve a conflicting one
 	}
 	app.storeCapCount(in, p)
-	again, wait, err := c.apply(ctx, in, p)
+	again, wait, err := c.applyPlan(ctx, in, p)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	app.pace.startDelay(c.deps.Clock.Now(), in, p)
-	if left := app.pace.left(c.deps.Clock.Now(), app.requestState.Asked.SentAt); left > 0 && c.recorded(p.Grants) {
-		return reconcile.Result{RequeueAfter: left}, nil // the next reconcile tells of these steps, or of their end
+	left = app.pace.remainingDelay(c.deps.Clock.Now(), app.requestState.Sent.SentAt)
+	if left > 0 && c.allGrantsStored(p.Grants) {
+		return reconcile.Result{RequeueAfter: left}, nil // the next reconcile reports these steps, or their end
 	}
 	if again {
-		if in, p, err = c.observeAndPlan(ctx, req.NamespacedName, app); errors.Is(err, errPolicyChanged) {
+		in, p, err = c.readAndPlan(ctx, req.NamespacedName, app)
+		if errors.Is(err, errPolicyChanged) {
 			return reconcile.Result{RequeueAfter: postponedRetry}, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return reconcile.Result{}, err
 		}
 		app.pace.startDelay(c.deps.Clock.Now(), in, p)
-		if pending(p) {
+		if hasPendingWrites(p) {
 			wait = kube.Sooner(wait, conflictRetry)
 		}
 	}
-	next, err := c.report(ctx, in, p, app)
+	next, err := c.requestAndPublish(ctx, in, p, app)
 	return reconcile.Result{RequeueAfter: kube.Sooner(wait, next)}, err
 }
 
-// report sends the request to the ACM, and publishes statuses and preconditions. It returns when to reconcile again.
-func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan, app *application) (time.Duration, error) {
+// requestAndPublish sends the request to the ACM, and publishes statuses and preconditions. It returns when to reconcile again.
+func (c *Controller) requestAndPublish(ctx context.Context, in plan.Input, p plan.Plan, app *application) (time.Duration, error) {
 	// The ACM decides while the statuses are written.
 	wait := c.requestDecisions(in.Application, app, p)
 	retry, err := c.writeStatuses(ctx, p)
 	if err != nil {
 		return 0, err
 	}
-	c.count(in.Application, p)
+	c.updateInstanceMetrics(in.Application, p)
 	wait = kube.Sooner(wait, retry)
 	if !p.Wake.IsZero() {
 		wait = kube.Sooner(wait, p.Wake.Sub(in.Now))
@@ -177,40 +181,43 @@ func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan, app
 	if p.Woken {
 		wait = kube.Sooner(wait, conflictRetry)
 	}
-	told, err := c.publishPreconditions(ctx, in, p)
+	needsRetry, err := c.publishPreconditions(ctx, in, p)
 	if err != nil {
 		return 0, err
 	}
-	shown, err := c.writeSets(ctx, p)
-	return kube.Sooner(kube.Sooner(wait, told), shown), err
+	setsRetry, err := c.writeSets(ctx, p)
+	return kube.Sooner(kube.Sooner(wait, needsRetry), setsRetry), err
 }
 
-// decide plans, and confirms the plan's input before anything is granted. Otherwise a pod that a lagging cache still shows as
+// planOnConfirmedInput plans, and confirms the plan's input before anything is granted. Otherwise a pod that a lagging cache still shows as
 // available would let the plan exceed the hard cap.
-func (c *Controller) decide(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
-	in, p, err := c.observeAndPlan(ctx, name, app)
+func (c *Controller) planOnConfirmedInput(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
+	in, p, err := c.readAndPlan(ctx, name, app)
 	if err != nil || len(p.Grants) == 0 {
 		return in, p, err
 	}
-	same, err := c.confirm(ctx, &in, p.Grants, app)
+	same, err := c.confirmInput(ctx, &in, p.Grants, app)
 	if errors.Is(err, errReadAll) {
 		app.blocks.WakeAll()
-		return c.decide(ctx, name, app)
+		return c.planOnConfirmedInput(ctx, name, app)
 	}
 	now := c.deps.Clock.Now()
-	if err != nil || same && (p.Wake.IsZero() || now.Before(p.Wake)) {
+	planExpired := !p.Wake.IsZero() && !now.Before(p.Wake)
+	stillValid := same && !planExpired
+	if err != nil || stillValid {
 		return in, p, err
 	}
-	in.Now, in.LastDecisions = now, p.LastDecisions
+	in.Now = now
+	in.LastDecisions = p.LastDecisions
 	p = plan.Make(in)
 	app.lastDecisions = p.LastDecisions
 	return in, p, nil
 }
 
-// observeAndPlan reads the application and plans for it.
-func (c *Controller) observeAndPlan(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
+// readAndPlan reads the application and plans for it.
+func (c *Controller) readAndPlan(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
 	app.readMu.Lock()
-	in, selection, err := c.observe(ctx, name, app)
+	in, selection, err := c.readInput(ctx, name, app)
 	app.readMu.Unlock()
 	if err != nil {
 		return in, plan.Plan{}, err
@@ -234,13 +241,18 @@ func (c *Controller) observeAndPlan(ctx context.Context, name types.NamespacedNa
 		}
 		app.placeholdersDeleted = true
 	}
-	in.LastDecisions, in.PolicyStatus = app.lastDecisions, app.policyStatus
+	in.LastDecisions = app.lastDecisions
+	in.PolicyStatus = app.policyStatus
 	in.ExclusiveFor = in.Age + c.deps.Session.Inherited
-	if app.createdInTerm = app.createdInTerm || in.Size() == 0; app.createdInTerm {
-		in.ExclusiveFor += always
+	if in.Size() == 0 {
+		app.createdInTerm = true
+	}
+	if app.createdInTerm {
+		in.ExclusiveFor += longerThanAnyApproval
 	}
 	p := plan.Make(in)
-	app.lastDecisions, app.newestPod = p.LastDecisions, selection.NewestPod
+	app.lastDecisions = p.LastDecisions
+	app.newestPod = selection.NewestPod
 	if !app.acceptsOmitted && (p.Open || app.requestState.Wanted || app.requestState.Number > 0) { // the next request must cover all blocks
 		p.Idle = nil
 	}
@@ -248,10 +260,11 @@ func (c *Controller) observeAndPlan(ctx context.Context, name types.NamespacedNa
 	return in, p, nil
 }
 
-// pending says whether a second plan found more to write.
-func pending(p plan.Plan) bool { return len(p.Returns)+len(p.Removals)+len(p.Grants) > 0 }
+// hasPendingWrites reports whether a second plan found more to write.
+func hasPendingWrites(p plan.Plan) bool { return len(p.Returns)+len(p.Removals)+len(p.Grants) > 0 }
 
-func (c *Controller) application(name types.NamespacedName) *application {
+// applicationState returns what the controller remembers about the application, and creates the entry if there is none.
+func (c *Controller) applicationState(name types.NamespacedName) *application {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	app := c.applications[name]
@@ -262,23 +275,24 @@ func (c *Controller) application(name types.NamespacedName) *application {
 	return app
 }
 
-// forget drops an application of which nothing is left. Its request state's number is kept, since numbers grow in a
+// forgetApplication drops an application of which nothing is left. Its request state's number is kept, since numbers grow in a
 // leadership term.
-func (c *Controller) forget(name types.NamespacedName, p plan.Plan) {
+func (c *Controller) forgetApplication(name types.NamespacedName, p plan.Plan) {
 	c.asker.Unfollow(name)
-	c.count(name, p)
+	c.updateInstanceMetrics(name, p)
 	for _, h := range c.deps.Approvals.Of(name) {
 		c.deps.Approvals.Forget(h.Decision)
 	}
-	app := c.application(name)
+	app := c.applicationState(name)
 	app.readMu.Lock()
 	app.gone = map[string]bool{}
 	app.readMu.Unlock()
-	app.lastDecisions, app.policyStatus = map[plan.Ref]plan.LastDecision{}, nil
+	app.lastDecisions = map[plan.Ref]plan.LastDecision{}
+	app.policyStatus = nil
 	app.requestState = plan.RequestState{Number: app.requestState.Number}
 }
 
-// Requests is the application that a change of an object concerns.
+// Requests returns the application that a change of an object concerns.
 func Requests(o client.Object) []reconcile.Request {
 	var name string
 	switch o := o.(type) {
@@ -301,19 +315,19 @@ func Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: name}}}
 }
 
-// Requests is the application that a change of an object concerns. The object's block wakes.
+// Requests returns the applications that a change of the object concerns. It also marks the object's block as changed.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	if n, isNode := o.(*corev1.Node); isNode {
-		return c.leaving(n)
+		return c.applicationsLeaving(n)
 	}
 	requests := Requests(o)
 	for _, r := range requests {
-		c.application(r.NamespacedName).blocks.Changed(o)
+		c.applicationState(r.NamespacedName).blocks.Changed(o)
 	}
 	return requests
 }
 
-// SetupWithManager starts the watches and takes what the asker announces.
+// SetupWithManager starts the watches, and reconciles each application that Asker.Changed names.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	announced := handler.TypedFuncs[types.NamespacedName, reconcile.Request]{
 		GenericFunc: func(_ context.Context, e event.TypedGenericEvent[types.NamespacedName], q workqueue.TypedRateLimitingInterface[reconcile.Request]) {
@@ -335,7 +349,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.StatefulPod{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&corev1.Pod{}, kube.Coalesce(coalesceDelay, c.Requests), counted).
-		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.underPDB), builder.WithPredicates(allowsMore)).
+		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.applicationsUnderPDB), builder.WithPredicates(allowsMore)).
 		WatchesRawSource(source.Channel(c.asker.Changed(), announced)).
 		Complete(c)
 }

@@ -1,4 +1,4 @@
-// Package operation asks whether pods may be touched and records what was approved.
+// Package operation asks the ACM whether pods may be changed, and records the approvals as grants.
 //
 // One request is one application. The controller reads its LiStatefulSets, PodIndexes, Operations, StatefulPods and
 // Pods. It creates and deletes StatefulPods, and writes their spec and Operation.status. It never touches a PVC. On

@@ -48,11 +48,11 @@ func (c *Controller) dryRunRevisions(ctx context.Context, in *plan.Input, app *a
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		last := app.dryRuns[name]
 		if !in.Now.Before(last.Until) {
-			text, err := c.refusal(ctx, wanted[name], in.Pods)
+			text, err := c.dryRunPod(ctx, wanted[name], in.Pods)
 			if err != nil {
 				return err
 			}
-			last = last.next(text, in.Now)
+			last = last.withResult(text, in.Now)
 			app.dryRuns[name] = last
 		}
 		if last.Text != "" {
@@ -62,7 +62,8 @@ func (c *Controller) dryRunRevisions(ctx context.Context, in *plan.Input, app *a
 	return nil
 }
 
-func (t dryRun) next(text string, now time.Time) dryRun {
+// withResult returns the entry after another dry run. text is the refusal, or "". Each refusal in a row doubles the pause.
+func (t dryRun) withResult(text string, now time.Time) dryRun {
 	if text == "" {
 		return dryRun{Refusal: statefulpod.Refusal{Until: now.Add(dryRunTTL)}}
 	}
@@ -70,9 +71,9 @@ func (t dryRun) next(text string, now time.Time) dryRun {
 	return dryRun{statefulpod.Refusal{Text: text, Until: now.Add(wait)}, wait}
 }
 
-// refusal says why the API server would reject the StatefulPod's Pod. It is empty if the Pod would be accepted, or if only the
+// dryRunPod returns why the API server would reject the StatefulPod's Pod. That is empty if the Pod would be accepted, or if only the
 // existing Pod is in the way.
-func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, pods []corev1.Pod) (string, error) {
+func (c *Controller) dryRunPod(ctx context.Context, spod *v1alpha1.StatefulPod, pods []corev1.Pod) (string, error) {
 	revision, err := c.revisionOf(ctx, types.NamespacedName{Namespace: spod.Namespace, Name: spod.Spec.Revision})
 	if apierrors.IsNotFound(err) {
 		revision = nil
@@ -99,7 +100,7 @@ func (c *Controller) refusal(ctx context.Context, spod *v1alpha1.StatefulPod, po
 	return "", nil
 }
 
-// revisionOf reads from the cache first, since a Revision never changes.
+// revisionOf returns the Revision. It tries the cache first, since a Revision never changes.
 func (c *Controller) revisionOf(ctx context.Context, key types.NamespacedName) (*v1alpha1.Revision, error) {
 	revision := &v1alpha1.Revision{}
 	err := c.deps.Cached.Get(ctx, key, revision)

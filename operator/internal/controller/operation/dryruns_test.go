@@ -54,7 +54,7 @@ func TestDryRun(t *testing.T) {
 				require.Equal(t, "r3", o.GetLabels()[v1alpha1.LabelRevision])
 				return c.says
 			}
-			require.NoError(t, b.c.dryRunRevisions(t.Context(), &in, b.c.application(app)), name)
+			require.NoError(t, b.c.dryRunRevisions(t.Context(), &in, b.c.applicationState(app)), name)
 			require.Equal(t, c.want, in.Refused["r3"].Text, name)
 		}
 	})
@@ -67,7 +67,7 @@ func TestDryRun(t *testing.T) {
 		after := func(d time.Duration) int {
 			in.Now = in.Now.Add(d)
 			tries = 0
-			require.NoError(t, b.c.dryRunRevisions(t.Context(), &in, b.c.application(app)))
+			require.NoError(t, b.c.dryRunRevisions(t.Context(), &in, b.c.applicationState(app)))
 			return tries
 		}
 		require.Equal(t, 1, after(0))
@@ -86,7 +86,7 @@ func TestDryRun(t *testing.T) {
 		require.Equal(t, 1, after(time.Minute))
 		in.Operations = nil
 		after(0)
-		require.Empty(t, b.c.application(app).dryRuns)
+		require.Empty(t, b.c.applicationState(app).dryRuns)
 	})
 
 	// A webhook that hangs takes ten seconds. Pods that were read live before that are no ground for a grant after it.

@@ -24,25 +24,27 @@ var (
 // application. So sendEcho writes to a Pod that is about to go, and waits until the watch reports that write. The list is the last
 // resort. It returns errAwaitEcho or errReadAll.
 func (c *Controller) sendEcho(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) error {
-	now, touched := c.deps.Clock.Now(), app.touched
-	app.touched = time.Time{}
+	now := c.deps.Clock.Now()
+	touched := app.echoSentAt
+	app.echoSentAt = time.Time{}
 	at := slices.IndexFunc(in.Pods, func(p corev1.Pod) bool { return p.Name == grants[0].StatefulPod.Name })
 	switch {
-	case lag(*in) == 0:
+	case allowedCacheLag(*in) == 0:
 		return errReadAll
-	case now.Sub(touched) < lag(*in):
-		app.touched = touched
+	case now.Sub(touched) < allowedCacheLag(*in):
+		app.echoSentAt = touched
 		return errAwaitEcho
 	case !touched.IsZero(), at < 0:
 		return errReadAll
 	}
-	pod, next := &in.Pods[at], in.Pods[at].DeepCopy()
+	pod := &in.Pods[at]
+	next := in.Pods[at].DeepCopy()
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationEcho, now.UTC().Format(time.RFC3339Nano))
 	// A write that changes nothing returns an old version, and proves nothing.
 	if c.pods.ChangePod(ctx, pod, next, kube.WholePod) != nil || next.ResourceVersion == pod.ResourceVersion {
 		return errReadAll
 	}
 	c.deps.Marks.Note(now, next.ResourceVersion)
-	app.touched = now
+	app.echoSentAt = now
 	return errAwaitEcho
 }

@@ -17,16 +17,16 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
 
-// observe reads an application from the cache, including this process's own writes. The first read of a leadership term is live,
+// readInput reads an application from the cache, including this process's own writes. The first read of a leadership term is live,
 // since the cache may lack the last leader's writes. What it lacks is remembered, so that later reads do not go back in time.
-func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Selection[*plan.Block], error) {
-	cached, selection, err := c.read(ctx, name, app)
+func (c *Controller) readInput(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Selection[*plan.Block], error) {
+	cached, selection, err := c.readCached(ctx, name, app)
 	in := cached
-	if err == nil && !app.live {
+	if err == nil && !app.wasReadLive {
 		err = c.readLive(ctx, &in)
 	}
 	if err == nil {
-		err = c.readMore(ctx, &in, selection)
+		err = c.readOptionalInputs(ctx, &in, selection)
 	}
 	if err != nil {
 		return in, selection, err
@@ -44,18 +44,18 @@ func (c *Controller) observe(ctx context.Context, name types.NamespacedName, app
 	if err != nil {
 		return in, selection, err
 	}
-	if !app.live { // after WithOwn, which forgets what it is shown
+	if !app.wasReadLive { // after WithOwn, which forgets what it is shown
 		noteNewer(c.deps.StatefulPods, in.StatefulPods, cached.StatefulPods)
 		noteNewer(c.operationsWritten, in.Operations, cached.Operations)
-		app.live = true
+		app.wasReadLive = true
 	}
-	if err := c.proveAbsent(ctx, &in); err != nil {
+	if err := c.proveStatefulPodsAbsent(ctx, &in); err != nil {
 		return in, selection, err
 	}
-	return in, selection, c.proveGone(ctx, &in, app)
+	return in, selection, c.proveOperationsGone(ctx, &in, app)
 }
 
-// noteNewer remembers what a live read has and the cache has not.
+// noteNewer remembers the objects that are newer in the live read than in the cache.
 func noteNewer[T any, P kube.Object[T]](w *kube.Written[P], live, cached []T) {
 	for i := range live {
 		w.Note(&live[i])
@@ -65,8 +65,8 @@ func noteNewer[T any, P kube.Object[T]](w *kube.Written[P], live, cached []T) {
 	}
 }
 
-// read lists an application from the cache, without the idle blocks.
-func (c *Controller) read(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Selection[*plan.Block], error) {
+// readCached lists an application from the cache, without the idle blocks.
+func (c *Controller) readCached(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Selection[*plan.Block], error) {
 	in := plan.Input{
 		Application: name, Session: c.deps.Session.ID, Term: c.deps.Session.Term, Age: c.deps.Session.Age(),
 		Held: c.deps.Approvals.Of(name), Now: c.deps.Clock.Now(), Absent: map[string]bool{}, WholeUpTo: c.deps.WholeUpTo,
@@ -78,13 +78,13 @@ func (c *Controller) read(ctx context.Context, name types.NamespacedName, app *a
 		return in, selection, reads.Err
 	}
 	in.Idle = selection.Idle
-	err := list(ctx, selection.Within(c.deps.Cached), 1, &in)
+	err := listApplication(ctx, selection.Within(c.deps.Cached), 1, &in)
 	return in, selection, err
 }
 
 // readLive reads again from the API server. It has no index of an application's sets, so those are read by name.
 func (c *Controller) readLive(ctx context.Context, in *plan.Input) error {
-	if err := list(ctx, c.deps.Live, c.deps.Parallel, in); err != nil {
+	if err := listApplication(ctx, c.deps.Live, c.deps.Parallel, in); err != nil {
 		return err
 	}
 	keys := kube.Keys(in.Sets)
@@ -98,28 +98,34 @@ func (c *Controller) readLive(ctx context.Context, in *plan.Input) error {
 	return err
 }
 
-// list reads the kinds that carry the application's label.
-func list(ctx context.Context, from client.Reader, parallel int, in *plan.Input) error {
-	indexes, operations := &v1alpha1.PodIndexList{}, &v1alpha1.OperationList{}
-	statefulPods, pods := &v1alpha1.StatefulPodList{}, &corev1.PodList{}
+// listApplication reads the kinds that carry the application's label.
+func listApplication(ctx context.Context, from client.Reader, parallel int, in *plan.Input) error {
+	indexes := &v1alpha1.PodIndexList{}
+	operations := &v1alpha1.OperationList{}
+	statefulPods := &v1alpha1.StatefulPodList{}
+	pods := &corev1.PodList{}
 	lists := []client.ObjectList{indexes, operations, statefulPods, pods}
 	err := kube.Each(len(lists), parallel, func(i int) error {
 		reads := &kube.Reads{From: from, Namespace: in.Application.Namespace}
 		kube.List(ctx, reads, lists[i], client.MatchingLabels{v1alpha1.LabelApplication: in.Application.Name})
 		return reads.Err
 	})
-	in.Indexes, in.Operations, in.StatefulPods, in.Pods = indexes.Items, operations.Items, statefulPods.Items, pods.Items
+	in.Indexes = indexes.Items
+	in.Operations = operations.Items
+	in.StatefulPods = statefulPods.Items
+	in.Pods = pods.Items
 	return err
 }
 
-// readMore reads what only some applications need. The cache is enough: Revisions never change, and the age of old PVCs is only
+// readOptionalInputs reads what only some applications need. The cache is enough: Revisions never change, and the age of old PVCs is only
 // reported.
-func (c *Controller) readMore(ctx context.Context, in *plan.Input, selection kube.Selection[*plan.Block]) error {
+func (c *Controller) readOptionalInputs(ctx context.Context, in *plan.Input, selection kube.Selection[*plan.Block]) error {
 	inPlace := slices.ContainsFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Spec.Update == v1alpha1.UpdateInPlaceIfPossible })
 	adds := slices.ContainsFunc(in.Operations, func(o v1alpha1.Operation) bool {
 		return (o.Spec.Type == v1alpha1.ScaleOut || o.Spec.Type == v1alpha1.SwapPods) && !o.Ended()
 	})
-	labels, here := client.MatchingLabels{v1alpha1.LabelApplication: in.Application.Name}, client.InNamespace(in.Application.Namespace)
+	labels := client.MatchingLabels{v1alpha1.LabelApplication: in.Application.Name}
+	here := client.InNamespace(in.Application.Namespace)
 	if inPlace {
 		revisions := &v1alpha1.RevisionList{}
 		if err := c.deps.Cached.List(ctx, revisions, here, labels, kube.Shared); err != nil {
@@ -139,7 +145,8 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, selection kub
 		if err := c.deps.Cached.List(ctx, nodes, kube.Shared); err != nil {
 			return fmt.Errorf("listing nodes: %w", err)
 		}
-		in.Nodes, in.Turns = nodes.Items, c.deps.NoTurns != nil && !c.deps.NoTurns.Load()
+		in.Nodes = nodes.Items
+		in.Turns = c.deps.NoTurns != nil && !c.deps.NoTurns.Load()
 		in.Drainers = c.Drainers
 	}
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: in.Application.Namespace}
@@ -149,8 +156,8 @@ func (c *Controller) readMore(ctx context.Context, in *plan.Input, selection kub
 	return reads.Err
 }
 
-// proveAbsent checks by live reads the uncached StatefulPods that live instances are about to change or remove.
-func (c *Controller) proveAbsent(ctx context.Context, in *plan.Input) error {
+// proveStatefulPodsAbsent checks by live reads the uncached StatefulPods that live instances are about to change or remove.
+func (c *Controller) proveStatefulPodsAbsent(ctx context.Context, in *plan.Input) error {
 	have := make(map[string]bool, len(in.StatefulPods))
 	for i := range in.StatefulPods {
 		have[in.StatefulPods[i].Name] = true
@@ -173,15 +180,16 @@ func (c *Controller) proveAbsent(ctx context.Context, in *plan.Input) error {
 				return fmt.Errorf("looking for StatefulPod %s: %w", inst.Pod, err)
 			default:
 				c.deps.StatefulPods.Note(s)
-				in.StatefulPods, have[inst.Pod] = append(in.StatefulPods, *s), true
+				in.StatefulPods = append(in.StatefulPods, *s)
+				have[inst.Pod] = true
 			}
 		}
 	}
 	return nil
 }
 
-// proveGone checks by live reads the uncached Operations that grants name. Names never come back, so once is enough.
-func (c *Controller) proveGone(ctx context.Context, in *plan.Input, app *application) error {
+// proveOperationsGone checks by live reads the uncached Operations that grants name. Names never come back, so once is enough.
+func (c *Controller) proveOperationsGone(ctx context.Context, in *plan.Input, app *application) error {
 	have := make(map[string]bool, len(in.Operations))
 	for i := range in.Operations {
 		have[in.Operations[i].Name] = true
@@ -201,7 +209,8 @@ func (c *Controller) proveGone(ctx context.Context, in *plan.Input, app *applica
 			return fmt.Errorf("looking for Operation %s: %w", g.Operation, err)
 		default:
 			c.operationsWritten.Note(op)
-			in.Operations, have[op.Name] = append(in.Operations, *op), true
+			in.Operations = append(in.Operations, *op)
+			have[op.Name] = true
 		}
 	}
 	in.OperationsGone = app.gone

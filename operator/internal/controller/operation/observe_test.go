@@ -21,9 +21,9 @@ func TestObserveKeepsLiveReads(t *testing.T) {
 	s.Spec.Revision = "r3"
 	require.NoError(t, b.Update(t.Context(), s))
 
-	a := b.c.application(app)
+	a := b.c.applicationState(app)
 	for attempt := range 3 {
-		in, _, err := b.c.observe(t.Context(), app, a)
+		in, _, err := b.c.readInput(t.Context(), app, a)
 		require.NoError(t, err)
 		require.Len(t, in.StatefulPods, 1)
 		require.Equal(t, "r3", in.StatefulPods[0].Spec.Revision, "look %d", attempt)

@@ -34,8 +34,8 @@ type pace struct {
 	awaited         int64
 }
 
-// left is the remaining delay. It never postpones the heartbeat that follows the last request.
-func (p *pace) left(now, asked time.Time) time.Duration {
+// remainingDelay returns how long the next reconcile still has to wait. It never postpones the heartbeat that follows the last request.
+func (p *pace) remainingDelay(now, asked time.Time) time.Duration {
 	end := p.latest
 	switch {
 	case p.ended.Load() >= p.awaited:
@@ -49,15 +49,17 @@ func (p *pace) left(now, asked time.Time) time.Duration {
 	return max(0, end.Sub(now))
 }
 
-// resetCounts is called when a reconcile begins.
+// resetCounts starts counting anew. It is called when a reconcile begins.
 func (p *pace) resetCounts() {
 	p.ended.Store(0)
-	p.unplannedAtStart, p.awaited = p.unplanned.Load(), 0
+	p.unplannedAtStart = p.unplanned.Load()
+	p.awaited = 0
 }
 
-// startDelay is called when a reconcile ends.
+// startDelay computes the delay until the next reconcile. It is called when a reconcile ends.
 func (p *pace) startDelay(now time.Time, in plan.Input, planned plan.Plan) {
-	p.began, p.soonest = now, now.Add(minDelay(in))
+	p.began = now
+	p.soonest = now.Add(minDelay(in))
 	p.latest = p.soonest
 	if planned.Full {
 		p.latest = now.Add(min(fullDelay+fullDelayFactor*minDelay(in), plan.Heartbeat))
@@ -68,15 +70,15 @@ func (p *pace) startDelay(now time.Time, in plan.Input, planned plan.Plan) {
 			inFlight += n
 		}
 	}
-	p.awaited = int64(max(1, min(size(in)/progressDivisor, inFlight/2)))
+	p.awaited = int64(max(1, min(countIndices(in)/progressDivisor, inFlight/2)))
 }
 
-// minDelay is the minimum time between two reconciles, unless enough steps have ended.
+// minDelay returns the minimum time between two reconciles, unless enough steps have ended.
 func minDelay(in plan.Input) time.Duration {
-	return min(delayPerPod*time.Duration(max(0, size(in)-smallApplication)), plan.Heartbeat)
+	return min(delayPerPod*time.Duration(max(0, countIndices(in)-smallApplication)), plan.Heartbeat)
 }
 
-func size(in plan.Input) int {
+func countIndices(in plan.Input) int {
 	n := 0
 	for i := range in.Indexes {
 		n += len(in.Indexes[i].Spec.Indices)

@@ -16,7 +16,7 @@ import (
 func (b *bench) goesDown(name string) {
 	before := b.podNamed(name)
 	b.ready(name, false)
-	b.c.changed(before, b.podNamed(name))
+	b.c.countChange(before, b.podNamed(name))
 }
 
 // reads says whether a reconcile lists anything.
@@ -35,7 +35,7 @@ func TestPace(t *testing.T) {
 			"an end": func(b *bench) {
 				before, now := b.statefulPodNamed("db-2"), b.statefulPodNamed("db-2")
 				now.Status.Finished = now.Spec.Grant.Decision
-				b.c.changed(before, now)
+				b.c.countChange(before, now)
 			},
 		} {
 			b := approvedFleet(t, 3)
@@ -65,7 +65,7 @@ func TestPace(t *testing.T) {
 			var p pace
 			reconciles := 0
 			for range pods {
-				if p.left(noon, noon) == 0 {
+				if p.remainingDelay(noon, noon) == 0 {
 					reconciles++
 					p.resetCounts()
 					p.startDelay(noon, in, planned)
@@ -79,8 +79,8 @@ func TestPace(t *testing.T) {
 	t.Run("delay does not postpone the heartbeat", func(t *testing.T) {
 		var p pace
 		p.startDelay(noon, plan.Input{}, plan.Plan{Full: true})
-		require.Equal(t, fullDelay, p.left(noon, noon))
-		require.Equal(t, fullDelay/2, p.left(noon, noon.Add(fullDelay/2-plan.Heartbeat)))
+		require.Equal(t, fullDelay, p.remainingDelay(noon, noon))
+		require.Equal(t, fullDelay/2, p.remainingDelay(noon, noon.Add(fullDelay/2-plan.Heartbeat)))
 	})
 
 	t.Run("status writes per reconcile are bounded", func(t *testing.T) {

@@ -21,13 +21,14 @@ import (
 var allowsMore = predicate.Funcs{
 	CreateFunc: func(event.CreateEvent) bool { return false },
 	UpdateFunc: func(e event.UpdateEvent) bool {
-		was, is := e.ObjectOld.(*policyv1.PodDisruptionBudget), e.ObjectNew.(*policyv1.PodDisruptionBudget)
+		was := e.ObjectOld.(*policyv1.PodDisruptionBudget)
+		is := e.ObjectNew.(*policyv1.PodDisruptionBudget)
 		return is.Labels[v1alpha1.LabelSet] == "" && is.Status.DisruptionsAllowed > was.Status.DisruptionsAllowed
 	},
 }
 
-// underPDB are the applications with a pod that is to leave its node, and that the PDB selects.
-func (c *Controller) underPDB(ctx context.Context, pdb client.Object) (requests []reconcile.Request) {
+// applicationsUnderPDB returns the applications with a pod that is to leave its node, and that the PDB selects.
+func (c *Controller) applicationsUnderPDB(ctx context.Context, pdb client.Object) (requests []reconcile.Request) {
 	blocks := kube.List(ctx, &kube.Reads{From: c.deps.Cached, Namespace: pdb.GetNamespace()}, &v1alpha1.PodIndexList{}).Items
 	var pod corev1.Pod
 	for i := range blocks {

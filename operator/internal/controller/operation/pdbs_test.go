@@ -37,5 +37,5 @@ func TestPDBWatch(t *testing.T) {
 	require.True(t, allowsMore.Update(event.UpdateEvent{ObjectOld: spent, ObjectNew: open}))
 	require.False(t, allowsMore.Update(event.UpdateEvent{ObjectOld: open, ObjectNew: spent}))
 	c := &Controller{deps: kube.Deps{Cached: cache.Build()}}
-	require.Equal(t, []reconcile.Request{kube.Request("shop", "leaves-app")}, c.underPDB(t.Context(), open))
+	require.Equal(t, []reconcile.Request{kube.Request("shop", "leaves-app")}, c.applicationsUnderPDB(t.Context(), open))
 }

@@ -21,18 +21,25 @@ import (
 // errPolicyChanged ends a reconcile that has read a set which is outdated.
 var errPolicyChanged = errors.New("a set's policy has changed again, or the change is recorded already")
 
-// recordPolicyChanges stores and reports each set's new policy or ACM before that is asked. So a change has no effect without its
-// event, however soon it is undone, and whether or not a webhook saw it.
+// recordPolicyChanges stores each set's new policy or ACM, and emits an Event, before any request goes to it. So a change has no effect
+// without its Event, however soon it is undone, and whether or not a webhook saw it.
 func (c *Controller) recordPolicyChanges(ctx context.Context, in plan.Input) error {
 	for i := range in.Sets {
-		was, is := in.Sets[i].Status.DecidedBy, in.Sets[i].Decider()
+		was := in.Sets[i].Status.DecidedBy
+		is := in.Sets[i].Decider()
 		hasObject := in.Policy != nil && in.Policy.Name == is.Policy
-		if was == nil || *was == *is && (in.Sets[i].Status.PolicyObject || !hasObject) {
+		if was == nil {
+			continue
+		}
+		objectIsNew := hasObject && !in.Sets[i].Status.PolicyObject
+		if *was == *is && !objectIsNew {
 			continue
 		}
 		set := in.Sets[i].DeepCopy()
-		set.Status.DecidedBy, set.Status.PolicyObject = is, hasObject
-		switch err := c.deps.Writer.Status().Update(ctx, set); {
+		set.Status.DecidedBy = is
+		set.Status.PolicyObject = hasObject
+		err := c.deps.Writer.Status().Update(ctx, set)
+		switch {
 		case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 			return errPolicyChanged
 		case err != nil:
@@ -40,19 +47,21 @@ func (c *Controller) recordPolicyChanges(ctx context.Context, in plan.Input) err
 		case *was == *is:
 			continue
 		}
-		field, now := "policy", "policy "+is.Policy
+		field := "policy"
+		now := "policy " + is.Policy
 		if was.ACM != is.ACM {
-			field, now = "acm", fmt.Sprintf("policy %s of ACM %s, not of %s,", is.Policy, is.ACM, was.ACM)
+			field = "acm"
+			now = fmt.Sprintf("policy %s of ACM %s, not of %s,", is.Policy, is.ACM, was.ACM)
 		}
 		held, frees := waitreason.Held(set.Name, in.Operations)
 		event.Emit(c.deps.Events, set, event.ReasonGuardEnded, fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s does%s; %s",
-			was.Policy, set.Name, now, c.author(ctx, set, field), held))
+			was.Policy, set.Name, now, c.describeAuthor(ctx, set, field), held))
 		c.deps.Metrics.PolicyChanged(frees)
 	}
 	return nil
 }
 
-// emitLifted comes before the grant of a step that a change of the rules has freed.
+// emitLifted emits the Events about steps that a change of the rules has unblocked. It runs before those steps are granted.
 func (c *Controller) emitLifted(in plan.Input, app *application) {
 	for i := range in.Sets {
 		if note := app.lifted[in.Sets[i].Name]; note != "" {
@@ -62,8 +71,9 @@ func (c *Controller) emitLifted(in plan.Input, app *application) {
 	app.lifted = nil
 }
 
-// author says who wrote a field of the set, or the label or annotation of that name on its workload; empty when that is not known.
-func (c *Controller) author(ctx context.Context, set *v1alpha1.LiStatefulSet, field string) string {
+// describeAuthor returns a phrase that names who wrote a field of the set, or the label or annotation of that name on its workload.
+// It returns "" if that is not known.
+func (c *Controller) describeAuthor(ctx context.Context, set *v1alpha1.LiStatefulSet, field string) string {
 	owner := metav1.GetControllerOf(set)
 	if owner == nil || workload.Of(set).Creates() {
 		return waitreason.WrittenBy(set, field)

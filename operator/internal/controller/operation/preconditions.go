@@ -22,7 +22,7 @@ import (
 func (c *Controller) publishPreconditions(ctx context.Context, in plan.Input, p plan.Plan) (time.Duration, error) {
 	var wait time.Duration
 	for _, n := range plan.Notices(in, p.LastDecisions) {
-		err := c.publish(ctx, n)
+		err := c.patchNeeds(ctx, n)
 		switch {
 		case apierrors.IsConflict(err):
 			wait = conflictRetry
@@ -33,8 +33,8 @@ func (c *Controller) publishPreconditions(ctx context.Context, in plan.Input, p 
 	return wait, nil
 }
 
-// publish changes that one annotation, if the Pod is still the one that was read.
-func (c *Controller) publish(ctx context.Context, n plan.Notice) error {
+// patchNeeds sets or removes the annotation assent.dev/needs, if the Pod is still as it was read.
+func (c *Controller) patchNeeds(ctx context.Context, n plan.Notice) error {
 	var value *string
 	if n.Needs != "" {
 		value = &n.Needs
@@ -47,6 +47,7 @@ func (c *Controller) publish(ctx context.Context, n plan.Notice) error {
 		return err
 	}
 	pod := &corev1.Pod{}
-	pod.Namespace, pod.Name = n.Pod.Namespace, n.Pod.Name
+	pod.Namespace = n.Pod.Namespace
+	pod.Name = n.Pod.Name
 	return c.deps.Writer.Patch(ctx, pod, client.RawPatch(types.MergePatchType, patch))
 }

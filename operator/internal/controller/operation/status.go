@@ -18,7 +18,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
 
-// writeStatuses stores the projections that changed, each Operation's at most once an interval unless it is urgent. It
+// writeStatuses stores the statuses that changed, each Operation's at most once an interval unless it is urgent. It
 // returns when the next one is due.
 func (c *Controller) writeStatuses(ctx context.Context, p plan.Plan) (time.Duration, error) {
 	due, wait := c.dueStatuses(p)
@@ -26,7 +26,8 @@ func (c *Controller) writeStatuses(ctx context.Context, p plan.Plan) (time.Durat
 	err := kube.Each(len(due), c.deps.Parallel, func(i int) (err error) {
 		key := client.ObjectKeyFromObject(due[i].Operation)
 		c.limiter.Take(key)
-		if waits[i], err = c.writeStatus(ctx, due[i]); due[i].Operation.Ended() {
+		waits[i], err = c.writeStatus(ctx, due[i])
+		if due[i].Operation.Ended() {
 			c.limiter.Forget(key)
 		}
 		return err
@@ -47,7 +48,7 @@ const (
 	minEntries        = 16
 )
 
-// dueStatuses are those to write now, and when the next one is due.
+// dueStatuses returns the statuses to write now, and when the next one is due.
 func (c *Controller) dueStatuses(p plan.Plan) (due []*plan.StatusWrite, wait time.Duration) {
 	waiting := 0
 	for i := range p.Statuses {
@@ -57,11 +58,13 @@ func (c *Controller) dueStatuses(p plan.Plan) (due []*plan.StatusWrite, wait tim
 		if moves && entries > smallOperation {
 			entries *= progressFactor
 		}
-		switch left := c.limiter.Wait(client.ObjectKeyFromObject(s.Operation), entries); {
+		left := c.limiter.Wait(client.ObjectKeyFromObject(s.Operation), entries)
+		switch {
 		case s.Urgent, left == 0 && moves:
 			due = append(due, s)
 		case left == 0 && waiting < maxWaitingEntries:
-			due, waiting = append(due, s), waiting+max(entries, minEntries)
+			due = append(due, s)
+			waiting = waiting + max(entries, minEntries)
 		default:
 			wait = kube.Sooner(wait, cmp.Or(left, statusInterval))
 		}
@@ -69,6 +72,7 @@ func (c *Controller) dueStatuses(p plan.Plan) (due []*plan.StatusWrite, wait tim
 	return due, wait
 }
 
+// writeStatus stores one Operation's status, and emits its Events and spans. After a conflict it returns when to retry.
 func (c *Controller) writeStatus(ctx context.Context, s *plan.StatusWrite) (time.Duration, error) {
 	s.Operation = s.Operation.DeepCopy() // the answer is decoded into it
 	err := c.deps.Writer.Status().Update(ctx, s.Operation)
@@ -78,9 +82,11 @@ func (c *Controller) writeStatus(ctx context.Context, s *plan.StatusWrite) (time
 		return 0, nil
 	case apierrors.IsConflict(err):
 		now := &v1alpha1.Operation{}
-		if err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(s.Operation), now); client.IgnoreNotFound(err) != nil {
+		err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(s.Operation), now)
+		if client.IgnoreNotFound(err) != nil {
 			return 0, fmt.Errorf("reading Operation %s again: %w", s.Operation.Name, err)
-		} else if err == nil {
+		}
+		if err == nil {
 			c.operationsWritten.Note(now)
 		}
 		return conflictRetry, nil
@@ -101,7 +107,8 @@ func (c *Controller) emitEvents(s *plan.StatusWrite) {
 	}
 	for _, i := range s.Operation.Status.Instances {
 		old := before[i.Pod]
-		code, oldCode := first(i.Reasons), first(old.Reasons)
+		code := firstReason(i.Reasons)
+		oldCode := firstReason(old.Reasons)
 		if len(i.Reasons) > 0 && (i.Verdict != old.Verdict || code.Code != oldCode.Code) {
 			event.Decision(c.deps.Events, s.Operation, i.Pod, i.Verdict, code.Code, code.Message)
 		}
@@ -115,14 +122,14 @@ func (c *Controller) emitEvents(s *plan.StatusWrite) {
 	}
 }
 
-func first(reasons []v1alpha1.Reason) v1alpha1.Reason {
+func firstReason(reasons []v1alpha1.Reason) v1alpha1.Reason {
 	if len(reasons) == 0 {
 		return v1alpha1.Reason{}
 	}
 	return reasons[0]
 }
 
-func (c *Controller) count(application types.NamespacedName, p plan.Plan) {
+func (c *Controller) updateInstanceMetrics(application types.NamespacedName, p plan.Plan) {
 	count := make(map[metrics.InstanceKey]int, len(p.Count))
 	for k, n := range p.Count {
 		count[metrics.InstanceKey{Type: string(k.Type), State: string(k.State)}] = n

@@ -18,7 +18,8 @@ import (
 
 // +kubebuilder:rbac:groups=apps,resources=controllerrevisions,verbs=get
 
-// readTemplates reads each revision once for a rollout, since a revision never changes. One that cannot be had stays unknown.
+// readTemplates adds the templates of the revisions in use to the input. It reads each once for a rollout, since a revision never changes.
+// A revision that is missing, or that the operator may not read, stays unknown.
 func (c *Controller) readTemplates(ctx context.Context, in *plan.Input, app *application) error {
 	used := plan.RevisionsInUse(*in)
 	in.Templates = make(map[string]plan.Template, len(used))
@@ -26,7 +27,8 @@ func (c *Controller) readTemplates(ctx context.Context, in *plan.Input, app *app
 		t, known := app.templates[name]
 		if !known {
 			var err error
-			if t, err = c.readTemplate(ctx, used[name], name); client.IgnoreNotFound(err) != nil && !apierrors.IsForbidden(err) {
+			t, err = c.readTemplate(ctx, used[name], name)
+			if client.IgnoreNotFound(err) != nil && !apierrors.IsForbidden(err) {
 				return fmt.Errorf("reading revision %s: %w", name, err)
 			}
 		}
@@ -36,7 +38,7 @@ func (c *Controller) readTemplates(ctx context.Context, in *plan.Input, app *app
 	return nil
 }
 
-// readTemplate takes a guarded StatefulSet's own history. Its stand-in keeps none, and knows nothing from before the guard.
+// readTemplate reads a Revision, or for a guarded StatefulSet its ControllerRevision. A stand-in keeps no history of its own.
 func (c *Controller) readTemplate(ctx context.Context, set *v1alpha1.LiStatefulSet, revision string) (plan.Template, error) {
 	key := types.NamespacedName{Namespace: set.Namespace, Name: revision}
 	if workload.Of(set).Creates() {

@@ -16,19 +16,21 @@ import (
 
 // turnChanged passes the changes of a Node on which a step may go on, or has to stop asking.
 var turnChanged = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-	old, next := turn.Of(e.ObjectOld.(*corev1.Node)), turn.Of(e.ObjectNew.(*corev1.Node))
+	old := turn.Of(e.ObjectOld.(*corev1.Node))
+	next := turn.Of(e.ObjectNew.(*corev1.Node))
 	return next != nil && (old == nil || old.State != next.State || !old.GoesAt().Equal(next.GoesAt()))
 }}
 
-// leaving are the applications that are to leave a node with a turn. The cache answers without a context.
-func (c *Controller) leaving(n *corev1.Node) (requests []reconcile.Request) {
+// applicationsLeaving returns the applications that are to leave a node with a turn. The cache answers without a context.
+func (c *Controller) applicationsLeaving(n *corev1.Node) (requests []reconcile.Request) {
 	operations := &v1alpha1.OperationList{}
 	if turn.Of(n) == nil || c.deps.Cached.List(context.Background(), operations, kube.AboutNode(n.Name), kube.Shared) != nil {
 		return nil // a step that waits for a turn is requeued anyway
 	}
 	for i := range operations.Items {
 		op := &operations.Items[i]
-		if r := kube.Request(op.Namespace, op.Spec.Application); op.Spec.Target.Node == n.Name && !op.Ended() && !slices.Contains(requests, r) {
+		r := kube.Request(op.Namespace, op.Spec.Application)
+		if op.Spec.Target.Node == n.Name && !op.Ended() && !slices.Contains(requests, r) {
 			requests = append(requests, r)
 		}
 	}

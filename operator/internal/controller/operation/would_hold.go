@@ -27,14 +27,17 @@ func (c *Controller) recordObserved(ctx context.Context, in plan.Input, grants [
 			continue
 		}
 		at := slices.IndexFunc(grants, func(g plan.Grant) bool { return g.Decision == h.Decision })
-		if at < 0 || !c.recorded(grants[at:at+1]) {
+		if at < 0 || !c.allGrantsStored(grants[at:at+1]) {
 			continue
 		}
 		step := wouldhold.Step{ID: h.Operation}
 		if h.WouldHold != nil {
 			step.ObservedStep = *h.WouldHold
 		}
-		step.Time, step.Pod, step.PodUID, step.Type = metav1.NewTime(in.Now), h.Pod, h.PodUID, h.Type
+		step.Time = metav1.NewTime(in.Now)
+		step.Pod = h.Pod
+		step.PodUID = h.PodUID
+		step.Type = h.Type
 		bySet[h.Set] = append(bySet[h.Set], step)
 	}
 	recorder := wouldhold.Recorder{Live: c.deps.Live, Writer: c.deps.Writer, Events: c.deps.Events}
@@ -43,7 +46,7 @@ func (c *Controller) recordObserved(ctx context.Context, in plan.Input, grants [
 	}
 }
 
-// hasModeObserve reports whether the name is that of a Policy in mode Observe. A plain approval does not tell.
+// hasModeObserve reports whether the name is that of a Policy in mode Observe. A plain approval does not show the mode.
 func (c *Controller) hasModeObserve(ctx context.Context, namespace, name string) bool {
 	if c.deps.Targets == nil {
 		return false

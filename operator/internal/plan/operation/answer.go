@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -14,24 +13,23 @@ import (
 // defaultDenialTTL is how long a denial without retry_after is valid.
 const defaultDenialTTL = 10 * time.Minute
 
-// Asked is a request that was sent.
-type Asked struct {
+// SentRequest is a request that was sent to the ACM, with the state of each pod that it asks about.
+type SentRequest struct {
 	Request acmrequest.Question
-	About   map[Ref]About
+	Pods    map[Ref]About
 	SentAt  time.Time
 }
 
-// Take turns an answer into approvals, and into the last decisions about the other instances. A decision that is
-// missing, malformed, duplicated or not asked for approves nothing. The caller has checked that the answer belongs to
-// this request.
-func Take(asked Asked, answer acmrequest.Answer, lastDecisions map[Ref]LastDecision, now time.Time) ([]approval.Approval, map[Ref]LastDecision) {
-	decisions := strictest(answer.Decisions)
+// ProcessAnswer splits an answer into approvals and the last decisions about the other instances. A decision that is missing,
+// malformed, duplicated or not requested approves nothing. The caller has checked that the answer belongs to this request.
+func ProcessAnswer(asked SentRequest, answer acmrequest.Answer, lastDecisions map[Ref]LastDecision, now time.Time) ([]approval.Approval, map[Ref]LastDecision) {
+	decisions := strictestDecisions(answer.Decisions)
 	var approvals []approval.Approval
 	said := map[Ref]LastDecision{}
 	seen := map[string]bool{}
 	for _, i := range asked.Request.State.GetInstances() {
 		ref := Ref{i.Operation, i.Pod}
-		about, waits := asked.About[ref]
+		about, waits := asked.Pods[ref]
 		if !waits {
 			continue
 		}
@@ -44,12 +42,12 @@ func Take(asked Asked, answer acmrequest.Answer, lastDecisions map[Ref]LastDecis
 			}
 		case !answered || wireStage(d.Stage) != i.Stage:
 			if i.State == acmv1.InstanceState_INSTANCE_STATE_WAITING {
-				said[ref] = systemDeferral(old, malformed("it says nothing about this pod and stage"))
+				said[ref] = systemDeferral(old, malformedAnswer("it says nothing about this pod and stage"))
 			}
 		case d.Verdict == acmrequest.Approve:
-			a, why := approve(asked, i, d, about, now)
+			a, why := toApproval(asked, i, d, about, now)
 			if why.Code == "" && seen[d.ID] {
-				why = malformed(fmt.Sprintf("decision id %s is used twice", d.ID))
+				why = malformedAnswer(fmt.Sprintf("decision id %s is used twice", d.ID))
 			}
 			if why.Code != "" {
 				said[ref] = systemDeferral(old, why)
@@ -58,14 +56,14 @@ func Take(asked Asked, answer acmrequest.Answer, lastDecisions map[Ref]LastDecis
 			seen[d.ID] = true
 			approvals = append(approvals, a)
 		default:
-			said[ref] = refuse(old, d, about, now)
+			said[ref] = toRefusal(old, d, about, now)
 		}
 	}
 	return approvals, said
 }
 
-// strictest keeps one decision per instance: the one that allows least.
-func strictest(all []acmrequest.Decision) map[Ref]acmrequest.Decision {
+// strictestDecisions returns one decision per instance: the one that allows least. An unknown verdict counts as Defer.
+func strictestDecisions(all []acmrequest.Decision) map[Ref]acmrequest.Decision {
 	rank := map[acmrequest.Verdict]int{acmrequest.Deny: 0, acmrequest.Defer: 1, acmrequest.Approve: 2}
 	byRef := map[Ref]acmrequest.Decision{}
 	for _, d := range all {
@@ -80,13 +78,14 @@ func strictest(all []acmrequest.Decision) map[Ref]acmrequest.Decision {
 	return byRef
 }
 
-func approve(asked Asked, i *acmv1.Instance, d acmrequest.Decision, about About, now time.Time) (approval.Approval, v1alpha1.Reason) {
+// toApproval converts an approving decision. If the approval cannot be used, it returns the reason instead.
+func toApproval(asked SentRequest, i *acmv1.Instance, d acmrequest.Decision, about About, now time.Time) (approval.Approval, v1alpha1.Reason) {
 	deadline := asked.SentAt.Add(d.ExpiresAfter)
 	switch {
 	case d.ID == "":
-		return approval.Approval{}, malformed("an approval has no decision id")
+		return approval.Approval{}, malformedAnswer("an approval has no decision id")
 	case d.ExpiresAfter <= 0:
-		return approval.Approval{}, malformed("an approval does not say when it expires")
+		return approval.Approval{}, malformedAnswer("an approval does not say when it expires")
 	case !now.Before(deadline):
 		return approval.Approval{}, reasonOf(acmrequest.CodeGrantExpired)
 	case i.Cause == v1alpha1.CauseRebuild && !d.RebuildChecked:
@@ -95,30 +94,38 @@ func approve(asked Asked, i *acmv1.Instance, d acmrequest.Decision, about About,
 	return approval.Approval{
 		Decision: d.ID, Application: asked.Request.Application, Policy: asked.Request.Policy, ACM: asked.Request.ACM,
 		Operation: i.Operation, Type: v1alpha1.OperationType(i.Type.Code()), Stage: d.Stage, Set: i.Set, Pod: i.Pod, Index: i.Index, Incarnation: i.Incarnation,
-		Parameters: d.Parameters, Needs: clip(d.Needs), Warnings: d.Warnings, Rebuild: i.Cause == v1alpha1.CauseRebuild,
+		Parameters: d.Parameters, Needs: limitEntries(d.Needs), Warnings: d.Warnings, Rebuild: i.Cause == v1alpha1.CauseRebuild,
 		PodUID: about.PodUID, PodDown: about.Down, At: asked.SentAt, Deadline: deadline, WouldHold: d.WouldHold,
 	}, v1alpha1.Reason{}
 }
 
-func refuse(old LastDecision, d acmrequest.Decision, about About, now time.Time) LastDecision {
+// toRefusal converts a denial or deferral into the instance's new last decision. It carries over the fields that outlast a decision.
+func toRefusal(old LastDecision, d acmrequest.Decision, about About, now time.Time) LastDecision {
 	if len(d.Reasons) == 0 {
-		return systemDeferral(old, malformed("it gives no reason"))
+		return systemDeferral(old, malformedAnswer("it gives no reason"))
 	}
 	last := LastDecision{
-		Stage: d.Stage, Verdict: d.Verdict, Reasons: clip(d.Reasons), Needs: clip(d.Needs), WaitingSince: old.WaitingSince,
-		NeedsSince: old.NeedsSince, MaxPreparing: d.MaxPreparing, Hold: old.Hold.after(d), Prechecked: old.Prechecked, PrecheckExpires: old.PrecheckExpires,
+		Stage: d.Stage, Verdict: d.Verdict, Reasons: limitEntries(d.Reasons), Needs: limitEntries(d.Needs), WaitingSince: old.WaitingSince,
+		NeedsSince: old.NeedsSince, MaxPreparing: d.MaxPreparing, BlockedBy: old.BlockedBy.afterRefusal(d), Prechecked: old.Prechecked, PrecheckExpires: old.PrecheckExpires,
 	}
-	if last.MaxPreparing == 0 && unheard(last) {
+	if last.MaxPreparing == 0 && keepsPublishedNeeds(last) {
 		last.MaxPreparing = old.MaxPreparing
 	}
 	if d.Verdict == acmrequest.Deny {
-		last.DecisionID, last.Key, last.DenialToken = d.ID, about.Key, d.DenialToken
-		last.RetryAt = now.Add(cmp.Or(max(0, d.RetryAfter), defaultDenialTTL))
+		last.DecisionID = d.ID
+		last.Key = about.Key
+		last.DenialToken = d.DenialToken
+		retryAfter := d.RetryAfter
+		if retryAfter <= 0 {
+			retryAfter = defaultDenialTTL
+		}
+		last.RetryAt = now.Add(retryAfter)
 	}
 	return last
 }
 
-func malformed(what string) v1alpha1.Reason {
+// malformedAnswer returns the reason acm.malformed, with what is wrong in the answer.
+func malformedAnswer(what string) v1alpha1.Reason {
 	r := reasonOf(acmrequest.CodeMalformed)
 	r.Message = "the ACM's answer cannot be used (" + what + "); it is asked again"
 	return r

@@ -17,8 +17,8 @@ import (
 const op1 = "db-0-dep-1"
 
 // asked is a request about db-0 to db-2: waiting, waiting and denied; db-3 is in flight.
-func asked() Asked {
-	a := Asked{About: map[Ref]About{}, SentAt: noon, Request: acmrequest.Question{Session: "s1", Number: 1, State: &acmv1.EvaluateRequest{}}}
+func asked() SentRequest {
+	a := SentRequest{Pods: map[Ref]About{}, SentAt: noon, Request: acmrequest.Question{Session: "s1", Number: 1, State: &acmv1.EvaluateRequest{}}}
 	for i, state := range []v1alpha1.InstanceState{v1alpha1.Waiting, v1alpha1.Waiting, v1alpha1.Denied, v1alpha1.Verifying} {
 		pod := v1alpha1.PodName("db", int32(i), 0)
 		a.Request.State.Instances = append(a.Request.State.Instances, &acmv1.Instance{
@@ -26,7 +26,7 @@ func asked() Asked {
 			State: acmv1.InstanceStateOf(string(state)),
 		})
 		if state != v1alpha1.Verifying {
-			a.About[Ref{op1, pod}] = About{PodUID: "uid-" + pod, Key: "key", Down: i == 1}
+			a.Pods[Ref{op1, pod}] = About{PodUID: "uid-" + pod, Key: "key", Down: i == 1}
 		}
 	}
 	return a
@@ -45,7 +45,7 @@ func says(pod string, v acmrequest.Verdict, change ...func(*acmrequest.Decision)
 
 func TestAnswer(t *testing.T) {
 	t.Run("approvals and last decisions", func(t *testing.T) {
-		approvals, lastDecisions := Take(asked(), acmrequest.Answer{Decisions: []acmrequest.Decision{
+		approvals, lastDecisions := ProcessAnswer(asked(), acmrequest.Answer{Decisions: []acmrequest.Decision{
 			says("db-0", acmrequest.Approve, func(d *acmrequest.Decision) { d.Parameters = map[string]string{"a": "b"} }),
 			says("db-1", acmrequest.Defer), says("db-2", acmrequest.Deny, func(d *acmrequest.Decision) { d.RetryAfter = time.Minute }),
 		}}, map[Ref]LastDecision{{op1, "db-1"}: {WaitingSince: noon.Add(-time.Hour)}}, noon.Add(time.Second))
@@ -84,7 +84,7 @@ func TestAnswer(t *testing.T) {
 			if name == "a failure" {
 				a.Failure, a.Message = acmrequest.CodeTimeout, "too late"
 			}
-			approvals, lastDecisions := Take(asked(), a, nil, noon.Add(time.Second))
+			approvals, lastDecisions := ProcessAnswer(asked(), a, nil, noon.Add(time.Second))
 			require.Empty(t, approvals, name)
 			require.Equal(t, c.code, lastDecisions[Ref{op1, "db-0"}].Code(), name)
 			require.Equal(t, acmrequest.Defer, lastDecisions[Ref{op1, "db-0"}].Verdict, name)
@@ -95,7 +95,7 @@ func TestAnswer(t *testing.T) {
 
 	t.Run("one decision ID approves one pod", func(t *testing.T) {
 		same := func(d *acmrequest.Decision) { d.ID = "d" }
-		approvals, lastDecisions := Take(asked(), acmrequest.Answer{Decisions: []acmrequest.Decision{
+		approvals, lastDecisions := ProcessAnswer(asked(), acmrequest.Answer{Decisions: []acmrequest.Decision{
 			says("db-0", acmrequest.Approve, same), says("db-1", acmrequest.Approve, same),
 		}}, nil, noon)
 		require.Len(t, approvals, 1)
@@ -107,7 +107,7 @@ func TestAnswer(t *testing.T) {
 		for _, code := range []string{
 			acmrequest.CodeUnavailable, acmrequest.CodeTimeout, acmrequest.CodeNotDeciding, acmrequest.CodeMalformed, acmrequest.CodeRefused,
 		} {
-			approvals, lastDecisions := Take(asked(), acmrequest.Answer{Failure: code}, nil, noon)
+			approvals, lastDecisions := ProcessAnswer(asked(), acmrequest.Answer{Failure: code}, nil, noon)
 			require.Empty(t, approvals)
 			require.Equal(t, code, lastDecisions[Ref{op1, "db-0"}].Code())
 		}
@@ -128,7 +128,7 @@ func TestAnswer(t *testing.T) {
 	t.Run("only the last request counts", func(t *testing.T) {
 		d, first := requestState()
 		require.NotNil(t, d.GiveUp(noon.Add(3*time.Second), answerTimeout))
-		second := d.Ask(asked().Request, asked().About, noon.Add(4*time.Second))
+		second := d.Ask(asked().Request, asked().Pods, noon.Add(4*time.Second))
 		require.EqualValues(t, 2, second.Number)
 		require.Nil(t, d.Receive(answerTo(first), noon.Add(4*time.Second), answerTimeout))
 		foreign := answerTo(second)
@@ -149,7 +149,7 @@ func TestAnswer(t *testing.T) {
 				switch rapid.IntRange(0, 2).Draw(t, "what") {
 				case 0:
 					if yes, _ := d.Due(asked().Request, now, answerTimeout); yes {
-						q := d.Ask(asked().Request, asked().About, now)
+						q := d.Ask(asked().Request, asked().Pods, now)
 						sent, sentAt[q.Number] = append(sent, q), now
 					}
 				case 1:
@@ -172,7 +172,7 @@ func TestAnswer(t *testing.T) {
 
 func requestState() (*RequestState, acmrequest.Question) {
 	d, q := &RequestState{}, asked().Request
-	return d, d.Ask(q, asked().About, noon)
+	return d, d.Ask(q, asked().Pods, noon)
 }
 
 func answerTo(q acmrequest.Question) acmrequest.Answer {
@@ -187,7 +187,7 @@ func TestRequestState(t *testing.T) {
 		d.Fails = 10
 		d.Receive(acmrequest.Answer{Session: q.Session, Number: q.Number, Failure: acmrequest.CodeUnavailable}, noon, answerTimeout)
 		_, at := d.Due(q, noon, answerTimeout)
-		require.Equal(t, noon.Add(lastRetry), at)
+		require.Equal(t, noon.Add(maxRetry), at)
 		d.Notified = true
 		_, at = d.Due(q, noon, answerTimeout)
 		require.Equal(t, noon.Add(firstRetry), at)

@@ -11,9 +11,9 @@ func TestAtLimit(t *testing.T) {
 	t.Run("avoided nodes", func(t *testing.T) {
 		var nodes []string
 		for i := range maxAvoided {
-			nodes = avoiding(nodes, fmt.Sprint("n", i))
+			nodes = withAvoidedNode(nodes, fmt.Sprint("n", i))
 		}
 		require.Len(t, nodes, maxAvoided)
-		require.Equal(t, append(nodes[1:], "more"), avoiding(nodes, "more"))
+		require.Equal(t, append(nodes[1:], "more"), withAvoidedNode(nodes, "more"))
 	})
 }

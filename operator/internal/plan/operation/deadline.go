@@ -11,30 +11,31 @@ import (
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
-// leftNode is a node that a pod is to leave.
-type leftNode struct {
+// drainedNode is a node that a pod is to leave.
+type drainedNode struct {
 	*corev1.Node
-	// turn is nil if it has none.
+	// turn is nil if the node has no turn.
 	turn *turn.Turn
-	// began is when the operator first saw it being emptied.
+	// began is when the operator first saw the node being emptied.
 	began time.Time
 }
 
-// leftNodeNamed returns nil for a node that is gone, or may not be read.
-func (snap *snapshot) leftNodeNamed(name string) *leftNode {
-	n, known := snap.leftNodes[name]
+// drainedNodeNamed returns the node, and caches it. It returns nil if the node is gone or the operator may not read it.
+func (snap *snapshot) drainedNodeNamed(name string) *drainedNode {
+	n, known := snap.drainedNodes[name]
 	if !known {
-		n = snap.readLeftNode(name)
-		snap.leftNodes[name] = n
+		n = snap.readDrainedNode(name)
+		snap.drainedNodes[name] = n
 	}
 	return n
 }
 
-func (snap *snapshot) readLeftNode(name string) *leftNode {
+// readDrainedNode builds the drainedNode. Without a turn, the drain began when the node's oldest open Operation was created.
+func (snap *snapshot) readDrainedNode(name string) *drainedNode {
 	if snap.nodes[name] == nil {
 		return nil
 	}
-	n := &leftNode{Node: snap.nodes[name], began: snap.in.Now}
+	n := &drainedNode{Node: snap.nodes[name], began: snap.in.Now}
 	if snap.in.Turns {
 		n.turn = turn.Of(n.Node)
 	}
@@ -50,25 +51,26 @@ func (snap *snapshot) readLeftNode(name string) *leftNode {
 	return n
 }
 
-// goesAt returns when the instance's pod is taken from its node anyway, or zero for never. That time may be set or moved while the
-// Operation runs. An update has it too, since a guarded pod may have to be updated in order to leave.
-func (snap *snapshot) goesAt(i *instance) time.Time {
-	request := snap.requestFor(i.indexKey())
+// forcedRemovalTime returns when the instance's pod is removed from its node even without an approval, or zero for never. That time
+// may be set or moved while the Operation runs. An update has such a time too, since a guarded pod may have to be updated in order to leave.
+func (snap *snapshot) forcedRemovalTime(i *instance) time.Time {
+	request := snap.maintenanceRequestFor(i.indexKey())
 	switch {
 	case request == nil && i.op.Spec.Deadline != nil:
 		return i.op.Spec.Deadline.Time
 	case request == nil, i.op.Spec.Type == v1alpha1.ScaleOut, i.op.Spec.Type == v1alpha1.ScaleIn:
 		return time.Time{}
 	}
-	at := snap.forcedByDrainer(i, request.Node)
+	at := snap.drainerDeadline(i, request.Node)
 	if request.Deadline != nil {
 		at = maintenance.Earliest(at, request.Deadline.Time)
 	}
 	return at
 }
 
-func (snap *snapshot) forcedByDrainer(i *instance, node string) time.Time {
-	n := snap.leftNodeNamed(node)
+// drainerDeadline returns when a drainer removes the pod from the node by force, or zero if no drainer does.
+func (snap *snapshot) drainerDeadline(i *instance, node string) time.Time {
+	n := snap.drainedNodeNamed(node)
 	if n == nil {
 		return time.Time{}
 	}
@@ -88,17 +90,17 @@ func (snap *snapshot) forcedByDrainer(i *instance, node string) time.Time {
 	return at
 }
 
-// nearDeadline reports whether the instance's preferences give way.
+// nearDeadline reports whether the pod's forced removal is so near that rules which are only preferences no longer block the step.
 func (snap *snapshot) nearDeadline(i *instance) bool {
-	return turn.IsNear(snap.goesAt(i), snap.in.Now)
+	return turn.IsNear(snap.forcedRemovalTime(i), snap.in.Now)
 }
 
-// wakeForDeadline schedules the reconciles at which a waiting step's preferences give way, and its handover ends.
+// wakeForDeadline schedules a reconcile for when a waiting step gets near its deadline, and one for when its handover times out.
 func (snap *snapshot) wakeForDeadline(i *instance, consider func(time.Time)) {
 	if i.status.state != v1alpha1.Waiting {
 		return
 	}
-	if at := snap.goesAt(i); !at.IsZero() {
+	if at := snap.forcedRemovalTime(i); !at.IsZero() {
 		consider(at.Add(-acmrequest.NearDeadline))
 	}
 	if i.handsOver() {

@@ -59,7 +59,7 @@ func (w *store) answerAll(d acmrequest.Decision) {
 		d.Operation, d.Pod, d.Stage = i.Operation, i.Pod, v1alpha1.Stage(i.Stage.Code())
 		answer.Decisions = append(answer.Decisions, d)
 	}
-	approvals, said := Take(Asked{Request: p.Request, About: p.About, SentAt: w.Now}, answer, w.LastDecisions, w.Now)
+	approvals, said := ProcessAnswer(SentRequest{Request: p.Request, Pods: p.About, SentAt: w.Now}, answer, w.LastDecisions, w.Now)
 	for _, a := range approvals {
 		w.Held = append(w.Held, approval.Held{Approval: a, Phase: approval.Received})
 	}

@@ -10,11 +10,16 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// evictionLapsed says whether the step serves only an eviction whose caller has been refused for good. The PodIndex hears of that a
-// moment later. The refusal and a grant are both written to the StatefulPod under an optimistic lock, so only one of them counts.
+// evictionLapsed reports whether the step exists only for an eviction whose caller has been refused for good. The PodIndex shows that
+// a moment later. The refusal and a grant are both written to the StatefulPod under an optimistic lock, so only one of them counts.
 func (snap *snapshot) evictionLapsed(i *instance) bool {
-	s, x := i.statefulPod(), snap.indexes[i.op.Spec.PodIndex]
-	if s == nil || x == nil || i.op.Spec.Type != v1alpha1.Disrupt && !snap.updatedToLeave(i) || !maintenance.Lapsed(s) {
+	s := i.statefulPod()
+	x := snap.indexes[i.op.Spec.PodIndex]
+	if s == nil || x == nil {
+		return false
+	}
+	isForDrain := i.op.Spec.Type == v1alpha1.Disrupt || snap.updatedToLeave(i)
+	if !isForDrain || !maintenance.Lapsed(s) {
 		return false
 	}
 	return slices.ContainsFunc(x.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool {
@@ -25,30 +30,40 @@ func (snap *snapshot) evictionLapsed(i *instance) bool {
 // pdbRetry is when to check again a PDB that holds a step. The watch reports only a PDB that allows more disruptions.
 const pdbRetry = 2 * time.Second
 
-// evicts says whether the step stands for an eviction. An override gets past the PDBs too.
-func (snap *snapshot) evicts(i *instance) bool {
-	return i.set != nil && (i.op.Spec.Type == v1alpha1.Disrupt || snap.updatedToLeave(i) || leftOverUpdate(i)) && !snap.forced(i)
+// usesEviction reports whether the step removes its pod through the Eviction API. A forced step does not, so it bypasses the PDBs.
+func (snap *snapshot) usesEviction(i *instance) bool {
+	if i.set == nil {
+		return false
+	}
+	isForDrain := i.op.Spec.Type == v1alpha1.Disrupt || snap.updatedToLeave(i) || isDrainOnlyUpdate(i)
+	return isForDrain && !snap.isForced(i)
 }
 
-// leftOverUpdate says whether only a drain has asked for the update of a serving pod. If that drain is called off, the update is
-// withdrawn a moment later, and must not get past the PDBs meanwhile.
-func leftOverUpdate(i *instance) bool {
-	return i.op.Spec.Type == v1alpha1.Deployment && !workload.Of(i.set).RollsOut(i.set, i.spec.Index) && statefulpod.Ready(i.pod()) &&
+// isDrainOnlyUpdate reports whether a Ready pod is updated only because of a drain. If that drain is canceled, the update is
+// withdrawn a moment later, and must not bypass the PDBs meanwhile.
+func isDrainOnlyUpdate(i *instance) bool {
+	return i.op.Spec.Type == v1alpha1.Deployment && !workload.Of(i.set).RollsOut(i.set, i.spec.Index) && statefulpod.Ready(i.currentPod()) &&
 		i.op.Spec.Target.Restart == i.statefulPod().Spec.Restart
 }
 
-// mayEvict holds a step while its eviction is sure to fail, so that no leader moves in vain. The Eviction API decides all else.
-func (snap *snapshot) mayEvict(i *instance) v1alpha1.Reason {
-	s, pod := i.statefulPod(), i.pod()
-	if s == nil || pod == nil || pod.DeletionTimestamp != nil || !snap.evicts(i) {
+// evictionObstacle returns a reason while the step's eviction is sure to fail, so that the database does not move its leader in vain.
+// The Eviction API decides all other cases.
+func (snap *snapshot) evictionObstacle(i *instance) v1alpha1.Reason {
+	s := i.statefulPod()
+	pod := i.currentPod()
+	if s == nil || pod == nil || pod.DeletionTimestamp != nil || !snap.usesEviction(i) {
 		return v1alpha1.Reason{}
 	}
 	_, pdbs := workload.PDBsOf(pod, i.set.Name, snap.in.PDBs)
-	if statefulpod.Ready(pod) && (len(pdbs) > 1 || len(pdbs) == 1 && pdbs[0].Status.DisruptionsAllowed == 0) {
+	severalPDBs := len(pdbs) > 1
+	pdbExhausted := len(pdbs) == 1 && pdbs[0].Status.DisruptionsAllowed == 0
+	if statefulpod.Ready(pod) && (severalPDBs || pdbExhausted) {
 		return workload.HeldBy(pdbs)
 	}
-	if r := s.Status.EvictionRefused; r != nil && s.Status.PodUID == string(pod.UID) && snap.in.Now.Before(statefulpod.NextEviction(r)) {
-		return r.Reason
+	refusal := s.Status.EvictionRefused
+	refusedForThisPod := refusal != nil && s.Status.PodUID == string(pod.UID)
+	if refusedForThisPod && snap.in.Now.Before(statefulpod.NextEviction(refusal)) {
+		return refusal.Reason
 	}
 	return v1alpha1.Reason{}
 }

@@ -36,31 +36,31 @@ func TestHardCap(t *testing.T) {
 			if c.counted {
 				asked = indexKey{"db", 0}
 			}
-			require.Equal(t, c.want, b.allows(asked), name)
+			require.Equal(t, c.want, b.hasRoomFor(asked), name)
 		}
 	})
 
 	t.Run("pod out of service counts once", func(t *testing.T) {
 		b := newHardCap(1)
 		b.unavailable[indexKey{"db", 1}] = true
-		require.True(t, b.allows(indexKey{"db", 1}))
+		require.True(t, b.hasRoomFor(indexKey{"db", 1}))
 		b.unavailable[indexKey{"db", 2}] = true
-		require.False(t, b.allows(indexKey{"db", 1}), "another one has gone down meanwhile")
+		require.False(t, b.hasRoomFor(indexKey{"db", 1}), "another one has gone down meanwhile")
 	})
 
 	t.Run("set and application both count", func(t *testing.T) {
 		c := &caps{sets: map[string]*hardCap{"a": newHardCap(2), "b": newHardCap(2)}, application: newHardCap(2)}
-		ok, _ := c.allows(indexKey{"a", 0})
+		ok, _ := c.hasRoomFor(indexKey{"a", 0})
 		require.True(t, ok)
-		c.miss(indexKey{"a", 0})
-		c.miss(indexKey{"b", 0})
-		ok, why := c.allows(indexKey{"b", 1})
+		c.markUnavailable(indexKey{"a", 0})
+		c.markUnavailable(indexKey{"b", 0})
+		ok, why := c.hasRoomFor(indexKey{"b", 1})
 		require.False(t, ok)
 		require.Equal(t, "2 of at most 2 pods of the application are unavailable or in flight; granted once one is available again", why)
-		c.miss(indexKey{"b", 1})
-		_, why = c.allows(indexKey{"b", 2})
+		c.markUnavailable(indexKey{"b", 1})
+		_, why = c.hasRoomFor(indexKey{"b", 2})
 		require.Equal(t, "2 of at most 2 pods of set b are unavailable or in flight; granted once one is available again", why)
-		ok, _ = c.allows(indexKey{"c", 0})
+		ok, _ = c.hasRoomFor(indexKey{"c", 0})
 		require.False(t, ok, "a set that nobody knows has no budget")
 	})
 
@@ -77,7 +77,7 @@ func TestHardCap(t *testing.T) {
 			bySet, all := down(w)
 			for _, g := range p.Grants {
 				if g.StatefulPod.Spec.Grant.Repair {
-					require.False(t, before.available(indexKey{g.Set, g.Index}))
+					require.False(t, before.indexAvailable(indexKey{g.Set, g.Index}))
 					continue
 				}
 				require.LessOrEqual(t, bySet[g.Set], int(before.maxUnavailable(g.Set)))
@@ -208,7 +208,7 @@ func TestHardCap(t *testing.T) {
 	t.Run("brief probe failure everywhere", func(t *testing.T) {
 		w := app().set("db", 3, "r1").running("db", "r1", 0, 1, 2).fail("db-0", "db-1", "db-2").stage("db", "r2")
 		op := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0, 1, 2)
-		w.unavailableFor(lostFor-time.Second, "db-0", "db-1", "db-2")
+		w.unavailableFor(minDownBeforeRepair-time.Second, "db-0", "db-1", "db-2")
 		w.approve("d0", op, "db-0").approve("d1", op, "db-1").approve("d2", op, "db-2")
 		require.Empty(t, granted(w.step()))
 		w.Now = w.Now.Add(time.Second)
@@ -309,7 +309,7 @@ func down(w *store) (bySet map[string]int, all int) {
 	snap := newSnapshot(w.Input)
 	for i := range w.StatefulPods {
 		s := &w.StatefulPods[i]
-		if s.Status.EverAvailable && (!snap.up(s) || snap.inFlight(s)) {
+		if s.Status.EverAvailable && (!snap.isAvailable(s) || snap.grantInFlight(s)) {
 			bySet[s.Spec.Set]++
 			all++
 		}

@@ -12,40 +12,44 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// takesDown says whether a stage counts in the history. A pod that is out of service counts since an earlier stage.
-func takesDown(stage v1alpha1.Stage, outOfService bool) bool { return costs(stage) && !outOfService }
+// takesDown reports whether a stage counts in the history. A pod that is out of service counts since an earlier stage.
+func takesDown(stage v1alpha1.Stage, outOfService bool) bool {
+	return costsAvailability(stage) && !outOfService
+}
 
-func (snap *snapshot) recent(t metav1.MicroTime) bool {
+func (snap *snapshot) isWithinHistory(t metav1.MicroTime) bool {
 	return snap.in.Now.Sub(t.Time) < acmv1.HistoryLength
 }
 
-func newest[T any](list []T) []T { return list[max(0, len(list)-acmv1.HistoryLimit):] }
+// newestEntries returns the last HistoryLimit entries of the list.
+func newestEntries[T any](list []T) []T { return list[max(0, len(list)-acmv1.HistoryLimit):] }
 
-// withTakeDown adds a time to a StatefulPod's, and drops those that no policy reads anymore.
+// withTakeDown appends at to a StatefulPod's TakenDownAt, and drops the times that no policy reads anymore.
 func (snap *snapshot) withTakeDown(times []metav1.MicroTime, at time.Time) []metav1.MicroTime {
-	times = slices.DeleteFunc(times, func(t metav1.MicroTime) bool { return !snap.recent(t) })
-	return newest(append(times, metav1.NewMicroTime(at.Truncate(time.Microsecond))))
+	times = slices.DeleteFunc(times, func(t metav1.MicroTime) bool { return !snap.isWithinHistory(t) })
+	return newestEntries(append(times, metav1.NewMicroTime(at.Truncate(time.Microsecond))))
 }
 
-// keepHistory says whether the StatefulPod can be deleted without a loss to the history. If not, it plans to store its times in the set.
-func (snap *snapshot) keepHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
+// preserveHistory reports whether the StatefulPod can be deleted without a loss to the history. If not, it plans to copy the
+// StatefulPod's TakenDownAt to the set's status.removedPods.
+func (snap *snapshot) preserveHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
 	set := snap.sets[s.Spec.Set]
 	kept := func(r v1alpha1.RemovedPod) bool { return r.UID == string(s.UID) }
-	if !slices.ContainsFunc(s.Spec.TakenDownAt, snap.recent) || slices.ContainsFunc(set.Status.RemovedPods, kept) {
+	if !slices.ContainsFunc(s.Spec.TakenDownAt, snap.isWithinHistory) || slices.ContainsFunc(set.Status.RemovedPods, kept) {
 		return true
 	}
 	if !slices.ContainsFunc(p.Sets, func(write SetWrite) bool { return write.Set.Name == set.Name }) {
 		set = set.DeepCopy()
-		list := slices.DeleteFunc(set.Status.RemovedPods, func(r v1alpha1.RemovedPod) bool { return !slices.ContainsFunc(r.TakenDownAt, snap.recent) })
-		set.Status.RemovedPods = newest(append(list, v1alpha1.RemovedPod{UID: string(s.UID), TakenDownAt: slices.Clone(s.Spec.TakenDownAt)}))
+		list := slices.DeleteFunc(set.Status.RemovedPods, func(r v1alpha1.RemovedPod) bool { return !slices.ContainsFunc(r.TakenDownAt, snap.isWithinHistory) })
+		set.Status.RemovedPods = newestEntries(append(list, v1alpha1.RemovedPod{UID: string(s.UID), TakenDownAt: slices.Clone(s.Spec.TakenDownAt)}))
 		p.Sets = append(p.Sets, SetWrite{Set: set})
 	}
 	return false
 }
 
-// withIdle adds the idle blocks' times after since to an ascending list, and keeps the newest. The latest blocks come first, so that
-// the others mostly have nothing to add.
-func (snap *snapshot) withIdle(times []int64, since int64) []int64 {
+// withIdleTakeDowns merges the idle blocks' times after since into an ascending list, and returns the newest entries. It starts with
+// the latest blocks, so that the others mostly have nothing to add.
+func (snap *snapshot) withIdleTakeDowns(times []int64, since int64) []int64 {
 	blocks := slices.DeleteFunc(slices.Clone(snap.in.Idle), func(b *Block) bool { return len(b.takenDown) == 0 })
 	slices.SortFunc(blocks, func(a, b *Block) int {
 		return cmp.Compare(b.takenDown[len(b.takenDown)-1], a.takenDown[len(a.takenDown)-1])
@@ -57,14 +61,14 @@ func (snap *snapshot) withIdle(times []int64, since int64) []int64 {
 		if from, _ := slices.BinarySearch(b.takenDown, since+1); from < len(b.takenDown) {
 			times = slices.Concat(b.takenDown[from:], times)
 			slices.Sort(times)
-			times = newest(times)
+			times = newestEntries(times)
 		}
 	}
 	return times
 }
 
-// history is when pods were allowed to go: as recorded, and by the approvals that are still to be recorded.
-func (snap *snapshot) history(held []*approval.Held) *acmv1.History {
+// buildHistory returns when pods were approved to go down, newest first. It includes the approvals that are not recorded yet.
+func (snap *snapshot) buildHistory(held []*approval.Held) *acmv1.History {
 	byUID := map[string][]metav1.MicroTime{}
 	for _, set := range snap.sets {
 		for _, r := range set.Status.RemovedPods {
@@ -79,7 +83,7 @@ func (snap *snapshot) history(held []*approval.Held) *acmv1.History {
 	h := &acmv1.History{Since: snap.in.Now.Add(-acmv1.HistoryLength).UnixMicro()}
 	for _, times := range byUID {
 		for _, t := range times {
-			if snap.recent(t) {
+			if snap.isWithinHistory(t) {
 				h.Approved = append(h.Approved, t.UnixMicro())
 			}
 		}
@@ -90,7 +94,8 @@ func (snap *snapshot) history(held []*approval.Held) *acmv1.History {
 		}
 	}
 	slices.Sort(h.Approved)
-	if h.Approved = snap.withIdle(newest(h.Approved), h.Since); len(h.Approved) == acmv1.HistoryLimit {
+	h.Approved = snap.withIdleTakeDowns(newestEntries(h.Approved), h.Since)
+	if len(h.Approved) == acmv1.HistoryLimit {
 		h.Since = h.Approved[0]
 	}
 	slices.Reverse(h.Approved)

@@ -20,32 +20,32 @@ type Ref struct{ Operation, Pod string }
 
 // LastDecision is the latest decision about an instance. The Operation's status may lag behind it.
 type LastDecision struct {
-	// Stage that it is about; empty for whatever stage the instance is at.
+	// Stage is the stage that was decided; empty for whatever stage the instance is at.
 	Stage   v1alpha1.Stage
 	Verdict acmrequest.Verdict
 	// DecisionID of a denial or of the approval that was recorded.
 	DecisionID string
 	Reasons    []v1alpha1.Reason
 	Needs      []v1alpha1.Need
-	// Key that a denial is valid for, and when the ACM is asked again.
+	// Key is the state that a denial is valid for; see denialKey. RetryAt is when the ACM is asked again.
 	Key     string
 	RetryAt time.Time
-	// DenialToken is the ACM's, of a denial.
+	// DenialToken is the token that the ACM sent with a denial.
 	DenialToken string
-	// WaitingSince is when it was first asked about.
+	// WaitingSince is when the ACM was first asked about the stage.
 	WaitingSince time.Time
-	// NeedsSince and MaxPreparing are as in the status. They outlast the decision that brought them. Nobody changes the map.
+	// NeedsSince and MaxPreparing are as in the status. They outlast the decision that set them. The map is read-only.
 	NeedsSince   map[string]metav1.Time
 	MaxPreparing int32
-	// Hold outlasts the system's deferrals in between.
-	Hold Hold
+	// BlockedBy is kept across deferrals that have only system reasons.
+	BlockedBy BlockingRule
 	// Prechecked is true once the instance's precheck has ended. It outlasts all later decisions.
 	Prechecked bool
 	// PrecheckExpires is when the approval that ended the precheck expires.
 	PrecheckExpires time.Time
 }
 
-// Code is the first reason's code; empty when there is none.
+// Code returns the first reason's code, or "" if there is no reason.
 func (w LastDecision) Code() string {
 	if len(w.Reasons) == 0 {
 		return ""
@@ -53,7 +53,7 @@ func (w LastDecision) Code() string {
 	return w.Reasons[0].Code
 }
 
-// systemCode is Code, unless a rule gave that reason.
+// systemCode returns the first reason's code, or "" if a policy rule gave that reason.
 func (w LastDecision) systemCode() string {
 	if len(w.Reasons) == 0 {
 		return ""
@@ -61,7 +61,7 @@ func (w LastDecision) systemCode() string {
 	return acmrequest.SystemCode(w.Reasons[0])
 }
 
-// Input is what one reconcile has read of an application. Nothing in it is changed. Objects that belong to none of the sets by owner
+// Input is what one reconcile has read of an application. It is read-only. Objects that belong to none of the sets by owner
 // references, such as leftovers of a deleted set of the same name, are ignored.
 type Input struct {
 	Application  types.NamespacedName
@@ -85,18 +85,18 @@ type Input struct {
 	RunsActions bool
 	// PDBs of the namespace, while NeedsNodes.
 	PDBs []policyv1.PodDisruptionBudget
-	// Refused says, by Revision, why the API server would not take a Pod of it, and until when that holds.
+	// Refused has, by Revision, why the API server would reject a Pod of that Revision, and until when that result is valid.
 	Refused map[string]statefulpod.Refusal
 	// Nodes of the cluster, while NeedsNodes; none where they may not be read.
 	Nodes []corev1.Node
-	// Turns: the Nodes are given their turns.
+	// Turns is true if the turn controller orders the Nodes that are being emptied.
 	Turns bool
 	// Drainers are the operator's --drainer.
 	Drainers maintenance.Drainers
 	// Absent names StatefulPods that a live read proved absent; OperationsGone the same of Operations.
 	Absent         map[string]bool
 	OperationsGone map[string]bool
-	// Session, Term and Age of it.
+	// Session, Term and Age identify the leadership term, and say how long it has lasted.
 	Session string
 	Term    int64
 	Age     time.Duration
@@ -105,18 +105,18 @@ type Input struct {
 	// Held are the leadership term's approvals for the application.
 	Held          []approval.Held
 	LastDecisions map[Ref]LastDecision
-	// PolicyStatus as last heard in this leadership term; nil before.
+	// PolicyStatus is the last one that the ACM sent in this leadership term; nil before the first.
 	PolicyStatus *acmrequest.PolicyStatus
 	Now          time.Time
 }
 
-// Plan is what to write, in the order of its fields, what is shown, and what to ask.
+// Plan lists the writes, in the order of its fields, and has the next request to the ACM.
 type Plan struct {
-	// Returns take grants back that nobody can act on anymore.
+	// Returns revert grants that can no longer be acted on.
 	Returns []Return
 	// Removals are StatefulPods to delete, once a live read shows that they have no Pod.
 	Removals []Removal
-	// Adjustments of what StatefulPods are approved to be that take nothing away, and so need no approval.
+	// Adjustments are changes of StatefulPods that take nothing away, and so need no approval.
 	Adjustments []Adjustment
 	// Forced are approvals from an override. They are received like those of an ACM.
 	Forced []Forced
@@ -124,9 +124,9 @@ type Plan struct {
 	Grants []Grant
 	// Recorded are decisions whose grants are seen to be stored.
 	Recorded []string
-	// Void are decisions whose approvals were not used: they are released by not being held.
+	// Void are decisions whose approvals were not used. The next request omits them, which releases them in the ACM.
 	Void []string
-	// Forget are decisions that are done with.
+	// Forget are decisions whose approvals no longer need to be tracked.
 	Forget []string
 	// Statuses that differ from what is stored.
 	Statuses []StatusWrite
@@ -136,7 +136,7 @@ type Plan struct {
 	LastDecisions map[Ref]LastDecision
 	// Count of live instances by type and state.
 	Count map[Kind]int
-	// Open: there is something to ask or to report.
+	// Open is true if there is something to ask the ACM, or to report to it.
 	Open bool
 	// Overtaken are decisions whose grants the caps do not allow anymore.
 	Overtaken map[string]bool
@@ -144,29 +144,30 @@ type Plan struct {
 	Full bool
 	// Request to ask, without its number.
 	Request acmrequest.Question
-	// About is what the request says of the pods that it asks about.
+	// About has the state of each pod that the request asks about.
 	About map[Ref]About
-	// Idle are the blocks that the next reconcile may skip unless they change, by name. Woken: it has to ask about more of them.
+	// Idle are the blocks that the next reconcile may skip unless they change, by name.
+	// Woken is true if a block that this reconcile skipped is no longer idle, so that another reconcile is needed.
 	Idle  map[string]*Block
 	Woken bool
 	// Wake is when to reconcile again if nothing happens; zero for never.
 	Wake time.Time
 }
 
-// Kind of live instance.
+// Kind is the type and state by which live instances are counted.
 type Kind struct {
 	Type  v1alpha1.OperationType
 	State v1alpha1.InstanceState
 }
 
-// Return takes a grant back: what was approved before is approved again.
+// Return reverts a grant: the StatefulPod gets back the spec that was approved before.
 type Return struct {
 	// StatefulPod as it is to be stored.
 	StatefulPod *v1alpha1.StatefulPod
 	Decision    string
-	// Certain: no act can be on its way. Otherwise the approval has to be revoked first.
+	// Certain is true if no call to the API server can be in flight for the grant. Otherwise the approval has to be revoked first.
 	Certain bool
-	// WithoutPod: only if a live read shows no Pod, since there should be none.
+	// WithoutPod is true if the grant may be reverted only after a live read shows no Pod.
 	WithoutPod bool
 	// EvaluatedUID is the UID of the grant's Pod, when the cache shows another Pod or none. The cache may lag, so the
 	// grant is taken back only if a live read does not show this Pod either.
@@ -205,9 +206,9 @@ type Grant struct {
 	Decision    string
 	// Warnings are the approval's.
 	Warnings []v1alpha1.Reason
-	// ConfirmAbsent: only if live reads of the PodIndex and of the set agree that the index is not wanted.
+	// ConfirmAbsent is true if live reads of the PodIndex and of the set must first agree that the index is not wanted.
 	ConfirmAbsent bool
-	// ConfirmLost: only if a live read agrees that the Pod, which is to be put back, is not there.
+	// ConfirmLost is true if a live read must first show that the Pod to be restored does not exist.
 	ConfirmLost bool
 	Set         string
 	Index       int32
@@ -219,17 +220,17 @@ type Grant struct {
 type StatusWrite struct {
 	Operation *v1alpha1.Operation
 	Before    v1alpha1.OperationStatus
-	// Urgent: not to be delayed, because it is complete or a step, an action or a node waits for it.
+	// Urgent is true if the write must not be delayed: the Operation is complete, or a step, an action or a node waits for it.
 	Urgent bool
 }
 
-// SetWrite is a set with its new status. Problem is why its policy is refused; empty when that is not new.
+// SetWrite is a set with its new status. Problem is why the ACM rejects its policy; empty unless that is new.
 type SetWrite struct {
 	Set     *v1alpha1.LiStatefulSet
 	Problem string
 }
 
-// About is what a request says of a pod.
+// About is the state of a pod at the time of a request.
 type About struct {
 	PodUID string
 	Down   bool

@@ -15,11 +15,11 @@ import (
 
 // instance is one index's part of one Operation.
 type instance struct {
-	op     *v1alpha1.Operation
-	spec   v1alpha1.OperationInstance
-	before v1alpha1.InstanceStatus
-	set    *v1alpha1.LiStatefulSet
-	// old is the StatefulPod that the Operation names; next the replacement of a swap.
+	op           *v1alpha1.Operation
+	spec         v1alpha1.OperationInstance
+	storedStatus v1alpha1.InstanceStatus
+	set          *v1alpha1.LiStatefulSet
+	// old is the StatefulPod that the Operation names; next is the replacement of a swap.
 	old, next     side
 	desiredChange desiredChange
 	status        status
@@ -27,108 +27,117 @@ type instance struct {
 	ref          Ref
 	lastDecision LastDecision
 	key          string
-	// asks: the request asks for a decision about it.
-	asks bool
-	// prechecked: its precheck has ended.
+	// inRequest is true if the request asks the ACM for a decision about the instance.
+	inRequest bool
+	// prechecked is true once the instance's precheck has ended.
 	prechecked bool
 }
 
 func (i *instance) indexKey() indexKey { return indexKey{i.op.Spec.Set, i.spec.Index} }
 
-// side is the StatefulPod that the stage is about, with its Pod; the StatefulPod is nil while there is none.
-func (i *instance) side() side {
+// currentSide returns the StatefulPod that the stage is about, with its Pod. The StatefulPod is nil while there is none.
+func (i *instance) currentSide() side {
 	if i.status.next {
 		return i.next
 	}
 	return i.old
 }
 
-func (i *instance) statefulPod() *v1alpha1.StatefulPod { return i.side().statefulPod }
+func (i *instance) statefulPod() *v1alpha1.StatefulPod { return i.currentSide().statefulPod }
 
-func (i *instance) pod() *corev1.Pod { return i.side().pod }
+func (i *instance) currentPod() *corev1.Pod { return i.currentSide().pod }
 
-// nextName is the replacement's name; empty when the instance is no swap.
-func (i *instance) nextName() string {
+// replacementName returns the replacement's name; empty when the instance is no swap.
+func (i *instance) replacementName() string {
 	if i.op.Spec.Type != v1alpha1.SwapPods {
 		return ""
 	}
 	return v1alpha1.PodName(i.op.Spec.Set, i.spec.Index, i.spec.Replacement)
 }
 
-// named is the name of the pod that a stage is about.
-func (i *instance) named(next bool) string {
+// podName returns the name of the replacement if next is true, and otherwise that of the Operation's pod.
+func (i *instance) podName(next bool) string {
 	if next {
-		return i.nextName()
+		return i.replacementName()
 	}
 	return i.spec.Pod
 }
 
-func (i *instance) incarnation() int32 {
+func (i *instance) currentIncarnation() int32 {
 	if i.status.next {
 		return i.spec.Replacement
 	}
 	return i.spec.Incarnation
 }
 
-// deriveStatus derives where the instance is.
+// deriveStatus sets the instance's status, ref, key and last decision.
 func (snap *snapshot) deriveStatus(i *instance) {
 	v := view{
 		side: i.old, next: i.next, operation: i.op.Name, kind: i.op.Spec.Type, target: i.op.Spec.Target,
-		restore: i.op.Spec.Cause == v1alpha1.CauseRestore, before: i.before.State, beforeStage: i.before.Stage, desiredChange: i.desiredChange,
+		restore: i.op.Spec.Cause == v1alpha1.CauseRestore, before: i.storedStatus.State, beforeStage: i.storedStatus.Stage, desiredChange: i.desiredChange,
 		rebuild: i.isRebuild(), rules: snap.rulesOf(i), session: snap.in.Session, now: snap.in.Now,
 	}
 	i.prechecked = i.prechecked || snap.precheckEnded(i)
 	v.rules.handOverFirst = snap.needsHandover(i)
-	v.parked = func(stage v1alpha1.Stage, next bool) bool {
+	v.isDenied = func(stage v1alpha1.Stage, next bool) bool {
 		last := snap.lastDecisionOf(i, stage, next)
-		return last.Verdict == acmrequest.Deny && last.Key == snap.keyOf(i, stage) && snap.in.Now.Before(last.RetryAt)
+		return last.Verdict == acmrequest.Deny && last.Key == snap.denialKey(i, stage) && snap.in.Now.Before(last.RetryAt)
 	}
-	i.status = project(v)
-	i.ref = Ref{i.op.Name, i.named(i.status.next)}
-	i.key = snap.keyOf(i, i.status.stage)
+	i.status = statusOfView(v)
+	i.ref = Ref{i.op.Name, i.podName(i.status.next)}
+	i.key = snap.denialKey(i, i.status.stage)
 	i.lastDecision = snap.lastDecisionOf(i, i.status.stage, i.status.next)
 	i.lastDecision.Prechecked = i.prechecked
 }
 
-// rulesOf is what the instance's set says of it.
+// rulesOf returns the settings of the instance's set that decide which stages the instance has.
 func (snap *snapshot) rulesOf(i *instance) rules {
 	if i.set == nil {
 		return rules{}
 	}
 	s := &i.set.Spec
 	r := rules{leavesService: s.TrafficDrain != nil, removeFirst: removesFirst(i.set)}
-	r.elsewhere = i.old.statefulPod != nil && !maintenance.WaitsForNode(i.set, i.old.statefulPod)
-	deletes := s.Retention != nil && s.Retention.WhenScaled == v1alpha1.RetentionDelete
-	r.deletesPVCs = deletes && i.old.statefulPod != nil && len(i.old.statefulPod.Spec.Claims) > 0 && !(i.op.Spec.Type == v1alpha1.SwapPods && reattaches(i.set, i.old.statefulPod))
+	r.canRunElsewhere = i.old.statefulPod != nil && !maintenance.WaitsForNode(i.set, i.old.statefulPod)
+	if old := i.old.statefulPod; old != nil {
+		deletesWhenScaled := s.Retention != nil && s.Retention.WhenScaled == v1alpha1.RetentionDelete
+		handsOverPVCs := i.op.Spec.Type == v1alpha1.SwapPods && reattachesPVCs(i.set, old)
+		r.deletesPVCs = deletesWhenScaled && len(old.Spec.Claims) > 0 && !handsOverPVCs
+	}
 	if i.op.Spec.Type == v1alpha1.Deployment && s.Update == v1alpha1.UpdateInPlaceIfPossible && i.old.statefulPod != nil {
-		r.inPlace = snap.inPlace(i.old.statefulPod, i.op.Spec.Target)
+		r.inPlace = snap.canUpdateInPlace(i.old.statefulPod, i.op.Spec.Target)
 	}
 	return r
 }
 
-// inPlace says whether the pod can become the target without being replaced.
-func (snap *snapshot) inPlace(s *v1alpha1.StatefulPod, target v1alpha1.Target) bool {
-	from, to := snap.revisions[s.Spec.Revision], snap.revisions[target.Revision]
+// canUpdateInPlace reports whether the pod can become the target without being replaced.
+func (snap *snapshot) canUpdateInPlace(s *v1alpha1.StatefulPod, target v1alpha1.Target) bool {
+	from := snap.revisions[s.Spec.Revision]
+	to := snap.revisions[target.Revision]
 	if from == nil || to == nil || s.Spec.Restart != target.Restart {
 		return false
 	}
 	change := [2]string{from.Name, to.Name}
-	if _, known := snap.possible[change]; !known {
-		snap.possible[change], _ = inplace.Possible(from.Spec.Template, to.Spec.Template)
+	if _, known := snap.inPlacePossible[change]; !known {
+		snap.inPlacePossible[change], _ = inplace.Possible(from.Spec.Template, to.Spec.Template)
 	}
-	return snap.possible[change]
+	return snap.inPlacePossible[change]
 }
 
+// removesFirst reports whether a swap in the set removes the old pod before it adds the replacement.
 func removesFirst(s *v1alpha1.LiStatefulSet) bool {
-	return s.Spec.Identity == v1alpha1.IdentityIndex || s.Spec.Swap != nil && s.Spec.Swap.Order == v1alpha1.RemoveFirst
+	if s.Spec.Identity == v1alpha1.IdentityIndex {
+		return true
+	}
+	return s.Spec.Swap != nil && s.Spec.Swap.Order == v1alpha1.RemoveFirst
 }
 
-// reattaches says whether a replacement takes over the old pod's PVCs. Node-local volumes are never taken over.
-func reattaches(s *v1alpha1.LiStatefulSet, old *v1alpha1.StatefulPod) bool {
+// reattachesPVCs reports whether a replacement takes over the old pod's PVCs. Node-local volumes are never taken over.
+func reattachesPVCs(s *v1alpha1.LiStatefulSet, old *v1alpha1.StatefulPod) bool {
 	return s.Spec.Swap != nil && s.Spec.Swap.Volumes == v1alpha1.Reattach && old != nil && !old.Status.NodeLocal
 }
 
-// desiredChangeOf compares the instance with the PodIndex, if that is at least as new as the instance's reservation.
+// desiredChangeOf returns whether the PodIndex still wants the instance's change. That is unknown while the PodIndex is older than
+// the instance's reservation.
 func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
 	x := snap.indexes[i.op.Spec.PodIndex]
 	if x == nil || x.Generation < i.op.Spec.Generation {
@@ -142,7 +151,7 @@ func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
 	}
 	var same bool
 	if i.op.Spec.Cause == v1alpha1.CauseRestore {
-		// It is put back as it was approved to be. What else is wanted of it comes after, or instead.
+		// A lost Pod is restored at its approved revision. Any other change comes afterwards, or replaces the restore.
 		e.Revision = ""
 		if i.old.statefulPod != nil {
 			e.Revision = i.old.statefulPod.Spec.Revision
@@ -156,13 +165,13 @@ func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
 	case v1alpha1.Deployment:
 		same = present && e.Revision == target.Revision && e.Restart == target.Restart
 	case v1alpha1.Disrupt:
-		same = present && snap.maintained(x, i, maintenance.Temporary)
+		same = present && snap.hasMaintenanceRequest(x, i, maintenance.Temporary)
 	case v1alpha1.SwapPods:
 		// A replacement that cannot come up at its revision must not stand in the way of one that can.
 		stale := target.Revision != e.Revision && i.old.statefulPod != nil && target.Revision != i.old.statefulPod.Spec.Revision
 		// A pod of a lost node does not restart with empty volumes while it still has its data.
 		kept := i.op.Spec.Cause == v1alpha1.CauseNodeLost && i.old.statefulPod != nil && !i.old.statefulPod.Status.NodeLocal
-		same = present && !stale && !kept && !i.stranded() && snap.maintained(x, i, maintenance.Permanent)
+		same = present && !stale && !kept && !i.replacementIsStranded() && snap.hasMaintenanceRequest(x, i, maintenance.Permanent)
 	}
 	return desiredIf(same)
 }
@@ -174,15 +183,17 @@ func desiredIf(same bool) desiredChange {
 	return changeCalledOff
 }
 
-// maintained says whether the pod is still to leave its node, in the way that the instance is for.
-func (snap *snapshot) maintained(x *v1alpha1.PodIndex, i *instance, mode string) bool {
+// hasMaintenanceRequest reports whether the PodIndex still wants the pod to leave its node in the given mode. In a set with
+// nodeGroup Swap, a request of any mode counts as Permanent.
+func (snap *snapshot) hasMaintenanceRequest(x *v1alpha1.PodIndex, i *instance, mode string) bool {
+	set := snap.sets[i.op.Spec.Set]
+	anyMode := mode == maintenance.Permanent && set != nil && NodeGroupOf(set) == v1alpha1.NodeGroupSwap
 	return slices.ContainsFunc(x.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool {
-		surplus := mode == maintenance.Permanent && snap.sets[i.op.Spec.Set] != nil && NodeGroupOf(snap.sets[i.op.Spec.Set]) == v1alpha1.NodeGroupSwap
-		return m.Index == i.spec.Index && m.Node == i.op.Spec.Target.Node && (m.Mode == mode || surplus)
+		return m.Index == i.spec.Index && m.Node == i.op.Spec.Target.Node && (m.Mode == mode || anyMode)
 	})
 }
 
-// NodeGroupOf is what the set wants when more of its pods are on a node than may be down at once.
+// NodeGroupOf returns the set's spec.disruption.nodeGroup, or the default. It applies when a node has more of the set's pods than may be down at once.
 func NodeGroupOf(s *v1alpha1.LiStatefulSet) v1alpha1.NodeGroupMode {
 	if s.Spec.Disruption == nil || s.Spec.Disruption.NodeGroup == "" {
 		return v1alpha1.NodeGroupStrict
@@ -190,9 +201,9 @@ func NodeGroupOf(s *v1alpha1.LiStatefulSet) v1alpha1.NodeGroupMode {
 	return s.Spec.Disruption.NodeGroup
 }
 
-// keyOf changes whenever a denied instance deserves a new answer. An Operation is immutable, so its UID, its target, the stage
+// denialKey returns a key that changes whenever a denial needs a new decision. An Operation is immutable, so its UID, its target, the stage
 // and the loss of a disk are enough. The ACM adds its bundle's revision. Traces read the UID before the first slash.
-func (snap *snapshot) keyOf(i *instance, stage v1alpha1.Stage) string {
+func (snap *snapshot) denialKey(i *instance, stage v1alpha1.Stage) string {
 	target := &i.op.Spec.Target
 	key := string(i.op.UID) + "/" + strconv.Itoa(int(i.spec.Index)) + "/" + string(stage) + "/" + target.Revision + "/" + target.Restart
 	if snap.askedAsLoss(i) {
@@ -204,10 +215,10 @@ func (snap *snapshot) keyOf(i *instance, stage v1alpha1.Stage) string {
 	return key
 }
 
-// lastDecisionOf is the last decision about a stage of the instance: remembered, or else as recorded.
+// lastDecisionOf returns the last decision about a stage of the instance: from memory, or else from the stored status.
 func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, next bool) LastDecision {
-	b := &i.before
-	if last, ok := snap.in.LastDecisions[Ref{i.op.Name, i.named(next)}]; ok && (last.Stage == stage || last.Stage == "") {
+	b := &i.storedStatus
+	if last, ok := snap.in.LastDecisions[Ref{i.op.Name, i.podName(next)}]; ok && (last.Stage == stage || last.Stage == "") {
 		if last.WaitingSince.IsZero() && b.Stage == stage && b.WaitingSince != nil { // the answer came while its block was idle
 			last.WaitingSince = b.WaitingSince.Time
 		}
@@ -221,7 +232,7 @@ func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, next boo
 		Key: b.Key, DenialToken: b.DenialToken, MaxPreparing: b.MaxPreparing,
 	}
 	if last.Verdict == acmrequest.Deny {
-		last.Hold.Code = last.Code()
+		last.BlockedBy.Code = last.Code()
 	}
 	if b.RetryAt != nil {
 		last.RetryAt = b.RetryAt.Time
@@ -232,10 +243,10 @@ func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, next boo
 	return last
 }
 
-// since is when the instance entered its state.
-func (i *instance) since(now time.Time) time.Time {
-	if i.before.State == i.status.state && i.before.Stage == i.status.stage && i.before.Since != nil {
-		return i.before.Since.Time
+// stateSince returns when the instance entered its state.
+func (i *instance) stateSince(now time.Time) time.Time {
+	if i.storedStatus.State == i.status.state && i.storedStatus.Stage == i.status.stage && i.storedStatus.Since != nil {
+		return i.storedStatus.Since.Time
 	}
 	return now
 }

@@ -11,18 +11,18 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// lock is who executes on an index.
+// lock names the Operation that has exclusive use of an index.
 type lock struct {
 	operation string
 	kind      v1alpha1.OperationType
 	pod       string
-	// by is nil when the Operation is not seen.
+	// by is nil when the Operation is not in the cache.
 	by *instance
 }
 
-// holder is the holder of the index's lock; nil when the lock is free. A swap holds it while the index has two
+// lockOn returns the lock on an index, or nil if the index is free. A swap holds the lock while the index has two
 // StatefulPods. Otherwise the grant on the oldest StatefulPod holds it, until that grant's instance has ended.
-func (snap *snapshot) holder(place indexKey) *lock {
+func (snap *snapshot) lockOn(place indexKey) *lock {
 	list := snap.byIndex[place]
 	if len(list) == 0 {
 		return nil
@@ -34,7 +34,10 @@ func (snap *snapshot) holder(place indexKey) *lock {
 	}
 	s := list[0]
 	g := s.Spec.Grant
-	if g == nil || snap.over(g.Operation) && !statefulpod.Open(s) {
+	if g == nil {
+		return nil
+	}
+	if snap.isComplete(g.Operation) && !statefulpod.Open(s) {
 		return nil
 	}
 	held := &lock{g.Operation, g.Type, s.Name, snap.instanceOf(g.Operation, s.Name)}
@@ -51,126 +54,136 @@ func (snap *snapshot) holder(place indexKey) *lock {
 	return held
 }
 
-// yields says whether an instance that holds the lock gives way to another that is approved: where going on would mean to
-// wait for a Pod that may never be available, and never while an act is under way.
-func (snap *snapshot) yields(held, to *instance) bool {
+// yieldsLockTo reports whether the instance that holds the lock gives it up to another instance that is approved. It does where it
+// would otherwise wait for a Pod that may never be available. It never does while it is Acting.
+func (snap *snapshot) yieldsLockTo(held, to *instance) bool {
 	kind := to.op.Spec.Type
-	forever := kind == v1alpha1.SwapPods || kind == v1alpha1.ScaleIn
+	removesForGood := kind == v1alpha1.SwapPods || kind == v1alpha1.ScaleIn
 	switch {
 	case held == nil || held.op.Spec.Type == v1alpha1.SwapPods:
 		return false
 	case held.status.state == v1alpha1.Holding:
-		return forever
-	case held.status.state == v1alpha1.Verifying && !snap.up(held.old.statefulPod):
-		s, target := &held.old.statefulPod.Spec, &to.op.Spec.Target
-		asItWas := held.op.Spec.Type == v1alpha1.Disrupt || held.op.Spec.Cause == v1alpha1.CauseRestore
-		repairs := kind == v1alpha1.Deployment && asItWas && (s.Revision != target.Revision || s.Restart != target.Restart)
-		return forever || kind == v1alpha1.Disrupt || repairs
+		return removesForGood
+	case held.status.state == v1alpha1.Verifying && !snap.isAvailable(held.old.statefulPod):
+		s := &held.old.statefulPod.Spec
+		target := &to.op.Spec.Target
+		keepsRevision := held.op.Spec.Type == v1alpha1.Disrupt || held.op.Spec.Cause == v1alpha1.CauseRestore
+		changesPod := s.Revision != target.Revision || s.Restart != target.Restart
+		repairs := kind == v1alpha1.Deployment && keepsRevision && changesPod
+		return removesForGood || kind == v1alpha1.Disrupt || repairs
 	}
 	return false
 }
 
-// restores says whether the instance only brings back what a swap under way needs: its replacement, which was lost.
-func restores(i *instance, held *lock) bool {
+// restoresSwapReplacement reports whether the instance only recreates the lost replacement of the swap that holds the lock.
+func restoresSwapReplacement(i *instance, held *lock) bool {
 	return i.op.Spec.Cause == v1alpha1.CauseRestore && held.kind == v1alpha1.SwapPods && held.pod != i.spec.Pod
 }
 
-// replaceable says whether an instance may overwrite the StatefulPod's grant. The grant must be the instance's own, or
+// mayOverwriteGrant reports whether an instance may overwrite the StatefulPod's grant. The grant must be the instance's own, or
 // yield to it, or belong to an instance whose end is recorded. Until that record, the grant is the only evidence.
-func (snap *snapshot) replaceable(s *v1alpha1.StatefulPod, by *instance) bool {
+func (snap *snapshot) mayOverwriteGrant(s *v1alpha1.StatefulPod, by *instance) bool {
 	g := s.Spec.Grant
 	if g == nil {
 		return true
 	}
 	if i := snap.instanceOf(g.Operation, s.Name); i != nil {
 		lockElsewhere := i.old.statefulPod != s && !statefulpod.Open(s)
-		return i == by || lockElsewhere || i.before.State.Ended() || snap.yields(i, by)
+		return i == by || lockElsewhere || i.storedStatus.State.Ended() || snap.yieldsLockTo(i, by)
 	}
 	return snap.in.OperationsGone[g.Operation]
 }
 
-// obstacle says what keeps a waiting instance from being asked about or granted, whatever the ACM says.
-func (snap *snapshot) obstacle(i *instance) v1alpha1.Reason {
-	if why := snap.inTheWay(i); why.Code != "" {
+// firstObstacle returns why a waiting instance is neither sent to the ACM nor granted, whatever the policy would decide.
+// The reason has no code if there is no obstacle. The functions named ...Obstacle all follow that convention.
+func (snap *snapshot) firstObstacle(i *instance) v1alpha1.Reason {
+	if why := snap.applicationObstacle(i); why.Code != "" {
 		return why
 	}
-	if why := snap.policyMissing(i); why.Code != "" {
+	if why := snap.missingPolicyObstacle(i); why.Code != "" {
 		return why
 	}
 	if i.isRebuild() && i.status.stage == v1alpha1.StageRelease {
-		return snap.holdsRelease(i)
+		return snap.volumeReleaseObstacle(i)
 	}
 	if snap.evictionLapsed(i) {
 		return reasonOf(acmrequest.CodeStateChanged)
 	}
-	if why := cmp.Or(snap.keepsOnlyCopy(i), snap.heldByRebuild(i), snap.vetoed(i), snap.deletionRequestOutdated(i), snap.doesAsAsked(i)); why.Code != "" {
+	why := cmp.Or(snap.onlyCopyObstacle(i), snap.rebuildObstacle(i), snap.vetoObstacle(i), snap.outdatedDeleteObstacle(i), snap.guardedPodObstacle(i))
+	if why.Code != "" {
 		return why
 	}
-	if why := snap.outOfTurn(i); why.Code != "" {
+	if why := snap.turnObstacle(i); why.Code != "" {
 		return why
 	}
-	if why := snap.mayEvict(i); why.Code != "" {
+	if why := snap.evictionObstacle(i); why.Code != "" {
 		return why
 	}
-	return snap.hasPlace(i)
+	return snap.noOpenNodeObstacle(i)
 }
 
-// inTheWay is what the application itself puts in the way.
-func (snap *snapshot) inTheWay(i *instance) v1alpha1.Reason {
+// applicationObstacle returns an obstacle from the application's own state: sets that disagree, a pause, another Operation's lock,
+// or a limit for the Operation's type.
+func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 	if snap.conflict != "" {
 		return v1alpha1.Reason{Code: acmrequest.CodeConflict, Message: snap.conflict}
 	}
 	if i.set != nil {
 		paused := i.set.Spec.Paused
-		if paused == v1alpha1.PausedAll || paused == v1alpha1.PausedRollout && i.op.Spec.Type == v1alpha1.Deployment {
+		rolloutPaused := paused == v1alpha1.PausedRollout && i.op.Spec.Type == v1alpha1.Deployment
+		if paused == v1alpha1.PausedAll || rolloutPaused {
 			return v1alpha1.Reason{Code: acmrequest.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, paused, i.set.PausedBy())}
 		}
 	}
-	if held := snap.holder(i.indexKey()); held != nil && held.operation != i.op.Name && !snap.yields(held.by, i) && !restores(i, held) {
+	held := snap.lockOn(i.indexKey())
+	lockedByOther := held != nil && held.operation != i.op.Name
+	if lockedByOther && !snap.yieldsLockTo(held.by, i) && !restoresSwapReplacement(i, held) {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s has the pod; asked once that has ended", held.operation)}
 	}
-	if name := i.named(i.status.next); i.statefulPod() == nil && snap.others[name] {
+	name := i.podName(i.status.next)
+	if i.statefulPod() == nil && snap.foreignNames[name] {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 			"StatefulPod %s exists and is not this set's; asked once it is, or is gone", name)}
 	}
 	switch i.op.Spec.Type {
 	case v1alpha1.ScaleOut:
-		return snap.lowerFirst(i)
+		return snap.lowerIndexObstacle(i)
 	case v1alpha1.ScaleIn:
-		return snap.oneLeaves(i)
+		return snap.otherScaleInObstacle(i)
 	case v1alpha1.Deployment:
-		if why := keepsData(i); why.Code != "" {
+		if why := deletedPVCObstacle(i); why.Code != "" {
 			return why
 		}
-		return snap.hasSuccessor(i)
+		return snap.refusedPodObstacle(i)
 	case v1alpha1.Disrupt:
 		if i.isRebuild() {
 			break
 		}
-		if why := keepsData(i); why.Code != "" {
+		if why := deletedPVCObstacle(i); why.Code != "" {
 			return why
 		}
-		return snap.wholeNode(i)
+		return snap.wholeNodeObstacle(i)
 	case v1alpha1.SwapPods:
-		if !i.status.next && i.set != nil && reattaches(i.set, i.old.statefulPod) {
-			if why := keepsData(i); why.Code != "" {
+		if !i.status.next && i.set != nil && reattachesPVCs(i.set, i.old.statefulPod) {
+			if why := deletedPVCObstacle(i); why.Code != "" {
 				return why
 			}
 		}
-		return snap.fewSwaps(i)
+		return snap.maxSwapsObstacle(i)
 	}
 	return v1alpha1.Reason{}
 }
 
-// keepsData: a pod that is to come back, or its successor, finds its volumes again. Somebody may have deleted a PVC, which the
-// running Pod alone keeps alive. An update in place does not stop the Pod. An operator replaces a member that way: first the PVC, then the pod.
-func keepsData(i *instance) v1alpha1.Reason {
+// deletedPVCObstacle blocks a step while one of the pod's PVCs is terminating. Only the running Pod keeps such a PVC alive, so the next
+// Pod would not find its data. Two cases are not blocked: an update in place, which does not stop the Pod, and a workload with an owner,
+// since an operator replaces a member by deleting first the PVC, then the pod.
+func deletedPVCObstacle(i *instance) v1alpha1.Reason {
 	s := i.statefulPod()
-	if s == nil || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate || workload.FactsOf(i.set).Owned {
+	if s == nil || i.currentPod() == nil || i.status.stage == v1alpha1.StageUpdate || workload.FactsOf(i.set).Owned {
 		return v1alpha1.Reason{}
 	}
 	if r := statefulpod.ActiveRebuild(s); r != nil && r.Started {
-		return v1alpha1.Reason{} // the rebuild has deleted them, and keeps their PVs
+		return v1alpha1.Reason{} // the rebuild has deleted the PVCs, and keeps their PVs
 	}
 	terminating := statefulpod.TerminatingClaims(s)
 	if terminating == "" {
@@ -179,21 +192,22 @@ func keepsData(i *instance) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeClaimDeleted, Message: terminating + "; " + waitreason.ClaimDeletedAdvice}
 }
 
+// noteScaleIn adds the StatefulPod's index to scaledIn if its grant is for a scale-in.
 func (snap *snapshot) noteScaleIn(s *v1alpha1.StatefulPod) {
 	if g := s.Spec.Grant; g != nil && g.Type == v1alpha1.ScaleIn {
 		snap.scaledIn = append(snap.scaledIn, indexKey{s.Spec.Set, s.Spec.Index})
 	}
 }
 
-// oneLeaves: a set loses one pod at a time.
-func (snap *snapshot) oneLeaves(i *instance) v1alpha1.Reason {
+// otherScaleInObstacle blocks a scale-in while another one holds a lock in the set: a set loses one pod at a time.
+func (snap *snapshot) otherScaleInObstacle(i *instance) v1alpha1.Reason {
 	for _, place := range snap.scaledIn {
 		if place.set != i.op.Spec.Set || place.index == i.spec.Index {
 			continue
 		}
-		if held := snap.holder(place); held != nil && held.kind == v1alpha1.ScaleIn {
+		if held := snap.lockOn(place); held != nil && held.kind == v1alpha1.ScaleIn {
 			message := fmt.Sprintf("Operation %s removes %s; a set loses one pod at a time, so this is asked once that has ended", held.operation, held.pod)
-			if s := i.statefulPod(); s != nil && snap.down(s) {
+			if s := i.statefulPod(); s != nil && snap.isDown(s) {
 				// The policy may hold the other one because this pod is down, and nobody repairs a pod that is not wanted.
 				message += "; to have this pod repaired first, scale out again"
 			}

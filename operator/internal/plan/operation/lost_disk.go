@@ -20,7 +20,7 @@ func (snap *snapshot) losesDisk(i *instance) bool {
 		return false
 	}
 	node := snap.nodes[i.old.pod.Spec.NodeName]
-	return node != nil && snap.in.Drainers.LosesDisk(i.old.statefulPod, i.old.pod, node) && !snap.forced(i)
+	return node != nil && snap.in.Drainers.LosesDisk(i.old.statefulPod, i.old.pod, node) && !snap.isForced(i)
 }
 
 // askedAsLoss reports whether the present request is about the loss. The step needs its own approval first, in a precheck:
@@ -29,15 +29,16 @@ func (snap *snapshot) askedAsLoss(i *instance) bool {
 	return snap.losesDisk(i) && i.prechecked
 }
 
-// keepsOnlyCopy holds the loss of a disk while no other pod could have the data, whatever the policy says and whatever the deadline.
-func (snap *snapshot) keepsOnlyCopy(i *instance) v1alpha1.Reason {
+// onlyCopyObstacle blocks the loss of a disk while no other pod could have the data, whatever the policy says and whatever the deadline.
+func (snap *snapshot) onlyCopyObstacle(i *instance) v1alpha1.Reason {
 	if !snap.losesDisk(i) || snap.anotherPodStaysUp(i) {
 		return v1alpha1.Reason{}
 	}
 	why := v1alpha1.Reason{Code: acmrequest.CodeOnlyCopy}
 	others := "no pod of the application is available on another node"
 	if len(snap.byIndex) == 1 {
-		why.Kind, others = v1alpha1.KindFinal, "the application has no other pod"
+		why.Kind = v1alpha1.KindFinal
+		others = "the application has no other pod"
 	}
 	why.Message = fmt.Sprintf("node %s goes for good with the local disk of %s, and %s", i.old.pod.Spec.NodeName, i.spec.Pod, others)
 	return why
@@ -49,7 +50,7 @@ func (snap *snapshot) anotherPodStaysUp(i *instance) bool {
 		return true // the pods of an idle block are available
 	}
 	staysUp := func(s *v1alpha1.StatefulPod) bool {
-		return snap.up(s) && !statefulpod.Open(s) && snap.pods[s.Name].Spec.NodeName != i.old.pod.Spec.NodeName
+		return snap.isAvailable(s) && !statefulpod.Open(s) && snap.pods[s.Name].Spec.NodeName != i.old.pod.Spec.NodeName
 	}
 	for place, list := range snap.byIndex {
 		if snap.desired[place].Presence == v1alpha1.Present && slices.ContainsFunc(list, staysUp) {

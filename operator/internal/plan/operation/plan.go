@@ -12,28 +12,28 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// Make plans. The same input gives the same plan, whatever the order of its lists.
+// Make returns the plan for one application. The same input gives the same plan, whatever the order of its lists.
 func Make(in Input) Plan {
 	snap := newSnapshot(in)
 	p := Plan{LastDecisions: make(map[Ref]LastDecision, len(in.LastDecisions)), Count: map[Kind]int{}, About: map[Ref]About{}}
 	p.Overtaken = snap.allOvertaken()
 	snap.planReturns(&p)
-	snap.remove(&p)
-	snap.adjust(&p)
-	snap.grant(&p)
-	snap.force(&p)
+	snap.planRemovals(&p)
+	snap.planAdjustments(&p)
+	snap.planGrants(&p)
+	snap.planForcedApprovals(&p)
 	snap.assignReasons(&p)
-	snap.forget(&p)
-	snap.show(&p)
-	snap.showPolicy(&p)
+	snap.planForget(&p)
+	snap.planStatuses(&p)
+	snap.planPolicyCondition(&p)
 	snap.buildRequest(&p)
 	p.Full = snap.capsFull(&p)
 	snap.planIdleBlocks(&p)
-	snap.wake(&p)
+	snap.planWake(&p)
 	return p
 }
 
-// planReturns plans the returns, those of grants whose Operation is gone included.
+// planReturns plans to revert the grants that can no longer be acted on, including those whose Operation was deleted.
 func (snap *snapshot) planReturns(p *Plan) {
 	snap.revertOvertaken()
 	for _, i := range snap.instances {
@@ -42,59 +42,62 @@ func (snap *snapshot) planReturns(p *Plan) {
 			if why.Code == acmrequest.CodeEvictionRefused {
 				why = i.statefulPod().Status.EvictionRefused.Reason
 			}
-			p.Returns = append(p.Returns, snap.giveBack(i.returns(), i.status, i.ref, why))
+			p.Returns = append(p.Returns, snap.revertGrant(i.statefulPodToRevert(), i.status, i.ref, why))
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 		}
 	}
-	for _, s := range snap.inOrder(statefulpod.Open) {
+	for _, s := range snap.sortedStatefulPods(statefulpod.Open) {
 		g := s.Spec.Grant
 		if snap.ops[g.Operation] != nil || !snap.in.OperationsGone[g.Operation] {
 			continue
 		}
 		v := view{operation: g.Operation, kind: g.Type, desiredChange: changeCalledOff, side: snap.sideOf(s.Name), session: snap.in.Session, now: snap.in.Now}
-		if st := single(v); st.todo == todoReturn || g.Replacement != "" {
+		st := singlePodStatus(v)
+		if st.todo == todoReturn || g.Replacement != "" {
 			st.certain = st.certain || g.Replacement != ""
 			why := v1alpha1.Reason{Code: acmrequest.CodeStateChanged, Message: fmt.Sprintf("Operation %s is gone", g.Operation)}
-			p.Returns = append(p.Returns, snap.giveBack(s, st, Ref{g.Operation, s.Name}, why))
+			p.Returns = append(p.Returns, snap.revertGrant(s, st, Ref{g.Operation, s.Name}, why))
 		}
 	}
 }
 
-// returns is the StatefulPod whose grant is taken back. If a swap's replacement was not written, that is the old
+// statefulPodToRevert returns the StatefulPod whose grant is reverted. If a swap's replacement was not written, that is the old
 // StatefulPod.
-func (i *instance) returns() *v1alpha1.StatefulPod {
-	if lock := grantOf(i.old.statefulPod); i.status.next && lock != nil && (i.next.statefulPod == nil || i.next.own(i.op.Name) == nil) {
+func (i *instance) statefulPodToRevert() *v1alpha1.StatefulPod {
+	replacementWritten := i.next.grantFor(i.op.Name) != nil
+	if i.status.next && grantOf(i.old.statefulPod) != nil && !replacementWritten {
 		return i.old.statefulPod
 	}
 	return i.statefulPod()
 }
 
-func (snap *snapshot) giveBack(s *v1alpha1.StatefulPod, st status, ref Ref, why v1alpha1.Reason) Return {
+// revertGrant returns the write that restores the spec from before the StatefulPod's grant.
+func (snap *snapshot) revertGrant(s *v1alpha1.StatefulPod, st status, ref Ref, why v1alpha1.Reason) Return {
 	next := s.DeepCopy()
 	g := next.Spec.Grant
-	goBack(next)
+	restorePreviousSpec(next)
 	r := Return{
 		StatefulPod: next, Decision: g.Decision, Certain: st.certain, Ref: ref, Why: why,
 		WithoutPod: g.Stage == v1alpha1.StageAdd && g.Replacement == "",
 	}
-	if st.another {
+	if st.podChanged {
 		r.EvaluatedUID = types.UID(g.PodUID)
 	}
 	return r
 }
 
-// remove plans to delete StatefulPods whose removal was acted on, or which a withdrawn scale-out had prepared.
-func (snap *snapshot) remove(p *Plan) {
+// planRemovals plans to delete StatefulPods whose removal was acted on, or which a withdrawn scale-out had prepared.
+func (snap *snapshot) planRemovals(p *Plan) {
 	for _, i := range snap.instances {
-		if i.status.todo == todoRemove && snap.keepHistory(p, i.statefulPod()) {
+		if i.status.todo == todoRemove && snap.preserveHistory(p, i.statefulPod()) {
 			why := fmt.Sprintf("%s of Operation %s", i.op.Spec.Type, i.op.Name)
 			p.Removals = append(p.Removals, Removal{StatefulPod: i.statefulPod(), Why: why})
 		}
 	}
 }
 
-// forget drops approvals that cannot be acted on anymore and that no open grant names.
-func (snap *snapshot) forget(p *Plan) {
+// planForget plans to drop the approvals that have expired and that no open grant names.
+func (snap *snapshot) planForget(p *Plan) {
 	open := snap.openDecisions()
 	for i := range snap.in.Held {
 		h := &snap.in.Held[i]
@@ -104,7 +107,7 @@ func (snap *snapshot) forget(p *Plan) {
 	}
 }
 
-// openDecisions are those whose grants are not finished.
+// openDecisions returns the ids of the decisions whose grants are not finished.
 func (snap *snapshot) openDecisions() map[string]bool {
 	open := map[string]bool{}
 	for _, s := range snap.statefulPods {
@@ -115,8 +118,8 @@ func (snap *snapshot) openDecisions() map[string]bool {
 	return open
 }
 
-// wake finds the next moment at which time alone changes the plan.
-func (snap *snapshot) wake(p *Plan) {
+// planWake sets p.Wake to the next moment at which time alone changes the plan.
+func (snap *snapshot) planWake(p *Plan) {
 	consider := func(t time.Time) {
 		if t.After(snap.in.Now) && (p.Wake.IsZero() || t.Before(p.Wake)) {
 			p.Wake = t
@@ -144,7 +147,7 @@ func (snap *snapshot) wake(p *Plan) {
 		snap.wakeForTurn(i, consider)
 		snap.wakeForDeadline(i, consider)
 		if s := i.statefulPod(); s != nil && s.Spec.OutOfService {
-			consider(i.since(snap.in.Now).Add(drainFor(i.set)))
+			consider(i.stateSince(snap.in.Now).Add(trafficDrainTimeout(i.set)))
 		}
 	}
 	snap.wakeForRebuilds(consider)
@@ -158,22 +161,22 @@ func (snap *snapshot) wake(p *Plan) {
 	}
 }
 
-// systemDeferral defers an instance for a reason of the operator's own.
+// systemDeferral returns a deferral for a reason of the operator's own. It keeps the fields of old that outlast a decision.
 func systemDeferral(old LastDecision, r v1alpha1.Reason) LastDecision {
 	r.Author = v1alpha1.AuthorOperator
 	return LastDecision{
 		Stage: old.Stage, Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{r}, WaitingSince: old.WaitingSince,
-		NeedsSince: old.NeedsSince, MaxPreparing: old.MaxPreparing, Hold: old.Hold, Prechecked: old.Prechecked, PrecheckExpires: old.PrecheckExpires,
+		NeedsSince: old.NeedsSince, MaxPreparing: old.MaxPreparing, BlockedBy: old.BlockedBy, Prechecked: old.Prechecked, PrecheckExpires: old.PrecheckExpires,
 	}
 }
 
-// reasonOf is a reason code of the operator's own with what would end the wait.
+// reasonOf returns a reason with the code and its default message.
 func reasonOf(code string) v1alpha1.Reason {
-	return v1alpha1.Reason{Code: code, Message: texts[code]}
+	return v1alpha1.Reason{Code: code, Message: defaultMessages[code]}
 }
 
-// texts say what a code means and what ends the wait.
-var texts = map[string]string{
+// defaultMessages has the message for each code that needs no details.
+var defaultMessages = map[string]string{
 	acmrequest.CodeNotAsked:     "not answered yet; the ACM is being asked",
 	acmrequest.CodeGrantExpired: "the approval ran out before it could be acted on; it is asked for again",
 	acmrequest.CodeCapFull:      "more pods have gone down since this was approved; it is asked for again",

@@ -21,7 +21,7 @@ const handoverTimeout = 30 * time.Second
 // precheckEnded reports whether a last decision says that the instance's precheck is over.
 func (snap *snapshot) precheckEnded(i *instance) bool {
 	old := snap.in.LastDecisions[Ref{i.op.Name, i.spec.Pod}]
-	if old.Prechecked || snap.in.LastDecisions[Ref{i.op.Name, i.nextName()}].Prechecked {
+	if old.Prechecked || snap.in.LastDecisions[Ref{i.op.Name, i.replacementName()}].Prechecked {
 		return true
 	}
 	aboutHandover := i.op.Spec.Type == v1alpha1.SwapPods && old.Stage == v1alpha1.StageDrain
@@ -42,10 +42,10 @@ func awaitsHandover(last LastDecision, now time.Time) bool {
 
 // needsHandover reports whether the old pod of a swap is to hand over before its replacement is added.
 func (snap *snapshot) needsHandover(i *instance) bool {
-	if i.op.Spec.Type != v1alpha1.SwapPods || i.prechecked || snap.down(i.old.statefulPod) {
+	if i.op.Spec.Type != v1alpha1.SwapPods || i.prechecked || snap.isDown(i.old.statefulPod) {
 		return false
 	}
-	return snap.nearDeadline(i) && !snap.forced(i)
+	return snap.nearDeadline(i) && !snap.isForced(i)
 }
 
 // handsOver reports whether the instance waits in the precheck of a swap.
@@ -70,10 +70,10 @@ func (snap *snapshot) precheckExpired(i *instance) bool {
 	return snap.askedAsLoss(i) && !snap.in.Now.Before(i.lastDecision.PrecheckExpires)
 }
 
-// repeatPrecheck has the step asked about as itself again.
+// repeatPrecheck restarts the precheck, so that the next request asks about the step under its own type again.
 func (snap *snapshot) repeatPrecheck(i *instance) {
 	i.prechecked = false
-	i.key = snap.keyOf(i, i.status.stage)
+	i.key = snap.denialKey(i, i.status.stage)
 	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(acmrequest.CodeNotAsked))
 	i.lastDecision.Prechecked = false
 }

@@ -15,20 +15,21 @@ import (
 // maxActionName bounds a key of needsSince, so that a full Operation fits into etcd. Longer names are cut.
 const maxActionName = 63
 
-// withheld says whether the ACM keeps the step's needs back, because other pods prepare.
-func (w LastDecision) withheld() bool {
+// needsAreWithheld reports whether the ACM omits the step's needs, because other pods are being prepared.
+func (w LastDecision) needsAreWithheld() bool {
 	return slices.ContainsFunc(w.Reasons, func(r v1alpha1.Reason) bool { return acmrequest.SystemCode(r) == acmrequest.CodePreparing })
 }
 
-// needsSince adds the last decision's needs to those that the step had before.
+// needsSince returns when each of the step's needs first appeared, including those of the last decision. It returns nil once the
+// step gives up its preparation.
 func (snap *snapshot) needsSince(i *instance) map[string]metav1.Time {
 	var since map[string]metav1.Time
 	if last, remembered := snap.in.LastDecisions[i.ref]; remembered {
 		since = last.NeedsSince
-	} else if (i.before.Stage == v1alpha1.StageAdd) == (i.status.stage == v1alpha1.StageAdd) { // a swap adds one pod, and removes another
-		since = i.before.NeedsSince
+	} else if (i.storedStatus.Stage == v1alpha1.StageAdd) == (i.status.stage == v1alpha1.StageAdd) { // a swap adds one pod, and removes another
+		since = i.storedStatus.NeedsSince
 	}
-	if len(since)+len(i.lastDecision.Needs) == 0 || !i.prepares() {
+	if len(since)+len(i.lastDecision.Needs) == 0 || !i.keepsPreparation() {
 		return nil
 	}
 	next := make(map[string]metav1.Time, len(since))
@@ -36,26 +37,27 @@ func (snap *snapshot) needsSince(i *instance) map[string]metav1.Time {
 	for _, n := range i.lastDecision.Needs {
 		name := acmv1.CutText(n.Action, maxActionName)
 		if _, known := next[name]; !known && len(next) < acmv1.MaxNeeds {
-			next[name] = *seconds(snap.in.Now)
+			next[name] = *wholeSeconds(snap.in.Now)
 		}
 	}
 	return next
 }
 
-// prepares says whether what was prepared for the step has to stay. A step that waits for something else gives it up: it may be
-// waiting for a pod that has to prepare too.
-func (i *instance) prepares() bool {
-	last, s := i.lastDecision, i.statefulPod()
+// keepsPreparation reports whether what was prepared for the step has to stay. A step that waits for something else gives its
+// preparation up: it may be waiting for a pod that has to be prepared too.
+func (i *instance) keepsPreparation() bool {
+	last := i.lastDecision
+	s := i.statefulPod()
 	switch {
 	case i.status.state.Ended(), i.status.state == v1alpha1.Denied:
 		return false
 	case len(last.Needs) > 0, i.status.state.InFlight(), s != nil && s.Spec.OutOfService:
 		return true
 	}
-	return unheard(last) && last.systemCode() != acmv1.ReasonCode_REASON_CODE_POLICY_NO_APPROVAL.Code()
+	return keepsPublishedNeeds(last) && last.systemCode() != acmv1.ReasonCode_REASON_CODE_POLICY_NO_APPROVAL.Code()
 }
 
-// concernsActions says whether a step begins or stops to prepare, or has other needs. The action controller learns
+// concernsActions reports whether a step begins or stops to prepare, or has other needs. The action controller learns
 // only from the status what to call and what to undo.
 func (snap *snapshot) concernsActions(before, next *v1alpha1.OperationStatus) bool {
 	if !snap.in.RunsActions {
@@ -65,15 +67,19 @@ func (snap *snapshot) concernsActions(before, next *v1alpha1.OperationStatus) bo
 		return slices.ContainsFunc(next.Instances, func(s v1alpha1.InstanceStatus) bool { return len(s.NeedsSince) > 0 })
 	}
 	return !slices.EqualFunc(before.Instances, next.Instances, func(a, b v1alpha1.InstanceStatus) bool {
-		return len(a.NeedsSince) == len(b.NeedsSince) && (len(b.NeedsSince) == 0 || samePreconditions(a.Needs, b.Needs))
+		if len(a.NeedsSince) != len(b.NeedsSince) {
+			return false
+		}
+		return len(b.NeedsSince) == 0 || samePreconditions(a.Needs, b.Needs)
 	})
 }
 
-// preparationDiffers compares two statuses with the same instances. The CRD of an earlier release drops needsSince, so its
+// preparationDiffers reports whether needsSince or maxPreparing has changed. The CRD of an earlier release drops needsSince, so its
 // absence alone is worth a write only where Policies show that the CRDs are new.
 func (snap *snapshot) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {
 	for n := range stored.Instances {
-		a, b := &stored.Instances[n], &next.Instances[n]
+		a := &stored.Instances[n]
+		b := &next.Instances[n]
 		same := a.MaxPreparing == b.MaxPreparing && maps.EqualFunc(a.NeedsSince, b.NeedsSince, func(x, y metav1.Time) bool { return x.Equal(&y) })
 		if !same && (len(a.NeedsSince) > 0 || snap.in.Policy != nil || snap.in.RunsActions) {
 			return true
@@ -82,8 +88,8 @@ func (snap *snapshot) preparationDiffers(stored, next *v1alpha1.OperationStatus)
 	return false
 }
 
-// records are the sets', and the Policy's of all its applications.
-func (snap *snapshot) records() (all []v1alpha1.ActionRecord) {
+// actionRecords returns the action records of the application's sets, and those of the Policy, which may be of other applications too.
+func (snap *snapshot) actionRecords() (all []v1alpha1.ActionRecord) {
 	if snap.in.Policy != nil {
 		all = slices.Clip(snap.in.Policy.Status.Actions)
 	}
@@ -93,9 +99,9 @@ func (snap *snapshot) records() (all []v1alpha1.ActionRecord) {
 	return all
 }
 
-// recordsOf are the calls for the instance's present needs.
-func (snap *snapshot) recordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
-	all := snap.records()
+// actionRecordsOf returns the records of the calls for the instance's present needs.
+func (snap *snapshot) actionRecordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
+	all := snap.actionRecords()
 	for n := range all {
 		if r := &all[n]; r.Operation == i.op.Name && r.Pod == i.spec.Pod && action.Stands(r, i.lastDecision.NeedsSince) {
 			own = append(own, r)
@@ -104,18 +110,19 @@ func (snap *snapshot) recordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
 	return own
 }
 
+// requestNeeds returns, for the request, since when each need exists and when its action was called.
 func (snap *snapshot) requestNeeds(i *instance) map[string]*acmv1.NeedStatus {
 	if len(i.lastDecision.NeedsSince) == 0 {
 		return nil
 	}
 	needs := map[string]*acmv1.NeedStatus{}
 	for name, since := range i.lastDecision.NeedsSince {
-		needs[name] = &acmv1.NeedStatus{Since: wireTime(since.Time), CalledAt: wireTime(action.CalledAt(snap.recordsOf(i), name))}
+		needs[name] = &acmv1.NeedStatus{Since: wireTime(since.Time), CalledAt: wireTime(action.CalledAt(snap.actionRecordsOf(i), name))}
 	}
 	return needs
 }
 
-func calledNeeds(i *acmv1.Instance) (called int) {
+func countCalledNeeds(i *acmv1.Instance) (called int) {
 	for _, n := range i.Needs {
 		if n.CalledAt != nil {
 			called++
@@ -124,14 +131,14 @@ func calledNeeds(i *acmv1.Instance) (called int) {
 	return called
 }
 
-// preparing lists the pods that prepare for going down, and those whose undo is still owed.
-func (snap *snapshot) preparing() (list []*acmv1.Preparing) {
+// preparingPods lists the pods that prepare for going down, and those whose undo is still owed.
+func (snap *snapshot) preparingPods() (list []*acmv1.Preparing) {
 	for _, i := range snap.instances {
-		if len(i.lastDecision.NeedsSince) > 0 && i.set != nil && costs(i.status.stage) && !snap.down(i.statefulPod()) {
-			list = append(list, &acmv1.Preparing{Set: i.set.Name, Pod: i.ref.Pod, CapUnit: wireUnit(snap.caps.unit(snap.counts(i)))})
+		if len(i.lastDecision.NeedsSince) > 0 && i.set != nil && costsAvailability(i.status.stage) && !snap.isDown(i.statefulPod()) {
+			list = append(list, &acmv1.Preparing{Set: i.set.Name, Pod: i.ref.Pod, CapUnit: wireUnit(snap.caps.unitOf(snap.capIndexOf(i)))})
 		}
 	}
-	for _, r := range snap.records() {
+	for _, r := range snap.actionRecords() {
 		if r.Application != snap.in.Application.Name || !r.OwesUndo() {
 			continue
 		}
@@ -142,14 +149,20 @@ func (snap *snapshot) preparing() (list []*acmv1.Preparing) {
 	return list
 }
 
-// reasonsOf puts a failure first that keeps the step waiting: of its own call, or of an undo that comes before.
+// reasonsOf returns the reasons to show for the instance. A failed action that keeps the step waiting comes first: the step's own
+// call, or an undo that has to come before it.
 func (snap *snapshot) reasonsOf(i *instance) []v1alpha1.Reason {
 	last := i.lastDecision
-	if i.status.state != v1alpha1.Waiting || len(last.NeedsSince) == 0 && !last.withheld() {
+	concernsActions := len(last.NeedsSince) > 0 || last.needsAreWithheld()
+	if i.status.state != v1alpha1.Waiting || !concernsActions {
 		return last.Reasons
 	}
-	for _, r := range snap.records() {
-		if r.Failure != "" && r.Application == snap.in.Application.Name && (r.Pod == i.spec.Pod || r.UndoingSince != nil && last.withheld()) {
+	for _, r := range snap.actionRecords() {
+		if r.Failure == "" || r.Application != snap.in.Application.Name {
+			continue
+		}
+		isEarlierUndo := r.UndoingSince != nil && last.needsAreWithheld()
+		if r.Pod == i.spec.Pod || isEarlierUndo {
 			failed := v1alpha1.Reason{Code: acmrequest.CodeActionFailed, Message: action.Describe(&r), Author: v1alpha1.AuthorOperator}
 			return append([]v1alpha1.Reason{failed}, last.Reasons...)
 		}
@@ -157,7 +170,7 @@ func (snap *snapshot) reasonsOf(i *instance) []v1alpha1.Reason {
 	return last.Reasons
 }
 
-// withoutFailedAction gives the reasons of the decision that a status shows.
+// withoutFailedAction removes the reason that reasonsOf has put first, and so returns the decision's own reasons.
 func withoutFailedAction(shown []v1alpha1.Reason) []v1alpha1.Reason {
 	if len(shown) > 1 && acmrequest.SystemCode(shown[0]) == acmrequest.CodeActionFailed {
 		return shown[1:]

@@ -14,7 +14,7 @@ import (
 func TestPreparation(t *testing.T) {
 	ref := Ref{"db-0-dep-1", "db-1"}
 	answer := func(w *store, d LastDecision) {
-		w.LastDecisions[ref] = refuse(w.LastDecisions[ref], acmrequest.Decision{Verdict: d.Verdict, Reasons: d.Reasons, Needs: d.Needs, MaxPreparing: d.MaxPreparing}, About{}, w.Now)
+		w.LastDecisions[ref] = toRefusal(w.LastDecisions[ref], acmrequest.Decision{Verdict: d.Verdict, Reasons: d.Reasons, Needs: d.Needs, MaxPreparing: d.MaxPreparing}, About{}, w.Now)
 	}
 	// db-1 was asked to evict at noon, a minute ago.
 	begin := func() *store {
@@ -97,7 +97,7 @@ func TestPreparation(t *testing.T) {
 		}}}}
 		require.Equal(t, []string{"db-1 Waiting action.failed"}, states(w.step(), w, ref.Operation))
 		r := &w.Policy.Status.Actions[0]
-		r.Failure, r.CalledAt, w.LastDecisions = "", seconds(w.Now), nil
+		r.Failure, r.CalledAt, w.LastDecisions = "", wholeSeconds(w.Now), nil
 		p := w.step()
 		require.Equal(t, []string{"db-1 Waiting etcd.not_yet"}, states(p, w, ref.Operation))
 		require.Equal(t, w.Now, p.Request.State.Instances[0].Needs["evict"].CalledAt.AsTime())

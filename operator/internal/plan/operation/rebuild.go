@@ -18,14 +18,14 @@ import (
 // Its Operation is a disruption without a node, which an earlier release withdraws. A swap would make that release create pods.
 // Where a node is the cause, the drain's own step gets the grant for the stage remove, so turns and deadlines apply as in any drain.
 
-// rebuildRetry is when to read the node of a rebuild again. No watch tells an application that a Node was deleted.
+// rebuildRetry is when to read the node of a rebuild again. No watch reconciles an application when a Node is deleted.
 const rebuildRetry = 5 * time.Second
 
 // isRebuild reports whether the instance belongs to the Operation of a rebuild.
 func (i *instance) isRebuild() bool { return i.op.Spec.Cause == v1alpha1.CauseRebuild }
 
-// rebuilds reports whether the step goes forward with a rebuild, or would once that is prepared.
-func (snap *snapshot) rebuilds(i *instance) bool {
+// advancesRebuild reports whether the step goes forward with a rebuild, or would once that is prepared.
+func (snap *snapshot) advancesRebuild(i *instance) bool {
 	s := i.old.statefulPod
 	r := statefulpod.ActiveRebuild(s)
 	isWanted := r != nil && !r.Canceled
@@ -37,7 +37,7 @@ func (snap *snapshot) rebuilds(i *instance) bool {
 
 // askedAsRebuild reports whether an approval of the present request lets the operator delete PVCs, or release PVs.
 func (snap *snapshot) askedAsRebuild(i *instance) bool {
-	return snap.rebuilds(i) && (i.isRebuild() || i.prechecked)
+	return snap.advancesRebuild(i) && (i.isRebuild() || i.prechecked)
 }
 
 // askedCause returns the cause under which the ACM is asked about the instance.
@@ -51,14 +51,19 @@ func (snap *snapshot) askedCause(i *instance) string {
 	return i.op.Spec.Cause
 }
 
-// needsRemoval reports whether the rebuild's next stage deletes the Pod under an approval.
-func needsRemoval(s *v1alpha1.StatefulPod) bool {
-	r, phase := statefulpod.ActiveRebuild(s), statefulpod.RebuildPhase(s)
-	return r != nil && (phase == v1alpha1.RebuildInterrupted || (!r.Canceled && isUntouched(s)))
+// rebuildNeedsRemoval reports whether the rebuild's next stage deletes the Pod under an approval.
+func rebuildNeedsRemoval(s *v1alpha1.StatefulPod) bool {
+	if statefulpod.ActiveRebuild(s) == nil {
+		return false
+	}
+	if statefulpod.RebuildPhase(s) == v1alpha1.RebuildInterrupted {
+		return true
+	}
+	return !statefulpod.ActiveRebuild(s).Canceled && hasAllOldPVCs(s)
 }
 
-// isUntouched reports whether the status knows of no deleted PVC.
-func isUntouched(s *v1alpha1.StatefulPod) bool {
+// hasAllOldPVCs reports whether the status knows of no deleted PVC.
+func hasAllOldPVCs(s *v1alpha1.StatefulPod) bool {
 	phase := statefulpod.RebuildPhase(s)
 	return phase == v1alpha1.RebuildPreparing || phase == v1alpha1.RebuildPrepared
 }
@@ -66,19 +71,20 @@ func isUntouched(s *v1alpha1.StatefulPod) bool {
 // isRebuildDesired reports whether the instance of a rebuild may still get an approval.
 func isRebuildDesired(s *v1alpha1.StatefulPod) bool {
 	r := statefulpod.ActiveRebuild(s)
-	return r != nil && (!r.Canceled || needsRemoval(s))
+	return r != nil && (!r.Canceled || rebuildNeedsRemoval(s))
 }
 
-// projectRebuild derives the status of a rebuild's instance from the record, since another Operation may have had the grant.
-func projectRebuild(v view) status {
+// rebuildStatus derives the status of a rebuild's instance from the record, since another Operation may have had the grant.
+func rebuildStatus(v view) status {
 	s := v.statefulPod
 	if s == nil {
-		return missing(v)
+		return missingStatefulPodStatus(v)
 	}
 	r := statefulpod.ActiveRebuild(s)
-	if v.own() != nil && statefulpod.Open(s) {
+	if v.ownGrant() != nil && statefulpod.Open(s) {
 		// A pod that is back on a broken disk never becomes available.
-		if st := underGrant(v); st.state != v1alpha1.Verifying || r != nil {
+		st := openGrantStatus(v)
+		if st.state != v1alpha1.Verifying || r != nil {
 			return st
 		}
 	}
@@ -89,10 +95,10 @@ func projectRebuild(v view) status {
 		return status{state: v1alpha1.Withdrawn, stage: v1alpha1.StageRemove}
 	case r.CaughtUp != "":
 		return status{state: v1alpha1.Acting, stage: v1alpha1.StageRelease}
-	case needsRemoval(s):
-		return v.wait(v1alpha1.StageRemove, false)
+	case rebuildNeedsRemoval(s):
+		return v.waitForStage(v1alpha1.StageRemove, false)
 	}
-	return v.wait(v1alpha1.StageRelease, false)
+	return v.waitForStage(v1alpha1.StageRelease, false)
 }
 
 // rebuildChanges returns the rebuilds that begin or are canceled, by StatefulPod.
@@ -104,7 +110,7 @@ func (snap *snapshot) rebuildChanges() map[string]*change {
 		}
 	}
 	for name, s := range snap.statefulPods {
-		if c := snap.followRequest(s); c != nil {
+		if c := snap.applyRebuildRequest(s); c != nil {
 			changes[name] = c
 		} else if why := snap.whyRebuildLapsed(s); why != "" {
 			changes[name] = &change{"its rebuild is canceled: " + why, func(s *v1alpha1.StatefulPodSpec) { s.Rebuild.Canceled = true }}
@@ -113,14 +119,19 @@ func (snap *snapshot) rebuildChanges() map[string]*change {
 	return changes
 }
 
-// followRequest copies a person's request into the StatefulPod. A new one waits until the last rebuild has ended.
-func (snap *snapshot) followRequest(s *v1alpha1.StatefulPod) *change {
+// applyRebuildRequest returns the change that copies a person's request into the StatefulPod, or nil. A new request waits until the
+// last rebuild has ended.
+func (snap *snapshot) applyRebuildRequest(s *v1alpha1.StatefulPod) *change {
 	request := rebuild.RequestFor(snap.sets[s.Spec.Set], s.Name)
 	active := statefulpod.ActiveRebuild(s)
 	isAboutLast := s.Spec.Rebuild != nil && s.Spec.Rebuild.ID == request.ID
+	canCancel := active != nil && !active.Canceled && active.CaughtUp == ""
 	switch {
-	case isAboutLast && request.Cancel && active != nil && !active.Canceled && active.CaughtUp == "":
-		return &change{"its rebuild is canceled as requested", func(s *v1alpha1.StatefulPodSpec) { s.Rebuild.Canceled, s.Rebuild.Request = true, request.ID }}
+	case isAboutLast && request.Cancel && canCancel:
+		return &change{"its rebuild is canceled as requested", func(s *v1alpha1.StatefulPodSpec) {
+			s.Rebuild.Canceled = true
+			s.Rebuild.Request = request.ID
+		}}
 	case !request.IsNew(s):
 		return nil
 	case isAboutLast:
@@ -133,14 +144,14 @@ func (snap *snapshot) followRequest(s *v1alpha1.StatefulPod) *change {
 	}}
 }
 
-// rebuildForNode begins a rebuild for a step that would leave a local disk behind, if the team has consented.
+// rebuildForNode returns the change that begins a rebuild for a step that would leave a local disk behind, if the team has consented.
 func (snap *snapshot) rebuildForNode(i *instance) *change {
 	s := i.old.statefulPod
 	waits := i.status.state == v1alpha1.Waiting || i.status.state == v1alpha1.Denied
-	if !waits || i.isRebuild() || statefulpod.ActiveRebuild(s) != nil || i.desiredChange != changeDesired || !snap.rebuilds(i) {
+	if !waits || i.isRebuild() || statefulpod.ActiveRebuild(s) != nil || i.desiredChange != changeDesired || !snap.advancesRebuild(i) {
 		return nil
 	}
-	if snap.refusesRebuild(i).Code != "" || snap.lastRebuildStands(i) != "" {
+	if snap.finalRebuildObstacle(i).Code != "" || snap.whyNoFurtherRebuild(i) != "" {
 		return nil
 	}
 	next := &v1alpha1.Rebuild{ID: fmt.Sprintf("%s/%d", i.old.pod.UID, s.Generation), Node: i.old.pod.Spec.NodeName}
@@ -151,8 +162,8 @@ func (snap *snapshot) rebuildForNode(i *instance) *change {
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) { s.Rebuild = next }}
 }
 
-// lastRebuildStands says why the node begins no further rebuild of this Pod. It is empty if it may.
-func (snap *snapshot) lastRebuildStands(i *instance) string {
+// whyNoFurtherRebuild returns why the node's removal may not begin another rebuild of this Pod, or "" if it may.
+func (snap *snapshot) whyNoFurtherRebuild(i *instance) string {
 	s := i.old.statefulPod
 	last := s.Spec.Rebuild
 	if last == nil || !strings.HasPrefix(last.ID, string(i.old.pod.UID)+"/") {
@@ -164,13 +175,14 @@ func (snap *snapshot) lastRebuildStands(i *instance) string {
 	return statefulpod.RebuildStatus(s).Problem
 }
 
-// whyRebuildLapsed says why a rebuild that has deleted nothing is not wanted anymore. It is empty while it is.
+// whyRebuildLapsed returns why a rebuild that has deleted nothing is not wanted anymore. It is empty while it is.
 func (snap *snapshot) whyRebuildLapsed(s *v1alpha1.StatefulPod) string {
 	r := statefulpod.ActiveRebuild(s)
-	if r == nil || r.Canceled || !isUntouched(s) || statefulpod.HasRebuildGrant(s) {
+	if r == nil || r.Canceled || !hasAllOldPVCs(s) || statefulpod.HasRebuildGrant(s) {
 		return ""
 	}
-	node, pod := snap.nodes[r.Node], snap.pods[s.Name]
+	node := snap.nodes[r.Node]
+	pod := snap.pods[s.Name]
 	switch {
 	case snap.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Absent:
 		return "the pod is scaled in"
@@ -191,7 +203,8 @@ func (snap *snapshot) markRebuildGrant(i *instance, s *v1alpha1.StatefulPod) {
 	if !i.isRebuild() && !snap.askedAsRebuild(i) {
 		return
 	}
-	s.Spec.Grant.Rebuild, s.Spec.Rebuild.Started = s.Spec.Rebuild.ID, true
+	s.Spec.Grant.Rebuild = s.Spec.Rebuild.ID
+	s.Spec.Rebuild.Started = true
 	node := snap.nodes[i.old.pod.Spec.NodeName]
 	if node != nil && snap.in.Drainers.LosesDisk(s, i.old.pod, node) {
 		s.Spec.Rebuild.Node = node.Name
@@ -222,7 +235,7 @@ func anyActiveRebuild(in Input) bool {
 	return false
 }
 
-// wakeForRebuilds has the node of an active rebuild read again.
+// wakeForRebuilds schedules a reconcile that reads the node of an active rebuild again.
 func (snap *snapshot) wakeForRebuilds(consider func(time.Time)) {
 	for _, s := range snap.statefulPods {
 		r := statefulpod.ActiveRebuild(s)

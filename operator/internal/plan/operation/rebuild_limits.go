@@ -13,15 +13,17 @@ import (
 
 // The limits of this file hold whatever a policy says. No override lifts those of a step that deletes PVCs.
 
+// rebuildRefused returns the reason for a rebuild that waiting does not help.
 func rebuildRefused(message string) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeRebuildRefused, Kind: v1alpha1.KindFinal, Message: message}
 }
 
+// rebuildWaits returns the reason for a step that can go on later.
 func rebuildWaits(format string, args ...any) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeRebuildWaiting, Message: fmt.Sprintf(format, args...)}
 }
 
-var rebuildIsPrepared = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "asked once the old PVs have the reclaim policy Retain"}
+var rebuildBeingPrepared = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "asked once the old PVs have the reclaim policy Retain"}
 
 // findRebuilds notes the StatefulPods whose rebuild has started and not ended, and whether one is being prepared.
 func (snap *snapshot) findRebuilds() {
@@ -41,63 +43,64 @@ func (snap *snapshot) findRebuilds() {
 	slices.Sort(snap.rebuilding)
 }
 
-// heldByRebuild is what rebuilds put in the way of a step that takes a pod down.
-func (snap *snapshot) heldByRebuild(i *instance) v1alpha1.Reason {
+// rebuildObstacle returns why a rebuild, of this pod or of another, blocks a step that takes a pod down.
+func (snap *snapshot) rebuildObstacle(i *instance) v1alpha1.Reason {
 	switch {
-	case i.old.statefulPod == nil || !costs(i.status.stage):
+	case i.old.statefulPod == nil || !costsAvailability(i.status.stage):
 		return v1alpha1.Reason{}
 	case snap.inPrecheck(i) && snap.nearDeadline(i): // a leader hands over even if it cannot be rebuilt
 		return v1alpha1.Reason{}
-	case snap.rebuilds(i):
-		return snap.holdsRemoval(i)
-	case i.isRebuild(), snap.forced(i):
+	case snap.advancesRebuild(i):
+		return snap.pvcRemovalObstacle(i)
+	case i.isRebuild(), snap.isForced(i):
 		return v1alpha1.Reason{}
 	}
-	return snap.holdsOtherStep(i)
+	return snap.nonRebuildStepObstacle(i)
 }
 
-// holdsRemoval says why the PVCs may not be deleted now.
-func (snap *snapshot) holdsRemoval(i *instance) v1alpha1.Reason {
-	if why := snap.refusesRebuild(i); why.Code != "" {
+// pvcRemovalObstacle returns why the PVCs may not be deleted now.
+func (snap *snapshot) pvcRemovalObstacle(i *instance) v1alpha1.Reason {
+	if why := snap.finalRebuildObstacle(i); why.Code != "" {
 		return why
 	}
 	s := i.old.statefulPod
 	r := statefulpod.ActiveRebuild(s)
 	if r == nil {
-		if why := snap.lastRebuildStands(i); why != "" {
+		if why := snap.whyNoFurtherRebuild(i); why != "" {
 			return rebuildRefused(why)
 		}
-		return rebuildIsPrepared
+		return rebuildBeingPrepared
 	}
 	status := statefulpod.RebuildStatus(s)
 	switch {
 	case status.Problem != "":
 		return rebuildRefused(status.Problem)
-	case !needsRemoval(s) || r.Canceled:
+	case !rebuildNeedsRemoval(s) || r.Canceled:
 		return rebuildWaits("the last rebuild of %s has not ended", s.Name)
-	case snap.followRequest(s) != nil, snap.whyRebuildLapsed(s) != "":
+	case snap.applyRebuildRequest(s) != nil, snap.whyRebuildLapsed(s) != "":
 		return reasonOf(acmrequest.CodeStateChanged)
 	case snap.preparesRebuild: // the policy can order only the members that are asked about together
-		return rebuildIsPrepared
+		return rebuildBeingPrepared
 	case statefulpod.HasRebuildGrant(s) && s.Spec.Grant.Operation != i.op.Name:
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s is replacing its volumes", s.Spec.Grant.Operation)}
-	case snap.leavesToDrain(i):
+	case snap.drainGetsApproval(i):
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("it gets its new volumes when it leaves node %s", r.Node)}
 	}
-	return snap.needsOthers(i)
+	return snap.otherMembersObstacle(i)
 }
 
-// leavesToDrain reports whether the drain's own step is to get the approval, so that the rules for disruptions apply too.
-func (snap *snapshot) leavesToDrain(i *instance) bool {
-	s, pod := i.old.statefulPod, i.old.pod
-	if !i.isRebuild() || rebuild.IsRequested(s.Spec.Rebuild) || !isUntouched(s) {
+// drainGetsApproval reports whether the drain's own step is to get the approval, so that the rules for disruptions apply too.
+func (snap *snapshot) drainGetsApproval(i *instance) bool {
+	s := i.old.statefulPod
+	pod := i.old.pod
+	if !i.isRebuild() || rebuild.IsRequested(s.Spec.Rebuild) || !hasAllOldPVCs(s) {
 		return false
 	}
 	return pod != nil && pod.Spec.NodeName == s.Spec.Rebuild.Node
 }
 
-// refusesRebuild has the limits that no waiting ends.
-func (snap *snapshot) refusesRebuild(i *instance) v1alpha1.Reason {
+// finalRebuildObstacle returns why the pod cannot be rebuilt at all, however long the step waits.
+func (snap *snapshot) finalRebuildObstacle(i *instance) v1alpha1.Reason {
 	if why := rebuild.Refusal(i.set); why != "" {
 		return rebuildRefused(why)
 	}
@@ -113,15 +116,15 @@ func (snap *snapshot) refusesRebuild(i *instance) v1alpha1.Reason {
 	return v1alpha1.Reason{}
 }
 
-// needsOthers holds a rebuild while another member is rebuilt, is down, or is about to be. The grants of this plan count.
-func (snap *snapshot) needsOthers(i *instance) v1alpha1.Reason {
-	if why := snap.awaitsRebuildOfOther(i); why.Code != "" {
+// otherMembersObstacle holds a rebuild while another member is rebuilt, is down, or is about to be. The grants of this plan count.
+func (snap *snapshot) otherMembersObstacle(i *instance) v1alpha1.Reason {
+	if why := snap.otherRebuildObstacle(i); why.Code != "" {
 		return why
 	}
 	var down []string
 	for place, list := range snap.byIndex {
 		for _, s := range list {
-			if place != i.indexKey() && (statefulpod.Open(s) || !snap.up(s)) {
+			if place != i.indexKey() && (statefulpod.Open(s) || !snap.isAvailable(s)) {
 				down = append(down, s.Name)
 			}
 		}
@@ -139,7 +142,8 @@ func (snap *snapshot) needsOthers(i *instance) v1alpha1.Reason {
 	return rebuildWaits("%s is down or in flight, and no member is rebuilt until all others are available", slices.Min(down))
 }
 
-func (snap *snapshot) awaitsRebuildOfOther(i *instance) v1alpha1.Reason {
+// otherRebuildObstacle blocks a step while another member is being rebuilt.
+func (snap *snapshot) otherRebuildObstacle(i *instance) v1alpha1.Reason {
 	for _, pod := range snap.rebuilding {
 		if pod != i.spec.Pod {
 			why := rebuildWaits("%s is being rebuilt, and no other member is stopped until it has caught up", pod)
@@ -150,8 +154,8 @@ func (snap *snapshot) awaitsRebuildOfOther(i *instance) v1alpha1.Reason {
 	return v1alpha1.Reason{}
 }
 
-// holdsOtherStep keeps updates, drains and scale-ins away from a rebuild. A pod that is down may still be repaired.
-func (snap *snapshot) holdsOtherStep(i *instance) v1alpha1.Reason {
+// nonRebuildStepObstacle blocks updates, drains and scale-ins during a rebuild. A pod that is down may still be repaired.
+func (snap *snapshot) nonRebuildStepObstacle(i *instance) v1alpha1.Reason {
 	s := i.old.statefulPod
 	if r := statefulpod.ActiveRebuild(s); r != nil {
 		phase := statefulpod.RebuildPhase(s)
@@ -160,15 +164,16 @@ func (snap *snapshot) holdsOtherStep(i *instance) v1alpha1.Reason {
 			return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "its volumes are being replaced; asked once that is done"}
 		}
 	}
-	if snap.down(s) {
+	if snap.isDown(s) {
 		return v1alpha1.Reason{}
 	}
-	return snap.awaitsRebuildOfOther(i)
+	return snap.otherRebuildObstacle(i)
 }
 
-// holdsRelease keeps the old volumes until the Pod on the new ones is available.
-func (snap *snapshot) holdsRelease(i *instance) v1alpha1.Reason {
-	s, pod := i.old.statefulPod, i.old.pod
+// volumeReleaseObstacle blocks the release of the old volumes until the Pod on the new ones is available.
+func (snap *snapshot) volumeReleaseObstacle(i *instance) v1alpha1.Reason {
+	s := i.old.statefulPod
+	pod := i.old.pod
 	status := statefulpod.RebuildStatus(s)
 	switch {
 	case status.Problem != "":
@@ -177,27 +182,27 @@ func (snap *snapshot) holdsRelease(i *instance) v1alpha1.Reason {
 		return rebuildWaits("the rebuild is canceled, and %s gets its old volumes back", s.Name)
 	case status.Phase == v1alpha1.RebuildReplacing:
 		return rebuildWaits("the old PVCs of %s go once its old Pod has; if its node is dead, delete the Node or declare it out of service", s.Name)
-	case pod == nil || string(pod.UID) != status.PodUID || !snap.up(s):
+	case pod == nil || string(pod.UID) != status.PodUID || !snap.isAvailable(s):
 		unavailable := statefulpod.AvailabilityOf(s, pod, snap.in.Now).Message
 		return rebuildWaits("%s has not started on its new volumes: %s", s.Name, cmp.Or(unavailable, "its Pod is about to be recorded"))
-	case snap.followRequest(s) != nil:
+	case snap.applyRebuildRequest(s) != nil:
 		return reasonOf(acmrequest.CodeStateChanged)
 	}
 	return v1alpha1.Reason{}
 }
 
-// overtakesRebuildGrant says why a grant that is not acted on may delete no PVC anymore. It is empty if it still may.
-func (snap *snapshot) overtakesRebuildGrant(i *instance) string {
-	g := i.old.own(i.op.Name)
+// whyRebuildGrantOvertaken returns why a grant that is not acted on may delete no PVC anymore. It is empty if it still may.
+func (snap *snapshot) whyRebuildGrantOvertaken(i *instance) string {
+	g := i.old.grantFor(i.op.Name)
 	if g == nil || i.status.todo != todoNothing || !statefulpod.HasRebuildGrant(i.old.statefulPod) {
 		return ""
 	}
 	r := statefulpod.ActiveRebuild(i.old.statefulPod)
 	switch {
 	case r == nil || r.ID != g.Rebuild || (r.Canceled && !i.isRebuild()):
-		return texts[acmrequest.CodeStateChanged]
+		return defaultMessages[acmrequest.CodeStateChanged]
 	case r.Canceled:
 		return ""
 	}
-	return cmp.Or(snap.refusesRebuild(i), snap.needsOthers(i)).Message
+	return cmp.Or(snap.finalRebuildObstacle(i), snap.otherMembersObstacle(i)).Message
 }

@@ -16,9 +16,9 @@ const (
 	// notificationGap is the least time before a request that only a notification causes. It protects against an ACM
 	// that notifies without end.
 	notificationGap = 20 * time.Millisecond
-	// firstRetry and lastRetry bound the back-off after a request without a usable answer.
+	// firstRetry and maxRetry bound the back-off after a request without a usable answer.
 	firstRetry = 200 * time.Millisecond
-	lastRetry  = 5 * time.Second
+	maxRetry   = 5 * time.Second
 	// refusedRetry is the pause after a refusal, which only a person can end.
 	refusedRetry = time.Minute
 )
@@ -27,9 +27,9 @@ const (
 type RequestState struct {
 	// Number of the last request.
 	Number uint64
-	// Outstanding: the last request has no end yet.
+	// Outstanding is true while the last request has neither an answer nor a timeout.
 	Outstanding bool
-	Asked       Asked
+	Sent        SentRequest
 	// Fails counts requests in a row without a usable answer; RetryAt is when to ask again after one.
 	Fails   int
 	RetryAt time.Time
@@ -37,26 +37,26 @@ type RequestState struct {
 	Unreachable bool
 	// Fingerprint of what was asked last.
 	Fingerprint uint64
-	// Notified: the ACM wants to be asked.
+	// Notified is true if the ACM's Watch stream has reported a change since the last request.
 	Notified bool
-	// Wanted: the ACM wants to be asked even if nothing is open, for a preview.
+	// Wanted is true if the ACM needs a request even though nothing is open, for a preview.
 	Wanted bool
 }
 
-// Receive takes the end of a request. It is nil if the answer is for another request, or came later than timeout after
-// the request was sent: that one has been given up, whatever it says.
+// Receive ends the outstanding request, and returns the answer to use. It returns nil if the answer is for another request.
+// An answer that comes later than timeout after its request is replaced by a timeout, whatever it says.
 func (d *RequestState) Receive(a acmrequest.Answer, now time.Time, timeout time.Duration) *acmrequest.Answer {
-	if !d.Outstanding || a.Number != d.Number || a.Session != d.Asked.Request.Session {
+	if !d.Outstanding || a.Number != d.Number || a.Session != d.Sent.Request.Session {
 		return nil
 	}
 	d.Outstanding = false
-	if now.After(d.Asked.SentAt.Add(timeout)) && a.Failure == "" {
+	if now.After(d.Sent.SentAt.Add(timeout)) && a.Failure == "" {
 		a = acmrequest.Answer{Failure: acmrequest.CodeTimeout, Message: timeoutText(timeout)}
 	}
 	d.Unreachable = a.Failure == acmrequest.CodeUnavailable
 	if a.Failure != "" || a.NotDeciding() {
 		d.Fails++
-		d.RetryAt = now.Add(backoff(d.Fails))
+		d.RetryAt = now.Add(retryDelay(d.Fails))
 		if a.Failure == acmrequest.CodeRefused {
 			d.RetryAt = now.Add(refusedRetry)
 		}
@@ -66,14 +66,14 @@ func (d *RequestState) Receive(a acmrequest.Answer, now time.Time, timeout time.
 	return &a
 }
 
-// GiveUp ends a request whose answer is overdue; nil while it is not.
+// GiveUp ends an overdue request, and returns a timeout as its answer. It returns nil if no request is overdue.
 func (d *RequestState) GiveUp(now time.Time, timeout time.Duration) *acmrequest.Answer {
-	if !d.Outstanding || !now.After(d.Asked.SentAt.Add(timeout)) {
+	if !d.Outstanding || !now.After(d.Sent.SentAt.Add(timeout)) {
 		return nil
 	}
 	d.Outstanding = false
 	d.Fails++
-	d.RetryAt = now.Add(backoff(d.Fails))
+	d.RetryAt = now.Add(retryDelay(d.Fails))
 	return &acmrequest.Answer{Failure: acmrequest.CodeTimeout, Message: timeoutText(timeout)}
 }
 
@@ -81,18 +81,19 @@ func timeoutText(timeout time.Duration) string {
 	return fmt.Sprintf("the ACM did not answer within %s; a late answer is dropped, it is asked again", timeout)
 }
 
-func backoff(fails int) time.Duration {
-	return min(firstRetry<<min(fails-1, 10), lastRetry)
+// retryDelay returns the exponential back-off after that many failed requests in a row.
+func retryDelay(fails int) time.Duration {
+	return min(firstRetry<<min(fails-1, 10), maxRetry)
 }
 
-// Due says whether to ask now, and otherwise when to reconcile again: on a change or a notification at once, else by
+// Due reports whether to ask now, and otherwise when to reconcile again: on a change or a notification at once, else by
 // heartbeat, and after a failure only when its back-off has passed.
 func (d *RequestState) Due(q acmrequest.Question, now time.Time, timeout time.Duration) (bool, time.Time) {
 	if d.Outstanding {
-		return false, d.Asked.SentAt.Add(timeout + time.Millisecond)
+		return false, d.Sent.SentAt.Add(timeout + time.Millisecond)
 	}
 	if d.Unreachable && d.Notified { // the ACM is back
-		d.RetryAt = d.Asked.SentAt.Add(firstRetry)
+		d.RetryAt = d.Sent.SentAt.Add(firstRetry)
 	}
 	if d.Fails > 0 {
 		return !now.Before(d.RetryAt), d.RetryAt
@@ -100,20 +101,26 @@ func (d *RequestState) Due(q acmrequest.Question, now time.Time, timeout time.Du
 	if d.Number == 0 || d.Fingerprint != fingerprintOf(q) {
 		return true, time.Time{}
 	}
-	next := d.Asked.SentAt.Add(Heartbeat)
+	next := d.Sent.SentAt.Add(Heartbeat)
 	if d.Notified || d.Wanted {
-		next = d.Asked.SentAt.Add(notificationGap)
+		next = d.Sent.SentAt.Add(notificationGap)
 	}
 	return !now.Before(next), next
 }
 
-// EndReported says whether an application with nothing open needs no further request: the last request said the same, or the ACM is
+// EndReported reports whether an application with nothing open needs no further request: the last request said the same, or the ACM is
 // unreachable and will forget by itself.
 func (d *RequestState) EndReported(q acmrequest.Question) bool {
 	if d.Wanted {
 		return false
 	}
-	return d.Number == 0 || !d.Outstanding && (d.Fails > 0 || d.Fingerprint == fingerprintOf(q))
+	if d.Number == 0 {
+		return true
+	}
+	if d.Outstanding {
+		return false
+	}
+	return d.Fails > 0 || d.Fingerprint == fingerprintOf(q)
 }
 
 // Ask numbers the request and notes it as sent.
@@ -121,8 +128,11 @@ func (d *RequestState) Ask(q acmrequest.Question, about map[Ref]About, now time.
 	d.Number++
 	d.Fingerprint = fingerprintOf(q)
 	q.Number = d.Number
-	d.Outstanding, d.Notified, d.Wanted, d.Unreachable = true, false, false, false
-	d.Asked = Asked{Request: q, About: about, SentAt: now}
+	d.Outstanding = true
+	d.Notified = false
+	d.Wanted = false
+	d.Unreachable = false
+	d.Sent = SentRequest{Request: q, Pods: about, SentAt: now}
 	return q
 }
 
@@ -151,7 +161,7 @@ func fingerprintOf(q acmrequest.Question) uint64 {
 	}
 	for _, x := range q.State.GetInstances() {
 		fmt.Fprintf(h, "%s %s %d %d %s %s %t\n", x.Operation, x.Pod, x.Stage, x.State, x.DecisionId, x.Key, x.CapExempt)
-		if called := calledNeeds(x); called > 0 {
+		if called := countCalledNeeds(x); called > 0 {
 			fmt.Fprintln(h, called)
 		}
 	}

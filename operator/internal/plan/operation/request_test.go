@@ -18,8 +18,8 @@ func TestRequest(t *testing.T) {
 		w := app().set("db", 2, "r1").running("db", "r1", 0, 1).stage("db", "r2")
 		op := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0, 1)
 		p := w.step()
-		asked := Asked{Request: p.Request, About: p.About, SentAt: w.Now}
-		_, lastDecisions := Take(asked, acmrequest.Answer{Decisions: []acmrequest.Decision{
+		asked := SentRequest{Request: p.Request, Pods: p.About, SentAt: w.Now}
+		_, lastDecisions := ProcessAnswer(asked, acmrequest.Answer{Decisions: []acmrequest.Decision{
 			{ID: "no", DenialToken: "token", Operation: op, Pod: "db-1", Stage: v1alpha1.StageRemove, Verdict: acmrequest.Deny, Reasons: []v1alpha1.Reason{{Code: "team.freeze", Message: "not this week"}}},
 		}}, w.LastDecisions, w.Now)
 		for r, last := range lastDecisions {

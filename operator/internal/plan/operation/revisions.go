@@ -12,13 +12,13 @@ import (
 // maxImageBytes bounds the names and images of one template, which every decision about it repeats. Beyond it they are unknown.
 const maxImageBytes = 16 << 10
 
-// Template is what a policy is told of a revision. The zero value is unknown.
+// Template is what a policy's input has of a revision. The zero value is unknown.
 type Template struct {
 	Images  map[string]string
 	Created time.Time
 }
 
-// ReadTemplate takes a Revision's pod template, or a ControllerRevision's patch, which has it under spec.template.
+// ReadTemplate parses a Revision's pod template, or a ControllerRevision's patch, which has the template under spec.template.
 func ReadTemplate(raw []byte, created time.Time) Template {
 	type template struct {
 		Spec struct {
@@ -33,9 +33,11 @@ func ReadTemplate(raw []byte, created time.Time) Template {
 	if t.Spec.Template != nil {
 		t = t.Spec.Template
 	}
-	images, size := map[string]string{}, 0
+	images := map[string]string{}
+	size := 0
 	for _, c := range slices.Concat(t.Spec.InitContainers, t.Spec.Containers) {
-		images[c.Name], size = c.Image, size+len(c.Name)+len(c.Image)
+		images[c.Name] = c.Image
+		size = size + len(c.Name) + len(c.Image)
 	}
 	if size > maxImageBytes {
 		images = nil
@@ -43,7 +45,7 @@ func ReadTemplate(raw []byte, created time.Time) Template {
 	return Template{Images: images, Created: created}
 }
 
-// RevisionsInUse are those that open updates come from or go to, each with its set.
+// RevisionsInUse returns the revisions that open updates come from or go to, each with its set.
 func RevisionsInUse(in Input) map[string]*v1alpha1.LiStatefulSet {
 	used := map[string]*v1alpha1.LiStatefulSet{}
 	for o := range in.Operations {
@@ -61,7 +63,7 @@ func RevisionsInUse(in Input) map[string]*v1alpha1.LiStatefulSet {
 	return used
 }
 
-func (snap *snapshot) images() map[string]*acmv1.Images {
+func (snap *snapshot) imagesByRevision() map[string]*acmv1.Images {
 	var all map[string]*acmv1.Images
 	for revision, t := range snap.in.Templates {
 		if len(t.Images) == 0 {
@@ -75,13 +77,17 @@ func (snap *snapshot) images() map[string]*acmv1.Images {
 	return all
 }
 
-func (snap *snapshot) rollback(i *instance) bool {
+func (snap *snapshot) isRollback(i *instance) bool {
 	return i.op.Spec.Type == v1alpha1.Deployment && i.set != nil && Rollback(i.set, snap.in.Templates, i.spec.RevisionFrom, i.op.Spec.Target.Revision)
 }
 
-// Rollback says whether an update calls off a rollout, or goes to an older revision. An equal template reuses its Revision.
+// Rollback reports whether an update calls off a rollout, or goes to an older revision. An equal template reuses its Revision.
 // Kubernetes reuses a ControllerRevision too, and only renumbers it (getStatefulSetRevisions).
 func Rollback(set *v1alpha1.LiStatefulSet, templates map[string]Template, from, to string) bool {
+	if from == to {
+		return false
+	}
 	created := templates[to].Created
-	return from != to && (to == set.Status.CurrentRevision || !created.IsZero() && created.Before(templates[from].Created))
+	isOlder := !created.IsZero() && created.Before(templates[from].Created)
+	return to == set.Status.CurrentRevision || isOlder
 }

@@ -35,11 +35,11 @@ type snapshot struct {
 	byIndex      map[indexKey][]*v1alpha1.StatefulPod
 	// scaledIn are the indices with a grant of a scale-in.
 	scaledIn []indexKey
-	// others have the name of a StatefulPod and are not their set's.
-	others map[string]bool
+	// foreignNames are the names of StatefulPods that their set does not own.
+	foreignNames map[string]bool
 	// pods by name, each its StatefulPod's own.
-	pods map[string]*corev1.Pod
-	held map[string]*approval.Held
+	pods      map[string]*corev1.Pod
+	approvals map[string]*approval.Held
 	// revisions by name, those that matter.
 	revisions map[string]*v1alpha1.Revision
 	// instances of the open Operations in order, by each pod that they are about, and by Operation.
@@ -49,24 +49,24 @@ type snapshot struct {
 	// swaps by their index.
 	swaps map[indexKey][]*instance
 	// groups are the disruptions of each set and node; denied names an instance that may not leave a node.
-	groups map[group][]*instance
+	groups map[nodeGroup][]*instance
 	denied map[string]*instance
 	// waiting counts the pods of such a group that come back nowhere else, whether or not they are to leave yet.
-	waiting map[group]int32
+	waiting map[nodeGroup]int32
 	caps    *caps
-	// nodes by name, while NeedsNodes. leftNodes caches more about those that pods are to leave.
-	nodes     map[string]*corev1.Node
-	leftNodes map[string]*leftNode
+	// nodes by name, while NeedsNodes. drainedNodes caches more about those that pods are to leave.
+	nodes        map[string]*corev1.Node
+	drainedNodes map[string]*drainedNode
 	// line is nil where nodes take no turns.
 	line *turn.Line
 	// refreshAt are the times at which an outdated status is worth a write.
 	refreshAt []time.Time
-	// grows counts, by set, the StatefulPods whose PVCs grow.
-	grows map[string]int32
+	// growingPods counts, by set, the StatefulPods whose PVCs grow.
+	growingPods map[string]int32
 	// limits caches maxUnavailable by set.
 	limits map[string]int32
-	// possible caches whether a Pod can go from one Revision to another in place.
-	possible map[[2]string]bool
+	// inPlacePossible caches whether a Pod can go from one Revision to another in place.
+	inPlacePossible map[[2]string]bool
 	// missing caches, by set, the wanted indices that are not available.
 	missing map[string][]int32
 	// uncreated counts, by set, the wanted indices that no cap counts yet.
@@ -79,17 +79,18 @@ type snapshot struct {
 	conflict string
 }
 
+// newSnapshot indexes the input, derives the status of every open instance, and counts the caps.
 func newSnapshot(in Input) *snapshot {
 	n := len(in.StatefulPods)
 	snap := &snapshot{
 		in: in, sets: map[string]*v1alpha1.LiStatefulSet{}, indexes: map[string]*v1alpha1.PodIndex{},
 		desired: make(map[indexKey]v1alpha1.StagedIndex, n), wanted: map[string][]int32{}, ops: map[string]*v1alpha1.Operation{},
-		statefulPods: make(map[string]*v1alpha1.StatefulPod, n), byIndex: make(map[indexKey][]*v1alpha1.StatefulPod, n), others: map[string]bool{},
-		pods: make(map[string]*corev1.Pod, n), held: make(map[string]*approval.Held, len(in.Held)),
+		statefulPods: make(map[string]*v1alpha1.StatefulPod, n), byIndex: make(map[indexKey][]*v1alpha1.StatefulPod, n), foreignNames: map[string]bool{},
+		pods: make(map[string]*corev1.Pod, n), approvals: make(map[string]*approval.Held, len(in.Held)),
 		byRef: make(map[Ref]*instance, len(in.LastDecisions)), byOperation: map[string][]*instance{},
-		revisions: map[string]*v1alpha1.Revision{}, swaps: map[indexKey][]*instance{}, grows: map[string]int32{}, limits: map[string]int32{},
-		possible: map[[2]string]bool{}, pvcs: make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs)), missing: map[string][]int32{},
-		uncreated: map[string]int{}, nodes: make(map[string]*corev1.Node, len(in.Nodes)), leftNodes: map[string]*leftNode{},
+		revisions: map[string]*v1alpha1.Revision{}, swaps: map[indexKey][]*instance{}, growingPods: map[string]int32{}, limits: map[string]int32{},
+		inPlacePossible: map[[2]string]bool{}, pvcs: make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs)), missing: map[string][]int32{},
+		uncreated: map[string]int{}, nodes: make(map[string]*corev1.Node, len(in.Nodes)), drainedNodes: map[string]*drainedNode{},
 	}
 	for i := range in.PVCs {
 		snap.pvcs[in.PVCs[i].Name] = &in.PVCs[i]
@@ -116,19 +117,20 @@ func newSnapshot(in Input) *snapshot {
 	snap.joinStatefulPods(uids)
 	snap.findRebuilds()
 	for i := range in.Held {
-		snap.held[in.Held[i].Decision] = &in.Held[i]
+		snap.approvals[in.Held[i].Decision] = &in.Held[i]
 	}
 	for i := range in.Revisions {
 		snap.revisions[in.Revisions[i].Name] = &in.Revisions[i]
 	}
 	snap.conflict = conflictOf(snap)
 	snap.joinOperations()
-	snap.groupNodes()
+	snap.groupByNode()
 	snap.caps = snap.countCaps()
-	snap.lineUp()
+	snap.buildNodeLine()
 	return snap
 }
 
+// joinSets indexes the sets that are not being deleted, and returns their UIDs by name.
 func (snap *snapshot) joinSets() map[string]types.UID {
 	uids := map[string]types.UID{}
 	for i := range snap.in.Sets {
@@ -143,12 +145,13 @@ func (snap *snapshot) joinSets() map[string]types.UID {
 	return uids
 }
 
+// joinStatefulPods indexes the StatefulPods that those sets own, and their Pods.
 func (snap *snapshot) joinStatefulPods(uids map[string]types.UID) {
 	for i := range snap.in.StatefulPods {
 		s := &snap.in.StatefulPods[i]
 		uid, ok := uids[s.Spec.Set]
 		if !ok || !ownedBy(s.OwnerReferences, uid) {
-			snap.others[s.Name] = true
+			snap.foreignNames[s.Name] = true
 			continue
 		}
 		snap.statefulPods[s.Name] = s
@@ -169,6 +172,7 @@ func (snap *snapshot) joinStatefulPods(uids map[string]types.UID) {
 	}
 }
 
+// joinOperations indexes the Operations that the PodIndexes own, and builds the instances of those that are not complete.
 func (snap *snapshot) joinOperations() {
 	sorted := make([]*v1alpha1.Operation, 0, len(snap.in.Operations))
 	for i := range snap.in.Operations {
@@ -184,7 +188,7 @@ func (snap *snapshot) joinOperations() {
 	for _, op := range sorted {
 		all := make([]instance, len(op.Spec.Instances))
 		for n := range all {
-			inst := snap.join(&all[n], op, n)
+			inst := snap.joinInstance(&all[n], op, n)
 			snap.instances = append(snap.instances, inst)
 			if op.Spec.Type == v1alpha1.SwapPods {
 				snap.swaps[inst.indexKey()] = append(snap.swaps[inst.indexKey()], inst)
@@ -194,11 +198,14 @@ func (snap *snapshot) joinOperations() {
 	}
 }
 
-// join fills in the Operation's nth instance.
-func (snap *snapshot) join(inst *instance, op *v1alpha1.Operation, n int) *instance {
-	inst.op, inst.spec, inst.before = op, op.Spec.Instances[n], recordedStatus(op, n)
-	inst.set, inst.old = snap.sets[op.Spec.Set], snap.sideOf(inst.spec.Pod)
-	if name := inst.nextName(); name != "" {
+// joinInstance fills in the Operation's nth instance.
+func (snap *snapshot) joinInstance(inst *instance, op *v1alpha1.Operation, n int) *instance {
+	inst.op = op
+	inst.spec = op.Spec.Instances[n]
+	inst.storedStatus = recordedStatus(op, n)
+	inst.set = snap.sets[op.Spec.Set]
+	inst.old = snap.sideOf(inst.spec.Pod)
+	if name := inst.replacementName(); name != "" {
 		inst.next = snap.sideOf(name)
 		snap.byRef[Ref{op.Name, name}] = inst
 	}
@@ -208,51 +215,55 @@ func (snap *snapshot) join(inst *instance, op *v1alpha1.Operation, n int) *insta
 	return inst
 }
 
-// instanceOf is an Operation's instance for a pod; nil when it is not seen. Complete Operations hold up to ten times as many
+// instanceOf returns an Operation's instance for a pod; nil when it is not seen. Complete Operations hold up to ten times as many
 // instances as there are pods, so theirs are joined only here.
 func (snap *snapshot) instanceOf(operation, pod string) *instance {
-	if i := snap.byRef[Ref{operation, pod}]; i != nil || !snap.over(operation) {
+	if i := snap.byRef[Ref{operation, pod}]; i != nil || !snap.isComplete(operation) {
 		return i
 	}
 	op := snap.ops[operation]
 	for n := range op.Spec.Instances {
 		spec := &op.Spec.Instances[n]
-		if spec.Pod == pod || op.Spec.Type == v1alpha1.SwapPods && v1alpha1.PodName(op.Spec.Set, spec.Index, spec.Replacement) == pod {
-			return snap.join(&instance{}, op, n)
+		isReplacement := op.Spec.Type == v1alpha1.SwapPods && v1alpha1.PodName(op.Spec.Set, spec.Index, spec.Replacement) == pod
+		if spec.Pod == pod || isReplacement {
+			return snap.joinInstance(&instance{}, op, n)
 		}
 	}
 	return nil
 }
 
-// over says whether the Operation is seen, and recorded as complete.
-func (snap *snapshot) over(operation string) bool {
+// isComplete reports whether the Operation is seen, and recorded as complete.
+func (snap *snapshot) isComplete(operation string) bool {
 	return snap.ops[operation] != nil && snap.byOperation[operation] == nil
 }
 
-// sideOf is the StatefulPod of that name with its Pod and what is known of its approval.
+// sideOf returns the StatefulPod of that name with its Pod and what is known of its approval.
 func (snap *snapshot) sideOf(name string) side {
 	h := side{statefulPod: snap.statefulPods[name], absent: snap.in.Absent[name], pod: snap.pods[name]}
 	if h.statefulPod != nil && h.statefulPod.Spec.Grant != nil {
-		h.approval = snap.held[h.statefulPod.Spec.Grant.Decision]
+		h.approval = snap.approvals[h.statefulPod.Spec.Grant.Decision]
 	}
 	return h
 }
 
-// recordedStatus is the stored status of the nth instance, which normally is the nth too.
+// recordedStatus returns the stored status of the Operation's nth instance. It is normally at the same position.
 func recordedStatus(op *v1alpha1.Operation, n int) v1alpha1.InstanceStatus {
-	list, pod := op.Status.Instances, op.Spec.Instances[n].Pod
+	list := op.Status.Instances
+	pod := op.Spec.Instances[n].Pod
 	if n >= len(list) || list[n].Pod != pod {
-		if n = slices.IndexFunc(list, func(s v1alpha1.InstanceStatus) bool { return s.Pod == pod }); n < 0 {
+		n = slices.IndexFunc(list, func(s v1alpha1.InstanceStatus) bool { return s.Pod == pod })
+		if n < 0 {
 			return v1alpha1.InstanceStatus{}
 		}
 	}
 	return list[n]
 }
 
-// conflictOf says in what the sets of the application differ though they must agree.
+// conflictOf returns a message if the application's sets name different policies or ACMs, and otherwise "".
 func conflictOf(snap *snapshot) string {
 	for _, n := range snap.names[:max(0, len(snap.names)-1)] {
-		a, b := snap.sets[n], snap.sets[snap.names[len(snap.names)-1]]
+		a := snap.sets[n]
+		b := snap.sets[snap.names[len(snap.names)-1]]
 		if a.Spec.Policy != b.Spec.Policy {
 			return fmt.Sprintf("sets %s and %s of the application name different policies (%s, %s); nothing is granted until they agree",
 				a.Name, b.Name, a.Spec.Policy, b.Spec.Policy)
@@ -265,32 +276,34 @@ func conflictOf(snap *snapshot) string {
 	return ""
 }
 
-// everAvailable keeps the indices that have been available once.
+// everAvailable returns those of the indices that have been available once.
 func (snap *snapshot) everAvailable(set string, indices []int32) []int32 {
-	return hardcap.EverAvailable(snap.sets[set], indices, snap.served(set))
+	return hardcap.EverAvailable(snap.sets[set], indices, snap.hasServedFunc(set))
 }
 
-// served says, for an index of the set, whether one of its StatefulPods has been available.
-func (snap *snapshot) served(set string) func(int32) bool {
+// hasServedFunc returns a function that reports whether one of an index's StatefulPods has been available.
+func (snap *snapshot) hasServedFunc(set string) func(int32) bool {
 	return func(index int32) bool {
 		return slices.ContainsFunc(snap.byIndex[indexKey{set, index}], hardcap.Served)
 	}
 }
 
-// available says whether an index has an available StatefulPod.
-func (snap *snapshot) available(i indexKey) bool {
-	return slices.ContainsFunc(snap.byIndex[i], func(s *v1alpha1.StatefulPod) bool { return snap.up(s) })
+// indexAvailable reports whether an index has an available StatefulPod.
+func (snap *snapshot) indexAvailable(i indexKey) bool {
+	return slices.ContainsFunc(snap.byIndex[i], func(s *v1alpha1.StatefulPod) bool { return snap.isAvailable(s) })
 }
 
-func (snap *snapshot) up(s *v1alpha1.StatefulPod) bool {
+// isAvailable reports whether the StatefulPod's Pod is available. It is not the opposite of isDown: a Pod that has not been Ready
+// for minReadySeconds is neither.
+func (snap *snapshot) isAvailable(s *v1alpha1.StatefulPod) bool {
 	return statefulpod.AvailabilityOf(s, snap.pods[s.Name], snap.in.Now).Available
 }
 
-// maxUnavailable is the set's hard cap as a number.
+// maxUnavailable returns the set's hard cap as a number.
 func (snap *snapshot) maxUnavailable(set string) int32 {
 	if snap.limits[set] == 0 {
 		_, idle := snap.idleIndices(set)
-		snap.limits[set] = hardcap.MaxUnavailable(snap.sets[set], snap.wanted[set], idle, snap.served(set))
+		snap.limits[set] = hardcap.MaxUnavailable(snap.sets[set], snap.wanted[set], idle, snap.hasServedFunc(set))
 	}
 	return snap.limits[set]
 }

@@ -7,8 +7,8 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// Successors are, by Revision, pods as open updates want them, one of each: the API server is asked about their Pods before any
-// is taken down for them.
+// Successors returns one StatefulPod for each target Revision of the open updates, as it would be after the update. The controller
+// creates their Pods in a dry run before any pod is taken down for that Revision.
 func Successors(in Input) map[string]*v1alpha1.StatefulPod {
 	wanted := map[string]*v1alpha1.StatefulPod{}
 	waits := map[string]v1alpha1.Target{}
@@ -24,20 +24,24 @@ func Successors(in Input) map[string]*v1alpha1.StatefulPod {
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
 		target, ok := waits[s.Name]
-		if !ok || wanted[target.Revision] != nil || s.Spec.Revision == target.Revision && s.Spec.Restart == target.Restart {
+		if !ok || wanted[target.Revision] != nil {
+			continue
+		}
+		if s.Spec.Revision == target.Revision && s.Spec.Restart == target.Restart {
 			continue
 		}
 		next := s.DeepCopy()
-		next.Spec.Revision, next.Spec.Restart = target.Revision, target.Restart
+		next.Spec.Revision = target.Revision
+		next.Spec.Restart = target.Restart
 		wanted[target.Revision] = next
 	}
 	return wanted
 }
 
-// hasSuccessor: no Pod is taken down for one that the API server would not take in its place.
-func (snap *snapshot) hasSuccessor(i *instance) v1alpha1.Reason {
+// refusedPodObstacle blocks an update while the API server would reject the new Pod.
+func (snap *snapshot) refusedPodObstacle(i *instance) v1alpha1.Reason {
 	refusal := snap.in.Refused[i.op.Spec.Target.Revision]
-	if refusal.Text == "" || i.pod() == nil || i.status.stage == v1alpha1.StageUpdate {
+	if refusal.Text == "" || i.currentPod() == nil || i.status.stage == v1alpha1.StageUpdate {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodePodRefused, Message: fmt.Sprintf(

@@ -6,19 +6,21 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
+// swapStatus returns the status of a swap.
+//
 // A swap has two StatefulPods. The grant on the old one is the lock, whatever the stage, until that StatefulPod is
 // gone. The new one carries a grant of its own, of the same decision, for its Pod.
 //
-//	AddFirst:     add new -> (drain old) -> remove old -> (release its claims)
-//	RemoveFirst:  (drain old) -> remove old -> add new -> (release the old one's claims)
+//	AddFirst:     add new -> (drain old) -> remove old -> (release its PVCs)
+//	RemoveFirst:  (drain old) -> remove old -> add new -> (release the old one's PVCs)
 //
 // Once the replacement has been available, the swap only goes forward. If it is called off earlier, the old pod stays
 // or comes back, and the replacement is removed. That removal needs an approval if the replacement has a Pod.
 //
 // A swap is one instance because each rule reads both StatefulPods. A scale-out plus a scale-in would need the same rules, and a
 // handover of the lock that survives a crash.
-func swap(v view) status {
-	g := v.own()
+func swapStatus(v view) status {
+	g := v.ownGrant()
 	switch {
 	case v.statefulPod == nil && !v.absent:
 		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageAdd, next: true}
@@ -27,60 +29,62 @@ func swap(v view) status {
 	case v.statefulPod == nil:
 		return status{state: v1alpha1.Withdrawn, stage: v.beforeStage}
 	case g == nil:
-		return swapUnlocked(v)
+		return unlockedSwapStatus(v)
 	case g.Replacement != "":
-		return swapComing(v)
+		return addingSwapStatus(v)
 	case g.Stage == v1alpha1.StageDrain && !statefulpod.Open(v.statefulPod):
-		return v.leave()
+		return v.waitToRemoveOld()
 	case !statefulpod.Open(v.statefulPod):
 		// Its PVCs are deleted, or it runs again because the swap was called off before the replacement was added.
-		return single(v)
+		return singlePodStatus(v)
 	}
-	return swapLeaving(v)
+	return removingSwapStatus(v)
 }
 
 // maxStranded limits the replacements that are tried for one pod. The storage may have no other place, and each try
 // leaves PVCs behind.
 const maxStranded = 5
 
-// stranded says whether the replacement can never run: its volumes are usable only on nodes that it avoids. That
+// replacementIsStranded reports whether the replacement can never run: its volumes are usable only on nodes that it avoids. That
 // happens with volumeBindingMode Immediate. The volumes of a further replacement may land elsewhere. If the old pod
 // went first, there is nothing to go back to.
-func (i *instance) stranded() bool {
+func (i *instance) replacementIsStranded() bool {
 	n := i.next.statefulPod
-	return n != nil && n.Status.Node == "" && n.Status.NodeBound && !removesFirst(i.set) && i.spec.Replacement-i.spec.Incarnation < maxStranded
+	stuckOnAvoidedNodes := n != nil && n.Status.Node == "" && n.Status.NodeBound
+	return stuckOnAvoidedNodes && !removesFirst(i.set) && i.spec.Replacement-i.spec.Incarnation < maxStranded
 }
 
-// undone says whether the replacement was removed again before the old pod left. A further replacement needs a new
+// replacementWasRemoved reports whether the replacement was removed again before the old pod left. A further replacement needs a new
 // Operation.
-func (v *view) undone() bool {
+func (v *view) replacementWasRemoved() bool {
 	return !v.rules.removeFirst && v.next.statefulPod == nil && v.beforeStage == v1alpha1.StageRemove
 }
 
-// arrived says whether the replacement has been available: then there is no way back.
-func (v *view) arrived() bool {
+// replacementWasAvailable reports whether the replacement has been available: then there is no way back.
+func (v *view) replacementWasAvailable() bool {
 	return v.next.statefulPod != nil && v.next.statefulPod.Status.EverAvailable && v.next.statefulPod.Spec.State == v1alpha1.Running
 }
 
-// swapUnlocked has no grant on the old StatefulPod: it has not begun, or a grant was taken back.
-func swapUnlocked(v view) status {
-	s, n := &v.statefulPod.Spec, v.next
+// unlockedSwapStatus returns the status of a swap without a grant on the old StatefulPod: it has not begun, or a grant was reverted.
+func unlockedSwapStatus(v view) status {
+	s := &v.statefulPod.Spec
+	n := v.next
 	switch {
 	case v.before.InFlight() && statefulpod.Open(v.statefulPod):
-		return status{state: v1alpha1.Superseded, stage: v.beforeStage, by: s.Grant.Operation}
-	case v.arrived():
-		return v.leave()
+		return status{state: v1alpha1.Superseded, stage: v.beforeStage, supersededBy: s.Grant.Operation}
+	case v.replacementWasAvailable():
+		return v.waitToRemoveOld()
 	case v.desiredChange == changeCalledOff && n.statefulPod != nil:
-		return v.undo()
+		return v.removeReplacement()
 	case v.desiredChange == changeCalledOff && s.State == v1alpha1.Stopped && !statefulpod.Open(v.statefulPod):
 		return status{state: v1alpha1.Holding, stage: v1alpha1.StageRemove, todo: todoResume}
-	case v.desiredChange == changeCalledOff, v.undone():
+	case v.desiredChange == changeCalledOff, v.replacementWasRemoved():
 		return status{state: v1alpha1.Withdrawn, stage: v1alpha1.StageAdd}
 	case v.rules.removeFirst && s.State == v1alpha1.Running:
-		return v.leave()
+		return v.waitToRemoveOld()
 	}
-	if v.beingAdded() {
-		st := single(v.about(n, v1alpha1.ScaleOut))
+	if v.replacementIsBeingAdded() {
+		st := singlePodStatus(v.sideAsInstance(n, v1alpha1.ScaleOut))
 		st.next = true
 		return st
 	}
@@ -88,100 +92,107 @@ func swapUnlocked(v view) status {
 		// In the stage remove, the swap would count as undone afterwards.
 		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageDrain, precheck: true}
 	}
-	return v.wait(v1alpha1.StageAdd, true)
+	return v.waitForStage(v1alpha1.StageAdd, true)
 }
 
-// beingAdded says whether the replacement has an open grant. Without the lock of the same decision, a former leader wrote it
+// replacementIsBeingAdded reports whether the replacement has an open grant. Without the lock of the same decision, a former leader wrote it
 // after its lock was taken back. That grant ends first.
-func (v *view) beingAdded() bool {
-	g := v.next.own(v.operation)
+func (v *view) replacementIsBeingAdded() bool {
+	g := v.next.grantFor(v.operation)
 	return g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.Open(v.next.statefulPod)
 }
 
-// leave asks for the old StatefulPod's departure.
-func (v *view) leave() status {
+// waitToRemoveOld returns the status that waits for the old pod's next stage: drain if it serves clients, otherwise remove.
+func (v *view) waitToRemoveOld() status {
 	if v.canLeaveService() {
-		return v.wait(v1alpha1.StageDrain, false)
+		return v.waitForStage(v1alpha1.StageDrain, false)
 	}
-	return v.wait(v1alpha1.StageRemove, false)
+	return v.waitForStage(v1alpha1.StageRemove, false)
 }
 
-// retire clears away the old StatefulPod once its Pod is gone: first its PVCs, if the set deletes them.
-func (v *view) retire() status {
+// cleanUpOld returns the status after the old Pod is gone: its PVCs go first, if the set deletes them, and then its StatefulPod.
+func (v *view) cleanUpOld() status {
 	if v.rules.deletesPVCs {
-		return v.wait(v1alpha1.StageRelease, false)
+		return v.waitForStage(v1alpha1.StageRelease, false)
 	}
 	return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, todo: todoRemove}
 }
 
-// undo removes the replacement, which nobody wants anymore. Without a Pod nobody is asked.
-func (v *view) undo() status {
+// removeReplacement returns the status that removes a replacement which is no longer wanted. Without a Pod that needs no approval.
+func (v *view) removeReplacement() status {
 	n := v.next
 	g := n.statefulPod.Spec.Grant
 	leaving := g != nil && g.Operation == v.operation && g.Stage == v1alpha1.StageRemove && statefulpod.Open(n.statefulPod)
 	switch {
 	case leaving:
-		st := underGrant(v.about(n, v1alpha1.ScaleIn))
+		st := openGrantStatus(v.sideAsInstance(n, v1alpha1.ScaleIn))
 		st.next = true
 		return st
 	case n.pod == nil:
 		return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, next: true, todo: todoRemove}
 	}
-	return v.wait(v1alpha1.StageRemove, true)
+	return v.waitForStage(v1alpha1.StageRemove, true)
 }
 
-// about views one side of the swap as an instance of its own.
-func (v *view) about(h side, kind v1alpha1.OperationType) view {
+// sideAsInstance returns a view of one side of the swap, as if it were an instance of its own with the given type.
+func (v *view) sideAsInstance(h side, kind v1alpha1.OperationType) view {
 	part := *v
-	part.side, part.kind, part.desiredChange, part.before, part.next = h, kind, changeDesired, "", side{}
+	part.side = h
+	part.kind = kind
+	part.desiredChange = changeDesired
+	part.before = ""
+	part.next = side{}
 	part.rules.deletesPVCs = false
 	return part
 }
 
-// swapComing has its lock, and the replacement is being brought.
-func swapComing(v view) status {
-	lock, n := v.statefulPod.Spec.Grant, v.next
+// addingSwapStatus returns the status of a swap that has the lock and is adding its replacement.
+func addingSwapStatus(v view) status {
+	lock := v.statefulPod.Spec.Grant
+	n := v.next
 	st := status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, next: true}
 	brought := n.statefulPod != nil && n.statefulPod.Spec.Grant != nil && n.statefulPod.Spec.Grant.Decision == lock.Decision
 	switch {
-	case v.arrived() && v.rules.removeFirst:
-		return v.retire()
-	case v.arrived():
-		return v.leave()
+	case v.replacementWasAvailable() && v.rules.removeFirst:
+		return v.cleanUpOld()
+	case v.replacementWasAvailable():
+		return v.waitToRemoveOld()
 	case !brought && v.desiredChange == changeCalledOff && n.statefulPod != nil:
-		return v.undo()
-	case !brought && v.undone():
+		return v.removeReplacement()
+	case !brought && v.replacementWasRemoved():
 		return status{state: v1alpha1.Granted, stage: v1alpha1.StageRemove, todo: todoReturn, certain: true, code: acmrequest.CodeStateChanged}
-	case !brought && v.mayBring() && !v.beingAdded():
-		st.todo = todoBring
+	case !brought && v.mayWriteReplacement() && !v.replacementIsBeingAdded():
+		st.todo = todoWriteReplacement
 		return st
 	case !brought:
 		return status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, todo: todoReturn, certain: true, code: acmrequest.CodeGrantExpired}
 	}
-	coming := single(v.about(n, v1alpha1.ScaleOut))
+	coming := singlePodStatus(v.sideAsInstance(n, v1alpha1.ScaleOut))
 	if v.desiredChange == changeCalledOff && coming.todo == todoNothing && coming.state == v1alpha1.Verifying {
-		return v.undo()
+		return v.removeReplacement()
 	}
 	if v.desiredChange == changeCalledOff && coming.todo == todoNothing && n.approval != nil && n.approval.Revocable() {
-		coming.todo, coming.code = todoReturn, acmrequest.CodeStateChanged
+		coming.todo = todoReturn
+		coming.code = acmrequest.CodeStateChanged
 	}
 	if coming.state == v1alpha1.Succeeded {
 		coming.state = v1alpha1.Verifying // seen as finished before it is seen as available
 	}
-	coming.stage, coming.next = v1alpha1.StageAdd, true
+	coming.stage = v1alpha1.StageAdd
+	coming.next = true
 	return coming
 }
 
-// mayBring says whether the approval behind the lock can still be acted on.
-func (v *view) mayBring() bool {
+// mayWriteReplacement reports whether the approval behind the lock can still be acted on.
+func (v *view) mayWriteReplacement() bool {
 	g := v.statefulPod.Spec.Grant
 	return g.Session == v.session && v.desiredChange == changeDesired && v.approval != nil && v.approval.Revocable() && !v.approval.Expired(v.now)
 }
 
-// swapLeaving has a grant for the old StatefulPod's departure.
-func swapLeaving(v view) status {
+// removingSwapStatus returns the status of a swap that has an open grant to remove the old pod.
+func removingSwapStatus(v view) status {
 	forward := v
-	if v.arrived() {
+	if v.replacementWasAvailable() {
 		forward.desiredChange = changeDesired
 	}
 	gone := v.pod == nil && v.statefulPod.Spec.State == v1alpha1.Stopped
@@ -189,16 +200,16 @@ func swapLeaving(v view) status {
 	acted := v.statefulPod.Spec.Grant.Stage == v1alpha1.StageRemove && statefulpod.EvidenceOf(v.statefulPod, v.pod) == statefulpod.Acted
 	switch {
 	case v.desiredChange == changeCalledOff && back && acted && v.next.statefulPod == nil:
-		// The old one was put back. It may never be available as it was, and others may be there to mend it.
+		// The old pod was recreated. It may never be available as it was, and other Operations may be waiting to repair it.
 		return status{state: v1alpha1.Withdrawn, stage: v1alpha1.StageRemove}
 	case !gone || !acted:
-		return underGrant(forward)
-	case v.arrived():
-		return v.retire()
+		return openGrantStatus(forward)
+	case v.replacementWasAvailable():
+		return v.cleanUpOld()
 	case v.desiredChange == changeCalledOff && v.next.statefulPod != nil:
-		return v.undo()
+		return v.removeReplacement()
 	case v.desiredChange == changeCalledOff:
 		return status{state: v1alpha1.Holding, stage: v1alpha1.StageRemove, todo: todoResume}
 	}
-	return v.wait(v1alpha1.StageAdd, true)
+	return v.waitForStage(v1alpha1.StageAdd, true)
 }

@@ -18,10 +18,10 @@ func TestSwapWithLateReplacement(t *testing.T) {
 		side: side{statefulPod: w.statefulPod("db-0"), pod: w.pod("db-0")}, next: side{statefulPod: late},
 		operation: "swap", kind: v1alpha1.SwapPods, desiredChange: changeDesired, session: "s1", now: noon,
 	}
-	withoutPod := project(v)
+	withoutPod := statusOfView(v)
 	require.Equal(t, todoReturn, withoutPod.todo)
 	require.True(t, withoutPod.next)
 
 	v.next.pod = w.pod("db-1")
-	require.Equal(t, status{state: v1alpha1.Verifying, stage: v1alpha1.StageAdd, next: true}, project(v))
+	require.Equal(t, status{state: v1alpha1.Verifying, stage: v1alpha1.StageAdd, next: true}, statusOfView(v))
 }

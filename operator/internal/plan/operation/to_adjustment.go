@@ -16,25 +16,30 @@ import (
 // defaultDrainTimeout is how long a pod may be out of service and wait, unless its set says otherwise.
 const defaultDrainTimeout = 5 * time.Minute
 
-// change is what one StatefulPod becomes, and why; nil for nothing.
+// change is an edit of one StatefulPod's spec, with the text for its Event. A nil *change is no edit.
 type change struct {
 	why   string
 	apply func(*v1alpha1.StatefulPodSpec)
 }
 
-// adjust plans what StatefulPods may become without asking: nothing is taken away by it.
-func (snap *snapshot) adjust(p *Plan) {
-	resumed, leaving, rebuilds := snap.resumed(), snap.leaving(), snap.rebuildChanges()
+// planAdjustments plans the changes of StatefulPods that need no approval, since they take nothing away. Each StatefulPod gets at most one.
+func (snap *snapshot) planAdjustments(p *Plan) {
+	resumed := snap.resumeChanges()
+	leaving := snap.deregisterChanges()
+	rebuilds := snap.rebuildChanges()
 	changeOf := func(s *v1alpha1.StatefulPod) *change {
-		return cmp.Or(resumed[s.Name], leaving[s.Name], rebuilds[s.Name], snap.follow(s), snap.backInService(s), snap.free(s))
+		return cmp.Or(resumed[s.Name], leaving[s.Name], rebuilds[s.Name], snap.acceptRecreatedPod(s), snap.backInService(s), snap.clearPlacement(s))
 	}
-	for _, s := range snap.inOrder(func(s *v1alpha1.StatefulPod) bool { return len(s.Spec.Claims) > 0 || changeOf(s) != nil }) {
+	mayChange := func(s *v1alpha1.StatefulPod) bool {
+		return len(s.Spec.Claims) > 0 || changeOf(s) != nil
+	}
+	for _, s := range snap.sortedStatefulPods(mayChange) {
 		c := changeOf(s)
 		if c == nil {
-			c = snap.resize(s)
+			c = snap.resizePVCs(s)
 		}
 		if c == nil {
-			c = snap.followUnknown(s)
+			c = snap.copyUnknownPVCFields(s)
 		}
 		if c != nil {
 			next := s.DeepCopy()
@@ -44,15 +49,16 @@ func (snap *snapshot) adjust(p *Plan) {
 	}
 }
 
-// resumed are pods that were stopped while their node was out, and may run again.
-func (snap *snapshot) resumed() map[string]*change {
+// resumeChanges returns, by StatefulPod, the changes that restart the pods which were stopped for their node's maintenance.
+func (snap *snapshot) resumeChanges() map[string]*change {
 	changes := map[string]*change{}
 	for _, i := range snap.instances {
 		s := i.old.statefulPod
 		if i.status.todo != todoResume || s == nil || s.Spec.State == v1alpha1.Running {
 			continue
 		}
-		free := snap.lost(i) || i.set != nil && maintenance.ReturnMode(i.set) != v1alpha1.ReturnSameNode
+		mayUseOtherNode := i.set != nil && maintenance.ReturnMode(i.set) != v1alpha1.ReturnSameNode
+		unpin := snap.nodeIsGone(i) || mayUseOtherNode
 		node, why := i.op.Spec.Target.Node, "maintenance of node %s is over or called off"
 		if i.desiredChange == changeDesired {
 			why = "another node than %s can use its volumes by now"
@@ -62,9 +68,9 @@ func (snap *snapshot) resumed() map[string]*change {
 			apply: func(s *v1alpha1.StatefulPodSpec) {
 				s.State = v1alpha1.Running
 				if i.desiredChange == changeDesired {
-					s.AvoidNodes = avoiding(s.AvoidNodes, node)
+					s.AvoidNodes = withAvoidedNode(s.AvoidNodes, node)
 				}
-				if free {
+				if unpin {
 					s.Node = "" // the scheduler knows where its volumes can be used, if that is all that it waited for
 				}
 			},
@@ -73,9 +79,9 @@ func (snap *snapshot) resumed() map[string]*change {
 	return changes
 }
 
-// leaving are pods that are to go for good and need something first. That is recorded before anybody is asked for it, since nobody
-// can tell later whether it was done.
-func (snap *snapshot) leaving() map[string]*change {
+// deregisterChanges returns, by StatefulPod, the changes that set spec.askedToLeave on pods which go for good and have a need first.
+// That is recorded before the need is published, since nobody can tell later whether the application has deregistered the pod.
+func (snap *snapshot) deregisterChanges() map[string]*change {
 	changes := map[string]*change{}
 	for _, i := range snap.instances {
 		if !asksToDeregister(i.op, i.old.statefulPod, i.lastDecision.Needs) || i.status.state.Ended() {
@@ -89,7 +95,7 @@ func (snap *snapshot) leaving() map[string]*change {
 	return changes
 }
 
-// asksToDeregister says whether the preconditions ask to deregister the pod, and its StatefulPod does not record that
+// asksToDeregister reports whether the preconditions ask to deregister the pod, and its StatefulPod does not record that
 // yet.
 func asksToDeregister(op *v1alpha1.Operation, s *v1alpha1.StatefulPod, needs []v1alpha1.Need) bool {
 	switch {
@@ -101,8 +107,8 @@ func asksToDeregister(op *v1alpha1.Operation, s *v1alpha1.StatefulPod, needs []v
 	return op.Spec.Type == v1alpha1.ScaleIn && len(needs) > 0
 }
 
-// lost says whether the instance's node is proven to be gone for good.
-func (snap *snapshot) lost(i *instance) bool {
+// nodeIsGone reports whether the instance's node is proven to be gone for good.
+func (snap *snapshot) nodeIsGone(i *instance) bool {
 	x := snap.indexes[i.op.Spec.PodIndex]
 	for m := range x.Spec.Maintenance {
 		if request := &x.Spec.Maintenance[m]; request.Index == i.spec.Index && request.Node == i.op.Spec.Target.Node && request.NodeGone {
@@ -112,64 +118,70 @@ func (snap *snapshot) lost(i *instance) bool {
 	return false
 }
 
-// backInService puts a pod back that nobody wants to stop anymore, or that has waited too long to be stopped.
+// backInService returns the change that puts a pod back in service, or nil. That happens when no step is left to stop the pod, or when
+// the step has waited too long for its approval.
 func (snap *snapshot) backInService(s *v1alpha1.StatefulPod) *change {
 	if !s.Spec.OutOfService {
 		return nil
 	}
 	why := "nothing is to be done to it anymore"
 	for _, i := range snap.instances {
-		if i.status.state.Ended() || i.statefulPod() != s || i.old.own(i.op.Name) == nil {
+		if i.status.state.Ended() || i.statefulPod() != s || i.old.grantFor(i.op.Name) == nil {
 			continue
 		}
-		if i.status.state.InFlight() || snap.in.Now.Before(i.since(snap.in.Now).Add(drainFor(i.set))) {
+		if i.status.state.InFlight() || snap.in.Now.Before(i.stateSince(snap.in.Now).Add(trafficDrainTimeout(i.set))) {
 			return nil
 		}
-		why = fmt.Sprintf("nobody allowed Operation %s to stop it within %s; it is asked about again", i.op.Name, drainFor(i.set))
+		why = fmt.Sprintf("nobody allowed Operation %s to stop it within %s; it is asked about again", i.op.Name, trafficDrainTimeout(i.set))
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) { s.OutOfService = false }}
 }
 
-func drainFor(s *v1alpha1.LiStatefulSet) time.Duration {
+func trafficDrainTimeout(s *v1alpha1.LiStatefulSet) time.Duration {
 	if s == nil || s.Spec.TrafficDrain == nil || s.Spec.TrafficDrain.TimeoutSeconds == nil {
 		return defaultDrainTimeout
 	}
 	return time.Duration(*s.Spec.TrafficDrain.TimeoutSeconds) * time.Second
 }
 
-// own is the StatefulPod's grant if it is of that Operation.
-func (h side) own(operation string) *v1alpha1.Grant {
+// grantFor returns the StatefulPod's grant if it is of that Operation.
+func (h side) grantFor(operation string) *v1alpha1.Grant {
 	if g := grantOf(h.statefulPod); g != nil && g.Operation == operation {
 		return g
 	}
 	return nil
 }
 
-// free drops a pod's placement constraints once it is available and has no open step. When it is next recreated, it may run on any
+// clearPlacement drops a pod's placement constraints once it is available and has no open step. When it is next recreated, it may run on any
 // node. That ends every move, so it gets no Event.
-func (snap *snapshot) free(s *v1alpha1.StatefulPod) *change {
-	if s.Spec.Node == "" && len(s.Spec.AvoidNodes) == 0 || statefulpod.Open(s) || !snap.up(s) || snap.holder(indexKey{s.Spec.Set, s.Spec.Index}) != nil {
+func (snap *snapshot) clearPlacement(s *v1alpha1.StatefulPod) *change {
+	isConstrained := s.Spec.Node != "" || len(s.Spec.AvoidNodes) > 0
+	if !isConstrained || statefulpod.Open(s) || !snap.isAvailable(s) || snap.lockOn(indexKey{s.Spec.Set, s.Spec.Index}) != nil {
 		return nil
 	}
 	return &change{apply: func(s *v1alpha1.StatefulPodSpec) {
-		s.Node, s.AvoidNodes = "", nil
+		s.Node = ""
+		s.AvoidNodes = nil
 	}}
 }
 
-// resize takes over the sizes of PVCs from the set: larger ones of as many pods at a time as may be down, since some volumes only
-// grow with a restart; smaller ones at once, since they only call off what has not grown.
-func (snap *snapshot) resize(s *v1alpha1.StatefulPod) *change {
+// resizePVCs returns the change that copies PVC sizes from the set, or nil. At most maxUnavailable pods grow at a time, since some
+// volumes only grow with a restart. Smaller sizes are copied at once, since they only cancel a growth that has not happened.
+func (snap *snapshot) resizePVCs(s *v1alpha1.StatefulPod) *change {
 	set := snap.sets[s.Spec.Set]
 	if set == nil {
 		return nil
 	}
-	other, grows := otherSizes(set, s)
-	if len(other) == 0 || grows && snap.growing(set.Name) >= snap.maxUnavailable(set.Name) {
+	other, grows := changedPVCSizes(set, s)
+	if len(other) == 0 {
+		return nil
+	}
+	if grows && snap.countGrowingPods(set.Name) >= snap.maxUnavailable(set.Name) {
 		return nil
 	}
 	why := "the set wants no larger PVCs anymore"
 	if grows {
-		snap.grows[set.Name]++
+		snap.growingPods[set.Name]++
 		why = "the set wants larger PVCs"
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) {
@@ -179,33 +191,37 @@ func (snap *snapshot) resize(s *v1alpha1.StatefulPod) *change {
 	}}
 }
 
-// otherSizes are the templates that want another size than the StatefulPod's PVCs, by PVC, and whether one wants more.
-func otherSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (other map[int]*v1alpha1.VolumeClaimTemplate, grows bool) {
+// changedPVCSizes returns the set's templates whose size differs from the StatefulPod's, by position in spec.claims, and whether one is larger.
+func changedPVCSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (other map[int]*v1alpha1.VolumeClaimTemplate, grows bool) {
 	other = map[int]*v1alpha1.VolumeClaimTemplate{}
 	for c := range s.Spec.Claims {
 		for t := range set.Spec.VolumeClaimTemplates {
-			mine, wanted := &s.Spec.Claims[c], &set.Spec.VolumeClaimTemplates[t]
+			mine := &s.Spec.Claims[c]
+			wanted := &set.Spec.VolumeClaimTemplates[t]
 			if wanted.Name != mine.Name {
 				continue
 			}
 			if by := wanted.Spec.Resources.Requests.Storage().Cmp(*mine.Spec.Resources.Requests.Storage()); by != 0 {
-				other[c], grows = wanted, grows || by > 0
+				other[c] = wanted
+				grows = grows || by > 0
 			}
 		}
 	}
 	return other, grows
 }
 
-// followUnknown copies the unknown fields of PVCs from the set, for PVCs that are still to be created. No rule keeps a typo out while
-// the webhook is down, so its correction has to arrive.
-func (snap *snapshot) followUnknown(s *v1alpha1.StatefulPod) *change {
+// copyUnknownPVCFields returns the change that copies the unknown fields of PVC templates from the set, for PVCs that are still to be
+// created. While the webhook is down nothing rejects a typo there, so its correction has to reach the StatefulPods.
+func (snap *snapshot) copyUnknownPVCFields(s *v1alpha1.StatefulPod) *change {
 	set := snap.sets[s.Spec.Set]
 	if set == nil {
 		return nil
 	}
 	for c := range s.Spec.Claims {
 		for t := range set.Spec.VolumeClaimTemplates {
-			if mine, wanted := &s.Spec.Claims[c], &set.Spec.VolumeClaimTemplates[t]; mine.Name == wanted.Name && mine.UnknownSpec != wanted.UnknownSpec {
+			mine := &s.Spec.Claims[c]
+			wanted := &set.Spec.VolumeClaimTemplates[t]
+			if mine.Name == wanted.Name && mine.UnknownSpec != wanted.UnknownSpec {
 				return &change{"the set's PVC template has other fields", func(s *v1alpha1.StatefulPodSpec) { s.Claims[c].UnknownSpec = wanted.UnknownSpec }}
 			}
 		}
@@ -213,15 +229,15 @@ func (snap *snapshot) followUnknown(s *v1alpha1.StatefulPod) *change {
 	return nil
 }
 
-// growing counts the StatefulPods of a set whose PVCs are on their way to a larger size.
-func (snap *snapshot) growing(set string) int32 {
-	if _, counted := snap.grows[set]; !counted {
-		snap.grows[set] = 0
+// countGrowingPods counts the StatefulPods of a set whose PVCs are on their way to a larger size.
+func (snap *snapshot) countGrowingPods(set string) int32 {
+	if _, counted := snap.growingPods[set]; !counted {
+		snap.growingPods[set] = 0
 		for _, s := range snap.statefulPods {
 			if s.Spec.Set == set && s.Spec.State == v1alpha1.Running && meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionClaimsReady) {
-				snap.grows[set]++
+				snap.growingPods[set]++
 			}
 		}
 	}
-	return snap.grows[set]
+	return snap.growingPods[set]
 }

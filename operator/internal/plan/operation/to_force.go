@@ -14,7 +14,7 @@ import (
 // forcedTTL is how long a forced approval lasts. It is renewed after that.
 const forcedTTL = 30 * time.Second
 
-// overrideOf is the set's override while it is in force; nil when there is none or it cannot be read.
+// overrideOf returns the set's override while it is in force; nil when there is none or it cannot be read.
 func (snap *snapshot) overrideOf(set string) *v1alpha1.Override {
 	s := snap.sets[set]
 	if s == nil {
@@ -27,31 +27,32 @@ func (snap *snapshot) overrideOf(set string) *v1alpha1.Override {
 	return o
 }
 
-// force approves the instances that an override names. The override replaces only the ACM: lock, caps and the Pod's UID
+// planForcedApprovals approves the instances that an override names. The override replaces only the ACM: lock, caps and the Pod's UID
 // are checked as for every approval.
-func (snap *snapshot) force(p *Plan) {
+func (snap *snapshot) planForcedApprovals(p *Plan) {
 	if !slices.ContainsFunc(snap.names, func(set string) bool { return snap.overrideOf(set) != nil }) {
 		return
 	}
 	for _, i := range snap.instances {
 		o := snap.overrideOf(i.op.Spec.Set)
 		waits := i.status.state == v1alpha1.Waiting || i.status.state == v1alpha1.Denied
-		if !snap.forced(i) || !waits || i.status.todo != todoNothing || i.desiredChange != changeDesired || snap.hasApproval(i) {
+		if !snap.isForced(i) || !waits || i.status.todo != todoNothing || i.desiredChange != changeDesired || snap.hasApproval(i) {
 			continue
 		}
 		a := approval.Approval{
 			Decision:    fmt.Sprintf("override/%s/%s/%s/%d", i.op.Name, i.ref.Pod, i.status.stage, snap.in.Now.UnixMilli()),
 			Application: snap.in.Application, Policy: i.set.Spec.Policy, ACM: i.set.ACMName(),
 			Operation: i.op.Name, Type: i.op.Spec.Type, Stage: i.status.stage, Set: i.op.Spec.Set, Pod: i.ref.Pod,
-			Index: i.spec.Index, Incarnation: i.incarnation(), PodDown: snap.down(i.statefulPod()), At: snap.in.Now, Deadline: snap.in.Now.Add(forcedTTL),
+			Index: i.spec.Index, Incarnation: i.currentIncarnation(), PodDown: snap.isDown(i.statefulPod()), At: snap.in.Now, Deadline: snap.in.Now.Add(forcedTTL),
 		}
 		if snap.askedAsRebuild(i) {
-			a.Type, a.Rebuild = v1alpha1.SwapPods, true
+			a.Type = v1alpha1.SwapPods
+			a.Rebuild = true
 		}
-		if pod := i.pod(); pod != nil {
+		if pod := i.currentPod(); pod != nil {
 			a.PodUID = string(pod.UID)
 		}
-		if why := snap.against(i, &approval.Held{Approval: a, Phase: approval.Received}); why.Code != "" {
+		if why := snap.whyApprovalVoid(i, &approval.Held{Approval: a, Phase: approval.Received}); why.Code != "" {
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 			continue
 		}
@@ -59,6 +60,7 @@ func (snap *snapshot) force(p *Plan) {
 	}
 }
 
+// hasApproval reports whether an approval for the instance was received and is not recorded yet.
 func (snap *snapshot) hasApproval(i *instance) bool {
 	for h := range snap.in.Held {
 		if held := &snap.in.Held[h]; held.Operation == i.op.Name && held.Pod == i.ref.Pod && held.Phase == approval.Received {
@@ -68,8 +70,8 @@ func (snap *snapshot) hasApproval(i *instance) bool {
 	return false
 }
 
-// overrides tells the ACM which checks are switched off, and which steps go on without it.
-func (snap *snapshot) overrides(q *acmv1.EvaluateRequest) {
+// addOverrides adds to the request which checks are switched off, and which steps go on without the ACM.
+func (snap *snapshot) addOverrides(q *acmv1.EvaluateRequest) {
 	for _, n := range snap.names {
 		o := snap.overrideOf(n)
 		if o == nil {

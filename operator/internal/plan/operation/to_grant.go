@@ -12,19 +12,19 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// maxPending is how many grants may wait to be acted on at once. More would run out before their turn comes; their
-// approvals are held meanwhile.
+// maxPending is how many grants may wait to be acted on at once. More would expire before they are carried out, so further
+// approvals stay in memory meanwhile.
 const maxPending = 100
 
-// grant plans to record the approvals that were received: each once, if it still fits what is seen.
-func (snap *snapshot) grant(p *Plan) {
+// planGrants plans to record each received approval once, if it still fits the state that was read.
+func (snap *snapshot) planGrants(p *Plan) {
 	pending := 0
 	for _, i := range snap.instances {
 		if i.status.state == v1alpha1.Granted {
 			pending++
 		}
-		if i.status.todo == todoBring {
-			p.Grants = append(p.Grants, snap.bring(i))
+		if i.status.todo == todoWriteReplacement {
+			p.Grants = append(p.Grants, snap.buildReplacementGrant(i))
 		}
 	}
 	held := snap.receivedApprovals()
@@ -35,7 +35,7 @@ func (snap *snapshot) grant(p *Plan) {
 			p.Void = append(p.Void, h.Decision)
 			continue
 		}
-		if snap.recorded(inst, h) {
+		if snap.grantIsStored(inst, h) {
 			p.Recorded = append(p.Recorded, h.Decision)
 			continue
 		}
@@ -43,17 +43,20 @@ func (snap *snapshot) grant(p *Plan) {
 			p.Void = append(p.Void, h.Decision)
 			continue
 		}
-		if snap.putOff(p, inst, h) {
+		if snap.postponeApproval(p, inst, h) {
 			continue
 		}
 		if inst.isRebuild() && h.Stage == v1alpha1.StageRelease {
 			p.Adjustments = append(p.Adjustments, releaseOldVolumes(inst, h))
 			continue
 		}
-		if s := inst.carrier(); s != nil && !snap.replaceable(s, inst) || pending+len(p.Grants) >= maxPending {
+		if s := inst.grantTarget(); s != nil && !snap.mayOverwriteGrant(s, inst) {
 			continue
 		}
-		p.Grants = append(p.Grants, snap.record(inst, h))
+		if pending+len(p.Grants) >= maxPending {
+			continue
+		}
+		p.Grants = append(p.Grants, snap.buildGrant(inst, h))
 	}
 }
 
@@ -69,8 +72,8 @@ func (snap *snapshot) receivedApprovals() []approval.Held {
 	return held
 }
 
-// putOff voids or keeps an approval that cannot be recorded now, and says whether it did.
-func (snap *snapshot) putOff(p *Plan, i *instance, h *approval.Held) bool {
+// postponeApproval reports whether the approval cannot be recorded now. It then voids the approval, or keeps it for a later reconcile.
+func (snap *snapshot) postponeApproval(p *Plan, i *instance, h *approval.Held) bool {
 	if snap.inPrecheck(i) && h.Type == snap.askedType(i) {
 		snap.endPrecheck(i, h.Deadline)
 		p.Void = append(p.Void, h.Decision)
@@ -81,14 +84,16 @@ func (snap *snapshot) putOff(p *Plan, i *instance, h *approval.Held) bool {
 		p.Void = append(p.Void, h.Decision)
 		return true
 	}
-	why, keep := snap.against(i, h), false
+	why := snap.whyApprovalVoid(i, h)
+	keep := false
 	if why.Code == "" {
-		why, keep = snap.tooEarly(i, h)
+		why, keep = snap.whyTooEarly(i, h)
 	}
 	if why.Code == "" {
 		return false
 	}
-	if i.lastDecision = systemDeferral(i.lastDecision, why); keep {
+	i.lastDecision = systemDeferral(i.lastDecision, why)
+	if keep {
 		i.lastDecision.Needs = h.Needs
 	} else {
 		p.Void = append(p.Void, h.Decision)
@@ -96,17 +101,17 @@ func (snap *snapshot) putOff(p *Plan, i *instance, h *approval.Held) bool {
 	return true
 }
 
-// carrier is the StatefulPod that records the stage's grant. For adding a swap's replacement that is the old
+// grantTarget returns the StatefulPod that records the stage's grant. For adding a swap's replacement that is the old
 // StatefulPod, which has the lock.
-func (i *instance) carrier() *v1alpha1.StatefulPod {
+func (i *instance) grantTarget() *v1alpha1.StatefulPod {
 	if i.status.next && i.status.stage == v1alpha1.StageAdd {
 		return i.old.statefulPod
 	}
 	return i.statefulPod()
 }
 
-// recorded says whether the approval is seen to be stored.
-func (snap *snapshot) recorded(i *instance, h *approval.Held) bool {
+// grantIsStored reports whether the approval is seen to be stored.
+func (snap *snapshot) grantIsStored(i *instance, h *approval.Held) bool {
 	for _, s := range []*v1alpha1.StatefulPod{i.old.statefulPod, i.next.statefulPod} {
 		g := grantOf(s)
 		if g != nil && g.Decision == h.Decision && g.Session == snap.in.Session && statefulpod.Open(s) {
@@ -116,30 +121,33 @@ func (snap *snapshot) recorded(i *instance, h *approval.Held) bool {
 	return false
 }
 
-// against says why an approval no longer fits. Everything has to be as it was when the approval was requested.
-func (snap *snapshot) against(i *instance, h *approval.Held) v1alpha1.Reason {
-	s, pod := i.statefulPod(), i.pod()
-	undoes := i.status.next && h.Stage == v1alpha1.StageRemove
+// whyApprovalVoid returns why an approval can no longer be used; the reason has no code if it can. Everything has to be as it was
+// when the approval was requested.
+func (snap *snapshot) whyApprovalVoid(i *instance, h *approval.Held) v1alpha1.Reason {
+	s := i.statefulPod()
+	pod := i.currentPod()
+	removesReplacement := i.status.next && h.Stage == v1alpha1.StageRemove
+	stillWanted := i.desiredChange == changeDesired || removesReplacement || i.replacementWasAvailable()
 	switch {
 	case h.Expired(snap.in.Now):
 		return reasonOf(acmrequest.CodeGrantExpired)
-	case i.desiredChange != changeDesired && !undoes && !i.arrived(), h.Stage != i.status.stage, h.Pod != i.ref.Pod, i.set == nil:
+	case !stillWanted, h.Stage != i.status.stage, h.Pod != i.ref.Pod, i.set == nil:
 		return reasonOf(acmrequest.CodeStateChanged)
 	case h.Policy != i.set.Spec.Policy, h.ACM != i.set.ACMName(), h.Type != snap.askedType(i), h.Rebuild != snap.askedAsRebuild(i):
 		return reasonOf(acmrequest.CodeStateChanged)
 	case pod == nil && h.PodUID != "", pod != nil && string(pod.UID) != h.PodUID:
 		return reasonOf(acmrequest.CodeStateChanged)
-	case s != nil && used(s, h.Decision), i.carrier() != nil && used(i.carrier(), h.Decision):
+	case s != nil && decisionIDIsUsed(s, h.Decision), i.grantTarget() != nil && decisionIDIsUsed(i.grantTarget(), h.Decision):
 		return v1alpha1.Reason{Code: acmrequest.CodeMalformed, Message: fmt.Sprintf("the ACM used decision id %s twice", h.Decision)}
 	}
-	if why := snap.obstacle(i); why.Code != "" {
+	if why := snap.firstObstacle(i); why.Code != "" {
 		return why
 	}
-	down := snap.down(s)
+	down := snap.isDown(s)
 	if h.PodDown && !down {
 		return reasonOf(acmrequest.CodeStateChanged)
 	}
-	if why := snap.full(i, h.Stage, down); why != "" {
+	if why := snap.whyCapFull(i, h.Stage, down); why != "" {
 		return v1alpha1.Reason{Code: acmrequest.CodeCapFull, Message: why}
 	}
 	if snap.predatesLoss(h, down) {
@@ -148,21 +156,24 @@ func (snap *snapshot) against(i *instance, h *approval.Held) v1alpha1.Reason {
 	return v1alpha1.Reason{}
 }
 
-// arrived says whether a swap's replacement has been available, so that there is no way back.
-func (i *instance) arrived() bool {
+// replacementWasAvailable reports whether a swap's replacement has been available, so that there is no way back.
+func (i *instance) replacementWasAvailable() bool {
 	v := view{next: i.next}
-	return v.arrived()
+	return v.replacementWasAvailable()
 }
 
-// costs says whether a stage costs the pod's availability.
-func costs(s v1alpha1.Stage) bool {
+// costsAvailability reports whether a stage costs the pod's availability.
+func costsAvailability(s v1alpha1.Stage) bool {
 	return s == v1alpha1.StageDrain || s == v1alpha1.StageUpdate || s == v1alpha1.StageRemove
 }
 
-// down says whether the StatefulPod does not serve, for another reason than that it was taken out of service. A Pod
-// that is Ready does, whether or not it counts as available yet.
-func (snap *snapshot) down(s *v1alpha1.StatefulPod) bool {
-	return s == nil || !s.Spec.OutOfService && !statefulpod.Ready(snap.pods[s.Name])
+// isDown reports whether the StatefulPod does not serve, for another reason than that it was taken out of service. A Pod
+// that is Ready is not down, even before minReadySeconds have passed.
+func (snap *snapshot) isDown(s *v1alpha1.StatefulPod) bool {
+	if s == nil {
+		return true
+	}
+	return !s.Spec.OutOfService && !statefulpod.Ready(snap.pods[s.Name])
 }
 
 func grantOf(s *v1alpha1.StatefulPod) *v1alpha1.Grant {
@@ -172,45 +183,47 @@ func grantOf(s *v1alpha1.StatefulPod) *v1alpha1.Grant {
 	return s.Spec.Grant
 }
 
-// used says whether a decision's name is taken: a second grant of that name would look finished before it began.
-func used(s *v1alpha1.StatefulPod, decision string) bool {
+// decisionIDIsUsed reports whether the StatefulPod already has the decision's id. A second grant with that id would look finished before it began.
+func decisionIDIsUsed(s *v1alpha1.StatefulPod, decision string) bool {
 	g := s.Spec.Grant
-	return s.Status.Acted == decision || s.Status.Finished == decision || g != nil && g.Decision == decision
+	inGrant := g != nil && g.Decision == decision
+	return inGrant || s.Status.Acted == decision || s.Status.Finished == decision
 }
 
-// record creates the grant and counts it against the caps, so that the next approval sees it. The lock is taken by marking the
-// instance: a second approval for the same index finds it busy.
-func (snap *snapshot) record(i *instance, h *approval.Held) Grant {
-	s := i.carrier()
+// buildGrant returns the write that records the approval. It counts the grant against the caps and takes the index's lock in the
+// snapshot, so that the next approval of this plan sees both.
+func (snap *snapshot) buildGrant(i *instance, h *approval.Held) Grant {
+	s := i.grantTarget()
 	if s == nil {
 		s = newStatefulPod(i)
 	} else {
 		s = s.DeepCopy()
 	}
-	down := snap.down(i.statefulPod())
+	down := snap.isDown(i.statefulPod())
 	g := &v1alpha1.Grant{
-		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: h.Stage, Decision: h.Decision, Session: snap.in.Session, Previous: previous(s),
+		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: h.Stage, Decision: h.Decision, Session: snap.in.Session, Previous: approvedSpecOf(s),
 	}
-	s.Spec.Grant, g.Evicts = g, h.Stage == v1alpha1.StageRemove && snap.evicts(i)
+	g.Evicts = h.Stage == v1alpha1.StageRemove && snap.usesEviction(i)
+	s.Spec.Grant = g
 	g.NearDeadline = g.Evicts && snap.nearDeadline(i)
 	if takesDown(h.Stage, s.Spec.OutOfService) {
 		s.Spec.TakenDownAt = snap.withTakeDown(s.Spec.TakenDownAt, h.At)
 	}
 	if h.Stage == v1alpha1.StageAdd && i.status.next {
-		g.Replacement = i.nextName()
+		g.Replacement = i.replacementName()
 	} else {
 		s.Spec.Parameters = maps.Clone(h.Parameters)
-		i.become(s, h.Stage)
+		i.applyStage(s, h.Stage)
 	}
-	if costs(h.Stage) {
+	if costsAvailability(h.Stage) {
 		g.Repair = down
-		snap.caps.miss(snap.counts(i))
+		snap.caps.markUnavailable(snap.capIndexOf(i))
 	}
-	if pod := i.pod(); pod != nil && h.Stage != v1alpha1.StageAdd {
+	if pod := i.currentPod(); pod != nil && h.Stage != v1alpha1.StageAdd {
 		g.PodUID = string(pod.UID)
 	}
 	snap.markRebuildGrant(i, s)
-	snap.take(i, s)
+	snap.takeLock(i, s)
 	return Grant{
 		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: h.Stage, Decision: h.Decision, Deadline: h.Deadline,
 		ConfirmAbsent: i.op.Spec.Type == v1alpha1.ScaleIn, ConfirmLost: i.op.Spec.Cause == v1alpha1.CauseRestore,
@@ -218,8 +231,8 @@ func (snap *snapshot) record(i *instance, h *approval.Held) Grant {
 	}
 }
 
-// take lets what is planned next see the lock.
-func (snap *snapshot) take(i *instance, s *v1alpha1.StatefulPod) {
+// takeLock puts the StatefulPod with its new grant into byIndex, so that the rest of the plan sees the lock.
+func (snap *snapshot) takeLock(i *instance, s *v1alpha1.StatefulPod) {
 	snap.noteScaleIn(s)
 	list := slices.Clone(snap.byIndex[i.indexKey()])
 	at := slices.IndexFunc(list, func(o *v1alpha1.StatefulPod) bool { return o.Name == s.Name })
@@ -231,9 +244,10 @@ func (snap *snapshot) take(i *instance, s *v1alpha1.StatefulPod) {
 	snap.byIndex[i.indexKey()] = list
 }
 
-// bring writes a swap's replacement, under the approval recorded on the old StatefulPod.
-func (snap *snapshot) bring(i *instance) Grant {
-	lock, h := i.old.statefulPod.Spec.Grant, i.old.approval
+// buildReplacementGrant returns the write of a swap's replacement, under the approval recorded on the old StatefulPod.
+func (snap *snapshot) buildReplacementGrant(i *instance) Grant {
+	lock := i.old.statefulPod.Spec.Grant
+	h := i.old.approval
 	s := i.next.statefulPod
 	if s == nil {
 		s = newStatefulPod(i)
@@ -241,10 +255,10 @@ func (snap *snapshot) bring(i *instance) Grant {
 		s = s.DeepCopy()
 	}
 	s.Spec.Grant = &v1alpha1.Grant{
-		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Session: snap.in.Session, Previous: previous(s),
+		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Session: snap.in.Session, Previous: approvedSpecOf(s),
 	}
 	s.Spec.Parameters = maps.Clone(h.Parameters)
-	i.become(s, v1alpha1.StageAdd)
+	i.applyStage(s, v1alpha1.StageAdd)
 	return Grant{
 		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Deadline: h.Deadline, Set: i.set.Name, Index: i.spec.Index,
 	}

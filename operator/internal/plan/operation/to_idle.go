@@ -45,7 +45,7 @@ type Block struct {
 	since   time.Time
 }
 
-// Basis is what Blocks depend on besides their own objects.
+// Basis returns a fingerprint of what Blocks depend on besides their own objects.
 func Basis(sets []v1alpha1.LiStatefulSet) string {
 	parts := make([]string, len(sets))
 	for i := range sets {
@@ -61,7 +61,7 @@ func Basis(sets []v1alpha1.LiStatefulSet) string {
 	return strings.Join(parts, "\n")
 }
 
-// Size is the number of StatefulPods, including those of idle blocks.
+// Size returns the number of StatefulPods, including those of idle blocks.
 func (in Input) Size() int {
 	n := len(in.StatefulPods)
 	for _, b := range in.Idle {
@@ -70,25 +70,29 @@ func (in Input) Size() int {
 	return n
 }
 
-// firstAsked is when a step begins to wait. After a block was idle, that time is read from the status, in whole seconds. So where
+// waitStartTime returns when a step begins to wait. After a block was idle, that time is read from the status, in whole seconds. So where
 // blocks may be idle it is rounded from the start, which keeps the order of the steps.
-func (snap *snapshot) firstAsked() time.Time {
+func (snap *snapshot) waitStartTime() time.Time {
 	if snap.in.Size() > snap.in.WholeUpTo {
 		return snap.in.Now.Truncate(time.Second)
 	}
 	return snap.in.Now
 }
 
-// queued says whether a step is only waiting for its turn. Facts that are behind come within moments.
-func (w LastDecision) queued() bool {
-	return w.Verdict == acmrequest.Defer && len(w.Needs) == 0 && (w.systemCode() == acmrequest.CodeCapFull || w.systemCode() == acmrequest.CodeFactsBehind)
+// isQueued reports whether the step waits only for room in a cap, or for facts that are behind, which arrive within moments.
+func (w LastDecision) isQueued() bool {
+	if w.Verdict != acmrequest.Defer || len(w.Needs) > 0 {
+		return false
+	}
+	code := w.systemCode()
+	return code == acmrequest.CodeCapFull || code == acmrequest.CodeFactsBehind
 }
 
-// BlocksToReload are the blocks with a decision other than waiting for a turn: see queued.
-func BlocksToReload(asked Asked, said map[Ref]LastDecision) []string {
+// BlocksToReload returns the names of the blocks with a decision other than cap.full or facts.behind.
+func BlocksToReload(asked SentRequest, said map[Ref]LastDecision) []string {
 	blocks := map[indexKey]bool{}
 	for _, i := range asked.Request.State.GetInstances() {
-		if !said[Ref{i.Operation, i.Pod}].queued() {
+		if !said[Ref{i.Operation, i.Pod}].isQueued() {
 			blocks[indexKey{i.Set, i.Index / v1alpha1.BlockSize}] = true
 		}
 	}
@@ -110,7 +114,8 @@ func (snap *snapshot) planIdleBlocks(p *Plan) {
 	for _, b := range snap.in.Idle {
 		p.Idle[b.name] = b
 	}
-	busy, live := snap.busy(p), map[string][]*instance{}
+	busy := snap.busyBlocks(p)
+	live := map[string][]*instance{}
 	for _, i := range snap.instances {
 		live[i.op.Spec.PodIndex] = append(live[i.op.Spec.PodIndex], i)
 	}
@@ -119,56 +124,63 @@ func (snap *snapshot) planIdleBlocks(p *Plan) {
 			continue
 		}
 		b := &Block{name: name, set: x.Spec.Set, number: x.Spec.Block, waitsFor: map[string]int32{}}
-		if snap.stepsIdle(b, live[name]) && snap.podsIdle(b, x) {
+		if snap.summarizeIdleSteps(b, live[name]) && snap.summarizeIdlePods(b, x) {
 			p.Idle[name] = b
 		}
 	}
 	for _, set := range snap.names {
-		snap.keepQueue(p, set)
+		snap.wakeBlocksForQueue(p, set)
 	}
 }
 
-// busy are the blocks with a write to come, an approval that is not used up, or a StatefulPod that is not simply wanted.
-func (snap *snapshot) busy(p *Plan) map[string]bool {
+// busyBlocks returns the blocks that cannot be idle: those with a planned write, an unused approval, or an index that is unwanted,
+// swapped, granted or rebuilt.
+func (snap *snapshot) busyBlocks(p *Plan) map[string]bool {
 	busy := map[string]bool{}
-	at := func(set string, index int32) { busy[v1alpha1.PodIndexName(set, index/v1alpha1.BlockSize)] = true }
+	markBusy := func(set string, index int32) {
+		busy[v1alpha1.PodIndexName(set, index/v1alpha1.BlockSize)] = true
+	}
 	for i := range p.Statuses {
 		busy[p.Statuses[i].Operation.Spec.PodIndex] = true
 	}
 	for _, a := range p.Adjustments {
-		at(a.StatefulPod.Spec.Set, a.StatefulPod.Spec.Index)
+		markBusy(a.StatefulPod.Spec.Set, a.StatefulPod.Spec.Index)
 	}
 	for i := range snap.in.Held {
 		if h := &snap.in.Held[i]; h.Phase != approval.Acted {
-			at(h.Set, h.Index)
+			markBusy(h.Set, h.Index)
 		}
 	}
 	for place, list := range snap.byIndex {
 		if len(list) > 1 || snap.desired[place].Presence != v1alpha1.Present || statefulpod.Open(list[0]) || statefulpod.ActiveRebuild(list[0]) != nil {
-			at(place.set, place.index)
+			markBusy(place.set, place.index)
 		}
 	}
 	return busy
 }
 
-// stepsIdle summarizes the instances of a block's open Operations, and says whether they are idle.
-func (snap *snapshot) stepsIdle(b *Block, list []*instance) bool {
+// summarizeIdleSteps adds the instances of the block's open Operations to b, and reports whether they are all idle.
+func (snap *snapshot) summarizeIdleSteps(b *Block, list []*instance) bool {
 	var indices []int32
 	var others []string
 	live := map[string]bool{}
 	for _, i := range list {
-		if i.before.State.Ended() {
+		if i.storedStatus.State.Ended() {
 			continue
 		}
 		waits := i.op.Spec.Type == v1alpha1.Deployment && i.status.state == v1alpha1.Waiting && i.status.todo == todoNothing
-		if !waits || !(i.asks && i.lastDecision.queued() || i.lastDecision.systemCode() == acmrequest.CodePaused) {
+		queued := i.inRequest && i.lastDecision.isQueued()
+		paused := i.lastDecision.systemCode() == acmrequest.CodePaused
+		if !waits || !(queued || paused) {
 			return false
 		}
-		b.waiting, live[i.op.Name] = b.waiting+1, true
-		if !i.asks {
+		b.waiting = b.waiting + 1
+		live[i.op.Name] = true
+		if !i.inRequest {
 			continue
 		}
-		if b.queued++; b.since.IsZero() || i.lastDecision.WaitingSince.Before(b.since) {
+		b.queued++
+		if b.since.IsZero() || i.lastDecision.WaitingSince.Before(b.since) {
 			b.since = i.lastDecision.WaitingSince
 		}
 		if i.ref.Pod == v1alpha1.PodName(b.set, i.spec.Index, 0) {
@@ -181,31 +193,32 @@ func (snap *snapshot) stepsIdle(b *Block, list []*instance) bool {
 		b.backlog = &acmv1.Backlog{Set: b.set, Indices: wireRanges(indices), Pods: others}
 	}
 	for _, name := range slices.Sorted(maps.Keys(live)) {
-		b.operations = append(b.operations, snap.summary(name))
+		b.operations = append(b.operations, snap.operationSummary(name))
 	}
 	return true
 }
 
-// podsIdle summarizes a block's pods, and says whether they are idle.
-func (snap *snapshot) podsIdle(b *Block, x *v1alpha1.PodIndex) bool {
+// summarizeIdlePods adds the block's pods to b, and reports whether they are all idle.
+func (snap *snapshot) summarizeIdlePods(b *Block, x *v1alpha1.PodIndex) bool {
 	var wanted []int32
 	for _, e := range x.Spec.Indices {
 		if e.Presence != v1alpha1.Present {
 			continue
 		}
 		list := snap.byIndex[indexKey{b.set, e.Index}]
-		if len(list) != 1 || !snap.settled(list[0]) {
+		if len(list) != 1 || !snap.podIsIdle(list[0]) {
 			return false
 		}
 		wanted = append(wanted, e.Index)
 	}
-	b.wanted, b.pods = indexrange.Of(wanted), len(wanted)
+	b.wanted = indexrange.Of(wanted)
+	b.pods = len(wanted)
 	digest := fnv.New64a()
 	for _, index := range wanted {
 		s := snap.byIndex[indexKey{b.set, index}][0]
 		pod := snap.pods[s.Name]
 		digest.Write([]byte(pod.UID))
-		if b.newest == nil || newer(pod.ResourceVersion, b.newest.ResourceVersion) {
+		if b.newest == nil || isNewerVersion(pod.ResourceVersion, b.newest.ResourceVersion) {
 			b.newest = snap.requestPod(pod)
 		}
 		for _, t := range s.Spec.TakenDownAt {
@@ -220,22 +233,22 @@ func (snap *snapshot) podsIdle(b *Block, x *v1alpha1.PodIndex) bool {
 	return true
 }
 
-func newer(a, b string) bool {
+func isNewerVersion(a, b string) bool {
 	order, err := resourceversion.CompareResourceVersion(a, b)
 	return err == nil && order > 0
 }
 
-// settled says whether a pod serves, and neither time nor the other blocks can bring a write for it.
-func (snap *snapshot) settled(s *v1alpha1.StatefulPod) bool {
-	other, _ := otherSizes(snap.sets[s.Spec.Set], s)
-	return snap.up(s) && s.Status.EverAvailable && s.Spec.State == v1alpha1.Running && !s.Spec.OutOfService &&
+// podIsIdle reports whether a pod serves, and neither time nor the other blocks can cause a write for it.
+func (snap *snapshot) podIsIdle(s *v1alpha1.StatefulPod) bool {
+	other, _ := changedPVCSizes(snap.sets[s.Spec.Set], s)
+	return snap.isAvailable(s) && s.Status.EverAvailable && s.Spec.State == v1alpha1.Running && !s.Spec.OutOfService &&
 		len(other) == 0 && !meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionClaimsReady)
 }
 
-// keepQueue wakes blocks until more steps of the set are asked about than its cap could allow at once. It takes them in the ACM's
+// wakeBlocksForQueue wakes blocks until more steps of the set are asked about than its cap could allow at once. It takes them in the ACM's
 // order: the oldest first, then the highest. If no step that is asked about waits for a cap, a step of an idle block might be
 // approved, so all blocks wake.
-func (snap *snapshot) keepQueue(p *Plan, set string) {
+func (snap *snapshot) wakeBlocksForQueue(p *Plan, set string) {
 	var waiting []*Block
 	for _, b := range p.Idle {
 		if b.set == set && b.queued > 0 {
@@ -245,12 +258,15 @@ func (snap *snapshot) keepQueue(p *Plan, set string) {
 	if len(waiting) == 0 {
 		return
 	}
-	asked, queued, awake := 0, 0, 0
+	asked := 0
+	queued := 0
+	awake := 0
 	for _, i := range snap.instances {
-		if !i.asks || i.op.Spec.Set != set || i.op.Spec.Type != v1alpha1.Deployment {
+		if !i.inRequest || i.op.Spec.Set != set || i.op.Spec.Type != v1alpha1.Deployment {
 			continue
 		}
-		if asked++; i.lastDecision.queued() {
+		asked++
+		if i.lastDecision.isQueued() {
 			queued++
 			if p.Idle[i.op.Spec.PodIndex] == nil {
 				awake++
@@ -270,8 +286,8 @@ func (snap *snapshot) keepQueue(p *Plan, set string) {
 	}
 }
 
-// omit adds the summary of the idle blocks to a request.
-func (snap *snapshot) omit(q *acmv1.EvaluateRequest) {
+// addIdleSummaries adds the summary of the idle blocks to a request.
+func (snap *snapshot) addIdleSummaries(q *acmv1.EvaluateRequest) {
 	if len(snap.in.Idle) == 0 {
 		return
 	}
@@ -288,11 +304,12 @@ func (snap *snapshot) omit(q *acmv1.EvaluateRequest) {
 	}
 }
 
-// idleIndices are the wanted indices of a set's idle blocks, and their number. All have been available.
+// idleIndices returns the wanted indices of a set's idle blocks, and their number. All have been available.
 func (snap *snapshot) idleIndices(set string) (wanted []indexrange.Range, pods int) {
 	for _, b := range snap.in.Idle {
 		if b.set == set {
-			wanted, pods = append(wanted, b.wanted...), pods+b.pods
+			wanted = append(wanted, b.wanted...)
+			pods = pods + b.pods
 		}
 	}
 	return wanted, pods

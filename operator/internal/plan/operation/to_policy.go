@@ -11,12 +11,12 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// reasonPolicyRefused is of the condition PolicyAccepted.
+// reasonPolicyRefused is the reason of the condition PolicyAccepted.
 const reasonPolicyRefused = "Refused"
 
-// showPolicy plans the condition PolicyAccepted. It is there only while the policy is refused, so that a set whose
-// policy is in order costs no write. What an earlier leadership term has heard stands until this one hears something.
-func (snap *snapshot) showPolicy(p *Plan) {
+// planPolicyCondition plans the condition PolicyAccepted. The condition exists only while the ACM rejects the policy, so that a set with
+// a valid policy costs no write. A condition from an earlier leadership term stays until this term gets an answer.
+func (snap *snapshot) planPolicyCondition(p *Plan) {
 	said := snap.in.PolicyStatus
 	if said == nil {
 		return
@@ -26,11 +26,14 @@ func (snap *snapshot) showPolicy(p *Plan) {
 		if set.Spec.Policy != said.Policy {
 			continue
 		}
-		had, message := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionPolicyAccepted), ""
+		had := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionPolicyAccepted)
+		message := ""
 		if said.Problem != "" {
 			message = fmt.Sprintf("the ACM refuses the newest policy %s and goes on with the last good one, if it has one: %s", said.Policy, said.Problem)
 		}
-		if had == nil && message == "" || had != nil && had.Message == message {
+		stillAccepted := had == nil && message == ""
+		sameProblem := had != nil && had.Message == message
+		if stillAccepted || sameProblem {
 			continue
 		}
 		next := set.DeepCopy()

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// recipients is how many available Pods get the preconditions of an instance without a Pod. A single one may be
+	// substituteRecipients is how many available Pods get the preconditions of an instance without a Pod. A single one may be
 	// lost.
-	recipients = 3
-	// unresponsiveAfter is how long a Pod may be unready before others are told as well: whoever should act there may
-	// be gone.
+	substituteRecipients = 3
+	// unresponsiveAfter is how long a Pod may be unready before other Pods get its preconditions too: the process that should act
+	// on them may be gone.
 	unresponsiveAfter = 30 * time.Second
 	// maxPublished entries keep a Pod's annotation small; the others follow when the first are done.
 	maxPublished = 32
@@ -36,14 +36,14 @@ type Precondition struct {
 	Parameters json.RawMessage `json:"parameters,omitempty"`
 }
 
-// Notice is a Pod whose published needs are to change.
+// Notice is a Pod whose annotation assent.dev/needs is to change.
 type Notice struct {
 	Pod *corev1.Pod
 	// Needs is the annotation's new value; empty when it is to go.
 	Needs string
 }
 
-// Notices publish the preconditions of the live instances on their recipients. No other Pod's annotation changes. An
+// Notices returns the annotation changes that publish the preconditions of the live instances. No other Pod's annotation changes. An
 // entry stays while its step is in flight, and while the policy cannot be reached.
 func Notices(in Input, lastDecisions map[Ref]LastDecision) []Notice {
 	if !anyPreconditions(in, lastDecisions) {
@@ -51,25 +51,28 @@ func Notices(in Input, lastDecisions map[Ref]LastDecision) []Notice {
 	}
 	b := newAnnotations(in, lastDecisions)
 	for _, ref := range slices.SortedFunc(maps.Keys(lastDecisions), compareRefs) {
-		needs := b.open(ref)
-		if len(needs) == 0 || b.early[ref] && !b.told(ref.Pod) {
+		needs := b.openPreconditions(ref)
+		if len(needs) == 0 {
 			continue
 		}
-		for _, pod := range b.recipients(ref) {
+		if b.awaitsRecord[ref] && !b.anyPodShows(ref.Pod) {
+			continue
+		}
+		for _, pod := range b.recipientsOf(ref) {
 			b.wanted[pod] = append(b.wanted[pod], needs...)
 		}
 	}
 	var list []Notice
 	for _, name := range slices.Sorted(maps.Keys(b.pods)) {
 		pod := b.pods[name]
-		if value := b.text(name); value != pod.Annotations[v1alpha1.AnnotationNeeds] {
+		if value := b.annotationValue(name); value != pod.Annotations[v1alpha1.AnnotationNeeds] {
 			list = append(list, Notice{Pod: pod, Needs: value})
 		}
 	}
 	return list
 }
 
-// anyPreconditions says whether one is wanted or shown. Most policies have none.
+// anyPreconditions reports whether any step has a need, or any Pod shows one. Most policies have none.
 func anyPreconditions(in Input, lastDecisions map[Ref]LastDecision) bool {
 	for _, last := range lastDecisions {
 		if len(last.Needs) > 0 {
@@ -87,20 +90,20 @@ func anyPreconditions(in Input, lastDecisions map[Ref]LastDecision) bool {
 // annotations holds the preconditions that each Pod shows, and should show. Terminating Pods are left out.
 type annotations struct {
 	lastDecisions map[Ref]LastDecision
-	// settled are the instances whose pods were there before: all but those that a scale-out or a swap brings.
-	settled map[Ref]bool
-	// early are instances whose pod is to be asked to deregister, which has to be recorded first.
-	early     map[Ref]bool
-	now       time.Time
-	pods      map[string]*corev1.Pod
-	available map[string]bool
-	shown     map[string][]Precondition
-	wanted    map[string][]Precondition
+	// hasExistingPod marks the instances whose pods existed before: all but the new pods of a scale-out or a swap.
+	hasExistingPod map[Ref]bool
+	// awaitsRecord marks the instances that ask to deregister their pod, while spec.askedToLeave is not recorded yet.
+	awaitsRecord map[Ref]bool
+	now          time.Time
+	pods         map[string]*corev1.Pod
+	available    map[string]bool
+	shown        map[string][]Precondition
+	wanted       map[string][]Precondition
 }
 
 func newAnnotations(in Input, lastDecisions map[Ref]LastDecision) *annotations {
 	b := &annotations{
-		lastDecisions: lastDecisions, settled: map[Ref]bool{}, early: map[Ref]bool{}, now: in.Now, pods: map[string]*corev1.Pod{},
+		lastDecisions: lastDecisions, hasExistingPod: map[Ref]bool{}, awaitsRecord: map[Ref]bool{}, now: in.Now, pods: map[string]*corev1.Pod{},
 		available: map[string]bool{}, shown: map[string][]Precondition{}, wanted: map[string][]Precondition{},
 	}
 	statefulPods := map[string]*v1alpha1.StatefulPod{}
@@ -110,10 +113,10 @@ func newAnnotations(in Input, lastDecisions map[Ref]LastDecision) *annotations {
 	for i := range in.Operations {
 		op := &in.Operations[i]
 		for _, inst := range op.Spec.Instances {
-			b.settled[Ref{op.Name, inst.Pod}] = op.Spec.Type != v1alpha1.ScaleOut
+			b.hasExistingPod[Ref{op.Name, inst.Pod}] = op.Spec.Type != v1alpha1.ScaleOut
 			for _, name := range []string{inst.Pod, v1alpha1.PodName(op.Spec.Set, inst.Index, inst.Replacement)} {
 				ref := Ref{op.Name, name}
-				b.early[ref] = asksToDeregister(op, statefulPods[inst.Pod], lastDecisions[ref].Needs)
+				b.awaitsRecord[ref] = asksToDeregister(op, statefulPods[inst.Pod], lastDecisions[ref].Needs)
 			}
 		}
 	}
@@ -141,12 +144,12 @@ func readPreconditions(text string) []Precondition {
 	return list
 }
 
-// open lists the instance's preconditions: those of the last decision, plus the published ones while the policy has
+// openPreconditions lists the instance's preconditions: those of the last decision, plus the published ones while the policy has
 // said nothing newer.
 //
 // An approval can name preconditions too, in the policy's warnings. The published ones may have been canceled just before the
 // approval, and a new etcd learner must still be promoted.
-func (b *annotations) open(ref Ref) []Precondition {
+func (b *annotations) openPreconditions(ref Ref) []Precondition {
 	last := b.lastDecisions[ref]
 	var list []Precondition
 	for _, n := range last.Needs {
@@ -156,12 +159,13 @@ func (b *annotations) open(ref Ref) []Precondition {
 		}
 		list = append(list, entry)
 	}
-	if !unheard(last) {
+	if !keepsPublishedNeeds(last) {
 		return list
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.shown)) {
 		for _, n := range b.shown[name] {
-			if n.Pod != ref.Pod || n.Operation != ref.Operation && b.isLive(n) {
+			ofOtherLiveStep := n.Operation != ref.Operation && b.isLive(n)
+			if n.Pod != ref.Pod || ofOtherLiveStep {
 				continue
 			}
 			n.Operation = ref.Operation
@@ -173,21 +177,25 @@ func (b *annotations) open(ref Ref) []Precondition {
 	return list
 }
 
+// isLive reports whether the precondition's step has not ended.
 func (b *annotations) isLive(n Precondition) bool {
 	_, ok := b.lastDecisions[Ref{n.Operation, n.Pod}]
 	return ok
 }
 
-// unheard says whether the policy has said nothing new since its preconditions were published: it approved, could not be
-// asked, or lacks a fact. Other obstacles do not count. They may last long, and preparing this step must not hinder the step that
+// keepsPublishedNeeds reports whether the step's published preconditions stay, because the policy has said nothing new: it approved, could
+// not be asked, or lacks a fact. Other obstacles do not count. They may last long, and preparing this step must not hinder the step that
 // goes first. But pods that may prepare together stay prepared while they wait for their turn.
-func unheard(w LastDecision) bool {
-	if w.withheld() {
+func keepsPublishedNeeds(w LastDecision) bool {
+	if w.needsAreWithheld() {
 		return false
 	}
 	code := w.systemCode()
-	if w.Verdict == acmrequest.Approve || code == acmrequest.CodeCapFull || code == acmrequest.CodeNodeOthers ||
-		w.MaxPreparing > 1 && len(w.Needs) == 0 && code != acmrequest.CodePaused && code != acmrequest.CodeNodeTurn {
+	if w.Verdict == acmrequest.Approve || code == acmrequest.CodeCapFull || code == acmrequest.CodeNodeOthers {
+		return true
+	}
+	preparesWithOthers := w.MaxPreparing > 1 && len(w.Needs) == 0
+	if preparesWithOthers && code != acmrequest.CodePaused && code != acmrequest.CodeNodeTurn {
 		return true
 	}
 	unknown := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindUnknownFact }
@@ -198,23 +206,23 @@ func unheard(w LastDecision) bool {
 	return slices.Contains([]string{"acm", "facts", "policy", "bundle", "grant", "state", "session", "eviction"}, family)
 }
 
-// recipients are the Pods that should show an instance's preconditions. Normally that is the instance's own Pod. If
+// recipientsOf returns the Pods that should show an instance's preconditions. Normally that is the instance's own Pod. If
 // that Pod is missing, new or unresponsive, the first available Pods stand in. They keep the entry at least until the
 // own Pod shows it.
-func (b *annotations) recipients(ref Ref) []string {
+func (b *annotations) recipientsOf(ref Ref) []string {
 	var list []string
 	alone := false
-	if own := b.pods[ref.Pod]; own != nil && b.settled[ref] {
+	if own := b.pods[ref.Pod]; own != nil && b.hasExistingPod[ref] {
 		list = append(list, own.Name)
-		alone = !b.unresponsive(own)
-		if alone && b.shows(own.Name, ref.Pod) {
+		alone = !b.isUnresponsive(own)
+		if alone && b.podShows(own.Name, ref.Pod) {
 			return list
 		}
 	}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(b.pods)), func(name string) bool { return name == ref.Pod })
 	hear := 0
 	for _, name := range others {
-		if b.shows(name, ref.Pod) {
+		if b.podShows(name, ref.Pod) {
 			list = append(list, name)
 			if b.available[name] {
 				hear++
@@ -222,7 +230,7 @@ func (b *annotations) recipients(ref Ref) []string {
 		}
 	}
 	for _, name := range others {
-		if !alone && hear < recipients && b.available[name] && !b.shows(name, ref.Pod) {
+		if !alone && hear < substituteRecipients && b.available[name] && !b.podShows(name, ref.Pod) {
 			list = append(list, name)
 			hear++
 		}
@@ -230,21 +238,23 @@ func (b *annotations) recipients(ref Ref) []string {
 	return list
 }
 
-// told says whether anybody shows what a pod's step needs.
-func (b *annotations) told(pod string) bool {
+// anyPodShows reports whether any Pod's annotation has a precondition for the given pod.
+func (b *annotations) anyPodShows(pod string) bool {
 	for name := range b.shown {
-		if b.shows(name, pod) {
+		if b.podShows(name, pod) {
 			return true
 		}
 	}
 	return false
 }
 
-func (b *annotations) shows(name, pod string) bool {
+// podShows reports whether the annotation of the Pod called name has a precondition for the given pod.
+func (b *annotations) podShows(name, pod string) bool {
 	return slices.ContainsFunc(b.shown[name], func(n Precondition) bool { return n.Pod == pod })
 }
 
-func (b *annotations) unresponsive(pod *corev1.Pod) bool {
+// isUnresponsive reports whether the Pod has not been Ready for unresponsiveAfter.
+func (b *annotations) isUnresponsive(pod *corev1.Pod) bool {
 	since := pod.CreationTimestamp.Time
 	if c := statefulpod.PodCondition(pod, corev1.PodReady); c != nil {
 		since = c.LastTransitionTime.Time
@@ -252,14 +262,14 @@ func (b *annotations) unresponsive(pod *corev1.Pod) bool {
 	return !statefulpod.ReportsReady(pod) && !b.now.Before(since.Add(unresponsiveAfter))
 }
 
-// text is what the Pod is to show. What it shows already goes before what is new, should there be too much.
-func (b *annotations) text(name string) string {
+// annotationValue returns the JSON that the Pod is to show. If there are too many entries, those that it already shows are kept first.
+func (b *annotations) annotationValue(name string) string {
 	list := b.wanted[name]
 	if len(list) == 0 {
 		return ""
 	}
 	if len(list) > maxPublished {
-		slices.SortStableFunc(list, func(x, y Precondition) int { return cmp.Compare(b.news(name, x), b.news(name, y)) })
+		slices.SortStableFunc(list, func(x, y Precondition) int { return cmp.Compare(b.noveltyRank(name, x), b.noveltyRank(name, y)) })
 		list = list[:maxPublished]
 	}
 	slices.SortFunc(list, comparePreconditions)
@@ -270,7 +280,8 @@ func (b *annotations) text(name string) string {
 	return string(text)
 }
 
-func (b *annotations) news(name string, n Precondition) int {
+// noveltyRank returns 0 if the Pod already shows the precondition, and otherwise 1.
+func (b *annotations) noveltyRank(name string, n Precondition) int {
 	if slices.ContainsFunc(b.shown[name], func(o Precondition) bool { return comparePreconditions(o, n) == 0 }) {
 		return 0
 	}

@@ -19,8 +19,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// obstacles are codes that say why nobody was asked; they are out of date as soon as somebody is.
-var obstacles = map[string]bool{
+// obstacleCodes are the codes that say why the ACM was not asked. They are outdated as soon as it is asked.
+var obstacleCodes = map[string]bool{
 	acmrequest.CodeConflict: true, acmrequest.CodePaused: true, acmrequest.CodePodBusy: true, acmrequest.CodePodRefused: true, acmrequest.CodeNoPlace: true,
 	acmrequest.CodeNodeTurn: true,
 }
@@ -29,40 +29,41 @@ var obstacles = map[string]bool{
 // unused has wasted an evaluation.
 const maxAdded = 2 * maxPending
 
-// assignReasons decides which instances are asked about and gives every other one that waits its reason.
+// assignReasons decides which instances go into the request, and gives every other waiting instance its reason.
 func (snap *snapshot) assignReasons(p *Plan) {
-	pending, added := snap.unused(p)
+	pending, added := snap.unusedApprovals(p)
 	later := fmt.Sprintf("asked about once some of the %d before it are created", maxAdded)
 	for _, i := range snap.instances {
 		state := i.status.state
 		if state != v1alpha1.Waiting && state != v1alpha1.Denied {
 			continue
 		}
-		why := snap.obstacle(i)
+		why := snap.firstObstacle(i)
 		switch {
 		case state == v1alpha1.Waiting && why.Code != "", why.Code == acmrequest.CodeNoBundle: // a denial goes with its Policy
-			i.status.state, i.lastDecision = v1alpha1.Waiting, systemDeferral(i.lastDecision, why)
+			i.status.state = v1alpha1.Waiting
+			i.lastDecision = systemDeferral(i.lastDecision, why)
 		case i.status.todo != todoNothing:
 			i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "not wanted anymore; what was prepared is being undone"})
-		case i.desiredChange != changeDesired && !i.forward(), i.set == nil, i.old.statefulPod == nil && i.op.Spec.Type != v1alpha1.ScaleOut:
-			i.sayNotAsked("the operator has not seen yet the PodIndex that asks for this; it asks once it has")
+		case i.desiredChange != changeDesired && !i.swapContinues(), i.set == nil, i.old.statefulPod == nil && i.op.Spec.Type != v1alpha1.ScaleOut:
+			i.deferAsNotAsked("the operator has not seen yet the PodIndex that asks for this; it asks once it has")
 		case why.Code == "" && i.op.Spec.Type == v1alpha1.ScaleOut && state == v1alpha1.Waiting && !pending[i.ref] && added >= maxAdded:
-			i.sayNotAsked(later)
+			i.deferAsNotAsked(later)
 		case why.Code == "":
 			if i.op.Spec.Type == v1alpha1.ScaleOut && !pending[i.ref] {
 				added++
 			}
-			i.asks = !pending[i.ref]
-			i.sayNotAsked(texts[acmrequest.CodeNotAsked])
+			i.inRequest = !pending[i.ref]
+			i.deferAsNotAsked(defaultMessages[acmrequest.CodeNotAsked])
 			if i.lastDecision.WaitingSince.IsZero() {
-				i.lastDecision.WaitingSince = snap.firstAsked()
+				i.lastDecision.WaitingSince = snap.waitStartTime()
 			}
 		}
 	}
 }
 
-// unused are the approvals that are held and not recorded, and how many of them are for new pods.
-func (snap *snapshot) unused(p *Plan) (pending map[Ref]bool, added int) {
+// unusedApprovals returns the instances with an approval that is neither recorded nor void, and how many of those are for new pods.
+func (snap *snapshot) unusedApprovals(p *Plan) (pending map[Ref]bool, added int) {
 	pending = map[Ref]bool{}
 	void := sets.New(p.Void...)
 	for i := range snap.in.Held {
@@ -76,20 +77,22 @@ func (snap *snapshot) unused(p *Plan) (pending map[Ref]bool, added int) {
 	return pending, added
 }
 
-// sayNotAsked replaces a last decision that no longer fits the instance.
-func (i *instance) sayNotAsked(why string) {
+// deferAsNotAsked replaces a waiting instance's last decision by a deferral with the given message, unless it is a deferral that still applies.
+func (i *instance) deferAsNotAsked(why string) {
 	last := i.lastDecision
-	// The ACM gives bundle.missing too.
-	outdated := last.Code() == "" || obstacles[last.systemCode()] || last.Code() == acmrequest.CodeNoBundle && last.Reasons[0].Author == v1alpha1.AuthorOperator
-	outdated = outdated || (last.Code() == acmrequest.CodeRebuildWaiting && last.Reasons[0].Author == v1alpha1.AuthorOperator)
+	// The ACM gives bundle.missing too, so the author counts.
+	eitherAuthor := last.Code() == acmrequest.CodeNoBundle || last.Code() == acmrequest.CodeRebuildWaiting
+	wasObstacle := obstacleCodes[last.systemCode()] || (eitherAuthor && last.Reasons[0].Author == v1alpha1.AuthorOperator)
+	outdated := last.Code() == "" || wasObstacle
 	if i.status.state == v1alpha1.Waiting && (outdated || last.Verdict != acmrequest.Defer) {
 		i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: why})
 	}
 }
 
-// forward says whether a swap goes on though it was called off: it is past the point of no return, or is being undone.
-func (i *instance) forward() bool {
-	return i.op.Spec.Type == v1alpha1.SwapPods && (i.arrived() || i.status.next && i.status.stage == v1alpha1.StageRemove)
+// swapContinues reports whether a swap goes on though it was called off: it is past the point of no return, or is being undone.
+func (i *instance) swapContinues() bool {
+	removesReplacement := i.status.next && i.status.stage == v1alpha1.StageRemove
+	return i.op.Spec.Type == v1alpha1.SwapPods && (i.replacementWasAvailable() || removesReplacement)
 }
 
 // buildRequest builds the request to the ACM from all live instances.
@@ -98,47 +101,55 @@ func (snap *snapshot) buildRequest(p *Plan) {
 	p.Request = acmrequest.Question{Application: snap.in.Application, Session: snap.in.Session, State: q}
 	if len(snap.names) > 0 && snap.conflict == "" {
 		first := snap.sets[snap.names[0]]
-		p.Request.Policy, p.Request.ACM = first.Spec.Policy, first.ACMName()
+		p.Request.Policy = first.Spec.Policy
+		p.Request.ACM = first.ACMName()
 	}
-	held := snap.holding(p)
+	held := snap.approvalsToReport(p)
 	for _, h := range held {
-		q.Holding = append(q.Holding, snap.hold(h))
+		q.Holding = append(q.Holding, snap.reportApproval(h))
 	}
-	q.Caps, q.History = []*acmv1.Cap{wireCap("", snap.caps.application)}, snap.history(held)
+	q.Caps = []*acmv1.Cap{wireCap("", snap.caps.application)}
+	q.History = snap.buildHistory(held)
 	for _, n := range snap.names {
-		q.ApplicationMaxUnavailable = max(q.ApplicationMaxUnavailable, snap.caps.application.max+snap.surplus(n))
-		q.Sets, q.Caps = append(q.Sets, snap.requestSet(n)), append(q.Caps, wireCap(n, snap.caps.sets[n]))
+		q.ApplicationMaxUnavailable = max(q.ApplicationMaxUnavailable, snap.caps.application.max+snap.extraUnavailable(n))
+		q.Sets = append(q.Sets, snap.requestSet(n))
+		q.Caps = append(q.Caps, wireCap(n, snap.caps.sets[n]))
 	}
-	p.Request.Term, p.Request.Age, p.Request.MaxUnavailable = snap.in.Term, snap.in.Age, q.ApplicationMaxUnavailable
+	p.Request.Term = snap.in.Term
+	p.Request.Age = snap.in.Age
+	p.Request.MaxUnavailable = q.ApplicationMaxUnavailable
 	live := map[string]bool{}
 	for _, i := range snap.instances {
 		if i.status.state.Ended() {
 			continue
 		}
 		live[i.op.Name] = true
-		if i.status.state.InFlight() || i.asks {
+		if i.status.state.InFlight() || i.inRequest {
 			q.Instances = append(q.Instances, snap.requestInstance(i))
 		}
-		if i.asks {
-			about := About{Key: i.key, Down: snap.down(i.statefulPod())}
-			if pod := i.pod(); pod != nil {
+		if i.inRequest {
+			about := About{Key: i.key, Down: snap.isDown(i.statefulPod())}
+			if pod := i.currentPod(); pod != nil {
 				about.PodUID = string(pod.UID)
 			}
 			p.About[i.ref] = about
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(live)) {
-		q.Operations = append(q.Operations, snap.summary(name))
+		q.Operations = append(q.Operations, snap.operationSummary(name))
 	}
-	q.Pods, q.Images, q.Preparing = snap.requestPods(), snap.images(), snap.preparing()
+	q.Pods = snap.requestPods()
+	q.Images = snap.imagesByRevision()
+	q.Preparing = snap.preparingPods()
 	q.RunsActions = snap.in.RunsActions
-	snap.omit(q)
-	snap.overrides(q)
-	// An observed step gives no notice. The heartbeat keeps the ACM collecting facts, and tells it the wanted pods and the caps.
+	snap.addIdleSummaries(q)
+	snap.addOverrides(q)
+	// Under mode Observe a step comes without notice. The heartbeat keeps the ACM collecting facts, and sends it the wanted pods and the caps.
 	observed := slices.ContainsFunc(snap.names, func(n string) bool { return workload.FactsOf(snap.sets[n]).Observed })
 	p.Open = p.Request.Policy != "" && (observed || len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
 }
 
+// requestSet returns the request's entry for a set.
 func (snap *snapshot) requestSet(name string) *acmv1.PodSet {
 	s := snap.sets[name]
 	wanted := snap.wanted[name]
@@ -151,14 +162,15 @@ func (snap *snapshot) requestSet(name string) *acmv1.PodSet {
 	idle, _ := snap.idleIndices(name)
 	set := &acmv1.PodSet{
 		Name: name, Wanted: wireRanges(wanted, idle...), EverAvailable: wireRanges(snap.everAvailable(name, known), idle...),
-		MaxUnavailable: snap.maxUnavailable(name) + snap.surplus(name), Revision: s.Status.UpdateRevision,
+		MaxUnavailable: snap.maxUnavailable(name) + snap.extraUnavailable(name), Revision: s.Status.UpdateRevision,
 	}
-	// A status of before the last edit may tell of other canaries.
+	// A status from before the last edit may be about other canaries.
 	if done := s.Status.CanariesDoneAt; done != nil && s.Status.ObservedGeneration == s.Generation {
 		set.CanariesDoneAt = wireTime(done.Time)
 	}
 	if since := s.Status.UnseenSince; since != nil {
-		set.UnseenSince, set.DataAtRisk = wireTime(since.Time), s.Status.DataAtRisk
+		set.UnseenSince = wireTime(since.Time)
+		set.DataAtRisk = s.Status.DataAtRisk
 	}
 	if set.Revision == "" && len(wanted) > 0 {
 		set.Revision = snap.desired[indexKey{name, wanted[0]}].Revision
@@ -166,27 +178,29 @@ func (snap *snapshot) requestSet(name string) *acmv1.PodSet {
 	return set
 }
 
+// requestInstance returns the request's entry for an instance.
 func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
-	down := snap.down(i.statefulPod())
+	down := snap.isDown(i.statefulPod())
 	q := &acmv1.Instance{
 		Operation: i.op.Name, Type: wireType(snap.askedType(i)), Stage: wireStage(i.status.stage), Set: i.op.Spec.Set, Pod: i.ref.Pod,
-		Index: i.spec.Index, Incarnation: i.incarnation(),
+		Index: i.spec.Index, Incarnation: i.currentIncarnation(),
 		State: acmv1.InstanceStateOf(string(i.status.state)), Cause: snap.askedCause(i), RevisionFrom: i.spec.RevisionFrom,
 		RevisionTo: i.op.Spec.Target.Revision, Node: i.op.Spec.Target.Node, Canary: i.spec.Canary != "",
-		WaitingSince: wireTime(i.lastDecision.WaitingSince), StateSince: wireTime(i.since(snap.in.Now)), Key: i.key, DeletesData: snap.rulesOf(i).deletesPVCs,
-		Down: down && i.statefulPod() != nil, DenialToken: i.lastDecision.DenialToken, Rollback: snap.rollback(i), Needs: snap.requestNeeds(i),
+		WaitingSince: wireTime(i.lastDecision.WaitingSince), StateSince: wireTime(i.stateSince(snap.in.Now)), Key: i.key, DeletesData: snap.rulesOf(i).deletesPVCs,
+		Down: down && i.statefulPod() != nil, DenialToken: i.lastDecision.DenialToken, Rollback: snap.isRollback(i), Needs: snap.requestNeeds(i),
 	}
-	if i.asks && costs(i.status.stage) {
+	if i.inRequest && costsAvailability(i.status.stage) {
 		q.KubernetesWouldWait = down && snap.kubernetesWouldWait(i)
-		q.CapUnit, q.CapExempt = wireUnit(snap.caps.unit(snap.counts(i))), snap.exempt(i, down)
+		q.CapUnit = wireUnit(snap.caps.unitOf(snap.capIndexOf(i)))
+		q.CapExempt = snap.isCapExempt(i, down)
 	}
 	q.DeletesData = q.DeletesData || snap.askedAsLoss(i) || snap.askedAsRebuild(i)
 	if i.isRebuild() && i.status.stage == v1alpha1.StageRelease {
 		q.Counterpart = i.spec.Pod // the rules for a swap ask whether the counterpart has caught up
 	}
-	q.Deadline = wireTime(snap.goesAt(i))
+	q.Deadline = wireTime(snap.forcedRemovalTime(i))
 	if i.op.Spec.Type == v1alpha1.SwapPods && !i.handsOver() {
-		q.Counterpart = i.named(!i.status.next)
+		q.Counterpart = i.podName(!i.status.next)
 	}
 	if s := i.statefulPod(); s != nil {
 		q.OutOfService = s.Spec.OutOfService && !i.status.state.InFlight()
@@ -194,16 +208,16 @@ func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
 	if i.status.stage == v1alpha1.StageAdd && !i.status.state.InFlight() {
 		q.OldClaims = snap.oldPVCs(i)
 	}
-	if g := i.old.own(i.op.Name); g != nil && i.status.state.InFlight() {
+	if g := i.old.grantFor(i.op.Name); g != nil && i.status.state.InFlight() {
 		q.DecisionId = g.Decision
 	}
-	if g := i.side().own(i.op.Name); g != nil && i.status.state.InFlight() {
+	if g := i.currentSide().grantFor(i.op.Name); g != nil && i.status.state.InFlight() {
 		q.DecisionId = g.Decision
 	}
 	return q
 }
 
-// oldPVCs are those that exist under the names that the instance's pod would use.
+// oldPVCs returns the PVCs that already exist under the names that the instance's pod would use.
 func (snap *snapshot) oldPVCs(i *instance) []*acmv1.OldClaim {
 	if i.set == nil || len(snap.in.PVCs) == 0 {
 		return nil
@@ -218,13 +232,14 @@ func (snap *snapshot) oldPVCs(i *instance) []*acmv1.OldClaim {
 	return old
 }
 
-// createdFor says whether an earlier try of the instance created the PVC, and was interrupted before the Pod. Such a PVC is empty.
+// createdFor reports whether an earlier try of the instance created the PVC, and was interrupted before the Pod. Such a PVC is empty.
 func createdFor(i *instance, pvc *corev1.PersistentVolumeClaim) bool {
 	s := i.statefulPod()
 	return s != nil && !s.Status.EverAvailable && !pvc.CreationTimestamp.Before(&s.CreationTimestamp)
 }
 
-func (snap *snapshot) summary(name string) *acmv1.OperationSummary {
+// operationSummary counts the Operation's instances by state.
+func (snap *snapshot) operationSummary(name string) *acmv1.OperationSummary {
 	s := &acmv1.OperationSummary{Name: name, Type: wireType(snap.ops[name].Spec.Type)}
 	for _, i := range snap.byOperation[name] {
 		s.Total++
@@ -242,15 +257,16 @@ func (snap *snapshot) summary(name string) *acmv1.OperationSummary {
 	return s
 }
 
-// holding lists the approvals that are neither voided nor seen as grants, and the acts of unknown outcome, as long as their
-// grants are open: once what they were for has ended, the outcome is known.
-func (snap *snapshot) holding(p *Plan) []*approval.Held {
+// approvalsToReport returns the approvals that are neither void nor stored as grants. It adds those whose call has an unknown outcome,
+// as long as their grants are open: once a grant is finished, the outcome is known.
+func (snap *snapshot) approvalsToReport(p *Plan) []*approval.Held {
 	open := snap.openDecisions()
 	var list []*approval.Held
 	for i := range snap.in.Held {
 		h := &snap.in.Held[i]
 		received := h.Phase == approval.Received && !slices.Contains(p.Void, h.Decision) && !slices.Contains(p.Recorded, h.Decision)
-		if received || h.Phase == approval.Unknown && open[h.Decision] {
+		outcomeUnknown := h.Phase == approval.Unknown && open[h.Decision]
+		if received || outcomeUnknown {
 			list = append(list, h)
 		}
 	}
@@ -258,18 +274,20 @@ func (snap *snapshot) holding(p *Plan) []*approval.Held {
 	return list
 }
 
-// hold tells of an approval that is held, and counts it against the caps. The grants of this plan are made by now.
-func (snap *snapshot) hold(h *approval.Held) *acmv1.Holding {
+// reportApproval returns the request's entry for an approval, and counts the approval against the caps. Call it after planGrants.
+func (snap *snapshot) reportApproval(h *approval.Held) *acmv1.Holding {
 	told := &acmv1.Holding{
 		DecisionId: h.Decision, Operation: h.Operation, Type: wireType(h.Type), Stage: wireStage(h.Stage), Set: h.Set, Pod: h.Pod,
 		Index: h.Index, Incarnation: h.Incarnation, OutcomeUnknown: h.Phase == approval.Unknown, ApprovedAt: wireTime(h.At),
 	}
 	unit := indexKey{h.Set, h.Index}
 	if i := snap.instanceOf(h.Operation, h.Pod); i != nil && !i.status.state.Ended() {
-		told.Cause, told.DeletesData, unit = i.op.Spec.Cause, snap.rulesOf(i).deletesPVCs, snap.counts(i)
+		told.Cause = i.op.Spec.Cause
+		told.DeletesData = snap.rulesOf(i).deletesPVCs
+		unit = snap.capIndexOf(i)
 	}
-	if costs(h.Stage) {
-		snap.caps.miss(unit)
+	if costsAvailability(h.Stage) {
+		snap.caps.markUnavailable(unit)
 	}
 	return told
 }
@@ -292,8 +310,8 @@ func (snap *snapshot) requestPod(p *corev1.Pod) *acmv1.PodVersion {
 	return shown
 }
 
-// inOrder lists the StatefulPods that match, by name.
-func (snap *snapshot) inOrder(match func(*v1alpha1.StatefulPod) bool) []*v1alpha1.StatefulPod {
+// sortedStatefulPods lists the StatefulPods that match, by name.
+func (snap *snapshot) sortedStatefulPods(match func(*v1alpha1.StatefulPod) bool) []*v1alpha1.StatefulPod {
 	var list []*v1alpha1.StatefulPod
 	for _, s := range snap.statefulPods {
 		if match(s) {

@@ -15,9 +15,10 @@ import (
 // maxAvoided is how many nodes a StatefulPod remembers to keep away from.
 const maxAvoided = 16
 
-// newStatefulPod is the StatefulPod to create for the instance. It is stopped until granted.
+// newStatefulPod returns the StatefulPod to create for the instance. It is stopped until granted.
 func newStatefulPod(i *instance) *v1alpha1.StatefulPod {
-	name, incarnation := i.named(i.status.next), i.incarnation()
+	name := i.podName(i.status.next)
+	incarnation := i.currentIncarnation()
 	s := &v1alpha1.StatefulPod{
 		ObjectMeta: metav1.ObjectMeta{
 			Name: name, Namespace: i.op.Namespace,
@@ -44,25 +45,25 @@ func newStatefulPod(i *instance) *v1alpha1.StatefulPod {
 		s.Spec.Claims = append(s.Spec.Claims, *c.DeepCopy())
 	}
 	if old := i.old.statefulPod; i.status.next && old != nil {
-		s.Spec.AvoidNodes = avoiding(nil, i.op.Spec.Target.Node)
+		s.Spec.AvoidNodes = withAvoidedNode(nil, i.op.Spec.Target.Node)
 		s.Spec.Restart = old.Spec.Restart
-		if reattaches(i.set, old) {
+		if reattachesPVCs(i.set, old) {
 			s.Spec.ClaimsFrom = cmp.Or(old.Spec.ClaimsFrom, old.Name)
 		}
 	}
 	return s
 }
 
-// previous is what the StatefulPod is approved to be, to go back to.
-func previous(s *v1alpha1.StatefulPod) *v1alpha1.Approved {
+// approvedSpecOf returns the approved part of the StatefulPod's spec, which a reverted grant restores.
+func approvedSpecOf(s *v1alpha1.StatefulPod) *v1alpha1.Approved {
 	return &v1alpha1.Approved{
 		Revision: s.Spec.Revision, Restart: s.Spec.Restart, State: s.Spec.State, Parameters: s.Spec.Parameters,
 		AskedToLeave: s.Spec.AskedToLeave, OutOfService: s.Spec.OutOfService, Node: s.Spec.Node, AvoidNodes: slices.Clone(s.Spec.AvoidNodes),
 	}
 }
 
-// goBack makes the StatefulPod what it was approved to be before its grant.
-func goBack(s *v1alpha1.StatefulPod) {
+// restorePreviousSpec removes the StatefulPod's grant, and restores the spec that was approved before it.
+func restorePreviousSpec(s *v1alpha1.StatefulPod) {
 	g := s.Spec.Grant
 	s.Spec.Grant = nil
 	if g.Replacement != "" {
@@ -72,15 +73,21 @@ func goBack(s *v1alpha1.StatefulPod) {
 		if n := len(s.Spec.TakenDownAt); n > 0 && takesDown(g.Stage, p.OutOfService) {
 			s.Spec.TakenDownAt = s.Spec.TakenDownAt[:n-1]
 		}
-		s.Spec.Revision, s.Spec.Restart, s.Spec.State, s.Spec.Parameters = p.Revision, p.Restart, p.State, p.Parameters
-		s.Spec.AskedToLeave, s.Spec.OutOfService, s.Spec.Node, s.Spec.AvoidNodes = p.AskedToLeave, p.OutOfService, p.Node, p.AvoidNodes
+		s.Spec.Revision = p.Revision
+		s.Spec.Restart = p.Restart
+		s.Spec.State = p.State
+		s.Spec.Parameters = p.Parameters
+		s.Spec.AskedToLeave = p.AskedToLeave
+		s.Spec.OutOfService = p.OutOfService
+		s.Spec.Node = p.Node
+		s.Spec.AvoidNodes = p.AvoidNodes
 	} else if g.Stage == v1alpha1.StageAdd {
 		s.Spec.State = v1alpha1.Stopped
 	}
 }
 
-// become makes the StatefulPod what the stage's approval allows, and takes over what the set says of its pods.
-func (i *instance) become(s *v1alpha1.StatefulPod, stage v1alpha1.Stage) {
+// applyStage changes the StatefulPod's spec as the stage's approval allows, and copies the set's settings for its pods.
+func (i *instance) applyStage(s *v1alpha1.StatefulPod, stage v1alpha1.Stage) {
 	s.Spec.MinReadySeconds = i.set.Spec.MinReadySeconds
 	s.Spec.RestoreNeedsApproval = i.set.Spec.Restore == v1alpha1.RestoreRequireApproval
 	switch stage {
@@ -88,27 +95,28 @@ func (i *instance) become(s *v1alpha1.StatefulPod, stage v1alpha1.Stage) {
 		s.Spec.OutOfService = true
 	case v1alpha1.StageRelease:
 	case v1alpha1.StageUpdate:
-		i.run(s)
+		i.setRunningAtTarget(s)
 	case v1alpha1.StageAdd:
-		i.run(s)
+		i.setRunningAtTarget(s)
 		s.Spec.AskedToLeave = ""
 	case v1alpha1.StageRemove:
 		s.Spec.OutOfService = false
 		switch i.op.Spec.Type {
 		case v1alpha1.Deployment:
-			i.run(s)
+			i.setRunningAtTarget(s)
 			s.Spec.AskedToLeave = ""
 		case v1alpha1.Disrupt:
-			i.clearNode(s)
+			i.moveOffNode(s)
 		default:
 			s.Spec.State = v1alpha1.Stopped
 		}
 	}
 }
 
-func (i *instance) run(s *v1alpha1.StatefulPod) {
+// setRunningAtTarget sets the StatefulPod to Running, at the Operation's target revision.
+func (i *instance) setRunningAtTarget(s *v1alpha1.StatefulPod) {
 	s.Spec.State = v1alpha1.Running
-	if i.op.Spec.Cause != v1alpha1.CauseRestore { // that puts it back as it was
+	if i.op.Spec.Cause != v1alpha1.CauseRestore { // a restore keeps the approved revision
 		s.Spec.Revision = i.op.Spec.Target.Revision
 		if i.op.Spec.Type != v1alpha1.SwapPods {
 			s.Spec.Restart = i.op.Spec.Target.Restart
@@ -117,19 +125,23 @@ func (i *instance) run(s *v1alpha1.StatefulPod) {
 	s.Spec.Gated = i.set.Spec.TrafficDrain != nil
 }
 
-// clearNode takes the pod from its node: it waits for the node where its data is, or comes back on another at once.
-func (i *instance) clearNode(s *v1alpha1.StatefulPod) {
+// moveOffNode changes the spec so that the pod leaves its node: it stays Stopped until the node with its data is back, or restarts on
+// another node at once.
+func (i *instance) moveOffNode(s *v1alpha1.StatefulPod) {
 	node := i.op.Spec.Target.Node
 	s.Spec.Gated = i.set.Spec.TrafficDrain != nil
 	if maintenance.WaitsForNode(i.set, s) && workload.OfPod(s).Creates() { // a guarded Pod is recreated at once, and waits as Pending
-		s.Spec.State, s.Spec.Node = v1alpha1.Stopped, node
+		s.Spec.State = v1alpha1.Stopped
+		s.Spec.Node = node
 		return
 	}
-	s.Spec.State, s.Spec.Node = v1alpha1.Running, ""
-	s.Spec.AvoidNodes = avoiding(s.Spec.AvoidNodes, node)
+	s.Spec.State = v1alpha1.Running
+	s.Spec.Node = ""
+	s.Spec.AvoidNodes = withAvoidedNode(s.Spec.AvoidNodes, node)
 }
 
-func avoiding(list []string, node string) []string {
+// withAvoidedNode returns the list with the node added, limited to the newest maxAvoided.
+func withAvoidedNode(list []string, node string) []string {
 	if node == "" || slices.Contains(list, node) {
 		return list
 	}

@@ -21,8 +21,8 @@ const maxReasons = 8
 // stateComplete is an Operation's state for people once all instances have ended, and one has succeeded.
 const stateComplete = "Complete"
 
-// show plans the statuses, and keeps the last decisions of the live instances.
-func (snap *snapshot) show(p *Plan) {
+// planStatuses plans the statuses, and keeps the last decisions of the live instances.
+func (snap *snapshot) planStatuses(p *Plan) {
 	for _, i := range snap.instances {
 		snap.noteApproval(i)
 		i.lastDecision.NeedsSince = snap.needsSince(i)
@@ -38,47 +38,47 @@ func (snap *snapshot) show(p *Plan) {
 	}
 	for o := range snap.in.Operations {
 		op := snap.ops[snap.in.Operations[o].Name]
-		if op == nil || snap.over(op.Name) {
+		if op == nil || snap.isComplete(op.Name) {
 			continue
 		}
 		next := snap.statusOf(op, snap.byOperation[op.Name])
-		if !differs(&op.Status, &next) && !snap.preparationDiffers(&op.Status, &next) && !snap.outOfDate(&op.Status, &next) {
+		if !statusDiffers(&op.Status, &next) && !snap.preparationDiffers(&op.Status, &next) && !snap.messageIsOutdated(&op.Status, &next) {
 			continue
 		}
-		if snap.fleeting(op, &next) {
+		if snap.isShortLived(op, &next) {
 			continue
 		}
-		write := StatusWrite{Operation: new(*op), Before: op.Status, Urgent: snap.urgent(op, &next)}
+		write := StatusWrite{Operation: new(*op), Before: op.Status, Urgent: snap.statusIsUrgent(op, &next)}
 		write.Operation.Status = next
 		p.Statuses = append(p.Statuses, write)
 	}
 	slices.SortFunc(p.Statuses, func(a, b StatusWrite) int { return compareNames(a.Operation, b.Operation) })
 }
 
-// fleetingFor is how long a drain's step usually takes to get its first answer, or to be acted on. Creation times are in whole seconds.
-const fleetingFor = 2 * time.Second
+// shortLivedFor is how long a drain's step usually takes to get its first answer, or to be acted on. Creation times are in whole seconds.
+const shortLivedFor = 2 * time.Second
 
-// fleeting says whether a drain's status would be outdated before anybody reads it. It is written only if it lasts.
-func (snap *snapshot) fleeting(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
+// isShortLived reports whether a drain's status would be outdated before anybody reads it. Such a status is written only if it lasts.
+func (snap *snapshot) isShortLived(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
 	list := snap.byOperation[op.Name]
-	if snap.line == nil || op.Spec.Type != v1alpha1.Disrupt || len(list) != 1 || snap.urgent(op, next) {
+	if snap.line == nil || op.Spec.Type != v1alpha1.Disrupt || len(list) != 1 || snap.statusIsUrgent(op, next) {
 		return false
 	}
 	var until time.Time
-	if h := list[0].side().approval; h != nil && list[0].status.state == v1alpha1.Granted {
-		until = h.At.Add(fleetingFor)
+	if h := list[0].currentSide().approval; h != nil && list[0].status.state == v1alpha1.Granted {
+		until = h.At.Add(shortLivedFor)
 	} else if len(op.Status.Instances) == 0 && list[0].lastDecision.systemCode() == acmrequest.CodeNotAsked {
-		until = op.CreationTimestamp.Add(fleetingFor)
+		until = op.CreationTimestamp.Add(shortLivedFor)
 	}
 	snap.refreshAt = append(snap.refreshAt, until)
-	return snap.in.Now.Before(until) && until.Sub(snap.in.Now) <= fleetingFor // the API server's clock may be ahead
+	return snap.in.Now.Before(until) && until.Sub(snap.in.Now) <= shortLivedFor // the API server's clock may be ahead
 }
 
-// outOfDateFor is how long a text may be behind what a pod under way waits for: most are through by then, at no cost.
+// outOfDateFor is how long the message about a pod in flight may be outdated. Most steps end by then, which saves the write.
 const outOfDateFor = 5 * time.Second
 
-// outOfDate says whether what is shown of a pod under way was true once and is not anymore.
-func (snap *snapshot) outOfDate(old, next *v1alpha1.OperationStatus) bool {
+// messageIsOutdated reports whether the stored message about a pod in flight has changed, and its state is older than outOfDateFor.
+func (snap *snapshot) messageIsOutdated(old, next *v1alpha1.OperationStatus) bool {
 	if old.Message == next.Message || next.Since == nil || !v1alpha1.InstanceState(next.State).InFlight() {
 		return false
 	}
@@ -87,26 +87,27 @@ func (snap *snapshot) outOfDate(old, next *v1alpha1.OperationStatus) bool {
 	return !snap.in.Now.Before(at)
 }
 
-// noteApproval makes the approval the last decision of an instance in flight.
+// noteApproval records the approval as the last decision of an instance in flight.
 func (snap *snapshot) noteApproval(i *instance) {
-	g := i.side().own(i.op.Name)
+	g := i.currentSide().grantFor(i.op.Name)
 	if g == nil {
-		g = i.old.own(i.op.Name)
+		g = i.old.grantFor(i.op.Name)
 	}
 	if g == nil || i.status.todo == todoReturn {
 		return
 	}
-	if s := i.status.state; s.InFlight() || s == v1alpha1.Succeeded && !i.before.State.Ended() {
+	justSucceeded := i.status.state == v1alpha1.Succeeded && !i.storedStatus.State.Ended()
+	if i.status.state.InFlight() || justSucceeded {
 		i.lastDecision = LastDecision{
 			Stage: i.status.stage, Verdict: acmrequest.Approve, DecisionID: g.Decision, Needs: i.preconditionsUnder(g.Decision), WaitingSince: i.lastDecision.WaitingSince,
 		}
 	}
 }
 
-// preconditionsUnder is what the approval asks for while the step goes on: from the approval itself, or as it was
-// recorded.
+// preconditionsUnder returns the needs that an approval has while its step runs: from the approval in memory, or else from the
+// last decision.
 func (i *instance) preconditionsUnder(decision string) []v1alpha1.Need {
-	for _, h := range []*approval.Held{i.side().approval, i.old.approval} {
+	for _, h := range []*approval.Held{i.currentSide().approval, i.old.approval} {
 		if h != nil && h.Decision == decision {
 			return h.Needs
 		}
@@ -117,12 +118,14 @@ func (i *instance) preconditionsUnder(decision string) []v1alpha1.Need {
 	return nil
 }
 
+// statusOf returns the Operation's status, given its instances.
 func (snap *snapshot) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha1.OperationStatus {
 	next := op.Status
 	next.Conditions = slices.Clone(next.Conditions)
 	next.ObservedGeneration = op.Generation
 	next.Instances = make([]v1alpha1.InstanceStatus, 0, len(list))
-	ended, succeeded := 0, 0
+	ended := 0
+	succeeded := 0
 	for _, i := range list {
 		if i.status.state.Ended() {
 			ended++
@@ -134,33 +137,39 @@ func (snap *snapshot) statusOf(op *v1alpha1.Operation, list []*instance) v1alpha
 	}
 	next.Progress = fmt.Sprintf("%d/%d", succeeded, len(list))
 	if ended == len(list) {
-		snap.complete(op, &next)
+		snap.markComplete(op, &next)
 		return next
 	}
 	shown := instanceToShow(list)
 	next.State = string(shown.status.state)
-	next.Reason, next.Message = "", snap.describeWait(shown)
-	switch refusal := refused(shown); {
+	next.Reason = ""
+	next.Message = snap.describeWait(shown)
+	refusal := whyPodRefused(shown)
+	switch {
 	case refusal != "":
-		next.Reason, next.Message = acmrequest.CodePodRefused, shown.spec.Pod+": "+refusal
+		next.Reason = acmrequest.CodePodRefused
+		next.Message = shown.spec.Pod + ": " + refusal
 	case !shown.status.state.InFlight():
 		next.Reason = LastDecision{Reasons: snap.reasonsOf(shown)}.Code()
 	}
-	snap.sinceOf(op, &next)
+	snap.updateSince(op, &next)
 	setComplete(&next, metav1.ConditionFalse, next.State, next.Message, snap.in.Now)
 	return next
 }
 
-// refused says why the API server does not take the Pod of an instance in flight; empty when it does.
-func refused(i *instance) string {
+// whyPodRefused returns why the API server rejects the Pod of an instance in flight, or "".
+func whyPodRefused(i *instance) string {
 	if i.statefulPod() == nil || !i.status.state.InFlight() {
 		return ""
 	}
 	return statefulpod.Refused(i.statefulPod())
 }
 
-func (snap *snapshot) complete(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
-	next.State, next.Reason, next.Message = stateComplete, "", ""
+// markComplete sets the final state of an Operation whose instances have all ended.
+func (snap *snapshot) markComplete(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
+	next.State = stateComplete
+	next.Reason = ""
+	next.Message = ""
 	ends := func(state v1alpha1.InstanceState) bool {
 		return slices.ContainsFunc(next.Instances, func(s v1alpha1.InstanceStatus) bool { return s.State == state })
 	}
@@ -169,57 +178,62 @@ func (snap *snapshot) complete(op *v1alpha1.Operation, next *v1alpha1.OperationS
 	case ends(v1alpha1.Superseded):
 		next.State = string(v1alpha1.Superseded)
 	default:
-		next.State, next.Message = string(v1alpha1.Withdrawn), "called off, or not needed anymore"
+		next.State = string(v1alpha1.Withdrawn)
+		next.Message = "called off, or not needed anymore"
 	}
-	snap.sinceOf(op, next)
+	snap.updateSince(op, next)
 	if next.CompletedAt == nil {
-		next.CompletedAt = seconds(snap.in.Now)
+		next.CompletedAt = wholeSeconds(snap.in.Now)
 	}
 	setComplete(next, metav1.ConditionTrue, next.State, "every instance has ended", snap.in.Now)
 }
 
-func (snap *snapshot) sinceOf(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
+// updateSince resets status.since if the state or the reason has changed.
+func (snap *snapshot) updateSince(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) {
 	if next.Since == nil || next.State != op.Status.State || next.Reason != op.Status.Reason {
-		next.Since = seconds(snap.in.Now)
+		next.Since = wholeSeconds(snap.in.Now)
 	}
 }
 
 func setComplete(s *v1alpha1.OperationStatus, status metav1.ConditionStatus, reason, message string, now time.Time) {
 	meta.SetStatusCondition(&s.Conditions, metav1.Condition{
 		Type: v1alpha1.ConditionComplete, Status: status, Reason: reason, Message: message,
-		ObservedGeneration: s.ObservedGeneration, LastTransitionTime: *seconds(now),
+		ObservedGeneration: s.ObservedGeneration, LastTransitionTime: *wholeSeconds(now),
 	})
 }
 
-// instanceStatus keeps what an ended instance ended with.
+// instanceStatus returns the status to store for the instance. The stored status of an ended instance never changes.
 func (snap *snapshot) instanceStatus(i *instance) v1alpha1.InstanceStatus {
-	if i.before.State.Ended() {
-		return i.before
+	if i.storedStatus.State.Ended() {
+		return i.storedStatus
 	}
 	s := v1alpha1.InstanceStatus{
 		Index: i.spec.Index, Pod: i.spec.Pod, Stage: i.status.stage, State: i.status.state,
-		Since: seconds(i.since(snap.in.Now)), Verdict: string(i.lastDecision.Verdict), DecisionID: i.lastDecision.DecisionID,
-		Reasons: clip(snap.reasonsOf(i)), Needs: clip(i.lastDecision.Needs), SupersededBy: i.status.by,
+		Since: wholeSeconds(i.stateSince(snap.in.Now)), Verdict: string(i.lastDecision.Verdict), DecisionID: i.lastDecision.DecisionID,
+		Reasons: limitEntries(snap.reasonsOf(i)), Needs: limitEntries(i.lastDecision.Needs), SupersededBy: i.status.supersededBy,
 		NeedsSince: i.lastDecision.NeedsSince, MaxPreparing: i.lastDecision.MaxPreparing,
 	}
 	if i.status.state == v1alpha1.Superseded && s.SupersededBy == "" {
-		s.SupersededBy = snap.successor(i)
+		s.SupersededBy = snap.supersededBy(i)
 	}
 	if i.lastDecision.Verdict == acmrequest.Deny {
-		s.Key, s.DenialToken, s.RetryAt = i.lastDecision.Key, i.lastDecision.DenialToken, seconds(i.lastDecision.RetryAt)
+		s.Key = i.lastDecision.Key
+		s.DenialToken = i.lastDecision.DenialToken
+		s.RetryAt = wholeSeconds(i.lastDecision.RetryAt)
 	}
 	if !i.lastDecision.WaitingSince.IsZero() {
-		s.WaitingSince = seconds(i.lastDecision.WaitingSince)
+		s.WaitingSince = wholeSeconds(i.lastDecision.WaitingSince)
 	}
 	if i.status.state.Ended() && i.status.state != v1alpha1.Succeeded {
-		s.Reasons, s.Needs = nil, nil
+		s.Reasons = nil
+		s.Needs = nil
 	}
 	return s
 }
 
-// successor names what takes over from a superseded instance: another Operation that has the pod, or what is wanted now.
-func (snap *snapshot) successor(i *instance) string {
-	if next := snap.nextFor(i); next != "" {
+// supersededBy names what takes over from a superseded instance: another Operation that has the pod, or what is wanted now.
+func (snap *snapshot) supersededBy(i *instance) string {
+	if next := snap.nextOperationFor(i); next != "" {
 		return next
 	}
 	if e := snap.desired[i.indexKey()]; e.Presence == v1alpha1.Present {
@@ -228,9 +242,10 @@ func (snap *snapshot) successor(i *instance) string {
 	return "removal of the index"
 }
 
-func clip[T any](list []T) []T { return list[:min(len(list), maxReasons)] }
+// limitEntries returns the first maxReasons entries of the list.
+func limitEntries[T any](list []T) []T { return list[:min(len(list), maxReasons)] }
 
-func seconds(t time.Time) *metav1.Time {
+func wholeSeconds(t time.Time) *metav1.Time {
 	at := metav1.NewTime(t.Truncate(time.Second))
 	return &at
 }
@@ -246,10 +261,12 @@ func instanceToShow(list []*instance) *instance {
 	var best *instance
 	rank := func(i *instance) int {
 		r := stateOrder[i.status.state] * 2
-		if refused(i) != "" {
+		if whyPodRefused(i) != "" {
 			return -1
 		}
-		if c := i.lastDecision.systemCode(); i.status.state == v1alpha1.Waiting && (c == acmrequest.CodeCapFull || c == acmrequest.CodeNotAsked || c == acmrequest.CodeNodeTurn || i.lastDecision.withheld()) {
+		code := i.lastDecision.systemCode()
+		onlyQueued := code == acmrequest.CodeCapFull || code == acmrequest.CodeNotAsked || code == acmrequest.CodeNodeTurn
+		if i.status.state == v1alpha1.Waiting && (onlyQueued || i.lastDecision.needsAreWithheld()) {
 			r++
 		}
 		return r
@@ -265,12 +282,13 @@ func instanceToShow(list []*instance) *instance {
 	return best
 }
 
-// describeWait says who waits, for what, and since when.
+// describeWait returns a message that says which pod waits, for what, and since when.
 func (snap *snapshot) describeWait(i *instance) string {
-	status, unavailable := snap.instanceStatus(i), ""
+	status := snap.instanceStatus(i)
+	unavailable := ""
 	status.Pod = i.ref.Pod // in a swap, the stage may concern the replacement
 	if s := i.statefulPod(); s != nil {
-		unavailable = statefulpod.AvailabilityOf(s, i.pod(), snap.in.Now).Message
+		unavailable = statefulpod.AvailabilityOf(s, i.currentPod(), snap.in.Now).Message
 	}
 	if snap.restartsAsUsual(i, status.Since.Time) {
 		unavailable = "it is being recreated and started"
@@ -281,7 +299,7 @@ func (snap *snapshot) describeWait(i *instance) string {
 // restartsAsUsual reports whether a drained pod has been coming back since then without trouble, and for no longer than most do.
 // One message then holds from the old Pod's end until the new Pod is available, and saves a write of the Operation and of its set.
 func (snap *snapshot) restartsAsUsual(i *instance, since time.Time) bool {
-	if i.op.Spec.Type != v1alpha1.Disrupt || i.status.state != v1alpha1.Verifying || !statefulpod.StartsNormally(i.pod()) {
+	if i.op.Spec.Type != v1alpha1.Disrupt || i.status.state != v1alpha1.Verifying || !statefulpod.StartsNormally(i.currentPod()) {
 		return false
 	}
 	until := since.Add(statefulpod.UsualMove)
@@ -289,37 +307,39 @@ func (snap *snapshot) restartsAsUsual(i *instance, since time.Time) bool {
 	return snap.in.Now.Before(until)
 }
 
-// urgent says whether a status may not be delayed: it completes the Operation, concerns an action or a node's turn, or records an
+// statusIsUrgent reports whether a status may not be delayed: it completes the Operation, concerns an action or a node's turn, or records an
 // end that another instance of the same pod waits for.
-func (snap *snapshot) urgent(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
+func (snap *snapshot) statusIsUrgent(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
 	if next.CompletedAt != nil || snap.concernsActions(&op.Status, next) || concernsTurn(&op.Status, next) {
 		return true
 	}
 	return slices.ContainsFunc(snap.byOperation[op.Name], func(i *instance) bool {
-		return i.status.state.Ended() && !i.before.State.Ended() && snap.nextFor(i) != ""
+		return i.status.state.Ended() && !i.storedStatus.State.Ended() && snap.nextOperationFor(i) != ""
 	})
 }
 
-// nextFor names the first other Operation that is open for the instance's pod; empty when there is none.
-func (snap *snapshot) nextFor(i *instance) string {
+// nextOperationFor names the first other Operation that is open for the instance's pod; empty when there is none.
+func (snap *snapshot) nextOperationFor(i *instance) string {
 	first := ""
 	for name := range snap.byOperation {
 		o := snap.byRef[Ref{name, i.spec.Pod}]
-		if o != nil && o.op != i.op && o.spec.Pod == i.spec.Pod && !o.status.state.Ended() && (first == "" || name < first) {
+		isOtherOpenStep := o != nil && o.op != i.op && o.spec.Pod == i.spec.Pod && !o.status.state.Ended()
+		if isOtherOpenStep && (first == "" || name < first) {
 			first = name
 		}
 	}
 	return first
 }
 
-// differs compares what is worth a write: states, verdicts, codes and decisions, not ages and texts.
-func differs(a, b *v1alpha1.OperationStatus) bool {
+// statusDiffers reports whether a change is worth a write: one of states, verdicts, codes or decisions, but not of ages or texts.
+func statusDiffers(a, b *v1alpha1.OperationStatus) bool {
 	if a.ObservedGeneration != b.ObservedGeneration || a.Progress != b.Progress || a.State != b.State || a.Reason != b.Reason ||
 		len(a.Instances) != len(b.Instances) || (a.CompletedAt == nil) != (b.CompletedAt == nil) {
 		return true
 	}
 	for i := range a.Instances {
-		x, y := &a.Instances[i], &b.Instances[i]
+		x := &a.Instances[i]
+		y := &b.Instances[i]
 		if x.Pod != y.Pod || x.State != y.State || x.Stage != y.Stage || x.Verdict != y.Verdict || x.DecisionID != y.DecisionID ||
 			x.Key != y.Key || x.SupersededBy != y.SupersededBy || !sameCodes(x.Reasons, y.Reasons) || !samePreconditions(x.Needs, y.Needs) {
 			return true
@@ -328,10 +348,16 @@ func differs(a, b *v1alpha1.OperationStatus) bool {
 	return false
 }
 
-// sameCodes ignores what the CRD of an earlier release drops from the stored reasons.
+// sameCodes reports whether the reasons have the same codes. It ignores the fields that the CRD of an earlier release drops.
 func sameCodes(stored, next []v1alpha1.Reason) bool {
 	return slices.EqualFunc(stored, next, func(x, y v1alpha1.Reason) bool {
-		return x.Code == y.Code && (x.Author == "" || acmrequest.ByPolicy(x) == acmrequest.ByPolicy(y) && x.Kind == y.Kind)
+		if x.Code != y.Code {
+			return false
+		}
+		if x.Author == "" {
+			return true
+		}
+		return acmrequest.ByPolicy(x) == acmrequest.ByPolicy(y) && x.Kind == y.Kind
 	})
 }
 

@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	// turnRetry is when to read the turns again. A watch tells only of the nodes that an Operation is about.
+	// turnRetry is when to read the turns again. The watch covers only the nodes that an Operation is about.
 	turnRetry = 5 * time.Second
-	// maxKeptAge is how old an approval may be when the others on its node have theirs. An older one is asked for again.
+	// maxKeptAge is how old an approval may be when the other applications on its node have theirs. An older one is requested again.
 	maxKeptAge = 3 * time.Second
 )
 
-// lineUp finds the node that the application empties now.
-func (snap *snapshot) lineUp() {
+// buildNodeLine sets snap.line, which knows the node that the application empties now.
+func (snap *snapshot) buildNodeLine() {
 	if !snap.in.Turns || len(snap.in.Nodes) == 0 {
 		return
 	}
 	snap.line = turn.NewLine(snap.in.Nodes, snap.in.Now)
 	for _, s := range snap.statefulPods {
-		snap.line.Add(s, snap.pods[s.Name], snap.requestFor(indexKey{s.Spec.Set, s.Spec.Index}))
+		snap.line.Add(s, snap.pods[s.Name], snap.maintenanceRequestFor(indexKey{s.Spec.Set, s.Spec.Index}))
 	}
 }
 
-// requestFor is the index's maintenance request; nil without one.
-func (snap *snapshot) requestFor(place indexKey) *v1alpha1.MaintenanceWish {
+// maintenanceRequestFor returns the index's maintenance request; nil without one.
+func (snap *snapshot) maintenanceRequestFor(place indexKey) *v1alpha1.MaintenanceWish {
 	x := snap.indexes[v1alpha1.PodIndexName(place.set, place.index/v1alpha1.BlockSize)]
 	if x == nil {
 		return nil
@@ -42,16 +42,21 @@ func (snap *snapshot) requestFor(place indexKey) *v1alpha1.MaintenanceWish {
 	return &x.Spec.Maintenance[at]
 }
 
-// takesTurn names the node for whose turn the instance has to wait; empty for none. An update stops the pod just as well.
-func (snap *snapshot) takesTurn(i *instance) string {
-	stops := i.op.Spec.Type == v1alpha1.Disrupt || i.op.Spec.Type == v1alpha1.Deployment && i.status.stage != v1alpha1.StageUpdate
+// nodeToWaitFor returns the node for whose turn the instance has to wait, or "". That includes an update that stops the pod.
+func (snap *snapshot) nodeToWaitFor(i *instance) string {
+	recreatesPod := i.op.Spec.Type == v1alpha1.Deployment && i.status.stage != v1alpha1.StageUpdate
+	stops := i.op.Spec.Type == v1alpha1.Disrupt || recreatesPod
 	if snap.line == nil || !stops || i.isRebuild() || i.statefulPod() == nil {
 		return ""
 	}
-	s, request := i.statefulPod(), snap.requestFor(i.indexKey())
-	node, left := turn.Whereabouts(s, i.pod())
-	// A pod that has been down for a while may need another node to get well, and the earlier nodes may wait for just that.
-	if left || !turn.Stops(request) || request.Node != node || s.Spec.OutOfService || snap.exempt(i, snap.down(s)) || snap.forced(i) || snap.nearDeadline(i) {
+	s := i.statefulPod()
+	request := snap.maintenanceRequestFor(i.indexKey())
+	node, left := turn.Whereabouts(s, i.currentPod())
+	if left || !turn.Stops(request) || request.Node != node || s.Spec.OutOfService {
+		return ""
+	}
+	// A pod that has been down for a while may need another node to recover, and the earlier nodes may wait for just that.
+	if snap.isCapExempt(i, snap.isDown(s)) || snap.isForced(i) || snap.nearDeadline(i) {
 		return ""
 	}
 	return node
@@ -61,13 +66,15 @@ func waitsForTurn(node string) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeNodeTurn, Message: fmt.Sprintf("node %s waits for its turn: other nodes come first, or another application holds it", node)}
 }
 
-// outOfTurn keeps a step from being asked about. One that has held its node is still asked: that is how the hold's end is noticed.
-func (snap *snapshot) outOfTurn(i *instance) v1alpha1.Reason {
-	node := snap.takesTurn(i)
+// turnObstacle keeps a step out of the request until its node has its turn. A step that has blocked its node is still sent to the
+// ACM: that is how the operator notices that the block has ended.
+func (snap *snapshot) turnObstacle(i *instance) v1alpha1.Reason {
+	node := snap.nodeToWaitFor(i)
 	if node == "" {
 		return v1alpha1.Reason{}
 	}
-	t, last := snap.line.Turn(node), i.lastDecision
+	t := snap.line.Turn(node)
+	last := i.lastDecision
 	held := last.Code() != "" && !turn.InLine(last.systemCode())
 	switch {
 	case !t.HasTicket() && held, t.HasTicket() && snap.line.First == node:
@@ -78,13 +85,14 @@ func (snap *snapshot) outOfTurn(i *instance) v1alpha1.Reason {
 	return waitsForTurn(node)
 }
 
-// tooEarly says why an approval that fits may not be recorded yet, and whether it is kept meanwhile.
-func (snap *snapshot) tooEarly(i *instance, h *approval.Held) (why v1alpha1.Reason, keep bool) {
-	node := snap.takesTurn(i)
+// whyTooEarly returns why a valid approval may not be recorded before its node's turn, and whether it is kept meanwhile.
+func (snap *snapshot) whyTooEarly(i *instance, h *approval.Held) (why v1alpha1.Reason, keep bool) {
+	node := snap.nodeToWaitFor(i)
 	if node == "" {
 		return why, false
 	}
-	switch t := snap.line.Turn(node); {
+	t := snap.line.Turn(node)
+	switch {
 	case !t.HasTicket():
 		return waitsForTurn(node), false
 	case t.State == turn.Asking:
@@ -97,12 +105,12 @@ func (snap *snapshot) tooEarly(i *instance, h *approval.Held) (why v1alpha1.Reas
 
 // wakeForTurn schedules the next reconcile for a step that waits for its node's turn.
 func (snap *snapshot) wakeForTurn(i *instance, consider func(time.Time)) {
-	if i.status.state == v1alpha1.Waiting && !i.asks && snap.takesTurn(i) != "" {
+	if i.status.state == v1alpha1.Waiting && !i.inRequest && snap.nodeToWaitFor(i) != "" {
 		consider(snap.in.Now.Add(turnRetry))
 	}
 }
 
-// concernsTurn says whether a step has got the approval that its node waits for, or holds its node no longer. The turn controller learns
+// concernsTurn reports whether a step has got the approval that its node waits for, or holds its node no longer. The turn controller learns
 // that only from the status, which a busy operator otherwise writes once a minute.
 func concernsTurn(before, next *v1alpha1.OperationStatus) bool {
 	code := func(s v1alpha1.InstanceStatus) string { return LastDecision{Reasons: s.Reasons}.systemCode() }
@@ -112,7 +120,9 @@ func concernsTurn(before, next *v1alpha1.OperationStatus) bool {
 			was = before.Instances[n]
 		}
 		held := len(was.Reasons) > 0 && !turn.InLine(code(was))
-		if code(s) != code(was) && (code(s) == acmrequest.CodeNodeOthers || code(s) == acmrequest.CodeNodeTurn && held) {
+		nowApproved := code(s) == acmrequest.CodeNodeOthers
+		stoppedHolding := code(s) == acmrequest.CodeNodeTurn && held
+		if code(s) != code(was) && (nowApproved || stoppedHolding) {
 			return true
 		}
 	}

@@ -16,7 +16,7 @@ func wireType(t v1alpha1.OperationType) acmv1.OperationType { return acmv1.Opera
 
 func wireStage(s v1alpha1.Stage) acmv1.Stage { return acmv1.StageOf(string(s)) }
 
-// wireTime leaves a zero time out.
+// wireTime converts a time for the protocol. A zero time becomes nil.
 func wireTime(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
@@ -24,6 +24,7 @@ func wireTime(t time.Time) *timestamppb.Timestamp {
 	return timestamppb.New(t)
 }
 
+// wireRanges merges the indices and further ranges into the protocol's ranges.
 func wireRanges(indices []int32, more ...indexrange.Range) []*acmv1.IndexRange {
 	var ranges []*acmv1.IndexRange
 	for _, r := range indexrange.Join(indexrange.Of(indices), more) {
@@ -32,6 +33,7 @@ func wireRanges(indices []int32, more ...indexrange.Range) []*acmv1.IndexRange {
 	return ranges
 }
 
+// wireUnit returns the protocol's name for what a cap counts: "set/index".
 func wireUnit(unit indexKey) string { return unit.set + "/" + strconv.Itoa(int(unit.index)) }
 
 func wireCap(set string, b *hardCap) *acmv1.Cap {

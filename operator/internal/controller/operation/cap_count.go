@@ -17,27 +17,29 @@ type capCount struct {
 	soonest, latest time.Time
 }
 
-func newCapCount(in plan.Input, overtaken map[string]bool, surprises int64) capCount {
-	return capCount{overtaken: overtaken, unplanned: surprises, soonest: in.Now.Add(minDelay(in) / 2), latest: in.Now.Add(lag(in))}
+func newCapCount(in plan.Input, overtaken map[string]bool, unplanned int64) capCount {
+	return capCount{overtaken: overtaken, unplanned: unplanned, soonest: in.Now.Add(minDelay(in) / 2), latest: in.Now.Add(allowedCacheLag(in))}
 }
 
-func (c capCount) validAt(now time.Time, surprises int64) bool {
-	return now.Before(c.latest) && (surprises == c.unplanned || now.Before(c.soonest))
+// validAt reports whether the count can still be used, given the present number of unplanned changes.
+func (c capCount) validAt(now time.Time, unplanned int64) bool {
+	return now.Before(c.latest) && (unplanned == c.unplanned || now.Before(c.soonest))
 }
 
-// StillAllows says whether the caps still allow what a decision approved. Callers ask before each try, since other pods may have gone
+// StillAllows reports whether the caps still allow what a decision approved. Callers ask before each try, since other pods may have gone
 // down since the grant. The grant was based on confirmed reads, so the caches are enough for the time since. A large application is
 // counted again only after an unplanned change or a delay. Safe for concurrent use.
 func (c *Controller) StillAllows(ctx context.Context, name types.NamespacedName, decision string) (bool, error) {
-	app := c.application(name)
+	app := c.applicationState(name)
 	app.readMu.Lock()
 	defer app.readMu.Unlock()
-	if surprises := app.pace.unplanned.Load(); !app.count.validAt(c.deps.Clock.Now(), surprises) {
-		in, _, err := c.observe(ctx, name, app)
+	unplanned := app.pace.unplanned.Load()
+	if !app.count.validAt(c.deps.Clock.Now(), unplanned) {
+		in, _, err := c.readInput(ctx, name, app)
 		if err != nil {
 			return false, err
 		}
-		app.count = newCapCount(in, plan.Overtaken(in), surprises)
+		app.count = newCapCount(in, plan.Overtaken(in), unplanned)
 	}
 	return !app.count.overtaken[decision], nil
 }

@@ -11,8 +11,8 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
 
-// receiveAnswer takes the result of the outstanding request, and says whether it approves anything. Approvals go to the register;
-// other decisions are remembered.
+// receiveAnswer processes the result of the outstanding request, and reports whether it approves anything. Approvals go to
+// deps.Approvals, and other decisions to app.lastDecisions.
 func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) bool {
 	now := c.deps.Clock.Now()
 	answer, arrived := c.asker.Answer(name)
@@ -24,7 +24,7 @@ func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) 
 		end = app.requestState.GiveUp(now, c.timeout)
 	}
 	if end != nil && end.Failure == "" && !end.NotDeciding() {
-		app.policyStatus = &acmrequest.PolicyStatus{Policy: app.requestState.Asked.Request.Policy, Problem: end.Problem}
+		app.policyStatus = &acmrequest.PolicyStatus{Policy: app.requestState.Sent.Request.Policy, Problem: end.Problem}
 	}
 	// A status that the ACM has pushed is newer than the answer, so it is applied last.
 	if policyStatus, told := c.asker.PolicyStatus(name); told {
@@ -35,17 +35,17 @@ func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) 
 	}
 	if end.Failure == "" {
 		app.acceptsOmitted = end.TakesOmitted
-		if !end.TakesOmitted && app.requestState.Asked.Request.State.GetOmitted() != nil {
+		if !end.TakesOmitted && app.requestState.Sent.Request.State.GetOmitted() != nil {
 			app.blocks.WakeAll() // the ACM decided without knowing of the omitted steps
 			return false
 		}
 	}
-	if lifted := plan.Lifted(app.requestState.Asked, *end, app.lastDecisions); len(lifted) > 0 {
+	if lifted := plan.LiftedRules(app.requestState.Sent, *end, app.lastDecisions); len(lifted) > 0 {
 		app.lifted = lifted
 	}
-	approvals, lastDecisions := plan.Take(app.requestState.Asked, *end, app.lastDecisions, now)
-	app.blocks.Wake(plan.BlocksToReload(app.requestState.Asked, lastDecisions)...)
-	c.deps.Traces.Answered(&app.requestState.Asked, end, approvals, app.lastDecisions, lastDecisions)
+	approvals, lastDecisions := plan.ProcessAnswer(app.requestState.Sent, *end, app.lastDecisions, now)
+	app.blocks.Wake(plan.BlocksToReload(app.requestState.Sent, lastDecisions)...)
+	c.deps.Traces.Answered(&app.requestState.Sent, end, approvals, app.lastDecisions, lastDecisions)
 	for _, a := range approvals {
 		c.deps.Approvals.Receive(a)
 	}
@@ -79,7 +79,7 @@ func (c *Controller) requestDecisions(name types.NamespacedName, app *applicatio
 	if !due {
 		return at.Sub(now)
 	}
-	// A leader that was replaced could not use the answer, and its request would not tell of its successor's approvals.
+	// A leader that was replaced could not use the answer, and its request would not list its successor's approvals.
 	if !c.deps.Session.Leads() {
 		return postponedRetry
 	}
@@ -87,7 +87,7 @@ func (c *Controller) requestDecisions(name types.NamespacedName, app *applicatio
 	// this reconcile may be gone in the next.
 	for _, decision := range p.Void {
 		if !c.deps.Approvals.Revoke(decision) {
-			return conflictRetry // its act has begun since this plan; the next reconcile tells the ACM
+			return conflictRetry // its call has begun since this plan; the next reconcile reports it to the ACM
 		}
 	}
 	c.asker.Ask(app.requestState.Ask(p.Request, p.About, now))

@@ -104,7 +104,7 @@ func (b *bench) ready(name string, yes bool) {
 // reconcile ignores the delay between reconciles.
 func (b *bench) reconcile() {
 	b.Helper()
-	b.c.application(app).pace.resetCounts()
+	b.c.applicationState(app).pace.resetCounts()
 	_, err := b.c.Reconcile(b.Context(), reconcile.Request{NamespacedName: app})
 	require.NoError(b, err)
 }
@@ -127,7 +127,7 @@ func TestRequestDecisions(t *testing.T) {
 		b.reconcile()
 		require.Len(t, acm.asked, 1)
 		b.c.deps.Approvals.Receive(b.approvalOf("db-2"))
-		b.c.application(app).requestState.Outstanding = false
+		b.c.applicationState(app).requestState.Outstanding = false
 		// The grant meets a newer version of the StatefulPod, and at that moment another pod fails.
 		struck := false
 		b.server.Hooks.Admit = func(w apiserver.Write) error {
@@ -155,7 +155,7 @@ func TestRequestDecisions(t *testing.T) {
 		b.c.deps.Approvals.Forget("d1")
 		b.reconcile()
 		require.Len(t, acm.asked, 1)
-		b.c.application(app).requestState.Outstanding = false
+		b.c.applicationState(app).requestState.Outstanding = false
 		b.ready("db-0", false)
 		b.c.deps.Approvals.Receive(b.approvalOf("db-2"))
 		b.c.deps.Cached = &reader{b.c.deps.Cached, func() { b.c.deps.Approvals.Begin("d2") }}

@@ -17,28 +17,39 @@ import (
 // countChanges lets every event pass, and counts those that shorten the delay between an application's reconciles.
 func (c *Controller) countChanges() predicate.Predicate {
 	return predicate.Funcs{
-		CreateFunc: func(e event.CreateEvent) bool { c.changed(nil, e.Object); return true },
-		UpdateFunc: func(e event.UpdateEvent) bool { c.changed(e.ObjectOld, e.ObjectNew); return true },
-		DeleteFunc: func(e event.DeleteEvent) bool { c.changed(e.Object, nil); return true },
+		CreateFunc: func(e event.CreateEvent) bool {
+			c.countChange(nil, e.Object)
+			return true
+		},
+		UpdateFunc: func(e event.UpdateEvent) bool {
+			c.countChange(e.ObjectOld, e.ObjectNew)
+			return true
+		},
+		DeleteFunc: func(e event.DeleteEvent) bool {
+			c.countChange(e.Object, nil)
+			return true
+		},
 	}
 }
 
-// changed takes one change of an object; nil stands for none. Its cost does not depend on the application's size.
-func (c *Controller) changed(before, now client.Object) {
+// countChange counts one change of an object in its application's pace. before is nil for a create, and now for a delete.
+// Its cost does not depend on the application's size.
+func (c *Controller) countChange(before, now client.Object) {
 	o := cmp.Or(now, before)
 	for _, r := range Requests(o) {
-		app := c.application(r.NamespacedName)
+		app := c.applicationState(r.NamespacedName)
 		if before != nil && now != nil && before.GetResourceVersion() == now.GetResourceVersion() {
-			app.blocks.WakeAll() // a watch that begins again tells of all objects, in any order
+			app.blocks.WakeAll() // a restarted watch reports all objects, in any order
 		}
 		p := &app.pace
 		switch o.(type) {
 		case *v1alpha1.StatefulPod:
-			if inStep(before) && !inStep(now) {
+			if hasOpenGrant(before) && !hasOpenGrant(now) {
 				p.ended.Add(1)
 			}
 		case *corev1.Pod:
-			if ready(before) && (!ready(now) || now.GetUID() != before.GetUID()) && !c.mayGoDown(before) {
+			wentDown := isReadyPod(before) && (!isReadyPod(now) || now.GetUID() != before.GetUID())
+			if wentDown && !c.mayGoDown(before) {
 				p.unplanned.Add(1)
 			}
 		default:
@@ -49,17 +60,17 @@ func (c *Controller) changed(before, now client.Object) {
 	}
 }
 
-func inStep(o client.Object) bool {
+func hasOpenGrant(o client.Object) bool {
 	s, ok := o.(*v1alpha1.StatefulPod)
 	return ok && statefulpod.Open(s)
 }
 
-func ready(o client.Object) bool {
+func isReadyPod(o client.Object) bool {
 	pod, ok := o.(*corev1.Pod)
 	return ok && statefulpod.Ready(pod)
 }
 
-// mayGoDown says whether an open grant names the Pod, so that the caps count it already.
+// mayGoDown reports whether an open grant names the Pod, so that the caps count it already.
 func (c *Controller) mayGoDown(pod client.Object) bool {
 	s := &v1alpha1.StatefulPod{}
 	err := c.deps.Cached.Get(context.Background(), client.ObjectKeyFromObject(pod), s, kube.Shared)

@@ -29,12 +29,12 @@ func TestHold(t *testing.T) {
 		"an ACM that names no revision": {[]acmrequest.Decision{approval("")}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, lifted := Hold{}.after(refusal("db.keep", "a")), 0
+			h, lifted := BlockingRule{}.afterRefusal(refusal("db.keep", "a")), 0
 			for _, d := range c.answers {
 				if h.liftedBy(d) {
 					lifted++
 				}
-				h = h.after(d)
+				h = h.afterRefusal(d)
 			}
 			require.Equal(t, c.lifted, lifted)
 		})
@@ -53,7 +53,7 @@ func TestPolicyDeleted(t *testing.T) {
 			ref := Ref{"db-0-dep-1", "db-1"}
 			denial := acmrequest.Decision{Stage: v1alpha1.StageRemove, Verdict: acmrequest.Deny, Reasons: []v1alpha1.Reason{{Code: "db.keep"}}}
 			about := w.step().About[ref]
-			w.LastDecisions[ref] = refuse(LastDecision{}, denial, about, w.Now)
+			w.LastDecisions[ref] = toRefusal(LastDecision{}, denial, about, w.Now)
 			w.step()
 			require.Equal(t, v1alpha1.Denied, w.Operations[0].Status.Instances[0].State)
 			w.Policy = nil

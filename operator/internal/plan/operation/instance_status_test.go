@@ -37,7 +37,7 @@ type scene struct {
 func (s scene) view() view {
 	v := view{
 		operation: "op", kind: s.kind, target: v1alpha1.Target{Revision: "r2"}, before: s.before, desiredChange: s.desiredChange,
-		session: "s1", parked: func(v1alpha1.Stage, bool) bool { return s.parked }, now: noon,
+		session: "s1", isDenied: func(v1alpha1.Stage, bool) bool { return s.parked }, now: noon,
 	}
 	if v.desiredChange == "" {
 		v.desiredChange = changeDesired
@@ -132,7 +132,7 @@ func TestInstanceStates(t *testing.T) {
 		return status{state: g, todo: todoReturn, code: code, certain: certain}
 	}
 	expired, changed := acmrequest.CodeGrantExpired, acmrequest.CodeStateChanged
-	another := status{state: g, todo: todoReturn, code: changed, certain: true, another: true}
+	another := status{state: g, todo: todoReturn, code: changed, certain: true, podChanged: true}
 	for name, c := range map[string]struct {
 		scene scene
 		want  status
@@ -148,7 +148,7 @@ func TestInstanceStates(t *testing.T) {
 		"approved as wanted, run as before":                 {scene{kind: dep, pod: "wrong", statefulPod: "target"}, is(w)},
 		"another Operation has the pod":                     {scene{kind: dep, grant: "other", pod: "evaluated"}, is(w)},
 		"another Operation had the pod":                     {scene{kind: in, grant: "done", pod: "up"}, is(w)},
-		"the grant was taken over":                          {scene{kind: in, before: v, grant: "other", pod: "new"}, status{state: sup, by: "op2"}},
+		"the grant was taken over":                          {scene{kind: in, before: v, grant: "other", pod: "new"}, status{state: sup, supersededBy: "op2"}},
 		"the grant was taken back":                          {scene{kind: dep, before: g, pod: "evaluated"}, is(w)},
 		"the StatefulPod is not seen":                       {scene{kind: dep, statefulPod: "none"}, is(w)},
 		"the StatefulPod is gone":                           {scene{kind: dep, before: w, statefulPod: "absent"}, is(x)},
@@ -213,7 +213,7 @@ func TestInstanceStates(t *testing.T) {
 		"superseded stays":               {scene{kind: dep, before: sup, grant: "mine", pod: "up"}, is(sup)},
 		"superseded stays when finished": {scene{kind: dep, before: sup, grant: "finished", pod: "up"}, is(sup)},
 	} {
-		got := project(c.scene.view())
+		got := statusOfView(c.scene.view())
 		got.stage = "" // see TestStages
 		require.Equal(t, c.want, got, name)
 	}
@@ -227,7 +227,7 @@ func TestRestoreEnds(t *testing.T) {
 		} {
 			at := scene{kind: v1alpha1.ScaleOut, grant: grant, pod: pod}.view()
 			at.restore = true
-			require.Equal(t, want, project(at).state, "grant %q, pod %q", grant, pod)
+			require.Equal(t, want, statusOfView(at).state, "grant %q, pod %q", grant, pod)
 		}
 	}
 }
@@ -241,7 +241,7 @@ func TestProject(t *testing.T) {
 			s.kind, s.pod, s.desiredChange = v1alpha1.ScaleIn, "up", changeCalledOff
 			v := s.view()
 			v.statefulPod.Spec.Guarded, v.statefulPod.Spec.Grant.Stage = true, v1alpha1.StageRelease
-			require.Equal(t, status{state: v1alpha1.Succeeded, stage: v1alpha1.StageRelease}, project(v))
+			require.Equal(t, status{state: v1alpha1.Succeeded, stage: v1alpha1.StageRelease}, statusOfView(v))
 		})
 	}
 }

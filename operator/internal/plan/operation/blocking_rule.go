@@ -9,35 +9,35 @@ import (
 	"assent.dev/assent/operator/internal/plan/policy"
 )
 
-// Hold is the rule that last held a step. The zero value is none.
-type Hold struct {
+// BlockingRule is the policy rule that last denied or deferred a step. The zero value is none.
+type BlockingRule struct {
 	Code string
 	// Revision is that of the bundle. It is empty for a denial that was read from the status.
 	Revision string
 }
 
-// after is the hold that a refusal leaves. One of the system alone, such as facts.stale, says nothing about the rule.
-func (h Hold) after(d acmrequest.Decision) Hold {
+// afterRefusal returns the blocking rule after the decision d. A refusal with system reasons only, such as facts.stale, leaves it unchanged.
+func (h BlockingRule) afterRefusal(d acmrequest.Decision) BlockingRule {
 	if at := slices.IndexFunc(d.Reasons, acmrequest.ByPolicy); at >= 0 && d.Revision != "" {
-		return Hold{Code: d.Reasons[at].Code, Revision: d.Revision}
+		return BlockingRule{Code: d.Reasons[at].Code, Revision: d.Revision}
 	}
 	return h
 }
 
-// liftedBy says whether another revision of the policy has answered, and no longer gives the code.
-func (h Hold) liftedBy(d acmrequest.Decision) bool {
+// liftedBy reports whether another revision of the policy has answered, and no longer gives the code.
+func (h BlockingRule) liftedBy(d acmrequest.Decision) bool {
 	answered := d.Verdict == acmrequest.Approve || slices.ContainsFunc(d.Reasons, acmrequest.ByPolicy)
 	return h.Code != "" && answered && d.Revision != "" && d.Revision != h.Revision &&
 		!slices.ContainsFunc(d.Reasons, func(r v1alpha1.Reason) bool { return r.Code == h.Code })
 }
 
-// Lifted describes, by set, a step that a rule held and that the answer frees. That catches each way to change the rules: an edit of
-// the Policy, of its ConfigMap or its download, of a mounted bundle, or of the floor.
-func Lifted(asked Asked, answer acmrequest.Answer, lastDecisions map[Ref]LastDecision) map[string]string {
+// LiftedRules returns, by set, a message about a step that a rule blocked and that a new revision of the policy no longer blocks. That
+// catches each way to change the rules: an edit of the Policy, of its ConfigMap or its download, of a mounted bundle, or of the floor.
+func LiftedRules(asked SentRequest, answer acmrequest.Answer, lastDecisions map[Ref]LastDecision) map[string]string {
 	lifted := map[string]string{}
 	for _, d := range answer.Decisions {
 		ref := Ref{d.Operation, d.Pod}
-		if h := lastDecisions[ref].Hold; h.liftedBy(d) {
+		if h := lastDecisions[ref].BlockedBy; h.liftedBy(d) {
 			lifted[setOf(asked, ref)] = fmt.Sprintf("%s held %s of Operation %s, and does not in revision %s of policy %s",
 				h.Code, d.Pod, d.Operation, d.Revision, asked.Request.Policy)
 		}
@@ -45,7 +45,8 @@ func Lifted(asked Asked, answer acmrequest.Answer, lastDecisions map[Ref]LastDec
 	return lifted
 }
 
-func setOf(asked Asked, ref Ref) string {
+// setOf returns the name of the set that the request gives for the instance.
+func setOf(asked SentRequest, ref Ref) string {
 	for _, i := range asked.Request.State.GetInstances() {
 		if ref == (Ref{i.Operation, i.Pod}) {
 			return i.Set
@@ -54,9 +55,14 @@ func setOf(asked Asked, ref Ref) string {
 	return ""
 }
 
-// policyMissing keeps a bundle from deciding in place of a Policy of its name that is deleted, or that the ACM has not seen yet.
-func (snap *snapshot) policyMissing(i *instance) v1alpha1.Reason {
-	if i.set == nil || !i.set.Status.PolicyObject || snap.in.Policy != nil && !policy.Unseen(snap.in.Policy) || !snap.in.RunsActions || snap.forced(i) {
+// missingPolicyObstacle blocks a step while its Policy is deleted, or is not loaded by the ACM yet. A bundle of the same name would
+// otherwise decide in its place.
+func (snap *snapshot) missingPolicyObstacle(i *instance) v1alpha1.Reason {
+	if i.set == nil || !i.set.Status.PolicyObject {
+		return v1alpha1.Reason{}
+	}
+	policyLoaded := snap.in.Policy != nil && !policy.Unseen(snap.in.Policy)
+	if policyLoaded || !snap.in.RunsActions || snap.isForced(i) {
 		return v1alpha1.Reason{}
 	}
 	if was := i.set.Status.DecidedBy; was == nil || was.Policy != i.set.Spec.Policy {

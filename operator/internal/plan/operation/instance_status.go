@@ -35,11 +35,11 @@ const (
 	todoRemove todo = "remove"
 	// todoResume: let the StatefulPod, which was stopped for a while, run again.
 	todoResume todo = "resume"
-	// todoBring: write a swap's replacement. Its approval is recorded on the old StatefulPod.
-	todoBring todo = "bring"
+	// todoWriteReplacement: write a swap's replacement. Its approval is recorded on the old StatefulPod.
+	todoWriteReplacement todo = "bring"
 )
 
-// rules are what the set says about how its pods change.
+// rules are the settings of a set that decide how its pods change.
 type rules struct {
 	// leavesService: a pod goes out of service before it is stopped.
 	leavesService bool
@@ -49,8 +49,8 @@ type rules struct {
 	deletesPVCs bool
 	// removeFirst: of a swap, the old StatefulPod goes before the new one comes.
 	removeFirst bool
-	// elsewhere: a pod that is taken from its node can run on another one.
-	elsewhere bool
+	// canRunElsewhere: a pod that is taken from its node can run on another one.
+	canRunElsewhere bool
 	// handOverFirst: of a swap, the old pod hands over before the new one comes.
 	handOverFirst bool
 }
@@ -84,9 +84,9 @@ type view struct {
 	// next is the replacement of a swap.
 	next    side
 	session string
-	// parked says whether the last decision about a stage is a denial that still holds; nil is never.
-	parked func(stage v1alpha1.Stage, next bool) bool
-	now    time.Time
+	// isDenied reports whether the last decision about a stage is a denial that is still valid. If it is nil, no stage is denied.
+	isDenied func(stage v1alpha1.Stage, next bool) bool
+	now      time.Time
 }
 
 // status is an instance's state, its stage, and what has to be written next.
@@ -97,58 +97,59 @@ type status struct {
 	// next: the stage, and what is to be done, concern the replacement of a swap.
 	next bool
 	todo todo
-	// certain, for todoReturn: no act can be on its way.
+	// certain, for todoReturn: no call to the API server can be in flight for the grant.
 	certain bool
-	// another, for todoReturn: the Pod that is seen is not the one that was evaluated, or there is none.
-	another bool
+	// podChanged, for todoReturn: the Pod that is seen is not the one that was evaluated, or there is none.
+	podChanged bool
 	// code says why, for todoReturn.
 	code string
-	// by names the Operation that took over, for Superseded.
-	by string
+	// supersededBy names the Operation that took over, for Superseded.
+	supersededBy string
 	// precheck: the stage is only asked about, and never granted.
 	precheck bool
 }
 
-// project derives an instance's status. A final state stays. Every other state follows from grants, Pods and the
+// statusOfView derives an instance's status. A final state stays. Every other state follows from grants, Pods and the
 // desired state.
-func project(v view) status {
+func statusOfView(v view) status {
 	if v.before.Ended() {
 		return status{state: v.before, stage: v.beforeStage}
 	}
 	if v.kind == v1alpha1.SwapPods {
-		return swap(v)
+		return swapStatus(v)
 	}
 	if v.rebuild {
-		return projectRebuild(v)
+		return rebuildStatus(v)
 	}
-	return single(v)
+	return singlePodStatus(v)
 }
 
-// single is an instance of one StatefulPod.
-func single(v view) status {
-	g := v.own()
+// singlePodStatus returns the status of an instance that concerns one StatefulPod.
+func singlePodStatus(v view) status {
+	g := v.ownGrant()
 	switch {
 	case g == nil, g.Stage == v1alpha1.StageDrain && !statefulpod.Open(v.statefulPod):
-		return ungranted(v)
-	case g.Stage == v1alpha1.StageRelease && v.recreated():
+		return ungrantedStatus(v)
+	case g.Stage == v1alpha1.StageRelease && v.podWasRecreated():
 		return status{state: v1alpha1.Succeeded, stage: g.Stage}
 	case g.Stage == v1alpha1.StageRelease && !statefulpod.Open(v.statefulPod):
 		return status{state: v1alpha1.Acting, stage: g.Stage, todo: todoRemove}
 	case !statefulpod.Open(v.statefulPod):
 		return status{state: v1alpha1.Succeeded, stage: g.Stage}
 	}
-	return underGrant(v)
+	return openGrantStatus(v)
 }
 
-// recreated says whether a guarded pod's controller has created the Pod again after its PVCs were deleted. The StatefulPod
+// podWasRecreated reports whether a guarded pod's controller has created the Pod again after its PVCs were deleted. The StatefulPod
 // then stays, for the new Pod.
-func (v *view) recreated() bool {
-	deleted := statefulpod.EvidenceOf(v.statefulPod, v.pod) == statefulpod.Acted || v.approval != nil && v.approval.Phase == approval.Acted
+func (v *view) podWasRecreated() bool {
+	approvalUsed := v.approval != nil && v.approval.Phase == approval.Acted
+	deleted := statefulpod.EvidenceOf(v.statefulPod, v.pod) == statefulpod.Acted || approvalUsed
 	return !workload.OfPod(v.statefulPod).Creates() && v.pod != nil && deleted
 }
 
-// underGrant is an instance with an open grant.
-func underGrant(v view) status {
+// openGrantStatus returns the status of an instance with an open grant.
+func openGrantStatus(v view) status {
 	g := v.statefulPod.Spec.Grant
 	gone := g.Stage == v1alpha1.StageDrain && (v.pod == nil || string(v.pod.UID) != g.PodUID)
 	evidence := statefulpod.EvidenceOf(v.statefulPod, v.pod)
@@ -157,101 +158,110 @@ func underGrant(v view) status {
 		// The ACM evaluated another Pod, or the approved change is impossible. A late delete of the other Pod cannot
 		// hit this Pod.
 		return status{
-			state: v1alpha1.Granted, stage: g.Stage, todo: todoReturn, certain: true, another: gone || evidence == statefulpod.Changed, code: acmrequest.CodeStateChanged,
+			state: v1alpha1.Granted, stage: g.Stage, todo: todoReturn, certain: true, podChanged: gone || evidence == statefulpod.Changed, code: acmrequest.CodeStateChanged,
 		}
 	case evidence == statefulpod.Acted:
-		return acted(v)
+		return actedStatus(v)
 	}
-	st := notActed(v)
+	st := notActedStatus(v)
 	st.stage = g.Stage
 	return st
 }
 
-// own is the grant of the instance's own Operation; nil when there is none.
-func (v *view) own() *v1alpha1.Grant { return v.side.own(v.operation) }
+// ownGrant returns the grant of the instance's own Operation; nil when there is none.
+func (v *view) ownGrant() *v1alpha1.Grant { return v.side.grantFor(v.operation) }
 
-// ungranted is an instance without an open grant of its own.
-func ungranted(v view) status {
-	taken := v.statefulPod != nil && v.own() == nil && statefulpod.Open(v.statefulPod)
+// ungrantedStatus returns the status of an instance without an open grant of its own.
+func ungrantedStatus(v view) status {
+	taken := v.statefulPod != nil && v.ownGrant() == nil && statefulpod.Open(v.statefulPod)
 	switch {
 	case v.statefulPod == nil && v.kind == v1alpha1.ScaleIn && v.absent:
 		return status{state: v1alpha1.Succeeded, stage: cmp.Or(v.beforeStage, v1alpha1.StageRemove)}
 	case v.statefulPod == nil && v.kind != v1alpha1.ScaleOut:
-		return missing(v)
-	case taken && v.kind == v1alpha1.ScaleIn && v.desiredChange == changeDesired && v.left():
-		return stopped(v)
-	case taken && v.before.InFlight() && !v.yieldedFor():
-		return status{state: v1alpha1.Superseded, stage: v.beforeStage, by: v.statefulPod.Spec.Grant.Operation}
+		return missingStatefulPodStatus(v)
+	case taken && v.kind == v1alpha1.ScaleIn && v.desiredChange == changeDesired && v.removedByOtherScaleIn():
+		return stoppedStatus(v)
+	case taken && v.before.InFlight() && !v.onlyInterrupted():
+		return status{state: v1alpha1.Superseded, stage: v.beforeStage, supersededBy: v.statefulPod.Spec.Grant.Operation}
 	case v.restore && v.pod != nil && v.pod.DeletionTimestamp == nil:
-		// Somebody else has put it back, perhaps one who has not finished and never will.
-		return status{state: v1alpha1.Withdrawn, stage: v.first()}
+		// Another Operation has restored the Pod, perhaps one that has not finished and never will.
+		return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}
 	case v.desiredChange == changeCalledOff:
-		return withdrawn(v)
-	case v.statefulPod != nil && !statefulpod.Open(v.statefulPod) && already(v):
-		return status{state: v1alpha1.Withdrawn, stage: v.first()}
+		return withdrawnStatus(v)
+	case v.statefulPod != nil && !statefulpod.Open(v.statefulPod) && alreadyAsDesired(v):
+		return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}
 	}
-	return v.wait(v.first(), false)
+	return v.waitForStage(v.firstStage(), false)
 }
 
-// left says whether another scale-in, since deleted, has already removed the Pod. Only the StatefulPod remains to clear
-// away.
-func (v *view) left() bool {
+// removedByOtherScaleIn reports whether another scale-in, since deleted, has already removed the Pod. Only the StatefulPod remains
+// to be deleted.
+func (v *view) removedByOtherScaleIn() bool {
 	g := v.statefulPod.Spec.Grant
 	return g.Type == v1alpha1.ScaleIn && g.Stage == v1alpha1.StageRemove && v.pod == nil && v.statefulPod.Spec.State == v1alpha1.Stopped
 }
 
-// yieldedFor says whether what took the pod over only interrupts the instance: an update goes on after a disruption.
-func (v *view) yieldedFor() bool {
+// onlyInterrupted reports whether the Operation that took the pod over only interrupts the instance: an update goes on after a disruption.
+func (v *view) onlyInterrupted() bool {
 	return v.kind == v1alpha1.Deployment && v.statefulPod.Spec.Grant.Type == v1alpha1.Disrupt
 }
 
-// wait is an instance that nobody has allowed to go on to a stage.
-func (v *view) wait(stage v1alpha1.Stage, next bool) status {
-	if v.parked != nil && v.parked(stage, next) {
+// waitForStage returns the status of an instance without an approval for the stage: Denied while a denial is valid, otherwise Waiting.
+func (v *view) waitForStage(stage v1alpha1.Stage, next bool) status {
+	if v.isDenied != nil && v.isDenied(stage, next) {
 		return status{state: v1alpha1.Denied, stage: stage, next: next}
 	}
 	return status{state: v1alpha1.Waiting, stage: stage, next: next}
 }
 
-// first is the stage that an instance of one StatefulPod starts with, or goes on with once it is out of service.
-func (v *view) first() v1alpha1.Stage {
+// firstStage returns the stage that an instance of one StatefulPod starts with, or goes on with once it is out of service.
+func (v *view) firstStage() v1alpha1.Stage {
 	switch {
 	case v.kind == v1alpha1.ScaleOut:
 		return v1alpha1.StageAdd
 	case v.canLeaveService():
 		return v1alpha1.StageDrain
-	case v.kind == v1alpha1.Deployment && v.rules.inPlace && v.pod != nil && v.pod.DeletionTimestamp == nil && v.statefulPod.Status.Impossible == "" && !atTarget(v):
+	case v.updatesInPlace():
 		return v1alpha1.StageUpdate
 	}
 	return v1alpha1.StageRemove
 }
 
-// canLeaveService says whether the Pod serves clients, and can be taken out of service.
+// updatesInPlace reports whether the instance is an update that the running Pod can still take without being replaced.
+func (v *view) updatesInPlace() bool {
+	hasLivePod := v.pod != nil && v.pod.DeletionTimestamp == nil
+	if v.kind != v1alpha1.Deployment || !v.rules.inPlace || !hasLivePod {
+		return false
+	}
+	return v.statefulPod.Status.Impossible == "" && !atTarget(v)
+}
+
+// canLeaveService reports whether the Pod serves clients, and can be taken out of service.
 func (v *view) canLeaveService() bool {
 	return v.rules.leavesService && v.statefulPod != nil && statefulpod.Gated(v.pod) && !v.statefulPod.Spec.OutOfService &&
 		statefulpod.AvailabilityOf(v.statefulPod, v.pod, v.now).Available
 }
 
-// missing is a change of a StatefulPod that is not seen.
-func missing(v view) status {
+// missingStatefulPodStatus returns the status of an instance whose StatefulPod is not in the cache.
+func missingStatefulPodStatus(v view) status {
 	if v.absent {
 		return status{state: v1alpha1.Withdrawn, stage: v.beforeStage}
 	}
 	return status{state: v1alpha1.Waiting, stage: v1alpha1.StageRemove}
 }
 
-// withdrawn undoes what a scale-out has prepared before it ends. A StatefulPod that has got a Pod after all is left to
-// a scale-in.
-func withdrawn(v view) status {
+// withdrawnStatus returns the status of an instance that is no longer wanted. A scale-out first deletes the StatefulPod that it has
+// created. If that StatefulPod has got a Pod after all, it is left to a scale-in.
+func withdrawnStatus(v view) status {
 	prepared := v.kind == v1alpha1.ScaleOut && v.statefulPod != nil && v.statefulPod.Spec.State == v1alpha1.Stopped
 	if prepared && v.pod == nil && !statefulpod.Open(v.statefulPod) {
 		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageAdd, todo: todoRemove}
 	}
-	return status{state: v1alpha1.Withdrawn, stage: v.first()}
+	return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}
 }
 
-// already says whether the StatefulPod is approved as the instance wants it without its doing.
-func already(v view) bool {
+// alreadyAsDesired reports whether the StatefulPod already has the spec that the instance would give it.
+func alreadyAsDesired(v view) bool {
 	s := &v.statefulPod.Spec
 	if s.State != v1alpha1.Running {
 		return false
@@ -267,17 +277,17 @@ func already(v view) bool {
 	return false
 }
 
-// atTarget says whether the StatefulPod is approved as an update wants it, and its Pod, if any, matches. A Pod that an earlier leader
+// atTarget reports whether the StatefulPod is approved as an update wants it, and its Pod, if any, matches. A Pod that an earlier leader
 // created late may be outdated.
 func atTarget(v *view) bool {
 	made := v.pod == nil || statefulpod.AtApproved(v.statefulPod, v.pod)
 	return made && v.statefulPod.Spec.Revision == v.target.Revision && v.statefulPod.Spec.Restart == v.target.Restart
 }
 
-// acted is an instance past its act: it goes on to its end, or yields while its pod is down anyway.
+// actedStatus returns the status of an instance whose grant was carried out. It runs to its end, or is superseded while its pod is down anyway.
 // It is Verifying once the old Pod is gone, even without a new one. Acting never yields, so a Revision whose Pods the API server
 // refuses would otherwise block its own repair.
-func acted(v view) status {
+func actedStatus(v view) status {
 	g := v.statefulPod.Spec.Grant
 	st := status{state: v1alpha1.Acting, stage: g.Stage}
 	going := v.pod != nil && string(v.pod.UID) == g.PodUID && (g.Stage == v1alpha1.StageRemove || v.pod.DeletionTimestamp != nil)
@@ -285,8 +295,8 @@ func acted(v view) status {
 	case g.Stage == v1alpha1.StageDrain, g.Stage == v1alpha1.StageRelease, going:
 		return st
 	case v.statefulPod.Spec.State == v1alpha1.Stopped:
-		return stopped(v)
-	case v.desiredChange == changeCalledOff && v.supersedable() && !statefulpod.AvailabilityOf(v.statefulPod, v.pod, v.now).Available:
+		return stoppedStatus(v)
+	case v.desiredChange == changeCalledOff && v.canBeSuperseded() && !statefulpod.AvailabilityOf(v.statefulPod, v.pod, v.now).Available:
 		st.state = v1alpha1.Superseded
 		return st
 	}
@@ -294,26 +304,26 @@ func acted(v view) status {
 	return st
 }
 
-// supersedable says whether a newer change may take over before the Pod is available. A pod always has to return from
+// canBeSuperseded reports whether a newer change may take over before the Pod is available. A pod always has to return from
 // maintenance.
-func (v *view) supersedable() bool {
+func (v *view) canBeSuperseded() bool {
 	return v.kind == v1alpha1.Deployment || v.kind == v1alpha1.ScaleOut
 }
 
-// stopped is an instance whose Pod is gone and is not to come back by itself.
-func stopped(v view) status {
+// stoppedStatus returns the status of an instance whose StatefulPod is Stopped, so that its Pod is not recreated.
+func stoppedStatus(v view) status {
 	st := status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove}
 	switch {
 	case v.pod != nil:
 		return st
 	case v.kind == v1alpha1.Disrupt:
 		st.state = v1alpha1.Holding
-		if v.desiredChange == changeCalledOff || v.rules.elsewhere {
+		if v.desiredChange == changeCalledOff || v.rules.canRunElsewhere {
 			st.todo = todoResume
 		}
 		return st
 	case v.rules.deletesPVCs && v.desiredChange == changeDesired:
-		return v.wait(v1alpha1.StageRelease, false)
+		return v.waitForStage(v1alpha1.StageRelease, false)
 	case v.rules.deletesPVCs && v.desiredChange == changeUnknown:
 		return st
 	}
@@ -321,14 +331,15 @@ func stopped(v view) status {
 	return st
 }
 
-// notActed is a granted instance whose act is not seen: it may be on its way, be still to come, or never come.
-func notActed(v view) status {
+// notActedStatus returns the status of an instance whose grant shows no effect yet. The call to the API server may be in flight, be
+// still to come, or never come.
+func notActedStatus(v view) status {
 	g := v.statefulPod.Spec.Grant
 	granted := status{state: v1alpha1.Granted}
 	back := status{state: v1alpha1.Granted, todo: todoReturn, code: acmrequest.CodeGrantExpired}
 	abandoned := v.pod != nil && v.pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision
-	// These acts are harmless when they come late: a Pod that is created is found and asked about, and one that goes out of service is put
-	// back.
+	// These calls are harmless when they arrive late: a Pod that is created is found and sent to the ACM, and a Pod that goes out of
+	// service is put back.
 	harmless := g.Stage == v1alpha1.StageAdd || g.Stage == v1alpha1.StageDrain
 	switch {
 	case abandoned, g.Session != v.session && g.Stage == v1alpha1.StageAdd:

@@ -23,40 +23,40 @@ const (
 	placeRetry = 3 * time.Second
 )
 
-// NeedsNodes says whether the plan needs Input.Nodes.
+// NeedsNodes reports whether the plan needs Input.Nodes.
 func NeedsNodes(in Input) bool {
 	podsLeave := slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return len(x.Spec.Maintenance) > 0 })
 	return podsLeave || mayUpdateOnLocalDisk(in) || anyActiveRebuild(in)
 }
 
-// hasPlace keeps a serving pod while all nodes are closed at once, as at the start of a cluster's upgrade. Whether an open
+// noOpenNodeObstacle blocks the move of a serving pod while all nodes are closed at once, as at the start of a cluster's upgrade. Whether an open
 // node has room is the scheduler's business.
 //
 // A placeholder Pod could not test for room. With the pod's labels, Services and PDBs would select it; without them, anti-affinity
 // would miss it. It would also compete with the real Pod, and stay Pending where the only place is the pod's own.
-func (snap *snapshot) hasPlace(i *instance) v1alpha1.Reason {
-	if !snap.moves(i) || snap.forced(i) || snap.nearDeadline(i) {
+func (snap *snapshot) noOpenNodeObstacle(i *instance) v1alpha1.Reason {
+	if !snap.movesToOtherNode(i) || snap.isForced(i) || snap.nearDeadline(i) {
 		return v1alpha1.Reason{}
 	}
-	until := snap.askedToLeave(i).Add(placeWait)
-	if !snap.in.Now.Before(until) || !allClosed(snap.in.Nodes, i.old.pod) {
+	until := snap.leaveRequestedAt(i).Add(placeWait)
+	if !snap.in.Now.Before(until) || !allNodesClosed(snap.in.Nodes, i.old.pod) {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodeNoPlace, Message: fmt.Sprintf(
 		"all other nodes are cordoned, tainted or marked; it stays until one is open, at most until %s", until.UTC().Format(time.RFC3339))}
 }
 
-// moves says whether the instance stops a serving Pod that the operator then creates on another node. A guarded workload's pods
+// movesToOtherNode reports whether the instance stops a serving Pod that the operator then creates on another node. A guarded workload's pods
 // leave whenever Kubernetes would let them.
-func (snap *snapshot) moves(i *instance) bool {
+func (snap *snapshot) movesToOtherNode(i *instance) bool {
 	s := i.old.statefulPod
-	if i.set == nil || !workload.Of(i.set).Creates() || i.old.pod == nil || snap.down(s) || snap.lost(i) {
+	if i.set == nil || !workload.Of(i.set).Creates() || i.old.pod == nil || snap.isDown(s) || snap.nodeIsGone(i) {
 		return false
 	}
 	elsewhere := !maintenance.WaitsForNode(i.set, s) && !s.Status.NodeBound
 	switch i.op.Spec.Type {
 	case v1alpha1.Deployment:
-		return elsewhere && i.status.stage != v1alpha1.StageUpdate && snap.emptied(i)
+		return elsewhere && i.status.stage != v1alpha1.StageUpdate && snap.nodeIsBeingEmptied(i)
 	case v1alpha1.Disrupt:
 		return elsewhere
 	case v1alpha1.SwapPods:
@@ -65,10 +65,10 @@ func (snap *snapshot) moves(i *instance) bool {
 	return false
 }
 
-// askedToLeave is when the pod was asked to leave its node. A rollout may have begun long before the drain.
-func (snap *snapshot) askedToLeave(i *instance) time.Time {
+// leaveRequestedAt returns when the pod was asked to leave its node. A rollout may have begun long before the drain.
+func (snap *snapshot) leaveRequestedAt(i *instance) time.Time {
 	at := i.op.CreationTimestamp.Time
-	for _, o := range snap.groups[group{i.op.Spec.Set, i.old.pod.Spec.NodeName}] {
+	for _, o := range snap.groups[nodeGroup{i.op.Spec.Set, i.old.pod.Spec.NodeName}] {
 		if o.spec.Index == i.spec.Index && o.op.CreationTimestamp.After(at) {
 			at = o.op.CreationTimestamp.Time
 		}
@@ -76,8 +76,8 @@ func (snap *snapshot) askedToLeave(i *instance) time.Time {
 	return at
 }
 
-// allClosed says whether the Pod selects other nodes than its own, and somebody empties them all, its own too.
-func allClosed(nodes []corev1.Node, pod *corev1.Pod) bool {
+// allNodesClosed reports whether the Pod selects other nodes than its own, and all selected nodes are being emptied, its own too.
+func allNodesClosed(nodes []corev1.Node, pod *corev1.Pod) bool {
 	others := false
 	for i := range nodes {
 		if n := &nodes[i]; statefulpod.Selects(pod, n) {
@@ -90,9 +90,9 @@ func allClosed(nodes []corev1.Node, pod *corev1.Pod) bool {
 	return others
 }
 
-// forced says whether an override forces the instance. None deletes the PVCs of a rebuild.
-func (snap *snapshot) forced(i *instance) bool {
-	if i.isRebuild() && snap.rebuilds(i) && needsRemoval(i.old.statefulPod) {
+// isForced reports whether an override forces the instance. No override forces the deletion of a rebuild's PVCs.
+func (snap *snapshot) isForced(i *instance) bool {
+	if i.isRebuild() && snap.advancesRebuild(i) && rebuildNeedsRemoval(i.old.statefulPod) {
 		return false
 	}
 	o := snap.overrideOf(i.op.Spec.Set)
