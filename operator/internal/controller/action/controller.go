@@ -1,5 +1,5 @@
-// Package action has the ACM make the calls of a Policy's actions, and its own. It stores a record before each first call, and removes the record
-// after the undo. It never sees a credential.
+// Package action sends the ACM the calls to make: those of a Policy's actions, and the ACM's built-in ones. It stores a record before
+// each first call, and removes the record after the undo. It never sees a credential.
 package action
 
 import (
@@ -37,8 +37,8 @@ const (
 	workers = 64
 	// parallel is how many Policies of a namespace are served at once, and how many calls of each.
 	parallel = 4
-	// soon gathers changes, and is the pause after a try or a conflict.
-	soon = 100 * time.Millisecond
+	// shortDelay is how long changes are batched, and the pause after a call or a conflict.
+	shortDelay = 100 * time.Millisecond
 	// errorRetry is the pause after an error of the API server.
 	errorRetry = 5 * time.Second
 )
@@ -58,7 +58,7 @@ type Controller struct {
 	tried sync.Map
 }
 
-// New makes the controller.
+// New creates the controller.
 func New(deps kube.Deps, run Runner) *Controller { return &Controller{deps: deps, run: run} }
 
 // Reconcile makes the calls that are due in the request's namespace.
@@ -71,14 +71,17 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return reconcile.Result{}, reads.Err
 	}
 	before, _ := stored.(map[types.UID]tries)
-	tried := remaining(before, all)
+	tried := triesOfExistingRecords(before, all)
 	c.tried.Store(req.Namespace, tried)
 	waits := make([]time.Duration, len(all))
 	err := kube.Each(len(all), parallel, func(i int) (err error) {
 		in := all[i]
-		in.Tried, in.Now = tried[holder(in).GetUID()], c.deps.Clock.Now()
-		if waits[i], err = c.serve(ctx, in); apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
-			waits[i], err = soon, nil
+		in.Tried = tried[recordOwner(in).GetUID()]
+		in.Now = c.deps.Clock.Now()
+		waits[i], err = c.reconcileOwner(ctx, in)
+		if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+			waits[i] = shortDelay
+			err = nil
 		}
 		return err
 	})
@@ -93,11 +96,11 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: wait}, nil
 }
 
-// remaining keeps the tries of the records that still exist.
-func remaining(before map[types.UID]tries, all []plan.Input) map[types.UID]tries {
+// triesOfExistingRecords returns the times of the last tries, without those of records that no longer exist.
+func triesOfExistingRecords(before map[types.UID]tries, all []plan.Input) map[types.UID]tries {
 	kept := map[types.UID]tries{}
 	for _, in := range all {
-		uid := holder(in).GetUID()
+		uid := recordOwner(in).GetUID()
 		kept[uid] = tries{}
 		for _, r := range in.Records() {
 			if at, known := before[uid][plan.KeyOf(&r)]; known {
@@ -108,60 +111,61 @@ func remaining(before map[types.UID]tries, all []plan.Input) map[types.UID]tries
 	return kept
 }
 
-// holder has the records in its status.
-func holder(in plan.Input) client.Object {
+// recordOwner returns the set or Policy whose status has the records.
+func recordOwner(in plan.Input) client.Object {
 	if in.Set != nil {
 		return in.Set
 	}
 	return in.Policy
 }
 
-// reread replaces the holder by the stored one.
-func (c *Controller) reread(ctx context.Context, in *plan.Input) error {
-	key := client.ObjectKeyFromObject(holder(*in))
+// rereadOwner replaces the input's set or Policy by a live read.
+func (c *Controller) rereadOwner(ctx context.Context, in *plan.Input) error {
+	key := client.ObjectKeyFromObject(recordOwner(*in))
 	if in.Set != nil {
 		in.Set = &v1alpha1.LiStatefulSet{}
 	} else {
 		in.Policy = &v1alpha1.Policy{}
 	}
-	if err := c.deps.Live.Get(ctx, key, holder(*in)); err != nil {
+	if err := c.deps.Live.Get(ctx, key, recordOwner(*in)); err != nil {
 		return fmt.Errorf("reading the actions of %s: %w", key.Name, err)
 	}
 	return nil
 }
 
-// serve brings one Policy or set a step on, and returns when to come back. The cache only decides that nothing is to do.
-func (c *Controller) serve(ctx context.Context, in plan.Input) (time.Duration, error) {
+// reconcileOwner stores the records of one Policy or set, makes the calls that are due, and returns when to reconcile again.
+// The cache only decides that there is nothing to do.
+func (c *Controller) reconcileOwner(ctx context.Context, in plan.Input) (time.Duration, error) {
 	if err := c.readAwaitedPods(ctx, &in); err != nil {
 		return 0, err
 	}
 	if p := plan.Make(in); len(p.Due) == 0 && equality.Semantic.DeepEqual(p.Records, in.Records()) {
 		return p.Wait, nil
 	}
-	p, err := c.confirm(ctx, &in)
+	p, err := c.planOnLiveReads(ctx, &in)
 	if err == nil {
-		err = c.store(ctx, in, p.Records)
+		err = c.storeRecords(ctx, in, p.Records)
 	}
 	if err != nil {
 		return 0, err
 	}
 	for i := range p.Abandoned {
-		event.Emit(c.deps.Events, holder(in), event.ReasonUndoAbandoned, plan.Describe(&p.Abandoned[i])+"; it is given up, so undo it by hand")
+		event.Emit(c.deps.Events, recordOwner(in), event.ReasonUndoAbandoned, plan.Describe(&p.Abandoned[i])+"; it is given up, so undo it by hand")
 	}
 	if len(p.Due) == 0 || !c.deps.Session.Leads() {
-		return soon, nil
+		return shortDelay, nil
 	}
-	if err := c.try(ctx, in, p.Due); err != nil {
+	if err := c.runDueActions(ctx, in, p.Due); err != nil {
 		return 0, err
 	}
 	for i := range p.Due {
 		in.Tried[plan.KeyOf(&p.Due[i])] = c.deps.Clock.Now()
 	}
-	return soon, retry.RetryOnConflict(retry.DefaultRetry, func() error {
-		if err := c.reread(ctx, &in); err != nil {
+	return shortDelay, retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		if err := c.rereadOwner(ctx, &in); err != nil {
 			return err
 		}
-		return c.store(ctx, in, plan.Finish(in.Records(), p.Due, c.deps.Clock.Now()))
+		return c.storeRecords(ctx, in, plan.Finish(in.Records(), p.Due, c.deps.Clock.Now()))
 	})
 }
 
@@ -182,9 +186,9 @@ func (c *Controller) readAwaitedPods(ctx context.Context, in *plan.Input) error 
 	return nil
 }
 
-// confirm plans on the stored holder, and on the stored Operations of its records before any is undone.
-func (c *Controller) confirm(ctx context.Context, in *plan.Input) (plan.Plan, error) {
-	if err := c.reread(ctx, in); err != nil {
+// planOnLiveReads plans on a live read of the set or Policy. Before any record is undone, it also reads the records' Operations live.
+func (c *Controller) planOnLiveReads(ctx context.Context, in *plan.Input) (plan.Plan, error) {
+	if err := c.rereadOwner(ctx, in); err != nil {
 		return plan.Plan{}, err
 	}
 	if p := plan.Make(*in); !p.Releases {
@@ -201,8 +205,8 @@ func (c *Controller) confirm(ctx context.Context, in *plan.Input) (plan.Plan, er
 	return plan.Make(*in), err
 }
 
-// try makes the undos and then the calls, since both may change one setting. It puts each outcome into its record.
-func (c *Controller) try(ctx context.Context, in plan.Input, due []v1alpha1.ActionRecord) error {
+// runDueActions makes the undos and then the calls, since both may change one setting. It puts each outcome into its record.
+func (c *Controller) runDueActions(ctx context.Context, in plan.Input, due []v1alpha1.ActionRecord) error {
 	for _, undos := range []bool{true, false} {
 		err := kube.Each(len(due), parallel, func(i int) error {
 			r := &due[i]
@@ -214,9 +218,9 @@ func (c *Controller) try(ctx context.Context, in plan.Input, due []v1alpha1.Acti
 			r.Failure = c.run(ctx, client.ObjectKeyFromObject(in.Policy), r)
 			switch {
 			case r.Failure == "" && r.CalledAt == nil:
-				event.Emit(c.deps.Events, holder(in), event.ReasonActionSucceeded, plan.Describe(r))
+				event.Emit(c.deps.Events, recordOwner(in), event.ReasonActionSucceeded, plan.Describe(r))
 			case r.Failure != "" && r.Failure != before:
-				event.Emit(c.deps.Events, holder(in), event.ReasonActionFailed, plan.Describe(r))
+				event.Emit(c.deps.Events, recordOwner(in), event.ReasonActionFailed, plan.Describe(r))
 			}
 			return ctx.Err()
 		})
@@ -227,11 +231,12 @@ func (c *Controller) try(ctx context.Context, in plan.Input, due []v1alpha1.Acti
 	return nil
 }
 
-func (c *Controller) store(ctx context.Context, in plan.Input, records []v1alpha1.ActionRecord) error {
+// storeRecords writes the records to the status of the set or Policy, if they have changed.
+func (c *Controller) storeRecords(ctx context.Context, in plan.Input, records []v1alpha1.ActionRecord) error {
 	if equality.Semantic.DeepEqual(in.Records(), records) {
 		return nil
 	}
-	next := holder(in).DeepCopyObject().(client.Object)
+	next := recordOwner(in).DeepCopyObject().(client.Object)
 	*recordsIn(next) = records
 	if set, is := next.(*v1alpha1.LiStatefulSet); is {
 		set.Status.RemovedMembers = plan.WithRemovals(set.Status.RemovedMembers, records)
@@ -243,6 +248,7 @@ func (c *Controller) store(ctx context.Context, in plan.Input, records []v1alpha
 	return nil
 }
 
+// recordsIn returns a pointer to status.actions of a set or Policy.
 func recordsIn(holder client.Object) *[]v1alpha1.ActionRecord {
 	if set, is := holder.(*v1alpha1.LiStatefulSet); is {
 		return &set.Status.Actions
@@ -250,8 +256,9 @@ func recordsIn(holder client.Object) *[]v1alpha1.ActionRecord {
 	return &holder.(*v1alpha1.Policy).Status.Actions
 }
 
-// deleted tells of the undos that go with a Policy or a set, as its credentials do.
-func (c *Controller) deleted(kind string) predicate.Funcs {
+// reportLostUndos returns a predicate that emits an Event when a Policy or set is deleted with undos outstanding. Its records and
+// credentials are gone with it, so the undos cannot be made.
+func (c *Controller) reportLostUndos(kind string) predicate.Funcs {
 	return predicate.Funcs{DeleteFunc: func(e ctrlevent.DeleteEvent) bool {
 		var lost []string
 		for _, r := range *recordsIn(e.Object) {
@@ -266,18 +273,18 @@ func (c *Controller) deleted(kind string) predicate.Funcs {
 	}}
 }
 
-// Requests is the namespace of the object.
+// Requests returns one request, for the object's namespace.
 func (*Controller) Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), "")}
 }
 
 // SetupWithManager starts the watches.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
-	changed := kube.Coalesce(soon, c.Requests)
+	changed := kube.Coalesce(shortDelay, c.Requests)
 	return builder.ControllerManagedBy(mgr).Named("action").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
-		Watches(&v1alpha1.Policy{}, changed, builder.WithPredicates(c.deleted("Policy"))).
+		Watches(&v1alpha1.Policy{}, changed, builder.WithPredicates(c.reportLostUndos("Policy"))).
 		Watches(&v1alpha1.Operation{}, changed).
-		Watches(&v1alpha1.LiStatefulSet{}, changed, builder.WithPredicates(predicate.GenerationChangedPredicate{}, c.deleted("set"))).
+		Watches(&v1alpha1.LiStatefulSet{}, changed, builder.WithPredicates(predicate.GenerationChangedPredicate{}, c.reportLostUndos("set"))).
 		Complete(c)
 }

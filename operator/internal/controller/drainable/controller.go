@@ -93,11 +93,11 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 			c.suspicions.Store(req, plan.Suspicion{})
 			return reconcile.Result{RequeueAfter: plan.BusyRetry}, nil
 		}
-		in := c.read(ctx, reads, set, application)
+		in := c.readApplication(ctx, reads, set, application)
 		if reads.Err != nil {
 			return reconcile.Result{}, reads.Err
 		}
-		found = c.check(ctx, set, in, suspicion)
+		found = c.previewDrains(ctx, set, in, suspicion)
 	}
 
 	p := plan.Make(set, found, suspicion, c.Clock.Now())
@@ -117,7 +117,8 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: p.Again}, nil
 }
 
-func (c *Controller) read(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet, application []v1alpha1.LiStatefulSet) operation.Input {
+// readApplication returns the objects that a dry run of a drain needs.
+func (c *Controller) readApplication(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet, application []v1alpha1.LiStatefulSet) operation.Input {
 	of := client.MatchingLabels{v1alpha1.LabelApplication: set.ApplicationName()}
 	return operation.Input{
 		Application:  client.ObjectKey{Namespace: set.Namespace, Name: set.ApplicationName()},
@@ -130,8 +131,9 @@ func (c *Controller) read(ctx context.Context, reads *kube.Reads, set *v1alpha1.
 	}
 }
 
-// check previews one pod in each call. In a call about several pods, the ACM counts the first approval against the others.
-func (c *Controller) check(ctx context.Context, set *v1alpha1.LiStatefulSet, in operation.Input, suspicion plan.Suspicion) plan.Finding {
+// previewDrains previews the drain of a sample of the set's pods, one pod in each call. In a call about several pods, the ACM would
+// count the first approval against the others.
+func (c *Controller) previewDrains(ctx context.Context, set *v1alpha1.LiStatefulSet, in operation.Input, suspicion plan.Suspicion) plan.Finding {
 	found := plan.Approved()
 	large := len(in.StatefulPods) > int(v1alpha1.BlockSize)
 	for i, pod := range plan.Sample(set, in.StatefulPods, suspicion, in.Now) {

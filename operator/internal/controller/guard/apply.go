@@ -16,10 +16,10 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/guard"
 )
 
-// apply writes the plan. Each write leaves the pods running, and the next look plans the rest.
-func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) error {
+// applyPlan writes the plan. Each write leaves the pods running, and the next reconcile plans the rest.
+func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) error {
 	if p.Annotation != nil {
-		if err := c.annotate(ctx, in.Workload, p.Annotation); err != nil {
+		if err := c.writeObservedAnnotation(ctx, in.Workload, p.Annotation); err != nil {
 			return err
 		}
 	}
@@ -27,44 +27,44 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonNotGuarded, p.NotGuarded)
 	}
 	if p.Ended != "" {
-		p.Ended = c.withHeld(ctx, in, p.Ended) // the Operations go with the stand-in
+		p.Ended = c.withHeldOperations(ctx, in, p.Ended) // the Operations go with the stand-in
 	}
 	if p.Remove {
-		c.gone.removed.Store(in.Set.UID, true)
+		c.deletions.removed.Store(in.Set.UID, true)
 		if err := c.deps.Writer.Delete(ctx, in.Set, client.Preconditions{UID: &in.Set.UID}); err != nil {
 			return fmt.Errorf("removing the stand-in: %w", err)
 		}
 	}
 	if p.Ended != "" {
-		c.tellEnd(in, p.Ended)
+		c.reportGuardEnded(in, p.Ended)
 	}
-	if err := c.relabel(ctx, p.ExpiredRequests, func(m metav1.ObjectMeta) client.Object { return &v1alpha1.StatefulPod{ObjectMeta: m} }); err != nil {
+	if err := c.patchMetadata(ctx, p.ExpiredRequests, func(m metav1.ObjectMeta) client.Object { return &v1alpha1.StatefulPod{ObjectMeta: m} }); err != nil {
 		return err
 	}
-	if err := c.delete(ctx, in, p); err != nil {
+	if err := c.deleteEndedMembers(ctx, in, p); err != nil {
 		return err
 	}
 	if p.StandIn != nil {
-		err := c.store(ctx, in, p.StandIn)
+		err := c.writeStandIn(ctx, in, p.StandIn)
 		if err == nil && p.Suspended != "" {
 			event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonGuardEnded, p.Suspended)
 		}
 		return err
 	}
-	claims := slices.Concat(p.Detached, p.PVCs)
-	if err := c.relabel(ctx, claims, func(m metav1.ObjectMeta) client.Object { return &corev1.PersistentVolumeClaim{ObjectMeta: m} }); err != nil {
+	pvcs := slices.Concat(p.Detached, p.PVCs)
+	if err := c.patchMetadata(ctx, pvcs, func(m metav1.ObjectMeta) client.Object { return &corev1.PersistentVolumeClaim{ObjectMeta: m} }); err != nil {
 		return err
 	}
 	// A Pod that cannot be labeled keeps no other from coming back.
 	return errors.Join(
 		c.labelMembers(ctx, p),
 		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], nil) }),
-		kube.Each(len(p.Recreations), c.deps.Parallel, func(i int) error { return c.recreate(ctx, in.Workload, p.Recreations[i]) }),
+		kube.Each(len(p.Recreations), c.deps.Parallel, func(i int) error { return c.recreatePod(ctx, in.Workload, p.Recreations[i]) }),
 	)
 }
 
-// delete removes what the workload's owner has ended by itself.
-func (c *Controller) delete(ctx context.Context, in plan.Input, p plan.Plan) error {
+// deleteEndedMembers deletes the StatefulPods and the stopped Pod of members that the workload's owner has ended by itself.
+func (c *Controller) deleteEndedMembers(ctx context.Context, in plan.Input, p plan.Plan) error {
 	for _, s := range p.Removed {
 		if err := kube.NewStatefulPods(c.deps.Writer).Delete(ctx, s); err != nil {
 			return err
@@ -83,7 +83,7 @@ func (c *Controller) delete(ctx context.Context, in plan.Input, p plan.Plan) err
 
 // labelMembers labels the Pods, and then creates their StatefulPods.
 func (c *Controller) labelMembers(ctx context.Context, p plan.Plan) error {
-	if err := c.relabel(ctx, p.Pods, func(m metav1.ObjectMeta) client.Object { return &corev1.Pod{ObjectMeta: m} }); err != nil {
+	if err := c.patchMetadata(ctx, p.Pods, func(m metav1.ObjectMeta) client.Object { return &corev1.Pod{ObjectMeta: m} }); err != nil {
 		return err
 	}
 	return kube.Each(len(p.StatefulPods), c.deps.Parallel, func(i int) error {
@@ -95,15 +95,17 @@ func (c *Controller) labelMembers(ctx context.Context, p plan.Plan) error {
 	})
 }
 
-// store writes the stand-in, and tells the workload's owner what is new. The write is strict: an older CRD would drop
-// spec.guards, and the set would make pods of its own.
-func (c *Controller) store(ctx context.Context, in plan.Input, set *v1alpha1.LiStatefulSet) (err error) {
+// writeStandIn creates or updates the stand-in, and emits Events about what is new. The write is strict: an older CRD would drop
+// spec.guards, and the set would then create pods of its own.
+func (c *Controller) writeStandIn(ctx context.Context, in plan.Input, set *v1alpha1.LiStatefulSet) (err error) {
 	strict := client.FieldValidation(metav1.FieldValidationStrict)
-	was, wasBy := &v1alpha1.Guards{}, ""
+	was := &v1alpha1.Guards{}
+	wasBy := ""
 	if in.Set == nil {
 		err = c.deps.Writer.Create(ctx, set, strict)
 	} else {
-		was, wasBy = in.Set.Spec.Guards, in.Set.Annotations[v1alpha1.AnnotationGuardedBy]
+		was = in.Set.Spec.Guards
+		wasBy = in.Set.Annotations[v1alpha1.AnnotationGuardedBy]
 		err = c.deps.Writer.Update(ctx, set, strict)
 	}
 	if err != nil {
@@ -118,7 +120,7 @@ func (c *Controller) store(ctx context.Context, in plan.Input, set *v1alpha1.LiS
 			fmt.Sprintf("policy %s decides when a pod may go; see: kubectl get lss %s", set.Spec.Policy, set.Name))
 	}
 	if g := set.Spec.Guards; g.Problem != "" && g.Problem != was.Problem {
-		event.Emit(c.deps.Events, regarding(in), event.ReasonGuardIncomplete, g.Problem)
+		event.Emit(c.deps.Events, eventTarget(in), event.ReasonGuardIncomplete, g.Problem)
 	}
 	if g := set.Spec.Guards; g.Refused != "" && g.Refused != was.Refused {
 		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonGuardIncomplete, g.Refused)
@@ -126,8 +128,8 @@ func (c *Controller) store(ctx context.Context, in plan.Input, set *v1alpha1.LiS
 	return nil
 }
 
-// relabel patches the metadata of objects that are still as they were read.
-func (c *Controller) relabel(ctx context.Context, list []plan.Relabel, object func(metav1.ObjectMeta) client.Object) error {
+// patchMetadata patches the metadata of objects that are still as they were read.
+func (c *Controller) patchMetadata(ctx context.Context, list []plan.Relabel, object func(metav1.ObjectMeta) client.Object) error {
 	return kube.Each(len(list), c.deps.Parallel, func(i int) error {
 		patch := client.MergeFromWithOptions(object(*list[i].From), client.MergeFromWithOptimisticLock{})
 		if err := c.deps.Writer.Patch(ctx, object(*list[i].To), patch); err != nil {

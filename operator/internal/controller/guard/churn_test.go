@@ -12,15 +12,15 @@ func TestOnlyANamespaceThatChurnsWaits(t *testing.T) {
 	now := time.Unix(0, 0)
 	for range churnBurst {
 		now = now.Add(churnPause)
-		c.note("loop", now)
+		c.noteDeletion("loop", now)
 	}
 	require.Equal(t, coalesceFor, c.gatherFor("loop", now), "at the limit")
-	c.note("loop", now)
+	c.noteDeletion("loop", now)
 	require.Equal(t, churnGather, c.gatherFor("loop", now.Add(churnPause)))
 	require.Equal(t, coalesceFor, c.gatherFor("other", now))
 
 	now = now.Add(churnPause + 1)
 	require.Equal(t, coalesceFor, c.gatherFor("loop", now), "after a pause")
-	c.note("loop", now)
+	c.noteDeletion("loop", now)
 	require.Equal(t, coalesceFor, c.gatherFor("loop", now), "a streak that is over is forgotten")
 }

@@ -34,9 +34,9 @@ import (
 const (
 	// workers wait for the API server and the ACM side by side.
 	workers = 16
-	// conflictRetry is when to look again after somebody else wrote first.
+	// conflictRetry is when to reconcile again after a write conflict.
 	conflictRetry = 50 * time.Millisecond
-	// coalesceFor gathers the many changes of one rollout. Each look plans all pods, so a large set gathers for gatherForPod a pod.
+	// coalesceFor batches the many changes of one rollout. Each reconcile plans all pods, so a large set waits gatherForPod for each pod.
 	coalesceFor  = 50 * time.Millisecond
 	gatherForPod = 2 * time.Millisecond
 	maxGather    = time.Second
@@ -54,46 +54,48 @@ type Options struct {
 type Controller struct {
 	deps kube.Deps
 	Options
-	gone  gone
-	churn churn
+	deletions deletions
+	churn     churn
 }
 
-// New makes the controller.
+// New creates the controller.
 func New(deps kube.Deps, o Options) *Controller { return &Controller{deps: deps, Options: o} }
 
-// Reconcile brings one workload one step on. The cache only decides that there is nothing to do.
+// Reconcile updates the stand-in, labels and StatefulPods of one workload. The cache only decides that there is nothing to do.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	in, err := c.observe(ctx, c.deps.Cached, req.NamespacedName)
-	switch p := plan.Make(in); {
+	in, err := c.readInput(ctx, c.deps.Cached, req.NamespacedName)
+	p := plan.Make(in)
+	switch {
 	case err != nil:
 		return reconcile.Result{}, err
-	case !in.Workload.Asks(), c.gone.has(req.NamespacedName):
+	case !in.Workload.Asks(), c.deletions.hasUnreported(req.NamespacedName):
 	case p.Idle(), p.OnlyWaits && c.allLabeled(ctx, in.Workload):
-		return reconcile.Result{RequeueAfter: withOwners(in, p.Again)}, nil
+		return reconcile.Result{RequeueAfter: withOwnerPoll(in, p.Again)}, nil
 	}
-	again, err := c.step(ctx, req)
+	again, err := c.reconcileLive(ctx, req)
 	switch {
 	case apierrors.IsAlreadyExists(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
 	case err != nil:
 		return kube.ResultOf(err, conflictRetry)
 	}
-	return reconcile.Result{RequeueAfter: withOwners(in, again)}, nil
+	return reconcile.Result{RequeueAfter: withOwnerPoll(in, again)}, nil
 }
 
-// step looks live, writes, and says when to look again.
-func (c *Controller) step(ctx context.Context, req reconcile.Request) (time.Duration, error) {
-	in, err := c.observeLive(ctx, req.NamespacedName)
+// reconcileLive plans on live reads, writes the plan, and returns when to reconcile again. If the API server rejects a write, it
+// records the rejection in the stand-in, or else in an Event.
+func (c *Controller) reconcileLive(ctx context.Context, req reconcile.Request) (time.Duration, error) {
+	in, err := c.readLiveInput(ctx, req.NamespacedName)
 	if err != nil {
 		return 0, err
 	}
-	c.tellGone(ctx, req.NamespacedName, in)
+	c.reportDeletions(ctx, req.NamespacedName, in)
 	p := plan.Make(in)
-	err = c.apply(ctx, in, p)
+	err = c.applyPlan(ctx, in, p)
 	if in.Set == nil && p.StandIn != nil && (apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)) {
 		in.Refused = err.Error()
 		p = plan.Make(in)
-		err = c.apply(ctx, in, p)
+		err = c.applyPlan(ctx, in, p)
 	}
 	if !kube.IsRefused(err) || kube.IsNamespaceTerminating(err) || !in.Workload.Asks() {
 		return p.Again, err
@@ -103,21 +105,24 @@ func (c *Controller) step(ctx context.Context, req reconcile.Request) (time.Dura
 		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonGuardIncomplete, in.PodsRefused)
 		return 0, err
 	}
-	if p = plan.Make(in); p.StandIn == nil {
+	p = plan.Make(in)
+	if p.StandIn == nil {
 		return p.Again, nil
 	}
-	return p.Again, c.store(ctx, in, p.StandIn)
+	return p.Again, c.writeStandIn(ctx, in, p.StandIn)
 }
 
-// Requests is the workload that a change of an object concerns.
+// Requests returns the workload that a change of the object concerns.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	name := o.GetLabels()[v1alpha1.LabelSet]
 	concerned := o.GetLabels()[v1alpha1.LabelGuard] != ""
 	switch o := o.(type) {
 	case *unstructured.Unstructured:
-		name, concerned = o.GetName(), true
+		name = o.GetName()
+		concerned = true
 	case *v1alpha1.LiStatefulSet:
-		name, concerned = o.Name, o.StandsIn()
+		name = o.Name
+		concerned = o.StandsIn()
 	}
 	if !concerned || name == "" {
 		return nil
@@ -125,8 +130,10 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), name)}
 }
 
+// gatherFor returns how long changes are batched before a reconcile: longer for a large set, and in a namespace that churns.
 func (c *Controller) gatherFor(o client.Object, r reconcile.Request) time.Duration {
-	least, set := c.churn.gatherFor(o.GetNamespace(), c.deps.Clock.Now()), &v1alpha1.LiStatefulSet{}
+	least := c.churn.gatherFor(o.GetNamespace(), c.deps.Clock.Now())
+	set := &v1alpha1.LiStatefulSet{}
 	if c.deps.Cached.Get(context.Background(), r.NamespacedName, set, kube.Shared) != nil {
 		return least
 	}
@@ -135,7 +142,8 @@ func (c *Controller) gatherFor(o client.Object, r reconcile.Request) time.Durati
 
 // SetupWithManager starts the watches. A stand-in's status changes after its PodIndexes do, so those need no watch.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
-	gathered, gone := kube.CoalesceBy(c.gatherFor, c.Requests), handler.Funcs{DeleteFunc: c.noteGone}
+	gathered := kube.CoalesceBy(c.gatherFor, c.Requests)
+	gone := handler.Funcs{DeleteFunc: c.noteDeleted}
 	b := builder.ControllerManagedBy(mgr).Named("guard").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.LiStatefulSet{}, gathered).Watches(&v1alpha1.LiStatefulSet{}, gone).
 		Watches(&v1alpha1.StatefulPod{}, gathered).

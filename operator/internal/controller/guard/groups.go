@@ -23,16 +23,17 @@ const (
 	// searchEvery is how often new pods of a Policy's targets are looked for. A watch would have to cache every pod of the cluster.
 	// The eviction webhook holds such a pod meanwhile.
 	searchEvery = 5 * time.Second
-	// An owner's status is read that often at rest, and during a drain.
-	ownersAtRest, ownersInADrain = 30 * time.Second, 2 * time.Second
+	// ownerPollIdle is how often an owner's status is read, and ownerPollInDrain how often during a drain.
+	ownerPollIdle    = 30 * time.Second
+	ownerPollInDrain = 2 * time.Second
 )
 
-// search queues the groups that have a pod without our labels, for as long as the controller runs.
-func (c *Controller) search(ctx context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+// pollUnlabeledPods queues the groups that have a pod without our labels, for as long as the controller runs.
+func (c *Controller) pollUnlabeledPods(ctx context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 	go wait.UntilWithContext(ctx, func(ctx context.Context) {
 		policies, err := c.deps.Targets.Policies(ctx, "")
 		for namespace := range policies.ByNamespace() {
-			requests, failed := c.newGroups(ctx, namespace, "")
+			requests, failed := c.unlabeledGroups(ctx, namespace, "")
 			for _, r := range requests {
 				queue.Add(r)
 			}
@@ -45,14 +46,15 @@ func (c *Controller) search(ctx context.Context, queue workqueue.TypedRateLimiti
 	return nil
 }
 
-// newGroups are those of a namespace, or of one of its Policies, with a pod that is not labeled yet.
-func (c *Controller) newGroups(ctx context.Context, namespace, policy string) (requests []reconcile.Request, err error) {
+// unlabeledGroups returns the groups with a pod that is not labeled yet: those of one Policy, or of the whole namespace if policy is "".
+func (c *Controller) unlabeledGroups(ctx context.Context, namespace, policy string) (requests []reconcile.Request, err error) {
 	groups, err := c.deps.Targets.Groups(ctx, namespace)
 	unlabeled, errParse := labels.ParseToRequirements("!" + v1alpha1.LabelGuard)
 	reads := &kube.Reads{From: c.deps.Live, Namespace: namespace, Err: cmp.Or(err, errParse)}
 	for _, p := range groups.Policies {
 		selector, err := plan.Targets(p)
-		if err != nil || policy != "" && p.Name != policy {
+		isOtherPolicy := policy != "" && p.Name != policy
+		if err != nil || isOtherPolicy {
 			continue
 		}
 		pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: selector.Add(unlabeled...)}).Items
@@ -65,15 +67,22 @@ func (c *Controller) newGroups(ctx context.Context, namespace, policy string) (r
 	return requests, reads.Err
 }
 
-// withOwners is when to look again, if the plan says so and the workload's owners may change meanwhile.
-func withOwners(in plan.Input, again time.Duration) time.Duration {
+// withOwnerPoll shortens the plan's delay until the next reconcile, if the status of the workload's owners has to be polled.
+func withOwnerPoll(in plan.Input, again time.Duration) time.Duration {
 	w := in.Workload
-	if _, isGroup := w.GroupPods(); !w.Asks() || !isGroup && !slices.ContainsFunc(w.Owners(nil), w.Reads) {
+	_, isGroup := w.GroupPods()
+	if !w.Asks() {
 		return again
 	}
-	every := ownersAtRest
-	if slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return len(x.Spec.Maintenance) > 0 }) {
-		every = ownersInADrain
+	if !isGroup && !slices.ContainsFunc(w.Owners(nil), w.Reads) {
+		return again
 	}
-	return min(cmp.Or(again, every), every)
+	every := ownerPollIdle
+	if slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return len(x.Spec.Maintenance) > 0 }) {
+		every = ownerPollInDrain
+	}
+	if again == 0 {
+		return every
+	}
+	return min(again, every)
 }

@@ -18,24 +18,30 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/guard"
 )
 
-// observe reads what a cache has too: the workload, and what has our labels.
-func (c *Controller) observe(ctx context.Context, r client.Reader, key types.NamespacedName) (in plan.Input, err error) {
+// readInput reads the objects that a cache has too: the workload, and those with Assent's labels.
+func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.NamespacedName) (in plan.Input, err error) {
 	suspension := c.deps.Suspension.State()
-	in.Now, in.Suspended, in.Bindings = c.deps.Clock.Now(), suspension.Suspended, suspension.Bindings
-	if in.Policies, err = c.deps.Targets.Policies(ctx, key.Namespace); err != nil {
+	in.Now = c.deps.Clock.Now()
+	in.Suspended = suspension.Suspended
+	in.Bindings = suspension.Bindings
+	in.Policies, err = c.deps.Targets.Policies(ctx, key.Namespace)
+	if err != nil {
 		return in, err
 	}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
-	if set := (&v1alpha1.LiStatefulSet{}); reads.Get(ctx, key.Name, set) {
+	set := &v1alpha1.LiStatefulSet{}
+	if reads.Get(ctx, key.Name, set) {
 		in.Set = set
 	}
-	if in.Workload, err = c.deps.Targets.Workload(ctx, r, key, in.Set, c.Kinds...); err != nil {
+	in.Workload, err = c.deps.Targets.Workload(ctx, r, key, in.Set, c.Kinds...)
+	if err != nil {
 		return in, err
 	}
 	if err := c.deps.Targets.ReadOwners(ctx, in.Workload, in.Set); err != nil {
 		return in, err
 	}
-	ofSet, guarded := client.MatchingLabels{v1alpha1.LabelSet: key.Name}, client.HasLabels{v1alpha1.LabelGuard}
+	ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
+	guarded := client.HasLabels{v1alpha1.LabelGuard}
 	if in.Workload.Asks() && in.Set != nil {
 		in.Indexes = kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items
 	}
@@ -52,15 +58,16 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 	}
 	in.PVCs = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet, guarded).Items
 	if in.Workload.Asks() && in.Set.StandsIn() {
-		in.Policy.Found, in.Hold = in.KnowsPolicy(), in.Set.Spec.Guards.Hold
+		in.Policy.Found = in.KnowsPolicy()
+		in.Hold = in.Set.Spec.Guards.Hold
 	}
 	in.Policy.Found = in.Policy.Found || in.Workload.HasPolicy()
 	return in, reads.Err
 }
 
-// observeLive adds the Pods and claims without our labels, and the answers of the ACM and of the admission policy.
-func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) (plan.Input, error) {
-	in, err := c.observe(ctx, c.deps.Live, key)
+// readLiveInput reads the input from the API server. It adds the unlabeled Pods and PVCs, and the answers of the ACM and of the admission policy.
+func (c *Controller) readLiveInput(ctx context.Context, key types.NamespacedName) (plan.Input, error) {
+	in, err := c.readInput(ctx, c.deps.Live, key)
 	w := in.Workload
 	if err != nil || w == nil {
 		return in, err
@@ -68,8 +75,10 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 	if err := c.addUnlabeled(ctx, &in); err != nil || !w.Asks() {
 		return in, err
 	}
-	if wanted := w.Options(); !in.Policy.Found {
-		if in.Policy.Missing = plan.BadPolicyName(wanted.Spec.Policy); in.Policy.Missing == "" {
+	wanted := w.Options()
+	if !in.Policy.Found {
+		in.Policy.Missing = plan.BadPolicyName(wanted.Spec.Policy)
+		if in.Policy.Missing == "" {
 			in.Policy = c.FindPolicy(ctx, wanted)
 		}
 	}
@@ -78,7 +87,7 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 			return in, err
 		}
 	}
-	// A Pod that was made for a later spec would look like one too many.
+	// A Pod that was created for a later spec would look like one too many.
 	now, err := c.deps.Targets.Workload(ctx, c.deps.Live, key, in.Set, w.GroupVersionKind())
 	if err == nil && (!now.Asks() || now.GetUID() != w.GetUID() || now.GetGeneration() != w.GetGeneration()) {
 		err = apierrors.NewConflict(schema.GroupResource{Resource: w.GetKind()}, key.Name, errors.New("it changed while its pods were read"))
@@ -86,22 +95,25 @@ func (c *Controller) observeLive(ctx context.Context, key types.NamespacedName) 
 	return in, err
 }
 
-// probe asks the API server what it would hold.
-func (c *Controller) probe(ctx context.Context, in *plan.Input) (err error) {
+// probeAdmission finds out by dry runs which deletes and evictions the API server would hold, and stores that in the input.
+func (c *Controller) probeAdmission(ctx context.Context, in *plan.Input) (err error) {
 	w := in.Workload
 	if w.PolicyHold() != "" {
 		return c.probePolicyHold(ctx, in)
 	}
-	if in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w); err != nil {
+	in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w)
+	if err != nil {
 		return err
 	}
-	// The admission policy knows other holds than by the owner from the stand-in, so that has to exist first.
-	if in.Hold == v1alpha1.HoldByOwner || in.Hold != "" && in.Set != nil {
+	// For every hold but the one by owner, the admission policy reads the stand-in, so the stand-in has to exist first.
+	heldByStandIn := in.Hold != "" && in.Set != nil
+	if in.Hold == v1alpha1.HoldByOwner || heldByStandIn {
 		in.EvictionProblem, err = kube.EvictionProblem(ctx, c.deps.Writer, w.GetNamespace(), w.GetName(), in.Hold)
 	}
 	return err
 }
 
+// addUnlabeled reads all Pods of the workload and their PVCs live, including those without Assent's labels.
 func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 	w := in.Workload
 	if _, isGroup := w.GroupPods(); isGroup { // it was read with all its pods
@@ -117,15 +129,16 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 	}
 	for i := range pods {
 		for _, name := range w.ClaimNames(pods[i].Name) {
-			if claim := (&corev1.PersistentVolumeClaim{}); !known[name] && reads.Get(ctx, name, claim) {
-				in.PVCs = append(in.PVCs, *claim)
+			pvc := &corev1.PersistentVolumeClaim{}
+			if !known[name] && reads.Get(ctx, name, pvc) {
+				in.PVCs = append(in.PVCs, *pvc)
 			}
 		}
 	}
 	return reads.Err
 }
 
-// allLabeled says whether it is certain that every Pod of the workload has both labels by which observe lists them.
+// allLabeled reports whether it is certain that every Pod of the workload has both labels by which readInput lists them.
 // A selector knows no "or", hence two lists. They are mostly empty.
 func (c *Controller) allLabeled(ctx context.Context, w *plan.Workload) bool {
 	if _, isGroup := w.GroupPods(); isGroup { // the plan has seen the others too

@@ -30,13 +30,14 @@ func (c *Controller) watchPolicies(b *builder.Builder) *builder.Builder {
 	if t == nil {
 		return b
 	}
-	return b.WatchesRawSource(source.Kind[client.Object](t.Cache, &v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.ofPolicy))).
-		WatchesRawSource(source.Kind[client.Object](t.Cache, kube.StatefulSetMetadata(), kube.Coalesce(coalesceFor, c.ifTargeted))).
-		WatchesRawSource(source.Func(c.search))
+	return b.WatchesRawSource(source.Kind[client.Object](t.Cache, &v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.requestsForPolicy))).
+		WatchesRawSource(source.Kind[client.Object](t.Cache, kube.StatefulSetMetadata(), kube.Coalesce(coalesceFor, c.requestsIfTargeted))).
+		WatchesRawSource(source.Func(c.pollUnlabeledPods))
 }
 
-// ofPolicy are the workloads that a Policy selects or decides about, or did. A selector that the webhook did not see is told here.
-func (c *Controller) ofPolicy(ctx context.Context, p client.Object) (requests []reconcile.Request) {
+// requestsForPolicy returns the workloads that a Policy selects or decides about, or did before. It emits an Event for an invalid
+// selector that the webhook did not see.
+func (c *Controller) requestsForPolicy(ctx context.Context, p client.Object) (requests []reconcile.Request) {
 	if _, err := plan.Targets(p.(*v1alpha1.Policy)); err != nil {
 		event.Emit(c.deps.Events, p, event.ReasonNotGuarded, err.Error())
 	}
@@ -51,16 +52,17 @@ func (c *Controller) ofPolicy(ctx context.Context, p client.Object) (requests []
 			requests = append(requests, kube.Request(s.Namespace, s.Name))
 		}
 	}
-	groups, errGroups := c.newGroups(ctx, p.GetNamespace(), p.GetName())
+	groups, errGroups := c.unlabeledGroups(ctx, p.GetNamespace(), p.GetName())
 	if err := errors.Join(err, reads.Err, errGroups); err != nil {
 		log.FromContext(ctx).Error(err, "cannot find the sets of a Policy", "policy", client.ObjectKeyFromObject(p))
 	}
 	return append(requests, groups...)
 }
 
-// ifTargeted spares all other StatefulSets a reconcile, which would read from the API server.
-func (c *Controller) ifTargeted(o client.Object) []reconcile.Request {
-	ctx, set := context.Background(), &v1alpha1.LiStatefulSet{}
+// requestsIfTargeted returns a request only for a StatefulSet that a Policy selects or selected. Any other would cost a live read for nothing.
+func (c *Controller) requestsIfTargeted(o client.Object) []reconcile.Request {
+	ctx := context.Background()
+	set := &v1alpha1.LiStatefulSet{}
 	policies, err := c.deps.Targets.Policies(ctx, o.GetNamespace())
 	_, errSet := kube.Get(ctx, c.deps.Cached, client.ObjectKeyFromObject(o), set, kube.Shared)
 	if err == nil && errSet == nil && !policies.Select(o) && !plan.Targeted(set) {
@@ -69,19 +71,20 @@ func (c *Controller) ifTargeted(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), o.GetName())}
 }
 
-// probePolicyHold asks the API server whether it does what a Policy wants.
+// probePolicyHold finds out by dry runs whether the API server holds what a Policy's targets need, and stores that in the input.
 func (c *Controller) probePolicyHold(ctx context.Context, in *plan.Input) error {
 	w := in.Workload
 	known, err := kube.HoldsTargets(ctx, c.deps.Writer, w.GetNamespace(), w.PolicyHold())
-	in.Hold, in.NoPolicyRules = w.PolicyHold(), !known
+	in.Hold = w.PolicyHold()
+	in.NoPolicyRules = !known
 	if known && !w.Observed() && in.Set != nil { // evictions are held by the stand-in, as for other kinds
 		in.EvictionProblem, err = kube.EvictionProblem(ctx, c.deps.Writer, w.GetNamespace(), w.GetName(), v1alpha1.HoldByPod)
 	}
 	return err
 }
 
-// annotate writes AnnotationObserved, or removes it.
-func (c *Controller) annotate(ctx context.Context, w *plan.Workload, policy *string) error {
+// writeObservedAnnotation sets AnnotationObserved on the workload to the policy's name, or removes it if the name is "".
+func (c *Controller) writeObservedAnnotation(ctx context.Context, w *plan.Workload, policy *string) error {
 	if *policy == "" {
 		policy = nil
 	}

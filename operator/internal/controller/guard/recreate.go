@@ -19,9 +19,9 @@ import (
 // +kubebuilder:rbac:groups="",resources=pods,verbs=create;delete
 // +kubebuilder:rbac:groups="",resources=persistentvolumeclaims,verbs=create
 
-// recreate creates a Pod in the StatefulSet controller's place. If that was faster, its Pod is as good.
-func (c *Controller) recreate(ctx context.Context, w *plan.Workload, m plan.Recreation) error {
-	revision, err := c.revision(ctx, w, m.Revision)
+// recreatePod creates a Pod in the StatefulSet controller's place. If that controller was faster, its Pod is as good.
+func (c *Controller) recreatePod(ctx context.Context, w *plan.Workload, m plan.Recreation) error {
+	revision, err := c.readRevision(ctx, w, m.Revision)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,8 @@ func (c *Controller) recreate(ctx context.Context, w *plan.Workload, m plan.Recr
 	case m.DryRun:
 		err = kube.Create(ctx, c.deps.Writer, pod, fields, client.DryRunAll)
 	case m.Held == nil:
-		if err = c.createClaims(ctx, w, pod.Name); err == nil {
+		err = c.createPVCs(ctx, w, pod.Name)
+		if err == nil {
 			err = kube.Create(ctx, c.deps.Writer, pod, fields)
 		}
 	default:
@@ -45,14 +46,15 @@ func (c *Controller) recreate(ctx context.Context, w *plan.Workload, m plan.Recr
 	if err == nil && !m.DryRun {
 		event.Emit(c.deps.Events, w.Unstructured, event.ReasonPodRestored, "created the missing Pod "+pod.Name+", which the StatefulSet controller might not")
 	}
-	if err = client.IgnoreAlreadyExists(err); err != nil {
+	if client.IgnoreAlreadyExists(err) != nil {
 		return fmt.Errorf("creating pod %s-%d: %w", w.GetName(), m.Index, err)
 	}
 	return nil
 }
 
-// revision reads a ControllerRevision. One that no Pod uses may have been pruned; the current one never is (truncateHistory in Kubernetes).
-func (c *Controller) revision(ctx context.Context, w *plan.Workload, name string) (*appsv1.ControllerRevision, error) {
+// readRevision returns the named ControllerRevision, or else the current one. A revision that no Pod uses may have been pruned; the
+// current one never is (truncateHistory in Kubernetes).
+func (c *Controller) readRevision(ctx context.Context, w *plan.Workload, name string) (*appsv1.ControllerRevision, error) {
 	for _, name := range []string{name, w.CurrentRevision()} {
 		revision := &appsv1.ControllerRevision{}
 		if found, err := kube.Get(ctx, c.deps.Live, types.NamespacedName{Namespace: w.GetNamespace(), Name: name}, revision); err != nil || found {
@@ -62,11 +64,12 @@ func (c *Controller) revision(ctx context.Context, w *plan.Workload, name string
 	return nil, errors.New("ControllerRevision " + name + " does not exist")
 }
 
-func (c *Controller) createClaims(ctx context.Context, w *plan.Workload, pod string) error {
+// createPVCs creates the pod's PVCs that do not exist yet.
+func (c *Controller) createPVCs(ctx context.Context, w *plan.Workload, pod string) error {
 	for n := range w.ClaimNames(pod) {
-		claim, fields, err := w.ToClaim(n, pod)
+		pvc, fields, err := w.ToClaim(n, pod)
 		if err == nil {
-			err = client.IgnoreAlreadyExists(kube.Create(ctx, c.deps.Writer, claim, fields))
+			err = client.IgnoreAlreadyExists(kube.Create(ctx, c.deps.Writer, pvc, fields))
 		}
 		if err != nil {
 			return err

@@ -44,7 +44,7 @@ func (c *Controller) followSuspension(ctx context.Context, queue workqueue.Typed
 // admission policy looks like a missing one.
 func (c *Controller) probeUnlessSuspended(ctx context.Context, in *plan.Input) error {
 	probed := *in
-	if err := c.probe(ctx, &probed); err != nil {
+	if err := c.probeAdmission(ctx, &probed); err != nil {
 		return err
 	}
 	if probed.MissesPart() {

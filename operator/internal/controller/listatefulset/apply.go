@@ -17,14 +17,14 @@ import (
 
 const fieldOwner = client.FieldOwner(plan.FieldOwner)
 
-// destructive says whether a plan may only be carried out if live reads lead to the same.
-func destructive(p plan.Plan) bool {
+// needsLiveReads reports whether the plan writes more than statuses. It is then made again on live reads before it is carried out.
+func needsLiveReads(p plan.Plan) bool {
 	return !p.Adoption.Empty() || len(p.Revisions)+len(p.Unused)+len(p.Services)+len(p.RemoveServices)+len(p.RemoveBudgets)+len(p.Claims) > 0 ||
 		!p.IndexChanges.Empty() || p.Budget != nil || !p.Scale.Empty()
 }
 
-// adopt makes the set the owner of what nobody owns, if that is still as it was read.
-func (c *Controller) adopt(ctx context.Context, a plan.Adoption) error {
+// adoptOrphans makes the set the owner of the objects that have none, if they are still as they were read.
+func (c *Controller) adoptOrphans(ctx context.Context, a plan.Adoption) error {
 	for _, o := range slices.Concat(kube.Objects(a.Revisions), kube.Objects(a.StatefulPods), kube.Objects(a.Indexes)) {
 		if err := c.deps.Writer.Update(ctx, o); err != nil {
 			return fmt.Errorf("taking over %T %s: %w", o, o.GetName(), err)
@@ -37,9 +37,9 @@ func (c *Controller) adopt(ctx context.Context, a plan.Adoption) error {
 	return nil
 }
 
-// apply writes everything but the statuses. A Revision comes before the PodIndex that names it. Services, budgets and
-// claims come last, so that their failures do not hold up the pods.
-func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) error {
+// applyPlan writes everything but the statuses. A Revision comes before the PodIndex that names it. Services, PDBs and
+// PVCs come last, so that their failures do not hold up the pods.
+func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) error {
 	for i := range p.Revisions {
 		r := &p.Revisions[i]
 		if err := c.deps.Writer.Create(ctx, r); err != nil {
@@ -50,12 +50,13 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	if err := c.applyIndexes(ctx, in, p.IndexChanges); err != nil {
 		return err
 	}
-	if err := c.prune(ctx, in.Set, p.Unused); err != nil {
+	if err := c.deleteUnusedRevisions(ctx, in.Set, p.Unused); err != nil {
 		return err
 	}
-	return errors.Join(c.applyServices(ctx, p), c.applyBudgets(ctx, p), c.own(ctx, in, p.Claims), c.applyScale(ctx, p.Scale))
+	return errors.Join(c.applyServices(ctx, p), c.applyPDBs(ctx, p), c.patchPVCs(ctx, in, p.Claims), c.applyScale(ctx, p.Scale))
 }
 
+// applyScale writes the set's number of replicas to the StatefulPods, and to the annotation of the Pod that the plan names.
 func (c *Controller) applyScale(ctx context.Context, s plan.Scale) error {
 	for i := range s.StatefulPods {
 		next := &s.StatefulPods[i]
@@ -75,6 +76,7 @@ func (c *Controller) applyScale(ctx context.Context, s plan.Scale) error {
 	return nil
 }
 
+// applyIndexes creates and updates PodIndexes, and emits an Event for each whose desired state has changed.
 func (c *Controller) applyIndexes(ctx context.Context, in plan.Input, s plan.IndexChanges) error {
 	before := map[string]string{}
 	for i := range in.Indexes {
@@ -100,8 +102,8 @@ func (c *Controller) applyIndexes(ctx context.Context, in plan.Input, s plan.Ind
 	return nil
 }
 
-// prune removes Revisions that were read as unused, if they are still as read.
-func (c *Controller) prune(ctx context.Context, set *v1alpha1.LiStatefulSet, unused []v1alpha1.Revision) error {
+// deleteUnusedRevisions removes Revisions that were read as unused, if they are still as read.
+func (c *Controller) deleteUnusedRevisions(ctx context.Context, set *v1alpha1.LiStatefulSet, unused []v1alpha1.Revision) error {
 	for i := range unused {
 		r := &unused[i]
 		if err := kube.Delete(ctx, c.deps.Writer, "revision", r); err != nil {

@@ -24,7 +24,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// Who takes over what has no owner needs the right to delete it, where the API server enforces that (the admission plugin
+// Adopting an object without an owner needs the right to delete it, where the API server enforces that (the admission plugin
 // OwnerReferencesPermissionEnforcement). PodIndexes are never deleted here.
 //
 // +kubebuilder:rbac:groups=assent.dev,resources=listatefulsets,verbs=get;list;watch
@@ -44,13 +44,13 @@ import (
 const (
 	// statusInterval is the least time between two writes of one set's status that are not urgent.
 	statusInterval = time.Second
-	// conflictRetry is when to look again after somebody else wrote first.
+	// conflictRetry is when to reconcile again after a write conflict.
 	conflictRetry = 100 * time.Millisecond
-	// takenRetry is when to look again at a name that a predecessor's object still has.
+	// takenRetry is when to reconcile again while an object of an earlier set has a name that this set needs.
 	takenRetry = time.Second
-	// refusedRetry is when to try again what the API server does not take as it is.
+	// refusedRetry is when to retry a write that the API server has rejected.
 	refusedRetry = time.Minute
-	// workers serve different sets: a live look mostly waits.
+	// workers serve different sets: a reconcile with live reads mostly waits.
 	workers = 8
 )
 
@@ -58,31 +58,32 @@ const (
 type Controller struct {
 	deps    kube.Deps
 	limiter *kube.RateLimiter
-	// memories holds a *memory for each set.
-	memories sync.Map
+	// states holds a *setState for each set.
+	states sync.Map
 }
 
-// New makes the controller. Every field of deps is needed but Session and Approvals.
+// New creates the controller. Every field of deps is needed but Session and Approvals.
 func New(deps kube.Deps) *Controller {
 	return &Controller{deps: deps, limiter: kube.NewRateLimiter(deps.Clock, statusInterval)}
 }
 
-// Reconcile brings what belongs to one set, named by the request, one step on.
+// Reconcile updates the objects and the status of one set.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	memory := c.memoryOf(req.NamespacedName)
-	in, look, ok, err := c.observe(ctx, c.deps.Cached, 1, req.NamespacedName, &memory.blocks)
+	state := c.stateOf(req.NamespacedName)
+	in, selection, ok, err := c.readInput(ctx, c.deps.Cached, 1, req.NamespacedName, &state.blocks)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	if !ok {
-		c.forget(req.NamespacedName)
+		c.forgetSet(req.NamespacedName)
 		return reconcile.Result{}, nil
 	}
-	memory.pods.Store(int64(max(in.Size(), plan.Replicas(in.Set))))
+	state.pods.Store(int64(max(in.Size(), plan.Replicas(in.Set))))
 	p := plan.Make(in)
-	memory.blocks.Keep(look, p.Resting)
-	if destructive(p) { // then nothing is left out
-		if in, _, ok, err = c.observe(ctx, c.deps.Live, c.deps.Parallel, req.NamespacedName, &kube.Blocks[*plan.Block]{}); err != nil || !ok {
+	state.blocks.Keep(selection, p.Resting)
+	if needsLiveReads(p) { // the live read includes the idle blocks
+		in, _, ok, err = c.readInput(ctx, c.deps.Live, c.deps.Parallel, req.NamespacedName, &kube.Blocks[*plan.Block]{})
+		if err != nil || !ok {
 			return reconcile.Result{}, err
 		}
 		p = plan.Make(in)
@@ -90,19 +91,22 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if p.Stale {
 		return reconcile.Result{}, nil // the watch brings the newer set
 	}
-	again, err := time.Duration(0), c.adopt(ctx, p.Adoption)
+	var again time.Duration
+	err = c.adoptOrphans(ctx, p.Adoption)
 	if err == nil && !p.Adoption.Empty() {
-		return reconcile.Result{RequeueAfter: conflictRetry}, nil // it is planned for as the set's own next
+		return reconcile.Result{RequeueAfter: conflictRetry}, nil // the next reconcile plans with the adopted objects
 	}
 	if err == nil {
-		err = c.apply(ctx, in, p)
+		err = c.applyPlan(ctx, in, p)
 	}
 	switch {
-	case refused(err):
-		in.Refused, again = fmt.Sprintf("the API server refuses: %v", err), refusedRetry
+	case isRejection(err):
+		in.Refused = fmt.Sprintf("the API server refuses: %v", err)
+		again = refusedRetry
 	case apierrors.IsAlreadyExists(err):
 		event.NameTaken(c.deps.Events, in.Set, err.Error())
-		in.Taken, again = err.Error(), takenRetry
+		in.Taken = err.Error()
+		again = takenRetry
 	case err != nil:
 		return kube.ResultOf(err, conflictRetry)
 	}
@@ -116,14 +120,14 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: kube.Sooner(again, kube.Sooner(wait, p.LookAgain.Sub(in.Now)))}, nil
 }
 
-// refused says whether the API server does not take an object as it is, or not now: a person or time can help. A webhook that does not answer
-// is an internal error.
-func refused(err error) bool {
+// isRejection reports whether the API server rejects an object as it is, or for now, so that a person or time can help. A webhook that
+// does not answer causes an internal error.
+func isRejection(err error) bool {
 	return !kube.IsNamespaceTerminating(err) &&
 		(kube.IsRefused(err) || apierrors.IsRequestEntityTooLargeError(err) || apierrors.IsInternalError(err))
 }
 
-// Requests are the sets that a change of an object concerns. The object's block wakes.
+// Requests returns the set that a change of the object concerns. It also marks the object's block as changed.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	var set string
 	switch o := o.(type) {
@@ -144,7 +148,7 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 		return nil
 	}
 	request := kube.Request(o.GetNamespace(), set)
-	c.memoryOf(request.NamespacedName).blocks.Changed(o)
+	c.stateOf(request.NamespacedName).blocks.Changed(o)
 	return []reconcile.Request{request}
 }
 
@@ -154,23 +158,23 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	return builder.ControllerManagedBy(mgr).Named("listatefulset").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		For(&v1alpha1.LiStatefulSet{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
-		// Also the own writes of the status: a look at a cache without the last one may have found nothing to write.
+		// This includes the controller's own status writes: a reconcile on a cache without the last one may have found nothing to write.
 		Watches(&v1alpha1.LiStatefulSet{}, gathered).
-		Watches(&v1alpha1.LiStatefulSet{}, handler.EnqueueRequestsFromMapFunc(c.siblings), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		Watches(&v1alpha1.LiStatefulSet{}, handler.EnqueueRequestsFromMapFunc(c.requestsForSiblings), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&v1alpha1.Revision{}, gathered).
 		Watches(&v1alpha1.PodIndex{}, gathered).
 		Watches(&v1alpha1.Operation{}, gathered).
 		Watches(&v1alpha1.StatefulPod{}, gathered).
 		Watches(&corev1.Service{}, gathered).
-		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(c.naming)).
+		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(c.requestsForServiceName)).
 		Watches(&corev1.PersistentVolumeClaim{}, gathered).
-		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.selected), builder.WithPredicates(notOnlyStatus)).
+		Watches(&policyv1.PodDisruptionBudget{}, handler.EnqueueRequestsFromMapFunc(c.requestsForPDB), builder.WithPredicates(notOnlyStatus)).
 		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(predicate.Or[client.Object](readyChanged, relabeled, observedPod))).
 		Complete(c)
 }
 
-// siblings are the other sets of the application, which have to agree with this one.
-func (c *Controller) siblings(ctx context.Context, o client.Object) []reconcile.Request {
+// requestsForSiblings returns the other sets of the application, which have to agree with this one.
+func (c *Controller) requestsForSiblings(ctx context.Context, o client.Object) []reconcile.Request {
 	set, ok := o.(*v1alpha1.LiStatefulSet)
 	if !ok {
 		return nil
@@ -184,8 +188,8 @@ func (c *Controller) siblings(ctx context.Context, o client.Object) []reconcile.
 	return requests
 }
 
-// naming are the sets that need the name of a Service that is not theirs.
-func (c *Controller) naming(ctx context.Context, o client.Object) []reconcile.Request {
+// requestsForServiceName returns the sets that need the name of a Service which is not theirs.
+func (c *Controller) requestsForServiceName(ctx context.Context, o client.Object) []reconcile.Request {
 	var requests []reconcile.Request
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: o.GetNamespace()}
 	for _, s := range kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items {
@@ -196,8 +200,8 @@ func (c *Controller) naming(ctx context.Context, o client.Object) []reconcile.Re
 	return requests
 }
 
-// selected are the sets whose pods a PodDisruptionBudget may select: its own, or any of the namespace.
-func (c *Controller) selected(ctx context.Context, o client.Object) []reconcile.Request {
+// requestsForPDB returns the sets whose pods a PDB may select: the set that owns it, or else all sets of the namespace.
+func (c *Controller) requestsForPDB(ctx context.Context, o client.Object) []reconcile.Request {
 	if own := c.Requests(o); own != nil {
 		return own
 	}

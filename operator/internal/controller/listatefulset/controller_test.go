@@ -386,7 +386,7 @@ func TestSetsOfOneApplicationAreComparedAndToldOfEachOther(t *testing.T) {
 	w.settle("a")
 	require.True(t, meta.IsStatusConditionFalse(w.set("a").Status.Conditions, v1alpha1.ConditionApplicationAgreed))
 	require.Contains(t, strings.Join(w.told(), "\n"), "ApplicationConflict")
-	require.Equal(t, []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: w.ns, Name: "b"}}}, w.c.siblings(t.Context(), w.set("a")))
+	require.Equal(t, []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: w.ns, Name: "b"}}}, w.c.requestsForSiblings(t.Context(), w.set("a")))
 }
 
 // end is what an undisturbed run leaves, without what differs between any two runs.

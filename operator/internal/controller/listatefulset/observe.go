@@ -17,27 +17,28 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// observe looks at a set through a reader, and at its Pods and siblings through the cache: they only feed the status.
-// It leaves out the blocks at rest, and makes up to atOnce reads at a time.
-// It returns false if the set is gone or going: then nothing is done, garbage collection does the rest.
-func (c *Controller) observe(
+// readInput reads a set and its objects through r, with up to atOnce reads at a time, and skips the idle blocks. Pods and sibling sets
+// come from the cache, since they only feed the status.
+// It returns false if the set is gone or terminating. Garbage collection then does the rest.
+func (c *Controller) readInput(
 	ctx context.Context, r client.Reader, atOnce int, key types.NamespacedName, blocks *kube.Blocks[*plan.Block],
-) (in plan.Input, look kube.Selection[*plan.Block], ok bool, err error) {
-	in = plan.Input{Set: &v1alpha1.LiStatefulSet{}, Marked: c.memoryOf(key).marked, WholeUpTo: c.deps.WholeUpTo, Now: c.deps.Clock.Now()}
+) (in plan.Input, selection kube.Selection[*plan.Block], ok bool, err error) {
+	in = plan.Input{Set: &v1alpha1.LiStatefulSet{}, Marked: c.stateOf(key).marked, WholeUpTo: c.deps.WholeUpTo, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
 	if !reads.Get(ctx, key.Name, in.Set) || !in.Set.DeletionTimestamp.IsZero() {
-		return in, look, false, reads.Err
+		return in, selection, false, reads.Err
 	}
 	ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
 	reads.Together(atOnce,
 		func(reads *kube.Reads) {
 			in.Revisions, in.Found.Revisions = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.RevisionList{}, ofSet).Items, in.Set.UID)
 		},
-		func(reads *kube.Reads) { in.Services = services(ctx, reads, in.Set) },
-		func(reads *kube.Reads) { in.Budgets = budgets(ctx, reads, in.Set) },
+		func(reads *kube.Reads) { in.Services = readServices(ctx, reads, in.Set) },
+		func(reads *kube.Reads) { in.Budgets = readPDBs(ctx, reads, in.Set) },
 	)
-	look = blocks.Select(plan.Basis(in))
-	in.Resting, reads.From = look.Idle, look.Within(r)
+	selection = blocks.Select(plan.Basis(in))
+	in.Resting = selection.Idle
+	reads.From = selection.Within(r)
 	in.Indexes, in.Found.Indexes = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items, in.Set.UID)
 	in.StatefulPods, in.Found.StatefulPods = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items, in.Set.UID)
 	var owners []types.UID
@@ -46,18 +47,19 @@ func (c *Controller) observe(
 	}
 	in.Operations, _ = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.OperationList{}, ofSet).Items, owners...)
 	in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet).Items
-	reads.From = look.Within(c.deps.Cached)
+	reads.From = selection.Within(c.deps.Cached)
 	in.Pods = kube.List(ctx, reads, &corev1.PodList{}, ofSet).Items
 	reads.From = c.deps.Cached
 	in.Siblings = kube.SetsOf(ctx, reads, in.Set.ApplicationName())
 	if c.deps.Nodes {
 		reads.Namespace = ""
-		in.Nodes = nodes(ctx, reads, cause.NodesOf(in.StatefulPods, in.Operations))
+		in.Nodes = readNodes(ctx, reads, cause.NodesOf(in.StatefulPods, in.Operations))
 	}
-	return in, look, true, reads.Err
+	return in, selection, true, reads.Err
 }
 
-func nodes(ctx context.Context, reads *kube.Reads, names []string) map[string]cause.Node {
+// readNodes returns the state of each named node. A node that does not exist counts as lost.
+func readNodes(ctx context.Context, reads *kube.Reads, names []string) map[string]cause.Node {
 	found := map[string]cause.Node{}
 	for _, name := range names {
 		node := &corev1.Node{}
@@ -69,20 +71,21 @@ func nodes(ctx context.Context, reads *kube.Reads, names []string) map[string]ca
 	return found
 }
 
-// services are the set's own, and somebody else's that have a name that it needs.
-func services(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet) []corev1.Service {
+// readServices returns the set's own Services, and any other Service with a name that the set needs.
+func readServices(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet) []corev1.Service {
 	list := kube.List(ctx, reads, &corev1.ServiceList{}, client.MatchingLabels{v1alpha1.LabelSet: set.Name}).Items
 	for _, name := range plan.ServiceNames(set) {
 		listed := slices.ContainsFunc(list, func(s corev1.Service) bool { return s.Name == name })
-		if foreign := (&corev1.Service{}); !listed && reads.Get(ctx, name, foreign) {
+		foreign := &corev1.Service{}
+		if !listed && reads.Get(ctx, name, foreign) {
 			list = append(list, *foreign)
 		}
 	}
 	return list
 }
 
-// budgets are the set's own, the one with the name that it needs, and all that belong to no set: any of those may select its pods.
-func budgets(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet) []policyv1.PodDisruptionBudget {
+// readPDBs returns the set's own PDBs, the PDB with the name that it needs, and all that belong to no set: any of those may select its pods.
+func readPDBs(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet) []policyv1.PodDisruptionBudget {
 	foreign, err := labels.Parse("!" + v1alpha1.LabelSet)
 	reads.Err = errors.Join(reads.Err, err)
 	list := slices.Concat(
@@ -90,7 +93,8 @@ func budgets(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet
 		kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}, client.MatchingLabelsSelector{Selector: foreign}, kube.OfNoSet).Items,
 	)
 	listed := slices.ContainsFunc(list, func(b policyv1.PodDisruptionBudget) bool { return b.Name == plan.BudgetName(set) })
-	if named := (&policyv1.PodDisruptionBudget{}); !listed && reads.Get(ctx, plan.BudgetName(set), named) {
+	named := &policyv1.PodDisruptionBudget{}
+	if !listed && reads.Get(ctx, plan.BudgetName(set), named) {
 		list = append(list, *named)
 	}
 	return list

@@ -19,7 +19,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// applyServices makes and mends the set's Services before it removes those that are not wanted anymore.
+// applyServices creates and updates the set's Services before it deletes those that are no longer wanted.
 func (c *Controller) applyServices(ctx context.Context, p plan.Plan) error {
 	var failed []error
 	for i := range p.Services {
@@ -34,10 +34,11 @@ func (c *Controller) applyServices(ctx context.Context, p plan.Plan) error {
 	return errors.Join(failed...)
 }
 
-func (c *Controller) applyBudgets(ctx context.Context, p plan.Plan) error {
+// applyPDBs creates or updates the set's PDB, and deletes those that are no longer wanted.
+func (c *Controller) applyPDBs(ctx context.Context, p plan.Plan) error {
 	var failed []error
 	if b := p.Budget; b != nil {
-		err := c.deps.Writer.Apply(ctx, budgetConfiguration(b), fieldOwner, client.ForceOwnership)
+		err := c.deps.Writer.Apply(ctx, pdbConfiguration(b), fieldOwner, client.ForceOwnership)
 		if apierrors.IsInvalid(err) && strings.Contains(err.Error(), "cannot be both set") {
 			// An apply cannot remove a field of another manager, such as a restore, and a PDB may not have both limits
 			// (ValidatePodDisruptionBudgetSpec in Kubernetes). The next reconcile creates the PDB again.
@@ -53,14 +54,14 @@ func (c *Controller) applyBudgets(ctx context.Context, p plan.Plan) error {
 	return errors.Join(failed...)
 }
 
-// own changes the metadata of claims that are still as they were read.
-func (c *Controller) own(ctx context.Context, in plan.Input, claims []corev1.PersistentVolumeClaim) error {
+// patchPVCs changes the metadata of PVCs that are still as they were read.
+func (c *Controller) patchPVCs(ctx context.Context, in plan.Input, pvcs []corev1.PersistentVolumeClaim) error {
 	have := map[string]*corev1.PersistentVolumeClaim{}
 	for i := range in.Claims {
 		have[in.Claims[i].Name] = &in.Claims[i]
 	}
-	for i := range claims {
-		next := &claims[i]
+	for i := range pvcs {
+		next := &pvcs[i]
 		patch := client.MergeFromWithOptions(have[next.Name], client.MergeFromWithOptimisticLock{})
 		if err := c.deps.Writer.Patch(ctx, next, patch); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("changing the metadata of PVC %s: %w", next.Name, err)
@@ -81,9 +82,10 @@ func serviceConfiguration(s *corev1.Service) *applycore.ServiceApplyConfiguratio
 	return applycore.Service(s.Name, s.Namespace).WithLabels(s.Labels).WithOwnerReferences(ownerConfiguration(s.OwnerReferences[0])).WithSpec(spec)
 }
 
-func budgetConfiguration(b *policyv1.PodDisruptionBudget) *applypolicy.PodDisruptionBudgetApplyConfiguration {
+func pdbConfiguration(b *policyv1.PodDisruptionBudget) *applypolicy.PodDisruptionBudgetApplyConfiguration {
 	spec := applypolicy.PodDisruptionBudgetSpec().WithSelector(selectorConfiguration(b.Spec.Selector))
-	spec.MinAvailable, spec.MaxUnavailable = b.Spec.MinAvailable, b.Spec.MaxUnavailable
+	spec.MinAvailable = b.Spec.MinAvailable
+	spec.MaxUnavailable = b.Spec.MaxUnavailable
 	return applypolicy.PodDisruptionBudget(b.Name, b.Namespace).WithLabels(b.Labels).
 		WithOwnerReferences(ownerConfiguration(b.OwnerReferences[0])).WithSpec(spec)
 }

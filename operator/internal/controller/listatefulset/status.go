@@ -25,7 +25,7 @@ func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSe
 	c.deps.Metrics.Unavailable(set.Namespace, set.Name, int(plan.Replicas(set)-p.Status.AvailableReplicas))
 	c.deps.Metrics.Override(set.Namespace, set.Name, p.Status.Override != nil)
 	changed := !equality.Semantic.DeepEqual(set.Status, p.Status)
-	if wait := c.memoryOf(key).fleetingLeft(c.deps.Clock.Now(), changed && p.StatusFleeting); wait > 0 {
+	if wait := c.stateOf(key).fleetingLeft(c.deps.Clock.Now(), changed && p.StatusFleeting); wait > 0 {
 		return wait, nil
 	}
 	if !changed && len(p.RevisionStatus) == 0 {
@@ -47,9 +47,9 @@ func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSe
 		if err := c.deps.Writer.Status().Update(ctx, next); client.IgnoreNotFound(err) != nil {
 			return 0, fmt.Errorf("writing the status of set %s: %w", key, err)
 		}
-		c.memoryOf(key).fleetingSince = time.Time{}
-		c.tell(set, p.Status)
-		c.review(ctx, set, p.Status)
+		c.stateOf(key).fleetingSince = time.Time{}
+		c.emitConditionEvents(set, p.Status)
+		c.validateNewSpec(ctx, set, p.Status)
 	}
 	return 0, nil
 }
@@ -63,25 +63,27 @@ var warnings = []struct{ condition, reason string }{
 	{v1alpha1.ConditionStalled, event.ReasonProgressDeadlineExceeded},
 }
 
-// tell emits the events of what has just turned.
-func (c *Controller) tell(set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulSetStatus) {
+// emitConditionEvents emits an Event for each condition that has just got one of the reasons in warnings, and for overrides.
+func (c *Controller) emitConditionEvents(set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulSetStatus) {
 	for _, w := range warnings {
-		was, is := meta.FindStatusCondition(set.Status.Conditions, w.condition), meta.FindStatusCondition(next.Conditions, w.condition)
+		was := meta.FindStatusCondition(set.Status.Conditions, w.condition)
+		is := meta.FindStatusCondition(next.Conditions, w.condition)
 		if is != nil && is.Reason == w.reason && (was == nil || was.Reason != w.reason) {
 			event.Emit(c.deps.Events, set, w.reason, is.Message)
 		}
 	}
-	c.tellOverride(set, next)
+	c.emitOverrideEvents(set, next)
 }
 
-// review makes the webhook's checks once for each spec: the webhook may have been away. A bad template has an event of its own.
-func (c *Controller) review(ctx context.Context, set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulSetStatus) {
+// validateNewSpec runs the webhook's checks once for each generation, since the webhook may have been down, and emits an Event for
+// any problem. An invalid template has an Event of its own.
+func (c *Controller) validateNewSpec(ctx context.Context, set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulSetStatus) {
 	if next.ObservedGeneration == set.Status.ObservedGeneration || !meta.IsStatusConditionTrue(next.Conditions, v1alpha1.ConditionTemplateValid) {
 		return
 	}
 	namesake := &appsv1.StatefulSet{}
-	mayShareClaims := set.Status.ObservedGeneration == 0 && len(set.Spec.VolumeClaimTemplates) > 0 && workload.Of(set).Creates()
-	if !mayShareClaims || c.deps.Live.Get(ctx, client.ObjectKeyFromObject(set), namesake) != nil {
+	maySharePVCs := set.Status.ObservedGeneration == 0 && len(set.Spec.VolumeClaimTemplates) > 0 && workload.Of(set).Creates()
+	if !maySharePVCs || c.deps.Live.Get(ctx, client.ObjectKeyFromObject(set), namesake) != nil {
 		namesake = nil
 	}
 	if problems := admission.Problems(set, namesake); len(problems) > 0 {
@@ -89,11 +91,14 @@ func (c *Controller) review(ctx context.Context, set *v1alpha1.LiStatefulSet, ne
 	}
 }
 
-// tellOverride tells when an override begins or changes, ends, or cannot be read.
-func (c *Controller) tellOverride(set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulSetStatus) {
+// emitOverrideEvents emits an Event when an override begins or changes, ends, or cannot be read.
+func (c *Controller) emitOverrideEvents(set *v1alpha1.LiStatefulSet, next v1alpha1.LiStatefulSetStatus) {
 	is := meta.FindStatusCondition(next.Conditions, v1alpha1.ConditionOverrideActive)
 	was := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionOverrideActive)
-	if is == nil || was != nil && was.Reason == is.Reason && equality.Semantic.DeepEqual(set.Status.Override, next.Override) {
+	if is == nil {
+		return
+	}
+	if was != nil && was.Reason == is.Reason && equality.Semantic.DeepEqual(set.Status.Override, next.Override) {
 		return
 	}
 	switch {

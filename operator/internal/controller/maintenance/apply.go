@@ -22,9 +22,9 @@ import (
 // fieldOwner owns the fields that this controller writes.
 const fieldOwner = client.FieldOwner("assent-maintenance")
 
-// reconcileBlock brings the maintenance requests of a block up to date and returns when to look again.
+// reconcileBlock updates the maintenance requests of a block, and returns when to reconcile again. It confirms each lost node by a live read.
 func (c *Controller) reconcileBlock(ctx context.Context, key types.NamespacedName) (time.Duration, error) {
-	b, ok, err := c.observe(ctx, key)
+	b, ok, err := c.readBlock(ctx, key)
 	if err != nil || !ok {
 		return 0, err
 	}
@@ -35,7 +35,7 @@ func (c *Controller) reconcileBlock(ctx context.Context, key types.NamespacedNam
 		if len(doubtful) == 0 {
 			break
 		}
-		if err := c.confirm(ctx, &b, doubtful); err != nil {
+		if err := c.confirmLostNodes(ctx, &b, doubtful); err != nil {
 			return 0, err
 		}
 		confirmed.Insert(doubtful...)
@@ -65,7 +65,7 @@ func (c *Controller) writeRequests(ctx context.Context, index *v1alpha1.PodIndex
 	return nil
 }
 
-// forgetEvictions removes what is recorded of evictions that are over, unless they were asked for again meanwhile.
+// forgetEvictions removes the eviction annotation from the named StatefulPods. The patch fails if an eviction was retried meanwhile.
 func (c *Controller) forgetEvictions(ctx context.Context, b *plan.Block, over []string) error {
 	for i := range b.StatefulPods {
 		s := &b.StatefulPods[i]
@@ -82,21 +82,22 @@ func (c *Controller) forgetEvictions(ctx context.Context, b *plan.Block, over []
 	return nil
 }
 
-// answer brings the answer of a Node up to date and returns when to look again.
-func (c *Controller) answer(ctx context.Context, name string) (time.Duration, error) {
+// updateNodeAnswer updates the maintenance status annotation of a marked Node, and returns when to reconcile again.
+func (c *Controller) updateNodeAnswer(ctx context.Context, name string) (time.Duration, error) {
 	n := &corev1.Node{}
 	found, err := kube.Get(ctx, c.deps.Cached, types.NamespacedName{Name: name}, n)
 	if err != nil || !found || !plan.Answers(n) {
 		return 0, err
 	}
-	h, err := c.here(ctx, c.deps.Cached, n)
+	h, err := c.readNodeView(ctx, c.deps.Cached, n)
 	if err != nil {
 		return 0, err
 	}
 	a, write := plan.ToAnswer(h)
 	if write && a.State == plan.Clear {
-		// This is a promise on which somebody may switch the node off.
-		if h, err = c.here(ctx, c.deps.Live, n); err != nil {
+		// On Clear somebody may switch the node off, so it is confirmed by live reads.
+		h, err = c.readNodeView(ctx, c.deps.Live, n)
+		if err != nil {
 			return 0, err
 		}
 		a, write = plan.ToAnswer(h)
@@ -112,7 +113,7 @@ func (c *Controller) answer(ctx context.Context, name string) (time.Duration, er
 	return 0, nil
 }
 
-// writeAnswer stores the answer if the Node is still as it was read, and tells of a new state.
+// writeAnswer stores the answer if the Node is still as it was read, and emits an Event for a new state.
 func (c *Controller) writeAnswer(ctx context.Context, n *corev1.Node, a *plan.Answer) error {
 	text, err := json.Marshal(a)
 	if err != nil {
@@ -125,12 +126,12 @@ func (c *Controller) writeAnswer(ctx context.Context, n *corev1.Node, a *plan.An
 		return fmt.Errorf("answering on node %s: %w", n.Name, err)
 	}
 	if old := plan.AnswerOf(n); old == nil || old.State != a.State || old.RequestID != a.RequestID {
-		c.tell(n, a)
+		c.emitAnswerEvent(n, a)
 	}
 	return nil
 }
 
-func (c *Controller) tell(n *corev1.Node, a *plan.Answer) {
+func (c *Controller) emitAnswerEvent(n *corev1.Node, a *plan.Answer) {
 	switch a.State {
 	case plan.Waiting:
 		event.Emit(c.deps.Events, n, event.ReasonMaintenanceWaiting, fmt.Sprintf("%d pods left: %s", a.Pods, a.Reason))

@@ -13,26 +13,26 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// changed lets an update pass only when what is looked at differs: most updates of pods and nodes are of no concern.
-func changed[T client.Object](look func(T) any) predicate.Predicate {
+// fieldsChanged returns a predicate that lets an update pass only if the given fields differ. Most updates of pods and nodes do not matter.
+func fieldsChanged[T client.Object](fields func(T) any) predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		return !reflect.DeepEqual(look(e.ObjectOld.(T)), look(e.ObjectNew.(T)))
+		return !reflect.DeepEqual(fields(e.ObjectOld.(T)), fields(e.ObjectNew.(T)))
 	}}
 }
 
-func ofIndex(o client.Object) any { return o.GetGeneration() }
+func indexFields(o client.Object) any { return o.GetGeneration() }
 
-func ofStatefulPod(s *v1alpha1.StatefulPod) any {
+func statefulPodFields(s *v1alpha1.StatefulPod) any {
 	return []any{
 		s.Spec.State, s.Spec.Node, s.Spec.AvoidNodes, s.Status.Node, s.Status.NodeBound, plan.CannotSwap(s), statefulpod.Open(s),
 		s.Annotations[v1alpha1.AnnotationEvictionWish], plan.RebuildNode(s),
 	}
 }
 
-func ofPod(p *corev1.Pod) any {
+func podFields(p *corev1.Pod) any {
 	return []any{p.UID, p.Spec.NodeName, p.DeletionTimestamp != nil, statefulpod.Terminal(p)}
 }
 
-func (c *Controller) ofNode(n *corev1.Node) any {
+func (c *Controller) nodeFields(n *corev1.Node) any {
 	return []any{n.UID, plan.MarkOf(n), plan.AnswerOf(n), n.Spec.Unschedulable, n.Spec.Taints, plan.Ready(n), plan.Lost(n), c.Drainers.Emptying(n), c.Drainers.Emptying(n, "")}
 }

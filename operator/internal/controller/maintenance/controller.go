@@ -29,9 +29,9 @@ import (
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
 const (
-	// conflictRetry is when to look again after somebody else wrote first.
+	// conflictRetry is when to reconcile again after a write conflict.
 	conflictRetry = 50 * time.Millisecond
-	// openRetry is when to look again at a Node whose answer is not its last.
+	// openRetry is when to reconcile a Node again whose answer is Waiting or Denied.
 	openRetry = 10 * time.Second
 	// coalesceFor gathers changes: a node that is marked or lost concerns all its pods.
 	coalesceFor = 100 * time.Millisecond
@@ -41,10 +41,10 @@ const (
 
 // Options say what the controller may see.
 type Options struct {
-	// Nodes may be read and annotated. Otherwise, because a role for one namespace cannot grant that, only evictions are heard,
-	// and nothing is known of any node.
+	// Nodes is true if Nodes may be read and annotated. A role for one namespace cannot grant that. The controller then handles
+	// only evictions, and knows nothing of any node.
 	Nodes bool
-	// Namespace is the only one that is looked at; empty for all.
+	// Namespace is the only one that is read; empty for all.
 	Namespace string
 	Drainers  plan.Drainers
 }
@@ -53,11 +53,11 @@ type Options struct {
 type Controller struct {
 	deps kube.Deps
 	Options
-	// indexed: the caches find by node.
+	// indexed is true once the caches have field indexes by node.
 	indexed bool
 }
 
-// New makes the controller. Every field of deps is needed but Session and Approvals.
+// New creates the controller. Every field of deps is needed but Session and Approvals.
 func New(deps kube.Deps, o Options) *Controller { return &Controller{deps: deps, Options: o} }
 
 // Reconcile updates a block's maintenance requests, or a Node's answer. A key with a namespace names a block.
@@ -65,7 +65,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	var wait time.Duration
 	var err error
 	if req.Namespace == "" {
-		wait, err = c.answer(ctx, req.Name)
+		wait, err = c.updateNodeAnswer(ctx, req.Name)
 	} else {
 		wait, err = c.reconcileBlock(ctx, req.NamespacedName)
 	}
@@ -75,63 +75,69 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: wait}, err
 }
 
-// Requests are the blocks and Nodes that a change of an object concerns; of a Node itself and the blocks that have
-// StatefulPods there.
+// Requests returns the blocks and Nodes that a change of the object concerns. For a Node, those are the Node itself and the blocks
+// that have StatefulPods on it.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	var requests []reconcile.Request
 	switch o := o.(type) {
 	case *v1alpha1.PodIndex:
 		requests = []reconcile.Request{kube.Request(o.Namespace, o.Name)}
 	case *v1alpha1.StatefulPod:
-		requests = c.ifConcerned(blockOf(o), o.Name)
-		requests = append(requests, c.node(o.Status.Node)...)
+		requests = c.blockIfConcerned(blockOf(o), o.Name)
+		requests = append(requests, c.nodeRequest(o.Status.Node)...)
 		if r := o.Spec.Rebuild; r != nil {
-			requests = append(requests, c.node(r.Node)...)
+			requests = append(requests, c.nodeRequest(r.Node)...)
 		}
 	case *v1alpha1.Operation:
-		requests = c.node(o.Spec.Target.Node)
+		requests = c.nodeRequest(o.Spec.Target.Node)
 	case *corev1.Pod:
 		set := o.Labels[v1alpha1.LabelSet]
 		index, err := strconv.ParseInt(o.Labels[v1alpha1.LabelIndex], 10, 32)
 		if set == "" || err != nil {
 			return nil
 		}
-		requests = c.ifConcerned(kube.Request(o.Namespace, v1alpha1.PodIndexName(set, int32(index)/v1alpha1.BlockSize)), o.Name)
-		requests = append(requests, c.node(o.Spec.NodeName)...)
+		requests = c.blockIfConcerned(kube.Request(o.Namespace, v1alpha1.PodIndexName(set, int32(index)/v1alpha1.BlockSize)), o.Name)
+		requests = append(requests, c.nodeRequest(o.Spec.NodeName)...)
 	case *corev1.Node:
-		if requests = c.node(o.Name); requests != nil {
+		requests = c.nodeRequest(o.Name)
+		if requests != nil {
 			requests = append(requests, c.blocksOn(o.Name)...)
 		}
 	}
 	return requests
 }
 
-// ifConcerned is the block, unless the caches show that it has no request and that the pod gives no cause for one. Whatever
-// changes that is an event of its own.
-func (c *Controller) ifConcerned(block reconcile.Request, pod string) []reconcile.Request {
+// blockIfConcerned returns the block, unless the caches show that it has no maintenance request and that the pod gives no cause for one.
+// Whatever changes that has a watch event of its own.
+func (c *Controller) blockIfConcerned(block reconcile.Request, pod string) []reconcile.Request {
 	ctx := context.Background()
 	b := plan.Block{Index: &v1alpha1.PodIndex{}, StatefulPods: make([]v1alpha1.StatefulPod, 1), Nodes: map[string]*corev1.Node{}, Drainers: c.Drainers}
 	s := &b.StatefulPods[0]
-	if c.deps.Cached.Get(ctx, block.NamespacedName, b.Index, kube.Shared) == nil &&
-		c.deps.Cached.Get(ctx, types.NamespacedName{Namespace: block.Namespace, Name: pod}, s, kube.Shared) == nil &&
-		c.look(ctx, c.deps.Cached, &b, s.Status.Node) == nil && len(b.Concerned()) == 0 {
+	if c.deps.Cached.Get(ctx, block.NamespacedName, b.Index, kube.Shared) != nil {
+		return []reconcile.Request{block}
+	}
+	if c.deps.Cached.Get(ctx, types.NamespacedName{Namespace: block.Namespace, Name: pod}, s, kube.Shared) != nil {
+		return []reconcile.Request{block}
+	}
+	if c.readNode(ctx, c.deps.Cached, &b, s.Status.Node) == nil && len(b.Concerned()) == 0 {
 		return nil
 	}
 	return []reconcile.Request{block}
 }
 
-func (c *Controller) node(name string) []reconcile.Request {
+// nodeRequest returns the request for a Node, or nil if the name is empty or Nodes may not be read.
+func (c *Controller) nodeRequest(name string) []reconcile.Request {
 	if name == "" || !c.Nodes {
 		return nil
 	}
 	return []reconcile.Request{kube.Request("", name)}
 }
 
-// blocksOn are the blocks that have StatefulPods on the node. The caches answer without a context.
+// blocksOn returns the blocks that have StatefulPods on the node. The caches answer without a context.
 func (c *Controller) blocksOn(node string) []reconcile.Request {
 	statefulPods, err := c.statefulPodsOn(context.Background(), node)
 	if err != nil {
-		return nil // the caches are not filled yet; filling them asks for every block
+		return nil // the caches are not filled yet; their initial sync queues every block
 	}
 	var requests []reconcile.Request
 	for i := range statefulPods {
@@ -142,23 +148,24 @@ func (c *Controller) blocksOn(node string) []reconcile.Request {
 	return requests
 }
 
+// blockOf returns the request for the PodIndex that has the StatefulPod's index.
 func blockOf(s *v1alpha1.StatefulPod) reconcile.Request {
 	return kube.Request(s.Namespace, v1alpha1.PodIndexName(s.Spec.Set, s.Spec.Index/v1alpha1.BlockSize))
 }
 
 // SetupWithManager starts the watches.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
-	if err := c.index(mgr.GetFieldIndexer()); err != nil {
+	if err := c.addFieldIndexes(mgr.GetFieldIndexer()); err != nil {
 		return err
 	}
 	gathered := kube.Coalesce(coalesceFor, c.Requests)
 	b := builder.ControllerManagedBy(mgr).Named("maintenance").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
-		Watches(&v1alpha1.PodIndex{}, gathered, builder.WithPredicates(changed(ofIndex))).
-		Watches(&v1alpha1.StatefulPod{}, gathered, builder.WithPredicates(changed(ofStatefulPod))).
-		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(changed(ofPod)))
+		Watches(&v1alpha1.PodIndex{}, gathered, builder.WithPredicates(fieldsChanged(indexFields))).
+		Watches(&v1alpha1.StatefulPod{}, gathered, builder.WithPredicates(fieldsChanged(statefulPodFields))).
+		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(fieldsChanged(podFields)))
 	if c.Nodes {
 		b = b.Watches(&v1alpha1.Operation{}, gathered).
-			Watches(&corev1.Node{}, gathered, builder.WithPredicates(changed(c.ofNode)))
+			Watches(&corev1.Node{}, gathered, builder.WithPredicates(fieldsChanged(c.nodeFields)))
 	} else {
 		mgr.GetLogger().Info("this account may not read and annotate nodes: marks of nodes and lost nodes are not heard, only evictions")
 	}
@@ -172,15 +179,15 @@ const (
 	fieldRebuildNode     = "spec.rebuild.node"
 )
 
-func (c *Controller) index(indexer client.FieldIndexer) error {
+func (c *Controller) addFieldIndexes(indexer client.FieldIndexer) error {
 	for _, f := range []struct {
 		object client.Object
 		field  string
 		value  client.IndexerFunc
 	}{
-		{&v1alpha1.StatefulPod{}, fieldStatefulPodNode, func(o client.Object) []string { return text(o.(*v1alpha1.StatefulPod).Status.Node) }},
-		{&v1alpha1.StatefulPod{}, fieldRebuildNode, func(o client.Object) []string { return text(plan.RebuildNode(o.(*v1alpha1.StatefulPod))) }},
-		{&corev1.Pod{}, fieldPodNode, func(o client.Object) []string { return text(o.(*corev1.Pod).Spec.NodeName) }},
+		{&v1alpha1.StatefulPod{}, fieldStatefulPodNode, func(o client.Object) []string { return indexValues(o.(*v1alpha1.StatefulPod).Status.Node) }},
+		{&v1alpha1.StatefulPod{}, fieldRebuildNode, func(o client.Object) []string { return indexValues(plan.RebuildNode(o.(*v1alpha1.StatefulPod))) }},
+		{&corev1.Pod{}, fieldPodNode, func(o client.Object) []string { return indexValues(o.(*corev1.Pod).Spec.NodeName) }},
 	} {
 		if err := indexer.IndexField(context.Background(), f.object, f.field, f.value); err != nil {
 			return fmt.Errorf("indexing %T by %s: %w", f.object, f.field, err)
@@ -190,7 +197,8 @@ func (c *Controller) index(indexer client.FieldIndexer) error {
 	return nil
 }
 
-func text(value string) []string {
+// indexValues returns the values of a field index for one string: none if it is empty.
+func indexValues(value string) []string {
 	if value == "" {
 		return nil
 	}

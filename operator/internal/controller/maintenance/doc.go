@@ -5,5 +5,5 @@
 // It writes: PodIndex.spec.maintenance, the answer's annotation on Nodes; it removes evictions that are over from StatefulPods.
 // It may not: touch anything else of a Node, delete or evict anything, nor ask an ACM.
 //
-// Caches decide, but for two things that only a live read may say: that a node is lost, and that it is clear.
+// It plans on the caches. Only two findings need a live read: that a node is lost, and that it is clear.
 package maintenance

@@ -17,8 +17,8 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
 )
 
-// observe looks at a block through the cache. It returns false if the block is gone or going.
-func (c *Controller) observe(ctx context.Context, key types.NamespacedName) (plan.Block, bool, error) {
+// readBlock reads a block from the cache. It returns false if the block is gone or terminating.
+func (c *Controller) readBlock(ctx context.Context, key types.NamespacedName) (plan.Block, bool, error) {
 	b := plan.Block{Index: &v1alpha1.PodIndex{}, Pods: map[string]*corev1.Pod{}, Nodes: map[string]*corev1.Node{},
 		Revisions: map[string]*v1alpha1.Revision{}, Drainers: c.Drainers, Now: c.deps.Clock.Now()}
 	if found, err := kube.Get(ctx, c.deps.Cached, key, b.Index); err != nil || !found {
@@ -42,15 +42,15 @@ func (c *Controller) observe(ctx context.Context, key types.NamespacedName) (pla
 			continue
 		}
 		b.StatefulPods = append(b.StatefulPods, *s)
-		if err := c.look(ctx, c.deps.Cached, &b, s.Status.Node); err != nil {
+		if err := c.readNode(ctx, c.deps.Cached, &b, s.Status.Node); err != nil {
 			return b, false, err
 		}
 	}
-	return b, true, c.lookAtPods(ctx, &b)
+	return b, true, c.readPods(ctx, &b)
 }
 
-// lookAtPods reads the Pods that matter, and the nodes they are on.
-func (c *Controller) lookAtPods(ctx context.Context, b *plan.Block) error {
+// readPods reads the Pods of the indices that maintenance may concern, and their nodes. For a missing Pod it reads the Revision.
+func (c *Controller) readPods(ctx context.Context, b *plan.Block) error {
 	concerned := b.Concerned()
 	for i := range b.StatefulPods {
 		s := &b.StatefulPods[i]
@@ -64,18 +64,18 @@ func (c *Controller) lookAtPods(ctx context.Context, b *plan.Block) error {
 		}
 		if found {
 			b.Pods[s.Name] = pod
-			if err := c.look(ctx, c.deps.Cached, b, pod.Spec.NodeName); err != nil {
+			if err := c.readNode(ctx, c.deps.Cached, b, pod.Spec.NodeName); err != nil {
 				return err
 			}
-		} else if err := c.revision(ctx, b, s); err != nil {
+		} else if err := c.readRevision(ctx, b, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// revision reads what the StatefulPod's Pod is made from, unless that was done.
-func (c *Controller) revision(ctx context.Context, b *plan.Block, s *v1alpha1.StatefulPod) error {
+// readRevision adds the StatefulPod's Revision to the block, unless the block has it already.
+func (c *Controller) readRevision(ctx context.Context, b *plan.Block, s *v1alpha1.StatefulPod) error {
 	name := s.Spec.Revision
 	if _, done := b.Revisions[name]; done {
 		return nil
@@ -88,8 +88,8 @@ func (c *Controller) revision(ctx context.Context, b *plan.Block, s *v1alpha1.St
 	return err
 }
 
-// look reads a node unless that was done, or may not be done.
-func (c *Controller) look(ctx context.Context, r client.Reader, b *plan.Block, name string) error {
+// readNode adds the node to the block, as nil if it does not exist. It does nothing if the block has the node, or Nodes may not be read.
+func (c *Controller) readNode(ctx context.Context, r client.Reader, b *plan.Block, name string) error {
 	if _, done := b.Nodes[name]; done || name == "" || !c.Nodes {
 		return nil
 	}
@@ -105,15 +105,17 @@ func (c *Controller) look(ctx context.Context, r client.Reader, b *plan.Block, n
 	return nil
 }
 
-// confirm reads live what makes StatefulPods' nodes be taken for lost: where they are, and their nodes.
-func (c *Controller) confirm(ctx context.Context, b *plan.Block, lost []string) error {
+// confirmLostNodes reads live the named StatefulPods, whose nodes seem lost, with their Pods and nodes.
+func (c *Controller) confirmLostNodes(ctx context.Context, b *plan.Block, lost []string) error {
 	live := map[string]bool{}
 	for i := range b.StatefulPods {
 		s := &b.StatefulPods[i]
 		if !slices.Contains(lost, s.Name) {
 			continue
 		}
-		fresh, pod, key := &v1alpha1.StatefulPod{}, &corev1.Pod{}, client.ObjectKeyFromObject(s)
+		fresh := &v1alpha1.StatefulPod{}
+		pod := &corev1.Pod{}
+		key := client.ObjectKeyFromObject(s)
 		found, err := kube.Get(ctx, c.deps.Live, key, fresh)
 		if err != nil {
 			return err
@@ -123,7 +125,8 @@ func (c *Controller) confirm(ctx context.Context, b *plan.Block, lost []string) 
 			fresh.Status.Node = "" // it is gone, so it is on no node
 		}
 		b.StatefulPods[i] = *fresh
-		if found, err = kube.Get(ctx, c.deps.Live, key, pod); err != nil {
+		found, err = kube.Get(ctx, c.deps.Live, key, pod)
+		if err != nil {
 			return err
 		}
 		delete(b.Pods, s.Name)
@@ -136,7 +139,7 @@ func (c *Controller) confirm(ctx context.Context, b *plan.Block, lost []string) 
 			}
 			live[name] = true
 			delete(b.Nodes, name)
-			if err := c.look(ctx, c.deps.Live, b, name); err != nil {
+			if err := c.readNode(ctx, c.deps.Live, b, name); err != nil {
 				return err
 			}
 		}
@@ -144,16 +147,17 @@ func (c *Controller) confirm(ctx context.Context, b *plan.Block, lost []string) 
 	return nil
 }
 
-// here looks at a Node and what is ours there; pods are read through the reader, the rest through the cache.
-func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) (plan.NodeView, error) {
+// readNodeView returns the Node with Assent's Pods, Operations and StatefulPods on it. Pods are read through r, the rest from the cache.
+func (c *Controller) readNodeView(ctx context.Context, r client.Reader, n *corev1.Node) (plan.NodeView, error) {
 	h := plan.NodeView{Node: n, Now: c.deps.Clock.Now()}
-	pods, ops := &corev1.PodList{}, &v1alpha1.OperationList{}
-	opts := append(c.by(fieldPodNode, n.Name), client.HasLabels{v1alpha1.LabelSet}, client.InNamespace(c.Namespace))
+	pods := &corev1.PodList{}
+	ops := &v1alpha1.OperationList{}
+	opts := append(c.matchingNode(fieldPodNode, n.Name), client.HasLabels{v1alpha1.LabelSet}, client.InNamespace(c.Namespace))
 	if err := r.List(ctx, pods, opts...); err != nil {
 		return h, fmt.Errorf("listing the pods on node %s: %w", n.Name, err)
 	}
 	for i := range pods.Items {
-		ours, err := ofASet(ctx, r, &pods.Items[i])
+		ours, err := isManagedPod(ctx, r, &pods.Items[i])
 		if err != nil {
 			return h, err
 		}
@@ -166,7 +170,7 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 	}
 	h.Operations = ops.Items
 	rebuilding := &v1alpha1.StatefulPodList{}
-	if err := c.deps.Cached.List(ctx, rebuilding, append(c.by(fieldRebuildNode, n.Name), kube.Shared)...); err != nil {
+	if err := c.deps.Cached.List(ctx, rebuilding, append(c.matchingNode(fieldRebuildNode, n.Name), kube.Shared)...); err != nil {
 		return h, fmt.Errorf("listing the rebuilds from node %s: %w", n.Name, err)
 	}
 	h.Rebuilding = slices.DeleteFunc(rebuilding.Items, func(s v1alpha1.StatefulPod) bool { return plan.RebuildNode(&s) != n.Name })
@@ -175,11 +179,12 @@ func (c *Controller) here(ctx context.Context, r client.Reader, n *corev1.Node) 
 	return h, err
 }
 
-// ofASet says whether a Pod with our label has a StatefulPod or a set. Anybody may write the label, and nobody would ever move such a Pod.
-// Nor would anybody move one that is only observed, or whose set is suspended.
-func ofASet(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, error) {
+// isManagedPod reports whether a Pod with Assent's label has a StatefulPod or a set. Anybody may write the label, and nothing would ever
+// move a Pod that only has the label. Nor would anything move a Pod under mode Observe, or one whose set is suspended.
+func isManagedPod(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, error) {
 	reads := &kube.Reads{From: r, Namespace: pod.Namespace}
-	name, set := pod.Labels[v1alpha1.LabelSet], &v1alpha1.LiStatefulSet{}
+	name := pod.Labels[v1alpha1.LabelSet]
+	set := &v1alpha1.LiStatefulSet{}
 	found := reads.Get(ctx, pod.Name, &v1alpha1.StatefulPod{})
 	if !found && name != "" {
 		found = reads.Get(ctx, name, set) && !workload.FactsOf(set).Suspended
@@ -189,14 +194,14 @@ func ofASet(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, error)
 
 func (c *Controller) statefulPodsOn(ctx context.Context, node string) ([]v1alpha1.StatefulPod, error) {
 	list := &v1alpha1.StatefulPodList{}
-	if err := c.deps.Cached.List(ctx, list, append(c.by(fieldStatefulPodNode, node), kube.Shared)...); err != nil {
+	if err := c.deps.Cached.List(ctx, list, append(c.matchingNode(fieldStatefulPodNode, node), kube.Shared)...); err != nil {
 		return nil, fmt.Errorf("listing the StatefulPods on node %s: %w", node, err)
 	}
 	return slices.DeleteFunc(list.Items, func(s v1alpha1.StatefulPod) bool { return s.Status.Node != node }), nil
 }
 
-// by selects the objects of one node, if the cache has that index. Callers must filter the result too.
-func (c *Controller) by(field, node string) []client.ListOption {
+// matchingNode returns the option that selects the objects of one node, if the cache has that index. Callers must filter the result too.
+func (c *Controller) matchingNode(field, node string) []client.ListOption {
 	if !c.indexed {
 		return nil
 	}

@@ -16,13 +16,13 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/podindex"
 )
 
-// apply carries out a plan: delete ownerless Operations, create missing ones, write the ledger, create newly reserved
-// ones, delete expired ones. It returns how long a postponed ledger write has to wait.
-func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) (time.Duration, error) {
-	if err := c.remove(ctx, in.Index, p.Ownerless); err != nil {
+// applyPlan deletes ownerless Operations, creates missing ones, writes the reservations to the PodIndex's status, creates the newly
+// reserved Operations, and deletes expired ones. It returns how long a postponed status write has to wait.
+func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) (time.Duration, error) {
+	if err := c.deleteOperations(ctx, in.Index, p.Ownerless); err != nil {
 		return 0, err
 	}
-	if err := c.create(ctx, in.Index, p.Missing); err != nil {
+	if err := c.createOperations(ctx, in.Index, p.Missing); err != nil {
 		return 0, err
 	}
 	wait, err := c.writeStatus(ctx, in.Index, p)
@@ -30,15 +30,15 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) (tim
 		return 0, err
 	}
 	if wait == 0 {
-		if err := c.create(ctx, in.Index, p.Reserved); err != nil {
+		if err := c.createOperations(ctx, in.Index, p.Reserved); err != nil {
 			return 0, err
 		}
 	}
-	return wait, c.remove(ctx, in.Index, p.Expired)
+	return wait, c.deleteOperations(ctx, in.Index, p.Expired)
 }
 
-// create makes Operations exactly as reserved. One that exists is ours if this very PodIndex owns it.
-func (c *Controller) create(ctx context.Context, index *v1alpha1.PodIndex, ops []v1alpha1.Operation) error {
+// createOperations creates the Operations exactly as reserved. One that exists already is accepted if this very PodIndex owns it.
+func (c *Controller) createOperations(ctx context.Context, index *v1alpha1.PodIndex, ops []v1alpha1.Operation) error {
 	for i := range ops {
 		op := &ops[i]
 		err := c.deps.Writer.Create(ctx, op)
@@ -59,6 +59,7 @@ func (c *Controller) create(ctx context.Context, index *v1alpha1.PodIndex, ops [
 	return nil
 }
 
+// checkOwner returns an AlreadyExists error if the existing Operation of that name is not owned by the PodIndex.
 func (c *Controller) checkOwner(ctx context.Context, index *v1alpha1.PodIndex, op *v1alpha1.Operation) error {
 	live := &v1alpha1.Operation{}
 	if err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(op), live); err != nil {
@@ -71,7 +72,7 @@ func (c *Controller) checkOwner(ctx context.Context, index *v1alpha1.PodIndex, o
 	return nil
 }
 
-// writeStatus stores the ledger if it is still as it was read: at once when the plan says so, otherwise at most once an
+// writeStatus stores the PodIndex's status if the PodIndex is still as it was read: at once when the plan says so, otherwise at most once an
 // interval.
 func (c *Controller) writeStatus(ctx context.Context, index *v1alpha1.PodIndex, p plan.Plan) (time.Duration, error) {
 	if equality.Semantic.DeepEqual(index.Status, p.Status) || onlyProgress(index, p) {
@@ -93,17 +94,17 @@ func (c *Controller) writeStatus(ctx context.Context, index *v1alpha1.PodIndex, 
 	return 0, nil
 }
 
-// smallBlock is up to how many indices a ledger is cheap to write.
+// smallBlock is up to how many indices a PodIndex's status is cheap to write.
 const smallBlock = 50
 
-// onlyProgress says whether a large ledger would only repeat how far its Operations are. That is written with the next
+// onlyProgress reports whether a large PodIndex's status would only repeat how far its Operations are. That is written with the next
 // reservation, or when one ends.
 func onlyProgress(index *v1alpha1.PodIndex, p plan.Plan) bool {
 	return len(index.Spec.Indices) > smallBlock && !p.StatusUrgent && p.Status.Open > 0 && slices.Equal(index.Status.Incarnations, p.Status.Incarnations)
 }
 
-// remove deletes Operations that are still as read: complete ones that were kept long enough, and those that nobody owns.
-func (c *Controller) remove(ctx context.Context, index *v1alpha1.PodIndex, ops []v1alpha1.Operation) error {
+// deleteOperations deletes Operations that are still as read: complete ones that were kept long enough, and those that nobody owns.
+func (c *Controller) deleteOperations(ctx context.Context, index *v1alpha1.PodIndex, ops []v1alpha1.Operation) error {
 	for i := range ops {
 		op := &ops[i]
 		if err := kube.Delete(ctx, c.deps.Writer, "operation", op); err != nil {

@@ -28,17 +28,17 @@ import (
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
 const (
-	// statusInterval is the least time between two writes of one ledger that are not urgent.
+	// statusInterval is the least time between two writes of one PodIndex's status that are not urgent.
 	statusInterval = time.Second
-	// conflictRetry is when to look again after somebody else wrote first.
+	// conflictRetry is when to reconcile again after a write conflict.
 	conflictRetry = 50 * time.Millisecond
-	// takenRetry is when to look again at a name that a predecessor's object still has.
+	// takenRetry is when to reconcile again while an object of an earlier set has a name that is needed.
 	takenRetry = time.Second
-	// turnRetry is when to look again whether another block's scale-in has ended.
+	// turnRetry is when to check again whether another block's scale-in has ended.
 	turnRetry = time.Second
-	// busyRetry is when to look again whether another block's live look has ended.
+	// busyRetry is when to check again whether another block's live reconcile has ended.
 	busyRetry = 200 * time.Millisecond
-	// workers serve different blocks: a live look mostly waits.
+	// workers serve different blocks: a reconcile with live reads mostly waits.
 	workers = 8
 	// coalesceFor gathers changes of StatefulPods, which rarely need an Operation.
 	coalesceFor    = 100 * time.Millisecond
@@ -49,20 +49,20 @@ const (
 type Controller struct {
 	deps    kube.Deps
 	limiter *kube.RateLimiter
-	// created only saves live looks at a block. Losing it never leads to a second Operation.
+	// created only saves live reads of a block. Losing it never leads to a second Operation.
 	created *kube.Written[*v1alpha1.Operation]
-	// reserving holds the sets of which a block is looked at live.
+	// reserving holds the sets of which a block is being reconciled on live reads.
 	reserving sync.Map
 }
 
-// New makes the controller. Every field of deps is needed but Session and Approvals.
+// New creates the controller. Every field of deps is needed but Session and Approvals.
 func New(deps kube.Deps) *Controller {
 	return &Controller{deps: deps, limiter: kube.NewRateLimiter(deps.Clock, statusInterval), created: kube.NewWritten[*v1alpha1.Operation](deps.Clock)}
 }
 
-// Reconcile brings the ledger and the Operations of one block, named by the request, one step on.
+// Reconcile updates the reservations and the Operations of one block.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	in, ok, err := c.observe(ctx, c.deps.Cached, req.NamespacedName)
+	in, ok, err := c.readInput(ctx, c.deps.Cached, req.NamespacedName)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
@@ -79,7 +79,8 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	p, awaited := plan.Make(in), len(in.Operations) > cached
+	p := plan.Make(in)
+	awaited := len(in.Operations) > cached
 	if len(p.Reserved)+len(p.Expired)+len(p.Ownerless)+len(p.Missing) > 0 {
 		// Two blocks of a set must not reserve a scale-in at the same time.
 		set := req.Namespace + "/" + in.Index.Spec.Set
@@ -87,16 +88,18 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 			return reconcile.Result{RequeueAfter: busyRetry}, nil
 		}
 		defer c.reserving.Delete(set)
-		if in, ok, err = c.observe(ctx, c.deps.Live, req.NamespacedName); err != nil || !ok {
+		in, ok, err = c.readInput(ctx, c.deps.Live, req.NamespacedName)
+		if err != nil || !ok {
 			return reconcile.Result{}, err
 		}
 		p = plan.Make(in)
 	}
-	wait, err := c.apply(ctx, in, p)
+	wait, err := c.applyPlan(ctx, in, p)
 	if apierrors.IsAlreadyExists(err) {
 		event.NameTaken(c.deps.Events, in.Index, err.Error())
 		return reconcile.Result{RequeueAfter: takenRetry}, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return kube.ResultOf(err, conflictRetry)
 	}
 	if p.Turn {
@@ -108,7 +111,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: kube.Sooner(wait, p.LookAgain.Sub(in.Now))}, nil
 }
 
-// Requests are the blocks that a change of an object concerns: a block's own change also the one below it, whose
+// Requests returns the blocks that a change of the object concerns. A PodIndex also concerns the block below it, whose
 // scale-in may have waited for this one's.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	switch o := o.(type) {
@@ -126,11 +129,13 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return nil
 }
 
-// gatherFor lets a pod that is in a step, or available, wait for the others of its block: it only changes a count.
+// gatherFor returns how long a change is batched. That of a StatefulPod with an open grant, or of an available one, only changes a
+// count, so it waits for the others of its block.
 func (c *Controller) gatherFor(o client.Object, r reconcile.Request) time.Duration {
 	block := &v1alpha1.PodIndex{}
 	s, ok := o.(*v1alpha1.StatefulPod)
-	if !ok || !statefulpod.Open(s) && !s.Status.Available || c.deps.Cached.Get(context.Background(), r.NamespacedName, block, kube.Shared) != nil {
+	onlyChangesCount := ok && (statefulpod.Open(s) || s.Status.Available)
+	if !onlyChangesCount || c.deps.Cached.Get(context.Background(), r.NamespacedName, block, kube.Shared) != nil {
 		return coalesceFor
 	}
 	return max(coalesceFor, time.Duration(len(block.Spec.Indices))*gatherForIndex)

@@ -3,8 +3,8 @@
 //
 // It reads: PodIndexes, Operations, StatefulPods, LiStatefulSets.
 // It writes: PodIndex.status, Operation.spec (once, at creation); it removes complete Operations after a while.
-// It may not: touch Pods, claims, StatefulPods or the status of Operations, nor ask an ACM.
+// It may not: touch Pods, PVCs, StatefulPods or the status of Operations, nor call an ACM.
 //
-// The ledger is written before an Operation is created and under an optimistic lock, on live reads: PodIndexes first,
+// A reservation is written before its Operation is created, under an optimistic lock and on live reads: PodIndexes first,
 // then Operations, then StatefulPods, so that an Operation seen as ended always comes with the StatefulPods it left.
 package podindex

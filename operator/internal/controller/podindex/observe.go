@@ -14,8 +14,8 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/podindex"
 )
 
-// observe looks at a block through a reader. It returns false if the block is gone or going: then nothing is done.
-func (c *Controller) observe(ctx context.Context, r client.Reader, key types.NamespacedName) (plan.Input, bool, error) {
+// readInput reads a block through r. It returns false if the block is gone or terminating.
+func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.NamespacedName) (plan.Input, bool, error) {
 	in := plan.Input{Index: &v1alpha1.PodIndex{}, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
 	if !reads.Get(ctx, key.Name, in.Index) {
@@ -33,7 +33,8 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 		return len(o.OwnerReferences) > 0 || o.DeletionTimestamp != nil || o.Spec.PodIndex != in.Index.Name
 	})
 	in.StatefulPods, _ = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofBlock).Items, owner.UID)
-	if set := (&v1alpha1.LiStatefulSet{}); reads.Get(ctx, in.Index.Spec.Set, set) && set.UID == owner.UID && set.DeletionTimestamp.IsZero() {
+	set := &v1alpha1.LiStatefulSet{}
+	if reads.Get(ctx, in.Index.Spec.Set, set) && set.UID == owner.UID && set.DeletionTimestamp.IsZero() {
 		in.Set = set
 	}
 	if plan.LooksAtWholeSet(in) {

@@ -36,15 +36,16 @@ import (
 // +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=clusterroles,resourceNames=view,verbs=bind
 
 const (
-	secretsGrant, viewGrant = "assent-policy-secrets", "assent-policy-view"
-	fieldOwner              = client.FieldOwner("assent-operator")
-	// mendEvery is how soon a grant that somebody has deleted or edited comes back. The operator may not watch them.
-	mendEvery = time.Minute
+	secretsGrant = "assent-policy-secrets"
+	viewGrant    = "assent-policy-view"
+	fieldOwner   = client.FieldOwner("assent-operator")
+	// resyncEvery is how soon a deleted or edited Role or RoleBinding is restored. The operator may not watch them.
+	resyncEvery = time.Minute
 )
 
-// Grants lets the ACM read, in each namespace with a Policy, the Secrets that are named and what the role view shows. The
-// admission policy assent-policy-authors has seen to it that whoever named a Secret may read it. It also grants the Secrets in the
-// status of sets, which whoever may write such a set can mount.
+// Grants lets the ACM read, in each namespace with a Policy, the Secrets that the Policies name and what the ClusterRole view shows. The
+// admission policy assent-policy-authors ensures that whoever named a Secret may read it. Grants also covers the Secrets in the
+// status of sets, which anybody who may write such a set can mount.
 type Grants struct {
 	Client client.Client
 	Live   client.Reader
@@ -67,11 +68,13 @@ func (c *Grants) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&v1alpha1.LiStatefulSet{}, namespace, builder.WithPredicates(named)).Complete(c)
 }
 
-// Reconcile writes the grants of one namespace. Those who need them own them, so they go with the last one even while the operator is away.
+// Reconcile writes the Role and RoleBindings of one namespace. The Policies and sets that need them are their owners, so they are
+// garbage-collected with the last one, even while the operator is down.
 func (c *Grants) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	namespace := req.Namespace
 	reads := &kube.Reads{From: c.Client, Namespace: namespace}
-	policies, sets := kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items, kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items
+	policies := kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items
+	sets := kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items
 	if reads.Err != nil {
 		return reconcile.Result{}, reads.Err
 	}
@@ -80,17 +83,17 @@ func (c *Grants) Reconcile(ctx context.Context, req reconcile.Request) (reconcil
 	if names := plan.Secrets(policies, sets); len(names) > 0 { // a rule without names would be for all Secrets
 		role.Rules = []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"secrets"}, Verbs: []string{"get"}, ResourceNames: names}}
 	}
-	viewers := owners("Policy", policies)
-	readers := slices.Concat(viewers, owners("LiStatefulSet", sets))
-	err := errors.Join(c.write(ctx, role, readers), c.write(ctx, c.binding(namespace, secretsGrant, "Role", secretsGrant), readers),
-		c.write(ctx, c.binding(namespace, viewGrant, "ClusterRole", "view"), viewers))
+	viewers := ownerReferences("Policy", policies)
+	readers := slices.Concat(viewers, ownerReferences("LiStatefulSet", sets))
+	err := errors.Join(c.writeGrant(ctx, role, readers), c.writeGrant(ctx, c.newRoleBinding(namespace, secretsGrant, "Role", secretsGrant), readers),
+		c.writeGrant(ctx, c.newRoleBinding(namespace, viewGrant, "ClusterRole", "view"), viewers))
 	if err != nil || len(readers) == 0 {
 		return reconcile.Result{}, err
 	}
-	return reconcile.Result{RequeueAfter: mendEvery}, nil
+	return reconcile.Result{RequeueAfter: resyncEvery}, nil
 }
 
-func owners[T any, P interface {
+func ownerReferences[T any, P interface {
 	*T
 	client.Object
 }](kind string, all []T) (refs []metav1.OwnerReference) {
@@ -102,9 +105,10 @@ func owners[T any, P interface {
 	return refs
 }
 
-func (c *Grants) write(ctx context.Context, grant client.Object, owners []metav1.OwnerReference) error {
+// writeGrant applies a Role or RoleBinding with the given owners. It ignores a terminating namespace.
+func (c *Grants) writeGrant(ctx context.Context, grant client.Object, owners []metav1.OwnerReference) error {
 	grant.SetOwnerReferences(owners)
-	if err := c.apply(ctx, grant); err != nil && !kube.IsNamespaceTerminating(err) {
+	if err := c.applyIfChanged(ctx, grant); err != nil && !kube.IsNamespaceTerminating(err) {
 		return fmt.Errorf("writing %T %s: %w", grant, grant.GetName(), err)
 	}
 	return nil
@@ -114,7 +118,7 @@ func typeOf(kind string) metav1.TypeMeta {
 	return metav1.TypeMeta{APIVersion: rbacv1.SchemeGroupVersion.String(), Kind: kind}
 }
 
-func (c *Grants) binding(namespace, name, kind, role string) *rbacv1.RoleBinding {
+func (c *Grants) newRoleBinding(namespace, name, kind, role string) *rbacv1.RoleBinding {
 	return &rbacv1.RoleBinding{
 		TypeMeta: typeOf("RoleBinding"), ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
 		RoleRef:  rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: kind, Name: role},
@@ -122,13 +126,14 @@ func (c *Grants) binding(namespace, name, kind, role string) *rbacv1.RoleBinding
 	}
 }
 
-// apply reads first, so that nothing is written at rest. It removes a grant without owners.
-func (c *Grants) apply(ctx context.Context, grant client.Object) error {
+// applyIfChanged applies the object only if a live read shows a difference. It deletes an object that is to have no owners.
+func (c *Grants) applyIfChanged(ctx context.Context, grant client.Object) error {
 	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(grant)
 	if err != nil {
 		return err
 	}
-	want, have := &unstructured.Unstructured{Object: fields}, &unstructured.Unstructured{}
+	want := &unstructured.Unstructured{Object: fields}
+	have := &unstructured.Unstructured{}
 	have.SetGroupVersionKind(want.GroupVersionKind())
 	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(want), have); client.IgnoreNotFound(err) != nil {
 		return err

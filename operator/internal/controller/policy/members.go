@@ -29,8 +29,8 @@ import (
 	"assent.dev/assent/proto/quota"
 )
 
-// looksAtOnce of one namespace: members that hang must not take the workers of other teams.
-const looksAtOnce = 4
+// maxReconcilesPerNamespace keeps one team's members that hang from taking the workers of other teams.
+const maxReconcilesPerNamespace = 4
 
 // Members writes into the status of an application's sets whether the ACM sees their members, and which Secrets it may read for that.
 type Members struct {
@@ -40,7 +40,7 @@ type Members struct {
 	Clock   clock.PassiveClock
 	Events  event.Recorder
 	See     func(context.Context, *v1alpha1.LiStatefulSet) plan.Sight
-	// next maps a request to the plan.Look that the next one begins with. Losing it only delays a message.
+	// next maps a request to the plan.Look that its next reconcile begins with. Losing it only delays a message.
 	next     sync.Map
 	inFlight quota.Usage
 }
@@ -51,11 +51,11 @@ func (c *Members) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(retry, func(o client.Object) []reconcile.Request {
 			return []reconcile.Request{kube.Request(o.GetNamespace(), o.(*v1alpha1.LiStatefulSet).ApplicationName())}
 		}), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
-		Watches(&v1alpha1.Policy{}, kube.Coalesce(time.Second, c.under)).Complete(c)
+		Watches(&v1alpha1.Policy{}, kube.Coalesce(time.Second, c.applicationsOfPolicy)).Complete(c)
 }
 
-// under are the applications that name a Policy.
-func (c *Members) under(p client.Object) (requests []reconcile.Request) {
+// applicationsOfPolicy returns the applications that name a Policy.
+func (c *Members) applicationsOfPolicy(p client.Object) (requests []reconcile.Request) {
 	reads := &kube.Reads{From: c.Client, Namespace: p.GetNamespace()}
 	for _, s := range kube.List(context.Background(), reads, &v1alpha1.LiStatefulSetList{}).Items {
 		if s.Spec.Policy == p.GetName() {
@@ -65,52 +65,60 @@ func (c *Members) under(p client.Object) (requests []reconcile.Request) {
 	return requests
 }
 
-// Reconcile looks at one application.
+// Reconcile asks the ACM which members of one application it sees, and writes that to the status of each set.
 func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	if c.inFlight.Take(req.Namespace, 1, looksAtOnce, quota.Unlimited) != nil {
+	if c.inFlight.Take(req.Namespace, 1, maxReconcilesPerNamespace, quota.Unlimited) != nil {
 		return reconcile.Result{RequeueAfter: wait.Jitter(retry, 4)}, nil // or all that wait would come back at once
 	}
 	defer c.inFlight.Release(req.Namespace, 1)
-	reads, look := &kube.Reads{From: c.Client, Namespace: req.Namespace}, plan.Look{}
+	reads := &kube.Reads{From: c.Client, Namespace: req.Namespace}
+	var check plan.Look
 	if begun, known := c.next.LoadAndDelete(req); known {
-		look = begun.(plan.Look)
+		check = begun.(plan.Look)
 	}
-	if look.Sets = kube.SetsOf(ctx, reads, req.Name); len(look.Sets) == 0 {
+	check.Sets = kube.SetsOf(ctx, reads, req.Name)
+	if len(check.Sets) == 0 {
 		return reconcile.Result{}, reads.Err
 	}
-	look.Sight = c.See(ctx, &look.Sets[0])
-	if look.Now = c.Clock.Now(); len(look.Outside) > 0 {
+	check.Sight = c.See(ctx, &check.Sets[0])
+	check.Now = c.Clock.Now()
+	if len(check.Outside) > 0 {
 		var err error
-		if look.StatefulSets, err = c.Targets.StatefulSets(ctx, req.Namespace); err != nil {
+		check.StatefulSets, err = c.Targets.StatefulSets(ctx, req.Namespace)
+		if err != nil {
 			return reconcile.Result{}, err
 		}
-		slices.SortFunc(look.StatefulSets, func(a, b metav1.PartialObjectMetadata) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(check.StatefulSets, func(a, b metav1.PartialObjectMetadata) int { return strings.Compare(a.Name, b.Name) })
 	}
-	c.next.Store(req, plan.Look{Troubled: look.Trouble(), Before: look.Sight})
-	for i := range look.Sets {
-		switch err := c.write(ctx, look, client.ObjectKeyFromObject(&look.Sets[i])); {
+	c.next.Store(req, plan.Look{Troubled: check.Trouble(), Before: check.Sight})
+	for i := range check.Sets {
+		err := c.writeSetStatus(ctx, check, client.ObjectKeyFromObject(&check.Sets[i]))
+		switch {
 		case apierrors.IsConflict(err):
 			return reconcile.Result{RequeueAfter: retry}, nil
 		case client.IgnoreNotFound(err) != nil:
-			return reconcile.Result{}, fmt.Errorf("writing the status of set %s: %w", look.Sets[i].Name, err)
+			return reconcile.Result{}, fmt.Errorf("writing the status of set %s: %w", check.Sets[i].Name, err)
 		}
 	}
-	return reconcile.Result{RequeueAfter: look.Again()}, nil
+	return reconcile.Result{RequeueAfter: check.Again()}, nil
 }
 
-// write reads the set again, since the look took time.
-func (c *Members) write(ctx context.Context, look plan.Look, key client.ObjectKey) error {
-	set, pods := &v1alpha1.LiStatefulSet{}, &corev1.PodList{}
+// writeSetStatus stores the result in the set's status, and emits an Event when MembersVisible becomes False. It reads the set again,
+// since the call to the ACM took time.
+func (c *Members) writeSetStatus(ctx context.Context, check plan.Look, key client.ObjectKey) error {
+	set := &v1alpha1.LiStatefulSet{}
+	pods := &corev1.PodList{}
 	if err := c.Client.Get(ctx, key, set); err != nil {
 		return err
 	}
-	if !slices.Equal(look.Secrets, set.Status.Secrets) {
+	if !slices.Equal(check.Secrets, set.Status.Secrets) {
 		if err := c.Client.List(ctx, pods, client.InNamespace(key.Namespace), client.MatchingLabels{v1alpha1.LabelSet: key.Name}, kube.Shared); err != nil {
 			return err
 		}
 	}
 	was := set.Status
-	if set.Status = look.Status(set, pods.Items); equality.Semantic.DeepEqual(was, set.Status) {
+	set.Status = check.Status(set, pods.Items)
+	if equality.Semantic.DeepEqual(was, set.Status) {
 		return nil
 	}
 	if err := c.Client.Status().Update(ctx, set); err != nil {

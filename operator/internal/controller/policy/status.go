@@ -61,27 +61,31 @@ func (c *Status) Reconcile(ctx context.Context, req reconcile.Request) (reconcil
 		return reconcile.Result{RequeueAfter: retry}, nil
 	}
 	defer c.busy.Delete(req.Namespace)
-	p, all := &v1alpha1.Policy{}, &v1alpha1.LiStatefulSetList{}
+	p := &v1alpha1.Policy{}
+	all := &v1alpha1.LiStatefulSetList{}
 	if err := c.Client.Get(ctx, req.NamespacedName, p); err != nil || p.DeletionTimestamp != nil {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
 	if err := c.Client.List(ctx, all, client.InNamespace(p.Namespace), client.UnsafeDisableDeepCopy); err != nil {
 		return reconcile.Result{}, fmt.Errorf("listing the sets: %w", err)
 	}
-	sets, was := plan.Sets(p, all.Items), p.Status
+	sets := plan.Sets(p, all.Items)
+	was := p.Status
 	report := c.Report(ctx, p, sets)
-	if p.Status = plan.Status(p, sets, plan.Wanted(sets, all.Items), report, c.Clock.Now()); report.Current && report.LastGood != nil {
-		c.store(ctx, p, report)
+	p.Status = plan.Status(p, sets, plan.Wanted(sets, all.Items), report, c.Clock.Now())
+	if report.Current && report.LastGood != nil {
+		c.storeLastGood(ctx, p, report)
 	}
 	again := reconcile.Result{RequeueAfter: plan.Again(p.Status, c.Clock.Now())}
 	if equality.Semantic.DeepEqual(was, p.Status) {
 		return again, nil
 	}
-	stored, replaced := p.Status.LastGood, was.LastGood
+	stored := p.Status.LastGood
+	replaced := was.LastGood
 	err := c.Client.Status().Update(ctx, p)
 	if apierrors.IsConflict(err) && stored != replaced {
 		again.RequeueAfter = retry
-		replaced, err = c.nameStored(ctx, p, stored)
+		replaced, err = c.writeLastGoodName(ctx, p, stored)
 	}
 	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
@@ -97,30 +101,33 @@ func (c *Status) Reconcile(ctx context.Context, req reconcile.Request) (reconcil
 	return again, nil
 }
 
-// nameStored writes only lastGood into the newest status, and returns what it replaces. The next report may have other rules,
+// writeLastGoodName writes only lastGood into the newest status, and returns what it replaces. The next report may have other rules,
 // and the operator may not list ControllerRevisions: one that no status names would stay as long as its Policy.
-func (c *Status) nameStored(ctx context.Context, p *v1alpha1.Policy, stored string) (replaced string, err error) {
+func (c *Status) writeLastGoodName(ctx context.Context, p *v1alpha1.Policy, stored string) (replaced string, err error) {
 	err = clientretry.RetryOnConflict(clientretry.DefaultRetry, func() error {
 		now := &v1alpha1.Policy{}
 		if err := c.Live.Get(ctx, client.ObjectKeyFromObject(p), now); err != nil || now.UID != p.UID {
 			replaced = "" // the garbage collector deletes the rules of a Policy that is gone
 			return err
 		}
-		replaced, now.Status.LastGood = now.Status.LastGood, stored
+		replaced = now.Status.LastGood
+		now.Status.LastGood = stored
 		return c.Client.Status().Update(ctx, now)
 	})
 	return replaced, err
 }
 
-// store keeps the rules where `edit` cannot write, and notes that in the status. A failure must not hold the status back.
-func (c *Status) store(ctx context.Context, p *v1alpha1.Policy, r plan.Report) {
+// storeLastGood saves the rules in a ControllerRevision, which the role `edit` cannot write, and names it in p.Status.
+// It only logs a failure, which must not hold the status back.
+func (c *Status) storeLastGood(ctx context.Context, p *v1alpha1.Policy, r plan.Report) {
 	revision := &appsv1.ControllerRevision{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: plan.StoredName(p, r.LastGoodDigest), OwnerReferences: []metav1.OwnerReference{{
 			APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy", Name: p.Name, UID: p.UID, Controller: new(true),
 		}}},
 		Data: runtime.RawExtension{Raw: r.LastGood}, Revision: p.Generation,
 	}
-	if err := c.Client.Create(ctx, revision); client.IgnoreAlreadyExists(err) == nil {
+	err := c.Client.Create(ctx, revision)
+	if client.IgnoreAlreadyExists(err) == nil {
 		p.Status.LastGood = revision.Name
 	} else if !kube.IsNamespaceTerminating(err) {
 		log.FromContext(ctx).Error(err, "the last good rules are not stored, and end with the ACM's next restart")

@@ -19,16 +19,16 @@ import (
 // admissionLimit is for one dry run: longer than the API server waits for most webhooks.
 const admissionLimit = 10 * time.Second
 
-// Pods that are updated to one Revision within admissionHolds share a dry run, if admission has left the containers as they were.
+// Pods that are updated to one Revision within admissionTTL share a dry run, if admission has left the containers as they were.
 const (
-	admissionHolds = 10 * time.Second
+	admissionTTL   = 10 * time.Second
 	admissionsKept = 1024
 )
 
-// admitted asks the API server what it would make of a new Pod of the approved Revision. Admission may change Pods when they are created
-// alone, as with a mirror in front of images; one that is updated in place is to become the same as a new one. What nobody would
-// admit is no update either.
-func (c *Controller) admitted(ctx context.Context, in *plan.Input) error {
+// dryRunNewPod creates a Pod of the approved Revision in a dry run, and stores the result in the input. Admission may change Pods only when
+// they are created, as with a registry mirror in front of images, and a Pod that is updated in place is to become the same as a new one.
+// If the API server would reject the new Pod, the update is impossible.
+func (c *Controller) dryRunNewPod(ctx context.Context, in *plan.Input) error {
 	if in.Revision == nil || in.StatefulPod.Status.Impossible == in.StatefulPod.Spec.Grant.Decision {
 		return nil
 	}
@@ -38,18 +38,19 @@ func (c *Controller) admitted(ctx context.Context, in *plan.Input) error {
 	}
 	pod, fields, err := plan.ToPod(in.StatefulPod, in.Revision)
 	if err != nil {
-		return nil //nolint:nilerr // the plan reads the same template, and says so
+		return nil //nolint:nilerr // the plan reads the same template, and reports the error
 	}
 	// Under the Pod's own name the API server would only say that it exists.
 	pod.Name, pod.GenerateName = "", pod.Name+"-"
 	asked := pod.Spec.DeepCopy()
 	ctx, cancel := context.WithTimeout(ctx, admissionLimit)
 	defer cancel()
-	switch err := kube.Create(ctx, c.deps.Writer, pod, fields, client.DryRunAll); {
+	err = kube.Create(ctx, c.deps.Writer, pod, fields, client.DryRunAll)
+	switch {
 	case err == nil:
 		in.Admitted = pod
-		if kept(asked.Containers, pod.Spec.Containers) && kept(asked.InitContainers, pod.Spec.InitContainers) {
-			c.admissions.Add(in.Revision.UID, pod, admissionHolds)
+		if sameImagesAndResources(asked.Containers, pod.Spec.Containers) && sameImagesAndResources(asked.InitContainers, pod.Spec.InitContainers) {
+			c.admissions.Add(in.Revision.UID, pod, admissionTTL)
 		}
 	case kube.IsOverQuota(err): // there is no room for a second Pod
 	case apierrors.IsBadRequest(err) && strings.Contains(err.Error(), "does not support dry run"): // a webhook cannot be asked
@@ -61,8 +62,8 @@ func (c *Controller) admitted(ctx context.Context, in *plan.Input) error {
 	return nil
 }
 
-// kept says whether the containers have the images and resources that were asked for. A change may differ from pod to pod.
-func kept(asked, admitted []corev1.Container) bool {
+// sameImagesAndResources reports whether the containers have the images and resources that were asked for. A change may differ from pod to pod.
+func sameImagesAndResources(asked, admitted []corev1.Container) bool {
 	return slices.EqualFunc(asked, admitted, func(a, b corev1.Container) bool {
 		return a.Image == b.Image && equality.Semantic.DeepEqual(a.Resources, b.Resources)
 	})

@@ -19,36 +19,36 @@ import (
 	"assent.dev/assent/operator/internal/session"
 )
 
-// applyLive carries out a plan that was made on live reads. Nothing is created under a set that is gone or going.
+// applyLive carries out a plan that was made on live reads. It creates nothing for a set that is gone or terminating.
 func (c *Controller) applyLive(ctx context.Context, in plan.Input, p plan.Plan) error {
 	if p.Verb == plan.CreatePod || len(p.CreateClaims) > 0 {
 		if set, err := c.ownerOf(ctx, c.deps.Live, in.StatefulPod); err != nil || set == nil {
 			return err
 		}
 	}
-	return c.apply(ctx, in, p)
+	return c.applyPlan(ctx, in, p)
 }
 
-// apply does the one thing that the plan names.
-func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) error {
-	for _, claim := range p.CreateClaims {
-		fields, err := plan.UnknownOfClaim(in.StatefulPod, claim.Name)
+// applyPlan creates and grows the PVCs that the plan names, and then makes the one call of its verb.
+func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) error {
+	for _, pvc := range p.CreateClaims {
+		fields, err := plan.UnknownOfClaim(in.StatefulPod, pvc.Name)
 		if err != nil {
-			return fmt.Errorf("reading the template of PVC %s: %w", claim.Name, err)
+			return fmt.Errorf("reading the template of PVC %s: %w", pvc.Name, err)
 		}
-		if err := c.count("create-claim", c.pods.CreatePVC(ctx, claim, fields)); err != nil {
+		if err := c.countCall("create-claim", c.pods.CreatePVC(ctx, pvc, fields)); err != nil {
 			return err
 		}
 	}
-	for _, claim := range p.FilledClaims {
-		if err := c.count("note-filled", c.pods.NoteFilled(ctx, claim)); err != nil {
+	for _, pvc := range p.FilledClaims {
+		if err := c.countCall("note-filled", c.pods.NoteFilled(ctx, pvc)); err != nil {
 			return err
 		}
 	}
-	if err := c.grow(ctx, in, p.GrowClaims); err != nil {
+	if err := c.growPVCs(ctx, in, p.GrowClaims); err != nil {
 		return err
 	}
-	act := c.deps.Traces.Act(in.StatefulPod, p.Verb, c.actOf(in, p))
+	act := c.deps.Traces.Act(in.StatefulPod, p.Verb, c.callFor(in, p))
 	switch {
 	case act == nil:
 		return nil
@@ -59,11 +59,11 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 		if may, err := workload.OfPod(in.StatefulPod).MayDelete(lastReads{ctx, c, in.StatefulPod}, in.StatefulPod, in.Pod); !may {
 			return cmp.Or(err, errOvertaken)
 		}
-		return c.under(ctx, in, p, act)
+		return c.callUnderApproval(ctx, in, p, act)
 	case p.Decision != "" && p.Verb != plan.Abandon && p.Verb != plan.AbandonClaimDeletion:
-		return c.under(ctx, in, p, act)
+		return c.callUnderApproval(ctx, in, p, act)
 	}
-	err := c.count(string(p.Verb), act(ctx))
+	err := c.countCall(string(p.Verb), act(ctx))
 	switch {
 	case err == nil && p.Restores:
 		event.Emit(c.deps.Events, in.StatefulPod, event.ReasonPodRestored, "created the missing Pod "+in.StatefulPod.Name)
@@ -73,10 +73,10 @@ func (c *Controller) apply(ctx context.Context, in plan.Input, p plan.Plan) erro
 	return err
 }
 
-// actOf is the plan's verb as a call; nil when there is nothing to do.
-func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) error {
+// callFor returns the API call for the plan's verb, or nil if there is nothing to do.
+func (c *Controller) callFor(in plan.Input, p plan.Plan) func(context.Context) error {
 	change := func(part kube.Part) func(context.Context) error {
-		return c.noting(p.Pod, func(ctx context.Context) error { return c.pods.ChangePod(ctx, in.Pod, p.Pod, part) })
+		return c.notingPod(p.Pod, func(ctx context.Context) error { return c.pods.ChangePod(ctx, in.Pod, p.Pod, part) })
 	}
 	each := func(f func(context.Context, *corev1.PersistentVolumeClaim) error) func(context.Context) error {
 		return func(ctx context.Context) error {
@@ -85,10 +85,10 @@ func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) err
 	}
 	switch p.Verb {
 	case plan.CreatePod:
-		return c.noting(p.Pod, func(ctx context.Context) error { return c.pods.CreatePod(ctx, p.Pod, p.Unknown) })
+		return c.notingPod(p.Pod, func(ctx context.Context) error { return c.pods.CreatePod(ctx, p.Pod, p.Unknown) })
 	case plan.DeletePod, plan.ClearPod:
 		if p.Verb == plan.DeletePod && in.StatefulPod.Spec.Grant.Evicts {
-			return func(ctx context.Context) error { return c.evict(ctx, c.pods, in) }
+			return func(ctx context.Context) error { return c.evictPod(ctx, c.pods, in) }
 		}
 		return func(ctx context.Context) error { return c.pods.DeletePod(ctx, in.Pod, nil) }
 	case plan.ForcePod:
@@ -104,21 +104,22 @@ func (c *Controller) actOf(in plan.Input, p plan.Plan) func(context.Context) err
 	case plan.DeleteClaims, plan.DiscardClaims:
 		return each(c.pods.DeletePVC)
 	case plan.DeleteClaimsAndPod:
-		return func(ctx context.Context) error { return c.deleteClaimsAndPod(ctx, in, p.Claims) }
+		return func(ctx context.Context) error { return c.deletePVCsAndPod(ctx, in, p.Claims) }
 	case plan.ChangeVolume, plan.ChangeClaim:
 		return func(ctx context.Context) error { return c.patchExactly(ctx, p.From, p.To) }
 	case plan.AbandonClaimDeletion:
-		return each(func(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
-			return c.pods.Abandon(ctx, claim, p.Decision)
+		return each(func(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
+			return c.pods.Abandon(ctx, pvc, p.Decision)
 		})
 	}
 	return nil
 }
 
-// noting remembers the Pod as a write returns it.
-func (c *Controller) noting(pod *corev1.Pod, write func(context.Context) error) func(context.Context) error {
+// notingPod wraps a write of the Pod, so that the Pod is remembered as the API server returns it.
+func (c *Controller) notingPod(pod *corev1.Pod, write func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		sent, before := c.deps.Clock.Now(), pod.ResourceVersion
+		sent := c.deps.Clock.Now()
+		before := pod.ResourceVersion
 		err := write(ctx)
 		if err == nil && pod.ResourceVersion != before { // a write that changes nothing returns an old version
 			c.seen.Note(pod)
@@ -128,27 +129,27 @@ func (c *Controller) noting(pod *corev1.Pod, write func(context.Context) error) 
 	}
 }
 
-// grow asks for larger claims. A refusal, as by a storage class that cannot expand, is remembered and stops nothing else.
-func (c *Controller) grow(ctx context.Context, in plan.Input, claims []*corev1.PersistentVolumeClaim) error {
+// growPVCs requests larger PVCs. A refusal, as by a storage class that cannot expand, is remembered and stops nothing else.
+func (c *Controller) growPVCs(ctx context.Context, in plan.Input, pvcs []*corev1.PersistentVolumeClaim) error {
 	key := client.ObjectKeyFromObject(in.StatefulPod)
-	for _, claim := range claims {
-		err := c.count("grow-claim", c.pods.GrowPVC(ctx, claim))
+	for _, pvc := range pvcs {
+		err := c.countCall("grow-claim", c.pods.GrowPVC(ctx, pvc))
 		switch {
 		case kube.IsRefused(err):
-			c.growth.note(key, fmt.Sprintf("PVC %s cannot grow to %s: %v", claim.Name, claim.Spec.Resources.Requests.Storage(), err), c.deps.Clock.Now())
+			c.growth.noteRefusal(key, fmt.Sprintf("PVC %s cannot grow to %s: %v", pvc.Name, pvc.Spec.Resources.Requests.Storage(), err), c.deps.Clock.Now())
 			return nil
 		case err != nil:
 			return err
 		}
 	}
-	if len(claims) > 0 {
+	if len(pvcs) > 0 {
 		c.growth.forget(key)
 	}
 	return nil
 }
 
-// count tells the metrics how an act went.
-func (c *Controller) count(verb string, err error) error {
+// countCall counts the call's outcome in the metrics, and returns err unchanged.
+func (c *Controller) countCall(verb string, err error) error {
 	c.deps.Metrics.Act(verb, string(kube.OutcomeOf(err)))
 	return err
 }
@@ -156,13 +157,16 @@ func (c *Controller) count(verb string, err error) error {
 // errOvertaken: more pods are down than when the act was approved, a guarded workload has changed, or another process may lead.
 var errOvertaken = errors.New("the approval is out of date")
 
-// under acts while an approval lasts: the call's deadline is the approval's, and its outcome is told to the register.
-func (c *Controller) under(ctx context.Context, in plan.Input, p plan.Plan, act func(context.Context) error) error {
+// callUnderApproval makes the call only if the caps still allow it, this process leads, and the approval is neither revoked nor expired.
+// The call has the approval's deadline, and its outcome is recorded in deps.Approvals.
+func (c *Controller) callUnderApproval(ctx context.Context, in plan.Input, p plan.Plan, act func(context.Context) error) error {
 	if s := in.StatefulPod; plan.Removing(s.Spec.Grant) {
 		app := types.NamespacedName{Namespace: s.Namespace, Name: s.Spec.Application}
-		if ok, err := c.stillAllows(ctx, app, p.Decision); err != nil {
+		ok, err := c.stillAllows(ctx, app, p.Decision)
+		if err != nil {
 			return err
-		} else if !ok {
+		}
+		if !ok {
 			return errOvertaken
 		}
 	}
@@ -173,7 +177,7 @@ func (c *Controller) under(ctx context.Context, in plan.Input, p plan.Plan, act 
 	}
 	deadline, may := c.deps.Approvals.Begin(p.Decision)
 	if !may {
-		return nil // revoked or expired since the plan was made; whoever asked sees to it
+		return nil // revoked or expired since the plan was made; the operation controller reverts the grant
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Sub(c.deps.Clock.Now()))
 	defer cancel()
@@ -181,7 +185,7 @@ func (c *Controller) under(ctx context.Context, in plan.Input, p plan.Plan, act 
 	outcome := kube.OutcomeOf(err)
 	c.deps.Approvals.Settle(p.Decision, outcome)
 	c.deps.Metrics.Act(string(p.Verb), string(outcome))
-	if outcome == session.Done && !plan.Drained(in.StatefulPod) { // the kubelet's Event tells that a drained Pod stops
+	if outcome == session.Done && !plan.Drained(in.StatefulPod) { // for a drained Pod, the kubelet's Event is enough
 		event.Acted(c.deps.Events, in.StatefulPod, string(p.Verb), p.Decision)
 	}
 	return err
@@ -205,14 +209,14 @@ func newLastErrors(longest time.Duration) *lastErrors {
 	return &lastErrors{longest: longest, byKey: map[types.NamespacedName]refusal{}}
 }
 
-func (t *lastErrors) of(key types.NamespacedName) plan.Refusal {
+func (t *lastErrors) get(key types.NamespacedName) plan.Refusal {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.byKey[key].Refusal
 }
 
-// note remembers a refusal and returns how long to wait before the next try.
-func (t *lastErrors) note(key types.NamespacedName, text string, now time.Time) time.Duration {
+// noteRefusal remembers a refusal and returns how long to wait before the next try.
+func (t *lastErrors) noteRefusal(key types.NamespacedName, text string, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.byKey[key]

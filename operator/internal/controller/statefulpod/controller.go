@@ -42,13 +42,13 @@ const (
 	workers = 16
 	// Interim statuses are limited over all sets. Steps are slow when the API server is busy, and three more writes for each
 	// would slow them further.
-	interimsAtOnce  = 50
-	interimsASecond = 1
-	interimRetry    = 10 * time.Second
-	// conflictRetry is when to look again after somebody else wrote first.
+	interimBurst = 50
+	interimQPS   = 1
+	interimRetry = 10 * time.Second
+	// conflictRetry is when to reconcile again after a write conflict.
 	conflictRetry = 20 * time.Millisecond
-	// firstRetry and longestRetry bound the pause after the API server refused to make something. What it refuses to let
-	// grow serves on as it is, and is tried less often.
+	// firstRetry and longestRetry bound the pause after the API server refused to create something. A PVC that may not
+	// grow still works as it is, so it is retried less often.
 	firstRetry         = time.Second
 	longestRetry       = time.Minute
 	longestGrowthRetry = 10 * time.Minute
@@ -58,7 +58,7 @@ const (
 type Controller struct {
 	deps kube.Deps
 	pods *kube.Pods
-	// creation holds refusals to create a Pod or a claim; growth holds refusals to grow a claim.
+	// creation holds refusals to create a Pod or a PVC; growth holds refusals to grow a PVC.
 	creation, growth *lastErrors
 	// seen are Pods as last written or read live, until the cache has caught up.
 	seen     *kube.Written[*corev1.Pod]
@@ -72,19 +72,19 @@ type Controller struct {
 // StillAllows says whether an application's caps allow now what a decision approved.
 type StillAllows func(ctx context.Context, application types.NamespacedName, decision string) (bool, error)
 
-// New makes the controller. Every field of deps is needed.
+// New creates the controller. Every field of deps is needed.
 func New(deps kube.Deps, allows StillAllows) *Controller {
 	return &Controller{
 		deps: deps, stillAllows: allows, pods: kube.NewPods(deps.Writer), creation: newLastErrors(longestRetry), growth: newLastErrors(longestGrowthRetry),
 		seen: kube.NewWritten[*corev1.Pod](deps.Clock), admissions: utilcache.NewLRUExpireCacheWithClock(admissionsKept, deps.Clock),
-		interims: rate.NewLimiter(interimsASecond, interimsAtOnce),
+		interims: rate.NewLimiter(interimQPS, interimBurst),
 	}
 }
 
-// Reconcile brings one StatefulPod one step on. A routine act rests on the cache and on the preconditions of its write, every other
-// on live reads. What it did shows in the next look, for which the watches ask.
+// Reconcile creates the next call for one StatefulPod, and writes its status. A routine call relies on the cache and on the preconditions
+// of its write; every other call is planned on live reads. The watches then trigger the next reconcile, which sees the effect.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-	in, ok, err := c.observe(ctx, c.deps.Cached, req.NamespacedName)
+	in, ok, err := c.readInput(ctx, c.deps.Cached, req.NamespacedName)
 	if err != nil || !ok {
 		c.creation.forget(req.NamespacedName)
 		c.growth.forget(req.NamespacedName)
@@ -94,54 +94,57 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if plan.ActiveRebuild(in.StatefulPod) != nil {
 		return c.reconcileRebuild(ctx, req.NamespacedName)
 	}
-	p := step(in)
-	if !acts(p) {
-		return c.report(ctx, in, p)
+	p := planStep(in)
+	if !needsAPICall(p) {
+		return c.updateStatus(ctx, in, p)
 	}
-	routine, err := c.routine(ctx, in, p)
+	routine, err := c.canActOnCache(ctx, in, p)
 	if routine {
-		err = c.apply(ctx, in, p)
+		err = c.applyPlan(ctx, in, p)
 	}
-	if !routine && err == nil || outdated(err) {
-		if in, ok, err = c.observe(ctx, c.deps.Live, req.NamespacedName); err != nil || !ok {
+	needsLiveReads := !routine && err == nil
+	if needsLiveReads || isOutdated(err) {
+		in, ok, err = c.readInput(ctx, c.deps.Live, req.NamespacedName)
+		if err != nil || !ok {
 			return reconcile.Result{}, err
 		}
-		c.settleSeen(in)
-		p = step(in)
+		c.settleUnknownOutcome(in)
+		p = planStep(in)
 		err = c.applyLive(ctx, in, p)
 	}
 	if err != nil {
-		return c.settle(ctx, in, p, err)
+		return c.handleError(ctx, in, p, err)
 	}
 	c.creation.forget(req.NamespacedName)
 	if len(p.FilledClaims) > 0 {
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil // what was noted changes the status
 	}
-	return c.report(ctx, in, p)
+	return c.updateStatus(ctx, in, p)
 }
 
-// outdated says whether a write failed its precondition.
-func outdated(err error) bool {
+// isOutdated reports whether a write failed its precondition.
+func isOutdated(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsNotFound(err) || apierrors.IsAlreadyExists(err)
 }
 
-// report writes the status that the plan projects.
-func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan) (reconcile.Result, error) {
+// updateStatus writes the planned status. It plans again first if a PVC's refusal or the reach of the volumes adds to the input.
+func (c *Controller) updateStatus(ctx context.Context, in plan.Input, p plan.Plan) (reconcile.Result, error) {
 	if p.Interim && !c.interims.AllowN(in.Now, 1) {
 		return reconcile.Result{RequeueAfter: kube.Sooner(p.Wake, interimRetry)}, nil
 	}
 	again := false
-	if refused := c.growth.of(client.ObjectKeyFromObject(in.StatefulPod)); refused != in.Growth {
-		in.Growth, again = refused, true
+	if refused := c.growth.get(client.ObjectKeyFromObject(in.StatefulPod)); refused != in.Growth {
+		in.Growth = refused
+		again = true
 	}
 	if p.WriteStatus && in.Reach == nil && len(in.Claims)+len(plan.OtherClaims(in.StatefulPod, in.Pod)) > 0 {
-		if err := c.volumes(ctx, &in); err != nil {
+		if err := c.readVolumeReach(ctx, &in); err != nil {
 			return reconcile.Result{}, err
 		}
 		again = true
 	}
 	if again {
-		p = step(in)
+		p = planStep(in)
 	}
 	wait, err := c.writeStatus(ctx, in, p)
 	if err != nil || wait > 0 {
@@ -150,12 +153,12 @@ func (c *Controller) report(ctx context.Context, in plan.Input, p plan.Plan) (re
 	return reconcile.Result{RequeueAfter: p.Wake}, nil
 }
 
-func acts(p plan.Plan) bool {
+func needsAPICall(p plan.Plan) bool {
 	return p.Verb != plan.Nothing || len(p.CreateClaims)+len(p.GrowClaims)+len(p.FilledClaims) > 0
 }
 
-// settleSeen tells the register when a live look shows that an act of unknown outcome has happened.
-func (c *Controller) settleSeen(in plan.Input) {
+// settleUnknownOutcome marks the approval as acted on, if live reads show that its call of unknown outcome has happened.
+func (c *Controller) settleUnknownOutcome(in plan.Input) {
 	if in.Approval == nil || in.Approval.Phase != approval.Unknown {
 		return
 	}
@@ -169,35 +172,35 @@ func (c *Controller) settleSeen(in plan.Input) {
 	}
 }
 
-// settle tells apart what an error means: looked at again, shown to people, nothing to do, or a fault. An admission webhook that does not
-// answer is an internal error to the API server, and lasts until a person mends it.
-func (c *Controller) settle(ctx context.Context, in plan.Input, p plan.Plan, err error) (reconcile.Result, error) {
+// handleError turns the error of a call into a retry, a message in the status, nothing, or a failed reconcile. An admission webhook
+// that does not answer causes an internal error of the API server, which lasts until a person fixes it.
+func (c *Controller) handleError(ctx context.Context, in plan.Input, p plan.Plan, err error) (reconcile.Result, error) {
 	changes := p.Verb == plan.UpdatePod || p.Verb == plan.ResizePod
 	var refused evictionRefused
 	switch {
 	case errors.As(err, &refused):
 		in.EvictionRefused = &refused.reason
-		return c.report(ctx, in, step(in))
+		return c.updateStatus(ctx, in, planStep(in))
 	case kube.IsNamespaceTerminating(err):
 		return reconcile.Result{}, nil
 	case errors.Is(err, errOvertaken): // the approval is being taken back
 		return reconcile.Result{RequeueAfter: firstRetry}, nil
-	case outdated(err):
+	case isOutdated(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
 	case kube.IsRefused(err) && changes && !kube.IsOverQuota(err):
 		in.Impossible = fmt.Sprintf("the API server refuses to update the Pod in place: %v", err)
-		return c.report(ctx, in, step(in))
+		return c.updateStatus(ctx, in, planStep(in))
 	case kube.IsRefused(err), apierrors.IsInternalError(err) && (p.Verb == plan.CreatePod || len(p.CreateClaims) > 0):
 		in.LastError = fmt.Sprintf("the API server refuses: %v", err)
-		wait := c.creation.note(client.ObjectKeyFromObject(in.StatefulPod), in.LastError, in.Now)
-		_, err := c.writeStatus(ctx, in, step(in))
+		wait := c.creation.noteRefusal(client.ObjectKeyFromObject(in.StatefulPod), in.LastError, in.Now)
+		_, err := c.writeStatus(ctx, in, planStep(in))
 		return reconcile.Result{RequeueAfter: wait}, err
 	}
 	return reconcile.Result{}, err
 }
 
-// Requests are the StatefulPods that a change of an object concerns. A Pod has its StatefulPod's name; a claim ends
-// with it; a block concerns those whose nodes it tells of.
+// Requests returns the StatefulPods that a change of the object concerns. A Pod has its StatefulPod's name, and a PVC's name ends
+// with it. A PodIndex concerns the StatefulPods with a maintenance request.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	name := ""
 	switch o := o.(type) {
@@ -208,9 +211,9 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 			name = o.Name
 		}
 	case *corev1.PersistentVolumeClaim:
-		name = podOf(o)
+		name = podNameOfPVC(o)
 	case *v1alpha1.PodIndex:
-		return concernedBy(o)
+		return statefulPodsInMaintenance(o)
 	}
 	if name == "" {
 		return nil
@@ -218,20 +221,20 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return []reconcile.Request{kube.Request(o.GetNamespace(), name)}
 }
 
-// concernedBy are all StatefulPods of the indices that are to leave their nodes, or whose nodes are proven to be gone.
-func concernedBy(index *v1alpha1.PodIndex) []reconcile.Request {
+// statefulPodsInMaintenance returns all StatefulPods of the indices that are to leave their nodes, or whose nodes are proven to be gone.
+func statefulPodsInMaintenance(index *v1alpha1.PodIndex) []reconcile.Request {
 	var requests []reconcile.Request
 	for i := range index.Spec.Maintenance {
 		m := &index.Spec.Maintenance[i]
-		for n := range highest(index, m.Index) + 1 {
+		for n := range highestIncarnation(index, m.Index) + 1 {
 			requests = append(requests, kube.Request(index.Namespace, v1alpha1.PodName(index.Spec.Set, m.Index, n)))
 		}
 	}
 	return requests
 }
 
-// highest is the highest replacement number that the index ever had.
-func highest(block *v1alpha1.PodIndex, index int32) int32 {
+// highestIncarnation returns the highest replacement number that the index ever had.
+func highestIncarnation(block *v1alpha1.PodIndex, index int32) int32 {
 	for _, known := range block.Status.Incarnations {
 		if known.Index == index {
 			return known.Incarnation
@@ -240,14 +243,15 @@ func highest(block *v1alpha1.PodIndex, index int32) int32 {
 	return 0
 }
 
-// podOf is the name of the pod that a claim of ours is for: what follows the template's name.
-func podOf(claim *corev1.PersistentVolumeClaim) string {
-	set, index := claim.Labels[v1alpha1.LabelSet], claim.Labels[v1alpha1.LabelIndex]
+// podNameOfPVC returns the name of the pod that a labeled PVC is for: the part after the template's name.
+func podNameOfPVC(pvc *corev1.PersistentVolumeClaim) string {
+	set := pvc.Labels[v1alpha1.LabelSet]
+	index := pvc.Labels[v1alpha1.LabelIndex]
 	if set == "" || index == "" {
 		return ""
 	}
-	if i := strings.LastIndex(claim.Name, "-"+set+"-"+index); i >= 0 {
-		return claim.Name[i+1:]
+	if i := strings.LastIndex(pvc.Name, "-"+set+"-"+index); i >= 0 {
+		return pvc.Name[i+1:]
 	}
 	return ""
 }
@@ -264,5 +268,5 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		Complete(c)
 }
 
-// step plans as the pod's kind of set does.
-func step(in plan.Input) plan.Plan { return workload.OfPod(in.StatefulPod).Step(in) }
+// planStep calls the planner for the pod's kind of set.
+func planStep(in plan.Input) plan.Plan { return workload.OfPod(in.StatefulPod).Step(in) }

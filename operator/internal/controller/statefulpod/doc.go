@@ -1,7 +1,7 @@
-// Package statefulpod makes the Pod and the claims follow what is approved, and nothing else.
+// Package statefulpod changes the Pod and the PVCs to what is approved, and to nothing else.
 //
-// One request is one StatefulPod. The controller reads it, its Revision, its Pod and its claims. It creates, changes
-// and deletes the Pod and the claims, and writes StatefulPod.status, but never the spec. A routine step of a grant rests on the
+// One request is one StatefulPod. The controller reads it, its Revision, its Pod and its PVCs. It creates, changes
+// and deletes the Pod and the PVCs, and writes StatefulPod.status, but never the spec. A routine step of a grant relies on the
 // preconditions of its write; every other action is decided on live reads.
 // Only the leadership term that received an approval acts on it, and only before it expires. A missing Pod
 // that should run is created again without an approval.

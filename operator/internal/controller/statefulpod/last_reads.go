@@ -21,12 +21,12 @@ type lastReads struct {
 	spod *v1alpha1.StatefulPod
 }
 
-// Set is the owner of the StatefulPod.
+// Set returns the set that owns the StatefulPod.
 func (l lastReads) Set() (*v1alpha1.LiStatefulSet, error) {
 	return l.c.ownerOf(l.ctx, l.c.deps.Live, l.spod)
 }
 
-// Workload is read by the kind that the stand-in names as its owner.
+// Workload returns the stand-in's workload, with its owners. It reads the kind that the stand-in names as its owner.
 func (l lastReads) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
 	owner := metav1.GetControllerOf(standIn)
 	kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
@@ -37,11 +37,12 @@ func (l lastReads) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, e
 	return w, l.c.deps.Targets.ReadOwners(l.ctx, w, standIn)
 }
 
-// Claim is one of the StatefulPod's namespace.
+// Claim returns the named PVC of the StatefulPod's namespace, or nil if it does not exist.
 func (l lastReads) Claim(name string) (*corev1.PersistentVolumeClaim, error) {
-	claim := &corev1.PersistentVolumeClaim{}
-	if found, err := kube.Get(l.ctx, l.c.deps.Live, types.NamespacedName{Namespace: l.spod.Namespace, Name: name}, claim); !found {
+	pvc := &corev1.PersistentVolumeClaim{}
+	found, err := kube.Get(l.ctx, l.c.deps.Live, types.NamespacedName{Namespace: l.spod.Namespace, Name: name}, pvc)
+	if !found {
 		return nil, err
 	}
-	return claim, nil
+	return pvc, nil
 }

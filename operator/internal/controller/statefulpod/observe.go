@@ -20,11 +20,11 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// observe looks at a StatefulPod through a reader. It returns false if the StatefulPod is gone or going. What only some
-// steps need is looked at for those alone.
-func (c *Controller) observe(ctx context.Context, r client.Reader, key types.NamespacedName) (plan.Input, bool, error) {
+// readInput reads a StatefulPod with its Pod and PVCs through r. It returns false if the StatefulPod is gone or terminating.
+// What only some steps need is read for those alone.
+func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.NamespacedName) (plan.Input, bool, error) {
 	in := plan.Input{
-		StatefulPod: &v1alpha1.StatefulPod{}, Session: c.deps.Session.ID, LastError: c.creation.of(key).Text, Growth: c.growth.of(key), Now: c.deps.Clock.Now(),
+		StatefulPod: &v1alpha1.StatefulPod{}, Session: c.deps.Session.ID, LastError: c.creation.get(key).Text, Growth: c.growth.get(key), Now: c.deps.Clock.Now(),
 	}
 	written, known := c.deps.StatefulPods.Peek(key)
 	found, err := kube.Get(ctx, r, key, in.StatefulPod)
@@ -45,33 +45,35 @@ func (c *Controller) observe(ctx context.Context, r client.Reader, key types.Nam
 		}
 	}
 	if runs {
-		in.Pod = c.newest(r, pod)
+		in.Pod = c.newestPod(r, pod)
 	}
 	for _, name := range plan.ClaimNames(in.StatefulPod) {
-		claim := corev1.PersistentVolumeClaim{}
-		if found, err = kube.Get(ctx, r, types.NamespacedName{Namespace: key.Namespace, Name: name}, &claim); err != nil {
+		pvc := corev1.PersistentVolumeClaim{}
+		found, err := kube.Get(ctx, r, types.NamespacedName{Namespace: key.Namespace, Name: name}, &pvc)
+		if err != nil {
 			return in, false, err
-		} else if found {
-			in.Claims = append(in.Claims, claim)
+		}
+		if found {
+			in.Claims = append(in.Claims, pvc)
 		}
 	}
-	looks := []func(context.Context, client.Reader, *plan.Input) error{c.siblings, c.retention, c.node}
+	readers := []func(context.Context, client.Reader, *plan.Input) error{c.readSiblings, c.readRetention, c.readNodeState}
 	if workload.OfPod(in.StatefulPod).Creates() {
-		looks = append(looks, c.revisions, c.avoided, c.evictable)
+		readers = append(readers, c.readRevisions, c.readAvoidedNodes, c.readEvictable)
 	} else {
-		looks = append(looks, c.operated)
+		readers = append(readers, c.readOperated)
 	}
-	for _, look := range looks {
-		if err := look(ctx, r, &in); err != nil {
+	for _, read := range readers {
+		if err := read(ctx, r, &in); err != nil {
 			return in, false, err
 		}
 	}
 	return in, true, nil
 }
 
-// newest is the Pod as it was last seen live, if what is read is older: a StatefulPod's status does not go back in time
-// because a change of its claims is heard of before the one of its Pod.
-func (c *Controller) newest(r client.Reader, pod *corev1.Pod) *corev1.Pod {
+// newestPod returns the Pod as it was last seen live, if the cached one is older. A StatefulPod's status must not go back in time
+// because the watch reports a change of its PVCs before the change of its Pod.
+func (c *Controller) newestPod(r client.Reader, pod *corev1.Pod) *corev1.Pod {
 	if r == c.deps.Live {
 		c.seen.Note(pod)
 		return pod
@@ -82,30 +84,36 @@ func (c *Controller) newest(r client.Reader, pod *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// revisions looks at what a missing Pod is made from, and at what one was made from that is to be updated in place.
-func (c *Controller) revisions(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
+// readRevisions reads the approved Revision if the Pod is missing or is to be updated in place. For an update it also reads the
+// Pod's present Revision, and makes the dry run.
+func (c *Controller) readRevisions(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
 	updates := plan.Updates(in.StatefulPod, in.Pod)
 	if in.Pod != nil && !updates {
 		return nil
 	}
-	if in.Revision, err = c.revision(ctx, in.StatefulPod.Namespace, in.StatefulPod.Spec.Revision); err != nil || !updates {
+	in.Revision, err = c.getRevision(ctx, in.StatefulPod.Namespace, in.StatefulPod.Spec.Revision)
+	if err != nil || !updates {
 		return err
 	}
-	if in.From, err = c.revision(ctx, in.StatefulPod.Namespace, in.Pod.Labels[v1alpha1.LabelRevision]); err != nil {
+	in.From, err = c.getRevision(ctx, in.StatefulPod.Namespace, in.Pod.Labels[v1alpha1.LabelRevision])
+	if err != nil {
 		return err
 	}
-	return c.admitted(ctx, in)
+	return c.dryRunNewPod(ctx, in)
 }
 
-// siblings reads the index's other StatefulPods and their Pods, if it ever had any. They may share claims or a hostname
-// with a Pod to create, or use claims that are to be deleted.
-func (c *Controller) siblings(ctx context.Context, r client.Reader, in *plan.Input) error {
+// readSiblings reads the index's other StatefulPods and their Pods, if it ever had any. They may share PVCs or a hostname
+// with a Pod to create, or use PVCs that are to be deleted.
+func (c *Controller) readSiblings(ctx context.Context, r client.Reader, in *plan.Input) error {
 	s := &in.StatefulPod.Spec
-	if in.Pod != nil || s.State != v1alpha1.Running && !plan.DeletesClaims(in.StatefulPod) {
+	if in.Pod != nil {
 		return nil
 	}
-	if !plan.DeletesClaims(in.StatefulPod) { // the ledger may hear late of a StatefulPod, and what is deleted does not come back
-		if only, err := c.onlyOne(ctx, in.StatefulPod); err != nil || only {
+	if s.State != v1alpha1.Running && !plan.DeletesClaims(in.StatefulPod) {
+		return nil
+	}
+	if !plan.DeletesClaims(in.StatefulPod) { // the PodIndex may list a StatefulPod late, and a deleted PVC does not come back
+		if only, err := c.isOnlyIncarnation(ctx, in.StatefulPod); err != nil || only {
 			return err
 		}
 	}
@@ -117,14 +125,14 @@ func (c *Controller) siblings(ctx context.Context, r client.Reader, in *plan.Inp
 	return reads.Err
 }
 
-// onlyOne says whether the index has never had another StatefulPod.
-func (c *Controller) onlyOne(ctx context.Context, s *v1alpha1.StatefulPod) (bool, error) {
-	block, err := c.seenBlock(ctx, s)
-	return s.Spec.Incarnation == 0 && block != nil && highest(block, s.Spec.Index) == 0, err
+// isOnlyIncarnation reports whether the index has never had another StatefulPod.
+func (c *Controller) isOnlyIncarnation(ctx context.Context, s *v1alpha1.StatefulPod) (bool, error) {
+	block, err := c.cachedBlock(ctx, s)
+	return s.Spec.Incarnation == 0 && block != nil && highestIncarnation(block, s.Spec.Index) == 0, err
 }
 
-// retention looks at what the set wants done with the claims of what is scaled in. A set that is gone or going keeps them.
-func (c *Controller) retention(ctx context.Context, r client.Reader, in *plan.Input) error {
+// readRetention sets in.Retained from the set's spec.retention, if the step deletes PVCs. A set that is gone or terminating keeps them.
+func (c *Controller) readRetention(ctx context.Context, r client.Reader, in *plan.Input) error {
 	if !plan.DeletesClaims(in.StatefulPod) {
 		return nil
 	}
@@ -133,8 +141,8 @@ func (c *Controller) retention(ctx context.Context, r client.Reader, in *plan.In
 	return err
 }
 
-// operated reads whether an operator runs the workload. That matters only for a claim that is being deleted.
-func (c *Controller) operated(ctx context.Context, _ client.Reader, in *plan.Input) error {
+// readOperated reads whether an operator runs the workload. That matters only for a PVC that is being deleted.
+func (c *Controller) readOperated(ctx context.Context, _ client.Reader, in *plan.Input) error {
 	if !slices.ContainsFunc(in.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.DeletionTimestamp != nil }) {
 		return nil
 	}
@@ -143,9 +151,9 @@ func (c *Controller) operated(ctx context.Context, _ client.Reader, in *plan.Inp
 	return err
 }
 
-// evictable reads whether the set lets autoscalers ask. With DenyAll they are to leave its nodes alone, and cluster-autoscaler
+// readEvictable reads whether the set lets autoscalers try an eviction. With DenyAll they are to leave its nodes alone, and cluster-autoscaler
 // does not let a PDB keep it from trying a Pod that is safe to evict.
-func (c *Controller) evictable(ctx context.Context, _ client.Reader, in *plan.Input) error {
+func (c *Controller) readEvictable(ctx context.Context, _ client.Reader, in *plan.Input) error {
 	s := in.StatefulPod
 	if in.Pod != nil && !plan.NeedsSafeToEvict(in.Pod) {
 		return nil
@@ -156,10 +164,10 @@ func (c *Controller) evictable(ctx context.Context, _ client.Reader, in *plan.In
 	return err
 }
 
-// node looks what is told of the StatefulPod's node: whether the pod is to leave it, and whether there is proof that
-// nothing runs there anymore. Only if the cache has such proof is the block read live. Where the StatefulPod's data can
-// be used is then looked at anew: nodes come and go, and what was recorded may be old.
-func (c *Controller) node(ctx context.Context, r client.Reader, in *plan.Input) error {
+// readNodeState reads from the PodIndex whether the pod is to leave its node, and whether there is proof that nothing runs there anymore.
+// The PodIndex is read through r only if the cache has such proof. Where the pod's volumes can be used is then read again too:
+// nodes come and go, and what was recorded may be old.
+func (c *Controller) readNodeState(ctx context.Context, r client.Reader, in *plan.Input) error {
 	node := in.StatefulPod.Status.Node
 	if in.Pod != nil {
 		node = in.Pod.Spec.NodeName
@@ -167,43 +175,52 @@ func (c *Controller) node(ctx context.Context, r client.Reader, in *plan.Input) 
 	if node == "" {
 		return nil
 	}
-	block, err := c.seenBlock(ctx, in.StatefulPod)
-	switch {
-	case err != nil:
+	block, err := c.cachedBlock(ctx, in.StatefulPod)
+	if err != nil {
 		return err
-	case block != nil && slices.ContainsFunc(block.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == in.StatefulPod.Spec.Index }):
-	case c.deps.Nodes && node != in.StatefulPod.Status.Node && slices.ContainsFunc(in.Pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }):
-		return c.volumes(ctx, in) // the order of nodes is planned before any pod is asked to leave
-	default:
+	}
+	isForIndex := func(m v1alpha1.MaintenanceWish) bool { return m.Index == in.StatefulPod.Spec.Index }
+	isToLeave := block != nil && slices.ContainsFunc(block.Spec.Maintenance, isForIndex)
+	if !isToLeave {
+		isPVC := func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }
+		isOnNewNode := node != in.StatefulPod.Status.Node // then there is a Pod
+		if c.deps.Nodes && isOnNewNode && slices.ContainsFunc(in.Pod.Spec.Volumes, isPVC) {
+			return c.readVolumeReach(ctx, in) // the order of nodes is planned before any pod is asked to leave
+		}
 		return nil
 	}
-	if proven(block, in, node) {
-		index, err := c.podIndex(ctx, r, in.StatefulPod)
+	if nodeIsProvenGone(block, in, node) {
+		index, err := c.readPodIndex(ctx, r, in.StatefulPod)
 		if err != nil {
 			return err
 		}
-		in.NodeGone = index != nil && proven(index, in, node)
+		in.NodeGone = index != nil && nodeIsProvenGone(index, in, node)
 	}
-	return c.volumes(ctx, in)
+	return c.readVolumeReach(ctx, in)
 }
 
-// avoided finds out which nodes a new Pod has to be told to avoid. Where Nodes may not be read, no mark is seen either.
-func (c *Controller) avoided(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
+// readAvoidedNodes sets in.Unavoided to those of spec.avoidNodes that a new Pod need not avoid. Where Nodes may not be read, that is all
+// of them, since no mark is seen either.
+func (c *Controller) readAvoidedNodes(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
 	s := in.StatefulPod
-	if len(s.Spec.AvoidNodes) == 0 || in.Pod != nil && in.Pod.Spec.NodeName != "" {
+	isScheduled := in.Pod != nil && in.Pod.Spec.NodeName != ""
+	if len(s.Spec.AvoidNodes) == 0 || isScheduled {
 		return nil
 	}
-	if in.Revision, err = c.revision(ctx, s.Namespace, s.Spec.Revision); err != nil || in.Revision == nil {
+	in.Revision, err = c.getRevision(ctx, s.Namespace, s.Spec.Revision)
+	if err != nil || in.Revision == nil {
 		return err
 	}
 	pod, _, err := plan.ToPod(s, in.Revision)
 	if err != nil {
-		return nil //nolint:nilerr // the plan reads the same template, and says so
+		return nil //nolint:nilerr // the plan reads the same template, and reports the error
 	}
 	for _, name := range s.Spec.AvoidNodes {
-		node, found := &corev1.Node{}, false
+		node := &corev1.Node{}
+		found := false
 		if c.deps.Nodes {
-			if found, err = kube.Get(ctx, c.deps.Cached, types.NamespacedName{Name: name}, node, kube.Shared); err != nil {
+			found, err = kube.Get(ctx, c.deps.Cached, types.NamespacedName{Name: name}, node, kube.Shared)
+			if err != nil {
 				return err
 			}
 		}
@@ -214,8 +231,8 @@ func (c *Controller) avoided(ctx context.Context, _ client.Reader, in *plan.Inpu
 	return nil
 }
 
-// seenBlock is the StatefulPod's block as the cache has it, nil when it has none. It is shared: never change it.
-func (c *Controller) seenBlock(ctx context.Context, spod *v1alpha1.StatefulPod) (*v1alpha1.PodIndex, error) {
+// cachedBlock returns the StatefulPod's block as the cache has it, nil when it has none. It is shared: never change it.
+func (c *Controller) cachedBlock(ctx context.Context, spod *v1alpha1.StatefulPod) (*v1alpha1.PodIndex, error) {
 	block := &v1alpha1.PodIndex{}
 	key := types.NamespacedName{Namespace: spod.Namespace, Name: v1alpha1.PodIndexName(spod.Spec.Set, spod.Spec.Index/v1alpha1.BlockSize)}
 	if found, err := kube.Get(ctx, c.deps.Cached, key, block, kube.Shared); !found {
@@ -224,30 +241,31 @@ func (c *Controller) seenBlock(ctx context.Context, spod *v1alpha1.StatefulPod) 
 	return block, nil
 }
 
-// proven says whether the block tells that the node is gone, with the Pod if there is one: another Pod is on another node of that name.
-func proven(block *v1alpha1.PodIndex, in *plan.Input, node string) bool {
+// nodeIsProvenGone reports whether the PodIndex has proof that the node is gone. If there is a Pod, the proof must name it: another Pod
+// is on another node of that name.
+func nodeIsProvenGone(block *v1alpha1.PodIndex, in *plan.Input, node string) bool {
 	return slices.ContainsFunc(block.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool {
 		return m.NodeGone && m.Index == in.StatefulPod.Spec.Index && m.Node == node && (in.Pod == nil || m.PodUID == string(in.Pod.UID))
 	})
 }
 
-// volumes looks where the StatefulPod's data can be used.
-func (c *Controller) volumes(ctx context.Context, in *plan.Input) error {
-	others, err := c.otherClaims(ctx, in)
+// readVolumeReach reads the pod's PVs and the Nodes, and sets in.Reach to where the volumes can be used.
+func (c *Controller) readVolumeReach(ctx context.Context, in *plan.Input) error {
+	others, err := c.readOtherPVCs(ctx, in)
 	if err != nil {
 		return err
 	}
 	var volumes []plan.Volume
-	claims := slices.Concat(in.Claims, others)
-	for i := range claims {
-		name := claims[i].Spec.VolumeName
+	pvcs := slices.Concat(in.Claims, others)
+	for i := range pvcs {
+		name := pvcs[i].Spec.VolumeName
 		if name == "" && in.Pod != nil && in.Pod.Spec.NodeName != "" {
-			// It has one by now: what is seen is older than the pod's place.
-			claim := corev1.PersistentVolumeClaim{}
-			if _, err := kube.Get(ctx, c.deps.Live, client.ObjectKeyFromObject(&claims[i]), &claim); err != nil {
+			// The PVC of a scheduled Pod is bound, so the cached PVC is outdated.
+			live := corev1.PersistentVolumeClaim{}
+			if _, err := kube.Get(ctx, c.deps.Live, client.ObjectKeyFromObject(&pvcs[i]), &live); err != nil {
 				return err
 			}
-			name = claim.Spec.VolumeName
+			name = live.Spec.VolumeName
 		}
 		if name == "" {
 			continue
@@ -260,7 +278,7 @@ func (c *Controller) volumes(ctx context.Context, in *plan.Input) error {
 		if !found {
 			volume = nil
 		}
-		volumes = append(volumes, plan.Volume{Claim: claims[i].Name, Volume: volume, Other: i >= len(in.Claims)})
+		volumes = append(volumes, plan.Volume{Claim: pvcs[i].Name, Volume: volume, Other: i >= len(in.Claims)})
 	}
 	nodes := corev1.NodeList{}
 	if c.deps.Nodes {
@@ -280,28 +298,30 @@ func (c *Controller) volumes(ctx context.Context, in *plan.Input) error {
 	return nil
 }
 
-// otherClaims are those that the pod template names. They lack our labels, so no cache has them.
-func (c *Controller) otherClaims(ctx context.Context, in *plan.Input) ([]corev1.PersistentVolumeClaim, error) {
-	s, pod := in.StatefulPod, in.Pod
+// readOtherPVCs returns the PVCs that the pod template names. They lack Assent's labels, so no cache has them.
+func (c *Controller) readOtherPVCs(ctx context.Context, in *plan.Input) ([]corev1.PersistentVolumeClaim, error) {
+	s := in.StatefulPod
+	pod := in.Pod
 	if pod == nil && workload.OfPod(s).Creates() {
-		revision, err := c.revision(ctx, s.Namespace, s.Spec.Revision)
+		revision, err := c.getRevision(ctx, s.Namespace, s.Spec.Revision)
 		if revision == nil || err != nil {
 			return nil, err
 		}
-		pod, _, _ = plan.ToPod(s, revision) //nolint:errcheck // the plan reads the same template, and says so
+		pod, _, _ = plan.ToPod(s, revision) //nolint:errcheck // the plan reads the same template, and reports the error
 	}
-	var claims []corev1.PersistentVolumeClaim
+	var pvcs []corev1.PersistentVolumeClaim
 	reads := &kube.Reads{From: c.deps.Live, Namespace: s.Namespace}
 	for _, name := range plan.OtherClaims(s, pod) {
-		if claim := (corev1.PersistentVolumeClaim{}); reads.Get(ctx, name, &claim) {
-			claims = append(claims, claim)
+		pvc := corev1.PersistentVolumeClaim{}
+		if reads.Get(ctx, name, &pvc) {
+			pvcs = append(pvcs, pvc)
 		}
 	}
-	return claims, reads.Err
+	return pvcs, reads.Err
 }
 
-// revision reads from the cache first, since a Revision never changes; nil when it does not exist.
-func (c *Controller) revision(ctx context.Context, namespace, name string) (*v1alpha1.Revision, error) {
+// getRevision returns the Revision, or nil if it does not exist. It tries the cache first, since a Revision never changes.
+func (c *Controller) getRevision(ctx context.Context, namespace, name string) (*v1alpha1.Revision, error) {
 	for _, r := range []client.Reader{c.deps.Cached, c.deps.Live} {
 		revision := &v1alpha1.Revision{}
 		if found, err := kube.Get(ctx, r, types.NamespacedName{Namespace: namespace, Name: name}, revision); err != nil || found {
@@ -311,8 +331,8 @@ func (c *Controller) revision(ctx context.Context, namespace, name string) (*v1a
 	return nil, nil
 }
 
-// podIndex is the block that the StatefulPod's index is in; nil when it does not exist.
-func (c *Controller) podIndex(ctx context.Context, r client.Reader, spod *v1alpha1.StatefulPod) (*v1alpha1.PodIndex, error) {
+// readPodIndex returns the block that the StatefulPod's index is in; nil when it does not exist.
+func (c *Controller) readPodIndex(ctx context.Context, r client.Reader, spod *v1alpha1.StatefulPod) (*v1alpha1.PodIndex, error) {
 	index := &v1alpha1.PodIndex{}
 	name := v1alpha1.PodIndexName(spod.Spec.Set, spod.Spec.Index/v1alpha1.BlockSize)
 	found, err := kube.Get(ctx, r, types.NamespacedName{Namespace: spod.Namespace, Name: name}, index)
@@ -322,7 +342,7 @@ func (c *Controller) podIndex(ctx context.Context, r client.Reader, spod *v1alph
 	return index, nil
 }
 
-// ownerOf is the set that owns the StatefulPod; nil when it is gone or being deleted, or another one of its name
+// ownerOf returns the set that owns the StatefulPod; nil when it is gone or being deleted, or another one of its name
 // exists.
 func (c *Controller) ownerOf(ctx context.Context, r client.Reader, spod *v1alpha1.StatefulPod) (*v1alpha1.LiStatefulSet, error) {
 	owner := metav1.GetControllerOf(spod)
@@ -337,13 +357,13 @@ func (c *Controller) ownerOf(ctx context.Context, r client.Reader, spod *v1alpha
 	return set, nil
 }
 
-// wantedAgain reads live whether a scaled-in index is desired again, because deleting a StatefulPod or its claims
+// wantedAgain reads live whether a scaled-in index is desired again, because deleting a StatefulPod or its PVCs
 // cannot be undone. It returns a conflict while the set's last edit has not reached the PodIndex.
 func (c *Controller) wantedAgain(ctx context.Context, spod *v1alpha1.StatefulPod) (bool, error) {
 	if spod.Spec.Grant.Type != v1alpha1.ScaleIn {
 		return false, nil
 	}
-	index, err := c.podIndex(ctx, c.deps.Live, spod)
+	index, err := c.readPodIndex(ctx, c.deps.Live, spod)
 	if err != nil || index == nil {
 		return true, err
 	}

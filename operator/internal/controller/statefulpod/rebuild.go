@@ -20,38 +20,38 @@ const refusedVolumeRetry = 5 * time.Second
 
 // reconcileRebuild is Reconcile while a rebuild is active. It trusts no cache: new PVCs lack our labels, and PVs are not watched.
 func (c *Controller) reconcileRebuild(ctx context.Context, key types.NamespacedName) (reconcile.Result, error) {
-	in, ok, err := c.observe(ctx, c.deps.Live, key)
+	in, ok, err := c.readInput(ctx, c.deps.Live, key)
 	if err != nil || !ok {
 		return reconcile.Result{}, err
 	}
 	if plan.ActiveRebuild(in.StatefulPod) == nil {
 		return reconcile.Result{RequeueAfter: firstRetry}, nil // the cache is behind
 	}
-	c.settleSeen(in)
+	c.settleUnknownOutcome(in)
 	if err := c.readVolumes(ctx, &in); err != nil {
 		return reconcile.Result{}, err
 	}
-	p := step(in)
-	if !acts(p) {
-		return c.report(ctx, in, p)
+	p := planStep(in)
+	if !needsAPICall(p) {
+		return c.updateStatus(ctx, in, p)
 	}
 	if !c.deps.Session.Leads() {
 		return reconcile.Result{RequeueAfter: firstRetry}, nil
 	}
-	err = c.apply(ctx, in, p)
+	err = c.applyPlan(ctx, in, p)
 	switch {
 	case p.Verb == plan.ChangeVolume && kube.IsRefused(err):
 		in.VolumesRefused = describeVolumeRefusal(err)
-		result, err := c.report(ctx, in, step(in))
+		result, err := c.updateStatus(ctx, in, planStep(in))
 		result.RequeueAfter = kube.Sooner(result.RequeueAfter, refusedVolumeRetry)
 		return result, err
 	case err != nil:
-		return c.settle(ctx, in, p, err)
+		return c.handleError(ctx, in, p, err)
 	}
 	return reconcile.Result{RequeueAfter: conflictRetry}, nil
 }
 
-// readVolumes leaves in.Volumes nil if the operator may not read PVs.
+// readVolumes reads the PVs of a rebuild. It leaves in.Volumes nil if the operator may not read PVs.
 func (c *Controller) readVolumes(ctx context.Context, in *plan.Input) error {
 	volumes := map[string]*corev1.PersistentVolume{}
 	for _, name := range plan.RebuildVolumeNames(*in) {
@@ -87,16 +87,17 @@ func (c *Controller) patchExactly(ctx context.Context, from, to client.Object) e
 	return nil
 }
 
-// deleteClaimsAndPod tries the eviction in a dry run first, since a deleted PVC cannot be taken back.
-func (c *Controller) deleteClaimsAndPod(ctx context.Context, in plan.Input, claims []*corev1.PersistentVolumeClaim) error {
-	evicts, runs := in.StatefulPod.Spec.Grant.Evicts, in.Pod.DeletionTimestamp == nil
+// deletePVCsAndPod deletes the PVCs, and then removes the Pod. It tries an eviction in a dry run first, since a deleted PVC cannot be restored.
+func (c *Controller) deletePVCsAndPod(ctx context.Context, in plan.Input, pvcs []*corev1.PersistentVolumeClaim) error {
+	evicts := in.StatefulPod.Spec.Grant.Evicts
+	runs := in.Pod.DeletionTimestamp == nil
 	if evicts && runs {
-		if err := c.evict(ctx, kube.NewPods(client.NewDryRunClient(c.deps.Writer)), in); err != nil {
+		if err := c.evictPod(ctx, kube.NewPods(client.NewDryRunClient(c.deps.Writer)), in); err != nil {
 			return err
 		}
 	}
-	for _, claim := range claims {
-		if err := c.pods.DeletePVC(ctx, claim); err != nil {
+	for _, pvc := range pvcs {
+		if err := c.pods.DeletePVC(ctx, pvc); err != nil {
 			return err
 		}
 	}
@@ -104,7 +105,7 @@ func (c *Controller) deleteClaimsAndPod(ctx context.Context, in plan.Input, clai
 	case !runs:
 		return nil
 	case evicts:
-		return c.evict(ctx, c.pods, in)
+		return c.evictPod(ctx, c.pods, in)
 	}
 	return c.pods.DeletePod(ctx, in.Pod, nil)
 }

@@ -11,10 +11,10 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// routine says whether a plan that was made on the cache may be carried out as it is. It must follow an open grant that this
+// canActOnCache reports whether a plan that was made on the cache may be carried out as it is. It must follow an open grant that this
 // leader has written, so the StatefulPod is known. The write's precondition then stands in for a read of the Pod: UID and
 // resourceVersion on a delete or patch, the name on a create.
-func (c *Controller) routine(ctx context.Context, in plan.Input, p plan.Plan) (bool, error) {
+func (c *Controller) canActOnCache(ctx context.Context, in plan.Input, p plan.Plan) (bool, error) {
 	s := in.StatefulPod
 	mine := plan.Open(s) && s.Spec.Grant.Session == in.Session && c.deps.Session.Leads()
 	if !mine || in.Approval == nil || in.Approval.Phase == approval.Unknown || len(p.GrowClaims)+len(p.FilledClaims) > 0 {
@@ -25,33 +25,35 @@ func (c *Controller) routine(ctx context.Context, in plan.Input, p plan.Plan) (b
 	}
 	switch p.Verb {
 	case plan.CreatePod:
-		return c.createsAlone(ctx, in)
+		return c.canCreateOnCache(ctx, in)
 	case plan.DeletePod:
 		if s.Spec.Grant.Evicts { // the Eviction API compares preconditions last, and has by then counted the Pod against its PDB for two minutes
 			return false, nil
 		}
-		return c.claimsAsSeen(ctx, in)
+		return c.pvcsAreUnchanged(ctx, in)
 	case plan.TakeOutOfService, plan.UpdatePod, plan.ResizePod, plan.ServePod, plan.ForgetParameters:
 		return true, nil
 	}
 	return false, nil
 }
 
-// createsAlone says whether nothing speaks of another Pod for the index, and the set stands as far as the cache knows. A name
-// does not protect against a sibling that has the same claims.
-func (c *Controller) createsAlone(ctx context.Context, in plan.Input) (bool, error) {
-	if last, known := c.seen.Peek(client.ObjectKeyFromObject(in.StatefulPod)); known && string(last.UID) != in.StatefulPod.Spec.Grant.PodUID {
+// canCreateOnCache reports whether the caches show no other Pod for the index, and show that the set exists. The Pod's unique name
+// does not protect against a sibling that has the same PVCs.
+func (c *Controller) canCreateOnCache(ctx context.Context, in plan.Input) (bool, error) {
+	last, known := c.seen.Peek(client.ObjectKeyFromObject(in.StatefulPod))
+	if known && string(last.UID) != in.StatefulPod.Spec.Grant.PodUID {
 		return false, nil
 	}
-	if only, err := c.onlyOne(ctx, in.StatefulPod); err != nil || !only {
+	if only, err := c.isOnlyIncarnation(ctx, in.StatefulPod); err != nil || !only {
 		return false, err
 	}
 	set, err := c.ownerOf(ctx, c.deps.Cached, in.StatefulPod)
 	return set != nil, err
 }
 
-// claimsAsSeen reads the claims live. A deleted claim lasts only while its Pod does, and no precondition on the Pod covers that.
-func (c *Controller) claimsAsSeen(ctx context.Context, in plan.Input) (bool, error) {
+// pvcsAreUnchanged reports whether the PVCs are live as they are in the cache. A deleted PVC lasts only while its Pod does, and no
+// precondition on the Pod covers that.
+func (c *Controller) pvcsAreUnchanged(ctx context.Context, in plan.Input) (bool, error) {
 	if len(in.Claims) < len(in.StatefulPod.Spec.Claims) {
 		return false, nil
 	}

@@ -14,7 +14,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// writeStatus stores the planned status if it is worth a write, and tells of what it newly says.
+// writeStatus stores the planned status if it is worth a write, and emits Events about what is new. After a conflict it returns when to retry.
 func (c *Controller) writeStatus(ctx context.Context, in plan.Input, p plan.Plan) (time.Duration, error) {
 	if !p.WriteStatus || in.StatefulPod.DeletionTimestamp != nil {
 		return 0, nil
@@ -31,28 +31,30 @@ func (c *Controller) writeStatus(ctx context.Context, in plan.Input, p plan.Plan
 		return 0, fmt.Errorf("writing the status of StatefulPod %s: %w", next.Name, err)
 	}
 	c.deps.StatefulPods.Note(next)
-	c.tell(ctx, in.StatefulPod, next, p)
+	c.emitStatusEvents(ctx, in.StatefulPod, next, p)
 	c.deps.Traces.Reported(ctx, in.StatefulPod, next)
 	return 0, nil
 }
 
-func (c *Controller) tell(ctx context.Context, before, after *v1alpha1.StatefulPod, p plan.Plan) {
+// emitStatusEvents emits an Event if the new status shows a lost Pod, an impossible step, or a new reason to wait.
+func (c *Controller) emitStatusEvents(ctx context.Context, before, after *v1alpha1.StatefulPod, p plan.Plan) {
 	lost := meta.FindStatusCondition(after.Status.Conditions, v1alpha1.ConditionPodLost)
 	if meta.IsStatusConditionTrue(after.Status.Conditions, v1alpha1.ConditionPodLost) &&
-		!meta.IsStatusConditionTrue(before.Status.Conditions, v1alpha1.ConditionPodLost) && !c.letGo(ctx, after) {
+		!meta.IsStatusConditionTrue(before.Status.Conditions, v1alpha1.ConditionPodLost) && !c.setIsGone(ctx, after) {
 		event.Emit(c.deps.Events, after, event.ReasonPodLost, lost.Message)
 	}
 	if after.Status.Impossible != before.Status.Impossible && p.Impossible != "" {
 		event.NotDone(c.deps.Events, after, after.Status.Impossible, p.Impossible)
 	}
-	waits := p.Wait != "" || c.creation.of(client.ObjectKeyFromObject(after)).Text != ""
+	waits := p.Wait != "" || c.creation.get(client.ObjectKeyFromObject(after)).Text != ""
 	if waits && before.Status.Message != after.Status.Message {
 		event.Emit(c.deps.Events, after, event.ReasonPodWaits, after.Status.Message)
 	}
 }
 
-// letGo says whether a Pod only seems lost: its set has gone. When a guard ends, the cache has no Pod without our labels.
-func (c *Controller) letGo(ctx context.Context, spod *v1alpha1.StatefulPod) bool {
+// setIsGone reports whether the StatefulPod's set is gone, so that its Pod only seems lost: when a workload is no longer guarded, its
+// Pods lose Assent's labels and leave the cache.
+func (c *Controller) setIsGone(ctx context.Context, spod *v1alpha1.StatefulPod) bool {
 	set, err := c.ownerOf(ctx, c.deps.Live, spod)
 	return err == nil && set == nil && len(spod.OwnerReferences) > 0
 }

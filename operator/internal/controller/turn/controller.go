@@ -28,14 +28,14 @@ import (
 
 const (
 	fieldOwner = client.FieldOwner("assent-turn")
-	// coalesceFor gathers changes: each look reads the whole cluster.
+	// coalesceFor batches changes: each reconcile reads the whole cluster.
 	coalesceFor = 100 * time.Millisecond
-	// lookAgain is for what time alone changes, and conflictRetry for a Node that somebody else wrote first.
-	lookAgain     = 3 * time.Second
+	// resyncEvery is for what time alone changes, and conflictRetry for a write conflict on a Node.
+	resyncEvery   = 3 * time.Second
 	conflictRetry = 50 * time.Millisecond
 )
 
-var theKey = []reconcile.Request{kube.Request("", "nodes")}
+var clusterRequest = []reconcile.Request{kube.Request("", "nodes")}
 
 // Controller keeps the turns.
 type Controller struct {
@@ -46,43 +46,47 @@ type Controller struct {
 	tally        tally
 }
 
-// New makes the controller. It needs deps.NoTurns, and no Session.
+// New creates the controller. It needs deps.NoTurns, and no Session.
 func New(deps kube.Deps, drainers maintenance.Drainers) *Controller {
 	c := &Controller{deps: deps, drainers: drainers, tally: tally{deps: deps}}
 	c.applications.Store(&map[types.NamespacedName]bool{})
 	return c
 }
 
-// Reconcile looks at all nodes.
+// Reconcile updates the turns of all nodes.
 func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
-	in, err := c.observe(ctx)
+	in, err := c.readInput(ctx)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	p := plan.Make(in)
 	c.applications.Store(&p.Applications)
-	err = c.write(ctx, p.Writes)
-	if err := c.tally.count(ctx, p.Asked, in.Now); err != nil { // no node waits for a metric
+	err = c.writeTurns(ctx, p.Writes)
+	if err := c.tally.updateMetrics(ctx, p.Asked, in.Now); err != nil { // no node waits for a metric
 		log.FromContext(ctx).Error(err, "a pod that was taken by force may not be counted")
 	}
 	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
 	case kube.IsRefused(err):
-		// Some managed clusters let nobody edit a Node. Drains must end there too. One such Node is enough: an order with a gap is none.
+		// Some managed clusters let nobody edit a Node, and drains must end there too. One such Node is enough, since an order with a gap is useless.
 		if !c.deps.NoTurns.Swap(true) {
 			log.FromContext(ctx).Error(err, "nodes take no turns, and drainers have no deadlines, until a Node may be annotated")
 		}
-		return reconcile.Result{RequeueAfter: 10 * lookAgain}, nil
+		return reconcile.Result{RequeueAfter: 10 * resyncEvery}, nil
 	case err != nil || !p.Open:
 		return reconcile.Result{}, err
 	}
-	return reconcile.Result{RequeueAfter: lookAgain}, nil
+	return reconcile.Result{RequeueAfter: resyncEvery}, nil
 }
 
-func (c *Controller) observe(ctx context.Context) (plan.Input, error) {
-	nodes, sets, indexes, operations := &corev1.NodeList{}, &v1alpha1.LiStatefulSetList{}, &v1alpha1.PodIndexList{}, &v1alpha1.OperationList{}
-	statefulPods, pods := &v1alpha1.StatefulPodList{}, &corev1.PodList{}
+func (c *Controller) readInput(ctx context.Context) (plan.Input, error) {
+	nodes := &corev1.NodeList{}
+	sets := &v1alpha1.LiStatefulSetList{}
+	indexes := &v1alpha1.PodIndexList{}
+	operations := &v1alpha1.OperationList{}
+	statefulPods := &v1alpha1.StatefulPodList{}
+	pods := &corev1.PodList{}
 	var err error
 	for _, list := range []client.ObjectList{nodes, sets, indexes, operations, statefulPods, pods} {
 		err = errors.Join(err, c.deps.Cached.List(ctx, list, kube.Shared))
@@ -96,8 +100,8 @@ func (c *Controller) observe(ctx context.Context) (plan.Input, error) {
 	}, nil
 }
 
-// write stores each turn if its Node is still as it was read, and stops at the first that fails.
-func (c *Controller) write(ctx context.Context, writes []plan.Write) error {
+// writeTurns stores each turn if its Node is still as it was read, and stops at the first that fails.
+func (c *Controller) writeTurns(ctx context.Context, writes []plan.Write) error {
 	for _, w := range writes {
 		next := w.Node.DeepCopy()
 		delete(next.Annotations, v1alpha1.AnnotationTurn)
@@ -116,24 +120,24 @@ func (c *Controller) write(ctx context.Context, writes []plan.Write) error {
 	return nil
 }
 
-// Requests is the one key, if the object may concern a node that is being emptied.
+// Requests returns the controller's only request, if the object may concern a node that is being emptied.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	concerned := *c.applications.Load()
 	switch o := o.(type) {
 	case *corev1.Node:
 		if metav1.HasAnnotation(o.ObjectMeta, v1alpha1.AnnotationTurn) || maintenance.MarkOf(o) != nil {
-			return theKey
+			return clusterRequest
 		}
 	case *v1alpha1.PodIndex:
 		if slices.ContainsFunc(o.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Emptied }) {
-			return theKey
+			return clusterRequest
 		}
 	case *v1alpha1.Operation, *v1alpha1.StatefulPod, *corev1.Pod:
 	default:
 		return nil
 	}
 	if concerned[types.NamespacedName{Namespace: o.GetNamespace(), Name: o.GetLabels()[v1alpha1.LabelApplication]}] {
-		return theKey
+		return clusterRequest
 	}
 	return nil
 }

@@ -4,5 +4,5 @@
 // It writes: the annotation assent.dev/turn on Nodes.
 // It may not: touch anything else, nor ask an ACM.
 //
-// It has one key, since the order is one for the whole cluster. Caches decide: a stale turn costs time, and never a pod.
+// It has one key, since the order is one for the whole cluster. It plans on the caches: a stale turn costs time, and never a pod.
 package turn

@@ -16,23 +16,27 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/turn"
 )
 
-// tally counts what happens between two looks. A new leader starts from zero.
+// tally counts what happens between two reconciles. A new leader starts from zero.
 type tally struct {
 	deps  kube.Deps
 	asked []plan.Asked
 	at    time.Time
 }
 
-// count adds the time for which sets have held nodes, and the pods that went while they still waited.
-func (t *tally) count(ctx context.Context, asked []plan.Asked, now time.Time) (err error) {
-	still, counted := make(map[types.UID]bool, len(asked)), map[[3]string]bool{}
+// updateMetrics adds the time for which sets have held nodes, and counts the pods that were removed while they still waited.
+func (t *tally) updateMetrics(ctx context.Context, asked []plan.Asked, now time.Time) (err error) {
+	still := make(map[types.UID]bool, len(asked))
+	counted := map[[3]string]bool{}
 	for _, a := range asked {
 		still[a.UID] = true
 	}
-	before, passed := t.asked, now.Sub(t.at)
-	t.asked, t.at = asked, now
+	before := t.asked
+	passed := now.Sub(t.at)
+	t.asked = asked
+	t.at = now
 	for _, a := range before {
-		if key := [3]string{a.Node, a.Namespace, a.Set}; a.Code != "" && !counted[key] {
+		key := [3]string{a.Node, a.Namespace, a.Set}
+		if a.Code != "" && !counted[key] {
 			counted[key] = true
 			t.deps.Metrics.Blocked(a.Namespace, a.Set, a.Code, passed.Seconds())
 		}
@@ -43,19 +47,27 @@ func (t *tally) count(ctx context.Context, asked []plan.Asked, now time.Time) (e
 	return err
 }
 
-// countForced is about a pod that waits no longer. It may have been approved, or its drain called off.
+// countForced checks a pod that no longer waits, and counts it if it was removed without a grant. It may instead have been approved,
+// or its drain canceled.
 func (t *tally) countForced(ctx context.Context, a plan.Asked) error {
 	// The grant is written before the Pod is deleted, so only the cache of StatefulPods could hide it.
-	reads, live := &kube.Reads{From: t.deps.Cached, Namespace: a.Namespace}, &kube.Reads{From: t.deps.Live, Namespace: a.Namespace}
-	s, pod, node := &v1alpha1.StatefulPod{}, &corev1.Pod{}, &corev1.Node{}
+	reads := &kube.Reads{From: t.deps.Cached, Namespace: a.Namespace}
+	live := &kube.Reads{From: t.deps.Live, Namespace: a.Namespace}
+	s := &v1alpha1.StatefulPod{}
+	pod := &corev1.Pod{}
+	node := &corev1.Node{}
 	granted := func(from *kube.Reads) bool {
-		return !from.Get(ctx, a.Pod, s) || s.Spec.Grant != nil && s.Spec.Grant.PodUID == string(a.UID)
+		if !from.Get(ctx, a.Pod, s) {
+			return true
+		}
+		return s.Spec.Grant != nil && s.Spec.Grant.PodUID == string(a.UID)
 	}
 	exists, err := kube.Get(ctx, t.deps.Cached, types.NamespacedName{Name: a.Node}, node, kube.Shared)
 	if err != nil {
 		return err
 	}
-	runs := exists && !maintenance.Lost(node) && reads.Get(ctx, a.Pod, pod) && pod.UID == a.UID && pod.DeletionTimestamp == nil && pod.Status.Phase != corev1.PodFailed
+	podExists := exists && !maintenance.Lost(node) && reads.Get(ctx, a.Pod, pod) && pod.UID == a.UID
+	runs := podExists && pod.DeletionTimestamp == nil && pod.Status.Phase != corev1.PodFailed
 	if runs || granted(reads) || granted(live) {
 		return errors.Join(reads.Err, live.Err)
 	}

@@ -20,18 +20,18 @@ var readyChanged = predicate.Funcs{
 	GenericFunc: func(event.GenericEvent) bool { return false },
 }
 
-// relabeled lets a change of labels through: another budget may select the Pod now.
+// relabeled lets a change of labels through: another PDB may select the Pod now.
 var relabeled = predicate.And[client.Object](predicate.LabelChangedPredicate{}, predicate.Funcs{
 	CreateFunc: func(event.CreateEvent) bool { return false },
 	DeleteFunc: func(event.DeleteEvent) bool { return false },
 })
 
-// observedPod lets every change of a Pod under mode Observe through: no StatefulPod tells of it.
+// observedPod lets every change of a Pod under mode Observe through: such a Pod has no StatefulPod that would change with it.
 var observedPod = predicate.NewPredicateFuncs(func(o client.Object) bool {
 	return o.GetLabels()[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone)
 })
 
-// notOnlyStatus drops the changes of a disruption budget's status, which Kubernetes writes for every pod.
+// notOnlyStatus drops the changes of a PDB's status, which Kubernetes writes for every pod.
 var notOnlyStatus = predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.Funcs{
 	UpdateFunc: func(e event.UpdateEvent) bool {
 		return !reflect.DeepEqual(e.ObjectOld.GetOwnerReferences(), e.ObjectNew.GetOwnerReferences())

@@ -8,7 +8,7 @@ import (
 )
 
 func TestFleetingLeft(t *testing.T) {
-	m, begin := &memory{}, time.Unix(1000, 0)
+	m, begin := &setState{}, time.Unix(1000, 0)
 	require.Equal(t, 2*time.Second, m.fleetingLeft(begin, true))
 	require.Equal(t, time.Second, m.fleetingLeft(begin.Add(time.Second), true), "further changes do not extend the wait")
 	require.Zero(t, m.fleetingLeft(begin.Add(3*time.Second), true))

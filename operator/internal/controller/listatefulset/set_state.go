@@ -12,7 +12,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// Changes of pods and Operations only change the status. They are gathered for gatherForPod a pod, within these bounds,
+// Changes of pods and Operations only change the status. They are batched for gatherForPod for each pod, within these bounds,
 // since a large set changes all the time.
 const (
 	gatherForPod  = 5 * time.Millisecond
@@ -20,23 +20,23 @@ const (
 	maxGather     = 10 * time.Second
 )
 
-// fleetingFor is how long a fleeting status has to last before it is written.
+// fleetingFor is how long a status that is expected to be short-lived has to last before it is written.
 const fleetingFor = 2 * time.Second
 
-// memory is what the controller keeps of one set.
-type memory struct {
-	// marked are claims, by UID: each gets its marks once in this process, whoever takes them off. Only Reconcile uses it.
+// setState is what the controller keeps of one set.
+type setState struct {
+	// marked has the UIDs of the PVCs whose metadata this process has set. It does so once, even if somebody removes it. Only Reconcile uses it.
 	marked map[types.UID]bool
-	// pods is the set's size at the last look.
+	// pods is the set's size at the last reconcile.
 	pods atomic.Int64
-	// blocks are those at rest.
+	// blocks are the idle blocks.
 	blocks kube.Blocks[*plan.Block]
 	// fleetingSince is when the stored status fell behind a fleeting one; zero while it is not. Only Reconcile uses it.
 	fleetingSince time.Time
 }
 
 // fleetingLeft returns how much longer the next status may stay unwritten; zero unless it is fleeting.
-func (m *memory) fleetingLeft(now time.Time, fleeting bool) time.Duration {
+func (m *setState) fleetingLeft(now time.Time, fleeting bool) time.Duration {
 	if !fleeting {
 		m.fleetingSince = time.Time{}
 		return 0
@@ -47,20 +47,21 @@ func (m *memory) fleetingLeft(now time.Time, fleeting bool) time.Duration {
 	return max(0, fleetingFor-now.Sub(m.fleetingSince))
 }
 
-func (c *Controller) memoryOf(key types.NamespacedName) *memory {
-	if m, known := c.memories.Load(key); known {
-		return m.(*memory)
+func (c *Controller) stateOf(key types.NamespacedName) *setState {
+	if m, known := c.states.Load(key); known {
+		return m.(*setState)
 	}
-	m, _ := c.memories.LoadOrStore(key, &memory{marked: map[types.UID]bool{}})
-	return m.(*memory)
+	m, _ := c.states.LoadOrStore(key, &setState{marked: map[types.UID]bool{}})
+	return m.(*setState)
 }
 
+// gatherFor returns how long changes of the set are batched before a reconcile. That grows with its size.
 func (c *Controller) gatherFor(_ client.Object, r reconcile.Request) time.Duration {
-	return min(max(gatherAtLeast, time.Duration(c.memoryOf(r.NamespacedName).pods.Load())*gatherForPod), maxGather)
+	return min(max(gatherAtLeast, time.Duration(c.stateOf(r.NamespacedName).pods.Load())*gatherForPod), maxGather)
 }
 
-func (c *Controller) forget(key types.NamespacedName) {
-	c.memories.Delete(key)
+func (c *Controller) forgetSet(key types.NamespacedName) {
+	c.states.Delete(key)
 	c.limiter.Forget(key)
 	c.deps.Metrics.ForgetSet(key.Namespace, key.Name)
 }
