@@ -14,7 +14,7 @@ import (
 func TestAtLimit(t *testing.T) {
 	t.Run("deadline of a webhook call", func(t *testing.T) {
 		deadlines := make(chan time.Time, 1)
-		server := httptest.NewServer(stoppable(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		server := httptest.NewServer(withGracefulStop(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			deadline, _ := r.Context().Deadline()
 			deadlines <- deadline
 		})))

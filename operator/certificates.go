@@ -10,13 +10,14 @@ import (
 	"assent.dev/assent/operator/internal/webhook/certificate"
 )
 
-// addCertificates makes and renews them in every replica, as far as webhooks and ACM need any.
+// addCertificates adds the Keeper that creates and renews the certificates of the webhooks and of the ACM, if any are needed.
+// It runs in every replica.
 func addCertificates(mgr ctrl.Manager, o *options) (*certificate.Keeper, acm.Security, error) {
 	reachedAs := func(service string, more []string) []string {
 		return append([]string{fmt.Sprintf("%s.%s.svc", service, o.leaderNamespace)}, more...)
 	}
 	keeper := &certificate.Keeper{
-		Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{}, Random: random(),
+		Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{}, Random: randomSource(),
 		Log: mgr.GetLogger().WithName("certificates"), Namespace: o.leaderNamespace, Name: o.webhookName,
 		Names: reachedAs(o.webhookName, o.webhookHosts), NoWebhooks: o.webhookAddress == "0",
 	}

@@ -45,8 +45,8 @@ type options struct {
 	excludedNamespaces []string
 }
 
-// command is the program, with the options that its flags set.
-func command() (*cobra.Command, *options) {
+// newCommand returns the root command, and the options that its flags set.
+func newCommand() (*cobra.Command, *options) {
 	o := &options{}
 	c := &cobra.Command{
 		Use:   "operator",
@@ -66,7 +66,7 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 		RunE: func(c *cobra.Command, _ []string) error {
 			log := zap.New(zap.UseDevMode(o.developmentOutput), zap.StacktraceLevel(zapcore.PanicLevel))
 			ctrl.SetLogger(log)
-			return run(c.Context(), log, o)
+			return runOperator(c.Context(), log, o)
 		},
 	}
 	f := c.Flags()
@@ -102,8 +102,8 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 	return c, o
 }
 
-// addresses reads --acm.
-func (o *options) addresses() (map[string]string, error) {
+// acmAddresses parses --acm, and returns the addresses by name.
+func (o *options) acmAddresses() (map[string]string, error) {
 	out := map[string]string{}
 	for _, entry := range o.acms {
 		name, address, ok := strings.Cut(entry, "=")
@@ -121,8 +121,8 @@ func (o *options) addresses() (map[string]string, error) {
 	return out, nil
 }
 
-// check refuses what cannot work.
-func (o *options) check() error {
+// validate returns an error for flags that cannot work.
+func (o *options) validate() error {
 	if o.evaluateTimeout < 100*time.Millisecond || o.evaluateTimeout > 30*time.Second {
 		return fmt.Errorf("--evaluate-timeout %s: want 100ms to 30s", o.evaluateTimeout)
 	}

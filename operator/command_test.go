@@ -11,14 +11,14 @@ import (
 // parsed are the options after the flags were read, without running anything.
 func parsed(t *testing.T, args ...string) *options {
 	t.Helper()
-	c, o := command()
+	c, o := newCommand()
 	require.NoError(t, c.ParseFlags(args))
 	return o
 }
 
 func TestFlagsDefaultToOneReplicaThatWatchesEverything(t *testing.T) {
 	o := parsed(t, "--acm", "default=acm:1")
-	require.NoError(t, o.check())
+	require.NoError(t, o.validate())
 	require.Equal(t, "default", o.cluster)
 	require.Empty(t, o.namespace)
 	require.False(t, o.leaderElect)
@@ -29,7 +29,7 @@ func TestFlagsDefaultToOneReplicaThatWatchesEverything(t *testing.T) {
 }
 
 func TestEachACMIsNamedOnce(t *testing.T) {
-	got, err := parsed(t, "--acm=default=dns:///acm.assent-system:50051", "--acm", "payments=10.0.0.1:50051").addresses()
+	got, err := parsed(t, "--acm=default=dns:///acm.assent-system:50051", "--acm", "payments=10.0.0.1:50051").acmAddresses()
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"default": "dns:///acm.assent-system:50051", "payments": "10.0.0.1:50051"}, got)
 }
@@ -55,7 +55,7 @@ func TestFlagsThatCannotWorkAreRefusedWithWhatToWrite(t *testing.T) {
 		"an unknown flag":      {[]string{"--acm=a=1:1", "--acm-address=x"}, "unknown flag"},
 	} {
 		var out bytes.Buffer
-		cmd, _ := command()
+		cmd, _ := newCommand()
 		cmd.SetArgs(c.args)
 		cmd.SetOut(&out)
 		cmd.SetErr(&out)
@@ -67,7 +67,7 @@ func TestFlagsThatCannotWorkAreRefusedWithWhatToWrite(t *testing.T) {
 
 func TestHelpSaysWhenConnectionsAreNotEncrypted(t *testing.T) {
 	var out bytes.Buffer
-	cmd, _ := command()
+	cmd, _ := newCommand()
 	cmd.SetArgs([]string{"--help"})
 	cmd.SetOut(&out)
 	require.NoError(t, cmd.ExecuteContext(t.Context()))

@@ -9,7 +9,7 @@ import (
 )
 
 // addDrainable adds the controller of the condition Drainable, which runs in the leader. It disrupts nothing, so it is no link of the chain.
-func addDrainable(mgr ctrl.Manager, o *options, r reach, acms acm.Connections) error {
+func addDrainable(mgr ctrl.Manager, o *options, r access, acms acm.Connections) error {
 	ask := acm.Policies{Cluster: o.cluster, Connections: acms}
 	c := &drainable.Controller{Client: mgr.GetClient(), Clock: clock.RealClock{}, Policies: r.policies, Preview: ask.PreviewDrain}
 	return c.SetupWithManager(mgr)

@@ -18,8 +18,8 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=serviceaccounts,resourceNames=statefulset-controller,verbs=get
 
-// guardedKinds are StatefulSet and the kinds of --guard-kind. A role written for an earlier version may not read StatefulSets:
-// then the operator guards nothing, and says so.
+// guardedKinds returns StatefulSet and the kinds of --guard-kind. A role written for an earlier version may not read StatefulSets:
+// then the operator guards nothing, and logs that.
 func guardedKinds(ctx context.Context, log logr.Logger, c client.Client, o *options) ([]schema.GroupVersionKind, error) {
 	var kinds []schema.GroupVersionKind
 	for i, name := range append([]string{"StatefulSet.apps"}, o.guardKinds...) {
@@ -28,7 +28,7 @@ func guardedKinds(ctx context.Context, log logr.Logger, c client.Client, o *opti
 			return nil, fmt.Errorf("--guard-kind %q: want Kind.group of a kind that this cluster has, for example CloneSet.apps.kruise.io: %w", name, err)
 		}
 		resource := mapping.Resource.GroupResource()
-		allowed, err := may(ctx, c, o.namespace, resource, "get", "list", "watch")
+		allowed, err := hasPermission(ctx, c, o.namespace, resource, "get", "list", "watch")
 		switch {
 		case err != nil:
 			return nil, err
@@ -41,13 +41,13 @@ func guardedKinds(ctx context.Context, log logr.Logger, c client.Client, o *opti
 			kinds = append(kinds, mapping.GroupVersionKind)
 		}
 	}
-	checkRule(ctx, log, c, cmp.Or(o.namespace, o.leaderNamespace))
+	logAdmissionPolicyState(ctx, log, c, cmp.Or(o.namespace, o.leaderNamespace))
 	return kinds, nil
 }
 
-// checkRule logs whether the admission policy holds this cluster's StatefulSet controller. It does not stop the operator, whose
+// logAdmissionPolicyState logs whether the admission policy holds this cluster's StatefulSet controller. It does not stop the operator, whose
 // own sets need no such rule.
-func checkRule(ctx context.Context, log logr.Logger, c client.Client, namespace string) {
+func logAdmissionPolicyState(ctx context.Context, log logr.Logger, c client.Client, namespace string) {
 	rule, err := kube.ReadRule(ctx, c, namespace)
 	switch {
 	case err != nil:

@@ -21,8 +21,8 @@ const (
 	leaseName = "assent-operator"
 	// leaseDuration is how long a candidate waits after it has seen the last renewal.
 	leaseDuration = 15 * time.Second
-	// leaseRetry is the pause between renewals. A candidate looks every 1 to 2.2 times that (leaderelection.JitterFactor), and can be
-	// late by one look twice: for the last renewal, and for the Lease's end. So it leads at most 19.4 s after the leader's death.
+	// leaseRetry is the pause between renewals. A candidate polls every 1 to 2.2 times that (leaderelection.JitterFactor), and can be
+	// late by one poll twice: for the last renewal, and for the Lease's end. So it leads at most 19.4 s after the leader's death.
 	leaseRetry = time.Second
 	// leaseRenewal is how long a renewal is tried. With the pause before it, a leader outlasts 12 s without the API server, as with
 	// controller-runtime's defaults.
@@ -31,7 +31,7 @@ const (
 	leaseTimeout = 5 * time.Second
 )
 
-// newLease is nil without leader election.
+// newLease returns the lock for the leader election, or nil without --leader-elect.
 func newLease(config *rest.Config, o *options) (*session.Lease, error) {
 	if !o.leaderElect {
 		return nil, nil
@@ -49,7 +49,7 @@ func newLease(config *rest.Config, o *options) (*session.Lease, error) {
 	return session.NewLease(client, o.leaderNamespace, leaseName, host+"_"+sessionID(), clock.RealClock{}), nil
 }
 
-// handOver is for after all controllers have ended. A failure costs the next leader time and nothing else.
+// handOver frees the Lease. Call it after all controllers have ended. A failure costs the next leader time and nothing else.
 func handOver(ctx context.Context, log logr.Logger, lease *session.Lease) {
 	if err := lease.HandOver(context.WithoutCancel(ctx)); err != nil {
 		log.Error(err, "leadership not handed over: the next leader waits for the Lease to run out")

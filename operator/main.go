@@ -13,18 +13,18 @@ import (
 )
 
 func main() {
-	cmd, _ := command()
+	cmd, _ := newCommand()
 	if err := cmd.ExecuteContext(ctrl.SetupSignalHandler()); err != nil {
 		os.Exit(1)
 	}
 }
 
-// sessionID is unique for ever: an approval is acted on by the leadership term that received it and by no other.
+// sessionID returns an id that is unique for ever: an approval is acted on by the leadership term that received it and by no other.
 func sessionID() string {
 	raw := make([]byte, 12)
 	_, _ = rand.Read(raw) // it never returns an error
 	return hex.EncodeToString(raw)
 }
 
-// random is where keys come from.
-func random() io.Reader { return rand.Reader }
+// randomSource returns the source of randomness for keys.
+func randomSource() io.Reader { return rand.Reader }

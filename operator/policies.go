@@ -12,7 +12,7 @@ import (
 )
 
 // addPolicies adds the controllers of Policies, which run in the leader. They disrupt nothing, so they are no links of the chain.
-func addPolicies(mgr ctrl.Manager, o *options, r reach, acms acm.Connections) error {
+func addPolicies(mgr ctrl.Manager, o *options, r access, acms acm.Connections) error {
 	if !r.policies {
 		return nil
 	}

@@ -67,7 +67,7 @@ func TestTheManualNamesEveryStateReasonCodeEventMetricAndFlag(t *testing.T) {
 		}
 	}
 	flags, _, _ := strings.Cut(manual(t, "flags.md"), "\n## acm\n")
-	cmd, _ := command()
+	cmd, _ := newCommand()
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { named(t, flags, "`--"+f.Name+"`") })
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 func TestEveryReleasedFlagIsStillTaken(t *testing.T) {
-	cmd, _ := command()
+	cmd, _ := newCommand()
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = false }) // the help leaves out a flag that is only kept for old manifests
 	missing, err := released.Missing("operator-flags", released.Flags(func(args ...string) string {
 		sub, _, err := cmd.Find(args)

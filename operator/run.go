@@ -34,24 +34,24 @@ import (
 // parallelCalls of one step wait for the API server together.
 const parallelCalls = 16
 
-// run leads when it may and works until ctx ends or leadership is lost: the process ends with either, so that nothing
+// runOperator starts the manager, and runs until ctx ends or leadership is lost. The process exits in both cases, so that nothing
 // of a lost term goes on.
-func run(ctx context.Context, log logr.Logger, o *options) error {
-	addresses, err := o.addresses()
+func runOperator(ctx context.Context, log logr.Logger, o *options) error {
+	addresses, err := o.acmAddresses()
 	if err != nil {
 		return err
 	}
-	if err := o.check(); err != nil {
+	if err := o.validate(); err != nil {
 		return err
 	}
-	config, err := restConfig(o.kubeconfig)
+	config, err := loadKubeconfig(o.kubeconfig)
 	if err != nil {
 		return err
 	}
 	if err := checkKubernetes(config); err != nil {
 		return err
 	}
-	r, err := findReach(ctx, log, config, o)
+	r, err := discoverAccess(ctx, log, config, o)
 	if err != nil {
 		return err
 	}
@@ -63,10 +63,12 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	if err != nil {
 		return err
 	}
-	if r.targets, err = addTargets(ctx, mgr, o, r); err != nil {
+	r.targets, err = addTargets(ctx, mgr, o, r)
+	if err != nil {
 		return err
 	}
-	if r.suspension, err = addSuspension(ctx, mgr, o); err != nil {
+	r.suspension, err = addSuspension(ctx, mgr, o)
+	if err != nil {
 		return err
 	}
 	keeper, security, err := addCertificates(mgr, o)
@@ -97,13 +99,15 @@ func run(ctx context.Context, log logr.Logger, o *options) error {
 	}
 	log.Info("starting", "acms", addresses, "namespace", o.namespace, "leaderElection", o.leaderElect)
 	// The manager returns no error only when every controller has ended. Its own release of the Lease does not wait for that.
-	if err = mgr.Start(ctx); err == nil && lease != nil {
+	err = mgr.Start(ctx)
+	if err == nil && lease != nil {
 		handOver(ctx, log, lease)
 	}
 	return errors.Join(err, closeAll())
 }
 
-func restConfig(kubeconfig string) (*rest.Config, error) {
+// loadKubeconfig returns the client configuration from the file, or else from the environment.
+func loadKubeconfig(kubeconfig string) (*rest.Config, error) {
 	var config *rest.Config
 	var err error
 	if kubeconfig != "" {
@@ -121,8 +125,8 @@ func restConfig(kubeconfig string) (*rest.Config, error) {
 	return config, nil
 }
 
-// newManager makes the manager, with caches of everything that is watched.
-func newManager(config *rest.Config, o *options, lease *session.Lease, r reach) (ctrl.Manager, error) {
+// newManager creates the manager, with caches of everything that is watched.
+func newManager(config *rest.Config, o *options, lease *session.Lease, r access) (ctrl.Manager, error) {
 	ours, err := labels.Parse(v1alpha1.LabelSet)
 	asking, err2 := labels.Parse(v1alpha1.LabelPolicy)
 	if err := errors.Join(err, err2); err != nil {
@@ -130,10 +134,11 @@ func newManager(config *rest.Config, o *options, lease *session.Lease, r reach) 
 	}
 	only := cache.ByObject{Label: ours}
 	cached := cache.Options{ByObject: map[client.Object]cache.ByObject{
-		&corev1.Pod{}: only, &corev1.PersistentVolumeClaim{}: only, &corev1.Node{}: {Transform: slim},
+		&corev1.Pod{}: only, &corev1.PersistentVolumeClaim{}: only, &corev1.Node{}: {Transform: slimNode},
 		&corev1.Service{}: {Transform: func(o any) (any, error) { return o, nil }}, // its managedFields tell which ports are ours
 	}}
-	cached.DefaultTransform, cached.NewInformer = cache.TransformStripManagedFields(), kube.NewInformer
+	cached.DefaultTransform = cache.TransformStripManagedFields()
+	cached.NewInformer = kube.NewInformer
 	kinds := kube.Watched()
 	if r.nodes {
 		kinds = append(kinds, &corev1.Node{})
@@ -166,10 +171,11 @@ func newManager(config *rest.Config, o *options, lease *session.Lease, r reach) 
 	return mgr, errors.Join(mgr.AddHealthzCheck("ping", healthz.Ping), mgr.AddReadyzCheck("caches", cachesReady(mgr.GetCache())))
 }
 
-// slim drops from a cached Node what nobody here looks at and what makes it large. A Node is only ever patched.
-func slim(o any) (any, error) {
+// slimNode drops the large fields of a cached Node, which the operator does not read. That is safe since a Node is only ever patched.
+func slimNode(o any) (any, error) {
 	if n, ok := o.(*corev1.Node); ok {
-		n.ManagedFields, n.Status.Images = nil, nil
+		n.ManagedFields = nil
+		n.Status.Images = nil
 	}
 	return o, nil
 }
@@ -186,7 +192,7 @@ func cachesReady(c cache.Cache) healthz.Checker {
 }
 
 // startChain begins a leadership term once this process leads.
-func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *session.Lease, r reach, tracer *tracing.Tracer, asking acm.Options) error {
+func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *session.Lease, r access, tracer *tracing.Tracer, asking acm.Options) error {
 	view, err := kube.NewView(ctx, mgr.GetCache())
 	if err != nil {
 		return err
@@ -198,13 +204,15 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *sessio
 		Parallel: parallelCalls, Nodes: r.nodes, Namespace: o.namespace, Events: mgr.GetEventRecorder(leaseName), Metrics: asking.Metrics,
 		Tracer: tracer, Targets: r.targets, Suspension: r.suspension, Drainers: o.drainers,
 	}
-	c.Guard.Kinds, c.Guard.FindPolicy = r.guarded, acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.Find
+	c.Guard.Kinds = r.guarded
+	c.Guard.FindPolicy = acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.Find
 	if r.policies {
 		c.RunAction = acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.RunAction
 	}
 	if lease != nil {
 		c.Leads = lease.Held
-		if c.Term, c.Inherited, err = lease.Begin(ctx); err != nil {
+		c.Term, c.Inherited, err = lease.Begin(ctx)
+		if err != nil {
 			return err
 		}
 	}
@@ -217,7 +225,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *sessio
 			return fmt.Errorf("starting the %s controller: %w", link.Name, err)
 		}
 	}
-	// Only the leader tells what waits, so that a sum counts each set once.
+	// Only the leader reports what waits, so that a sum counts each set once.
 	cluster := metrics.NewCluster(mgr.GetCache(), r.nodes, r.guarded...)
 	cluster.Targeted = r.targets.Selected
 	if err := ctrlmetrics.Registry.Register(cluster); err != nil {

@@ -260,7 +260,7 @@ func TestTheCacheHoldsOnlyOurPodsAndOnlyTheNamespaceAskedFor(t *testing.T) {
 
 	for wanted, o := range map[int]*options{2: {}, 1: {namespace: ours}} {
 		o.metricsAddress, o.healthAddress = "0", "0"
-		r, err := findReach(t.Context(), logr.Discard(), config, o)
+		r, err := discoverAccess(t.Context(), logr.Discard(), config, o)
 		require.NoError(t, err)
 		require.True(t, r.nodes)
 		mgr, err := newManager(config, o, nil, r)

@@ -16,7 +16,7 @@ import (
 // addSuspension reads the suspension once before anything acts, and then keeps polling it.
 func addSuspension(ctx context.Context, mgr ctrl.Manager, o *options) (*kube.Suspension, error) {
 	bindings := schema.GroupResource{Group: "admissionregistration.k8s.io", Resource: "validatingadmissionpolicybindings"}
-	mayList, err := may(ctx, mgr.GetClient(), "", bindings, "list")
+	mayList, err := hasPermission(ctx, mgr.GetClient(), "", bindings, "list")
 	if err != nil {
 		return nil, err
 	}
@@ -25,7 +25,7 @@ func addSuspension(ctx context.Context, mgr ctrl.Manager, o *options) (*kube.Sus
 	}}
 	if !mayList {
 		// Each probe is a refusal in the audit log, so only an operator without rights in the cluster uses them.
-		mayProbe, err := may(ctx, mgr.GetClient(), o.namespace, schema.GroupResource{Group: "assent.dev", Resource: "inspections"}, "create")
+		mayProbe, err := hasPermission(ctx, mgr.GetClient(), o.namespace, schema.GroupResource{Group: "assent.dev", Resource: "inspections"}, "create")
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,7 @@ import (
 
 // addTargets adds the cache by which Policies find their StatefulSets; nil where either cannot be read. It is a second cache,
 // since a cache has one selector for a kind, and the manager's has only labeled StatefulSets.
-func addTargets(ctx context.Context, mgr ctrl.Manager, o *options, r reach) (*kube.Targets, error) {
+func addTargets(ctx context.Context, mgr ctrl.Manager, o *options, r access) (*kube.Targets, error) {
 	if !r.policies || len(r.guarded) == 0 {
 		return nil, nil
 	}
@@ -37,5 +37,5 @@ func addTargets(ctx context.Context, mgr ctrl.Manager, o *options, r reach) (*ku
 
 type secondCache struct{ cache.Cache }
 
-// GetCache makes the manager fill the cache in every replica, and before any controller starts.
+// GetCache creates the manager fill the cache in every replica, and before any controller starts.
 func (s secondCache) GetCache() cache.Cache { return s.Cache }

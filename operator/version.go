@@ -8,11 +8,11 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// oldest is the first Kubernetes that has all that is used: ValidatingAdmissionPolicies (1.30) and the resize subresource
+// minKubernetes is the first Kubernetes that has all that is used: ValidatingAdmissionPolicies (1.30) and the resize subresource
 // of pods (1.33).
-const oldest = "1.33"
+const minKubernetes = "1.33"
 
-// checkKubernetes errs on an API server that is too old. Newer ones than this was built for are taken.
+// checkKubernetes returns an error if the API server is too old. It accepts versions that are newer than this build.
 func checkKubernetes(config *rest.Config) error {
 	client, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
@@ -30,8 +30,8 @@ func checkVersion(text string) error {
 	if err != nil {
 		return fmt.Errorf("reading the API server's version %q: %w", text, err)
 	}
-	if have.LessThan(version.MustParseGeneric(oldest)) {
-		return fmt.Errorf("this cluster runs Kubernetes %s, and the operator needs %s or newer: upgrade the cluster first", text, oldest)
+	if have.LessThan(version.MustParseGeneric(minKubernetes)) {
+		return fmt.Errorf("this cluster runs Kubernetes %s, and the operator needs %s or newer: upgrade the cluster first", text, minKubernetes)
 	}
 	return nil
 }

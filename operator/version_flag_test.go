@@ -11,7 +11,7 @@ import (
 
 func TestTheVersionFlagNeedsNoACMAndNoCluster(t *testing.T) {
 	var out strings.Builder
-	cmd, _ := command()
+	cmd, _ := newCommand()
 	cmd.SetArgs([]string{"--version"})
 	cmd.SetOut(&out)
 	require.NoError(t, cmd.ExecuteContext(t.Context()))

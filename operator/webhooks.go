@@ -24,8 +24,8 @@ import (
 	"assent.dev/assent/operator/internal/wouldhold"
 )
 
-// addWebhooks serves them in every replica, leading or not. A replica is ready only when it can answer.
-func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keeper, acms acm.Connections) error {
+// addWebhooks serves the webhooks in every replica, leading or not. A replica is ready only when it can answer.
+func addWebhooks(mgr ctrl.Manager, o *options, r access, keeper *certificate.Keeper, acms acm.Connections) error {
 	if o.webhookAddress == "0" {
 		return nil
 	}
@@ -45,12 +45,13 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 	if err != nil {
 		return err
 	}
-	policies, mux := acm.Policies{Cluster: o.cluster, Connections: acms}, http.NewServeMux()
+	policies := acm.Policies{Cluster: o.cluster, Connections: acms}
+	mux := http.NewServeMux()
 	checkPolicy := policies.Check
 	if !r.policies {
 		checkPolicy = nil
 	}
-	mux.Handle("/", stoppable(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
+	mux.Handle("/", withGracefulStop(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
 		CheckPolicy: checkPolicy, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
 		Inspect: inspect.Relay{Cluster: o.cluster, Connections: acms}.Answer,
 		Targets: r.targets, WouldHold: policies.WouldHold, Foresee: policies.Foresee, Drainers: drainers,
@@ -59,9 +60,11 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 		PodSecrets: policies.Secrets, Suspension: r.suspension,
 	}, callers)))
 	server := webhook.NewServer(webhook.Options{Host: host, Port: port, WebhookMux: mux, TLSOpts: []func(*tls.Config){
-		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where stoppable would end shared connections.
+		// The API server speaks HTTP/1.1 to a Service. It shall do the same on localhost, where withGracefulStop would end shared connections.
 		func(c *tls.Config) {
-			c.GetCertificate, c.NextProtos, c.ClientAuth = keeper.Certificate, []string{"http/1.1"}, clientAuth
+			c.GetCertificate = keeper.Certificate
+			c.NextProtos = []string{"http/1.1"}
+			c.ClientAuth = clientAuth
 		},
 	}})
 	answers := func(probe *http.Request) error {
@@ -79,8 +82,8 @@ func addWebhooks(mgr ctrl.Manager, o *options, r reach, keeper *certificate.Keep
 // callLimit ends a call for which the API server no longer waits. It is above every timeoutSeconds in config/webhook.
 const callLimit = 10 * time.Second
 
-// stoppable drops no call when the server stops, provided that it has left its Service's endpoints.
-func stoppable(hook http.Handler) http.Handler {
+// withGracefulStop wraps the handler so that no call is dropped when the server stops, provided that it has left its Service's endpoints.
+func withGracefulStop(hook http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// A connection that is kept open stays with this replica whatever the endpoints say, and the API server does not repeat a
 		// call that meets the connection's end.

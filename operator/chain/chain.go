@@ -1,5 +1,5 @@
-// Package chain wires the four controllers between what a user wants and what runs, and the one that hears the nodes. It is the one place that knows them
-// all: the binary runs them under a manager, the simulated world steps them by hand.
+// Package chain wires the operator's controllers together. It is the one place that knows them all: the binary runs them under a
+// manager, and the simulation calls them one by one.
 package chain
 
 import (
@@ -38,13 +38,13 @@ import (
 	"assent.dev/assent/proto/telemetry/tracing"
 )
 
-// What passes between the operator and whoever asks an ACM for it.
+// The types that pass between the operator and an Asker.
 type (
 	// Asker asks an ACM.
 	Asker = operation.Asker
-	// Question is the whole live state of one application.
+	// Question is a request to the ACM, with the whole live state of one application.
 	Question = acmrequest.Question
-	// Answer is how a question ended.
+	// Answer is the result of a request.
 	Answer = acmrequest.Answer
 	// PolicyStatus is what an ACM says of a policy.
 	PolicyStatus = acmrequest.PolicyStatus
@@ -72,15 +72,15 @@ type Options struct {
 	Asker Asker
 	// RunAction makes the calls of Policies; nil where Policies cannot be read.
 	RunAction action.Runner
-	// Timeout of one question; what comes later is dropped.
+	// Timeout is for one request to the ACM. A later answer is dropped.
 	Timeout time.Duration
-	// Nodes may be read and annotated; otherwise maintenance is heard of through evictions only. Namespace is the only one
-	// that is looked at; empty for all.
+	// Nodes is true if Nodes may be read and annotated; otherwise maintenance is only known from evictions. Namespace is the only one
+	// that is read; empty for all.
 	Nodes     bool
 	Namespace string
 	// Drainers are the values of the operator's --drainer.
 	Drainers []string
-	// Guard says which workloads may ask for the guard. Without kinds there is no guard controller.
+	// Guard says which kinds of workloads can be guarded. Without kinds there is no guard controller.
 	Guard guard.Options
 	// Targets is nil where there are no Policies.
 	Targets *kube.Targets
@@ -88,7 +88,7 @@ type Options struct {
 	Suspension *kube.Suspension
 	// Parallel is how many calls of one controller's step may be under way at once; up to 1: they are made in a fixed order.
 	Parallel int
-	// RestAtAnySize lets blocks rest in small applications too. It is for tests.
+	// RestAtAnySize lets blocks be idle in small applications too. It is for tests.
 	RestAtAnySize bool
 	// Events are dropped when nil.
 	Events events.EventRecorder
@@ -101,7 +101,7 @@ type Options struct {
 // Controller is one link of the chain.
 type Controller interface {
 	reconcile.Reconciler
-	// Requests are what has to be reconciled when an object changes. It must be told of every change, once the cache shows it.
+	// Requests returns what has to be reconciled when an object changes. It must be called for every change, once the cache shows it.
 	Requests(client.Object) []reconcile.Request
 	// SetupWithManager starts it and its watches.
 	SetupWithManager(ctrl.Manager) error
@@ -113,8 +113,8 @@ type Link struct {
 	Controller
 }
 
-// New makes the links for one leadership term, from the left of the chain to the right, and then maintenance, turn and
-// guard, which come from the side.
+// New creates the controllers for one leadership term: the four of the chain from left to right, and then maintenance, turn,
+// action and guard.
 func New(o Options) ([]Link, error) {
 	drainers, err := maintenanceplan.ParseDrainers(o.Drainers)
 	if err != nil {
@@ -122,7 +122,8 @@ func New(o Options) ([]Link, error) {
 	}
 	m := o.Metrics
 	if m == nil {
-		if m, err = metrics.New(nil); err != nil {
+		m, err = metrics.New(nil)
+		if err != nil {
 			return nil, fmt.Errorf("creating the metrics: %w", err)
 		}
 	}
@@ -167,10 +168,10 @@ func New(o Options) ([]Link, error) {
 	return links, nil
 }
 
-// Evictions is the webhook that answers evictions, on the same caches as the links.
+// Evictions returns the webhook that answers evictions, on the same caches as the links.
 func Evictions(o Options) http.Handler { return webhookAt(webhook.PathEviction, o) }
 
-// Successors is the webhook that labels new Pods of guarded StatefulSets, on the same caches as the links.
+// Successors returns the webhook that labels new Pods of guarded StatefulSets, on the same caches as the links.
 func Successors(o Options) http.Handler { return webhookAt(webhook.PathSuccessor, o) }
 
 func webhookAt(path string, o Options) http.Handler {
@@ -180,10 +181,10 @@ func webhookAt(path string, o Options) http.Handler {
 	return handler
 }
 
-// Encode is a question as it goes to an ACM.
+// Encode converts a request to the message that is sent to an ACM.
 func Encode(cluster string, q Question) *acmv1.EvaluateRequest { return acm.Encode(cluster, q) }
 
-// Decode is what a response means as the end of a question; what does not fit it is a failure.
+// Decode converts an ACM's response to the Answer for the request. A response that does not fit the request becomes a failure.
 func Decode(r *acmv1.EvaluateResponse, q Question) Answer {
 	answer := acm.Decode(r, q)
 	answer.Epoch = r.GetEpoch()

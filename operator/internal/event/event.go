@@ -160,112 +160,112 @@ var plain = map[string]struct{ kind, action string }{
 
 // Emit records an event of a reason that has no function of its own.
 func Emit(r Recorder, regarding client.Object, reason, note string) {
-	emit(r, regarding, nil, plain[reason].kind, reason, plain[reason].action, note)
+	emitTruncated(r, regarding, nil, plain[reason].kind, reason, plain[reason].action, note)
 }
 
-// NameTaken tells that an object of a predecessor still has a name that is needed; it is waited for.
+// NameTaken reports that an object of an earlier set still has a name that is needed. The controller waits for it to go.
 func NameTaken(r Recorder, owner client.Object, problem string) {
-	warn(r, owner, nil, ReasonNameTaken, "Create", problem+"; waits until the one that has the name is gone")
+	emitWarning(r, owner, nil, ReasonNameTaken, "Create", problem+"; waits until the one that has the name is gone")
 }
 
-// RevisionCreated tells of a template seen for the first time.
+// RevisionCreated reports the Revision of a new template.
 func RevisionCreated(r Recorder, set *v1alpha1.LiStatefulSet, rev *v1alpha1.Revision) {
-	tell(r, set, rev, ReasonRevisionCreated, "CreateRevision", "created Revision "+rev.Name)
+	emitNormal(r, set, rev, ReasonRevisionCreated, "CreateRevision", "created Revision "+rev.Name)
 }
 
-// RevisionRemoved tells that the history limit removed an unused Revision.
+// RevisionRemoved reports that the history limit removed an unused Revision.
 func RevisionRemoved(r Recorder, set *v1alpha1.LiStatefulSet, rev *v1alpha1.Revision) {
-	tell(r, set, rev, ReasonRevisionRemoved, "RemoveRevision", "removed unused Revision "+rev.Name+" beyond the history limit")
+	emitNormal(r, set, rev, ReasonRevisionRemoved, "RemoveRevision", "removed unused Revision "+rev.Name+" beyond the history limit")
 }
 
-// Staged tells what is wanted from now on of a block of indices.
+// Staged reports the new desired state of a PodIndex.
 func Staged(r Recorder, set *v1alpha1.LiStatefulSet, index *v1alpha1.PodIndex, what string) {
-	tell(r, set, index, ReasonStaged, "Stage", what)
+	emitNormal(r, set, index, ReasonStaged, "Stage", what)
 }
 
-// OperationCreated tells of a new Operation.
+// OperationCreated reports a new Operation.
 func OperationCreated(r Recorder, index *v1alpha1.PodIndex, op *v1alpha1.Operation) {
-	tell(r, index, op, ReasonOperationCreated, "CreateOperation",
+	emitNormal(r, index, op, ReasonOperationCreated, "CreateOperation",
 		fmt.Sprintf("created Operation %s: %s of %d pods, cause %s", op.Name, waitreason.Type(op.Spec.Type, op.Spec.Cause), len(op.Spec.Instances), op.Spec.Cause))
 }
 
-// OperationRemoved tells that a complete Operation was kept long enough, or that nobody owned one.
+// OperationRemoved reports the deletion of a complete Operation that was kept long enough, or of one without an owner.
 func OperationRemoved(r Recorder, index *v1alpha1.PodIndex, op *v1alpha1.Operation) {
 	what := "removed complete Operation " + op.Name
 	if len(op.OwnerReferences) == 0 {
 		what = "removed Operation " + op.Name + ", which had no owner"
 	}
-	tell(r, index, op, ReasonOperationRemoved, "RemoveOperation", what)
+	emitNormal(r, index, op, ReasonOperationRemoved, "RemoveOperation", what)
 }
 
-// Decision tells a changed verdict or reason code about one pod: a warning for a denial.
+// Decision reports a changed verdict or reason code about one pod: a warning for a denial.
 func Decision(r Recorder, op *v1alpha1.Operation, pod, verdict, code, message string) {
 	note := fmt.Sprintf("%s: %s: %s: %s", pod, verdict, code, message)
 	if verdict == "deny" {
-		warn(r, op, nil, ReasonDecision, "Ask", note)
+		emitWarning(r, op, nil, ReasonDecision, "Ask", note)
 		return
 	}
-	tell(r, op, nil, ReasonDecision, "Ask", note)
+	emitNormal(r, op, nil, ReasonDecision, "Ask", note)
 }
 
-// Granted tells that an approval was recorded for a pod.
+// Granted reports that an approval was recorded for a pod.
 func Granted(r Recorder, op *v1alpha1.Operation, pod *v1alpha1.StatefulPod, stage v1alpha1.Stage, decision string) {
-	tell(r, op, pod, ReasonGranted, "Grant", fmt.Sprintf("%s: %s granted by decision %s", pod.Name, stage, decision))
+	emitNormal(r, op, pod, ReasonGranted, "Grant", fmt.Sprintf("%s: %s granted by decision %s", pod.Name, stage, decision))
 }
 
-// PolicyWarning has all notes on one approval: the recorder would take a second event about the same objects for a repetition.
+// PolicyWarning reports all warnings of one approval in one event: the recorder would take a second event about the same objects for a repetition.
 func PolicyWarning(r Recorder, op *v1alpha1.Operation, pod *v1alpha1.StatefulPod, warnings []v1alpha1.Reason) {
 	var notes []string
 	for _, w := range warnings {
 		notes = append(notes, w.Code+": "+w.Message)
 	}
-	warn(r, op, pod, ReasonPolicyWarning, "Grant", pod.Name+": "+strings.Join(notes, "; "))
+	emitWarning(r, op, pod, ReasonPolicyWarning, "Grant", pod.Name+": "+strings.Join(notes, "; "))
 }
 
-// GrantReturned tells that a grant was taken back because nobody can act on it anymore.
+// GrantReturned reports that a grant was taken back because nobody can act on it anymore.
 func GrantReturned(r Recorder, pod *v1alpha1.StatefulPod, decision, why string) {
-	tell(r, pod, nil, ReasonGrantReturned, "ReturnGrant", fmt.Sprintf("decision %s was not acted on: %s", decision, why))
+	emitNormal(r, pod, nil, ReasonGrantReturned, "ReturnGrant", fmt.Sprintf("decision %s was not acted on: %s", decision, why))
 }
 
-// Adopted tells that a set has taken over an object that nobody owned. Nothing is taken away by that either.
+// Adopted reports that a set has become the owner of an object that had none.
 func Adopted(r Recorder, o client.Object) {
-	tell(r, o, nil, ReasonAdjusted, "Adopt", "had no owner; its set has taken it over")
+	emitNormal(r, o, nil, ReasonAdjusted, "Adopt", "had no owner; its set has taken it over")
 }
 
-// Forced tells that an override lets a step go on without an approval.
+// Forced reports that an override lets a step go on without an approval.
 func Forced(r Recorder, op *v1alpha1.Operation, pod, by, why string) {
-	warn(r, op, nil, ReasonForced, "Force", fmt.Sprintf("%s: goes on without an approval by order of %s: %s", pod, by, why))
+	emitWarning(r, op, nil, ReasonForced, "Force", fmt.Sprintf("%s: goes on without an approval by order of %s: %s", pod, by, why))
 }
 
-// Acted tells that the API server accepted the act that a decision allows.
+// Acted reports that the API server accepted the act that a decision allows.
 func Acted(r Recorder, pod *v1alpha1.StatefulPod, verb, decision string) {
-	tell(r, pod, nil, ReasonActed, "Act", fmt.Sprintf("%s under decision %s", verb, decision))
+	emitNormal(r, pod, nil, ReasonActed, "Act", fmt.Sprintf("%s under decision %s", verb, decision))
 }
 
-// Ended tells how one pod's part of an Operation ended.
+// Ended reports how one pod's part of an Operation ended.
 func Ended(r Recorder, op *v1alpha1.Operation, pod string, state v1alpha1.InstanceState) {
-	tell(r, op, nil, ReasonEnded, "Project", fmt.Sprintf("%s: %s", pod, state))
+	emitNormal(r, op, nil, ReasonEnded, "Project", fmt.Sprintf("%s: %s", pod, state))
 }
 
-// PodForced tells that a Pod was removed without its node, of which there is proof that it runs nothing anymore.
+// PodForced reports that a Pod was force-deleted, because its node is proven to run nothing anymore.
 func PodForced(r Recorder, pod *v1alpha1.StatefulPod, node string) {
-	warn(r, pod, nil, ReasonPodForced, "Force", fmt.Sprintf("removed the Pod %s without node %s, which is proven to be gone", pod.Name, node))
+	emitWarning(r, pod, nil, ReasonPodForced, "Force", fmt.Sprintf("removed the Pod %s without node %s, which is proven to be gone", pod.Name, node))
 }
 
-// NotDone tells why what a decision allows cannot be done as allowed; it is asked for in another way.
+// NotDone reports why an approved step is impossible. The operator then asks for another way.
 func NotDone(r Recorder, pod *v1alpha1.StatefulPod, decision, why string) {
-	warn(r, pod, nil, ReasonNotDone, "Act", fmt.Sprintf("decision %s: %s", decision, why))
+	emitWarning(r, pod, nil, ReasonNotDone, "Act", fmt.Sprintf("decision %s: %s", decision, why))
 }
 
-func tell(r Recorder, regarding, related client.Object, reason, action, note string) {
-	emit(r, regarding, related, corev1.EventTypeNormal, reason, action, note)
+func emitNormal(r Recorder, regarding, related client.Object, reason, action, note string) {
+	emitTruncated(r, regarding, related, corev1.EventTypeNormal, reason, action, note)
 }
 
-func warn(r Recorder, regarding, related client.Object, reason, action, note string) {
-	emit(r, regarding, related, corev1.EventTypeWarning, reason, action, note)
+func emitWarning(r Recorder, regarding, related client.Object, reason, action, note string) {
+	emitTruncated(r, regarding, related, corev1.EventTypeWarning, reason, action, note)
 }
 
-func emit(r Recorder, regarding, related client.Object, kind, reason, action, note string) {
+func emitTruncated(r Recorder, regarding, related client.Object, kind, reason, action, note string) {
 	if len(note) > maxNote {
 		note = strings.ToValidUTF8(note[:maxNote-3], "") + "..."
 	}

@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// spareAfter is how many normal events of one reason a set may cause in a row; after that one every spareInterval.
-	spareAfter    = 20
-	spareInterval = 5 * time.Second
-	// All sets together may cause allAtOnce, and then allASecond.
-	allAtOnce  = 500
-	allASecond = 5
+	// perSetBurst is how many normal events of one reason a set may cause in a row; after that one every perSetInterval.
+	perSetBurst    = 20
+	perSetInterval = 5 * time.Second
+	// globalBurst and globalQPS limit the normal events of all sets together.
+	globalBurst = 500
+	globalQPS   = 5
 )
 
-// Sparing passes events on, but of those that every pod of a large set causes only some: the hundreds after them say the
-// same, and each is a write that the API server has no time for just then. Warnings always pass. Safe for concurrent use.
+// Sparing returns a Recorder that rate-limits the normal events of sets. Every pod of a large set causes the same events, and each is a
+// write that the API server has no time for just then. Warnings always pass. Safe for concurrent use.
 func Sparing(r Recorder, c clock.PassiveClock) Recorder {
-	return &sparing{Recorder: r, clock: c, full: map[cause]time.Time{}, all: rate.NewLimiter(allASecond, allAtOnce)}
+	return &sparing{Recorder: r, clock: c, full: map[cause]time.Time{}, all: rate.NewLimiter(globalQPS, globalBurst)}
 }
 
 type sparing struct {
@@ -35,22 +35,23 @@ type sparing struct {
 	all   *rate.Limiter
 
 	mu sync.Mutex
-	// full is when a cause may send a whole row again; each event moves it on.
+	// full is when a cause has its whole burst again. Each event moves that time on.
 	full map[cause]time.Time
 }
 
-// cause is whom a row of events comes from.
+// cause is the key by which events are rate-limited.
 type cause struct{ namespace, set, reason string }
 
-// Eventf passes an event on, or not.
+// Eventf passes the event on, unless it is a normal one beyond the rate limit.
 func (s *sparing) Eventf(regarding, related runtime.Object, kind, reason, action, note string, args ...any) {
-	if kind == corev1.EventTypeNormal && s.spared(regarding, reason) {
+	if kind == corev1.EventTypeNormal && s.exceedsRate(regarding, reason) {
 		return
 	}
 	s.Recorder.Eventf(regarding, related, kind, reason, action, note, args...)
 }
 
-func (s *sparing) spared(regarding runtime.Object, reason string) bool {
+// exceedsRate reports whether the event is to be dropped. Otherwise it counts the event against the limits.
+func (s *sparing) exceedsRate(regarding runtime.Object, reason string) bool {
 	o, err := meta.Accessor(regarding)
 	if err != nil || o.GetLabels()[v1alpha1.LabelSet] == "" {
 		return false
@@ -63,9 +64,9 @@ func (s *sparing) spared(regarding runtime.Object, reason string) bool {
 		maps.DeleteFunc(s.full, func(_ cause, at time.Time) bool { return at.Before(now) })
 		s.full[c] = now
 	}
-	if s.full[c].Sub(now) >= spareAfter*spareInterval || !s.all.AllowN(now, 1) {
+	if s.full[c].Sub(now) >= perSetBurst*perSetInterval || !s.all.AllowN(now, 1) {
 		return true
 	}
-	s.full[c] = s.full[c].Add(spareInterval)
+	s.full[c] = s.full[c].Add(perSetInterval)
 	return false
 }

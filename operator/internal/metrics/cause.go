@@ -12,10 +12,11 @@ import (
 // maxTextLength is in bytes, for each text of a cause.
 const maxTextLength = 512
 
-var causeDesc = describe("set_cause_since_timestamp_seconds", "Unix time since which the set has its status.cause. The labels have the first way out.",
+var causeDesc = newDesc("set_cause_since_timestamp_seconds", "Unix time since which the set has its status.cause. The labels have the first way out.",
 	"namespace", "set", "stuck", "subject", "does", "command", "risk", "reason")
 
-// collectCause leaves the message out: it may have figures that change, and each change would begin a new series.
+// collectCause sends the metric of the set's status.cause. It leaves the message out: that may have figures that change, and each
+// change would begin a new series.
 func (c *Cluster) collectCause(ch chan<- prometheus.Metric, set *v1alpha1.LiStatefulSet) {
 	cause := set.Status.Cause
 	if cause == nil {
@@ -33,5 +34,5 @@ func (c *Cluster) collectCause(ch chan<- prometheus.Metric, set *v1alpha1.LiStat
 		subject = ""
 	}
 	since := cmp.Or(cause.Since, set.Status.Summary.Since, &set.CreationTimestamp)
-	c.send(ch, causeDesc, wait{cause.Code, since.Time}, set.Namespace, set.Name, strconv.FormatBool(cause.Stuck), subject, way.Does, way.Command, way.Risk)
+	c.sendWait(ch, causeDesc, wait{cause.Code, since.Time}, set.Namespace, set.Name, strconv.FormatBool(cause.Stuck), subject, way.Does, way.Command, way.Risk)
 }

@@ -18,7 +18,7 @@ type counting struct {
 	m *Metrics
 }
 
-func (c *counting) count(obj runtime.Object, verb string) {
+func (c *counting) countWrite(obj runtime.Object, verb string) {
 	kind := "unknown"
 	if gvk, err := apiutil.GVKForObject(obj, c.Scheme()); err == nil {
 		kind = gvk.Kind
@@ -28,25 +28,25 @@ func (c *counting) count(obj runtime.Object, verb string) {
 
 // Create counts and sends.
 func (c *counting) Create(ctx context.Context, obj client.Object, o ...client.CreateOption) error {
-	c.count(obj, "create")
+	c.countWrite(obj, "create")
 	return c.Client.Create(ctx, obj, o...)
 }
 
 // Update counts and sends.
 func (c *counting) Update(ctx context.Context, obj client.Object, o ...client.UpdateOption) error {
-	c.count(obj, "update")
+	c.countWrite(obj, "update")
 	return c.Client.Update(ctx, obj, o...)
 }
 
 // Patch counts and sends.
 func (c *counting) Patch(ctx context.Context, obj client.Object, p client.Patch, o ...client.PatchOption) error {
-	c.count(obj, "patch")
+	c.countWrite(obj, "patch")
 	return c.Client.Patch(ctx, obj, p, o...)
 }
 
 // Delete counts and sends.
 func (c *counting) Delete(ctx context.Context, obj client.Object, o ...client.DeleteOption) error {
-	c.count(obj, "delete")
+	c.countWrite(obj, "delete")
 	return c.Client.Delete(ctx, obj, o...)
 }
 
@@ -68,13 +68,13 @@ type countingStatus struct {
 
 // Update counts and sends.
 func (s *countingStatus) Update(ctx context.Context, obj client.Object, o ...client.SubResourceUpdateOption) error {
-	s.c.count(obj, "update-status")
+	s.c.countWrite(obj, "update-status")
 	return s.SubResourceWriter.Update(ctx, obj, o...)
 }
 
 // Patch counts and sends.
 func (s *countingStatus) Patch(ctx context.Context, obj client.Object, p client.Patch, o ...client.SubResourcePatchOption) error {
-	s.c.count(obj, "patch-status")
+	s.c.countWrite(obj, "patch-status")
 	return s.SubResourceWriter.Patch(ctx, obj, p, o...)
 }
 
@@ -91,11 +91,11 @@ type countingPart struct {
 
 // Patch counts and sends.
 func (s *countingPart) Patch(ctx context.Context, obj client.Object, p client.Patch, o ...client.SubResourcePatchOption) error {
-	s.c.count(obj, "patch-"+s.name)
+	s.c.countWrite(obj, "patch-"+s.name)
 	return s.SubResourceClient.Patch(ctx, obj, p, o...)
 }
 
-// appliedKind is the kind in the name of an apply configuration's type, such as *v1.ServiceApplyConfiguration.
+// appliedKind returns the kind in the name of an apply configuration's type, such as *v1.ServiceApplyConfiguration.
 func appliedKind(obj runtime.ApplyConfiguration) string {
 	name := fmt.Sprintf("%T", obj)
 	return strings.TrimSuffix(name[strings.LastIndex(name, ".")+1:], "ApplyConfiguration")

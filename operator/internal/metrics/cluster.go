@@ -26,21 +26,21 @@ import (
 const readLimit = 5 * time.Second
 
 var (
-	stateDesc     = describe("set_state", "Always 1. The label says in which state the set is.", "namespace", "set", "state")
-	stalledDesc   = describe("set_stalled_since_timestamp_seconds", "Unix time since which the set is Stalled.", "namespace", "set", "reason")
-	waitingDesc   = describe("set_waiting_since_timestamp_seconds", "Unix time since which the set is Waiting, Denied, Paused or Invalid. The reason is a reason code or comes from a condition; beyond 200 reasons or 128 bytes it is other.", "namespace", "set", "reason")
-	claimsDesc    = describe("set_claims_pending_since_timestamp_seconds", "Unix time since which the condition ClaimsAsWanted is False. The reason is Growing or Waiting.", "namespace", "set", "reason")
-	guardedDesc   = describe("workload_guarded", "1 if the labeled or targeted workload's rollouts, scale-ins and evictions are all held, else 0. Absent under mode Observe, and while Assent is suspended.", "namespace", "set")
-	wouldDesc     = describe("would_hold_total", "Steps of the set that went on only because its Policy has mode Observe.", "namespace", "set", "verdict")
-	drainableDesc = describe("set_drainable", "1 if nothing would hold the idle set's next drain, else 0. The reason is the reason code, and planned is true for an intended hold, such as a closed window. Absent while the condition Drainable is Unknown, or the set is changing.", "namespace", "set", "reason", "planned")
-	drainDesc     = describe("node_drain_waiting_since_timestamp_seconds", "Unix time since which a pod waits to leave the node, or a marked node is not Clear. The longest wait counts.", "node", "reason")
+	stateDesc       = newDesc("set_state", "Always 1. The label says in which state the set is.", "namespace", "set", "state")
+	stalledDesc     = newDesc("set_stalled_since_timestamp_seconds", "Unix time since which the set is Stalled.", "namespace", "set", "reason")
+	waitingDesc     = newDesc("set_waiting_since_timestamp_seconds", "Unix time since which the set is Waiting, Denied, Paused or Invalid. The reason is a reason code or comes from a condition; beyond 200 reasons or 128 bytes it is other.", "namespace", "set", "reason")
+	pvcsPendingDesc = newDesc("set_claims_pending_since_timestamp_seconds", "Unix time since which the condition ClaimsAsWanted is False. The reason is Growing or Waiting.", "namespace", "set", "reason")
+	guardedDesc     = newDesc("workload_guarded", "1 if the labeled or targeted workload's rollouts, scale-ins and evictions are all held, else 0. Absent under mode Observe, and while Assent is suspended.", "namespace", "set")
+	wouldDesc       = newDesc("would_hold_total", "Steps of the set that went on only because its Policy has mode Observe.", "namespace", "set", "verdict")
+	drainableDesc   = newDesc("set_drainable", "1 if nothing would hold the idle set's next drain, else 0. The reason is the reason code, and planned is true for an intended hold, such as a closed window. Absent while the condition Drainable is Unknown, or the set is changing.", "namespace", "set", "reason", "planned")
+	drainDesc       = newDesc("node_drain_waiting_since_timestamp_seconds", "Unix time since which a pod waits to leave the node, or a marked node is not Clear. The longest wait counts.", "node", "reason")
 )
 
-func describe(name, help string, labels ...string) *prometheus.Desc {
+func newDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("assent_operator_"+name, help, labels, nil)
 }
 
-// Cluster tells what waits in the cluster. It reads the statuses at each scrape, so no series outlives its object, and the
+// Cluster is the collector of what waits in the cluster. It reads the statuses at each scrape, so no series outlives its object, and the
 // times are the same after a restart. A metric has only a few series for each set or node. Safe for concurrent use.
 type Cluster struct {
 	// Targeted lists the StatefulSets that Policies select. It may be nil.
@@ -52,23 +52,26 @@ type Cluster struct {
 	reasons codes
 }
 
-// NewCluster reads from a cache. nodes says whether the cache has Nodes. Of the guarded kinds it has the labeled workloads.
+// NewCluster returns a collector that reads from the cache. nodes is true if the cache has Nodes. The cache must have the labeled
+// workloads of the guarded kinds.
 func NewCluster(cache client.Reader, nodes bool, guarded ...schema.GroupVersionKind) *Cluster {
 	return &Cluster{cache: cache, nodes: nodes, guarded: guarded}
 }
 
 // Describe lists the metrics.
 func (c *Cluster) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{stateDesc, causeDesc, stalledDesc, waitingDesc, claimsDesc, guardedDesc, wouldDesc, drainableDesc, drainDesc, heldDesc, deadlineDesc} {
+	for _, d := range []*prometheus.Desc{stateDesc, causeDesc, stalledDesc, waitingDesc, pvcsPendingDesc, guardedDesc, wouldDesc, drainableDesc, drainDesc, heldDesc, deadlineDesc} {
 		ch <- d
 	}
 }
 
-// Collect fails the scrape when the cache cannot be read: missing series would say that nothing waits.
+// Collect sends all metrics. It fails the scrape when the cache cannot be read: missing series would say that nothing waits.
 func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 	defer cancel()
-	sets, operations, nodes := &v1alpha1.LiStatefulSetList{}, &v1alpha1.OperationList{}, &corev1.NodeList{}
+	sets := &v1alpha1.LiStatefulSetList{}
+	operations := &v1alpha1.OperationList{}
+	nodes := &corev1.NodeList{}
 	err := errors.Join(c.cache.List(ctx, sets, client.UnsafeDisableDeepCopy), c.cache.List(ctx, operations, client.UnsafeDisableDeepCopy))
 	if err == nil && c.nodes {
 		err = c.cache.List(ctx, nodes, client.UnsafeDisableDeepCopy)
@@ -88,14 +91,16 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 		c.collectSet(ch, set, steps[types.NamespacedName{Namespace: set.Namespace, Name: set.Name}])
 	}
 	for node, w := range drainWaits(operations.Items, nodes.Items) {
-		c.send(ch, drainDesc, w, node)
+		c.sendWait(ch, drainDesc, w, node)
 	}
 	c.collectTurns(ch, nodes.Items)
 }
 
-// collectGuards also tells of a workload that has asked and got no stand-in. One that is observed has not asked.
+// collectGuards sends workload_guarded for each labeled or targeted workload, also for one that has no stand-in. It skips those
+// under mode Observe.
 func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric, sets []v1alpha1.LiStatefulSet) error {
-	held, observed := map[types.UID]bool{}, map[types.NamespacedName]bool{}
+	held := map[types.UID]bool{}
+	observed := map[types.NamespacedName]bool{}
 	for i := range sets {
 		observed[client.ObjectKeyFromObject(&sets[i])] = guard.HoldsNothing(&sets[i])
 		if owner, ok := guard.Held(&sets[i]); ok {
@@ -105,7 +110,8 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 	var workloads []client.Object
 	if c.Targeted != nil {
 		var err error
-		if workloads, err = c.Targeted(ctx, ""); err != nil {
+		workloads, err = c.Targeted(ctx, "")
+		if err != nil {
 			return err
 		}
 	}
@@ -121,18 +127,20 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 	}
 	byName := map[types.NamespacedName]bool{}
 	for _, w := range workloads {
-		if key := client.ObjectKeyFromObject(w); w.GetDeletionTimestamp() == nil && !observed[key] {
+		key := client.ObjectKeyFromObject(w)
+		if w.GetDeletionTimestamp() == nil && !observed[key] {
 			others, shared := byName[key]
 			byName[key] = held[w.GetUID()] && (others || !shared)
 		}
 	}
 	for i := range sets {
-		if _, ok := guard.Held(&sets[i]); guard.IsGroup(&sets[i]) && !guard.HoldsNothing(&sets[i]) {
+		_, ok := guard.Held(&sets[i])
+		if guard.IsGroup(&sets[i]) && !guard.HoldsNothing(&sets[i]) {
 			byName[client.ObjectKeyFromObject(&sets[i])] = ok
 		}
 	}
 	for key, guarded := range byName {
-		ch <- prometheus.MustNewConstMetric(guardedDesc, prometheus.GaugeValue, boolean(guarded), key.Namespace, key.Name)
+		ch <- prometheus.MustNewConstMetric(guardedDesc, prometheus.GaugeValue, boolToFloat(guarded), key.Namespace, key.Name)
 	}
 	return nil
 }
@@ -148,14 +156,14 @@ func (c *Cluster) collectSet(ch chan<- prometheus.Metric, set *v1alpha1.LiStatef
 		ch <- prometheus.MustNewConstMetric(wouldDesc, prometheus.CounterValue, float64(w.Deferred), set.Namespace, set.Name, "defer")
 		ch <- prometheus.MustNewConstMetric(wouldDesc, prometheus.CounterValue, float64(w.Denied), set.Namespace, set.Name, "deny")
 	}
-	if reason := waitsFor(set, step); reason != "" && summary.Since != nil {
-		c.send(ch, waitingDesc, wait{reason, summary.Since.Time}, set.Namespace, set.Name)
+	if reason := waitReasonOf(set, step); reason != "" && summary.Since != nil {
+		c.sendWait(ch, waitingDesc, wait{reason, summary.Since.Time}, set.Namespace, set.Name)
 	}
 	if is := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionStalled); is != nil && is.Status == metav1.ConditionTrue {
-		c.send(ch, stalledDesc, wait{is.Reason, is.LastTransitionTime.Time}, set.Namespace, set.Name)
+		c.sendWait(ch, stalledDesc, wait{is.Reason, is.LastTransitionTime.Time}, set.Namespace, set.Name)
 	}
 	if is := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionClaimsAsWanted); is != nil && is.Status == metav1.ConditionFalse {
-		c.send(ch, claimsDesc, wait{is.Reason, is.LastTransitionTime.Time}, set.Namespace, set.Name)
+		c.sendWait(ch, pvcsPendingDesc, wait{is.Reason, is.LastTransitionTime.Time}, set.Namespace, set.Name)
 	}
 }
 
@@ -166,12 +174,13 @@ func (c *Cluster) collectDrainable(ch chan<- prometheus.Metric, set *v1alpha1.Li
 	}
 	reason := ""
 	if f.Code != "" {
-		reason = c.reasons.label(f.Code)
+		reason = c.reasons.labelValue(f.Code)
 	}
-	value := boolean(f.Status == metav1.ConditionTrue)
+	value := boolToFloat(f.Status == metav1.ConditionTrue)
 	ch <- prometheus.MustNewConstMetric(drainableDesc, prometheus.GaugeValue, value, set.Namespace, set.Name, reason, strconv.FormatBool(f.Planned()))
 }
 
-func (c *Cluster) send(ch chan<- prometheus.Metric, d *prometheus.Desc, w wait, labels ...string) {
-	ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(w.since.Unix()), append(labels, c.reasons.label(w.reason))...)
+// sendWait sends a gauge with the time since which something waits. The reason is the last label.
+func (c *Cluster) sendWait(ch chan<- prometheus.Metric, d *prometheus.Desc, w wait, labels ...string) {
+	ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(w.since.Unix()), append(labels, c.reasons.labelValue(w.reason))...)
 }

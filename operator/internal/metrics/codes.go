@@ -17,7 +17,8 @@ type codes struct {
 	seen map[string]bool
 }
 
-func (c *codes) label(code string) string {
+// labelValue returns the code, or otherCode if the code is too long or there are too many.
+func (c *codes) labelValue(code string) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.seen[code] {

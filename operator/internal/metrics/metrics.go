@@ -36,25 +36,25 @@ type Metrics struct {
 	byApplication map[string]map[InstanceKey]int
 }
 
-// New makes the metrics and registers them; with a nil registerer they are only counted. It errs if one of the names
+// New creates the metrics and registers them; with a nil registerer they are only counted. It returns an error if one of the names
 // is taken.
 func New(reg prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
-		decisions:   counter("decisions_total", "Answers of ACMs that changed an instance's verdict or reason code. After 200 distinct codes, further ones count as other.", "verdict", "code"),
-		instances:   gauge("instances", "Instances of live Operations.", "type", "state"),
-		grants:      counter("grants_total", "Approvals recorded in StatefulPods.", "type", "stage"),
-		acts:        counter("acts_total", "API calls to change a Pod or PVC. The outcome is done, refused or unknown.", "verb", "outcome"),
-		writes:      counter("api_writes_total", "Writes sent to the API server.", "kind", "verb"),
-		requests:    histogram("acm_request_seconds", "Duration of Evaluate calls. The outcome is answered, timeout, unavailable, refused or malformed.", "acm", "outcome"),
-		up:          gauge("acm_up", "1 if the last Evaluate call to the ACM was answered.", "acm"),
-		unavailable: gauge("unavailable_pods", "Desired pods of a set that are not available.", "namespace", "set"),
-		overrides:   gauge("override_active", "1 while a break-glass override for the set is in force.", "namespace", "set"),
+		decisions:   newCounter("decisions_total", "Answers of ACMs that changed an instance's verdict or reason code. After 200 distinct codes, further ones count as other.", "verdict", "code"),
+		instances:   newGauge("instances", "Instances of live Operations.", "type", "state"),
+		grants:      newCounter("grants_total", "Approvals recorded in StatefulPods.", "type", "stage"),
+		acts:        newCounter("acts_total", "API calls to change a Pod or PVC. The outcome is done, refused or unknown.", "verb", "outcome"),
+		writes:      newCounter("api_writes_total", "Writes sent to the API server.", "kind", "verb"),
+		requests:    newHistogram("acm_request_seconds", "Duration of Evaluate calls. The outcome is answered, timeout, unavailable, refused or malformed.", "acm", "outcome"),
+		up:          newGauge("acm_up", "1 if the last Evaluate call to the ACM was answered.", "acm"),
+		unavailable: newGauge("unavailable_pods", "Desired pods of a set that are not available.", "namespace", "set"),
+		overrides:   newGauge("override_active", "1 while a break-glass override for the set is in force.", "namespace", "set"),
 		leading: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: "assent", Subsystem: "operator", Name: "leading", Help: "1 while this replica is the leader.",
 		}),
-		guardsEnded:   counter("guards_ended_total", "GuardEnded events. The cause is guard (no policy now), held (another policy or ACM while a step was held) or policy (while none was).", "cause"),
-		blocked:       counter("node_blocked_seconds_total", "Seconds for which the set has kept a node from becoming empty, summed over nodes. Waiting for a node's turn does not count.", "namespace", "set", "reason"),
-		forced:        counter("pods_taken_by_force_total", "Pods that went without an approval, while they waited to leave their node.", "namespace", "set"),
+		guardsEnded:   newCounter("guards_ended_total", "GuardEnded events. The cause is guard (no policy now), held (another policy or ACM while a step was held) or policy (while none was).", "cause"),
+		blocked:       newCounter("node_blocked_seconds_total", "Seconds for which the set has kept a node from becoming empty, summed over nodes. Waiting for a node's turn does not count.", "namespace", "set", "reason"),
+		forced:        newCounter("pods_taken_by_force_total", "Pods that went without an approval, while they waited to leave their node.", "namespace", "set"),
 		byApplication: map[string]map[InstanceKey]int{},
 	}
 	for _, cause := range []string{causeGuard, causeHeld, causePolicy} { // increase() misses a series' first value
@@ -73,10 +73,10 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 
 // Decision counts a changed verdict ("approve", "defer", "deny") and its first reason code.
 func (m *Metrics) Decision(verdict, code string) {
-	m.decisions.WithLabelValues(verdict, m.codes.label(code)).Inc()
+	m.decisions.WithLabelValues(verdict, m.codes.labelValue(code)).Inc()
 }
 
-// Instances tells how many live instances an application ("namespace/name") has; an empty count forgets it.
+// Instances records how many live instances an application ("namespace/name") has; an empty count forgets it.
 func (m *Metrics) Instances(application string, count map[InstanceKey]int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -100,7 +100,7 @@ func (m *Metrics) Grant(operationType, stage string) {
 	m.grants.WithLabelValues(operationType, stage).Inc()
 }
 
-// Act counts a call that changes a Pod or claim; outcome is "done", "refused" or "unknown".
+// Act counts a call that changes a Pod or PVC; outcome is "done", "refused" or "unknown".
 func (m *Metrics) Act(verb, outcome string) { m.acts.WithLabelValues(verb, outcome).Inc() }
 
 // Write counts one write sent to the API server.
@@ -109,10 +109,10 @@ func (m *Metrics) Write(kind, verb string) { m.writes.WithLabelValues(kind, verb
 // Request records an Evaluate call: seconds it took, and "answered", "timeout" or "unavailable".
 func (m *Metrics) Request(acm, outcome string, seconds float64) {
 	m.requests.WithLabelValues(acm, outcome).Observe(seconds)
-	m.up.WithLabelValues(acm).Set(boolean(outcome == "answered"))
+	m.up.WithLabelValues(acm).Set(boolToFloat(outcome == "answered"))
 }
 
-// Unavailable tells how many wanted pods of a set are not available.
+// Unavailable records how many wanted pods of a set are not available.
 func (m *Metrics) Unavailable(namespace, set string, pods int) {
 	m.unavailable.WithLabelValues(namespace, set).Set(float64(pods))
 }
@@ -136,7 +136,7 @@ func (m *Metrics) ForgetSet(namespace, set string) {
 
 // Blocked counts time for which a set has held one node.
 func (m *Metrics) Blocked(namespace, set, code string, seconds float64) {
-	m.blocked.WithLabelValues(namespace, set, m.codes.label(code)).Add(max(0, seconds))
+	m.blocked.WithLabelValues(namespace, set, m.codes.labelValue(code)).Add(max(0, seconds))
 	m.forced.WithLabelValues(namespace, set) // increase() misses a series' first value
 }
 
@@ -144,7 +144,11 @@ func (m *Metrics) Blocked(namespace, set, code string, seconds float64) {
 func (m *Metrics) TakenByForce(namespace, set string) { m.forced.WithLabelValues(namespace, set).Inc() }
 
 // Causes of guards_ended_total.
-const causeGuard, causeHeld, causePolicy = "guard", "held", "policy"
+const (
+	causeGuard  = "guard"
+	causeHeld   = "held"
+	causePolicy = "policy"
+)
 
 // GuardEnded counts a workload whose pods have left their guard or their application.
 func (m *Metrics) GuardEnded() { m.guardsEnded.WithLabelValues(causeGuard).Inc() }
@@ -158,25 +162,25 @@ func (m *Metrics) PolicyChanged(held bool) {
 	m.guardsEnded.WithLabelValues(cause).Inc()
 }
 
-// Leading tells whether this process leads.
-func (m *Metrics) Leading(yes bool) { m.leading.Set(boolean(yes)) }
+// Leading records whether this process leads.
+func (m *Metrics) Leading(yes bool) { m.leading.Set(boolToFloat(yes)) }
 
-func boolean(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-func counter(name, help string, labels ...string) *prometheus.CounterVec {
+func newCounter(name, help string, labels ...string) *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "assent", Subsystem: "operator", Name: name, Help: help}, labels)
 }
 
-func gauge(name, help string, labels ...string) *prometheus.GaugeVec {
+func newGauge(name, help string, labels ...string) *prometheus.GaugeVec {
 	return prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "assent", Subsystem: "operator", Name: name, Help: help}, labels)
 }
 
-func histogram(name, help string, labels ...string) *prometheus.HistogramVec {
+func newHistogram(name, help string, labels ...string) *prometheus.HistogramVec {
 	return prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Namespace: "assent", Subsystem: "operator", Name: name, Help: help,
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2, 4},

@@ -6,5 +6,5 @@ import "github.com/prometheus/client_golang/prometheus"
 func Suspended(active func() bool) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "assent_operator_suspended", Help: "1 while Assent is suspended, else 0.",
-	}, func() float64 { return boolean(active()) })
+	}, func() float64 { return boolToFloat(active()) })
 }

@@ -8,14 +8,15 @@ import (
 )
 
 var (
-	heldDesc     = describe("node_held_since_timestamp_seconds", "Unix time at which the drain of a node began that the set holds. A node names at most five sets.", "node", "namespace", "set", "reason")
-	deadlineDesc = describe("node_deadline_timestamp_seconds", "Unix time at which the node's drainer gives up or forces.", "node")
+	heldDesc     = newDesc("node_held_since_timestamp_seconds", "Unix time at which the drain of a node began that the set holds. A node names at most five sets.", "node", "namespace", "set", "reason")
+	deadlineDesc = newDesc("node_deadline_timestamp_seconds", "Unix time at which the node's drainer gives up or forces.", "node")
 )
 
-// collectTurns tells who holds each node that is being emptied.
+// collectTurns sends the deadline of each node that is being emptied, and the sets that hold it.
 func (c *Cluster) collectTurns(ch chan<- prometheus.Metric, nodes []corev1.Node) {
 	for i := range nodes {
-		name, t := nodes[i].Name, turn.Of(&nodes[i])
+		name := nodes[i].Name
+		t := turn.Of(&nodes[i])
 		if t == nil {
 			continue
 		}
@@ -26,7 +27,7 @@ func (c *Cluster) collectTurns(ch chan<- prometheus.Metric, nodes []corev1.Node)
 		for _, h := range t.Holders {
 			if set := [2]string{h.Namespace, h.Set}; !sent[set] {
 				sent[set] = true
-				c.send(ch, heldDesc, wait{h.Code, t.Began.Time}, name, h.Namespace, h.Set)
+				c.sendWait(ch, heldDesc, wait{h.Code, t.Began.Time}, name, h.Namespace, h.Set)
 			}
 		}
 	}

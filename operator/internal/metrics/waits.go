@@ -21,44 +21,49 @@ type wait struct {
 	since  time.Time
 }
 
-// older picks one of two waits. The reason breaks a tie, because a cache lists in no fixed order.
-func older(a, b wait) wait {
-	if a.reason == "" || b.reason != "" && cmp.Or(b.since.Compare(a.since), cmp.Compare(b.reason, a.reason)) < 0 {
+// olderWait returns the wait that began first. The reason breaks a tie, because a cache lists in no fixed order.
+func olderWait(a, b wait) wait {
+	if a.reason == "" {
+		return b
+	}
+	bIsFirst := cmp.Or(b.since.Compare(a.since), cmp.Compare(b.reason, a.reason)) < 0
+	if b.reason != "" && bIsFirst {
 		return b
 	}
 	return a
 }
 
-// waitOf is the reason that an Operation shows, and the time of its pod that has waited longest. That time stays when the
+// waitOf returns the reason that an Operation shows, and the time of its pod that has waited longest. That time stays when the
 // reason changes.
 func waitOf(op *v1alpha1.Operation) (w wait) {
 	for i := range op.Status.Instances {
 		s := &op.Status.Instances[i]
-		if s.State != v1alpha1.Waiting && s.State != v1alpha1.Denied || s.Since == nil || len(s.Reasons) == 0 {
+		waits := s.State == v1alpha1.Waiting || s.State == v1alpha1.Denied
+		if !waits || s.Since == nil || len(s.Reasons) == 0 {
 			continue
 		}
-		w = older(w, wait{cmp.Or(op.Status.Reason, s.Reasons[0].Code), s.Since.Time})
+		w = olderWait(w, wait{cmp.Or(op.Status.Reason, s.Reasons[0].Code), s.Since.Time})
 	}
 	return w
 }
 
-// stepWaits has the oldest wait among the Operations of each set.
+// stepWaits returns the oldest wait among the Operations of each set.
 func stepWaits(operations []v1alpha1.Operation) map[types.NamespacedName]wait {
 	bySet := map[types.NamespacedName]wait{}
 	for i := range operations {
 		op := &operations[i]
 		set := types.NamespacedName{Namespace: op.Namespace, Name: op.Spec.Set}
-		bySet[set] = older(bySet[set], waitOf(op))
+		bySet[set] = olderWait(bySet[set], waitOf(op))
 	}
 	return bySet
 }
 
-// holding are the conditions that make a set wait while they are False, the gravest first.
-var holding = []string{
+// blockingConditions are the conditions that make a set wait while they are False, the gravest first.
+var blockingConditions = []string{
 	v1alpha1.ConditionClaimsAsWanted, v1alpha1.ConditionPolicyAccepted, v1alpha1.ConditionEvictionGuarded, v1alpha1.ConditionOverrideActive,
 }
 
-// waitsFor is the reason of a set that waits; empty for any other set. The first row that fits counts:
+// waitReasonOf returns the reason of a set that waits; empty for any other set. The first row that fits counts:
 //
 //	the set is paused           set.paused
 //	the spec cannot be used     the reason of Stalled
@@ -66,7 +71,7 @@ var holding = []string{
 //	the set is Stalled          the reason of Stalled
 //	a condition needs a person  the condition's type
 //	otherwise                   the set's state
-func waitsFor(set *v1alpha1.LiStatefulSet, step wait) string {
+func waitReasonOf(set *v1alpha1.LiStatefulSet, step wait) string {
 	if !listatefulset.Waits(set.Status.Summary) {
 		return ""
 	}
@@ -80,7 +85,7 @@ func waitsFor(set *v1alpha1.LiStatefulSet, step wait) string {
 	case stalled != nil && stalled.Status == metav1.ConditionTrue:
 		return stalled.Reason
 	}
-	for _, kind := range holding {
+	for _, kind := range blockingConditions {
 		if c := meta.FindStatusCondition(conditions, kind); c != nil && c.Status == metav1.ConditionFalse && listatefulset.Holds(c) {
 			return kind
 		}
@@ -88,7 +93,7 @@ func waitsFor(set *v1alpha1.LiStatefulSet, step wait) string {
 	return set.Status.Summary.State
 }
 
-// drainWaits has the oldest wait of each node. A plain kubectl drain shows only in Operations. A marked node's answer also
+// drainWaits returns the oldest wait of each node. A plain kubectl drain shows only in Operations. A marked node's answer also
 // knows what no Operation does, such as a mark that cannot be read.
 func drainWaits(operations []v1alpha1.Operation, nodes []corev1.Node) map[string]wait {
 	byNode := map[string]wait{}
@@ -99,7 +104,7 @@ func drainWaits(operations []v1alpha1.Operation, nodes []corev1.Node) map[string
 			continue
 		}
 		if w := waitOf(op); w.reason != "" {
-			byNode[node] = older(byNode[node], w)
+			byNode[node] = olderWait(byNode[node], w)
 		}
 	}
 	for i := range nodes {

@@ -12,7 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/model/approval"
 )
 
-// Outcome of an act.
+// Outcome is the result of an act, which is the API call that an approval allows.
 type Outcome string
 
 // Outcomes.
@@ -36,7 +36,7 @@ type Approvals struct {
 	byApplication map[types.NamespacedName]map[string]*approval.Held
 }
 
-// NewApprovals makes an empty register.
+// NewApprovals returns an empty Approvals.
 func NewApprovals(c clock.PassiveClock) *Approvals {
 	return &Approvals{clock: c, byDecision: map[string]*approval.Held{}, byApplication: map[types.NamespacedName]map[string]*approval.Held{}}
 }
@@ -52,7 +52,8 @@ func (a *Approvals) Receive(received approval.Approval) {
 		a.byApplication[received.Application] = map[string]*approval.Held{}
 	}
 	h := &approval.Held{Approval: received, Phase: approval.Received}
-	a.byDecision[h.Decision], a.byApplication[h.Application][h.Decision] = h, h
+	a.byDecision[h.Decision] = h
+	a.byApplication[h.Application][h.Decision] = h
 }
 
 // Record notes that the grant is stored. It never takes a phase back.
@@ -64,8 +65,8 @@ func (a *Approvals) Record(decision string) {
 	}
 }
 
-// Begin asks to act. It returns until when the act may be sent, and false if the approval is unknown, revoked, expired or
-// already acted on. While an act is of unknown outcome it may be sent again, unchanged.
+// Begin marks the approval's act as begun. It returns until when the act may be sent, and false if the approval is unknown, revoked, expired
+// or already acted on. While an act is of unknown outcome it may be sent again, unchanged.
 func (a *Approvals) Begin(decision string) (time.Time, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -79,7 +80,7 @@ func (a *Approvals) Begin(decision string) (time.Time, bool) {
 	return h.Deadline, true
 }
 
-// Settle tells how the act of a begun approval went. A refused one may begin again until it expires; but if an earlier
+// Settle records the outcome of a begun approval's act. A refused one may begin again until it expires; but if an earlier
 // sending of the same act is of unknown outcome, a refusal says nothing about that one.
 func (a *Approvals) Settle(decision string, o Outcome) {
 	a.mu.Lock()
@@ -107,24 +108,25 @@ func (a *Approvals) Revoke(decision string) bool {
 	if h := a.byDecision[decision]; h != nil && !h.Revocable() {
 		return false
 	}
-	a.drop(decision)
+	a.deleteLocked(decision)
 	return true
 }
 
-// Forget drops an approval that is done with.
+// Forget deletes an approval, whatever its phase.
 func (a *Approvals) Forget(decision string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.drop(decision)
+	a.deleteLocked(decision)
 }
 
-func (a *Approvals) drop(decision string) {
+func (a *Approvals) deleteLocked(decision string) {
 	h := a.byDecision[decision]
 	if h == nil {
 		return
 	}
 	delete(a.byDecision, decision)
-	if delete(a.byApplication[h.Application], decision); len(a.byApplication[h.Application]) == 0 {
+	delete(a.byApplication[h.Application], decision)
+	if len(a.byApplication[h.Application]) == 0 {
 		delete(a.byApplication, h.Application)
 	}
 }

@@ -25,9 +25,9 @@ const AnnotationHandedOver = "assent.dev/handed-over"
 // writes labels with each renewal.
 const LabelFenced = "assent.dev/fenced"
 
-// early is how much sooner a leader stops trusting its Lease than a candidate may take it. client-go's candidates compare records
+// safetyMargin is how much sooner a leader stops trusting its Lease than a candidate may take it. client-go's candidates compare records
 // in whole seconds, so they can miss a renewal within the same second. And two machines' clocks do not run at quite the same rate.
-const early = 2 * time.Second
+const safetyMargin = 2 * time.Second
 
 // Lease is the lock of the leader election. It adds two things to Kubernetes' own, so that an ACM need not remember its approvals.
 // A leader knows until when nobody else can lead. And it says on the Lease that it acts no longer than that, so that the next
@@ -39,7 +39,7 @@ type Lease struct {
 	heldUntil atomic.Pointer[time.Time]
 	// orderlySince is when the last leader ended that had neither handed over nor was fenced; nil before Begin.
 	orderlySince atomic.Pointer[time.Time]
-	// waited: the Lease was another's when it was last seen, so client-go takes it only after it has run out. A Lease whose holder
+	// waited is true if the Lease was another's when it was last seen, so client-go takes it only after it has run out. A Lease whose holder
 	// was removed by hand is taken at once, while that holder may still trust it.
 	waited atomic.Bool
 }
@@ -62,17 +62,18 @@ func (l *Lease) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []
 
 // Create takes a Lease that did not exist.
 func (l *Lease) Create(ctx context.Context, r resourcelock.LeaderElectionRecord) error {
-	return l.hold(ctx, r, l.LeaseLock.Create)
+	return l.writeAndNoteExpiry(ctx, r, l.LeaseLock.Create)
 }
 
 // Update takes or renews the Lease.
 func (l *Lease) Update(ctx context.Context, r resourcelock.LeaderElectionRecord) error {
-	return l.hold(ctx, r, l.LeaseLock.Update)
+	return l.writeAndNoteExpiry(ctx, r, l.LeaseLock.Update)
 }
 
-// hold counts from before the write. client-go lets a candidate count the duration from when it saw the write, which is later.
-func (l *Lease) hold(ctx context.Context, r resourcelock.LeaderElectionRecord, write func(context.Context, resourcelock.LeaderElectionRecord) error) error {
-	until := l.clock.Now().Add(time.Duration(r.LeaseDurationSeconds)*time.Second - early)
+// writeAndNoteExpiry writes the Lease, and notes until when this process holds it. It counts from before the write. client-go lets a
+// candidate count the duration from when it saw the write, which is later.
+func (l *Lease) writeAndNoteExpiry(ctx context.Context, r resourcelock.LeaderElectionRecord, write func(context.Context, resourcelock.LeaderElectionRecord) error) error {
+	until := l.clock.Now().Add(time.Duration(r.LeaseDurationSeconds)*time.Second - safetyMargin)
 	if since := l.orderlySince.Load(); since != nil { // until then the label stays the previous leader's, for Begin to read
 		l.Labels = map[string]string{LabelFenced: fmt.Sprintf("%d_%s", r.LeaderTransitions+1, l.clock.Since(*since).Truncate(time.Second))}
 	}
@@ -83,14 +84,14 @@ func (l *Lease) hold(ctx context.Context, r resourcelock.LeaderElectionRecord, w
 	return nil
 }
 
-// Held says whether it is certain that no other process leads. client-go does not fence: a process that was frozen goes on
+// Held reports whether it is certain that no other process leads. client-go does not fence: a process that was frozen goes on
 // for some seconds after it wakes, until its renewals have failed.
 func (l *Lease) Held() bool {
 	until := l.heldUntil.Load()
 	return until != nil && l.clock.Now().Before(*until)
 }
 
-// Begin is called once this process leads. It gives the number of its term, and for how long all earlier leaders have
+// Begin is called once this process leads. It returns the number of its term, and for how long all earlier leaders have
 // handed over or were fenced.
 func (l *Lease) Begin(ctx context.Context) (term int64, inherited time.Duration, err error) {
 	lease, err := l.Client.Leases(l.LeaseMeta.Namespace).Get(ctx, l.LeaseMeta.Name, metav1.GetOptions{})
@@ -102,14 +103,15 @@ func (l *Lease) Begin(ctx context.Context) (term int64, inherited time.Duration,
 	if !found && l.waited.Load() {
 		text, found = strings.CutPrefix(lease.Labels[LabelFenced], fmt.Sprintf("%d_", previous))
 	}
-	if d, err := time.ParseDuration(text); found && err == nil { // what cannot be read promises nothing
+	d, err := time.ParseDuration(text)
+	if found && err == nil { // an unreadable value promises nothing
 		inherited = max(0, d)
 	}
 	l.orderlySince.Store(new(l.clock.Now().Add(-inherited)))
 	return previous + 1, inherited, nil
 }
 
-// HandOver frees the Lease, if this process has it, and says that the process acts no more. Call it only when that is true.
+// HandOver frees the Lease, if this process has it, and records on it that the process acts no more. Call it only when that is true.
 func (l *Lease) HandOver(ctx context.Context) error {
 	if l.heldUntil.Swap(nil) == nil {
 		return nil

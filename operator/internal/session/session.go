@@ -8,13 +8,13 @@ import (
 
 // Session is one leadership term. Immutable once it is in use.
 type Session struct {
-	// ID is unique for ever; it stands in every grant of this term.
+	// ID is unique for ever. Every grant of this term has it.
 	ID string
 	// Term grows with every term of the same operator.
 	Term int64
 	// Inherited is for how long all previous leaders had handed over, or acted only while Leads was true, when this term began.
 	Inherited time.Duration
-	// Leads says whether it is certain that no other process leads by now. No question, grant or approved act is sent without it.
+	// Leads reports whether it is certain that no other process leads by now. No request, grant or approved act is sent without it.
 	Leads func() bool
 
 	began time.Time
@@ -26,5 +26,5 @@ func New(id string, term int64, c clock.PassiveClock) *Session {
 	return &Session{ID: id, Term: term, Leads: func() bool { return true }, began: c.Now(), clock: c}
 }
 
-// Age is the time since the term began, on the monotonic clock.
+// Age returns the time since the term began, on the monotonic clock.
 func (s *Session) Age() time.Duration { return s.clock.Now().Sub(s.began) }

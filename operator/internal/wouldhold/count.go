@@ -15,8 +15,8 @@ const (
 	maxCounted = 128
 )
 
-// add counts the steps in the status, and returns those that have changed it.
-func add(status *v1alpha1.LiStatefulSetStatus, steps []Step) (counted []Step) {
+// countSteps counts the steps in the status, and returns those that have changed it.
+func countSteps(status *v1alpha1.LiStatefulSetStatus, steps []Step) (counted []Step) {
 	status.WouldHold = cmp.Or(status.WouldHold, &v1alpha1.WouldHold{})
 	for i := range steps {
 		if countStep(status.WouldHold, &steps[i], outcomeOf(&steps[i], status)) {
@@ -33,18 +33,18 @@ func countStep(sum *v1alpha1.WouldHold, s *Step, outcome v1alpha1.StepOutcome) b
 	at := slices.IndexFunc(sum.Counted, func(c v1alpha1.CountedStep) bool { return c.Pod == s.Pod && c.ID == s.ID })
 	if at >= 0 {
 		before := sum.Counted[at].Outcome
-		if !replaces(outcome, before, s.RefusedByPDB) {
+		if !replacesOutcome(outcome, before, s.RefusedByPDB) {
 			return false
 		}
 		*counterOf(&sum.Steps, before)--
 		heldBefore = before != v1alpha1.StepApproved
 	}
 	*counterOf(&sum.Steps, outcome)++
-	sum.Counted = remember(sum.Counted, v1alpha1.CountedStep{Pod: s.Pod, ID: s.ID, Outcome: outcome})
+	sum.Counted = rememberStep(sum.Counted, v1alpha1.CountedStep{Pod: s.Pod, ID: s.ID, Outcome: outcome})
 	if outcome == v1alpha1.StepHeld {
 		sum.Example = new(s.ObservedStep)
 	}
-	if !s.approved() && !heldBefore {
+	if !s.isApproved() && !heldBefore {
 		addToLast(sum, s.ObservedStep)
 	}
 	return true
@@ -54,8 +54,8 @@ func countStep(sum *v1alpha1.WouldHold, s *Step, outcome v1alpha1.StepOutcome) b
 // gives way, it would have prevented something.
 var byWeight = []v1alpha1.StepOutcome{v1alpha1.StepApproved, v1alpha1.StepHeldByPDB, v1alpha1.StepNoFacts, v1alpha1.StepHeld}
 
-// replaces reports whether a further try moves a step from its stored outcome.
-func replaces(next, stored v1alpha1.StepOutcome, refusedByPDB bool) bool {
+// replacesOutcome reports whether a further try moves a step from its stored outcome.
+func replacesOutcome(next, stored v1alpha1.StepOutcome, refusedByPDB bool) bool {
 	switch {
 	case next == stored, stored == v1alpha1.StepHeld:
 		return false
@@ -81,8 +81,8 @@ func counterOf(counts *v1alpha1.StepCounts, outcome v1alpha1.StepOutcome) *int64
 	return &counts.NotJudged
 }
 
-// remember makes the step its pod's last one. A full list drops its oldest step, but spares those that a drainer may still repeat.
-func remember(counted []v1alpha1.CountedStep, step v1alpha1.CountedStep) []v1alpha1.CountedStep {
+// rememberStep stores the step as its pod's last one. A full list drops its oldest step, but spares those that a drainer may still repeat.
+func rememberStep(counted []v1alpha1.CountedStep, step v1alpha1.CountedStep) []v1alpha1.CountedStep {
 	counted = slices.DeleteFunc(counted, func(c v1alpha1.CountedStep) bool { return c.Pod == step.Pod })
 	if len(counted) >= maxCounted {
 		oldest := max(0, slices.IndexFunc(counted, func(c v1alpha1.CountedStep) bool { return c.Outcome != v1alpha1.StepHeldByPDB }))

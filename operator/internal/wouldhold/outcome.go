@@ -24,16 +24,16 @@ type Step struct {
 	RefusedByPDB bool
 }
 
-func (s *Step) approved() bool { return s.Verdict == "" }
+func (s *Step) isApproved() bool { return s.Verdict == "" }
 
 // faultFamilies begin the codes of the system's own faults. policy.no_approval is the exception: it is the rules' answer.
 var faultFamilies = []string{"acm", "bundle", "policy", "session"}
 
-// outcomeOf sorts one try. The status is that of the step's set.
+// outcomeOf classifies one try. The status is that of the step's set.
 func outcomeOf(s *Step, status *v1alpha1.LiStatefulSetStatus) v1alpha1.StepOutcome {
 	family, _, _ := strings.Cut(s.Reason.Code, ".")
 	switch {
-	case s.approved():
+	case s.isApproved():
 		return v1alpha1.StepApproved
 	case slices.Contains(faultFamilies, family) && s.Reason.Code != "policy.no_approval":
 		return v1alpha1.StepNotJudged

@@ -1,6 +1,6 @@
 // Package wouldhold counts the steps of sets whose Policy has mode Observe, and records those that went on only because of that mode.
-// They are stored in the set's status, where the metrics and kubectl assent status read them: any replica of the operator may hear
-// of a step.
+// They are stored in the set's status, where the metrics and kubectl assent status read them, since any replica of the operator may
+// see a step.
 package wouldhold
 
 import (
@@ -25,7 +25,7 @@ const recordLimit = 8 * time.Second
 // retries outlast a drain that evicts several pods of a set at once.
 var retries = wait.Backoff{Steps: 25, Duration: 5 * time.Millisecond, Factor: 1.15, Jitter: 4}
 
-// Recorder is safe for concurrent use.
+// Recorder writes observed steps to the status of their sets. Safe for concurrent use.
 type Recorder struct {
 	Live   client.Reader
 	Writer client.StatusClient
@@ -45,7 +45,8 @@ func (r Recorder) Record(ctx context.Context, key client.ObjectKey, steps ...Ste
 		if err := r.Live.Get(ctx, key, now); err != nil {
 			return err
 		}
-		set, counted = now, add(&now.Status, steps)
+		set = now
+		counted = countSteps(&now.Status, steps)
 		if len(counted) == 0 {
 			return nil
 		}
@@ -55,7 +56,7 @@ func (r Recorder) Record(ctx context.Context, key client.ObjectKey, steps ...Ste
 		log.FromContext(ctx).Error(err, "cannot record what the policy would have held", "set", key)
 	}
 	for _, s := range counted {
-		if !s.approved() {
+		if !s.isApproved() {
 			event.Emit(r.Events, set, event.ReasonWouldHold,
 				fmt.Sprintf("%s: policy %s would %s the %s: %s: %s", s.Pod, set.Spec.Policy, s.Verdict, waitreason.Type(s.Type, ""), s.Reason.Code, s.Reason.Message))
 		}

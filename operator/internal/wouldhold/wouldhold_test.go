@@ -43,7 +43,7 @@ func TestAdd(t *testing.T) {
 	for i := range maxLast + 1 {
 		step := try("db.lagging")
 		step.ID, step.PodUID, step.Verdict = strconv.Itoa(i), strconv.Itoa(i), []string{"defer", "deny"}[i%2]
-		require.Len(t, add(status, []Step{step, step}), 1, "a repeated try is no new step")
+		require.Len(t, countSteps(status, []Step{step, step}), 1, "a repeated try is no new step")
 	}
 	sum := status.WouldHold
 	require.Equal(t, []int64{6, 5, 11}, []int64{sum.Deferred, sum.Denied, sum.Steps.Held})
@@ -75,7 +75,7 @@ func TestTriesOfOneStep(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			status := &v1alpha1.LiStatefulSetStatus{}
-			add(status, c.tries)
+			countSteps(status, c.tries)
 			sum := status.WouldHold
 			require.Equal(t, c.want, sum.Steps)
 			require.Equal(t, 1-c.want.Approved, sum.Deferred)
@@ -94,14 +94,14 @@ func TestUnseenMembers(t *testing.T) {
 
 func TestManyPods(t *testing.T) {
 	status, repeated := &v1alpha1.LiStatefulSetStatus{}, refused(try("cap.full"))
-	add(status, []Step{repeated})
+	countSteps(status, []Step{repeated})
 	for i := range maxCounted {
 		step := try("")
 		step.Pod = "db-" + strconv.Itoa(i+1)
-		add(status, []Step{step})
+		countSteps(status, []Step{step})
 	}
 	require.Len(t, status.WouldHold.Counted, maxCounted)
-	require.Empty(t, add(status, []Step{repeated}), "an eviction that a PDB refuses is still known")
+	require.Empty(t, countSteps(status, []Step{repeated}), "an eviction that a PDB refuses is still known")
 	require.Equal(t, v1alpha1.StepCounts{Approved: maxCounted, HeldByPDB: 1}, status.WouldHold.Steps)
 }
 

@@ -1,2 +1,2 @@
-// Package acmrequest is what the operator asks an ACM and what it understands of the answer. It is plain data.
+// Package acmrequest defines the operator's requests to an ACM, and the parts of the answers that it uses. It is plain data.
 package acmrequest

@@ -8,7 +8,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// ReasonOf reads an ACM's reason, without its message. An older ACM names neither author nor kind, so the code has to tell.
+// ReasonOf converts an ACM's reason, without its message. An older ACM names neither author nor kind, so they are derived from the code.
 func ReasonOf(r *acmv1.Reason) v1alpha1.Reason {
 	out := v1alpha1.Reason{Code: acmv1.CutText(r.GetCode(), acmv1.MaxCode), Author: v1alpha1.AuthorPolicy}
 	if author := r.GetAuthor(); author == acmv1.ReasonAuthor_REASON_AUTHOR_ACM || author == acmv1.ReasonAuthor_REASON_AUTHOR_UNSPECIFIED {
@@ -43,15 +43,18 @@ func ProtectsData(r v1alpha1.Reason) bool {
 	return r.Code == CodeDiskFails || r.Code == CodeNotOnDisk || r.Code == CodeDataUnknown
 }
 
-// givenByACMs is true for the protocol's codes that are not the operator's alone.
+// givenByACMs reports whether the code is one of the protocol's that an ACM may give.
 func givenByACMs(code string) bool {
 	family, _, _ := strings.Cut(code, ".")
-	return acmv1.ReasonCodeOf(code) != acmv1.ReasonCode_REASON_CODE_UNSPECIFIED &&
-		(slices.Contains([]string{"acm", "bundle", "facts", "policy", "rebuild", "session"}, family) ||
-			slices.Contains([]string{CodeCapFull, CodePreparing, CodePodBusy, CodeOnlyCopy, CodeForced}, code))
+	if acmv1.ReasonCodeOf(code) == acmv1.ReasonCode_REASON_CODE_UNSPECIFIED {
+		return false
+	}
+	inACMFamily := slices.Contains([]string{"acm", "bundle", "facts", "policy", "rebuild", "session"}, family)
+	sharedWithOperator := slices.Contains([]string{CodeCapFull, CodePreparing, CodePodBusy, CodeOnlyCopy, CodeForced}, code)
+	return inACMFamily || sharedWithOperator
 }
 
-// ByPolicy says whether a rule gave the reason. The status of an earlier release names no author.
+// ByPolicy reports whether a rule gave the reason. The status of an earlier release names no author.
 func ByPolicy(r v1alpha1.Reason) bool {
 	if r.Author != "" {
 		return r.Author == v1alpha1.AuthorPolicy
@@ -59,7 +62,7 @@ func ByPolicy(r v1alpha1.Reason) bool {
 	return r.Code != "" && acmv1.ReasonCodeOf(r.Code) == acmv1.ReasonCode_REASON_CODE_UNSPECIFIED
 }
 
-// SystemCode is the code of a reason that the operator or the ACM gave, and empty for a policy's. Compare only this with the
+// SystemCode returns the code of a reason that the operator or the ACM gave, and empty for a policy's. Compare only this with the
 // system's codes: a rule may use any of them.
 func SystemCode(r v1alpha1.Reason) string {
 	if ByPolicy(r) {

@@ -1,5 +1,5 @@
-// Package approval is what an approval is and how far it has come, as plain data: the leadership term keeps the
-// register, planners read it.
+// Package approval defines an approval and its phases, as plain data. Package session stores the approvals of a leadership term,
+// and planners read them.
 package approval
 
 import (
@@ -47,7 +47,7 @@ type Approval struct {
 	Needs []v1alpha1.Need
 	// Warnings are the policy's notes for people.
 	Warnings []v1alpha1.Reason
-	// PodUID and PodDown are what the question said of the pod: another pod, or one that has come back, was not
+	// PodUID and PodDown are the pod's state in the request: another pod, or one that has come back, was not
 	// evaluated.
 	PodUID  string
 	PodDown bool
@@ -55,20 +55,20 @@ type Approval struct {
 	Rebuild bool
 	// WouldHold has the verdict and the reason that mode Observe has set aside; nil for none.
 	WouldHold *v1alpha1.ObservedStep
-	// At is when it was asked for.
+	// At is when the request was sent.
 	At time.Time
 	// Deadline is the last moment at which the act may be sent.
 	Deadline time.Time
 }
 
-// Held is an approval and its phase.
+// Held is an approval that this leadership term keeps in memory, with its phase.
 type Held struct {
 	Approval
 	Phase Phase
 }
 
-// Expired says whether the act may not be sent anymore.
+// Expired reports whether the act may not be sent anymore.
 func (h Held) Expired(now time.Time) bool { return !now.Before(h.Deadline) }
 
-// Revocable says whether it is certain that no act is on its way.
+// Revocable reports whether it is certain that no act is on its way.
 func (h Held) Revocable() bool { return h.Phase == Received || h.Phase == Recorded }

@@ -10,10 +10,10 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// NearDeadline is how long before a node goes anyway the order of nodes gives way, as a policy's preferences do.
+// NearDeadline is how long before a node's deadline the order of nodes no longer applies, like a policy's preferences.
 const NearDeadline = acmv1.NearDeadline
 
-// Question is the whole live state of one application: question, heartbeat and release of unused approvals in one.
+// Question is a request to the ACM, with the whole live state of one application. It is also the heartbeat, and releases unused approvals.
 type Question struct {
 	// Application is its namespace and name.
 	Application types.NamespacedName
@@ -21,7 +21,7 @@ type Question struct {
 	Policy string
 	// ACM names the entry of the operator's configuration that is asked.
 	ACM string
-	// Session says who asks.
+	// Session is the id of the leadership term that sends the request.
 	Session string
 	// Number within the leadership term and application, growing from 1.
 	Number uint64
@@ -33,9 +33,9 @@ type Question struct {
 	MaxUnavailable int32
 }
 
-// Answer is how a question ended.
+// Answer is the result of a request: decisions, or a failure.
 type Answer struct {
-	// Session and Number of the question.
+	// Session and Number are those of the request.
 	Session string
 	Number  uint64
 	// ArrivedAt is when the call ended; zero for when the answer is taken.
@@ -48,7 +48,7 @@ type Answer struct {
 	Decisions []Decision
 	// Problem of the policy, as in PolicyStatus.
 	Problem string
-	// TakesOmitted: the ACM reads what a question says of the blocks at rest.
+	// TakesOmitted is true if the ACM reads the request's summary of idle blocks.
 	TakesOmitted bool
 	// Epoch is that of the response, for released users of chain.Decode. The operator does not read it.
 	Epoch int64
@@ -61,7 +61,7 @@ type PolicyStatus struct {
 	Problem string
 }
 
-// NotDeciding says whether the answer came from a replica that decides nothing, so that another one is to be asked. Only an ACM
+// NotDeciding reports whether the answer came from a replica that decides nothing, so that another one is to be asked. Only an ACM
 // with Leases says so.
 func (a Answer) NotDeciding() bool {
 	return len(a.Decisions) > 0 && !slices.ContainsFunc(a.Decisions, func(d Decision) bool {
@@ -96,7 +96,7 @@ type Decision struct {
 	Parameters map[string]string
 	// WouldHold has the verdict and the reason that mode Observe has set aside; nil for none.
 	WouldHold *v1alpha1.ObservedStep
-	// ExpiresAfter is how long an approval may be acted on, from the send of the question.
+	// ExpiresAfter is how long an approval may be acted on, counted from when the request was sent.
 	ExpiresAfter time.Duration
 	// RetryAfter: nothing can change before, unless a notification says so; zero when not said.
 	RetryAfter time.Duration

@@ -17,8 +17,8 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 )
 
-// reach is which kinds the operator works with under its account.
-type reach struct {
+// access describes which kinds the operator can work with under its ServiceAccount.
+type access struct {
 	scheme *runtime.Scheme
 	// targets is set once there is a manager, if Policies and StatefulSets may be read.
 	targets *kube.Targets
@@ -28,12 +28,13 @@ type reach struct {
 	nodes bool
 	// policies says that the CRD Policy is there and may be read.
 	policies bool
-	// guarded are the kinds of workloads that may ask for the guard.
+	// guarded are the kinds of workloads that can be guarded.
 	guarded []schema.GroupVersionKind
 }
 
-func findReach(ctx context.Context, log logr.Logger, config *rest.Config, o *options) (reach, error) {
-	r := reach{scheme: runtime.NewScheme()}
+// discoverAccess asks the API server which optional kinds the operator may read.
+func discoverAccess(ctx context.Context, log logr.Logger, config *rest.Config, o *options) (access, error) {
+	r := access{scheme: runtime.NewScheme()}
 	if err := errors.Join(clientgoscheme.AddToScheme(r.scheme), v1alpha1.AddToScheme(r.scheme)); err != nil {
 		return r, fmt.Errorf("registering API types: %w", err)
 	}
@@ -41,10 +42,12 @@ func findReach(ctx context.Context, log logr.Logger, config *rest.Config, o *opt
 	if err != nil {
 		return r, fmt.Errorf("creating a client: %w", err)
 	}
-	if r.nodes, err = may(ctx, c, "", schema.GroupResource{Resource: "nodes"}, "get", "list", "watch", "patch"); err != nil {
+	r.nodes, err = hasPermission(ctx, c, "", schema.GroupResource{Resource: "nodes"}, "get", "list", "watch", "patch")
+	if err != nil {
 		return r, err
 	}
-	if r.policies, err = kube.HasPolicies(ctx, c, o.namespace); err != nil {
+	r.policies, err = kube.HasPolicies(ctx, c, o.namespace)
+	if err != nil {
 		return r, err
 	}
 	if !r.policies {
@@ -54,8 +57,8 @@ func findReach(ctx context.Context, log logr.Logger, config *rest.Config, o *opt
 	return r, err
 }
 
-// may says whether this account has all the verbs on a resource.
-func may(ctx context.Context, c client.Client, namespace string, resource schema.GroupResource, verbs ...string) (bool, error) {
+// hasPermission reports whether this account has all the verbs on a resource.
+func hasPermission(ctx context.Context, c client.Client, namespace string, resource schema.GroupResource, verbs ...string) (bool, error) {
 	for _, verb := range verbs {
 		review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
 			ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: namespace, Verb: verb, Group: resource.Group, Resource: resource.Resource},
