@@ -37,5 +37,5 @@ func addTargets(ctx context.Context, mgr ctrl.Manager, o *options, r access) (*k
 
 type secondCache struct{ cache.Cache }
 
-// GetCache creates the manager fill the cache in every replica, and before any controller starts.
+// GetCache makes the manager fill the cache in every replica, and before any controller starts.
 func (s secondCache) GetCache() cache.Cache { return s.Cache }

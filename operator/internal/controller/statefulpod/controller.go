@@ -81,7 +81,7 @@ func New(deps kube.Deps, allows StillAllows) *Controller {
 	}
 }
 
-// Reconcile creates the next call for one StatefulPod, and writes its status. A routine call relies on the cache and on the preconditions
+// Reconcile makes the next call for one StatefulPod, and writes its status. A routine call relies on the cache and on the preconditions
 // of its write; every other call is planned on live reads. The watches then trigger the next reconcile, which sees the effect.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	in, ok, err := c.readInput(ctx, c.deps.Cached, req.NamespacedName)
