@@ -51,7 +51,7 @@ func discoverAccess(ctx context.Context, log logr.Logger, config *rest.Config, o
 		return r, err
 	}
 	if !r.policies {
-		log.Info("Policies are not looked at, since their CRD is absent or this account may not read them; apply config/crd and config/rbac, and restart")
+		log.Info("Policies are ignored, since their CRD is absent or this account may not read them; apply config/crd and config/rbac, and restart")
 	}
 	r.guarded, err = guardedKinds(ctx, log, c, o)
 	return r, err

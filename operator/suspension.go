@@ -30,7 +30,7 @@ func addSuspension(ctx context.Context, mgr ctrl.Manager, o *options) (*kube.Sus
 			return nil, err
 		}
 		if !mayProbe || o.namespace == "" {
-			mgr.GetLogger().Info("a suspension does not reach this operator, since its role is of an earlier release; apply config/rbac, and restart")
+			mgr.GetLogger().Info("this operator cannot detect a suspension, since its role is from an earlier release; apply config/rbac, and restart")
 			return nil, nil
 		}
 		s.Read = func(ctx context.Context) (kube.SuspensionState, error) {

@@ -165,7 +165,7 @@ func Emit(r Recorder, regarding client.Object, reason, note string) {
 
 // NameTaken reports that an object of an earlier set still has a name that is needed. The controller waits for it to go.
 func NameTaken(r Recorder, owner client.Object, problem string) {
-	emitWarning(r, owner, nil, ReasonNameTaken, "Create", problem+"; waits until the one that has the name is gone")
+	emitWarning(r, owner, nil, ReasonNameTaken, "Create", problem+"; waiting until the existing object is deleted")
 }
 
 // RevisionCreated reports the Revision of a new template.
@@ -229,7 +229,7 @@ func GrantReturned(r Recorder, pod *v1alpha1.StatefulPod, decision, why string) 
 
 // Adopted reports that a set has become the owner of an object that had none.
 func Adopted(r Recorder, o client.Object) {
-	emitNormal(r, o, nil, ReasonAdjusted, "Adopt", "had no owner; its set has taken it over")
+	emitNormal(r, o, nil, ReasonAdjusted, "Adopt", "had no owner, and was adopted by its set")
 }
 
 // Forced reports that an override lets a step go on without an approval.
@@ -249,7 +249,7 @@ func Ended(r Recorder, op *v1alpha1.Operation, pod string, state v1alpha1.Instan
 
 // PodForced reports that a Pod was force-deleted, because its node is proven to run nothing anymore.
 func PodForced(r Recorder, pod *v1alpha1.StatefulPod, node string) {
-	emitWarning(r, pod, nil, ReasonPodForced, "Force", fmt.Sprintf("removed the Pod %s without node %s, which is proven to be gone", pod.Name, node))
+	emitWarning(r, pod, nil, ReasonPodForced, "Force", fmt.Sprintf("force-deleted Pod %s, because node %s is proven to be gone", pod.Name, node))
 }
 
 // NotDone reports why an approved step is impossible. The operator then asks for another way.

@@ -150,7 +150,7 @@ func (c *Controller) reconcileOwner(ctx context.Context, in plan.Input) (time.Du
 		return 0, err
 	}
 	for i := range p.Abandoned {
-		event.Emit(c.deps.Events, recordOwner(in), event.ReasonUndoAbandoned, plan.Describe(&p.Abandoned[i])+"; it is given up, so undo it by hand")
+		event.Emit(c.deps.Events, recordOwner(in), event.ReasonUndoAbandoned, plan.Describe(&p.Abandoned[i])+"; the operator has stopped retrying, so undo it by hand")
 	}
 	if len(p.Due) == 0 || !c.deps.Session.Leads() {
 		return shortDelay, nil

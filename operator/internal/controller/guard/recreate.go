@@ -44,7 +44,7 @@ func (c *Controller) recreatePod(ctx context.Context, w *plan.Workload, m plan.R
 		err = kube.Create(ctx, c.deps.Writer, pod, fields)
 	}
 	if err == nil && !m.DryRun {
-		event.Emit(c.deps.Events, w.Unstructured, event.ReasonPodRestored, "created the missing Pod "+pod.Name+", which the StatefulSet controller might not")
+		event.Emit(c.deps.Events, w.Unstructured, event.ReasonPodRestored, "created the missing Pod "+pod.Name+", because the StatefulSet controller might not recreate it")
 	}
 	if client.IgnoreAlreadyExists(err) != nil {
 		return fmt.Errorf("creating pod %s-%d: %w", w.GetName(), m.Index, err)

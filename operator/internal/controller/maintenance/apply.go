@@ -138,8 +138,8 @@ func (c *Controller) emitAnswerEvent(n *corev1.Node, a *plan.Answer) {
 	case plan.Denied:
 		event.Emit(c.deps.Events, n, event.ReasonMaintenanceDenied, fmt.Sprintf("%d pods left: %s", a.Pods, a.Reason))
 	case plan.Clear:
-		event.Emit(c.deps.Events, n, event.ReasonMaintenanceClear, "none of our pods is here or will start here while the mark stands")
+		event.Emit(c.deps.Events, n, event.ReasonMaintenanceClear, "no pod that Assent manages runs on this node, and none will start here while the node is marked")
 	case plan.Returned:
-		event.Emit(c.deps.Events, n, event.ReasonMaintenanceReturned, "the mark is gone and all pods are back")
+		event.Emit(c.deps.Events, n, event.ReasonMaintenanceReturned, "the node's maintenance mark was removed, and all pods are back")
 	}
 }

@@ -167,7 +167,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		b = b.Watches(&v1alpha1.Operation{}, gathered).
 			Watches(&corev1.Node{}, gathered, builder.WithPredicates(fieldsChanged(c.nodeFields)))
 	} else {
-		mgr.GetLogger().Info("this account may not read and annotate nodes: marks of nodes and lost nodes are not heard, only evictions")
+		mgr.GetLogger().Info("this account may not read and annotate nodes: maintenance marks and lost nodes are ignored, and only evictions are handled")
 	}
 	return b.Complete(c)
 }

@@ -89,7 +89,7 @@ func (c *Controller) writeStatus(ctx context.Context, index *v1alpha1.PodIndex, 
 	next := index.DeepCopy()
 	next.Status = p.Status
 	if err := c.deps.Writer.Status().Update(ctx, next); err != nil {
-		return 0, fmt.Errorf("writing the ledger of pod index %s: %w", index.Name, err)
+		return 0, fmt.Errorf("writing the status of pod index %s: %w", index.Name, err)
 	}
 	return 0, nil
 }

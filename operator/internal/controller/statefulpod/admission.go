@@ -55,9 +55,9 @@ func (c *Controller) dryRunNewPod(ctx context.Context, in *plan.Input) error {
 	case kube.IsOverQuota(err): // there is no room for a second Pod
 	case apierrors.IsBadRequest(err) && strings.Contains(err.Error(), "does not support dry run"): // a webhook cannot be asked
 	case kube.IsRefused(err):
-		in.Impossible = fmt.Sprintf("the API server refuses to update the Pod in place, since it would take no new one: %v", err)
+		in.Impossible = fmt.Sprintf("the API server refuses to update the Pod in place, since it would reject a new Pod of that Revision: %v", err)
 	default:
-		return fmt.Errorf("asking what admission makes of Revision %s: %w", in.Revision.Name, err)
+		return fmt.Errorf("creating a Pod of Revision %s in a dry run: %w", in.Revision.Name, err)
 	}
 	return nil
 }

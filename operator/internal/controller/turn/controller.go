@@ -71,7 +71,7 @@ func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 	case kube.IsRefused(err):
 		// Some managed clusters let nobody edit a Node, and drains must end there too. One such Node is enough, since an order with a gap is useless.
 		if !c.deps.NoTurns.Swap(true) {
-			log.FromContext(ctx).Error(err, "nodes take no turns, and drainers have no deadlines, until a Node may be annotated")
+			log.FromContext(ctx).Error(err, "cannot annotate a Node; the order of nodes and the drainers' deadlines are off for the whole cluster until that works")
 		}
 		return reconcile.Result{RequeueAfter: 10 * resyncEvery}, nil
 	case err != nil || !p.Open:

@@ -72,6 +72,6 @@ func (t *tally) countForced(ctx context.Context, a plan.Asked) error {
 		return errors.Join(reads.Err, live.Err)
 	}
 	t.deps.Metrics.TakenByForce(a.Namespace, a.Set)
-	event.Emit(t.deps.Events, s, event.ReasonTakenByForce, fmt.Sprintf("the pod went without an approval, while it waited to leave node %s", a.Node))
+	event.Emit(t.deps.Events, s, event.ReasonTakenByForce, fmt.Sprintf("the pod was removed without an approval, while it waited to leave node %s", a.Node))
 	return nil
 }

@@ -42,7 +42,7 @@ func ProcessAnswer(asked SentRequest, answer acmrequest.Answer, lastDecisions ma
 			}
 		case !answered || wireStage(d.Stage) != i.Stage:
 			if i.State == acmv1.InstanceState_INSTANCE_STATE_WAITING {
-				said[ref] = systemDeferral(old, malformedAnswer("it says nothing about this pod and stage"))
+				said[ref] = systemDeferral(old, malformedAnswer("it has no decision for this pod and stage"))
 			}
 		case d.Verdict == acmrequest.Approve:
 			a, why := toApproval(asked, i, d, about, now)
@@ -102,7 +102,7 @@ func toApproval(asked SentRequest, i *acmv1.Instance, d acmrequest.Decision, abo
 // toRefusal converts a denial or deferral into the instance's new last decision. It carries over the fields that outlast a decision.
 func toRefusal(old LastDecision, d acmrequest.Decision, about About, now time.Time) LastDecision {
 	if len(d.Reasons) == 0 {
-		return systemDeferral(old, malformedAnswer("it gives no reason"))
+		return systemDeferral(old, malformedAnswer("a denial or deferral has no reason"))
 	}
 	last := LastDecision{
 		Stage: d.Stage, Verdict: d.Verdict, Reasons: limitEntries(d.Reasons), Needs: limitEntries(d.Needs), WaitingSince: old.WaitingSince,
@@ -127,6 +127,6 @@ func toRefusal(old LastDecision, d acmrequest.Decision, about About, now time.Ti
 // malformedAnswer returns the reason acm.malformed, with what is wrong in the answer.
 func malformedAnswer(what string) v1alpha1.Reason {
 	r := reasonOf(acmrequest.CodeMalformed)
-	r.Message = "the ACM's answer cannot be used (" + what + "); it is asked again"
+	r.Message = "the ACM's answer cannot be used (" + what + "); the request is retried"
 	return r
 }

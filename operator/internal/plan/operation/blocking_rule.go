@@ -69,8 +69,8 @@ func (snap *snapshot) missingPolicyObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	if snap.in.Policy != nil {
-		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: fmt.Sprintf("the Policy called %q is new; asked once the ACM has loaded it", i.set.Spec.Policy)}
+		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: fmt.Sprintf("the Policy called %q is new; waiting for the ACM to load it", i.set.Spec.Policy)}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodeNoBundle, Message: fmt.Sprintf(
-		"the Policy called %q was deleted; create it again, or name another policy. To go on with a bundle of that name, let the new one only extend it", i.set.Spec.Policy)}
+		"the Policy called %q was deleted; create it again, or name another policy. To use the bundle of that name, create a Policy that only extends it", i.set.Spec.Policy)}
 }

@@ -51,7 +51,7 @@ func (snap *snapshot) guardedPodObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: workload.FactsOf(i.set).Maker + " is recreating the Pod"}
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
-			"it would come back at revision %s, so it leaves its node once that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
+			"it would come back at revision %s, so the eviction waits until that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
 	case i.op.Spec.Type == v1alpha1.Deployment && snap.updatedToLeave(i):
 		return snap.lowerIndexObstacle(i)
 	case i.op.Spec.Type == v1alpha1.Deployment:
@@ -69,7 +69,7 @@ func (snap *snapshot) uncreatedPodsObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
-		"%s has yet to create %d of its pods; asked once they exist", workload.FactsOf(i.set).Maker, n)}
+		"%s has yet to create %d of its pods; the update waits until they exist", workload.FactsOf(i.set).Maker, n)}
 }
 
 // updatedToLeave reports whether a pod is updated only because it leaves its node: OnDelete or a partition would leave it as it is.

@@ -70,11 +70,11 @@ func (c *caps) hasRoomFor(i indexKey) (bool, string) {
 		return false, fmt.Sprintf("set %s is not known", i.set)
 	}
 	if !b.hasRoomFor(c.unitOf(i)) {
-		return false, fmt.Sprintf("%d of at most %d pods of set %s are unavailable or in flight; granted once one is available again",
-			len(b.unavailable), b.max, i.set)
+		return false, fmt.Sprintf("maxUnavailable reached for set %s (%d of %d); waiting for a pod to become available",
+			i.set, len(b.unavailable), b.max)
 	}
 	if !c.application.hasRoomFor(c.unitOf(i)) {
-		return false, fmt.Sprintf("%d of at most %d pods of the application are unavailable or in flight; granted once one is available again",
+		return false, fmt.Sprintf("maxUnavailable reached for the application (%d of %d); waiting for a pod to become available",
 			len(c.application.unavailable), c.application.max)
 	}
 	return true, ""

@@ -138,12 +138,12 @@ func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 	held := snap.lockOn(i.indexKey())
 	lockedByOther := held != nil && held.operation != i.op.Name
 	if lockedByOther && !snap.yieldsLockTo(held.by, i) && !restoresSwapReplacement(i, held) {
-		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s has the pod; asked once that has ended", held.operation)}
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s is changing the pod; waiting for it to end", held.operation)}
 	}
 	name := i.podName(i.status.next)
 	if i.statefulPod() == nil && snap.foreignNames[name] {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
-			"StatefulPod %s exists and is not this set's; asked once it is, or is gone", name)}
+			"StatefulPod %s exists and is not this set's; waiting until it is adopted or deleted", name)}
 	}
 	switch i.op.Spec.Type {
 	case v1alpha1.ScaleOut:
@@ -206,7 +206,7 @@ func (snap *snapshot) otherScaleInObstacle(i *instance) v1alpha1.Reason {
 			continue
 		}
 		if held := snap.lockOn(place); held != nil && held.kind == v1alpha1.ScaleIn {
-			message := fmt.Sprintf("Operation %s removes %s; a set loses one pod at a time, so this is asked once that has ended", held.operation, held.pod)
+			message := fmt.Sprintf("Operation %s removes %s; a set scales in one pod at a time, so this pod waits for that to end", held.operation, held.pod)
 			if s := i.statefulPod(); s != nil && snap.isDown(s) {
 				// The policy may hold the other one because this pod is down, and nobody repairs a pod that is not wanted.
 				message += "; to have this pod repaired first, scale out again"

@@ -40,7 +40,7 @@ func (snap *snapshot) onlyCopyObstacle(i *instance) v1alpha1.Reason {
 		why.Kind = v1alpha1.KindFinal
 		others = "the application has no other pod"
 	}
-	why.Message = fmt.Sprintf("node %s goes for good with the local disk of %s, and %s", i.old.pod.Spec.NodeName, i.spec.Pod, others)
+	why.Message = fmt.Sprintf("node %s is being removed with the local disk of %s, and %s", i.old.pod.Spec.NodeName, i.spec.Pod, others)
 	return why
 }
 

@@ -75,7 +75,7 @@ func (snap *snapshot) wholeNodeObstacle(i *instance) v1alpha1.Reason {
 	node := i.op.Spec.Target.Node
 	if d := snap.denied[node]; d != nil && d != i {
 		return v1alpha1.Reason{Code: acmrequest.CodeNodeDenied, Message: fmt.Sprintf(
-			"%s may not leave node %s (%s); half a drain helps nobody, so this one stays until that changes", d.spec.Pod, node, d.lastDecision.Code())}
+			"%s may not leave node %s (%s); the drain cannot finish, so this pod stays too until that denial ends", d.spec.Pod, node, d.lastDecision.Code())}
 	}
 	if i.set == nil || NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether || !snap.nodeIsBeingEmptied(i) {
 		return v1alpha1.Reason{}
@@ -148,7 +148,7 @@ func (snap *snapshot) maxSwapsObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodeSwaps, Message: fmt.Sprintf(
-		"%d of at most %d pods of set %s are being moved (%s); asked once that has ended", open, limit, i.op.Spec.Set, first)}
+		"%d of at most %d pods of set %s are being moved (%s); waiting for a move to end", open, limit, i.op.Spec.Set, first)}
 }
 
 // swapHasBegun reports whether a stage of the swap was approved and not taken back.

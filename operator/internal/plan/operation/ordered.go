@@ -25,7 +25,7 @@ func (snap *snapshot) lowerIndexObstacle(i *instance) v1alpha1.Reason {
 	}
 	if lower, _ := slices.BinarySearch(missing, i.spec.Index); lower > 0 {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
-			"spec.podManagementPolicy is OrderedReady; asked once index %d is available", missing[lower-1])}
+			"spec.podManagementPolicy is OrderedReady; waiting until index %d is available", missing[lower-1])}
 	}
 	return v1alpha1.Reason{}
 }

@@ -33,7 +33,7 @@ func (snap *snapshot) outdatedDeleteObstacle(i *instance) v1alpha1.Reason {
 	if rolls || snap.leavesNode(i) || snap.isForced(i) || snap.isDown(s) || !snap.othersChangedSinceDelete(s) {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "another pod has changed since this one's delete was refused; asked once that is tried again"}
+	return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "another pod has changed since the delete of this pod was refused; retry the delete"}
 }
 
 // othersChangedSinceDelete reports whether another pod is about to go, or has changed since the delete of s was refused.

@@ -177,9 +177,9 @@ func reasonOf(code string) v1alpha1.Reason {
 
 // defaultMessages has the message for each code that needs no details.
 var defaultMessages = map[string]string{
-	acmrequest.CodeNotAsked:     "not answered yet; the ACM is being asked",
-	acmrequest.CodeGrantExpired: "the approval ran out before it could be acted on; it is asked for again",
-	acmrequest.CodeCapFull:      "more pods have gone down since this was approved; it is asked for again",
-	acmrequest.CodeStateChanged: "the pod or what is wanted of it changed since the approval was asked for; it is asked for again",
-	acmrequest.CodeMalformed:    "the ACM's answer cannot be used; it is asked again",
+	acmrequest.CodeNotAsked:     "waiting for the ACM's decision",
+	acmrequest.CodeGrantExpired: "the approval expired before it was used; a new one is requested",
+	acmrequest.CodeCapFull:      "more pods have gone down since the approval; a new one is requested",
+	acmrequest.CodeStateChanged: "the pod or its desired state changed after the approval was requested; a new one is requested",
+	acmrequest.CodeMalformed:    "the ACM's answer cannot be used; the request is retried",
 }

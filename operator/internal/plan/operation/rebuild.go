@@ -158,7 +158,7 @@ func (snap *snapshot) rebuildForNode(i *instance) *change {
 	if s.Spec.Rebuild != nil {
 		next.Request = s.Spec.Rebuild.Request
 	}
-	why := fmt.Sprintf("node %s goes for good with its local disk, so it is to be rebuilt", next.Node)
+	why := fmt.Sprintf("node %s is being removed with the pod's local disk, so the pod is to be rebuilt", next.Node)
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) { s.Rebuild = next }}
 }
 

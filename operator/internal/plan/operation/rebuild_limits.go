@@ -23,7 +23,7 @@ func rebuildWaits(format string, args ...any) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeRebuildWaiting, Message: fmt.Sprintf(format, args...)}
 }
 
-var rebuildBeingPrepared = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "asked once the old PVs have the reclaim policy Retain"}
+var rebuildBeingPrepared = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "waiting until the old PVs have the reclaim policy Retain"}
 
 // findRebuilds notes the StatefulPods whose rebuild has started and not ended, and whether one is being prepared.
 func (snap *snapshot) findRebuilds() {
@@ -161,7 +161,7 @@ func (snap *snapshot) nonRebuildStepObstacle(i *instance) v1alpha1.Reason {
 		phase := statefulpod.RebuildPhase(s)
 		losesPVCs := phase == v1alpha1.RebuildInterrupted || phase == v1alpha1.RebuildReplacing
 		if r.Canceled || (losesPVCs && i.op.Spec.Type != v1alpha1.ScaleIn) {
-			return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "its volumes are being replaced; asked once that is done"}
+			return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "its volumes are being replaced; waiting until that is done"}
 		}
 	}
 	if snap.isDown(s) {

@@ -78,7 +78,7 @@ func (d *RequestState) GiveUp(now time.Time, timeout time.Duration) *acmrequest.
 }
 
 func timeoutText(timeout time.Duration) string {
-	return fmt.Sprintf("the ACM did not answer within %s; a late answer is dropped, it is asked again", timeout)
+	return fmt.Sprintf("the ACM did not answer within %s; the request is retried, and a late answer is ignored", timeout)
 }
 
 // retryDelay returns the exponential back-off after that many failed requests in a row.

@@ -137,7 +137,7 @@ func TestRequest(t *testing.T) {
 		require.NotContains(t, asks(p), asked[0])
 		waits := w.operation(op).Status.Instances
 		require.Equal(t, acmrequest.CodeNotAsked, waits[255].Reasons[0].Code)
-		require.Equal(t, "asked about once some of the 200 before it are created", waits[255].Reasons[0].Message)
+		require.Equal(t, "waiting until some of the 200 pods before it are created", waits[255].Reasons[0].Message)
 	})
 
 	t.Run("reports the caps", func(t *testing.T) {

@@ -59,9 +59,9 @@ func (snap *snapshot) resumeChanges() map[string]*change {
 		}
 		mayUseOtherNode := i.set != nil && maintenance.ReturnMode(i.set) != v1alpha1.ReturnSameNode
 		unpin := snap.nodeIsGone(i) || mayUseOtherNode
-		node, why := i.op.Spec.Target.Node, "maintenance of node %s is over or called off"
+		node, why := i.op.Spec.Target.Node, "the pod may run again: maintenance of node %s has ended or was canceled"
 		if i.desiredChange == changeDesired {
-			why = "another node than %s can use its volumes by now"
+			why = "the pod may run again: its volumes can now be used on a node other than %s"
 		}
 		changes[s.Name] = &change{
 			why: fmt.Sprintf(why, node),
@@ -88,7 +88,7 @@ func (snap *snapshot) deregisterChanges() map[string]*change {
 			continue
 		}
 		changes[i.old.statefulPod.Name] = &change{
-			why:   fmt.Sprintf("its application is asked to let go of it, for Operation %s", i.op.Name),
+			why:   fmt.Sprintf("the application is asked to deregister the pod, for Operation %s", i.op.Name),
 			apply: func(s *v1alpha1.StatefulPodSpec) { s.AskedToLeave = i.op.Name },
 		}
 	}
@@ -124,7 +124,7 @@ func (snap *snapshot) backInService(s *v1alpha1.StatefulPod) *change {
 	if !s.Spec.OutOfService {
 		return nil
 	}
-	why := "nothing is to be done to it anymore"
+	why := "the pod is back in service: no Operation needs to stop it anymore"
 	for _, i := range snap.instances {
 		if i.status.state.Ended() || i.statefulPod() != s || i.old.grantFor(i.op.Name) == nil {
 			continue
@@ -132,7 +132,7 @@ func (snap *snapshot) backInService(s *v1alpha1.StatefulPod) *change {
 		if i.status.state.InFlight() || snap.in.Now.Before(i.stateSince(snap.in.Now).Add(trafficDrainTimeout(i.set))) {
 			return nil
 		}
-		why = fmt.Sprintf("nobody allowed Operation %s to stop it within %s; it is asked about again", i.op.Name, trafficDrainTimeout(i.set))
+		why = fmt.Sprintf("the pod is back in service: Operation %s got no approval to stop it within %s, and starts over", i.op.Name, trafficDrainTimeout(i.set))
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) { s.OutOfService = false }}
 }
@@ -179,10 +179,10 @@ func (snap *snapshot) resizePVCs(s *v1alpha1.StatefulPod) *change {
 	if grows && snap.countGrowingPods(set.Name) >= snap.maxUnavailable(set.Name) {
 		return nil
 	}
-	why := "the set wants no larger PVCs anymore"
+	why := "the set's volumeClaimTemplates no longer request larger PVCs"
 	if grows {
 		snap.growingPods[set.Name]++
-		why = "the set wants larger PVCs"
+		why = "the set's volumeClaimTemplates request larger PVCs"
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) {
 		for c, wanted := range other {

@@ -32,7 +32,7 @@ const maxAdded = 2 * maxPending
 // assignReasons decides which instances go into the request, and gives every other waiting instance its reason.
 func (snap *snapshot) assignReasons(p *Plan) {
 	pending, added := snap.unusedApprovals(p)
-	later := fmt.Sprintf("asked about once some of the %d before it are created", maxAdded)
+	later := fmt.Sprintf("waiting until some of the %d pods before it are created", maxAdded)
 	for _, i := range snap.instances {
 		state := i.status.state
 		if state != v1alpha1.Waiting && state != v1alpha1.Denied {
@@ -44,9 +44,9 @@ func (snap *snapshot) assignReasons(p *Plan) {
 			i.status.state = v1alpha1.Waiting
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 		case i.status.todo != todoNothing:
-			i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "not wanted anymore; what was prepared is being undone"})
+			i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "the step is canceled; its preparation is being undone"})
 		case i.desiredChange != changeDesired && !i.swapContinues(), i.set == nil, i.old.statefulPod == nil && i.op.Spec.Type != v1alpha1.ScaleOut:
-			i.deferAsNotAsked("the operator has not seen yet the PodIndex that asks for this; it asks once it has")
+			i.deferAsNotAsked("waiting for the operator's cache to show the PodIndex that requests this step")
 		case why.Code == "" && i.op.Spec.Type == v1alpha1.ScaleOut && state == v1alpha1.Waiting && !pending[i.ref] && added >= maxAdded:
 			i.deferAsNotAsked(later)
 		case why.Code == "":

@@ -80,7 +80,7 @@ func (snap *snapshot) turnObstacle(i *instance) v1alpha1.Reason {
 	case !t.HasTicket() && held, t.HasTicket() && snap.line.First == node:
 		return v1alpha1.Reason{}
 	case t == nil:
-		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: fmt.Sprintf("asked once node %s has its place among the nodes that are emptied", node)}
+		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: fmt.Sprintf("waiting until node %s has its place in the order of drains", node)}
 	}
 	return waitsForTurn(node)
 }
@@ -96,7 +96,7 @@ func (snap *snapshot) whyTooEarly(i *instance, h *approval.Held) (why v1alpha1.R
 	case !t.HasTicket():
 		return waitsForTurn(node), false
 	case t.State == turn.Asking:
-		return v1alpha1.Reason{Code: acmrequest.CodeNodeOthers, Message: fmt.Sprintf("approved; it stops once the other applications on node %s are approved too", node)}, true
+		return v1alpha1.Reason{Code: acmrequest.CodeNodeOthers, Message: fmt.Sprintf("approved; the pod stops once the other applications on node %s are approved too", node)}, true
 	case h.At.Before(t.Since.Add(-maxKeptAge)):
 		return reasonOf(acmrequest.CodeStateChanged), false
 	}
