@@ -25,7 +25,7 @@ func TestAnswered(t *testing.T) {
 			eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "db-0", Annotations: map[string]string{"a": "b"}}, DeleteOptions: options}
 			sent, err := json.Marshal(eviction)
 			require.NoError(t, err)
-			text, err := json.Marshal(answered(eviction.DeepCopy(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "old"}}).Patches)
+			text, err := json.Marshal(allowEviction(eviction.DeepCopy(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "old"}}).Patches)
 			require.NoError(t, err)
 			patch, err := jsonpatch.DecodePatch(text)
 			require.NoError(t, err)

@@ -18,36 +18,41 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// reviewDeletion records that somebody who is held wants to delete a guarded Pod. The admission policy refuses that next: the API
-// server calls mutating webhooks first. If this webhook is away, the Pod stays and the controller's next try is heard.
+// reviewDeletion records a request to delete a guarded Pod, and always allows it. The admission policy refuses the delete next, since the
+// API server calls mutating webhooks first. If this webhook is unreachable, the Pod stays, and the caller's next attempt is recorded.
 func (o Options) reviewDeletion(ctx context.Context, req admission.Request) admission.Response {
 	pod := &corev1.Pod{}
 	if err := json.Unmarshal(req.OldObject.Raw, pod); err != nil {
-		return pass(ctx, fmt.Errorf("reading the Pod: %w", err))
+		return allowUnreviewed(ctx, fmt.Errorf("reading the Pod: %w", err))
 	}
-	d, hold := guard.Delete{Pod: pod, User: req.UserInfo}, v1alpha1.Hold(pod.Labels[v1alpha1.LabelGuard])
+	d := guard.Delete{Pod: pod, User: req.UserInfo}
+	hold := v1alpha1.Hold(pod.Labels[v1alpha1.LabelGuard])
 	if err := json.Unmarshal(req.Options.Raw, &d.Options); err != nil && len(req.Options.Raw) > 0 {
-		return pass(ctx, fmt.Errorf("reading the options: %w", err))
+		return allowUnreviewed(ctx, fmt.Errorf("reading the options: %w", err))
 	}
-	if hold == v1alpha1.HoldNone && !ptr.Deref(req.DryRun, false) {
+	dryRun := ptr.Deref(req.DryRun, false)
+	if hold == v1alpha1.HoldNone && !dryRun {
 		if err := o.observeDeletion(ctx, d); err != nil {
-			return pass(ctx, err)
+			return allowUnreviewed(ctx, err)
 		}
 		return admission.Allowed("")
 	}
 	partial := hold == v1alpha1.HoldPartial
-	if partial && !strings.Contains(pod.Labels[v1alpha1.LabelHolds], string(v1alpha1.HeldDeletes)) || ptr.Deref(req.DryRun, false) || statefulpod.Terminal(pod) {
+	deletesPass := partial && !strings.Contains(pod.Labels[v1alpha1.LabelHolds], string(v1alpha1.HeldDeletes))
+	if deletesPass || dryRun || statefulpod.Terminal(pod) {
 		return admission.Allowed("")
 	}
 	if err := o.recordDeletion(ctx, d, partial || hold == v1alpha1.HoldByTarget); err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	return admission.Allowed("")
 }
 
-// recordDeletion writes the request, if the user is held. everybody: that goes for more users than the listed controllers.
-func (o Options) recordDeletion(ctx context.Context, d guard.Delete, everybody bool) error {
-	reads, spod := &kube.Reads{From: o.Cached, Namespace: d.Pod.Namespace}, &v1alpha1.StatefulPod{}
+// recordDeletion writes the request to the StatefulPod, if this user's deletes are held. Those of the rule's other controllers always are.
+// With holdsAllUsers, so are those of every user who is not exempt.
+func (o Options) recordDeletion(ctx context.Context, d guard.Delete, holdsAllUsers bool) error {
+	reads := &kube.Reads{From: o.Cached, Namespace: d.Pod.Namespace}
+	spod := &v1alpha1.StatefulPod{}
 	if !reads.Get(ctx, d.Pod.Name, spod) {
 		return reads.Err
 	}
@@ -57,8 +62,13 @@ func (o Options) recordDeletion(ctx context.Context, d guard.Delete, everybody b
 		return reads.Err
 	}
 	rule, err := kube.ReadRule(ctx, o.Writer, d.Pod.Namespace)
-	// What the StatefulSet controller wants is read from the StatefulSet.
-	if rule != nil && (slices.Contains(rule.OtherControllers, d.User.Username) || everybody && !d.Exempt() && !slices.Contains(rule.StatefulSetControllers, d.User.Username)) {
+	if rule == nil {
+		return err
+	}
+	byOtherController := slices.Contains(rule.OtherControllers, d.User.Username)
+	// The deletes of the StatefulSet controller need no record: they follow from the StatefulSet's spec.
+	byHeldUser := holdsAllUsers && !d.Exempt() && !slices.Contains(rule.StatefulSetControllers, d.User.Username)
+	if byOtherController || byHeldUser {
 		return o.Writer.Patch(ctx, next, client.MergeFrom(spod), fieldOwner)
 	}
 	return err

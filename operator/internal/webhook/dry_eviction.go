@@ -17,15 +17,21 @@ import (
 	"assent.dev/assent/operator/internal/plan/operation"
 )
 
-// foresee answers a dry run as a real eviction would be answered in the end. Nil lets it go on to the PDBs and the other rules.
-func (e *evictions) foresee(ctx context.Context, r plan.EvictionRequest) *plan.Refusal {
-	reads, set := &kube.Reads{From: e.Cached, Namespace: r.Pod.Namespace}, &v1alpha1.LiStatefulSet{}
+// previewEviction answers a dry run as a real eviction would be answered in the end. Nil passes it on to the PDBs and the other admission
+// rules.
+func (e *evictions) previewEviction(ctx context.Context, r plan.EvictionRequest) *plan.Refusal {
+	reads := &kube.Reads{From: e.Cached, Namespace: r.Pod.Namespace}
+	set := &v1alpha1.LiStatefulSet{}
 	if !reads.Get(ctx, r.StatefulPod.Spec.Set, set) {
 		return &plan.Refusal{Text: fmt.Sprintf("the set of pod %s could not be looked at; ask again", r.Pod.Name)}
 	}
-	why, step := e.obstacle(ctx, reads, set, r), v1alpha1.Disrupt
-	if kind := workload.Of(set); why.Code == acmrequest.CodePodBusy && !kind.Creates() && kind.ComesBackAt(set, r.StatefulPod) != r.StatefulPod.Spec.Revision {
-		why, step = v1alpha1.Reason{}, v1alpha1.Deployment // it leaves by its update
+	why := e.operatorObstacle(ctx, reads, set, r)
+	step := v1alpha1.Disrupt
+	kind := workload.Of(set)
+	leavesByUpdate := why.Code == acmrequest.CodePodBusy && !kind.Creates() && kind.ComesBackAt(set, r.StatefulPod) != r.StatefulPod.Spec.Revision
+	if leavesByUpdate {
+		why = v1alpha1.Reason{}
+		step = v1alpha1.Deployment
 	}
 	switch {
 	case reads.Err != nil:
@@ -50,8 +56,8 @@ func (e *evictions) losesDisk(r plan.EvictionRequest) bool {
 	return r.Node != nil && plan.CannotSwap(r.StatefulPod) && e.Drainers.GoesForGood(r.Node, r.User)
 }
 
-// obstacle is what the operator itself would put in the way.
-func (e *evictions) obstacle(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet, r plan.EvictionRequest) v1alpha1.Reason {
+// operatorObstacle returns why the operator itself would hold the eviction before it asks the ACM. The code is empty if it would not.
+func (e *evictions) operatorObstacle(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet, r plan.EvictionRequest) v1alpha1.Reason {
 	of := client.MatchingLabels{v1alpha1.LabelApplication: set.ApplicationName()}
 	in := operation.Input{
 		Application: client.ObjectKey{Namespace: set.Namespace, Name: set.ApplicationName()}, Now: r.Now,

@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,116 +26,130 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
 )
 
-// evictionLimit is for all that an answer needs, below the 2 s that the API server waits.
+// evictionLimit is the timeout for answering one eviction. The API server waits 2 s.
 const evictionLimit = 1800 * time.Millisecond
 
-// evictions answers whoever wants a pod off its node.
+// evictions is the webhook for the Eviction API.
 type evictions struct{ Options }
 
-// subject is what the caches have for a pod's name.
-type subject struct {
+// evictionTarget is what the caches have for the name of the pod to evict.
+type evictionTarget struct {
 	key types.NamespacedName
-	// statefulPod of that name, and the guarded workload after which the pod may be named. Either may be nil.
+	// statefulPod has the pod's name. It may be nil.
 	statefulPod *v1alpha1.StatefulPod
-	workload    *guard.Workload
-	// set has that workload's name, and may be nil. targeted is the name while a Policy selects a StatefulSet or pods that no cache has.
-	set      *v1alpha1.LiStatefulSet
-	targeted string
+	// workload is the guarded workload that the pod may belong to, judging by its name. It may be nil.
+	workload *guard.Workload
+	// set has the workload's name. It may be nil.
+	set *v1alpha1.LiStatefulSet
+	// uncachedWorkload is the workload's name if a Policy selects it and no cache has it. It then needs a live read.
+	uncachedWorkload string
 }
 
-func (s subject) ours() bool { return s.statefulPod != nil || s.workload.Asks() || s.targeted != "" }
+// mayBeOurs reports whether the pod may belong to a LiStatefulSet or to a guarded workload.
+func (s evictionTarget) mayBeOurs() bool {
+	return s.statefulPod != nil || s.workload.Asks() || s.uncachedWorkload != ""
+}
 
-// Handle lets evictions of other pods pass, at the cost of a cache read.
+// Handle answers one eviction. Those of pods that Assent does not protect pass, at the cost of a cache read.
 func (e *evictions) Handle(ctx context.Context, req admission.Request) admission.Response {
 	ctx, cancel := context.WithTimeout(ctx, evictionLimit)
 	defer cancel()
 	eviction := &policyv1.Eviction{}
 	if err := json.Unmarshal(req.Object.Raw, eviction); err != nil {
-		return pass(ctx, fmt.Errorf("reading the eviction: %w", err))
+		return allowUnreviewed(ctx, fmt.Errorf("reading the eviction: %w", err))
 	}
 	if req.Resource.Resource == "revisions" { // the probe of kube.EvictionProblem
-		return answered(eviction, nil)
+		return allowEviction(eviction, nil)
 	}
-	s, err := e.find(ctx, types.NamespacedName{Namespace: req.Namespace, Name: req.Name})
+	s, err := e.findTarget(ctx, types.NamespacedName{Namespace: req.Namespace, Name: req.Name})
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
-	if !s.ours() {
-		return answered(eviction, nil)
+	if !s.mayBeOurs() {
+		return allowEviction(eviction, nil)
 	}
 	if e.mayBeSuspended(s) {
-		// "Go" needs a live read: the suspension may have just ended.
+		// Allowing the eviction needs a live read: the suspension may have just ended.
 		suspended, err := e.Suspension.ReadLive(ctx)
 		if err != nil {
-			return unread(req.Name, err)
+			return refuseUnreadable(req.Name, err)
 		}
 		if suspended {
-			return answered(eviction, nil)
+			return allowEviction(eviction, nil)
 		}
 	}
-	if s.targeted != "" {
-		s.workload, err = e.Targets.Workload(ctx, e.Live, types.NamespacedName{Namespace: req.Namespace, Name: s.targeted}, s.set, guard.StatefulSetKind)
+	if s.uncachedWorkload != "" {
+		s.workload, err = e.Targets.Workload(ctx, e.Live, types.NamespacedName{Namespace: req.Namespace, Name: s.uncachedWorkload}, s.set, guard.StatefulSetKind)
 	}
 	switch {
 	case err != nil && guard.Observes(s.set):
-		if !dry(req, eviction) {
+		if !isDryRun(req, eviction) {
 			e.observeUnreadEviction(ctx, s, err)
 		}
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	case err != nil:
-		return unread(req.Name, err)
+		return refuseUnreadable(req.Name, err)
 	case s.workload.Asks() && !s.workload.HoldsBack(v1alpha1.HeldDrains):
+		// This workload's drains are not held.
 	case !s.workload.Observed():
-		return e.answer(ctx, req, eviction, s)
-	case !dry(req, eviction):
+		return e.decideEviction(ctx, req, eviction, s)
+	case !isDryRun(req, eviction):
 		e.observeEviction(ctx, s)
 	}
-	return answered(eviction, nil)
+	return allowEviction(eviction, nil)
 }
 
 // mayBeSuspended reports whether the last polls saw a suspension that applies to the pod. None applies to a LiStatefulSet's.
-func (e *evictions) mayBeSuspended(s subject) bool {
+func (e *evictions) mayBeSuspended(s evictionTarget) bool {
 	ofLiStatefulSet := s.statefulPod != nil && !s.statefulPod.Spec.Guarded
 	return !ofLiStatefulSet && e.Suspension.Active()
 }
 
-func unread(pod string, err error) admission.Response {
-	return refuse(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", pod, err)})
+// refuseUnreadable refuses an eviction with a 429, because an object could not be read.
+func refuseUnreadable(pod string, err error) admission.Response {
+	return refuseEviction(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", pod, err)})
 }
 
-// answer is for a pod that may be held.
-func (e *evictions) answer(ctx context.Context, req admission.Request, eviction *policyv1.Eviction, s subject) admission.Response {
+// decideEviction allows or refuses the eviction of a pod that may be held, and records it on the StatefulPod.
+func (e *evictions) decideEviction(ctx context.Context, req admission.Request, eviction *policyv1.Eviction, s evictionTarget) admission.Response {
 	var err error
 	var refusal *plan.Refusal
 	var request plan.EvictionRequest
-	// "Wait" is safe from the cache. "Go" and "gone" need a live read: the caller may switch the node off. So does "the node is open":
-	// a drain's first eviction follows its cordon at once.
+	// A plain 429 is safe to give from the cache. An allowance or a 404 needs a live read, since the caller may then switch the node off.
+	// So does the finding that the node is open, since a drain's first eviction follows its cordon at once.
 	for _, reader := range []client.Reader{e.Cached, e.Live} {
-		if request, err = e.observe(ctx, reader, s); err != nil {
-			return unread(req.Name, err)
+		request, err = e.readRequest(ctx, reader, s)
+		if err != nil {
+			return refuseUnreadable(req.Name, err)
 		}
-		request.User, request.UID, request.DryRun = req.UserInfo.Username, meant(eviction), dry(req, eviction)
+		request.User = req.UserInfo.Username
+		request.UID = preconditionUID(eviction)
+		request.DryRun = isDryRun(req, eviction)
 		request.GracePeriodSeconds = ptr.Deref(eviction.DeleteOptions, metav1.DeleteOptions{}).GracePeriodSeconds
-		if refusal = plan.ToRefusal(request); refusal != nil && !refusal.Gone && !refusal.Once {
+		refusal = plan.ToRefusal(request)
+		if refusal != nil && !refusal.Gone && !refusal.Once {
 			break
 		}
 	}
 	if refusal != nil && refusal.Foresee {
-		refusal = e.foresee(ctx, request)
+		refusal = e.previewEviction(ctx, request)
 	}
-	switch {
-	case !request.DryRun && e.remember(ctx, request, refusal):
-		going := request.Pod.DeepCopy()
-		going.DeletionTimestamp = &metav1.Time{Time: request.Now}
-		return answered(eviction, going) // the operator evicts it, and the API server only reports success
-	case refusal == nil:
-		return answered(eviction, request.Pod)
+	if !request.DryRun {
+		taken := e.recordOutcome(ctx, request, refusal)
+		if taken {
+			going := request.Pod.DeepCopy()
+			going.DeletionTimestamp = &metav1.Time{Time: request.Now}
+			return allowEviction(eviction, going) // the operator evicts it, and the API server only reports success
+		}
 	}
-	return refuse(refusal)
+	if refusal == nil {
+		return allowEviction(eviction, request.Pod)
+	}
+	return refuseEviction(refusal)
 }
 
-// remember writes what later answers depend on, and says whether the Pod was taken meanwhile.
-func (e *evictions) remember(ctx context.Context, request plan.EvictionRequest, refusal *plan.Refusal) (taken bool) {
+// recordOutcome writes what later answers depend on, and reports whether the operator removed the Pod meanwhile.
+func (e *evictions) recordOutcome(ctx context.Context, request plan.EvictionRequest, refusal *plan.Refusal) (taken bool) {
 	var err error
 	switch {
 	case refusal == nil, refusal.Gone:
@@ -150,39 +163,41 @@ func (e *evictions) remember(ctx context.Context, request plan.EvictionRequest, 
 	return taken
 }
 
-// answered lets an eviction pass, with the mark that config/guards/evictions.yaml looks for. The API server reads the pod again, by
-// name. So an answer about one Pod is bound to its UID, and cannot hit a successor.
-func answered(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response {
+// allowEviction lets an eviction pass, with the annotation that config/guards/evictions.yaml requires. The API server then reads the pod
+// again, by name. So if about is not nil, the eviction is bound to that Pod's UID, and cannot hit a successor.
+func allowEviction(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response {
 	metav1.SetMetaDataAnnotation(&eviction.ObjectMeta, v1alpha1.AnnotationAnswered, "true")
 	patches := []jsonpatch.Operation{jsonpatch.NewOperation("add", "/metadata/annotations", eviction.Annotations)}
 	if eviction.Kind != "Revision" { // the probe has to reach the rules, which skip whatever has this label
 		metav1.SetMetaDataLabel(&eviction.ObjectMeta, v1alpha1.AnnotationAnswered, "true")
 		patches = append(patches, jsonpatch.NewOperation("add", "/metadata/labels", eviction.Labels))
 	}
-	switch o := eviction.DeleteOptions; {
+	o := eviction.DeleteOptions
+	switch {
 	case about == nil:
 	// A precondition would fail with 409 once the successor is there, which ends kubectl drain. A dry run harms neither Pod, and
 	// does all that an eviction does to a terminating one, unless it is to shorten the grace period.
 	case about.DeletionTimestamp != nil && o == nil:
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions", metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}))
-	case about.DeletionTimestamp != nil && !hurries(o, about):
+	case about.DeletionTimestamp != nil && !shortensGracePeriod(o, about):
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/dryRun", []string{metav1.DryRunAll}))
 	case o == nil:
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions", metav1.NewPreconditionDeleteOptions(string(about.UID))))
 	case o.Preconditions == nil:
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/preconditions", metav1.NewUIDPreconditions(string(about.UID))))
-	case meant(eviction) == "":
+	case preconditionUID(eviction) == "":
 		patches = append(patches, jsonpatch.NewOperation("add", "/deleteOptions/preconditions/uid", about.UID))
 	}
 	return admission.Patched("", patches...)
 }
 
-// hurries says whether the options leave a terminating Pod less time than it has.
-func hurries(o *metav1.DeleteOptions, pod *corev1.Pod) bool {
+// shortensGracePeriod reports whether the options leave a terminating Pod less time than it has.
+func shortensGracePeriod(o *metav1.DeleteOptions, pod *corev1.Pod) bool {
 	return o.GracePeriodSeconds != nil && *o.GracePeriodSeconds < ptr.Deref(pod.DeletionGracePeriodSeconds, 0)
 }
 
-func refuse(r *plan.Refusal) admission.Response {
+// refuseEviction turns a refusal into a response with status 429, 409 or 404.
+func refuseEviction(r *plan.Refusal) admission.Response {
 	code, reason := int32(http.StatusTooManyRequests), metav1.StatusReasonTooManyRequests
 	switch {
 	case r.Conflict:
@@ -195,22 +210,26 @@ func refuse(r *plan.Refusal) admission.Response {
 	return answer
 }
 
-// meant is the UID of the Pod that the eviction is for; empty when any of that name will do.
-func meant(eviction *policyv1.Eviction) types.UID {
+// preconditionUID returns the UID that the eviction names, or "" if it is for any Pod of that name.
+func preconditionUID(eviction *policyv1.Eviction) types.UID {
 	if o := eviction.DeleteOptions; o != nil && o.Preconditions != nil {
 		return ptr.Deref(o.Preconditions.UID, "")
 	}
 	return ""
 }
 
-// dry says whether nothing may be written. kubectl says so in the eviction, where the API server does not look for it.
-func dry(req admission.Request, eviction *policyv1.Eviction) bool {
-	return req.DryRun != nil && *req.DryRun ||
-		eviction.DeleteOptions != nil && slices.Contains(eviction.DeleteOptions.DryRun, metav1.DryRunAll)
+// isDryRun reports whether the eviction is a dry run. kubectl puts that into the eviction's options, which the API server does not
+// copy into the admission request.
+func isDryRun(req admission.Request, eviction *policyv1.Eviction) bool {
+	if ptr.Deref(req.DryRun, false) {
+		return true
+	}
+	return eviction.DeleteOptions != nil && slices.Contains(eviction.DeleteOptions.DryRun, metav1.DryRunAll)
 }
 
-func (e *evictions) find(ctx context.Context, key types.NamespacedName) (subject, error) {
-	s := subject{key: key, statefulPod: &v1alpha1.StatefulPod{}}
+// findTarget looks up the StatefulPod, the workload and the set that belong to a pod's name.
+func (e *evictions) findTarget(ctx context.Context, key types.NamespacedName) (evictionTarget, error) {
+	s := evictionTarget{key: key, statefulPod: &v1alpha1.StatefulPod{}}
 	found, err := kube.Get(ctx, e.Cached, key, s.statefulPod)
 	if !found {
 		s.statefulPod = nil
@@ -218,24 +237,41 @@ func (e *evictions) find(ctx context.Context, key types.NamespacedName) (subject
 	if err != nil || len(e.Guarded) == 0 {
 		return s, err
 	}
-	if s.targeted, err = e.groupOf(ctx, key); err != nil {
+	s.uncachedWorkload, err = e.groupOf(ctx, key)
+	if err != nil {
 		return s, err
 	}
-	if key.Name = cmp.Or(s.targeted, key.Name[:max(0, strings.LastIndex(key.Name, "-"))]); key.Name == "" {
+	workloadKey := types.NamespacedName{Namespace: key.Namespace, Name: s.uncachedWorkload}
+	if workloadKey.Name == "" {
+		workloadKey.Name = withoutOrdinal(key.Name)
+	}
+	if workloadKey.Name == "" {
 		return s, nil
 	}
 	reads := &kube.Reads{From: e.Cached, Namespace: key.Namespace}
-	if set := (&v1alpha1.LiStatefulSet{}); e.Targets != nil && reads.Get(ctx, key.Name, set) {
+	set := &v1alpha1.LiStatefulSet{}
+	if e.Targets != nil && reads.Get(ctx, workloadKey.Name, set) {
 		s.set = set
 	}
 	var selected bool
-	if s.workload, selected, err = e.Targets.Find(ctx, e.Cached, key, s.set, e.Guarded...); selected {
-		s.targeted = key.Name
+	s.workload, selected, err = e.Targets.Find(ctx, e.Cached, workloadKey, s.set, e.Guarded...)
+	if selected {
+		s.uncachedWorkload = workloadKey.Name
 	}
 	return s, errors.Join(reads.Err, err)
 }
 
-// groupOf names the group of a pod that a Policy selects; empty for any other. Only such a Policy's namespace pays for the live read.
+// withoutOrdinal returns a pod's name up to its last dash, or "" if it has none.
+func withoutOrdinal(pod string) string {
+	dash := strings.LastIndex(pod, "-")
+	if dash < 0 {
+		return ""
+	}
+	return pod[:dash]
+}
+
+// groupOf returns the name of the pod's group, or "" if no Policy selects the pod. It reads the Pod live, but only in a namespace with a
+// Policy that selects pods.
 func (e *evictions) groupOf(ctx context.Context, key types.NamespacedName) (name string, err error) {
 	groups, err := e.Targets.Groups(ctx, key.Namespace)
 	if len(groups.Policies) == 0 {
@@ -249,20 +285,23 @@ func (e *evictions) groupOf(ctx context.Context, key types.NamespacedName) (name
 	return name, err
 }
 
-// observe gathers what the answer depends on, Pod and Node through the reader.
-func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (plan.EvictionRequest, error) {
+// readRequest reads the objects that the answer depends on. The Pod and the Node come from r.
+func (e *evictions) readRequest(ctx context.Context, r client.Reader, s evictionTarget) (plan.EvictionRequest, error) {
 	request := plan.EvictionRequest{StatefulPod: s.statefulPod, Now: e.Clock.Now()}
 	pod := &corev1.Pod{}
 	found, err := kube.Get(ctx, r, s.key, pod)
 	if !found {
 		return request, err
 	}
-	if request.Pod = pod; s.workload.Holds(pod) {
+	request.Pod = pod
+	if s.workload.Holds(pod) {
 		edited := s.workload.Edited()
 		request.Guarded = strings.ToLower(edited.GetKind()) + "/" + edited.GetName()
 	}
-	if node := (&corev1.Node{}); e.Nodes && pod.Spec.NodeName != "" {
-		if found, err = kube.Get(ctx, r, types.NamespacedName{Name: pod.Spec.NodeName}, node); err != nil {
+	if e.Nodes && pod.Spec.NodeName != "" {
+		node := &corev1.Node{}
+		found, err = kube.Get(ctx, r, types.NamespacedName{Name: pod.Spec.NodeName}, node)
+		if err != nil {
 			return request, err
 		}
 		if found {
@@ -273,7 +312,8 @@ func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (pl
 		return request, nil
 	}
 	if request.Guarded != "" && pod.Spec.NodeName == "" {
-		if request.Changes, err = e.changes(ctx, r, s, pod); err != nil {
+		request.Changes, err = e.mayChangeRevision(ctx, r, s, pod)
+		if err != nil {
 			return request, err
 		}
 	}
@@ -282,13 +322,16 @@ func (e *evictions) observe(ctx context.Context, r client.Reader, s subject) (pl
 	return request, reads.Err
 }
 
-// changes says whether deleting a guarded Pod might do more than restart it. It is the check before the operator's own deletes.
-func (e *evictions) changes(ctx context.Context, r client.Reader, s subject, pod *corev1.Pod) (bool, error) {
-	key, standIn := client.ObjectKeyFromObject(s.workload), &v1alpha1.LiStatefulSet{}
+// mayChangeRevision reports whether deleting a guarded Pod might do more than restart it. The operator makes the same check before its own
+// deletes.
+func (e *evictions) mayChangeRevision(ctx context.Context, r client.Reader, s evictionTarget, pod *corev1.Pod) (bool, error) {
+	key := client.ObjectKeyFromObject(s.workload)
+	standIn := &v1alpha1.LiStatefulSet{}
 	w, err := e.Targets.Workload(ctx, r, key, s.set, s.workload.GroupVersionKind())
 	if err != nil || !w.Asks() {
 		return false, err
 	}
 	found, err := kube.Get(ctx, r, key, standIn)
-	return !found || !metav1.IsControlledBy(standIn, w) || !guard.DoesAsGranted(w, standIn, s.statefulPod, pod), err
+	onlyRestarts := found && metav1.IsControlledBy(standIn, w) && guard.DoesAsGranted(w, standIn, s.statefulPod, pod)
+	return !onlyRestarts, err
 }

@@ -23,7 +23,7 @@ const (
 	bodyLimit = 7 << 20
 	// strangerBodyLimit holds an eviction.
 	strangerBodyLimit = 64 << 10
-	// pathStranger labels the metrics of calls that are not believed.
+	// pathStranger labels the metrics of unauthenticated calls.
 	pathStranger = "/strangers"
 )
 
@@ -35,48 +35,54 @@ var paths = map[string]string{
 	"retry.evictions.assent.dev": PathRetry,
 }
 
-// Callers tells the API server from others who reach the port.
+// Callers distinguishes the API server from others who reach the port.
 type Callers struct {
-	// Knows says whether a token is the API server's.
+	// Knows reports whether a token is the API server's.
 	Knows func(token string) bool
 	// ClientCA is a file with CAs. If set, a caller also needs their certificate for ClientName.
 	ClientCA, ClientName string
 }
 
-// Gate serves the webhooks to the API server only, at /<token>/<the webhook's name>. The server routes is never started.
+// Gate serves the webhooks to the API server only, at /<token>/<the webhook's name>. The argument routes is never started.
 // It only routes and counts, under paths without the token: everybody may read the metrics.
 func Gate(routes webhook.Server, o Options, callers Callers) http.Handler {
 	Register(routes, o)
 	routes.Register(pathStranger, http.HandlerFunc((&evictions{o}).serveStranger))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-		path, limit := paths[name], int64(bodyLimit)
-		if !callers.Knows(token) || path == "" || !callers.certified(r) {
-			path, limit = pathStranger, strangerBodyLimit
+		path := paths[name]
+		limit := int64(bodyLimit)
+		if !callers.Knows(token) || path == "" || !callers.hasClientCertificate(r) {
+			path = pathStranger
+			limit = strangerBodyLimit
 		} else if r.ContentLength > limit {
 			http.Error(w, "the body is too large", http.StatusRequestEntityTooLarge)
 			return
 		}
 		r = r.Clone(r.Context())
-		r.URL.Path, r.URL.RawPath, r.Body = path, "", http.MaxBytesReader(w, r.Body, limit)
+		r.URL.Path = path
+		r.URL.RawPath = ""
+		r.Body = http.MaxBytesReader(w, r.Body, limit)
 		routes.WebhookMux().ServeHTTP(w, r)
 	})
 }
 
-// certified logs a failure: the caller has the token, so either the flags are wrong or the token is known to others.
-func (c Callers) certified(r *http.Request) bool {
+// hasClientCertificate reports whether the caller has the required certificate, or none is required. It logs a failure: the caller has the
+// token, so either the flags are wrong or others know the token.
+func (c Callers) hasClientCertificate(r *http.Request) bool {
 	if c.ClientCA == "" {
 		return true
 	}
-	err := c.verify(r)
+	err := c.verifyClientCertificate(r)
 	if err != nil {
 		log.FromContext(r.Context()).Error(err, "a call has the token, but not the API server's certificate", "from", r.RemoteAddr)
 	}
 	return err == nil
 }
 
-// verify reads the CAs for each call, so a rotated file counts at once. A cluster's CA also signs for kubelets and people, hence the name.
-func (c Callers) verify(r *http.Request) error {
+// verifyClientCertificate reads the CAs for each call, so a rotated file applies at once. It also checks the common name, because a
+// cluster's CA signs for kubelets and people too.
+func (c Callers) verifyClientCertificate(r *http.Request) error {
 	roots, err := c.Roots()
 	if err != nil {
 		return err
@@ -84,14 +90,15 @@ func (c Callers) verify(r *http.Request) error {
 	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
 		return errors.New("no client certificate")
 	}
-	leaf, between := r.TLS.PeerCertificates[0], x509.NewCertPool()
+	leaf := r.TLS.PeerCertificates[0]
+	intermediates := x509.NewCertPool()
 	for _, each := range r.TLS.PeerCertificates[1:] {
-		between.AddCert(each)
+		intermediates.AddCert(each)
 	}
 	if leaf.Subject.CommonName != c.ClientName {
 		return fmt.Errorf("the common name is %.64q, and --webhook-client-name is %q", leaf.Subject.CommonName, c.ClientName)
 	}
-	_, err = leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
+	_, err = leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	return err
 }
 
@@ -112,20 +119,21 @@ func (c Callers) Roots() (*x509.CertPool, error) {
 const untrustedMessage = "the Assent operator does not know this call as the API server's; ask again. " +
 	"If it lasts, the operator's log says why its webhooks lack their token"
 
-// serveStranger writes nothing, and reads only the caches. The stranger may be an API server that lacks the token for a moment. To
-// that an error means that the operator is away, and some evictions would pass. So those of our pods are told to ask again.
+// serveStranger answers an unauthenticated call. It writes nothing. The caller may be an API server that lacks the token for a moment. It
+// would treat an HTTP error like an unreachable operator, and let some evictions pass. So an eviction of one of our pods gets a 429, and
+// every other call a 403.
 func (e *evictions) serveStranger(w http.ResponseWriter, r *http.Request) {
 	review := admissionv1.AdmissionReview{}
 	if json.NewDecoder(r.Body).Decode(&review) != nil || review.Request == nil || review.Request.SubResource != "eviction" {
 		http.Error(w, untrustedMessage, http.StatusForbidden)
 		return
 	}
-	s, err := e.find(r.Context(), types.NamespacedName{Namespace: review.Request.Namespace, Name: review.Request.Name})
-	if err != nil || !s.ours() || guard.Observes(s.set) || e.mayBeSuspended(s) {
+	s, err := e.findTarget(r.Context(), types.NamespacedName{Namespace: review.Request.Namespace, Name: review.Request.Name})
+	if err != nil || !s.mayBeOurs() || guard.Observes(s.set) || e.mayBeSuspended(s) {
 		http.Error(w, untrustedMessage, http.StatusForbidden)
 		return
 	}
-	answer := refuse(&plan.Refusal{Text: untrustedMessage}).AdmissionResponse
+	answer := refuseEviction(&plan.Refusal{Text: untrustedMessage}).AdmissionResponse
 	answer.UID = review.Request.UID
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: &answer}) //nolint:errcheck // the caller has gone

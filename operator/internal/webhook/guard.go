@@ -21,22 +21,23 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// reviewGuard warns whoever labels a StatefulSet of what it will not get. It never refuses: a chart must install as it did.
+// reviewGuard warns the user who labels a StatefulSet of everything that weakens the guard. It never refuses: a chart must install as it did
+// before.
 func (o Options) reviewGuard(ctx context.Context, req admission.Request) admission.Response {
 	w, err := readWorkload(req.Object.Raw)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	old, err := readWorkload(req.OldObject.Raw)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	if !w.Asks() {
 		return admission.Allowed("")
 	}
 	policies, err := o.Targets.Policies(ctx, req.Namespace)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	w.Resolve(policies, nil)
 	set := w.Options()
@@ -44,28 +45,37 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	if why := cmp.Or(w.Unfit(), guard.BadPolicyName(set.Spec.Policy), o.FindPolicy(ctx, set).Missing); why != "" {
 		warnings = append(warnings, fmt.Sprintf("label %s=%s has no effect: %s", v1alpha1.LabelPolicy, set.Spec.Policy, why))
 	}
-	switch rule, err := kube.ReadRule(ctx, o.Writer, req.Namespace); {
-	case err != nil:
-	case rule == nil && o.Suspension.Active():
-		warnings = append(warnings, guard.SuspendedText)
-	case rule == nil:
-		warnings = append(warnings, guard.NoRule)
-	case rule.Old:
-		warnings = append(warnings, guard.OldRules)
-	default:
-		if problem, err := kube.EvictionProblem(ctx, o.Writer, req.Namespace, "", v1alpha1.HoldByOwner); err == nil && problem != "" {
-			warnings = append(warnings, problem)
-		}
-	}
-	// A weakness may be a choice, so each is told once.
+	warnings = append(warnings, o.warnOfAdmissionPolicies(ctx, req.Namespace)...)
+	// A weakness may be deliberate, so only new ones are reported.
 	warnings = append(warnings, slices.DeleteFunc(w.Weaknesses(), func(s string) bool { return slices.Contains(old.Weaknesses(), s) })...)
 	if old == nil || old.GetLabels()[v1alpha1.LabelPolicy] != set.Spec.Policy {
 		warnings = append(warnings, o.warnOfSecrets(ctx, w, set)...)
 	}
 	if old != nil && !old.Asks() {
-		warnings = slices.Concat(warnings, besideHelm(w, req), o.tryLabel(ctx, w))
+		warnings = slices.Concat(warnings, warnOfHelmRelease(w, req), o.tryLabel(ctx, w))
 	}
 	return admission.Allowed("").WithWarnings(warnings...)
+}
+
+// warnOfAdmissionPolicies returns a warning if the admission policies that hold deletes and evictions are missing, outdated or
+// suspended. It returns none if they cannot be probed.
+func (o Options) warnOfAdmissionPolicies(ctx context.Context, namespace string) []string {
+	rule, err := kube.ReadRule(ctx, o.Writer, namespace)
+	switch {
+	case err != nil:
+		return nil
+	case rule == nil && o.Suspension.Active():
+		return []string{guard.SuspendedText}
+	case rule == nil:
+		return []string{guard.NoRule}
+	case rule.Old:
+		return []string{guard.OldRules}
+	}
+	problem, err := kube.EvictionProblem(ctx, o.Writer, namespace, "", v1alpha1.HoldByOwner)
+	if err != nil || problem == "" {
+		return nil
+	}
+	return []string{problem}
 }
 
 // warnOfSecrets tells the user which Secrets the label lets the ACM read.
@@ -80,7 +90,7 @@ func (o Options) warnOfSecrets(ctx context.Context, w *guard.Workload, set *v1al
 	return []string{fmt.Sprintf("Assent will read Secret %s to reach the members of %s; a Policy's spec.connection overrides that", strings.Join(names, ", "), w.GetName())}
 }
 
-// readWorkload is nil for a request without that object.
+// readWorkload decodes a request's object. It returns nil if raw is empty.
 func readWorkload(raw []byte) (*guard.Workload, error) {
 	if len(raw) == 0 {
 		return nil, nil
@@ -92,22 +102,24 @@ func readWorkload(raw []byte) (*guard.Workload, error) {
 	return guard.Read(object)
 }
 
-// besideHelm warns of a label that kubectl puts on what Helm has installed.
-func besideHelm(w *guard.Workload, req admission.Request) []string {
-	release, options := w.GetAnnotations()["meta.helm.sh/release-name"], metav1.UpdateOptions{}
+// warnOfHelmRelease warns if kubectl adds the label to a StatefulSet that Helm has installed.
+func warnOfHelmRelease(w *guard.Workload, req admission.Request) []string {
+	release := w.GetAnnotations()["meta.helm.sh/release-name"]
+	options := metav1.UpdateOptions{}
 	if release == "" || json.Unmarshal(req.Options.Raw, &options) != nil || !strings.HasPrefix(options.FieldManager, "kubectl") {
 		return nil
 	}
 	return []string{fmt.Sprintf("helm upgrade --force-replace drops this label, which ends the guard; put it into the values of release %s", release)}
 }
 
-// tryLabel labels one of the Pods in a dry run. A rule that came after the Pods may refuse every update of them.
+// tryLabel labels one of the Pods in a dry run, and returns a warning if that is refused. An admission rule that is newer than the Pods may
+// refuse every update of them.
 func (o Options) tryLabel(ctx context.Context, w *guard.Workload) []string {
 	pods := &corev1.PodList{}
 	err := o.Live.List(ctx, pods, client.InNamespace(w.GetNamespace()), client.MatchingLabelsSelector{Selector: w.Selector}, client.Limit(10))
 	at := slices.IndexFunc(pods.Items, func(p corev1.Pod) bool { return metav1.IsControlledBy(&p, w) })
 	if err != nil || at < 0 {
-		return nil // the stand-in will tell
+		return nil // the stand-in's status will report a refusal
 	}
 	next := pods.Items[at].DeepCopy()
 	metav1.SetMetaDataLabel(&next.ObjectMeta, v1alpha1.LabelSet, w.GetName())
@@ -121,7 +133,7 @@ func (o Options) tryLabel(ctx context.Context, w *guard.Workload) []string {
 func (o Options) reviewGuardEnd(ctx context.Context, req admission.Request) admission.Response {
 	old, err := readWorkload(req.OldObject.Raw)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	if !old.Asks() || o.needsNoLabel(ctx, req, old) {
 		return admission.Allowed("")
@@ -140,7 +152,8 @@ func (o Options) reviewGuardEnd(ctx context.Context, req admission.Request) admi
 		"the guard of %s ends, and its pods stay; give their next StatefulSet the label %s=%s", old.GetName(), v1alpha1.LabelPolicy, policy))
 }
 
-// needsNoLabel says whether nothing was held, or a Policy holds the StatefulSet as the request leaves it.
+// needsNoLabel reports whether removing the label loses nothing: the StatefulSet was only observed, or a Policy still selects it after the
+// request.
 func (o Options) needsNoLabel(ctx context.Context, req admission.Request, old *guard.Workload) bool {
 	policies, err := o.Targets.Policies(ctx, req.Namespace)
 	next, errNext := readWorkload(req.Object.Raw)

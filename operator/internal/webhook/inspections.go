@@ -34,7 +34,7 @@ type inspections struct {
 	quota inspectionQuota
 }
 
-// Handle puts a failure into the status too. The API server logs a refusal, and people set alerts on refusals.
+// Handle answers an Inspection in its status. A failure goes there too, because the API server logs refusals, and people set alerts on them.
 func (i *inspections) Handle(ctx context.Context, r admission.Request) admission.Response {
 	if !ptr.Deref(r.DryRun, false) {
 		return admission.Denied("an Inspection is never stored; use kubectl assent, or add --dry-run=server")
@@ -50,18 +50,20 @@ func (i *inspections) Handle(ctx context.Context, r admission.Request) admission
 	if len(inspection.Spec.Pods) > maxInspectedPods {
 		return admission.Denied(fmt.Sprintf("spec.pods: name at most %d at a time", maxInspectedPods))
 	}
-	return admission.Patched("", jsonpatch.NewOperation("add", "/status", i.answer(ctx, r.Namespace, inspection.Spec)))
+	return admission.Patched("", jsonpatch.NewOperation("add", "/status", i.inspectSet(ctx, r.Namespace, inspection.Spec)))
 }
 
-func (i *inspections) answer(ctx context.Context, namespace string, spec v1alpha1.InspectionSpec) v1alpha1.InspectionStatus {
+// inspectSet calls the ACM of the set that the spec names, if the namespace's quota allows it.
+func (i *inspections) inspectSet(ctx context.Context, namespace string, spec v1alpha1.InspectionSpec) v1alpha1.InspectionStatus {
 	set := &v1alpha1.LiStatefulSet{}
-	switch err := i.Cached.Get(ctx, client.ObjectKey{Namespace: namespace, Name: spec.Set}, set); {
+	err := i.Cached.Get(ctx, client.ObjectKey{Namespace: namespace, Name: spec.Set}, set)
+	switch {
 	case apierrors.IsNotFound(err):
 		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionFailed, Message: fmt.Sprintf("spec.set: the operator knows no set %.80q in namespace %s", spec.Set, namespace)}
 	case err != nil:
 		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionFailed, Message: fmt.Sprintf("the operator cannot read the set: %v", err)}
 	}
-	if !i.quota.take(namespace, i.Clock.Now()) {
+	if !i.quota.tryAcquire(namespace, i.Clock.Now()) {
 		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionBusy, Message: "the operator has too many such requests; ask again, or end a --watch in namespace " + namespace}
 	}
 	defer i.quota.release(namespace)
@@ -74,7 +76,8 @@ type inspectionQuota struct {
 	rates    quota.Rates
 }
 
-func (q *inspectionQuota) take(namespace string, now time.Time) bool {
+// tryAcquire reports whether the namespace may start an Inspection now. If so, the caller must call release.
+func (q *inspectionQuota) tryAcquire(namespace string, now time.Time) bool {
 	if q.inFlight.Take(namespace, 1, inspectionsOfNamespace, inspectionsOfAll) != nil {
 		return false
 	}

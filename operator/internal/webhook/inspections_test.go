@@ -74,11 +74,11 @@ func TestInspections(t *testing.T) {
 	t.Run("in flight", func(t *testing.T) {
 		var q inspectionQuota
 		for n := range inspectionsOfAll {
-			require.True(t, q.take(fmt.Sprint(n), now.Now()))
-			require.False(t, q.take(fmt.Sprint(n), now.Now()))
+			require.True(t, q.tryAcquire(fmt.Sprint(n), now.Now()))
+			require.False(t, q.tryAcquire(fmt.Sprint(n), now.Now()))
 		}
-		require.False(t, q.take("late", now.Now()))
+		require.False(t, q.tryAcquire("late", now.Now()))
 		q.release("0")
-		require.True(t, q.take("later", now.Now().Add(time.Hour)))
+		require.True(t, q.tryAcquire("later", now.Now().Add(time.Hour)))
 	})
 }

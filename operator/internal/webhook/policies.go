@@ -20,22 +20,24 @@ import (
 // PathPolicy is that of the webhook for Policies.
 const PathPolicy = "/review-policies"
 
-// reviewPolicy refuses a Policy with a mistake. One that passes unchecked shows the mistake in its status, and decides nothing new.
+// reviewPolicy refuses a Policy with a mistake. A Policy that is stored unchecked shows the mistake in its status, and its new rules do not
+// apply.
 func (o Options) reviewPolicy(ctx context.Context, req admission.Request) admission.Response {
 	if o.CheckPolicy == nil {
 		return admission.Allowed("").WithWarnings("the operator started before the CRD Policy was installed; the platform team has to restart it")
 	}
-	p, old, stored := &v1alpha1.Policy{}, &v1alpha1.Policy{}, &v1alpha1.PolicyList{}
+	p, old := &v1alpha1.Policy{}, &v1alpha1.Policy{}
+	stored := &v1alpha1.PolicyList{}
 	if err := json.Unmarshal(req.Object.Raw, p); err != nil {
 		return admission.Denied(err.Error())
 	}
 	if err := o.Cached.List(ctx, stored, client.InNamespace(req.Namespace), client.UnsafeDisableDeepCopy); err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	if why := policy.TooMany(p, stored.Items); why != "" {
 		return admission.Denied(why)
 	}
-	// A finalizer must come off a Policy whose rules have gone bad.
+	// An unchanged spec passes, so that a finalizer can be removed from a Policy whose rules have become invalid.
 	if json.Unmarshal(req.OldObject.Raw, old) == nil && equality.Semantic.DeepEqual(old.Spec, p.Spec) {
 		return admission.Allowed("")
 	}

@@ -32,32 +32,33 @@ import (
 // dryRunLimit bounds the dry run of a template. A problem that it misses shows when the first Pod is created.
 const dryRunLimit = 3 * time.Second
 
-// stamp records the author beside an override. An unchanged override keeps its author. It writes nothing else: a set
-// must mean the same whether or not the webhook saw it.
-func stamp(ctx context.Context, req admission.Request) admission.Response {
-	now, err := annotations(req.Object.Raw)
+// stampOverrideAuthor records the author beside a break-glass annotation. An unchanged override keeps its author. It writes nothing else to
+// a set, which must mean the same whether or not the webhook saw it. On a Policy it only sets the annotation that shows that
+// the webhook answered.
+func stampOverrideAuthor(ctx context.Context, req admission.Request) admission.Response {
+	current, err := decodeAnnotations(req.Object.Raw)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	if req.Resource.Resource == "policies" { // config/guards/new_targets.yaml warns without this
-		marked := labels.Merge(now, labels.Set{v1alpha1.AnnotationAnswered: string(req.UID)})
+		marked := labels.Merge(current, labels.Set{v1alpha1.AnnotationAnswered: string(req.UID)})
 		return admission.Patched("", jsonpatch.NewOperation("add", "/metadata/annotations", marked))
 	}
-	was, err := annotations(req.OldObject.Raw)
+	previous, err := decodeAnnotations(req.OldObject.Raw)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	const path = "/metadata/annotations/assent.dev~1break-glass-by"
-	override, there := now[v1alpha1.AnnotationBreakGlass]
-	by, named := now[v1alpha1.AnnotationBreakGlassBy]
+	override, there := current[v1alpha1.AnnotationBreakGlass]
+	by, named := current[v1alpha1.AnnotationBreakGlassBy]
 	if !there {
 		if named {
 			return admission.Patched("", jsonpatch.NewOperation("remove", path, nil))
 		}
 		return admission.Allowed("")
 	}
-	want := was[v1alpha1.AnnotationBreakGlassBy]
-	if old, before := was[v1alpha1.AnnotationBreakGlass]; !before || old != override || want == "" {
+	want := previous[v1alpha1.AnnotationBreakGlassBy]
+	if old, before := previous[v1alpha1.AnnotationBreakGlass]; !before || old != override || want == "" {
 		want = req.UserInfo.Username
 		log.FromContext(ctx).Info("somebody breaks the glass", "by", want, "order", override)
 	}
@@ -67,7 +68,7 @@ func stamp(ctx context.Context, req admission.Request) admission.Response {
 	return admission.Patched("", jsonpatch.NewOperation("add", path, want))
 }
 
-func annotations(raw []byte) (map[string]string, error) {
+func decodeAnnotations(raw []byte) (map[string]string, error) {
 	o := metav1.PartialObjectMetadata{}
 	if len(raw) == 0 {
 		return nil, nil
@@ -78,8 +79,8 @@ func annotations(raw []byte) (map[string]string, error) {
 	return o.Annotations, nil
 }
 
-// pass allows a request that could not be reviewed.
-func pass(ctx context.Context, err error) admission.Response {
+// allowUnreviewed allows a request that could not be reviewed, with a warning.
+func allowUnreviewed(ctx context.Context, err error) admission.Response {
 	log.FromContext(ctx).Error(err, "a request passes unseen")
 	return admission.Allowed("").WithWarnings("the operator could not look at this: " + err.Error())
 }
@@ -87,11 +88,11 @@ func pass(ctx context.Context, err error) admission.Response {
 // sets reviews LiStatefulSets.
 type sets struct{ Options }
 
-// Handle refuses what can never work, in the words of the plan.
+// Handle refuses a set that can never work, with the problems that Review and the dry runs find.
 func (s *sets) Handle(ctx context.Context, req admission.Request) admission.Response {
-	set, err := decode(req.Object.Raw)
+	set, err := decodeSet(req.Object.Raw)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	if set == nil || set.DeletionTimestamp != nil {
 		return admission.Allowed("")
@@ -99,23 +100,23 @@ func (s *sets) Handle(ctx context.Context, req admission.Request) admission.Resp
 	if _, asks := set.Annotations[plan.AnnotationFindPolicy]; asks && ptr.Deref(req.DryRun, false) {
 		return admission.Denied(plan.PolicyAnswer(s.FindPolicy(ctx, set)))
 	}
-	old, err := decode(req.OldObject.Raw)
+	old, err := decodeSet(req.OldObject.Raw)
 	if err != nil {
-		return pass(ctx, err)
+		return allowUnreviewed(ctx, err)
 	}
 	operations := &v1alpha1.OperationList{}
 	if plan.ChangesOverride(set, old) {
 		err := s.Live.List(ctx, operations, client.InNamespace(set.Namespace), client.MatchingLabels{v1alpha1.LabelSet: set.Name})
 		if err != nil {
-			return pass(ctx, fmt.Errorf("listing the operations of %s: %w", set.Name, err))
+			return allowUnreviewed(ctx, fmt.Errorf("listing the operations of %s: %w", set.Name, err))
 		}
 	}
-	v := plan.Review(plan.Edit{Set: set, Old: old, Namesake: s.namesake(ctx, set, old), ACMs: s.ACMs, Operations: operations.Items, Now: s.Clock.Now()})
+	v := plan.Review(plan.Edit{Set: set, Old: old, Namesake: s.readNamesake(ctx, set, old), ACMs: s.ACMs, Operations: operations.Items, Now: s.Clock.Now()})
 	if len(v.Problems) == 0 {
-		s.try(ctx, set, &v)
+		s.dryRunTemplates(ctx, set, &v)
 	}
 	if len(v.Problems) == 0 {
-		s.askForPolicy(ctx, set, old, &v)
+		s.warnOfUnusablePolicy(ctx, set, old, &v)
 		return admission.Allowed("").WithWarnings(v.Warnings...)
 	}
 	refusal := admission.Errored(http.StatusUnprocessableEntity, errors.New(strings.Join(v.Problems, "; and ")))
@@ -123,8 +124,8 @@ func (s *sets) Handle(ctx context.Context, req admission.Request) admission.Resp
 	return refusal.WithWarnings(v.Warnings...)
 }
 
-// namesake reads the StatefulSet that has a new set's name. If that fails, the rest of the review still counts.
-func (s *sets) namesake(ctx context.Context, set, old *v1alpha1.LiStatefulSet) *appsv1.StatefulSet {
+// readNamesake returns the StatefulSet that has a new set's name, or nil. If the read fails, the rest of the review still applies.
+func (s *sets) readNamesake(ctx context.Context, set, old *v1alpha1.LiStatefulSet) *appsv1.StatefulSet {
 	if old != nil {
 		return nil
 	}
@@ -138,7 +139,7 @@ func (s *sets) namesake(ctx context.Context, set, old *v1alpha1.LiStatefulSet) *
 	return found
 }
 
-func decode(raw []byte) (*v1alpha1.LiStatefulSet, error) {
+func decodeSet(raw []byte) (*v1alpha1.LiStatefulSet, error) {
 	if len(raw) == 0 {
 		return nil, nil
 	}
@@ -149,16 +150,19 @@ func decode(raw []byte) (*v1alpha1.LiStatefulSet, error) {
 	return set, nil
 }
 
-// try asks the API server whether it would take a Pod of each new template. Found out later, it would be after the first
-// running pod was removed for it.
-func (s *sets) try(ctx context.Context, set *v1alpha1.LiStatefulSet, v *plan.Verdict) {
+// dryRunTemplates creates a Pod or a PVC of each new template in a dry run, and adds the results to the verdict. Otherwise a bad template
+// would only show after the first running pod was removed for it.
+func (s *sets) dryRunTemplates(ctx context.Context, set *v1alpha1.LiStatefulSet, v *plan.Verdict) {
 	ctx, cancel := context.WithTimeout(ctx, dryRunLimit)
 	defer cancel()
 	for _, path := range slices.Sorted(maps.Keys(v.Templates)) {
 		t := v.Templates[path]
 		pod := &corev1.Pod{ObjectMeta: *t.ObjectMeta.DeepCopy(), Spec: t.Spec}
-		pod.Name, pod.GenerateName, pod.Namespace = "", set.Name+"-", set.Namespace
-		judge(ctx, v, path, "pod", kube.Create(ctx, s.Writer, pod, t.Unknown, client.DryRunAll))
+		pod.Name = ""
+		pod.GenerateName = set.Name + "-"
+		pod.Namespace = set.Namespace
+		err := kube.Create(ctx, s.Writer, pod, t.Unknown, client.DryRunAll)
+		addDryRunResult(ctx, v, path, "pod", err)
 	}
 	for _, path := range slices.Sorted(maps.Keys(v.Claims)) {
 		pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{GenerateName: set.Name + "-", Namespace: set.Namespace}, Spec: v.Claims[path].Spec}
@@ -166,23 +170,24 @@ func (s *sets) try(ctx context.Context, set *v1alpha1.LiStatefulSet, v *plan.Ver
 		if err == nil {
 			err = kube.Create(ctx, s.Writer, pvc, fields, client.DryRunAll)
 		}
-		judge(ctx, v, path, "PVC", err)
+		addDryRunResult(ctx, v, path, "PVC", err)
 	}
 }
 
-// judge adds the answer to a dry run to the verdict.
-func judge(ctx context.Context, v *plan.Verdict, path, kind string, err error) {
+// addDryRunResult adds the error of a dry run to the verdict, as a problem or a warning.
+func addDryRunResult(ctx context.Context, v *plan.Verdict, path, kind string, err error) {
 	if err == nil {
 		return
 	}
 	// The API server names unknown fields in its text alone (strictDecodingError in k8s.io/apimachinery).
-	switch _, fields, strict := strings.Cut(err.Error(), "strict decoding error: "); {
+	_, fields, strict := strings.Cut(err.Error(), "strict decoding error: ")
+	switch {
 	case apierrors.IsBadRequest(err) && strict:
 		v.Problems = append(v.Problems, fmt.Sprintf("%s: %s; correct or remove the field", path, fields))
 	case apierrors.IsBadRequest(err) && strings.Contains(err.Error(), "cannot be handled as"): // a new field has a value of the wrong type
 		v.Problems = append(v.Problems, fmt.Sprintf("%s: %v", path, err))
 	case apierrors.IsInvalid(err):
-		v.Problems = append(v.Problems, causes(path, err)...)
+		v.Problems = append(v.Problems, invalidFieldMessages(path, err)...)
 	case apierrors.IsForbidden(err):
 		v.Warnings = append(v.Warnings, fmt.Sprintf("%s: a %s of it would be refused now: %v", path, kind, err))
 	default:
@@ -190,11 +195,14 @@ func judge(ctx context.Context, v *plan.Verdict, path, kind string, err error) {
 	}
 }
 
-// askForPolicy warns of a policy that no ACM can decide by. Nothing would say so before the next step of a running set is
-// due, and that may be a drain in the middle of the night.
-func (s *sets) askForPolicy(ctx context.Context, set, old *v1alpha1.LiStatefulSet, v *plan.Verdict) {
-	if old == nil || set.Spec.Policy == old.Spec.Policy && set.ACMName() == old.ACMName() {
-		return // a new set waits for its first approval, and says so
+// warnOfUnusablePolicy warns if a running set switches to a policy that its ACM cannot use. Otherwise that would only show at the set's next
+// step, which may be a drain in the middle of the night.
+func (s *sets) warnOfUnusablePolicy(ctx context.Context, set, old *v1alpha1.LiStatefulSet, v *plan.Verdict) {
+	if old == nil {
+		return // a new set waits for its first approval, and its status says why
+	}
+	if set.Spec.Policy == old.Spec.Policy && set.ACMName() == old.ACMName() {
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, dryRunLimit)
 	defer cancel()
@@ -209,8 +217,8 @@ func (s *sets) askForPolicy(ctx context.Context, set, old *v1alpha1.LiStatefulSe
 	}
 }
 
-// causes are the API server's own words, under the field's name in the set.
-func causes(path string, err error) []string {
+// invalidFieldMessages returns the API server's message for each invalid field, with the field's path in the set.
+func invalidFieldMessages(path string, err error) []string {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) || status.Status().Details == nil || len(status.Status().Details.Causes) == 0 {
 		return []string{fmt.Sprintf("%s: %v", path, err)}

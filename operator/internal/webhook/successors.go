@@ -15,16 +15,18 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// labelSuccessor folds the guard's labels into the creation of a Pod. Every StatefulSet of the cluster waits for this answer, so it
-// reads only the caches, and only the Pod's metadata. What a lagging cache gets wrong, the guard controller corrects.
+// labelSuccessor adds the guard's labels to a Pod while it is created. Every StatefulSet of the cluster waits for this answer, so it reads
+// only the caches, and only the Pod's metadata. The guard controller corrects what a lagging cache gets wrong.
 func (o Options) labelSuccessor(ctx context.Context, req admission.Request) admission.Response {
-	reads, spod, set := &kube.Reads{From: o.Cached, Namespace: req.Namespace}, &v1alpha1.StatefulPod{}, &v1alpha1.LiStatefulSet{}
+	reads := &kube.Reads{From: o.Cached, Namespace: req.Namespace}
+	spod := &v1alpha1.StatefulPod{}
+	set := &v1alpha1.LiStatefulSet{}
 	if !reads.Get(ctx, req.Name, spod) || !reads.Get(ctx, spod.Spec.Set, set) {
 		return admission.Allowed("")
 	}
 	pod := &metav1.PartialObjectMetadata{}
 	if err := json.Unmarshal(req.Object.Raw, pod); err != nil {
-		return pass(ctx, fmt.Errorf("reading the Pod: %w", err))
+		return allowUnreviewed(ctx, fmt.Errorf("reading the Pod: %w", err))
 	}
 	labels := guard.SuccessorLabels(set, spod, &corev1.Pod{ObjectMeta: pod.ObjectMeta})
 	if labels == nil {

@@ -48,15 +48,15 @@ type Options struct {
 	ACMs []string
 	// CheckPolicy asks the ACM for the mistakes of a Policy; nil if the cache has no Policies.
 	CheckPolicy func(context.Context, *v1alpha1.Policy) (problems, warnings []string)
-	// Inspect asks the set's ACM for what a person wants to know.
+	// Inspect answers an Inspection by a call to the set's ACM.
 	Inspect func(context.Context, *v1alpha1.LiStatefulSet, v1alpha1.InspectionSpec) v1alpha1.InspectionStatus
 	// Foresee asks the set's ACM what would hold a pod's drain. Without it, no dry run passes.
 	Foresee func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) v1alpha1.Reason
-	// Drainers tell a dry run whether a node goes for good.
+	// Drainers are used in a dry run, to find out whether a node will be deleted.
 	Drainers maintenance.Drainers
-	// Nodes may be read.
+	// Nodes is true if the operator may read Nodes.
 	Nodes bool
-	// Guarded are the kinds of workloads that may ask for the guard. The cache has those that do.
+	// Guarded are the kinds of workloads that can be guarded. The cache has those with the label.
 	Guarded []schema.GroupVersionKind
 	// Targets is nil where there are no Policies. Otherwise WouldHold and Recorder are needed, for mode Observe.
 	Targets   *kube.Targets
@@ -64,7 +64,7 @@ type Options struct {
 	Recorder  wouldhold.Recorder
 	// Suspension may be nil.
 	Suspension *kube.Suspension
-	// PolicyFault asks an ACM what is wrong with a policy as such; empty when nothing, or when nobody can tell.
+	// PolicyFault asks an ACM why a policy is unusable. The result is empty if it is usable, or if the ACM does not answer.
 	PolicyFault func(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string
 	// FindPolicy asks the set's ACM whether it has the set's policy.
 	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) acmrequest.PolicyLookup
@@ -72,11 +72,11 @@ type Options struct {
 	PodSecrets func(context.Context, *v1alpha1.LiStatefulSet, *corev1.PodSpec) []string
 }
 
-// Register adds the webhooks to a server that believes every caller. One that listens needs the Gate.
+// Register adds the webhooks to a server, without authentication. A server that listens needs the Gate.
 func Register(s webhook.Server, o Options) {
 	for path, handler := range map[string]admission.Handler{
 		PathPolicy:    admission.HandlerFunc(o.reviewPolicy),
-		PathStamp:     admission.HandlerFunc(stamp),
+		PathStamp:     admission.HandlerFunc(stampOverrideAuthor),
 		PathInspect:   &inspections{Options: o},
 		PathReview:    &sets{o},
 		PathEviction:  &evictions{o},
@@ -85,7 +85,7 @@ func Register(s webhook.Server, o Options) {
 		PathDeletion:  admission.HandlerFunc(o.reviewDeletion),
 		PathSuccessor: admission.HandlerFunc(o.labelSuccessor),
 	} {
-		// A panic that is recovered is a refusal; one that breaks the connection lets the request pass.
+		// A recovered panic would refuse the request. An unrecovered one breaks the connection, which lets the request pass.
 		s.Register(path, (&admission.Webhook{Handler: handler}).WithRecoverPanic(false))
 	}
 	s.Register(PathRetry, probe.UnansweredEvictions(kube.Probes(o.Writer)))

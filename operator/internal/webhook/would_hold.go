@@ -20,8 +20,10 @@ import (
 
 // observeDeletion records a delete that mode Enforce would have asked the policy about.
 func (o Options) observeDeletion(ctx context.Context, d guard.Delete) error {
-	key, set := client.ObjectKey{Namespace: d.Pod.Namespace, Name: d.Pod.Labels[v1alpha1.LabelSet]}, &v1alpha1.LiStatefulSet{}
-	if _, err := kube.Get(ctx, o.Cached, key, set); err != nil || !guard.Observes(set) || d.Exempt() {
+	key := client.ObjectKey{Namespace: d.Pod.Namespace, Name: d.Pod.Labels[v1alpha1.LabelSet]}
+	set := &v1alpha1.LiStatefulSet{}
+	_, err := kube.Get(ctx, o.Cached, key, set)
+	if err != nil || !guard.Observes(set) || d.Exempt() {
 		return err
 	}
 	step, err := o.stepOfDeletion(ctx, set, d)
@@ -35,7 +37,7 @@ func (o Options) observeDeletion(ctx context.Context, d guard.Delete) error {
 	return err
 }
 
-// stepOfDeletion is empty for a delete that passes in both modes.
+// stepOfDeletion returns the type of step that mode Enforce would make of the delete, or "" if the delete passes in both modes.
 func (o Options) stepOfDeletion(ctx context.Context, set *v1alpha1.LiStatefulSet, d guard.Delete) (v1alpha1.OperationType, error) {
 	rule, err := kube.ReadRule(ctx, o.Writer, set.Namespace)
 	if rule == nil {
@@ -55,7 +57,7 @@ func (o Options) stepOfDeletion(ctx context.Context, set *v1alpha1.LiStatefulSet
 }
 
 // observeEviction records an eviction that mode Enforce would have asked the policy about.
-func (o Options) observeEviction(ctx context.Context, s subject) {
+func (o Options) observeEviction(ctx context.Context, s evictionTarget) {
 	pod := o.runningPod(ctx, s.key)
 	if pod != nil && guard.Observes(s.set) && s.workload.Has(pod) {
 		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod, o.WouldHold(ctx, s.set, v1alpha1.Disrupt, pod.Name))
@@ -63,14 +65,14 @@ func (o Options) observeEviction(ctx context.Context, s subject) {
 }
 
 // observeUnreadEviction records an eviction as not judged, since its workload could not be read.
-func (o Options) observeUnreadEviction(ctx context.Context, s subject, cause error) {
+func (o Options) observeUnreadEviction(ctx context.Context, s evictionTarget, cause error) {
 	pod := o.runningPod(ctx, s.key)
 	if pod != nil && pod.Labels[v1alpha1.LabelSet] == s.set.Name && s.set.Spec.Guards.Held().Has(v1alpha1.HeldDrains) {
 		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod, notAsked(cause))
 	}
 }
 
-// runningPod returns nil for a pod whose eviction is no step.
+// runningPod returns the Pod, or nil if it is missing, terminating, finished or on no node. Evicting such a Pod is no step.
 func (o Options) runningPod(ctx context.Context, key client.ObjectKey) *corev1.Pod {
 	// The cache lacks a new pod until it has our labels, and may still have its predecessor.
 	for _, reader := range []client.Reader{o.Live, o.Cached} {
@@ -87,6 +89,7 @@ func (o Options) runningPod(ctx context.Context, key client.ObjectKey) *corev1.P
 	return nil
 }
 
+// notAsked returns the record of a step that the policy was not asked about, because of an error.
 func notAsked(cause error) *v1alpha1.ObservedStep {
 	return &v1alpha1.ObservedStep{Verdict: string(acmrequest.Defer), Reason: v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: cause.Error()}}
 }
@@ -98,11 +101,15 @@ func (o Options) recordStep(ctx context.Context, set *v1alpha1.LiStatefulSet, ki
 		step.ObservedStep = *held
 		step.RefusedByPDB = kind == v1alpha1.Disrupt && o.refusedByPDB(ctx, pod)
 	}
-	step.Time, step.Pod, step.PodUID, step.Type = metav1.NewTime(o.Clock.Now()), pod.Name, string(pod.UID), kind
+	step.Time = metav1.NewTime(o.Clock.Now())
+	step.Pod = pod.Name
+	step.PodUID = string(pod.UID)
+	step.Type = kind
 	o.Recorder.Record(ctx, client.ObjectKeyFromObject(set), step)
 }
 
-// refusedByPDB prefers a live read, since the drain's previous eviction may just have used the PDB up.
+// refusedByPDB reports whether a PDB would refuse the pod's eviction. It prefers a live read, since the drain's previous eviction may just
+// have used the PDB up.
 func (o Options) refusedByPDB(ctx context.Context, pod *corev1.Pod) bool {
 	for _, reader := range []client.Reader{o.Live, o.Cached} {
 		reads := &kube.Reads{From: reader, Namespace: pod.Namespace}

@@ -9,36 +9,40 @@ import (
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// canaries are looked at when they change: a set may always be scaled below what its canaries ask for, and they shrink with it.
-func (r *review) canaries() {
+// checkCanaries checks spec.canaries, but only if the edit changes them. A set may always be scaled below the size of its canaries, which
+// then shrink with it.
+func (r *review) checkCanaries() {
 	all := r.Set.Spec.Canaries
 	if len(all) == 0 || reflect.DeepEqual(all, r.Old.Spec.Canaries) {
 		return
 	}
-	taken, total, n := map[int32]string{}, 0, listatefulset.Replicas(r.Set)
+	taken := map[int32]string{}
+	total := 0
+	n := listatefulset.Replicas(r.Set)
 	for i := range all {
 		c := &all[i]
 		path := fmt.Sprintf("spec.canaries[%s]", c.Name)
 		for _, index := range c.Indices {
-			switch other, twice := taken[index]; {
+			other, twice := taken[index]
+			switch {
 			case twice:
-				r.refuse("%s.indices: %d is canary %s's already; leave it to one of them", path, index, other)
+				r.addProblem("%s.indices: %d is canary %s's already; leave it to one of them", path, index, other)
 			case slices.Contains(r.Set.Spec.ReservedIndices, index):
-				r.refuse("%s.indices: %d is in spec.reservedIndices and never runs; name another", path, index)
+				r.addProblem("%s.indices: %d is in spec.reservedIndices and never runs; name another", path, index)
 			case index < r.Set.FirstIndex():
-				r.refuse("%s.indices: %d is below spec.ordinals.start and never runs; name another", path, index)
+				r.addProblem("%s.indices: %d is below spec.ordinals.start and never runs; name another", path, index)
 			}
 			taken[index] = c.Name
 		}
-		total += pods(c, n)
+		total += canarySize(c, n)
 	}
 	if total >= int(n) {
-		r.refuse("spec.canaries: %d canary pods of %d are asked for; leave at least one pod to spec.template, or change that instead", total, n)
+		r.addProblem("spec.canaries: %d canary pods of %d are asked for; leave at least one pod to spec.template, or change that instead", total, n)
 	}
 }
 
-// pods is how many of n the canary asks for. A percentage rounds up, and leaves one pod by itself.
-func pods(c *v1alpha1.Canary, n int32) int {
+// canarySize returns how many of the set's n pods belong to the canary. A percentage rounds up, but always leaves one pod.
+func canarySize(c *v1alpha1.Canary, n int32) int {
 	switch {
 	case c.Count != nil:
 		return int(*c.Count)

@@ -1,3 +1,2 @@
-// Package admission decides what is refused at the door: what is wrong with a LiStatefulSet that CEL rules cannot see,
-// and how an eviction is answered. It is pure; operator/internal/webhook asks it.
+// Package admission finds the mistakes in a LiStatefulSet that CEL rules cannot see. It is pure; operator/internal/webhook calls it.
 package admission

@@ -21,62 +21,67 @@ import (
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// Edit is a LiStatefulSet that somebody writes.
+// Edit is the creation or update of a LiStatefulSet.
 type Edit struct {
 	Set *v1alpha1.LiStatefulSet
 	// Old is the set as it was; nil for a new one.
 	Old *v1alpha1.LiStatefulSet
 	// Namesake is the StatefulSet that has the name of a new set; nil when there is none.
 	Namesake *appsv1.StatefulSet
-	// ACMs that the operator knows by name; empty: any will do.
+	// ACMs are the names of the ACMs that the operator knows. If it is empty, any name is accepted.
 	ACMs []string
 	// Operations of the set; needed only when the override changes.
 	Operations []v1alpha1.Operation
 	Now        time.Time
 }
 
-// Verdict on an edit.
+// Verdict is the result of Review.
 type Verdict struct {
-	// Problems refuse it. Each names the field and says what to write instead.
+	// Problems are the reasons to refuse the edit. Each names the field and says what to write instead.
 	Problems []string
-	// Warnings are for whoever writes it.
+	// Warnings are shown to the author of the edit.
 	Warnings []string
-	// Templates that are new here and can be read, by field: worth trying out on the API server.
+	// Templates are the new, readable pod templates by field path. The webhook tries them in a dry run.
 	Templates map[string]Template
-	// Claims are the claim templates whose unknown fields are new here, by field. Only the API server can check those.
+	// Claims are the PVC templates with new unknown fields, by field path. Only the API server can check those.
 	Claims map[string]*v1alpha1.VolumeClaimTemplate
 }
 
-// Template is a pod template with the volumes of the set's claims.
+// Template is a pod template with a volume for each of the set's PVCs.
 type Template struct {
 	corev1.PodTemplateSpec
 	Unknown unknownfields.Fields
 }
 
-// Review looks at everything that the edit changes, and at nothing else: what was let in once, by an earlier version or
-// while nobody looked, never stands in the way of another edit.
+// Review checks what the edit changes, and nothing else. So a mistake that an earlier version accepted, or that was stored while the webhook
+// was unreachable, never blocks another edit.
 func Review(e Edit) Verdict {
 	r := &review{Edit: e, out: Verdict{Templates: map[string]Template{}, Claims: map[string]*v1alpha1.VolumeClaimTemplate{}}}
-	if r.created = e.Old == nil; r.created {
+	r.created = e.Old == nil
+	if r.created {
 		r.Old = &v1alpha1.LiStatefulSet{}
 	}
 	if ChangesOverride(e.Set, e.Old) {
-		r.breakGlass()
+		r.checkBreakGlass()
 	}
 	if workload.Of(e.Set).Creates() && !reflect.DeepEqual(r.Old.Spec, e.Set.Spec) {
-		for _, check := range []func(){r.namesake, r.acm, r.templates, r.claims, r.canaries, r.clientService, r.budget} {
-			check()
-		}
+		r.checkNamesake()
+		r.checkACM()
+		r.checkTemplates()
+		r.collectPVCTemplates()
+		r.checkCanaries()
+		r.checkClientService()
+		r.warnOfMaxUnavailable()
 	}
 	return r.out
 }
 
-// Problems are what Review would refuse in the spec of a stored set, which the webhook may never have seen.
+// Problems returns what Review would refuse in the spec of a stored set, which the webhook may never have seen.
 func Problems(set *v1alpha1.LiStatefulSet, namesake *appsv1.StatefulSet) []string {
 	return Review(Edit{Set: set, Old: &v1alpha1.LiStatefulSet{ObjectMeta: set.ObjectMeta}, Namesake: namesake}).Problems
 }
 
-// ChangesOverride says whether the edit adds or changes an override.
+// ChangesOverride reports whether the edit adds or changes the break-glass annotation.
 func ChangesOverride(set, old *v1alpha1.LiStatefulSet) bool {
 	text, there := set.Annotations[v1alpha1.AnnotationBreakGlass]
 	return there && (old == nil || old.Annotations[v1alpha1.AnnotationBreakGlass] != text)
@@ -90,47 +95,48 @@ type review struct {
 	main *corev1.PodTemplateSpec
 }
 
-func (r *review) refuse(format string, args ...any) {
+func (r *review) addProblem(format string, args ...any) {
 	r.out.Problems = append(r.out.Problems, fmt.Sprintf(format, args...))
 }
 
-func (r *review) warn(format string, args ...any) {
+func (r *review) addWarning(format string, args ...any) {
 	r.out.Warnings = append(r.out.Warnings, fmt.Sprintf(format, args...))
 }
 
-// breakGlass checks the break-glass annotation.
-func (r *review) breakGlass() {
+// checkBreakGlass checks the break-glass annotation.
+func (r *review) checkBreakGlass() {
 	o, err := override.Parse(r.Set.Annotations[v1alpha1.AnnotationBreakGlass])
 	name := "metadata.annotations[" + v1alpha1.AnnotationBreakGlass + "]"
 	switch {
 	case err != nil:
-		r.refuse("%s", err)
+		r.addProblem("%s", err)
 	case !o.Until.After(r.Now):
-		r.refuse("%s: until: %s is past; write a time ahead, or remove the annotation", name, o.Until.UTC().Format(time.RFC3339))
+		r.addProblem("%s: until: %s is past; write a time ahead, or remove the annotation", name, o.Until.UTC().Format(time.RFC3339))
 	case override.TooLong(o, r.Now) != nil:
-		r.refuse("%s", override.TooLong(o, r.Now))
+		r.addProblem("%s", override.TooLong(o, r.Now))
 	default:
 		if err := override.Missing(o, r.Operations); err != nil {
-			r.refuse("%s", err)
+			r.addProblem("%s", err)
 		}
 		if idle := override.Idle(o, r.Operations); idle != "" {
-			r.warn("%s: checks: %s", name, idle)
+			r.addWarning("%s: checks: %s", name, idle)
 		}
 	}
 }
 
-func (r *review) acm() {
+func (r *review) checkACM() {
 	changed := r.created || r.Set.ACMName() != r.Old.ACMName()
 	if len(r.ACMs) > 0 && changed && !slices.Contains(r.ACMs, r.Set.ACMName()) {
-		r.refuse("spec.acm: the operator knows no %q; write one of %s, or add it to the operator's --acm flags",
+		r.addProblem("spec.acm: the operator knows no %q; write one of %s, or add it to the operator's --acm flags",
 			r.Set.ACMName(), strings.Join(slices.Sorted(slices.Values(r.ACMs)), ", "))
 	}
 }
 
-func (r *review) templates() {
-	r.main = r.template("spec.template", r.Set.Spec.Template.Raw, r.Old.Spec.Template.Raw)
+// checkTemplates checks spec.template and the templates of the canaries.
+func (r *review) checkTemplates() {
+	r.main = r.checkTemplate("spec.template", r.Set.Spec.Template.Raw, r.Old.Spec.Template.Raw)
 	if chosen := r.Set.Spec.Revision; chosen != "" && !r.created && !bytes.Equal(r.Set.Spec.Template.Raw, r.Old.Spec.Template.Raw) {
-		r.warn("spec.template: has no effect while spec.revision is %s; remove spec.revision to roll the template out", chosen)
+		r.addWarning("spec.template: has no effect while spec.revision is %s; remove spec.revision to roll the template out", chosen)
 	}
 	old := map[string][]byte{}
 	for i := range r.Old.Spec.Canaries {
@@ -138,11 +144,12 @@ func (r *review) templates() {
 	}
 	for i := range r.Set.Spec.Canaries {
 		c := &r.Set.Spec.Canaries[i]
-		r.template(fmt.Sprintf("spec.canaries[%s].template", c.Name), c.Template.Raw, old[c.Name])
+		r.checkTemplate(fmt.Sprintf("spec.canaries[%s].template", c.Name), c.Template.Raw, old[c.Name])
 	}
 }
 
-func (r *review) claims() {
+// collectPVCTemplates adds the PVC templates whose unknown fields have changed to the verdict.
+func (r *review) collectPVCTemplates() {
 	for i := range r.Set.Spec.VolumeClaimTemplates {
 		t := &r.Set.Spec.VolumeClaimTemplates[i]
 		same := func(old v1alpha1.VolumeClaimTemplate) bool {
@@ -154,29 +161,30 @@ func (r *review) claims() {
 	}
 }
 
-// template reads one; nil when it cannot be used. What is wrong with an old one is not said again.
-func (r *review) template(path string, raw, old []byte) *corev1.PodTemplateSpec {
+// checkTemplate checks and returns one pod template, or nil if it cannot be read. It reports the mistakes of changed templates only.
+func (r *review) checkTemplate(path string, raw, old []byte) *corev1.PodTemplateSpec {
 	t, err := listatefulset.ReadTemplateAt(path, raw)
 	changed := !bytes.Equal(raw, old)
 	if err != nil {
 		if changed {
-			r.refuse("%s", err)
+			r.addProblem("%s", err)
 		}
 		return nil
 	}
 	if changed {
-		r.names(path, &t.Decoded.Spec)
+		r.warnOfFixedHostnames(path, &t.Decoded.Spec)
 	}
 	if changed || !reflect.DeepEqual(r.Set.Spec.VolumeClaimTemplates, r.Old.Spec.VolumeClaimTemplates) {
-		if r.mounts(path, &t.Decoded) {
-			r.out.Templates[path] = Template{r.withClaims(t.Decoded), t.Unknown}
+		if r.checkMounts(path, &t.Decoded) {
+			r.out.Templates[path] = Template{r.withPVCVolumes(t.Decoded), t.Unknown}
 		}
 	}
 	return &t.Decoded
 }
 
-// mounts holds that every mount has a volume, and warns of claims that nobody mounts.
-func (r *review) mounts(path string, t *corev1.PodTemplateSpec) bool {
+// checkMounts reports whether every mount has a volume, and adds a problem for each that has none. It warns of PVCs that no container
+// mounts.
+func (r *review) checkMounts(path string, t *corev1.PodTemplateSpec) bool {
 	volumes, used := map[string]bool{}, map[string]bool{}
 	for i := range t.Spec.Volumes {
 		volumes[t.Spec.Volumes[i].Name] = true
@@ -186,13 +194,14 @@ func (r *review) mounts(path string, t *corev1.PodTemplateSpec) bool {
 	}
 	complete := true
 	check := func(at, name string) {
-		if used[name] = true; !volumes[name] {
+		used[name] = true
+		if !volumes[name] {
 			complete = false
 			known := "there are none yet"
 			if len(volumes) > 0 {
 				known = "there are " + strings.Join(slices.Sorted(maps.Keys(volumes)), ", ")
 			}
-			r.refuse("%s.%s.name: there is no volume %q; add it to spec.volumeClaimTemplates or to %s.spec.volumes (%s)", path, at, name, path, known)
+			r.addProblem("%s.%s.name: there is no volume %q; add it to spec.volumeClaimTemplates or to %s.spec.volumes (%s)", path, at, name, path, known)
 		}
 	}
 	for _, group := range []struct {
@@ -210,14 +219,14 @@ func (r *review) mounts(path string, t *corev1.PodTemplateSpec) bool {
 	}
 	for i := range r.Set.Spec.VolumeClaimTemplates {
 		if name := r.Set.Spec.VolumeClaimTemplates[i].Name; !used[name] {
-			r.warn("spec.volumeClaimTemplates[%s]: no container of %s mounts it, so nothing is kept there", name, path)
+			r.addWarning("spec.volumeClaimTemplates[%s]: no container of %s mounts it, so nothing is kept there", name, path)
 		}
 	}
 	return complete
 }
 
-// withClaims adds a volume for each claim that a pod of the template will have.
-func (r *review) withClaims(t corev1.PodTemplateSpec) corev1.PodTemplateSpec {
+// withPVCVolumes returns the template with a volume for each PVC that its pods will have.
+func (r *review) withPVCVolumes(t corev1.PodTemplateSpec) corev1.PodTemplateSpec {
 	for i := range r.Set.Spec.VolumeClaimTemplates {
 		name := r.Set.Spec.VolumeClaimTemplates[i].Name
 		volume := corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
@@ -233,8 +242,8 @@ func (r *review) withClaims(t corev1.PodTemplateSpec) corev1.PodTemplateSpec {
 	return t
 }
 
-// budget tells what a percentage comes to, where that may surprise.
-func (r *review) budget() {
+// warnOfMaxUnavailable warns if a changed spec.maxUnavailable covers all pods, or else says how many pods its percentage is.
+func (r *review) warnOfMaxUnavailable() {
 	m, n := r.Set.Spec.MaxUnavailable, listatefulset.Replicas(r.Set)
 	same := reflect.DeepEqual(m, r.Old.Spec.MaxUnavailable) && r.Old.Spec.Replicas != nil && n == listatefulset.Replicas(r.Old)
 	if m == nil || n == 0 || same {
@@ -243,8 +252,8 @@ func (r *review) budget() {
 	pods := hardcap.Of(m, int(n))
 	switch {
 	case pods >= n && n > 1:
-		r.warn("spec.maxUnavailable: %s is all %d pods: the operator's own cap never holds anything back", m.String(), n)
+		r.addWarning("spec.maxUnavailable: %s is all %d pods: the operator's own cap never holds anything back", m.String(), n)
 	case m.Type == intstr.String:
-		r.warn("spec.maxUnavailable: %s of %d pods is %d at a time, rounded up", m.String(), n, pods)
+		r.addWarning("spec.maxUnavailable: %s of %d pods is %d at a time, rounded up", m.String(), n, pods)
 	}
 }

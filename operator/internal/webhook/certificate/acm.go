@@ -17,7 +17,7 @@ const (
 	nameAsk      = "assent-ask"
 )
 
-// ACM says which certificates are kept for the ACM that is installed with the operator. The zero value: none.
+// ACM configures the certificates of the ACM that is installed with the operator. With the zero value, none are kept.
 type ACM struct {
 	// Secret is mounted by the ACM's pods.
 	Secret string
@@ -32,40 +32,40 @@ func (k *Keeper) keepForACM(ctx context.Context, ca map[string][]byte) error {
 	if k.ACM.Secret == "" {
 		return nil
 	}
-	renew := func(h holder) renewal {
+	renew := func(h identity) renewal {
 		return func(have map[string][]byte) (map[string][]byte, error) {
 			return renewFor(h, have, ca, &k.rotation, k.Clock.Now(), k.Random)
 		}
 	}
 	// A replica is also a client of the others. Behind a port-forward it is called by its bare name, or as localhost.
-	ofACM, err := k.content(ctx, k.ACM.Secret, renew(holder{
+	acmContent, err := k.renewSecret(ctx, k.ACM.Secret, renew(identity{
 		name: nameACM, hosts: append([]string{nameACM, "localhost"}, k.ACM.Hosts...), uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}))
 	client := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	if k.ACM.AskSecret != "" {
-		_, askErr := k.content(ctx, k.ACM.AskSecret, renew(holder{name: nameAsk, uses: client}))
+		_, askErr := k.renewSecret(ctx, k.ACM.AskSecret, renew(identity{name: nameAsk, uses: client}))
 		err = errors.Join(err, askErr)
 	}
 	own := map[string][]byte{}
-	if have := k.own.Load(); have != nil {
+	if have := k.clientContent.Load(); have != nil {
 		own = maps.Clone(*have)
 	}
 	// A new replica learns from the ACM's Secret under which CA the ACM may still serve.
-	own[KeyTrusted] = join(k.Clock.Now(), own[KeyTrusted], ofACM[KeyTrusted])
-	next, ownErr := renew(holder{name: nameOperator, uses: client})(own)
+	own[KeyTrusted] = mergeBundles(k.Clock.Now(), own[KeyTrusted], acmContent[KeyTrusted])
+	next, ownErr := renew(identity{name: nameOperator, uses: client})(own)
 	if ownErr != nil {
 		return errors.Join(err, ownErr)
 	}
 	if next != nil {
 		own = next
 	}
-	k.own.Store(&own)
+	k.clientContent.Store(&own)
 	return err
 }
 
-// ToACM is what the operator shows to the ACM now, and whom it trusts.
+// ToACM returns the TLS configuration for calls to the ACM: the operator's current client certificate, and the CAs to trust.
 func (k *Keeper) ToACM() (*tls.Config, error) {
-	own := k.own.Load()
+	own := k.clientContent.Load()
 	if own == nil {
 		return nil, errors.New("the operator has no certificate yet; its log says why")
 	}

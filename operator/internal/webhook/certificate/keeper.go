@@ -24,20 +24,20 @@ import (
 // whoever installs them gives them another one.
 const Configuration = "assent-operator-webhook"
 
-// every is how often the Secret and the configurations are checked: what somebody removed is back within it.
-const every = time.Minute
+// checkInterval is how often the Secret and the configurations are checked and repaired.
+const checkInterval = time.Minute
 
-// firstRetry follows a failure, and doubles up to every. kubectl applies the webhook configurations last, so the operator
-// may start before they exist; until they have its CA, the API server cannot call the webhooks.
+// firstRetry is the delay after a first failure. It doubles up to checkInterval. kubectl applies the webhook configurations last, so the
+// operator may start before they exist. Until they have its CA, the API server cannot call the webhooks.
 const firstRetry = time.Second
 
-// doubtPause is the least time between two checks that callers without the token cause.
-const doubtPause = 5 * time.Second
+// recheckPause is the minimum time between two checks that callers without the token cause.
+const recheckPause = 5 * time.Second
 
 // +kubebuilder:rbac:groups="",resources=secrets,resourceNames=assent-operator-webhook,verbs=get;update,namespace=assent-system
 
 // Keeper renews the certificate, serves it, makes the API server trust it and gives the API server its token, in every replica.
-// Of two that renew at once, one write wins and both use it.
+// If two replicas renew at once, one write wins and both use it.
 type Keeper struct {
 	// Live reads past the caches: the account may not list Secrets.
 	Live   client.Reader
@@ -56,72 +56,76 @@ type Keeper struct {
 	ACM        ACM
 
 	serving atomic.Pointer[tls.Certificate]
-	// own is the operator's certificate as a client, in the form of a Secret's content.
-	own      atomic.Pointer[map[string][]byte]
-	rotation rotation
-	// tokens are those that the API server may show. doubted has a value after a call with another.
-	tokens  atomic.Pointer[[]string]
-	doubted struct {
+	// clientContent is the operator's client certificate, in the form of a Secret's content.
+	clientContent atomic.Pointer[map[string][]byte]
+	rotation      rotation
+	// tokens are those that the API server may present.
+	tokens atomic.Pointer[[]string]
+	// unknownToken receives a value after a call with any other token.
+	unknownToken struct {
 		sync.Once
 		calls chan struct{}
 	}
-	// told is the last thing that was logged, so that each is once.
-	told string
+	// lastError is the error that was logged last, so that it is not repeated.
+	lastError string
 }
 
 // NeedLeaderElection is false: every replica serves.
 func (k *Keeper) NeedLeaderElection() bool { return false }
 
-// Start keeps everything current until ctx ends. What fails is tried again; the certificate in use stays in use.
+// Start calls Keep until ctx ends, and retries after failures. Meanwhile the current certificate stays in use.
 func (k *Keeper) Start(ctx context.Context) error {
-	ticker := k.Clock.NewTicker(every)
+	ticker := k.Clock.NewTicker(checkInterval)
 	defer ticker.Stop()
-	var calm <-chan time.Time // while it runs, doubts wait
+	var cooldown <-chan time.Time // until it fires, unknown tokens cause no check
 	for pause := firstRetry; ; {
 		err := k.Keep(ctx)
 		if ctx.Err() == nil {
-			k.tell(err)
+			k.logNewError(err)
 		}
 		var retry <-chan time.Time
 		if err == nil {
 			pause = firstRetry
-		} else if pause < every {
-			retry, pause = k.Clock.After(pause), 2*pause
+		} else if pause < checkInterval {
+			retry = k.Clock.After(pause)
+			pause *= 2
 		}
-		if calm = k.await(ctx, ticker.C(), retry, calm); ctx.Err() != nil {
+		cooldown = k.waitForNextCheck(ctx, ticker.C(), retry, cooldown)
+		if ctx.Err() != nil {
 			return nil
 		}
 	}
 }
 
-// await returns when the next check is due, with the timer for which doubts then have to wait.
-func (k *Keeper) await(ctx context.Context, tick, retry, calm <-chan time.Time) <-chan time.Time {
+// waitForNextCheck blocks until the next check is due. It returns the cooldown timer for the next wait, or nil if none runs.
+func (k *Keeper) waitForNextCheck(ctx context.Context, tick, retry, cooldown <-chan time.Time) <-chan time.Time {
 	for {
-		doubts := k.doubts()
-		if calm != nil {
-			doubts = nil
+		rechecks := k.unknownTokenCalls()
+		if cooldown != nil {
+			rechecks = nil
 		}
 		select {
-		case <-calm:
-			calm = nil
+		case <-cooldown:
+			cooldown = nil
 			continue
-		case <-doubts:
-			return k.Clock.After(doubtPause)
+		case <-rechecks:
+			return k.Clock.After(recheckPause)
 		case <-ctx.Done():
 		case <-tick:
 		case <-retry:
 		}
-		return calm
+		return cooldown
 	}
 }
 
-func (k *Keeper) tell(err error) {
+// logNewError logs err unless it is nil or repeats the previous error.
+func (k *Keeper) logNewError(err error) {
 	if err == nil {
-		k.told = ""
+		k.lastError = ""
 		return
 	}
-	if text := err.Error(); text != k.told {
-		k.told = text
+	if text := err.Error(); text != k.lastError {
+		k.lastError = text
 		k.Log.Error(err, "certificates are not kept. Without the webhooks', sets are checked after they are written, and evictions get no answer. Without the ACM's, steps wait")
 	}
 }
@@ -129,56 +133,59 @@ func (k *Keeper) tell(err error) {
 // Keep brings Secrets, certificates and configurations up to date once.
 func (k *Keeper) Keep(ctx context.Context) error {
 	for {
-		if err := k.keep(ctx); !apierrors.IsConflict(err) {
+		if err := k.syncOnce(ctx); !apierrors.IsConflict(err) {
 			return err
 		}
 	}
 }
 
-func (k *Keeper) keep(ctx context.Context) error {
+// syncOnce is one attempt of Keep.
+func (k *Keeper) syncOnce(ctx context.Context) error {
 	// The configurations are read before the Secret. Otherwise a CA that another replica adds in between would look outdated.
 	configurations, absent, untrusted := k.readConfigurations(ctx)
-	content, err := k.content(ctx, k.Name, withToken(func(have map[string][]byte) (map[string][]byte, error) {
+	content, err := k.renewSecret(ctx, k.Name, withToken(func(have map[string][]byte) (map[string][]byte, error) {
 		return Renew(have, k.Names, k.Clock.Now(), k.Random)
 	}, k.Random))
 	if err != nil {
 		return err
 	}
-	k.rotation.observe(content[KeyTrusted], k.Clock.Now())
-	k.accept(string(content[KeyToken]), configurations)
+	k.rotation.advancePhase(content[KeyTrusted], k.Clock.Now())
+	k.storeAcceptedTokens(string(content[KeyToken]), configurations)
 	for _, o := range configurations {
-		untrusted = errors.Join(untrusted, k.trust(ctx, o, string(content[KeyToken])))
+		untrusted = errors.Join(untrusted, k.writeCAsAndToken(ctx, o, string(content[KeyToken])))
 	}
 	forACM := k.keepForACM(ctx, content)
 	if untrusted == nil && client.IgnoreNotFound(forACM) == nil {
-		k.rotation.published(k.Clock.Now())
+		k.rotation.startPhaseTimer(k.Clock.Now())
 	}
-	return errors.Join(untrusted, errors.Join(absent...), forACM, k.serve(content, untrusted == nil))
+	return errors.Join(untrusted, errors.Join(absent...), forACM, k.updateServingCertificate(content, untrusted == nil))
 }
 
-// serve switches to the Secret's certificate once the API servers have had time to learn its CA. A replica that has none, or
-// one that is about to expire, only waits until the CA is written.
-func (k *Keeper) serve(content map[string][]byte, written bool) error {
+// updateServingCertificate switches to the Secret's certificate once the API servers have had time to learn its CA. A replica whose
+// certificate is missing or about to expire only waits until the CA is written.
+func (k *Keeper) updateServingCertificate(content map[string][]byte, written bool) error {
 	old := k.serving.Load()
 	usable := old != nil && k.Clock.Now().Add(phaseLength).Before(old.Leaf.NotAfter)
-	if k.NoWebhooks || k.rotation.phase == announcing && (usable || !written) {
+	waitsForCA := k.rotation.phase == announcing && (usable || !written)
+	if k.NoWebhooks || waitsForCA {
 		return nil
 	}
 	pair, err := Serving(content)
 	if err != nil {
 		return err
 	}
-	if k.serving.Store(pair); old == nil || !bytes.Equal(old.Certificate[0], pair.Certificate[0]) {
+	k.serving.Store(pair)
+	if old == nil || !bytes.Equal(old.Certificate[0], pair.Certificate[0]) {
 		k.Log.Info("serving webhooks under a new certificate", "names", k.Names, "until", pair.Leaf.NotAfter)
 	}
 	return nil
 }
 
-// renewal gives a Secret's next content, or nil when it stays.
+// renewal returns a Secret's next content, or nil if it needs no change.
 type renewal func(have map[string][]byte) (map[string][]byte, error)
 
-// content of a Secret, renewed when it is time.
-func (k *Keeper) content(ctx context.Context, name string, renew renewal) (map[string][]byte, error) {
+// renewSecret returns the content of a Secret, after renewing and storing it if that is due.
+func (k *Keeper) renewSecret(ctx context.Context, name string, renew renewal) (map[string][]byte, error) {
 	for {
 		s := &corev1.Secret{}
 		if err := k.Live.Get(ctx, types.NamespacedName{Namespace: k.Namespace, Name: name}, s); err != nil {

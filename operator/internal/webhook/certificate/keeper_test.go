@@ -51,7 +51,7 @@ func empty(t *testing.T, c client.Client) {
 	s.Data = nil
 	require.NoError(t, c.Update(t.Context(), s))
 	for _, o := range configurations(t, c) {
-		for _, config := range hooks(o) {
+		for _, config := range hooksOf(o) {
 			config.CABundle = nil
 		}
 		require.NoError(t, c.Update(t.Context(), o))
@@ -79,7 +79,7 @@ func trusted(t *testing.T, c client.Client) []string {
 	t.Helper()
 	var all []string
 	for _, o := range configurations(t, c) {
-		for _, config := range hooks(o) {
+		for _, config := range hooksOf(o) {
 			all = append(all, string(config.CABundle))
 		}
 	}
@@ -136,12 +136,12 @@ func TestWhatSomebodyTakesAwayIsBackWithinAMinute(t *testing.T) {
 	wait.For(t, "the keeper's pause", at.HasWaiters)
 
 	empty(t, c)
-	at.Step(every)
+	at.Step(checkInterval)
 	wait.For(t, "the CA to be back", func() bool {
 		ca := string(secret(t, c).Data[KeyTrusted])
 		return ca != "" && !slices.ContainsFunc(trusted(t, c), func(bundle string) bool { return !strings.HasPrefix(bundle, ca) })
 	})
-	wait.For(t, "the old CA to go", func() bool { at.Step(every); return full() })
+	wait.For(t, "the old CA to go", func() bool { at.Step(checkInterval); return full() })
 
 	old, cas := shown(t, k), trusted(t, c)
 	at.Step(61 * day)
@@ -181,7 +181,7 @@ func TestWithoutARightToTheConfigurationsItServesAndSaysWhatToCopyOnce(t *testin
 	var lines []string
 	k.Log = funcr.New(func(_, args string) { lines = append(lines, args) }, funcr.Options{})
 	for range 2 {
-		k.tell(k.Keep(t.Context()))
+		k.logNewError(k.Keep(t.Context()))
 	}
 	require.NoError(t, k.Ready(nil))
 	require.Equal(t, make([]string, webhooks), trusted(t, c))

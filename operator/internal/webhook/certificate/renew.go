@@ -40,8 +40,8 @@ const (
 	skew = time.Hour
 )
 
-// holder is whom a certificate is for.
-type holder struct {
+// identity describes the owner of a certificate.
+type identity struct {
 	// name is the common name, by which the ACM knows its clients.
 	name string
 	// hosts are a server's DNS names or IP addresses.
@@ -49,48 +49,50 @@ type holder struct {
 	uses  []x509.ExtKeyUsage
 }
 
-// Renew gives a Secret's next content, or nil when what it has is good for all names (DNS names or IP addresses). It does
-// one thing at a time: a new CA leaves the serving certificate of the old one in use, and both are trusted, until
-// that is due. Content that cannot be read is recreated.
+// Renew returns a Secret's next content, or nil if the current content is valid for all names (DNS names or IP addresses). After a new CA is
+// created, both CAs are trusted, and the old serving certificate stays in use until its own renewal is due. Content that cannot be read is
+// recreated.
 func Renew(have map[string][]byte, names []string, now time.Time, random io.Reader) (map[string][]byte, error) {
 	if len(names) == 0 {
 		return nil, errors.New("issuing a certificate: no name is given")
 	}
-	webhooks := holder{name: Configuration, hosts: names, uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
-	trusted := unexpired(have[KeyTrusted], now)
+	webhooks := identity{name: Configuration, hosts: names, uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
+	trusted := parseUnexpired(have[KeyTrusted], now)
 	signer, err := tls.X509KeyPair(have[KeyTrusted], have[keyCAKey])
 	next := maps.Clone(have)
 	if next == nil {
 		next = map[string][]byte{}
 	}
-	fresh := err != nil || signer.Leaf.NotAfter.Sub(now) < caRenewBefore
-	if fresh {
-		if signer, err = newCA(now, random); err != nil {
+	needsNewCA := err != nil || signer.Leaf.NotAfter.Sub(now) < caRenewBefore
+	if needsNewCA {
+		signer, err = newCA(now, random)
+		if err != nil {
 			return nil, err
 		}
 		trusted = append([]*x509.Certificate{signer.Leaf}, trusted...)
-		if next[keyCAKey], err = encodeKey(signer); err != nil {
+		next[keyCAKey], err = encodeKey(signer)
+		if err != nil {
 			return nil, err
 		}
-		next[KeyTrusted] = encode(trusted...)
+		next[KeyTrusted] = encodeCertificates(trusted...)
 	}
-	if good(have, webhooks, trusted, servingRenewBefore, now) {
-		if !fresh {
+	if isValidFor(have, webhooks, trusted, servingRenewBefore, now) {
+		if !needsNewCA {
 			return nil, nil
 		}
 		return next, nil
 	}
-	return next, issue(next, signer, webhooks, now, random)
+	return next, issueCertificate(next, signer, webhooks, now, random)
 }
 
-// renewFor is Renew for a holder who must not have the CA's key. The argument ca is the content that Renew keeps.
-func renewFor(h holder, have, ca map[string][]byte, r *rotation, now time.Time, random io.Reader) (map[string][]byte, error) {
-	next := map[string][]byte{KeyTrusted: r.trusted(have[KeyTrusted], now), keyServing: have[keyServing], keyServingKey: have[keyServingKey]}
-	issuers, least := ca[KeyTrusted], servingRenewBefore
+// renewFor is Renew for a Secret that must not contain the CA's key. The argument ca is the content that Renew maintains.
+func renewFor(h identity, have, ca map[string][]byte, r *rotation, now time.Time, random io.Reader) (map[string][]byte, error) {
+	next := map[string][]byte{KeyTrusted: r.bundleFor(have[KeyTrusted], now), keyServing: have[keyServing], keyServingKey: have[keyServingKey]}
+	issuers, minValidity := ca[KeyTrusted], servingRenewBefore
 	if r.phase == announcing {
-		issuers, least = next[KeyTrusted], servingRenewBefore-servingDelay
+		issuers, minValidity = next[KeyTrusted], servingRenewBefore-servingDelay
 	}
-	if good(have, h, unexpired(issuers, now), least, now) {
+	if isValidFor(have, h, parseUnexpired(issuers, now), minValidity, now) {
 		if maps.EqualFunc(have, next, bytes.Equal) {
 			return nil, nil
 		}
@@ -100,10 +102,10 @@ func renewFor(h holder, have, ca map[string][]byte, r *rotation, now time.Time, 
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA: %w", err)
 	}
-	return next, issue(next, signer, h, now, random)
+	return next, issueCertificate(next, signer, h, now, random)
 }
 
-// Serving reads the certificate that the holder of the content shows.
+// Serving parses the certificate and key in a Secret's content.
 func Serving(content map[string][]byte) (*tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(content[keyServing], content[keyServingKey])
 	if err != nil {
@@ -112,10 +114,10 @@ func Serving(content map[string][]byte) (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// good says whether the certificate will do for at least that long, for all hosts and with one of the CAs.
-func good(have map[string][]byte, h holder, trusted []*x509.Certificate, least time.Duration, now time.Time) bool {
+// isValidFor reports whether the certificate is valid for at least minValidity, for all hosts, and under one of the trusted CAs.
+func isValidFor(have map[string][]byte, h identity, trusted []*x509.Certificate, minValidity time.Duration, now time.Time) bool {
 	pair, err := Serving(have)
-	if err != nil || pair.Leaf.NotAfter.Sub(now) < least {
+	if err != nil || pair.Leaf.NotAfter.Sub(now) < minValidity {
 		return false
 	}
 	roots := x509.NewCertPool()
@@ -126,7 +128,8 @@ func good(have map[string][]byte, h holder, trusted []*x509.Certificate, least t
 	return err == nil && !slices.ContainsFunc(h.hosts, func(host string) bool { return pair.Leaf.VerifyHostname(host) != nil })
 }
 
-func unexpired(text []byte, now time.Time) []*x509.Certificate {
+// parseUnexpired returns the certificates in the PEM text that can be parsed and have not expired.
+func parseUnexpired(text []byte, now time.Time) []*x509.Certificate {
 	var all []*x509.Certificate
 	for block, tail := pem.Decode(text); block != nil; block, tail = pem.Decode(tail) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil && now.Before(c.NotAfter) {
@@ -142,11 +145,11 @@ func newCA(now time.Time, random io.Reader) (tls.Certificate, error) {
 		NotBefore: now.Add(-skew), NotAfter: now.Add(caValidity),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
-	return sign(template, nil, random)
+	return createKeyPair(template, nil, random)
 }
 
-// issue puts a new certificate and its key into content.
-func issue(content map[string][]byte, signer tls.Certificate, h holder, now time.Time, random io.Reader) error {
+// issueCertificate puts a new certificate and its key into content.
+func issueCertificate(content map[string][]byte, signer tls.Certificate, h identity, now time.Time, random io.Reader) error {
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: h.name},
 		NotBefore: now.Add(-skew), NotAfter: now.Add(servingValidity),
@@ -159,17 +162,17 @@ func issue(content map[string][]byte, signer tls.Certificate, h holder, now time
 			template.DNSNames = append(template.DNSNames, name)
 		}
 	}
-	pair, err := sign(template, &signer, random)
+	pair, err := createKeyPair(template, &signer, random)
 	if err != nil {
 		return err
 	}
-	content[keyServing] = encode(pair.Leaf)
+	content[keyServing] = encodeCertificates(pair.Leaf)
 	content[keyServingKey], err = encodeKey(pair)
 	return err
 }
 
-// sign makes a key and its certificate, signed by itself if there is no signer.
-func sign(template *x509.Certificate, signer *tls.Certificate, random io.Reader) (tls.Certificate, error) {
+// createKeyPair creates a key and its certificate, which is self-signed if signer is nil.
+func createKeyPair(template *x509.Certificate, signer *tls.Certificate, random io.Reader) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("creating a key: %w", err)
@@ -189,7 +192,7 @@ func sign(template *x509.Certificate, signer *tls.Certificate, random io.Reader)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, nil
 }
 
-func encode(certificates ...*x509.Certificate) []byte {
+func encodeCertificates(certificates ...*x509.Certificate) []byte {
 	var text []byte
 	for _, c := range certificates {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)

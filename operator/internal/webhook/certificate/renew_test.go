@@ -69,7 +69,7 @@ func TestANewCAIsAnnouncedBeforeItSigns(t *testing.T) {
 	require.Equal(t, first[KeyTrusted], old[KeyTrusted])
 
 	next := renewed(t, old, end.Add(time.Hour))
-	require.Len(t, unexpired(next[KeyTrusted], end), 2)
+	require.Len(t, parseUnexpired(next[KeyTrusted], end), 2)
 	require.Equal(t, old[keyServing], next[keyServing])
 	trusts(t, next[KeyTrusted], old, end)
 	same, err := Renew(next, []string{name}, end.Add(2*time.Hour), rand.Reader)
@@ -80,7 +80,7 @@ func TestANewCAIsAnnouncedBeforeItSigns(t *testing.T) {
 	signed := renewed(t, next, later)
 	trusts(t, next[KeyTrusted], signed, later)
 	require.Equal(t, next[KeyTrusted], signed[KeyTrusted])
-	require.Len(t, unexpired(signed[KeyTrusted], end.Add(2*caRenewBefore)), 1, "the old one ends by itself")
+	require.Len(t, parseUnexpired(signed[KeyTrusted], end.Add(2*caRenewBefore)), 1, "the old one ends by itself")
 }
 
 func TestWhatCannotBeReadIsRecreated(t *testing.T) {

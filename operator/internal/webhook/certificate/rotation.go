@@ -32,11 +32,11 @@ type rotation struct {
 	since time.Time
 }
 
-// observe takes the Secret's CAs, and advances by at most one phase.
-func (r *rotation) observe(cas []byte, now time.Time) {
+// advancePhase restarts the rotation if the Secret's CAs have changed. Otherwise it advances by at most one phase.
+func (r *rotation) advancePhase(cas []byte, now time.Time) {
 	switch {
 	case !bytes.Equal(cas, r.current):
-		*r = rotation{current: cas, previous: join(now, r.current, r.previous)}
+		*r = rotation{current: cas, previous: mergeBundles(now, r.current, r.previous)}
 	case r.since.IsZero(), now.Sub(r.since) < phaseLength:
 	case r.phase == announcing:
 		*r = rotation{current: r.current, phase: switching}
@@ -45,33 +45,35 @@ func (r *rotation) observe(cas []byte, now time.Time) {
 	}
 }
 
-// published starts the phase's time, unless it runs.
-func (r *rotation) published(now time.Time) {
+// startPhaseTimer records when the phase's CAs were first written everywhere.
+func (r *rotation) startPhaseTimer(now time.Time) {
 	if r.since.IsZero() {
 		r.since = now
 	}
 }
 
-// trusted gives the CAs for a place that has these so far.
-func (r *rotation) trusted(have []byte, now time.Time) []byte {
+// bundleFor returns the CA bundle to write to a place that currently contains have.
+func (r *rotation) bundleFor(have []byte, now time.Time) []byte {
 	if r.phase == settled {
 		return r.current
 	}
-	return join(now, r.current, have, r.previous)
+	return mergeBundles(now, r.current, have, r.previous)
 }
 
-// join appends to the first bundle the unexpired certificates of the others that it lacks.
-func join(now time.Time, first []byte, others ...[]byte) []byte {
-	joined, have := slices.Clone(first), unexpired(first, now)
+// mergeBundles appends to the first bundle the unexpired certificates of the others that it lacks.
+func mergeBundles(now time.Time, first []byte, others ...[]byte) []byte {
+	joined := slices.Clone(first)
+	have := parseUnexpired(first, now)
 	for _, other := range others {
-		for _, c := range unexpired(other, now) {
+		for _, c := range parseUnexpired(other, now) {
 			if slices.ContainsFunc(have, c.Equal) {
 				continue
 			}
 			if len(joined) > 0 && !bytes.HasSuffix(joined, []byte("\n")) {
 				joined = append(joined, '\n')
 			}
-			joined, have = append(joined, encode(c)...), append(have, c)
+			joined = append(joined, encodeCertificates(c)...)
+			have = append(have, c)
 		}
 	}
 	return joined

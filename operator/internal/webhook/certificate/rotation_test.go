@@ -86,7 +86,7 @@ func (r *replicas) rotate() {
 	r.Helper()
 	first := tokens(r.T, r.c)[0]
 	for range 15 {
-		r.at.Step(every)
+		r.at.Step(checkInterval)
 		lagging, shown := trusted(r.T, r.c), tokens(r.T, r.c)
 		for _, acting := range r.keepers {
 			require.NoError(r, acting.Keep(r.Context()))

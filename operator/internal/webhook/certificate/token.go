@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// KeyToken of the Secret holds what the API server shows in each call: a webhook's path is /<token>/<its name>.
+// KeyToken is the Secret's key for the token that the API server presents in each call: a webhook's path is /<token>/<its name>.
 const KeyToken = "token"
 
 // A token is in hex, since each segment of a webhook's path must be a DNS subdomain (ValidateWebhookService in k8s.io/apiserver).
@@ -22,6 +22,7 @@ const tokenBytes = 24
 
 var tokenInPath = regexp.MustCompile(fmt.Sprintf(`^/([0-9a-f]{%d})/`, 2*tokenBytes))
 
+// tokenOf returns the token in a webhook's path, or "" if there is none.
 func tokenOf(path string) string {
 	if match := tokenInPath.FindStringSubmatch(path); match != nil {
 		return match[1]
@@ -33,7 +34,9 @@ func tokenOf(path string) string {
 func withToken(renew renewal, random io.Reader) renewal {
 	return func(have map[string][]byte) (map[string][]byte, error) {
 		next, err := renew(have)
-		if token := string(have[KeyToken]); err != nil || token != "" && tokenOf("/"+token+"/") == token {
+		stored := string(have[KeyToken])
+		hasValidToken := stored != "" && tokenOf("/"+stored+"/") == stored
+		if err != nil || hasValidToken {
 			return next, err
 		}
 		if next == nil {
@@ -48,23 +51,25 @@ func withToken(renew renewal, random io.Reader) renewal {
 	}
 }
 
-// accept notes the tokens that the API server may show. Until a rotation has settled, those are also the earlier ones.
-func (k *Keeper) accept(token string, configurations []client.Object) {
+// storeAcceptedTokens stores the tokens that the API server may present. Until a rotation has settled, the earlier ones are among them.
+func (k *Keeper) storeAcceptedTokens(token string, configurations []client.Object) {
 	tokens := []string{token}
 	if k.rotation.phase != settled {
 		tokens = append(tokens, ptr.Deref(k.tokens.Load(), nil)...)
 		for _, o := range configurations {
-			for _, h := range hooks(o) {
-				tokens = append(tokens, tokenOf(h.path()))
+			for _, h := range hooksOf(o) {
+				tokens = append(tokens, tokenOf(h.currentPath()))
 			}
 		}
 	}
 	slices.Sort(tokens)
-	k.tokens.Store(ptr.To(slices.DeleteFunc(slices.Compact(tokens), func(t string) bool { return t == "" })))
+	tokens = slices.Compact(tokens)
+	tokens = slices.DeleteFunc(tokens, func(t string) bool { return t == "" })
+	k.tokens.Store(&tokens)
 }
 
-// Knows says whether a caller's token is the API server's. If not, the configurations are checked soon: somebody may have applied
-// manifests that state a path.
+// Knows reports whether a caller's token is the API server's. If not, it triggers a check of the configurations: somebody may have applied
+// manifests that overwrite a path.
 func (k *Keeper) Knows(token string) bool {
 	for _, known := range ptr.Deref(k.tokens.Load(), nil) {
 		if subtle.ConstantTimeCompare([]byte(token), []byte(known)) == 1 {
@@ -72,19 +77,20 @@ func (k *Keeper) Knows(token string) bool {
 		}
 	}
 	select {
-	case k.doubts() <- struct{}{}:
+	case k.unknownTokenCalls() <- struct{}{}:
 	default:
 	}
 	return false
 }
 
-func (k *Keeper) doubts() chan struct{} {
-	k.doubted.Do(func() { k.doubted.calls = make(chan struct{}, 1) })
-	return k.doubted.calls
+// unknownTokenCalls returns the channel that signals a call with an unknown token.
+func (k *Keeper) unknownTokenCalls() chan struct{} {
+	k.unknownToken.Do(func() { k.unknownToken.calls = make(chan struct{}, 1) })
+	return k.unknownToken.calls
 }
 
-// path is empty for a URL that cannot be read, which the API server does not store.
-func (h hook) path() string {
+// currentPath returns the webhook's path. It is empty for a URL that cannot be parsed, which the API server does not store.
+func (h hook) currentPath() string {
 	if h.Service != nil {
 		return ptr.Deref(h.Service.Path, "")
 	}

@@ -21,8 +21,8 @@ func tokens(t *testing.T, c client.Client) []string {
 	t.Helper()
 	var all []string
 	for _, o := range configurations(t, c) {
-		for _, h := range hooks(o) {
-			all = append(all, tokenOf(h.path()))
+		for _, h := range hooksOf(o) {
+			all = append(all, tokenOf(h.currentPath()))
 		}
 	}
 	return all
@@ -68,16 +68,16 @@ func TestToken(t *testing.T) {
 		at := clocktesting.NewFakeClock(start)
 		k := keeper(nil, at)
 		require.False(t, k.Knows(""))
-		calm := k.await(t.Context(), nil, nil, nil)
+		calm := k.waitForNextCheck(t.Context(), nil, nil, nil)
 		require.False(t, k.Knows(""))
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
-		at.Step(doubtPause - 1)
-		require.Equal(t, calm, k.await(over, nil, nil, calm))
-		require.Len(t, k.doubts(), 1, "it waits")
+		at.Step(recheckPause - 1)
+		require.Equal(t, calm, k.waitForNextCheck(over, nil, nil, calm))
+		require.Len(t, k.unknownTokenCalls(), 1, "it waits")
 		at.Step(1)
 		next := make(chan bool, 1)
-		go func() { next <- k.await(t.Context(), nil, nil, calm) != nil }()
+		go func() { next <- k.waitForNextCheck(t.Context(), nil, nil, calm) != nil }()
 		require.True(t, wait.Receive(t, "the next check", next))
 	})
 }

@@ -14,14 +14,15 @@ import (
 
 // +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=mutatingwebhookconfigurations;validatingwebhookconfigurations,resourceNames=assent-operator-webhook,verbs=get;update
 
-// readConfigurations gives the webhook configurations that can be read. An error of absent says that another is missing or is not
-// the operator's to write: no waiting makes that one trust a CA. failed is any other error.
+// readConfigurations returns the webhook configurations that can be read. absent has an error for each one that is missing or forbidden:
+// waiting does not make those trust a CA. failed is any other error.
 func (k *Keeper) readConfigurations(ctx context.Context) (found []client.Object, absent []error, failed error) {
 	if k.NoWebhooks {
 		return nil, nil, nil
 	}
 	for _, o := range []client.Object{&admissionv1.MutatingWebhookConfiguration{}, &admissionv1.ValidatingWebhookConfiguration{}} {
-		switch err := k.Live.Get(ctx, types.NamespacedName{Name: k.Name}, o); {
+		err := k.Live.Get(ctx, types.NamespacedName{Name: k.Name}, o)
+		switch {
 		case err == nil:
 			found = append(found, o)
 		case apierrors.IsForbidden(err):
@@ -36,24 +37,26 @@ func (k *Keeper) readConfigurations(ctx context.Context) (found []client.Object,
 	return found, absent, failed
 }
 
-// trust writes the CAs and the token into a webhook configuration. Its webhooks share one Service, so a new one gets the CAs that the
+// writeCAsAndToken writes the CAs and the token into a webhook configuration. Its webhooks share one Service, so a new one gets the CAs that the
 // others have. An earlier token stays while a rotation is announced, since another replica may not know the new one yet.
-func (k *Keeper) trust(ctx context.Context, o client.Object, token string) error {
+func (k *Keeper) writeCAsAndToken(ctx context.Context, o client.Object, token string) error {
 	now := k.Clock.Now()
 	var have []byte
-	for _, h := range hooks(o) {
-		have = join(now, have, h.CABundle)
+	for _, h := range hooksOf(o) {
+		have = mergeBundles(now, have, h.CABundle)
 	}
-	want, changed := k.rotation.trusted(have, now), false
-	for _, h := range hooks(o) {
+	want := k.rotation.bundleFor(have, now)
+	changed := false
+	for _, h := range hooksOf(o) {
 		if !bytes.Equal(h.CABundle, want) {
-			h.CABundle, changed = want, true
+			h.CABundle = want
+			changed = true
 		}
 		shown := token
 		if k.rotation.phase == announcing {
-			shown = cmp.Or(tokenOf(h.path()), token)
+			shown = cmp.Or(tokenOf(h.currentPath()), token)
 		}
-		if path := "/" + shown + "/" + h.name; h.path() != path {
+		if path := "/" + shown + "/" + h.name; h.currentPath() != path {
 			h.setPath(path)
 			changed = true
 		}
@@ -73,7 +76,7 @@ type hook struct {
 	*admissionv1.WebhookClientConfig
 }
 
-func hooks(o client.Object) []hook {
+func hooksOf(o client.Object) []hook {
 	var all []hook
 	switch o := o.(type) {
 	case *admissionv1.MutatingWebhookConfiguration:
