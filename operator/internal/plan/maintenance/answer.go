@@ -10,49 +10,50 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// State is where a Node's maintenance stands.
+// State is the progress of a Node's maintenance.
 type State string
 
 // States of an answer.
 const (
-	// Waiting: pods of ours are still here, or not yet back.
+	// Waiting means that pods of ours are still on the node, or are not back yet.
 	Waiting State = "Waiting"
-	// Clear: none of ours runs on the node or will start there until the mark goes; of a permanent mark: nor has anything left there.
+	// Clear means that no pod of ours runs on the node, or will start there until the mark is removed. With a permanent mark, none has data left
+	// there either.
 	Clear State = "Clear"
-	// Denied: only a person can help.
+	// Denied means that the node stays occupied until a person acts.
 	Denied State = "Denied"
-	// Returned: the mark is gone, and all pods that were taken are back.
+	// Returned means that the mark is gone, and all pods that were removed are back.
 	Returned State = "Returned"
 )
 
-// Answer is what a Node's annotation assent.dev/maintenance-status says, as JSON, to whoever marked it.
+// Answer is the JSON in a Node's annotation assent.dev/maintenance-status. Whoever marked the Node reads it.
 type Answer struct {
 	// RequestID as the requester named it.
 	RequestID string `json:"requestID,omitempty"`
 	State     State  `json:"state"`
-	// Pods that are still here; once the mark is gone, that are not back yet.
+	// Pods counts the pods that are still on the node. Once the mark is gone, it counts those that are not back yet.
 	Pods int `json:"pods"`
 	// Reason is a code and a text, "quorum.majority: etcd-1: 1 of 3 voters would be up, 2 needed"; empty when there is nothing to
 	// say.
 	Reason string `json:"reason,omitempty"`
-	// ByPolicy: a rule gave the reason, so its code is none of the system's.
+	// ByPolicy is true if a policy's rule gave the reason, so that its code is not a system code.
 	ByPolicy bool `json:"byPolicy,omitempty"`
 	// Since is when the answer last changed in more than its text.
 	Since metav1.Time `json:"since"`
 }
 
-// Code is the reason's.
+// Code returns the code at the start of Reason.
 func (a *Answer) Code() string {
 	code, _, _ := strings.Cut(a.Reason, ": ")
 	return code
 }
 
-// SameAs compares what is worth a write: neither the text nor the time.
+// SameAs reports whether two answers differ at most in the reason's text and the time, which are not worth a write.
 func (a *Answer) SameAs(o *Answer) bool {
 	return o != nil && a.RequestID == o.RequestID && a.State == o.State && a.Pods == o.Pods && a.Code() == o.Code()
 }
 
-// AnswerOf reads the answer that a Node carries; nil when there is none, or none that can be read.
+// AnswerOf returns the answer on a Node, or nil if it is missing or unreadable.
 func AnswerOf(n *corev1.Node) *Answer {
 	a := &Answer{}
 	text, ok := n.Annotations[v1alpha1.AnnotationMaintenanceStatus]

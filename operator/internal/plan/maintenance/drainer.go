@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// presets are drainers as the operator's --drainer takes them. Each follows that drainer's own documents or source, with its
-// default settings; docs/drainers.md has the table.
+// presets are the named values of the operator's --drainer. Each follows that drainer's own documents or source, with its default settings;
+// docs/drainers.md has the table.
 var presets = map[string]string{
 	"aks": "wait=30m,permanent",
 	// AKS's node auto-drain sets this taint. Azure announces a preemption 30 seconds ahead (Scheduled Events, "Preempt").
@@ -39,10 +39,10 @@ var presets = map[string]string{
 	"talosctl": "wait=5m",
 }
 
-// alwaysKnown have a taint that means nothing else.
+// alwaysKnown are the presets that need no flag, because their taints have no other meaning.
 var alwaysKnown = []string{"karpenter", "cluster-autoscaler"}
 
-// Presets are the names that ParseDrainers knows.
+// Presets returns the names that ParseDrainers accepts.
 func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 
 // Drainer is something that empties nodes, as the platform team describes it.
@@ -56,12 +56,15 @@ type Drainer struct {
 	On, OnValue string
 	// User whose evictions are the drainer's; empty for anybody.
 	User string
-	// Wait is how long it waits; 0 for ever. At names a label or annotation of the Node that has the end instead.
+	// Wait is how long the drainer waits for a pod; 0 for ever. At names a label or annotation of the Node that holds the deadline instead.
 	Wait time.Duration
 	At   string
-	// Forces: the node goes at the deadline anyway. Permanent: it does not come back. Marks: the signal asks the pods to leave,
-	// without an eviction.
-	Forces, Permanent, Marks bool
+	// Forces is true if the node goes down at the deadline, whether or not it is empty.
+	Forces bool
+	// Permanent is true if the node does not come back.
+	Permanent bool
+	// Marks is true if the signal acts like a mark: the pods leave without an eviction.
+	Marks bool
 	// Early is true if it deletes each pod its grace period before the deadline.
 	Early bool
 }
@@ -91,14 +94,16 @@ func (d *Drainer) matchesSameDrains(other Drainer) bool {
 	return sameSignal && d.On == other.On && d.User == other.User
 }
 
+// parseDrainer parses one value of --drainer: an optional preset, then options, separated by commas.
 func parseDrainer(text string) (d Drainer, err error) {
-	first, rest, _ := strings.Cut(strings.TrimSpace(text), ",")
+	first, options, _ := strings.Cut(strings.TrimSpace(text), ",")
 	if preset, known := presets[first]; known {
-		d.Name, text = first, preset+","+rest
+		d.Name = first
+		text = preset + "," + options
 	}
 	for option := range strings.SplitSeq(text, ",") {
 		key, value, _ := strings.Cut(strings.TrimSpace(option), "=")
-		if err := d.set(key, value); err != nil {
+		if err := d.setOption(key, value); err != nil {
 			return d, err
 		}
 	}
@@ -112,32 +117,49 @@ func parseDrainer(text string) (d Drainer, err error) {
 	return d, nil
 }
 
-func (d *Drainer) set(key, value string) (err error) {
-	flag := map[string]*bool{"forces": &d.Forces, "early": &d.Early, "permanent": &d.Permanent, "marks": &d.Marks}[key]
-	text := map[string]*string{"user": &d.User, "at": &d.At}[key]
-	signal := slices.Contains([]string{"taint", "label", "annotation", "condition"}, key)
-	switch {
-	case key == "":
-	case flag != nil:
-		if *flag, err = strconv.ParseBool(cmp.Or(value, "true")); err != nil {
-			return fmt.Errorf("%s: write %[1]s or %[1]s=false", key)
-		}
-	case key == "wait":
-		if d.Wait, err = time.ParseDuration(value); err != nil || d.Wait < 0 {
+// setOption applies one option of --drainer.
+func (d *Drainer) setOption(key, value string) (err error) {
+	switch key {
+	case "":
+		return nil
+	case "forces":
+		return parseBoolOption(&d.Forces, key, value)
+	case "early":
+		return parseBoolOption(&d.Early, key, value)
+	case "permanent":
+		return parseBoolOption(&d.Permanent, key, value)
+	case "marks":
+		return parseBoolOption(&d.Marks, key, value)
+	case "wait":
+		d.Wait, err = time.ParseDuration(value)
+		if err != nil || d.Wait < 0 {
 			return fmt.Errorf("wait: %.80q is no duration; write one such as 15m", value)
 		}
-	case text == nil && !signal && key != "on":
-		return fmt.Errorf("%.80q is unknown; begin with one of %s, or write taint=, label=, annotation=, condition=, on=, user=, wait=, at=, forces, early, permanent or marks",
-			key, strings.Join(Presets(), ", "))
-	case value == "":
-		return fmt.Errorf("%s: write %[1]s=NAME", key)
-	case key == "on":
+		return nil
+	case "user":
+		d.User = value
+	case "at":
+		d.At = value
+	case "on":
 		d.On, d.OnValue, _ = strings.Cut(value, "=")
-	case signal:
+	case "taint", "label", "annotation", "condition":
 		d.Signal = key
 		d.Key, d.Value, _ = strings.Cut(value, "=")
 	default:
-		*text = value
+		return fmt.Errorf("%.80q is unknown; begin with one of %s, or write taint=, label=, annotation=, condition=, on=, user=, wait=, at=, forces, early, permanent or marks",
+			key, strings.Join(Presets(), ", "))
+	}
+	if value == "" {
+		return fmt.Errorf("%s: write %[1]s=NAME", key)
+	}
+	return nil
+}
+
+// parseBoolOption stores the value of a boolean option in field. An option without a value is true.
+func parseBoolOption(field *bool, key, value string) (err error) {
+	*field, err = strconv.ParseBool(cmp.Or(value, "true"))
+	if err != nil {
+		return fmt.Errorf("%s: write %[1]s or %[1]s=false", key)
 	}
 	return nil
 }

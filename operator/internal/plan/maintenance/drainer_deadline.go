@@ -65,14 +65,15 @@ func (all Drainers) DeadlineOf(drain Drain) Deadline {
 		}
 		// A stored deadline comes back in whole seconds, and must compare equal.
 		next := Deadline{At: at.Truncate(time.Second), Forces: d.Forces, Drainer: d.Name}
-		if next.precedes(first) {
+		if next.takesPrecedenceOver(first) {
 			first = next
 		}
 	}
 	return first
 }
 
-func (d Deadline) precedes(other Deadline) bool {
+// takesPrecedenceOver reports whether d counts instead of other: a forced deadline wins, and otherwise the earlier one.
+func (d Deadline) takesPrecedenceOver(other Deadline) bool {
 	switch {
 	case other.At.IsZero():
 		return true
@@ -100,7 +101,7 @@ func (d *Drainer) stopsWaiting(drain Drain) time.Time {
 	if d.Wait == 0 {
 		return time.Time{}
 	}
-	signaledAt, _ := d.signaled(n)
+	signaledAt, _ := d.findSignal(n)
 	began := Earliest(drain.Seen, signaledAt)
 	// Karpenter's taint has no time. It counts from the deletion, which may be long before the first eviction that the operator sees.
 	if n.DeletionTimestamp != nil {

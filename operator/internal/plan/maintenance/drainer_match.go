@@ -14,7 +14,7 @@ import (
 func (all Drainers) Emptying(n *corev1.Node, evictors ...string) Drainers {
 	var recognized, assumed Drainers
 	for _, d := range all {
-		if !d.empties(n, evictors) {
+		if !d.isEmptying(n, evictors) {
 			continue
 		}
 		if d.Signal == "" && d.User == "" {
@@ -31,7 +31,7 @@ func (all Drainers) Emptying(n *corev1.Node, evictors ...string) Drainers {
 
 // AskToLeave reports whether a drainer's signal alone asks the pods to leave the node.
 func (all Drainers) AskToLeave(n *corev1.Node) bool {
-	return slices.ContainsFunc(all, func(d Drainer) bool { return d.Marks && d.empties(n, nil) })
+	return slices.ContainsFunc(all, func(d Drainer) bool { return d.Marks && d.isEmptying(n, nil) })
 }
 
 // GoesForGood reports whether the node will be deleted. A temporary mark overrules a drainer that is known only by its evictions.
@@ -55,8 +55,10 @@ func Evictors(s *v1alpha1.StatefulPod, node string) []string {
 	return []string{e.User}
 }
 
-func (d *Drainer) empties(n *corev1.Node, evictors []string) bool {
-	if _, signaled := d.signaled(n); !signaled || !d.covers(n) {
+// isEmptying reports whether this drainer is emptying the node. evictors are the users who have asked to evict a pod there.
+func (d *Drainer) isEmptying(n *corev1.Node, evictors []string) bool {
+	_, signaled := d.findSignal(n)
+	if !signaled || !d.appliesToNode(n) {
 		return false
 	}
 	switch {
@@ -71,8 +73,8 @@ func (d *Drainer) empties(n *corev1.Node, evictors []string) bool {
 	return len(evictors) > 0
 }
 
-// covers reports whether the node has the label that the drainer is limited to.
-func (d *Drainer) covers(n *corev1.Node) bool {
+// appliesToNode reports whether the node has the label that the drainer is limited to.
+func (d *Drainer) appliesToNode(n *corev1.Node) bool {
 	if d.On == "" {
 		return true
 	}
@@ -80,19 +82,22 @@ func (d *Drainer) covers(n *corev1.Node) bool {
 	return labeled && (d.OnValue == "" || d.OnValue == value)
 }
 
-// signaled also gives the time of the signal, if the Node has that.
-func (d *Drainer) signaled(n *corev1.Node) (since time.Time, is bool) {
+// findSignal reports whether the Node has the drainer's signal, and since when, if the Node records that. It is always true for a
+// drainer without a signal.
+func (d *Drainer) findSignal(n *corev1.Node) (since time.Time, found bool) {
 	value := ""
 	switch d.Signal {
 	case "":
 		return since, true
 	case "label":
-		value, is = n.Labels[d.Key]
+		value, found = n.Labels[d.Key]
 	case "annotation":
-		value, is = n.Annotations[d.Key]
+		value, found = n.Annotations[d.Key]
 	case "taint":
-		if at := slices.IndexFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == d.Key }); at >= 0 {
-			value, is = n.Spec.Taints[at].Value, true
+		at := slices.IndexFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == d.Key })
+		if at >= 0 {
+			found = true
+			value = n.Spec.Taints[at].Value
 			if added := n.Spec.Taints[at].TimeAdded; added != nil {
 				since = added.Time
 			}
@@ -100,9 +105,12 @@ func (d *Drainer) signaled(n *corev1.Node) (since time.Time, is bool) {
 	case "condition":
 		for _, c := range n.Status.Conditions {
 			if string(c.Type) == d.Key && c.Status == corev1.ConditionTrue {
-				value, since, is = c.Reason, c.LastTransitionTime.Time, true
+				found = true
+				value = c.Reason
+				since = c.LastTransitionTime.Time
 			}
 		}
 	}
-	return since, is && (d.Value == "" || d.Value == value)
+	valueMatches := d.Value == "" || d.Value == value
+	return since, found && valueMatches
 }

@@ -8,19 +8,19 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// evictionLasts is how long an eviction is wanted after it was last asked for, while nothing else speaks for it.
-const evictionLasts = 2 * time.Minute
+// evictionTTL is how long a recorded eviction stays in effect after its last attempt, unless the node is being emptied.
+const evictionTTL = 2 * time.Minute
 
-// Eviction is one that was asked for and refused for the time being; it is kept on the StatefulPod.
+// Eviction is the record of an eviction that was refused for the time being. It is stored on the StatefulPod.
 type Eviction struct {
 	// PodUID and Node of the pod that was to be evicted.
 	PodUID string `json:"podUID"`
 	Node   string `json:"node"`
-	// Emptied: the node was closed or marked when it was asked for, so opening it again calls the eviction off.
+	// Emptied is true if the node was closed or marked at the time. Opening the node again then cancels the eviction.
 	Emptied bool `json:"emptied,omitempty"`
-	// Lapsed: it was asked for once and refused. It orders nothing, and is kept only to recognize a client that asks again.
+	// Lapsed is true if the eviction was tried once and refused. It causes no Operation, and is kept only to recognize a client that retries.
 	Lapsed bool `json:"lapsed,omitempty"`
-	// Told: the caller gets no further refusal for this Pod, so its next eviction of the name means the successor.
+	// Told is true if the caller gets no further refusal for this Pod. Its next eviction of the name is then meant for the successor.
 	Told bool `json:"told,omitempty"`
 	// User who asked for it.
 	User string `json:"user,omitempty"`
@@ -30,7 +30,7 @@ type Eviction struct {
 	LastSeen time.Time `json:"lastSeen"`
 }
 
-// EvictionOf reads the eviction recorded on a StatefulPod; nil when there is none. An unreadable record is an error.
+// EvictionOf returns the eviction recorded on a StatefulPod, or nil if there is none. An unreadable record is an error.
 func EvictionOf(pod *v1alpha1.StatefulPod) (*Eviction, error) {
 	text, ok := pod.Annotations[v1alpha1.AnnotationEvictionWish]
 	if !ok {
@@ -43,7 +43,7 @@ func EvictionOf(pod *v1alpha1.StatefulPod) (*Eviction, error) {
 	return e, nil
 }
 
-// Lapsed says whether the eviction that is recorded on a StatefulPod orders nothing anymore.
+// Lapsed reports whether the StatefulPod has a recorded eviction that has lapsed.
 func Lapsed(pod *v1alpha1.StatefulPod) bool {
 	e, err := EvictionOf(pod)
 	return err == nil && e != nil && e.Lapsed

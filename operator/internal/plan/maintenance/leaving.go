@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/operator/internal/model/workload"
 )
 
-// ReturnMode is where the set's pods come back after a maintenance.
+// ReturnMode returns where the set's pods come back after a maintenance.
 func ReturnMode(set *v1alpha1.LiStatefulSet) v1alpha1.ReturnMode {
 	if d := set.Spec.Disruption; d != nil && d.Return != "" {
 		return d.Return
@@ -16,13 +16,13 @@ func ReturnMode(set *v1alpha1.LiStatefulSet) v1alpha1.ReturnMode {
 	return v1alpha1.ReturnAuto
 }
 
-// WaitsForNode says whether a pod that leaves its node for a while comes back on that node only.
+// WaitsForNode reports whether a pod that leaves its node for a while comes back on that node only.
 func WaitsForNode(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) bool {
 	mode := ReturnMode(set)
-	return mode == v1alpha1.ReturnSameNode || mode == v1alpha1.ReturnAuto && s.Status.NodeBound
+	return mode == v1alpha1.ReturnSameNode || (mode == v1alpha1.ReturnAuto && s.Status.NodeBound)
 }
 
-// MarkStops says whether the node's mark leads to a disruption of the pod, and not to a swap or to nothing.
+// MarkStops reports whether the node's mark leads to a disruption of the pod, and not to a swap or to nothing.
 func MarkStops(n *corev1.Node, s *v1alpha1.StatefulPod, tolerations []corev1.Toleration) bool {
 	mark := MarkOf(n)
 	switch {
@@ -32,16 +32,16 @@ func MarkStops(n *corev1.Node, s *v1alpha1.StatefulPod, tolerations []corev1.Tol
 		return mark.Mode == Temporary
 	}
 	// A guarded pod is deleted once it cannot come straight back.
-	return closed(n) && keepsAway(n, tolerations) && !needsSwap(s, mark)
+	return isClosed(n) && repelsNewPod(n, tolerations) && !needsSwap(s, mark)
 }
 
-// Ownerless says whether nothing would recreate a pod that a Policy selects. Only its eviction takes such a pod, never a mark:
+// Ownerless reports whether nothing would recreate a pod that a Policy selects. Only an eviction removes such a pod, never a mark:
 // kubectl drain too leaves a pod without a controller alone, unless it has --force. A nil pod is not ownerless.
 func Ownerless(pod *corev1.Pod) bool {
 	return pod != nil && metav1.HasLabel(pod.ObjectMeta, v1alpha1.LabelSelected) && metav1.GetControllerOfNoCopy(pod) == nil
 }
 
-// CannotSwap says whether the pod's data is lost if its node goes for good: it is on the node's own disks, and no new pod gets a copy first.
+// CannotSwap reports whether the pod's data is lost if its node goes for good: it is on the node's own disks, and no new pod gets a copy first.
 func CannotSwap(s *v1alpha1.StatefulPod) bool {
 	hasLocalDisk := s.Status.NodeLocal || len(s.Status.LocalClaims) > 0
 	return hasLocalDisk && !workload.OfPod(s).Creates()
@@ -50,5 +50,5 @@ func CannotSwap(s *v1alpha1.StatefulPod) bool {
 // LosesDisk reports whether a guarded pod leaves a local disk behind for good once its Pod is deleted: the node will be deleted,
 // and takes no new Pod until then.
 func (all Drainers) LosesDisk(s *v1alpha1.StatefulPod, pod *corev1.Pod, n *corev1.Node) bool {
-	return CannotSwap(s) && keepsAway(n, pod.Spec.Tolerations) && all.GoesForGood(n, Evictors(s, n.Name)...)
+	return CannotSwap(s) && repelsNewPod(n, pod.Spec.Tolerations) && all.GoesForGood(n, Evictors(s, n.Name)...)
 }

@@ -19,20 +19,19 @@ const (
 	Permanent = "permanent"
 )
 
-// Mark is what a Node asks for.
+// Mark is a request for maintenance, in a Node's annotations or taints.
 type Mark struct {
-	// Mode is the strongest that can be read; empty when none can.
+	// Mode is the strongest valid mode, or empty if none is valid.
 	Mode string
 	// RequestID is the requester's own name for it.
 	RequestID string
-	// Deadline after which it happens anyway.
+	// Deadline is when the maintenance starts, whether or not the node is clear.
 	Deadline *metav1.Time
-	// Problem says what cannot be read and what to write instead; empty when all can.
+	// Problem says which value is invalid and what to write instead. It is empty if all are valid.
 	Problem string
 }
 
-// MarkOf reads a Node's annotations and taints; nil when it is not marked. An annotation and a taint are worth the same;
-// permanent is stronger than temporary.
+// MarkOf returns the Node's mark, or nil if it has none. An annotation and a taint count the same, and permanent is stronger than temporary.
 func MarkOf(n *corev1.Node) *Mark {
 	var values []string
 	if v, ok := n.Annotations[v1alpha1.AnnotationMaintenance]; ok {
@@ -77,10 +76,10 @@ func (m *Mark) readDeadline(n *corev1.Node) {
 	}
 }
 
-// Ready says whether the node's kubelet reports it as such. A Node that reports nothing is not.
-func Ready(n *corev1.Node) bool { return readiness(n) == corev1.ConditionTrue }
+// Ready reports whether the Node's condition Ready is true.
+func Ready(n *corev1.Node) bool { return readyStatus(n) == corev1.ConditionTrue }
 
-func readiness(n *corev1.Node) corev1.ConditionStatus {
+func readyStatus(n *corev1.Node) corev1.ConditionStatus {
 	for i := range n.Status.Conditions {
 		if n.Status.Conditions[i].Type == corev1.NodeReady {
 			return n.Status.Conditions[i].Status
@@ -89,13 +88,13 @@ func readiness(n *corev1.Node) corev1.ConditionStatus {
 	return ""
 }
 
-// unreachable says whether nobody has heard of the node for a while. A kubelet that reports itself not ready still runs,
-// and so may its pods.
-func unreachable(n *corev1.Node) bool {
-	return readiness(n) == corev1.ConditionUnknown || tainted(n, corev1.TaintNodeUnreachable)
+// isUnreachable reports whether the control plane has lost contact with the node. That differs from a kubelet that reports NotReady: it
+// still runs, and so may its pods.
+func isUnreachable(n *corev1.Node) bool {
+	return readyStatus(n) == corev1.ConditionUnknown || hasTaint(n, corev1.TaintNodeUnreachable)
 }
 
-func tainted(n *corev1.Node, key string) bool {
+func hasTaint(n *corev1.Node, key string) bool {
 	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == key })
 }
 
@@ -103,53 +102,59 @@ func tainted(n *corev1.Node, key string) bool {
 // be one that dedicates the node to the very pods that are to stay away.
 var closingTaints = []string{v1alpha1.AnnotationMaintenance, "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler"}
 
-// OfAutoscaler says whether a taint with that key announces the node's deletion.
+// OfAutoscaler reports whether a taint with that key announces the node's deletion.
 func OfAutoscaler(key string) bool {
 	return key != v1alpha1.AnnotationMaintenance && slices.Contains(closingTaints, key)
 }
 
-// closed says whether no new pod can be put on the node: it is cordoned, or has a taint that stands for a cordon.
-func closed(n *corev1.Node) bool {
+// isClosed reports whether the node is cordoned, or has one of the closingTaints.
+func isClosed(n *corev1.Node) bool {
 	return n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
 		return slices.Contains(closingTaints, t.Key) && t.Effect != corev1.TaintEffectPreferNoSchedule
 	})
 }
 
-// conditions are the prefixes of taints that report a node's health, such as not-ready or disk-pressure. They do not
+// healthTaintPrefixes are the prefixes of taints that report a node's health, such as not-ready or disk-pressure. They do not
 // mean that somebody empties the node. Two taints with these prefixes are covered elsewhere: unschedulable by
 // Spec.Unschedulable, and out-of-service by Lost.
-var conditions = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/"}
+var healthTaintPrefixes = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/"}
 
-// Emptied says whether somebody wants pods with these tolerations off the node: it is marked, or new ones may not come there, because it
-// is cordoned or has a taint. Whoever empties a node does one of these first: kubectl drain cordons, autoscalers taint.
+// Emptied reports whether somebody is moving pods with these tolerations off the node: it is marked, cordoned, or has a taint that
+// they do not tolerate. Every drainer does one of these first: kubectl drain cordons, autoscalers taint.
 func Emptied(n *corev1.Node, tolerations []corev1.Toleration) bool {
 	return n.Spec.Unschedulable || MarkOf(n) != nil || len(ClosingTaints(n.Spec.Taints, tolerations)) > 0
 }
 
-// ClosingTaints are the keys of the taints by which somebody wants pods with these tolerations off a node. A mark counts whatever they tolerate.
+// ClosingTaints returns the keys of the taints that keep pods with these tolerations off a node, except for health taints. A mark counts
+// even if they tolerate it.
 func ClosingTaints(taints []corev1.Taint, tolerations []corev1.Toleration) (keys []string) {
 	for _, t := range taints {
-		condition := slices.ContainsFunc(conditions, func(prefix string) bool { return strings.HasPrefix(t.Key, prefix) })
-		if (t.Key == v1alpha1.AnnotationMaintenance || !condition && repels(t, tolerations)) && !slices.Contains(keys, t.Key) {
+		reportsHealth := slices.ContainsFunc(healthTaintPrefixes, func(prefix string) bool { return strings.HasPrefix(t.Key, prefix) })
+		closes := t.Key == v1alpha1.AnnotationMaintenance || (!reportsHealth && taintRepels(t, tolerations))
+		if closes && !slices.Contains(keys, t.Key) {
 			keys = append(keys, t.Key)
 		}
 	}
 	return keys
 }
 
-// MustAvoid says whether a new Pod with these tolerations has to be told to stay off the node: it is not to run there, yet the
+// MustAvoid reports whether a new Pod with these tolerations has to exclude the node in its own spec: it must not run there, yet the
 // scheduler could put it there.
 func MustAvoid(n *corev1.Node, tolerations []corev1.Toleration) bool {
-	return (Emptied(n, tolerations) || Lost(n)) && !keepsAway(n, tolerations)
+	return (Emptied(n, tolerations) || Lost(n)) && !repelsNewPod(n, tolerations)
 }
 
-func repels(t corev1.Taint, tolerations []corev1.Toleration) bool {
+// taintRepels reports whether the taint keeps the scheduler from placing a pod with these tolerations.
+func taintRepels(t corev1.Taint, tolerations []corev1.Toleration) bool {
 	return t.Effect != corev1.TaintEffectPreferNoSchedule &&
 		!slices.ContainsFunc(tolerations, func(o corev1.Toleration) bool { return o.ToleratesTaint(logr.Discard(), &t, true) })
 }
 
-// Lost says whether the node provably runs nothing: it does not exist (n is nil), or it is tainted out-of-service and
+// Lost reports whether the node provably runs nothing: it does not exist (n is nil), or it is tainted out-of-service and
 // not Ready. Kubernetes uses the same rule. An unreachable node is not lost: its pods may still run.
 func Lost(n *corev1.Node) bool {
-	return n == nil || tainted(n, corev1.TaintNodeOutOfService) && !Ready(n)
+	if n == nil {
+		return true
+	}
+	return hasTaint(n, corev1.TaintNodeOutOfService) && !Ready(n)
 }

@@ -175,7 +175,7 @@ func TestANodeIsNeverClearWithAPodOfOursOnIt(t *testing.T) {
 		a, write := ToAnswer(y.NodeView)
 		if a.State == Clear {
 			require.NotNil(t, MarkOf(n.Node))
-			require.True(t, closed(n.Node) || Lost(n.Node))
+			require.True(t, isClosed(n.Node) || Lost(n.Node))
 			require.Zero(t, a.Pods)
 			if write {
 				require.Empty(t, y.Pods)

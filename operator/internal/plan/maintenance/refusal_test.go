@@ -166,7 +166,7 @@ func TestToRefusal(t *testing.T) {
 	}{
 		"who asks again is heard":         {"kim", time.Second, false},
 		"another user asks for the first": {"lee", time.Second, true},
-		"a much later call is a first":    {"kim", evictionLasts, true},
+		"a much later call is a first":    {"kim", evictionTTL, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := asked(newScene(aNode("n1")))

@@ -32,7 +32,7 @@ type NodeView struct {
 	Now        time.Time
 }
 
-// Answers says whether there is somebody to answer: the Node is marked, or was and is not told yet that all is back.
+// Answers reports whether the Node is marked, or was marked and its answer is not Returned yet.
 func Answers(n *corev1.Node) bool {
 	if MarkOf(n) != nil {
 		return true
@@ -41,8 +41,7 @@ func Answers(n *corev1.Node) bool {
 	return a != nil && a.State != Returned
 }
 
-// ToAnswer is the answer that the Node should carry, and whether that has to be written. There is none for a Node that
-// nobody marked.
+// ToAnswer returns the answer that the Node should carry, and whether it has to be written. There is none for a Node that nobody marked.
 func ToAnswer(h NodeView) (Answer, bool) {
 	if !Answers(h.Node) {
 		return Answer{}, false
@@ -50,10 +49,10 @@ func ToAnswer(h NodeView) (Answer, bool) {
 	before := AnswerOf(h.Node)
 	var next Answer
 	if mark := MarkOf(h.Node); mark != nil {
-		next = h.marked(mark)
+		next = h.answerWhileMarked(mark)
 		next.RequestID = mark.RequestID
 	} else {
-		next = h.unmarked()
+		next = h.answerAfterMark()
 		next.RequestID = cmp.Or(h.Node.Annotations[v1alpha1.AnnotationMaintenanceID], before.RequestID)
 	}
 	if next.SameAs(before) || onlyCountsDown(before, next, h.Now) {
@@ -77,42 +76,47 @@ func onlyCountsDown(before *Answer, next Answer, now time.Time) bool {
 	return onTheirWay && !next.ByPolicy && next.SameAs(before)
 }
 
-// marked answers a mark.
-func (h *NodeView) marked(mark *Mark) Answer {
-	left := h.left(mark.Mode == Permanent)
-	a := Answer{State: Waiting, Pods: len(left)}
-	denied, others := h.reasons(left)
-	cannotLeave, notClosed := h.guarded(mark)
-	denied, others = cmp.Or(denied, cannotLeave), cmp.Or(others, h.keptForRebuild(), notClosed)
+// answerWhileMarked returns the answer for a Node that has a mark.
+func (h *NodeView) answerWhileMarked(mark *Mark) Answer {
+	remaining := h.remainingPods(mark.Mode == Permanent)
+	a := Answer{State: Waiting, Pods: len(remaining)}
+	denied, others := h.firstReasons(remaining)
+	cannotLeave, notClosed := h.guardedPodReasons(mark)
+	denied = cmp.Or(denied, cannotLeave)
+	others = cmp.Or(others, h.keptForRebuild(), notClosed)
 	switch {
 	case mark.Mode == "":
-		a.State, a.Reason = Denied, reason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
+		a.State = Denied
+		a.Reason = formatReason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
 	case denied != "":
-		a.State, a.Reason = Denied, denied
-	case len(left) > 0 && mark.Problem != "":
-		a.Reason = reason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
-	case len(left) > 0 && mark.Mode == Permanent && unreachable(h.Node) && !Lost(h.Node):
-		a.Reason = reason(acmrequest.CodeNodeUnproven, fmt.Sprintf("%s: may still run, though nobody hears of node %s; if that is off for good, delete the Node, or taint it %s",
-			first(left), h.Node.Name, corev1.TaintNodeOutOfService))
-	case len(left) > 0 && others != "":
+		a.State = Denied
+		a.Reason = denied
+	case len(remaining) > 0 && mark.Problem != "":
+		a.Reason = formatReason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
+	case len(remaining) > 0 && mark.Mode == Permanent && isUnreachable(h.Node) && !Lost(h.Node):
+		a.Reason = formatReason(acmrequest.CodeNodeUnproven, fmt.Sprintf("%s: may still run, though nobody hears of node %s; if that is off for good, delete the Node, or taint it %s",
+			lowestName(remaining), h.Node.Name, corev1.TaintNodeOutOfService))
+	case len(remaining) > 0 && others != "":
 		a.Reason = others
-	case len(left) > 0:
-		a.Reason = reason(acmrequest.CodeNotAsked, first(left)+": no Operation asks for it yet")
-	case !closed(h.Node) && !Lost(h.Node):
-		a.Reason = reason(acmrequest.CodeMaintenanceSchedulable, "none of ours is here, but pods may still be put here; "+
+	case len(remaining) > 0:
+		a.Reason = formatReason(acmrequest.CodeNotAsked, lowestName(remaining)+": no Operation asks for it yet")
+	case !isClosed(h.Node) && !Lost(h.Node):
+		a.Reason = formatReason(acmrequest.CodeMaintenanceSchedulable, "none of ours is here, but pods may still be put here; "+
 			"cordon the node, or make the mark a taint: "+v1alpha1.AnnotationMaintenance+"="+mark.Mode+":NoSchedule")
 	default:
 		a.State = Clear
 	}
-	a.ByPolicy = slices.ContainsFunc(h.live(), func(l part) bool {
+	a.ByPolicy = slices.ContainsFunc(h.openInstances(), func(l openInstance) bool {
 		return len(l.status.Reasons) > 0 && acmrequest.ByPolicy(l.status.Reasons[0]) && waitreason.ForNode(l.op, l.status) == a.Reason
 	})
 	return a
 }
 
-// guarded says why a guarded pod cannot leave the node, or does not yet.
-func (h *NodeView) guarded(mark *Mark) (denied, notClosed string) {
-	bound, ownerless, all := map[string]bool{}, map[string]bool{}, map[string]bool{}
+// guardedPodReasons returns why a guarded pod can never leave the node, and why one does not leave yet. Either may be empty.
+func (h *NodeView) guardedPodReasons(mark *Mark) (denied, notClosed string) {
+	bound := map[string]bool{}
+	ownerless := map[string]bool{}
+	all := map[string]bool{}
 	for i := range h.StatefulPods {
 		s := &h.StatefulPods[i]
 		if !workload.OfPod(s).Creates() {
@@ -123,7 +127,7 @@ func (h *NodeView) guarded(mark *Mark) (denied, notClosed string) {
 		}
 	}
 	if len(bound) > 0 {
-		denied = reason(acmrequest.CodeMaintenanceInvalid, first(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
+		denied = formatReason(acmrequest.CodeMaintenanceInvalid, lowestName(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
 			"move its data yourself, or run kubectl assent take-over on its StatefulSet")
 	}
 	for i := range h.Pods {
@@ -132,49 +136,50 @@ func (h *NodeView) guarded(mark *Mark) (denied, notClosed string) {
 		}
 	}
 	if len(ownerless) > 0 {
-		denied = cmp.Or(denied, reason(acmrequest.CodeMaintenanceInvalid, first(ownerless)+": it has no owner that would recreate it, so a mark does not move it; "+
+		denied = cmp.Or(denied, formatReason(acmrequest.CodeMaintenanceInvalid, lowestName(ownerless)+": it has no owner that would recreate it, so a mark does not move it; "+
 			"move it yourself, or run kubectl drain --force"))
 	}
 	switch {
 	case len(all) == 0:
-	case !closed(h.Node):
-		notClosed = reason(acmrequest.CodeMaintenanceSchedulable, first(all)+": its controller might put it back here; cordon the node")
+	case !isClosed(h.Node):
+		notClosed = formatReason(acmrequest.CodeMaintenanceSchedulable, lowestName(all)+": its controller might put it back here; cordon the node")
 	default:
-		notClosed = reason(acmrequest.CodeNotAsked, first(all)+": no Operation asks for it yet; none will if the pod tolerates "+
+		notClosed = formatReason(acmrequest.CodeNotAsked, lowestName(all)+": no Operation asks for it yet; none will if the pod tolerates "+
 			"the cordon and the node's taints, since it would come straight back: add a NoSchedule taint that it does not tolerate, or narrow its tolerations")
 	}
 	return denied, notClosed
 }
 
-// unmarked answers that the mark is gone.
-func (h *NodeView) unmarked() Answer {
-	back := map[string]bool{}
+// answerAfterMark returns the answer for a Node whose mark was removed: Returned once all pods are back.
+func (h *NodeView) answerAfterMark() Answer {
+	notBack := map[string]bool{}
 	for i := range h.StatefulPods {
 		s := &h.StatefulPods[i]
-		if g := s.Spec.Grant; statefulpod.Open(s) && (g.Type == v1alpha1.Disrupt || g.Type == v1alpha1.SwapPods) {
-			back[s.Namespace+"/"+s.Name] = true
+		g := s.Spec.Grant
+		if statefulpod.Open(s) && (g.Type == v1alpha1.Disrupt || g.Type == v1alpha1.SwapPods) {
+			notBack[s.Namespace+"/"+s.Name] = true
 		}
 	}
-	for _, l := range h.live() {
-		back[l.pod()] = true
+	for _, l := range h.openInstances() {
+		notBack[l.podKey()] = true
 	}
-	if len(back) == 0 {
+	if len(notBack) == 0 {
 		return Answer{State: Returned}
 	}
-	return Answer{State: Waiting, Pods: len(back), Reason: reason(acmrequest.CodeMaintenanceReturning, first(back)+": is not back yet")}
+	return Answer{State: Waiting, Pods: len(notBack), Reason: formatReason(acmrequest.CodeMaintenanceReturning, lowestName(notBack)+": is not back yet")}
 }
 
-// left are the pods that the node is not clear of: those that run there, and of a permanent mark also StatefulPods that
-// have something left there and moves that have not ended.
-func (h *NodeView) left(permanent bool) map[string]bool {
-	left := map[string]bool{}
+// remainingPods returns the pods that keep the node from being clear, as namespace/name. Those are the Pods that run there. With a permanent
+// mark, they are also the StatefulPods with data left there, and those whose move has not ended.
+func (h *NodeView) remainingPods(permanent bool) map[string]bool {
+	remaining := map[string]bool{}
 	for i := range h.Pods {
 		if p := &h.Pods[i]; p.Spec.NodeName == h.Node.Name && !statefulpod.Terminal(p) {
-			left[p.Namespace+"/"+p.Name] = true
+			remaining[p.Namespace+"/"+p.Name] = true
 		}
 	}
 	if !permanent {
-		return left
+		return remaining
 	}
 	// A guarded pod on a local disk runs nowhere else, so the node is clear of it once it has stopped.
 	onlyStops := map[string]bool{}
@@ -183,18 +188,18 @@ func (h *NodeView) left(permanent bool) map[string]bool {
 		if CannotSwap(s) {
 			onlyStops[s.Namespace+"/"+s.Name] = true
 		} else {
-			left[s.Namespace+"/"+s.Name] = true
+			remaining[s.Namespace+"/"+s.Name] = true
 		}
 	}
-	for _, l := range h.live() {
-		if !onlyStops[l.pod()] {
-			left[l.pod()] = true
+	for _, l := range h.openInstances() {
+		if !onlyStops[l.podKey()] {
+			remaining[l.podKey()] = true
 		}
 	}
 	for i := range h.Rebuilding {
-		left[h.Rebuilding[i].Namespace+"/"+h.Rebuilding[i].Name] = true
+		remaining[h.Rebuilding[i].Namespace+"/"+h.Rebuilding[i].Name] = true
 	}
-	return left
+	return remaining
 }
 
 // RebuildNode returns the node that has the old volumes of an active rebuild, if it goes for good. It is empty otherwise.
@@ -205,7 +210,7 @@ func RebuildNode(s *v1alpha1.StatefulPod) string {
 	return ""
 }
 
-// keptForRebuild says why the node has to stay although a pod has left it. It is empty if no rebuild needs its disks.
+// keptForRebuild returns why the node has to stay although a pod has left it, or "" if no rebuild needs its disks.
 func (h *NodeView) keptForRebuild() string {
 	pods := map[string]bool{}
 	for i := range h.Rebuilding {
@@ -214,39 +219,40 @@ func (h *NodeView) keptForRebuild() string {
 	if len(pods) == 0 {
 		return ""
 	}
-	return reason(acmrequest.CodeMaintenanceUnderway, first(pods)+": it is being rebuilt, and its old disk is needed until it has caught up")
+	return formatReason(acmrequest.CodeMaintenanceUnderway, lowestName(pods)+": it is being rebuilt, and its old disk is needed until it has caught up")
 }
 
-// part is one pod's part of an Operation that is about the node and has not ended.
-type part struct {
+// openInstance is one pod's instance in an Operation that is about the node. It has not ended.
+type openInstance struct {
 	op     *v1alpha1.Operation
 	status *v1alpha1.InstanceStatus
 }
 
-func (l part) pod() string { return l.op.Namespace + "/" + l.status.Pod }
+func (l openInstance) podKey() string { return l.op.Namespace + "/" + l.status.Pod }
 
-// live lists them: disruptions and swaps, in the order of their names and indices.
-func (h *NodeView) live() []part {
-	var list []part
+// openInstances returns the open instances of the node's disruptions and swaps, sorted by Operation and index.
+func (h *NodeView) openInstances() []openInstance {
+	var list []openInstance
 	for o := range h.Operations {
 		op := &h.Operations[o]
-		if op.Spec.Target.Node != h.Node.Name || op.Spec.Type != v1alpha1.Disrupt && op.Spec.Type != v1alpha1.SwapPods {
+		movesPods := op.Spec.Type == v1alpha1.Disrupt || op.Spec.Type == v1alpha1.SwapPods
+		if op.Spec.Target.Node != h.Node.Name || !movesPods {
 			continue
 		}
 		for i := range op.Spec.Instances {
 			s := statusOf(op, &op.Spec.Instances[i])
 			if !s.State.Ended() {
-				list = append(list, part{op, s})
+				list = append(list, openInstance{op, s})
 			}
 		}
 	}
-	slices.SortStableFunc(list, func(a, b part) int {
+	slices.SortStableFunc(list, func(a, b openInstance) int {
 		return cmp.Or(strings.Compare(a.op.Namespace, b.op.Namespace), strings.Compare(a.op.Name, b.op.Name), cmp.Compare(a.status.Index, b.status.Index))
 	})
 	return list
 }
 
-// statusOf is where an instance stands; Waiting when nobody has said anything yet.
+// statusOf returns an instance's status, or the state Waiting if it has none yet.
 func statusOf(op *v1alpha1.Operation, i *v1alpha1.OperationInstance) *v1alpha1.InstanceStatus {
 	for s := range op.Status.Instances {
 		if op.Status.Instances[s].Index == i.Index {
@@ -256,14 +262,14 @@ func statusOf(op *v1alpha1.Operation, i *v1alpha1.OperationInstance) *v1alpha1.I
 	return &v1alpha1.InstanceStatus{Index: i.Index, Pod: i.Pod, State: v1alpha1.Waiting}
 }
 
-// reasons returns the first denial on the node, and the first other reason why a pod is still there. A step that is held
+// firstReasons returns the first denial on the node, and the first other reason why a pod is still there. A step that is held
 // goes before one that waits for the node's turn, and that before a step in flight.
-func (h *NodeView) reasons(left map[string]bool) (denied, others string) {
+func (h *NodeView) firstReasons(remaining map[string]bool) (denied, others string) {
 	underway, inLine := "", ""
-	for _, l := range h.live() {
+	for _, l := range h.openInstances() {
 		r := waitreason.ForNode(l.op, l.status)
 		switch {
-		case !left[l.pod()]:
+		case !remaining[l.podKey()]:
 		case l.status.State == v1alpha1.Denied:
 			denied = cmp.Or(denied, r)
 		case l.status.State.InFlight():
@@ -277,7 +283,7 @@ func (h *NodeView) reasons(left map[string]bool) (denied, others string) {
 	return denied, cmp.Or(others, inLine, underway)
 }
 
-func reason(code, text string) string { return code + ": " + text }
+func formatReason(code, text string) string { return code + ": " + text }
 
-// first is the lowest of the names, of which there is at least one.
-func first(names map[string]bool) string { return slices.Min(slices.Collect(maps.Keys(names))) }
+// lowestName returns the name that sorts first. names must not be empty.
+func lowestName(names map[string]bool) string { return slices.Min(slices.Collect(maps.Keys(names))) }

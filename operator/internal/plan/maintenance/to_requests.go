@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// Block is one look at a block of indices. Nothing in it is changed.
+// Block is what one reconcile has read about a block of indices. The planner does not change it.
 type Block struct {
 	Index *v1alpha1.PodIndex
 	// StatefulPods of the block's indices.
@@ -28,21 +28,20 @@ type Block struct {
 	Now       time.Time
 }
 
-// Requests is what should be written.
+// Requests is the result of ToRequests.
 type Requests struct {
 	// List is the block's whole list, by index. Changed says whether it differs from what is written.
 	List    []v1alpha1.MaintenanceWish
 	Changed bool
-	// Lost are the StatefulPods whose node is taken for lost though it was not before, or with another Pod: only live
-	// reads may say so.
+	// Lost are the StatefulPods whose node newly counts as lost, or does so with another Pod. Live reads must confirm that.
 	Lost []string
-	// Over are StatefulPods whose recorded eviction has no meaning anymore.
+	// Over are the StatefulPods whose recorded eviction can be removed.
 	Over []string
-	// LookAgain is when an eviction runs out; zero for never.
+	// LookAgain is when the next recorded eviction expires; zero for never.
 	LookAgain time.Time
 }
 
-// Concerned are the indices whose Pods must be read: their node is marked or lost, or they have an eviction or a
+// Concerned returns the indices whose Pods must be read: their node is marked or lost, or they have an eviction or a
 // maintenance request. For all others the StatefulPod is enough.
 func (b *Block) Concerned() map[int32]bool {
 	concerned := map[int32]bool{}
@@ -62,13 +61,14 @@ func (b *Block) Concerned() map[int32]bool {
 	return concerned
 }
 
-// ToRequests derives the block's maintenance requests: at most one an index, the strongest.
+// ToRequests returns the block's maintenance requests: for each index at most one, the strongest.
 func ToRequests(b Block) Requests {
-	p := planner{Block: b, before: map[int32]*v1alpha1.MaintenanceWish{}}
+	p := planner{Block: b, stored: map[int32]*v1alpha1.MaintenanceWish{}}
 	for i := range b.Index.Spec.Maintenance {
-		p.before[b.Index.Spec.Maintenance[i].Index] = &b.Index.Spec.Maintenance[i]
+		p.stored[b.Index.Spec.Maintenance[i].Index] = &b.Index.Spec.Maintenance[i]
 	}
-	best, concerned := map[int32]candidate{}, b.Concerned()
+	best := map[int32]candidate{}
+	concerned := b.Concerned()
 	for i := range b.StatefulPods {
 		s := &b.StatefulPods[i]
 		if !concerned[s.Spec.Index] {
@@ -78,14 +78,16 @@ func ToRequests(b Block) Requests {
 		if !ok {
 			continue
 		}
-		if old, taken := best[s.Spec.Index]; !taken || c.before(old) {
+		if old, taken := best[s.Spec.Index]; !taken || c.winsOver(old) {
 			best[s.Spec.Index] = c
 		}
 	}
 	w := p.out
 	for index, c := range best {
 		w.List = append(w.List, c.request)
-		if old := p.before[index]; c.request.NodeGone && (old == nil || !old.NodeGone || old.Node != c.request.Node || old.PodUID != c.request.PodUID) {
+		old := p.stored[index]
+		alreadyLost := old != nil && old.NodeGone && old.Node == c.request.Node && old.PodUID == c.request.PodUID
+		if c.request.NodeGone && !alreadyLost {
 			w.Lost = append(w.Lost, c.statefulPod)
 		}
 	}
@@ -99,23 +101,23 @@ func ToRequests(b Block) Requests {
 // planner derives one block's maintenance requests.
 type planner struct {
 	Block
-	// before are the maintenance requests that are written, by index.
-	before map[int32]*v1alpha1.MaintenanceWish
-	// out gets what is known of evictions.
+	// stored are the PodIndex's current maintenance requests, by index.
+	stored map[int32]*v1alpha1.MaintenanceWish
+	// out collects the expired evictions, and when the next one expires.
 	out Requests
 }
 
-// candidate is what one StatefulPod's node wants.
+// candidate is the maintenance request for one StatefulPod. During a swap, an index has two StatefulPods.
 type candidate struct {
 	request     v1alpha1.MaintenanceWish
 	statefulPod string
 	incarnation int32
 }
 
-// before says whether c wins over another candidate of the same index. At equal strength the older StatefulPod wins, so
+// winsOver reports whether c wins over another candidate of the same index. At equal strength the older StatefulPod wins, so
 // that a running swap goes on. On lost nodes the newer one wins: it can never take over, and has to go.
-func (c candidate) before(o candidate) bool {
-	if r := cmp.Compare(strength(c.request), strength(o.request)); r != 0 {
+func (c candidate) winsOver(o candidate) bool {
+	if r := cmp.Compare(requestStrength(c.request), requestStrength(o.request)); r != 0 {
 		return r > 0
 	}
 	if c.request.NodeGone {
@@ -124,7 +126,7 @@ func (c candidate) before(o candidate) bool {
 	return c.incarnation < o.incarnation
 }
 
-func strength(w v1alpha1.MaintenanceWish) int {
+func requestStrength(w v1alpha1.MaintenanceWish) int {
 	switch {
 	case w.NodeGone:
 		return 3
@@ -140,65 +142,70 @@ func strength(w v1alpha1.MaintenanceWish) int {
 type presence int
 
 const (
-	// away: it is elsewhere or will be.
-	away presence = iota
-	// here: its Pod is on the node.
-	here
-	// held: its Pod was taken from the node and it waits for it.
-	held
-	// between: it has no Pod for the moment, or one that waits for a place, and may come back to the node.
-	between
+	// presenceAway means that the pod is on another node, or will be.
+	presenceAway presence = iota
+	// presenceHere means that its Pod is on the node.
+	presenceHere
+	// presenceStopped means that its Pod was removed from the node, and the StatefulPod is stopped until the node returns.
+	presenceStopped
+	// presenceBetween means that it has no Pod for the moment, or an unscheduled one, and may come back to the node.
+	presenceBetween
 )
 
-// On says whether the StatefulPod is on the node, or was last and may come back there.
+// On reports whether the StatefulPod is on the node, or was last and may come back there.
 func On(s *v1alpha1.StatefulPod, node string) bool {
 	return s.Status.Node == node && !slices.Contains(s.Spec.AvoidNodes, node)
 }
 
-// whereabouts gives the node that the StatefulPod is or was on and how it stands to it.
-func whereabouts(s *v1alpha1.StatefulPod, pod *corev1.Pod) (string, presence) {
+// locateStatefulPod returns the node that the StatefulPod is or was on, and its presence there.
+func locateStatefulPod(s *v1alpha1.StatefulPod, pod *corev1.Pod) (string, presence) {
 	node := s.Status.Node
 	if pod != nil && pod.Spec.NodeName != "" {
-		if node = pod.Spec.NodeName; pod.DeletionTimestamp != nil && s.Spec.State == v1alpha1.Stopped {
-			return node, held
+		node = pod.Spec.NodeName
+		if pod.DeletionTimestamp != nil && s.Spec.State == v1alpha1.Stopped {
+			return node, presenceStopped
 		}
-		return node, here
+		return node, presenceHere
 	}
 	switch {
 	case node == "":
-		return "", away
+		return "", presenceAway
 	case slices.Contains(s.Spec.AvoidNodes, node), s.Spec.Node != "" && s.Spec.Node != node:
-		return node, away
+		return node, presenceAway
 	case pod != nil && !s.Status.NodeBound:
-		return node, away // it waits for a place, which is not bound to be this one
+		return node, presenceAway // it is unscheduled, and may land on any node
 	case pod == nil && s.Spec.State == v1alpha1.Stopped:
-		return node, held
+		return node, presenceStopped
 	}
-	return node, between
+	return node, presenceBetween
 }
 
+// candidateOf returns the maintenance request for a StatefulPod, if it needs one. The node's own request wins over an eviction.
 func (p *planner) candidateOf(s *v1alpha1.StatefulPod) (candidate, bool) {
 	pod := p.Pods[s.Name]
 	if !statefulpod.Owned(s, pod) {
 		pod = nil
 	}
-	node, at := whereabouts(s, pod)
-	evicted := p.evicted(s, pod, node)
-	if at == away {
+	node, at := locateStatefulPod(s, pod)
+	evicted := p.requestFromEviction(s, pod, node)
+	if at == presenceAway {
 		return candidate{}, false
 	}
-	request, ok := p.asked(s, node, at)
+	request, ok := p.requestFromNode(s, node, at)
 	if !ok {
-		if request, ok = evicted, evicted.Node != ""; !ok {
+		if evicted.Node == "" {
 			return candidate{}, false
 		}
+		request = evicted
 	}
-	request.Index, request.Node, request.Emptied = s.Spec.Index, node, p.emptied(s, node)
+	request.Index = s.Spec.Index
+	request.Node = node
+	request.Emptied = p.isBeingEmptied(s, node)
 	if p.swapsForDrainer(s, &request) {
 		request.Mode = Permanent
 	}
 	if request.PodUID == "" {
-		request.PodUID = p.uid(s, pod, node)
+		request.PodUID = p.podUIDOnNode(s, pod, node)
 	}
 	return candidate{request: request, statefulPod: s.Name, incarnation: s.Spec.Incarnation}, true
 }
@@ -215,18 +222,20 @@ func (p *planner) swapsForDrainer(s *v1alpha1.StatefulPod, request *v1alpha1.Mai
 	return p.Drainers.GoesForGood(n, Evictors(s, n.Name)...)
 }
 
-// emptied says whether somebody wants the StatefulPod's pod off the node, so that it cannot come back there.
-func (p *planner) emptied(s *v1alpha1.StatefulPod, node string) bool {
+// isBeingEmptied reports whether the node is being emptied of pods like the StatefulPod's, which then cannot come back there.
+func (p *planner) isBeingEmptied(s *v1alpha1.StatefulPod, node string) bool {
 	n := p.Nodes[node]
-	return n != nil && Emptied(n, p.tolerations(s))
+	return n != nil && Emptied(n, p.tolerationsOf(s))
 }
 
-// tolerations are those of the StatefulPod's Pod. What a pod that was taken tolerates is in its Revision.
-func (p *planner) tolerations(s *v1alpha1.StatefulPod) []corev1.Toleration {
+// tolerationsOf returns the tolerations of the StatefulPod's Pod. Without a Pod, they come from its Revision.
+func (p *planner) tolerationsOf(s *v1alpha1.StatefulPod) []corev1.Toleration {
 	pod := p.Pods[s.Name]
-	if r := p.Revisions[s.Spec.Revision]; pod == nil && r != nil {
-		if made, _, err := statefulpod.ToPod(s, r); err == nil {
-			pod = made
+	revision := p.Revisions[s.Spec.Revision]
+	if pod == nil && revision != nil {
+		rendered, _, err := statefulpod.ToPod(s, revision)
+		if err == nil {
+			pod = rendered
 		}
 	}
 	if pod == nil {
@@ -235,19 +244,20 @@ func (p *planner) tolerations(s *v1alpha1.StatefulPod) []corev1.Toleration {
 	return pod.Spec.Tolerations
 }
 
-// uid names the Pod that the request is about: the Pod on the node, or else the last one there.
-func (p *planner) uid(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) string {
+// podUIDOnNode returns the UID of the Pod that the request is about: the Pod on the node, or else the last one there.
+func (p *planner) podUIDOnNode(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) string {
 	if pod != nil && pod.Spec.NodeName == node {
 		return string(pod.UID)
 	}
-	if old := p.before[s.Spec.Index]; old != nil && old.Node == node && old.PodUID != "" {
+	if old := p.stored[s.Spec.Index]; old != nil && old.Node == node && old.PodUID != "" {
 		return old.PodUID
 	}
 	return s.Status.PodUID
 }
 
-// asked is what the node itself wants, by its mark or by being lost, or still wants of a pod that was taken from it.
-func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1alpha1.MaintenanceWish, bool) {
+// requestFromNode returns the request that follows from the node's state: its mark, its loss, or a drainer's signal. Without those, an
+// earlier request stays while a stopped pod waits for the node. The result is false if there is no request.
+func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, at presence) (v1alpha1.MaintenanceWish, bool) {
 	n, known := p.Nodes[node]
 	if !known || Ownerless(p.Pods[s.Name]) {
 		return v1alpha1.MaintenanceWish{}, false
@@ -265,9 +275,15 @@ func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1al
 	case !workload.OfPod(s).Creates():
 		// There is no swap, and Kubernetes clears a lost node.
 		request.Mode = Temporary
-		return request, announced && keepsAway(n, p.tolerations(s)) || !Lost(n) && MarkStops(n, s, p.tolerations(s))
+		if Lost(n) {
+			return request, false
+		}
+		tolerations := p.tolerationsOf(s)
+		leavesForDrainer := announced && repelsNewPod(n, tolerations)
+		return request, leavesForDrainer || MarkStops(n, s, tolerations)
 	case Lost(n):
-		request.Cause, request.NodeGone = v1alpha1.CauseNodeLost, true
+		request.Cause = v1alpha1.CauseNodeLost
+		request.NodeGone = true
 		return request, true
 	case mark != nil && mark.Mode != "":
 		request.Mode = mark.Mode
@@ -276,87 +292,91 @@ func (p *planner) asked(s *v1alpha1.StatefulPod, node string, at presence) (v1al
 		request.Mode = Temporary
 		return request, true
 	}
-	old := p.before[s.Spec.Index]
+	old := p.stored[s.Spec.Index]
 	if old == nil || old.Node != node || old.Cause != v1alpha1.CauseMaintenance {
 		return v1alpha1.MaintenanceWish{}, false
 	}
-	// A mark that cannot be read changes nothing. Without a mark a pod that was taken waits until its node takes it back.
-	waits := old.Mode == Temporary && at == held && (!Ready(n) || p.emptied(s, node))
+	// A mark that cannot be read changes nothing. Without a mark, a stopped pod waits until its node is Ready and open.
+	waits := old.Mode == Temporary && at == presenceStopped && (!Ready(n) || p.isBeingEmptied(s, node))
 	request = *old
-	request.NodeGone = false // proof is never remembered
+	request.NodeGone = false // a node's loss has to be proven in each reconcile
 	return request, mark != nil || waits
 }
 
-// needsSwap says whether a guarded pod is to leave for good the only node that can use its volumes, although they are not known to
-// be lost with that node. About the loss of a local disk, the policy is asked.
+// needsSwap reports whether a guarded pod has to leave for good the only node that can use its volumes, although they are not known to be
+// lost with that node. The loss of a local disk is another case, which the policy decides.
 func needsSwap(s *v1alpha1.StatefulPod, mark *Mark) bool {
 	return !workload.OfPod(s).Creates() && mark.Mode == Permanent && s.Status.NodeBound && !CannotSwap(s)
 }
 
-// evicted is what a recorded eviction wants; nothing when it is over, which is noted.
-func (p *planner) evicted(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) v1alpha1.MaintenanceWish {
+// requestFromEviction returns the request that follows from a recorded eviction, or the zero value if there is none in effect. It adds an
+// expired record to p.out.
+func (p *planner) requestFromEviction(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) v1alpha1.MaintenanceWish {
 	e, err := EvictionOf(s)
 	if err == nil && e == nil {
 		return v1alpha1.MaintenanceWish{}
 	}
 	if err == nil && e.Lapsed {
-		if ends := e.LastSeen.Add(evictionLasts); p.Now.Before(ends) {
-			p.lookAgain(ends)
+		ends := e.LastSeen.Add(evictionTTL)
+		if p.Now.Before(ends) {
+			p.requeueNoLaterThan(ends)
 		} else {
 			p.out.Over = append(p.out.Over, s.Name)
 		}
 		return v1alpha1.MaintenanceWish{}
 	}
-	if err == nil && e.Node != "" && e.Node == node && !p.over(e, s, pod) {
+	if err == nil && e.Node != "" && e.Node == node && !p.evictionIsOver(e, s, pod) {
 		return v1alpha1.MaintenanceWish{Mode: Temporary, Cause: v1alpha1.CauseEviction, Node: e.Node, PodUID: e.PodUID}
 	}
 	// Keep the record while the caller could mistake the successor for the evicted Pod.
-	if err == nil && e.Node != "" && p.succeeded(e, s, pod) && p.Now.Before(e.LastSeen.Add(rememberedFor)) {
-		p.lookAgain(e.LastSeen.Add(rememberedFor))
+	if err == nil && e.Node != "" && p.hasSuccessor(e, s, pod) && p.Now.Before(e.LastSeen.Add(successorWindow)) {
+		p.requeueNoLaterThan(e.LastSeen.Add(successorWindow))
 		return v1alpha1.MaintenanceWish{}
 	}
 	p.out.Over = append(p.out.Over, s.Name)
 	return v1alpha1.MaintenanceWish{}
 }
 
-// succeeded says whether another pod has taken the evicted one's place, or is about to. One that was just taken from an open node
-// comes straight back.
-func (p *planner) succeeded(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
+// hasSuccessor reports whether another Pod has replaced the evicted one, or is about to. A Pod that was just removed from an open node comes
+// straight back.
+func (p *planner) hasSuccessor(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	if pod == nil {
-		return s.Spec.State != v1alpha1.Stopped || !e.Emptied && p.Now.Sub(e.LastSeen) < stillAsking
+		justLeftOpenNode := !e.Emptied && p.Now.Sub(e.LastSeen) < retryWindow
+		return s.Spec.State != v1alpha1.Stopped || justLeftOpenNode
 	}
 	return string(pod.UID) != e.PodUID
 }
 
-func (p *planner) lookAgain(at time.Time) {
+func (p *planner) requeueNoLaterThan(at time.Time) {
 	if p.out.LookAgain.IsZero() || at.Before(p.out.LookAgain) {
 		p.out.LookAgain = at
 	}
 }
 
-// over says whether an eviction is done with: the pod was taken and its node takes it back, another one stands in its
-// place, the drain was given up, or nobody asks anymore.
-func (p *planner) over(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
+// evictionIsOver reports whether an eviction has ended: its Node is deleted, the pod was removed and may return to the node, another Pod has
+// replaced it, the drain was given up, or nobody retries anymore.
+func (p *planner) evictionIsOver(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	n, known := p.Nodes[e.Node]
 	if known && n == nil {
 		return true
 	}
-	out := p.emptied(s, e.Node)
-	ends := e.LastSeen.Add(evictionLasts)
+	emptied := p.isBeingEmptied(s, e.Node)
+	nodeAcceptsPod := !known || (Ready(n) && !emptied)
+	ends := e.LastSeen.Add(evictionTTL)
 	switch {
 	case pod != nil && string(pod.UID) != e.PodUID:
 		return true
 	case pod == nil && s.Spec.State != v1alpha1.Stopped:
 		return true
-	case pod == nil && (!known || Ready(n) && !out):
+	case pod == nil && nodeAcceptsPod:
 		return true
-	case out:
+	case emptied:
 		return false
 	case known && e.Emptied && pod != nil:
 		return true // the node was opened again before the pod was taken
 	case !p.Now.Before(ends):
 		return true
 	}
-	p.lookAgain(ends)
+	p.requeueNoLaterThan(ends)
 	return false
 }

@@ -20,7 +20,7 @@ func TestANodesDeadlineIsThatOfItsFirstPod(t *testing.T) {
 	d := &drain{node: &node{Node: tainted}, next: Turn{Began: metav1.NewTime(began)}}
 	for _, grace := range []int64{1800, 30} {
 		pod := &corev1.Pod{Spec: corev1.PodSpec{TerminationGracePeriodSeconds: &grace}}
-		d.asked = append(d.asked, &member{StatefulPod: &v1alpha1.StatefulPod{}, pod: pod})
+		d.requested = append(d.requested, &member{StatefulPod: &v1alpha1.StatefulPod{}, pod: pod})
 	}
 	p := &planner{in: Input{Drainers: drainers}}
 	p.setDeadline(d)

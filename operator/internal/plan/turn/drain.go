@@ -15,38 +15,43 @@ import (
 // drain is a node that is being emptied.
 type drain struct {
 	*node
-	// before is nil for a new one.
-	before *Turn
+	// stored is the turn on the Node, or nil if it has none yet.
+	stored *Turn
 	next   Turn
-	// due are the pods that still have to leave in its turn, and gone those that have left and are nowhere else yet.
-	due, gone []*member
-	// asked are the pods with a request of any kind that are still here.
-	asked []*member
-	// parts are the applications of the due pods.
-	parts []*part
+	// due are the pods that still have to leave in this node's turn.
+	due []*member
+	// gone are the pods that have left, and are on no other node yet.
+	gone []*member
+	// requested are the pods that are still on the node and have a maintenance request of any kind.
+	requested []*member
+	// applications are those of the due pods.
+	applications []*applicationOnNode
 }
 
-// part is what one application says about leaving a node.
-type part struct {
-	application *budget
-	// approved: one of its pods has its approval. inLine: one waits only for the order, or has no answer yet.
-	approved, inLine bool
-	// hold is why a pod waits otherwise; nil if none does.
-	hold *hold
+// applicationOnNode is the state of one application's due pods on a node.
+type applicationOnNode struct {
+	applicationCap *podCap
+	// approved is true if one of its pods has its approval.
+	approved bool
+	// inLine is true if one of its pods waits only for the order of nodes, or has no answer yet.
+	inLine bool
+	// blocker is a step that waits for any other reason; nil if there is none.
+	blocker *waitingStep
 }
 
-// hold is the state of one waiting step.
-type hold struct {
+// waitingStep is a waiting or denied step, with its first reason.
+type waitingStep struct {
 	Holder
 	since time.Time
-	// ours is the code if the operator or the ACM gave it. prepares: the policy has asked for something that is under way.
-	ours     string
+	// systemCode is the reason's code if the operator or the ACM gave it, and not a policy.
+	systemCode string
+	// prepares is true if a preparation that the policy has asked for is under way.
 	prepares bool
 }
 
-func (h *hold) aboutTurn() bool { return InLine(h.ours) }
+func (h *waitingStep) waitsForTurn() bool { return InLine(h.systemCode) }
 
-// InLine says whether a step with that system code waits only for the order of nodes, or has no answer yet. It then holds no node.
+// InLine reports whether a step with that system code waits only for the order of nodes, or has no answer yet. It then blocks no node.
 func InLine(code string) bool {
 	return code == acmrequest.CodeNodeTurn || code == acmrequest.CodeNodeOthers || code == acmrequest.CodeNotAsked
 }
@@ -54,9 +59,9 @@ func InLine(code string) bool {
 // finalCodes are the system's reasons that last until somebody edits something.
 var finalCodes = []string{acmrequest.CodePaused, acmrequest.CodeConflict, acmrequest.CodeNodeGroup, acmrequest.CodeClaimDeleted, acmrequest.CodeNodeDenied}
 
-// holdsOf lists, by pod, the waiting steps that would take it down.
-func holdsOf(operations []v1alpha1.Operation) map[types.NamespacedName][]*hold {
-	holds := map[types.NamespacedName][]*hold{}
+// waitingStepsByPod returns, by pod, the waiting steps that would take it down.
+func waitingStepsByPod(operations []v1alpha1.Operation) map[types.NamespacedName][]*waitingStep {
+	byPod := map[types.NamespacedName][]*waitingStep{}
 	for o := range operations {
 		op := &operations[o]
 		if op.Status.CompletedAt != nil || op.Spec.Type == v1alpha1.ScaleOut || op.Spec.Type == v1alpha1.ScaleIn {
@@ -64,32 +69,39 @@ func holdsOf(operations []v1alpha1.Operation) map[types.NamespacedName][]*hold {
 		}
 		for i := range op.Status.Instances {
 			s := &op.Status.Instances[i]
-			if s.State != v1alpha1.Waiting && s.State != v1alpha1.Denied || len(s.Reasons) == 0 {
+			waits := s.State == v1alpha1.Waiting || s.State == v1alpha1.Denied
+			if !waits || len(s.Reasons) == 0 {
 				continue
 			}
-			r, key := s.Reasons[0], types.NamespacedName{Namespace: op.Namespace, Name: s.Pod}
-			h := &hold{Holder: Holder{Namespace: op.Namespace, Set: op.Spec.Set, Pod: s.Pod, Code: r.Code}, ours: acmrequest.SystemCode(r), prepares: len(s.Needs) > 0}
-			h.Final = s.State == v1alpha1.Denied || r.Kind == v1alpha1.KindFinal || slices.Contains(finalCodes, h.ours)
+			r := s.Reasons[0]
+			key := types.NamespacedName{Namespace: op.Namespace, Name: s.Pod}
+			h := &waitingStep{
+				Holder:     Holder{Namespace: op.Namespace, Set: op.Spec.Set, Pod: s.Pod, Code: r.Code},
+				systemCode: acmrequest.SystemCode(r),
+				prepares:   len(s.Needs) > 0,
+			}
+			h.Final = s.State == v1alpha1.Denied || r.Kind == v1alpha1.KindFinal || slices.Contains(finalCodes, h.systemCode)
 			if op.Status.Since != nil {
 				h.since = op.Status.Since.Time
 			}
-			// An update decides only for a pod whose disruption waits for it.
+			// Updates come last: their reason counts only if the pod's disruption waits for them.
 			if op.Spec.Type == v1alpha1.Deployment {
-				holds[key] = append(holds[key], h)
+				byPod[key] = append(byPod[key], h)
 			} else {
-				holds[key] = slices.Insert(holds[key], 0, h)
+				byPod[key] = slices.Insert(byPod[key], 0, h)
 			}
 		}
 	}
-	return holds
+	return byPod
 }
 
-// holdOf is the step that tells most about a pod; nil without one.
-func holdOf(steps []*hold) *hold {
-	if at := slices.IndexFunc(steps, func(h *hold) bool { return h.ours == acmrequest.CodeNodeOthers }); at >= 0 {
+// decisiveStep returns the step that best explains why a pod waits, or nil if there is none. It prefers an approved step that waits for
+// other applications, and then one that does not just wait for another step of the pod.
+func decisiveStep(steps []*waitingStep) *waitingStep {
+	if at := slices.IndexFunc(steps, func(h *waitingStep) bool { return h.systemCode == acmrequest.CodeNodeOthers }); at >= 0 {
 		return steps[at]
 	}
-	if at := slices.IndexFunc(steps, func(h *hold) bool { return h.ours != acmrequest.CodePodBusy }); at >= 0 {
+	if at := slices.IndexFunc(steps, func(h *waitingStep) bool { return h.systemCode != acmrequest.CodePodBusy }); at >= 0 {
 		return steps[at]
 	}
 	if len(steps) == 0 {
@@ -98,43 +110,44 @@ func holdOf(steps []*hold) *hold {
 	return steps[0]
 }
 
-// requestsOf has the maintenance requests by set and index.
-func requestsOf(indexes []v1alpha1.PodIndex) map[place]*v1alpha1.MaintenanceWish {
-	requests := map[place]*v1alpha1.MaintenanceWish{}
+// requestsOf returns the maintenance requests by set and index.
+func requestsOf(indexes []v1alpha1.PodIndex) map[indexKey]*v1alpha1.MaintenanceWish {
+	requests := map[indexKey]*v1alpha1.MaintenanceWish{}
 	for x := range indexes {
 		index := &indexes[x]
 		for i := range index.Spec.Maintenance {
-			requests[place{index.Namespace, index.Spec.Set, index.Spec.Maintenance[i].Index}] = &index.Spec.Maintenance[i]
+			requests[indexKey{index.Namespace, index.Spec.Set, index.Spec.Maintenance[i].Index}] = &index.Spec.Maintenance[i]
 		}
 	}
 	return requests
 }
 
-type place struct {
+type indexKey struct {
 	namespace, set string
 	index          int32
 }
 
-// drainOf is nil unless somebody empties the node.
+// drainOf returns the drain of a node, or nil if the node is not being emptied.
 func (p *planner) drainOf(n *node) *drain {
-	d := &drain{node: n, before: Of(n.Node)}
+	d := &drain{node: n, stored: Of(n.Node)}
 	mark := maintenance.MarkOf(n.Node)
 	wanted := mark != nil && mark.Mode != ""
 	for _, m := range n.members {
-		if r := p.request(m); r != nil && r.Node == n.Name && r.Emptied {
+		if r := p.requestOf(m); r != nil && r.Node == n.Name && r.Emptied {
 			wanted = true
 		}
 	}
-	if !wanted && d.before == nil || maintenance.Lost(n.Node) {
+	idle := !wanted && d.stored == nil
+	if idle || maintenance.Lost(n.Node) {
 		return nil
 	}
-	p.sortMembers(d)
-	lingers := d.before != nil && maintenance.Emptied(n.Node, nil) && (d.stopped() || p.in.Now.Before(d.before.Began.Add(evictionsCome)))
+	p.classifyMembers(d)
+	lingers := d.stored != nil && maintenance.Emptied(n.Node, nil) && (d.hasStoppedPod() || p.in.Now.Before(d.stored.Began.Add(evictionWindow)))
 	if !wanted && !lingers {
 		return nil
 	}
-	if d.before != nil {
-		d.next = Turn{State: d.before.State, Since: d.before.Since, Began: d.before.Began, Ticket: d.before.Ticket, Agreed: d.before.Agreed}
+	if d.stored != nil {
+		d.next = Turn{State: d.stored.State, Since: d.stored.Since, Began: d.stored.Began, Ticket: d.stored.Ticket, Agreed: d.stored.Agreed}
 	} else {
 		d.next = Turn{State: Waiting, Since: p.now, Began: p.now}
 	}
@@ -142,68 +155,79 @@ func (p *planner) drainOf(n *node) *drain {
 	return d
 }
 
-func (p *planner) request(m *member) *v1alpha1.MaintenanceWish {
-	return p.requests[place{m.Namespace, m.Spec.Set, m.Spec.Index}]
+func (p *planner) requestOf(m *member) *v1alpha1.MaintenanceWish {
+	return p.requests[indexKey{m.Namespace, m.Spec.Set, m.Spec.Index}]
 }
 
-func (p *planner) sortMembers(d *drain) {
+// classifyMembers fills the drain's lists of pods and applications.
+func (p *planner) classifyMembers(d *drain) {
 	for _, m := range d.members {
-		r := p.request(m)
+		r := p.requestOf(m)
 		if !m.left && r != nil && r.Node == d.Name {
-			d.asked = append(d.asked, m)
+			d.requested = append(d.requested, m)
 		}
 		switch {
 		case m.left:
 			d.gone = append(d.gone, m)
-		case due(d.Node, d.before, m.StatefulPod, m.pod, r, p.in.Now):
+		case leavesInTurn(d.Node, d.stored, m.StatefulPod, m.pod, r, p.in.Now):
 			d.due = append(d.due, m)
-			d.partOf(m).add(holdOf(p.holds[keyOf(m)]))
+			d.applicationOf(m).addStep(decisiveStep(p.waitingSteps[keyOf(m)]))
 		}
 	}
 }
 
-func (d *drain) partOf(m *member) *part {
-	at := slices.IndexFunc(d.parts, func(p *part) bool { return p.application == m.set.application })
+// applicationOf returns the entry of the member's application, and adds it if it is missing.
+func (d *drain) applicationOf(m *member) *applicationOnNode {
+	at := slices.IndexFunc(d.applications, func(p *applicationOnNode) bool { return p.applicationCap == m.set.applicationCap })
 	if at < 0 {
-		at, d.parts = len(d.parts), append(d.parts, &part{application: m.set.application})
+		at = len(d.applications)
+		d.applications = append(d.applications, &applicationOnNode{applicationCap: m.set.applicationCap})
 	}
-	return d.parts[at]
+	return d.applications[at]
 }
 
-func (p *part) add(h *hold) {
+// addStep records the step of one due pod. h is nil for a pod without an answer.
+func (p *applicationOnNode) addStep(h *waitingStep) {
 	switch {
 	case h == nil:
 		p.inLine = true
-	case h.aboutTurn():
-		p.inLine, p.approved = true, p.approved || h.ours == acmrequest.CodeNodeOthers
-	case p.hold == nil || p.hold.ours == acmrequest.CodeNodeDenied:
-		p.hold = h
+	case h.waitsForTurn():
+		p.inLine = true
+		if h.systemCode == acmrequest.CodeNodeOthers {
+			p.approved = true
+		}
+	case p.blocker == nil || p.blocker.systemCode == acmrequest.CodeNodeDenied:
+		p.blocker = h
 	}
 }
 
-// holds says whether none of the application's pods could leave the node now, even in its turn.
-func (p *part) holds() bool { return p.hold != nil && !p.inLine }
+// blocksNode reports whether none of the application's pods could leave the node now, even in its turn.
+func (p *applicationOnNode) blocksNode() bool { return p.blocker != nil && !p.inLine }
 
-// stopped says whether a pod is down for the node's sake.
-func (d *drain) stopped() bool {
-	return slices.ContainsFunc(d.gone, (*member).taken) || slices.ContainsFunc(d.due, func(m *member) bool { return m.Spec.OutOfService })
+// hasStoppedPod reports whether a pod is down because of this drain.
+func (d *drain) hasStoppedPod() bool {
+	return slices.ContainsFunc(d.gone, (*member).isStoppedByGrant) || slices.ContainsFunc(d.due, func(m *member) bool { return m.Spec.OutOfService })
 }
 
-// setDeadline stores the deadline of the pod that is forced first. A drainer's stays once the last eviction is over, since that is
-// what names the drainer.
+// setDeadline stores the deadline of the pod that is forced first. A drainer's deadline is kept after the last eviction, since only
+// the evictions identify the drainer.
 func (p *planner) setDeadline(d *drain) {
 	emptying := maintenance.Drain{Node: d.Node, Seen: d.next.Began.Time}
-	for _, m := range d.asked {
+	for _, m := range d.requested {
 		emptying.Evictors = append(emptying.Evictors, maintenance.Evictors(m.StatefulPod, d.Name)...)
 	}
-	for _, m := range slices.Concat(d.asked, d.due) {
+	for _, m := range slices.Concat(d.requested, d.due) {
 		emptying.Grace = max(emptying.Grace, maintenance.GraceOf(m.pod))
 	}
 	deadline := p.in.Drainers.DeadlineOf(emptying)
 	switch {
 	case !deadline.At.IsZero():
-		d.next.Deadline, d.next.Forces, d.next.Drainer = new(metav1.NewTime(deadline.At)), deadline.Forces, deadline.Drainer
-	case d.before != nil && d.before.Drainer != "" && len(d.asked) == 0:
-		d.next.Deadline, d.next.Forces, d.next.Drainer = d.before.Deadline, d.before.Forces, d.before.Drainer
+		d.next.Deadline = new(metav1.NewTime(deadline.At))
+		d.next.Forces = deadline.Forces
+		d.next.Drainer = deadline.Drainer
+	case d.stored != nil && d.stored.Drainer != "" && len(d.requested) == 0:
+		d.next.Deadline = d.stored.Deadline
+		d.next.Forces = d.stored.Forces
+		d.next.Drainer = d.stored.Drainer
 	}
 }

@@ -10,16 +10,16 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// evictionsCome is how long after a node's first eviction the others are expected. A drain of some pods only must not hold
+// evictionWindow is how long after a node's first eviction the others are expected. A drain of some pods only must not hold
 // the other applications up for longer.
-const evictionsCome = 30 * time.Second
+const evictionWindow = 30 * time.Second
 
-// Stops says whether a request takes a pod down for the sake of a whole node. Only those take turns.
+// Stops reports whether a request stops a pod because its whole node is being emptied. Only those requests take turns.
 func Stops(m *v1alpha1.MaintenanceWish) bool {
 	return m != nil && m.Mode == maintenance.Temporary && m.Emptied && !m.NodeGone
 }
 
-// Whereabouts gives the node that a pod is on, or has left and not replaced yet. pod is the StatefulPod's own, or nil.
+// Whereabouts returns the node that a pod is on, or has left and not replaced yet. pod is the StatefulPod's own, or nil.
 // left is true from the grant on.
 func Whereabouts(s *v1alpha1.StatefulPod, pod *corev1.Pod) (node string, left bool) {
 	if pod == nil || pod.Spec.NodeName == "" {
@@ -30,15 +30,16 @@ func Whereabouts(s *v1alpha1.StatefulPod, pod *corev1.Pod) (node string, left bo
 	return pod.Spec.NodeName, granted || pod.DeletionTimestamp != nil || statefulpod.Terminal(pod)
 }
 
-// due says whether a pod that is still on the node has to leave it in the node's turn. Its request may not be written yet.
-func due(n *corev1.Node, t *Turn, s *v1alpha1.StatefulPod, pod *corev1.Pod, request *v1alpha1.MaintenanceWish, now time.Time) bool {
+// leavesInTurn reports whether a pod that is still on the node has to leave it in the node's turn. Its request may not be written yet.
+func leavesInTurn(n *corev1.Node, t *Turn, s *v1alpha1.StatefulPod, pod *corev1.Pod, request *v1alpha1.MaintenanceWish, now time.Time) bool {
 	switch {
 	case request != nil && request.Node == n.Name:
 		return Stops(request)
 	case maintenance.MarkOf(n) != nil:
 		return maintenance.MarkStops(n, s, pod.Spec.Tolerations) && !maintenance.Ownerless(pod)
 	}
-	return (t == nil || now.Before(t.Began.Add(evictionsCome))) && maintenance.Emptied(n, pod.Spec.Tolerations)
+	evictionExpected := t == nil || now.Before(t.Began.Add(evictionWindow))
+	return evictionExpected && maintenance.Emptied(n, pod.Spec.Tolerations)
 }
 
 // Line is the order of the nodes as one application has to keep it.
@@ -50,7 +51,7 @@ type Line struct {
 	First string
 }
 
-// NewLine begins with no pods.
+// NewLine returns a Line without pods. Add adds them.
 func NewLine(nodes []corev1.Node, now time.Time) *Line {
 	l := &Line{nodes: map[string]*corev1.Node{}, turns: map[string]*Turn{}, now: now}
 	for i := range nodes {
@@ -61,7 +62,7 @@ func NewLine(nodes []corev1.Node, now time.Time) *Line {
 	return l
 }
 
-// Turn is nil for a node without one.
+// Turn returns the node's turn, or nil if it has none.
 func (l *Line) Turn(node string) *Turn {
 	t, read := l.turns[node]
 	if n := l.nodes[node]; !read && n != nil {
@@ -71,11 +72,11 @@ func (l *Line) Turn(node string) *Turn {
 	return t
 }
 
-// Add tells of one of the application's pods. pod and request may be nil.
+// Add takes one of the application's pods into account, and updates First. pod and request may be nil.
 func (l *Line) Add(s *v1alpha1.StatefulPod, pod *corev1.Pod, request *v1alpha1.MaintenanceWish) {
 	node, left := Whereabouts(s, pod)
 	t := l.Turn(node)
-	if left || !t.HasTicket() || !due(l.nodes[node], t, s, pod, request, l.now) {
+	if left || !t.HasTicket() || !leavesInTurn(l.nodes[node], t, s, pod, request, l.now) {
 		return
 	}
 	if l.First == "" || compareTickets(node, t, l.First, l.turns[l.First]) < 0 {

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// patience is how long an application may hold a node before the node gives way. longPatience is for one that is on its way:
-	// it prepares, or one of its pods is being moved.
-	patience     = 15 * time.Second
-	longPatience = 2 * time.Minute
-	// maxHolders are named on a Node.
+	// blockTimeout is how long an application may block a node before the node loses its ticket.
+	blockTimeout = 15 * time.Second
+	// longBlockTimeout applies instead to an application that prepares, or that has a pod being moved.
+	longBlockTimeout = 2 * time.Minute
+	// maxHolders is how many blocking pods a Node's turn lists.
 	maxHolders = 5
 )
 
@@ -32,7 +32,7 @@ type Plan struct {
 	Asked []Asked
 	// Applications have a pod on a node that is being emptied.
 	Applications map[types.NamespacedName]bool
-	// Open: time alone may change the plan.
+	// Open is true if the plan may change by time alone.
 	Open bool
 }
 
@@ -42,7 +42,7 @@ type Write struct {
 	Turn *Turn
 }
 
-// Asked is a pod that is to leave its node. Its Code is empty unless it holds the node.
+// Asked is a pod that has to leave its node. Its Code is empty unless it blocks the node.
 type Asked struct {
 	Holder
 	Node string
@@ -51,141 +51,185 @@ type Asked struct {
 
 type planner struct {
 	*Pool
-	in       Input
-	now      metav1.Time
-	requests map[place]*v1alpha1.MaintenanceWish
-	holds    map[types.NamespacedName][]*hold
-	drains   []*drain
-	// ticket is the last one given.
-	ticket int64
-	// used is what the nodes with a ticket need of the caps, and user the last of them for each cap.
-	used demand
-	user map[*budget]string
-	// emptying has, by application, a node with a ticket that it has not left yet. nodesOf counts all nodes that it has to leave.
-	emptying map[*budget]string
-	nodesOf  map[*budget]int
-	// zones have a node with a ticket that is not over.
+	in           Input
+	now          metav1.Time
+	requests     map[indexKey]*v1alpha1.MaintenanceWish
+	waitingSteps map[types.NamespacedName][]*waitingStep
+	drains       []*drain
+	// lastTicket is the highest ticket so far.
+	lastTicket int64
+	// used is what the nodes with a ticket need of the caps. lastUserOfCap has the last of those nodes for each cap.
+	used          demand
+	lastUserOfCap map[*podCap]string
+	// emptying has, by application, a node with a ticket that it has not left yet. nodeCount counts all nodes that it has to leave.
+	emptying  map[*podCap]string
+	nodeCount map[*podCap]int
+	// zones has, by zone, a node with a ticket whose pods count against a cap.
 	zones map[string]string
 }
 
-// Make plans.
+// Make returns the next turn of every node that is being emptied, and removes the turns of the others.
 func Make(in Input) Plan {
 	p := &planner{
-		Pool: NewPool(in), in: in, now: metav1.NewTime(in.Now.Truncate(time.Second)), requests: requestsOf(in.Indexes), holds: holdsOf(in.Operations),
-		ticket: in.Now.UnixMicro(), used: demand{}, user: map[*budget]string{}, emptying: map[*budget]string{}, nodesOf: map[*budget]int{}, zones: map[string]string{},
+		Pool:          NewPool(in),
+		in:            in,
+		now:           metav1.NewTime(in.Now.Truncate(time.Second)),
+		requests:      requestsOf(in.Indexes),
+		waitingSteps:  waitingStepsByPod(in.Operations),
+		lastTicket:    in.Now.UnixMicro(),
+		used:          demand{},
+		lastUserOfCap: map[*podCap]string{},
+		emptying:      map[*podCap]string{},
+		nodeCount:     map[*podCap]int{},
+		zones:         map[string]string{},
 	}
 	plan := Plan{Applications: map[types.NamespacedName]bool{}}
 	for _, n := range p.nodes {
 		if d := p.drainOf(n); d != nil {
-			p.drains, p.ticket = append(p.drains, d), max(p.ticket, d.next.Ticket)
-			for _, part := range d.parts {
-				p.nodesOf[part.application]++
+			p.drains = append(p.drains, d)
+			p.lastTicket = max(p.lastTicket, d.next.Ticket)
+			for _, part := range d.applications {
+				p.nodeCount[part.applicationCap]++
 			}
 		} else if metav1.HasAnnotation(n.ObjectMeta, v1alpha1.AnnotationTurn) {
 			plan.Writes = append(plan.Writes, Write{Node: n.Node})
 		}
 	}
 	slices.SortStableFunc(p.drains, func(a, b *drain) int {
-		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), a.next.Began.Compare(b.next.Began.Time))
+		return cmp.Or(cmp.Compare(a.deadlineSortKey(), b.deadlineSortKey()), a.next.Began.Compare(b.next.Began.Time))
 	})
 	var waiting []*drain
 	for _, d := range p.drains {
-		if p.advance(d); d.next.HasTicket() {
-			p.reserve(d)
-		} else if d.before == nil || d.before.State == Waiting { // one that gives way waits a round: its pods still show their last answers
+		p.advanceState(d)
+		if d.next.HasTicket() {
+			p.reserveCaps(d)
+		} else if d.stored == nil || d.stored.State == Waiting {
+			// A node that has just lost its ticket skips this round: its pods still show their last answers.
 			waiting = append(waiting, d)
 		}
 	}
-	p.admit(waiting)
-	p.show(&plan)
+	p.giveTickets(waiting)
+	p.fillPlan(&plan)
 	return plan
 }
 
-// deadline is zero for none.
-func (d *drain) deadline() time.Time { return cmp.Or(d.next.Deadline, &metav1.Time{}).Time }
+// deadlineTime returns the drain's deadline, or zero if it has none.
+func (d *drain) deadlineTime() time.Time {
+	if d.next.Deadline == nil {
+		return time.Time{}
+	}
+	return d.next.Deadline.Time
+}
 
-func (d *drain) urgency() int64 {
+// deadlineSortKey returns a key that sorts drains by deadline, with those that have none last.
+func (d *drain) deadlineSortKey() int64 {
 	if d.next.Deadline == nil {
 		return math.MaxInt64
 	}
 	return d.next.Deadline.Unix()
 }
 
-func (p *planner) enter(d *drain, state State) {
+// enterState moves a drain to the state. It gets a new ticket if it stops waiting, and loses its ticket if it starts to.
+func (p *planner) enterState(d *drain, state State) {
 	switch {
 	case state == Waiting:
-		d.next.Ticket, d.next.Agreed = 0, false
+		d.next.Ticket = 0
+		d.next.Agreed = false
 	case d.next.State == Waiting:
-		p.ticket++
-		d.next.Ticket = p.ticket
+		p.lastTicket++
+		d.next.Ticket = p.lastTicket
 	}
-	d.next.State, d.next.Since, d.next.Behind = state, p.now, ""
+	d.next.State = state
+	d.next.Since = p.now
+	d.next.Behind = ""
 }
 
-// advance makes the moves that need no room.
-func (p *planner) advance(d *drain) {
+// advanceState makes the changes of state that need no room under the caps.
+func (p *planner) advanceState(d *drain) {
 	switch {
-	case d.stopped() || len(d.due) == 0 || IsNear(d.next.GoesAt(), p.in.Now):
+	case d.hasStoppedPod() || len(d.due) == 0 || IsNear(d.next.GoesAt(), p.in.Now):
 		if d.next.State != Leaving {
-			p.enter(d, Leaving)
+			p.enterState(d, Leaving)
 		}
-	case d.next.State == Asking && !slices.ContainsFunc(d.parts, func(a *part) bool { return !a.approved }):
-		p.enter(d, Leaving)
+	case d.next.State == Asking && d.allApproved():
+		p.enterState(d, Leaving)
 		d.next.Agreed = true
-	case d.next.State == Leaving && !d.next.Agreed && len(d.parts) > 1 && p.staysDown(d): // the other nodes have closed since, or pods were not seen yet
-		p.enter(d, Asking)
-	case d.next.State == Asking && slices.ContainsFunc(d.parts, func(a *part) bool { return !a.approved && p.overdue(a, d.next.Since.Time) }),
-		d.next.State == Leaving && p.inTheWay(d):
-		p.enter(d, Waiting)
+	case d.next.State == Leaving && !d.next.Agreed && len(d.applications) > 1 && p.hasPodThatStaysDown(d):
+		// The other nodes have closed since, or some pods were not seen before.
+		p.enterState(d, Asking)
+	case d.next.State == Asking && p.approvalTimedOut(d):
+		p.enterState(d, Waiting)
+	case d.next.State == Leaving && p.blocksOtherNodes(d):
+		p.enterState(d, Waiting)
 	}
 }
 
-// overdue says whether an application that has been asked since then has had its time.
-func (p *planner) overdue(a *part, since time.Time) bool {
+// allApproved reports whether every application on the node has an approval.
+func (d *drain) allApproved() bool {
+	return !slices.ContainsFunc(d.applications, func(a *applicationOnNode) bool { return !a.approved })
+}
+
+// approvalTimedOut reports whether an application has had its time in the state Asking, and still has no approval.
+func (p *planner) approvalTimedOut(d *drain) bool {
+	return slices.ContainsFunc(d.applications, func(a *applicationOnNode) bool {
+		return !a.approved && p.holdTimedOut(a, d.next.Since.Time)
+	})
+}
+
+// holdTimedOut reports whether the application has blocked the node for longer than its timeout, counted from since. A final reason has no
+// timeout.
+func (p *planner) holdTimedOut(a *applicationOnNode, since time.Time) bool {
 	switch {
-	case a.holds() && a.hold.Final:
+	case a.blocksNode() && a.blocker.Final:
 		return true
-	case a.application.moving > 0, a.hold != nil && a.hold.prepares:
-		return p.in.Now.Sub(since) >= longPatience
+	case a.applicationCap.moving > 0, a.blocker != nil && a.blocker.prepares:
+		return p.in.Now.Sub(since) >= longBlockTimeout
 	}
-	return p.in.Now.Sub(since) >= patience
+	return p.in.Now.Sub(since) >= blockTimeout
 }
 
-// inTheWay says whether nothing moves on a node whose pods may leave, while one of its applications has other nodes to empty.
-func (p *planner) inTheWay(d *drain) bool {
+// blocksOtherNodes reports whether all applications on a Leaving node have timed out, while one of them has other nodes to empty.
+func (p *planner) blocksOtherNodes(d *drain) bool {
 	others := false
-	for _, a := range d.parts {
-		if !a.holds() || a.application.moving > 0 && !a.hold.Final || !p.overdue(a, latest(a.hold.since, d.next.Since.Time)) {
+	for _, a := range d.applications {
+		if !a.blocksNode() {
 			return false
 		}
-		others = others || p.nodesOf[a.application] > 1
+		makesProgress := a.applicationCap.moving > 0 && !a.blocker.Final
+		if makesProgress || !p.holdTimedOut(a, laterOf(a.blocker.since, d.next.Since.Time)) {
+			return false
+		}
+		others = others || p.nodeCount[a.applicationCap] > 1
 	}
 	return others
 }
 
-func latest(a, b time.Time) time.Time {
+func laterOf(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}
 	return b
 }
 
-// reserve counts a node with a ticket against the caps.
-func (p *planner) reserve(d *drain) {
+// reserveCaps counts a node with a ticket against the caps.
+func (p *planner) reserveCaps(d *drain) {
 	need := demandOf(slices.Concat(d.due, d.gone))
-	p.used.add(need)
+	p.used.addAll(need)
 	for b := range need {
-		p.user[b], p.zones[d.zone()] = d.Name, d.Name
+		p.lastUserOfCap[b] = d.Name
+		p.zones[d.zoneName()] = d.Name
 	}
-	for _, a := range d.parts {
-		p.emptying[a.application] = d.Name
+	for _, a := range d.applications {
+		p.emptying[a.applicationCap] = d.Name
 	}
 }
 
-// admit gives tickets. Nodes come first whose applications could go at once. The others then learn from their policies why not.
-func (p *planner) admit(waiting []*drain) {
+// giveTickets gives tickets to the waiting nodes that fit. Nodes whose pods could leave at once come first. The others get theirs in a
+// second pass, so that their policies are asked and can give a reason.
+func (p *planner) giveTickets(waiting []*drain) {
 	waiting = slices.DeleteFunc(waiting, func(d *drain) bool {
-		return slices.ContainsFunc(d.parts, (*part).holds) && p.staysDown(d) || d.allHold()
+		someBlock := slices.ContainsFunc(d.applications, (*applicationOnNode).blocksNode)
+		return (someBlock && p.hasPodThatStaysDown(d)) || d.allApplicationsBlock()
 	})
 	for _, atOnce := range []bool{true, false} {
 		for _, d := range waiting {
@@ -193,88 +237,97 @@ func (p *planner) admit(waiting []*drain) {
 				continue
 			}
 			state := Leaving
-			if p.staysDown(d) {
-				if d.next.Behind = p.behind(d); d.next.Behind != "" || atOnce && !d.fitsAtOnce() {
+			if p.hasPodThatStaysDown(d) {
+				d.next.Behind = p.nodeToWaitFor(d)
+				if d.next.Behind != "" || (atOnce && !d.fitsAtOnce()) {
 					continue
 				}
-				if len(d.parts) > 1 {
+				if len(d.applications) > 1 {
 					state = Asking
 				}
 			}
-			p.enter(d, state)
-			p.reserve(d)
+			p.enterState(d, state)
+			p.reserveCaps(d)
 		}
 	}
 }
 
-func (d *drain) allHold() bool {
-	return !slices.ContainsFunc(d.parts, func(a *part) bool { return !a.holds() })
+func (d *drain) allApplicationsBlock() bool {
+	return !slices.ContainsFunc(d.applications, func(a *applicationOnNode) bool { return !a.blocksNode() })
 }
 
-func (p *planner) staysDown(d *drain) bool {
+// hasPodThatStaysDown reports whether one of the due pods may have to wait for a node to open.
+func (p *planner) hasPodThatStaysDown(d *drain) bool {
 	return slices.ContainsFunc(d.due, func(m *member) bool { return p.Pool.staysDown(m, d.node, nil) })
 }
 
-// behind names a node that must be over before this one's pods fit; empty when they do.
-func (p *planner) behind(d *drain) string {
+// nodeToWaitFor returns a node whose drain must end before this one's pods fit their caps, or "" if they fit now.
+func (p *planner) nodeToWaitFor(d *drain) string {
 	need := demandOf(d.due)
 	var nodes []string
-	for _, b := range need.over(p.used) {
-		nodes = append(nodes, p.user[b])
+	for _, b := range need.exceededCaps(p.used) {
+		nodes = append(nodes, p.lastUserOfCap[b])
 	}
-	for _, a := range d.parts {
-		if other := p.emptying[a.application]; other != "" {
+	for _, a := range d.applications {
+		if other := p.emptying[a.applicationCap]; other != "" {
 			nodes = append(nodes, other)
 		}
 	}
 	// More pods than a cap allows can leave only for another node, and one of its zone may be about to open.
-	if other := p.zones[d.zone()]; other != "" && need.tooLarge() {
+	if other := p.zones[d.zoneName()]; other != "" && need.tooLarge() {
 		nodes = append(nodes, other)
 	}
 	switch {
 	case len(nodes) == 0:
 		return ""
-	case d.before != nil && slices.Contains(nodes, d.before.Behind): // another name is not worth a write
-		return d.before.Behind
+	case d.stored != nil && slices.Contains(nodes, d.stored.Behind): // another name is not worth a write
+		return d.stored.Behind
 	}
 	return slices.Min(nodes)
 }
 
-// fitsAtOnce also counts the pods that are down for any other reason.
+// fitsAtOnce reports whether all due pods fit their caps now, beside the pods that are down for any other reason.
 func (d *drain) fitsAtOnce() bool {
-	need, down := demandOf(slices.DeleteFunc(slices.Clone(d.due), (*member).isDown)), demand{}
+	running := slices.DeleteFunc(slices.Clone(d.due), (*member).isDown)
+	need := demandOf(running)
+	down := demand{}
 	for b := range need {
 		down[b] = b.down
 	}
-	return !need.tooLarge() && len(need.over(down)) == 0
+	return !need.tooLarge() && len(need.exceededCaps(down)) == 0
 }
 
-// show plans the writes, and lists who waits.
-func (p *planner) show(plan *Plan) {
+// fillPlan adds the writes, in the order of the tickets, and the waiting pods to the plan.
+func (p *planner) fillPlan(plan *Plan) {
 	slices.SortStableFunc(p.drains, func(a, b *drain) int { return compareTickets(a.Name, &a.next, b.Name, &b.next) })
 	for _, d := range p.drains {
 		for _, m := range d.members {
 			plan.Applications[types.NamespacedName{Namespace: m.Namespace, Name: m.Spec.Application}] = true
 		}
-		p.listAsked(plan, d)
-		plan.Open = plan.Open || len(d.asked)+len(d.due)+len(d.gone) > 0 || p.in.Now.Before(d.next.Began.Add(evictionsCome))
-		if !equality.Semantic.DeepEqual(d.before, &d.next) {
+		p.listLeavingPods(plan, d)
+		hasPods := len(d.requested)+len(d.due)+len(d.gone) > 0
+		if hasPods || p.in.Now.Before(d.next.Began.Add(evictionWindow)) {
+			plan.Open = true
+		}
+		if !equality.Semantic.DeepEqual(d.stored, &d.next) {
 			plan.Writes = append(plan.Writes, Write{d.Node, &d.next})
 		}
 	}
 }
 
-func (p *planner) listAsked(plan *Plan, d *drain) {
-	named := map[*budget]bool{}
-	for _, m := range d.asked {
+// listLeavingPods adds the drain's requested pods to the plan, and lists those that block the node in its turn.
+func (p *planner) listLeavingPods(plan *Plan, d *drain) {
+	named := map[*podCap]bool{}
+	for _, m := range d.requested {
 		asked := Asked{Holder{Namespace: m.Namespace, Set: m.Spec.Set, Pod: m.Name}, d.Name, m.pod.UID}
-		h := holdOf(p.holds[keyOf(m)])
-		if h != nil && !h.aboutTurn() {
+		h := decisiveStep(p.waitingSteps[keyOf(m)])
+		if h != nil && !h.waitsForTurn() {
 			asked.Holder = h.Holder
-			// Near a deadline a hold is news at once: half of the time may be over in a minute.
-			lasts := !d.next.HasTicket() || IsNear(d.deadline(), p.in.Now) || p.overdue(&part{application: m.set.application, hold: h}, h.since)
-			if lasts && h.ours != acmrequest.CodeNodeDenied && !named[m.set.application] && len(d.next.Holders) < maxHolders {
-				named[m.set.application], d.next.Holders = true, append(d.next.Holders, h.Holder)
+			// Near a deadline a blocking pod is listed at once: half of the time may be over in a minute.
+			lasts := !d.next.HasTicket() || IsNear(d.deadlineTime(), p.in.Now) || p.holdTimedOut(&applicationOnNode{applicationCap: m.set.applicationCap, blocker: h}, h.since)
+			if lasts && h.systemCode != acmrequest.CodeNodeDenied && !named[m.set.applicationCap] && len(d.next.Holders) < maxHolders {
+				named[m.set.applicationCap] = true
+				d.next.Holders = append(d.next.Holders, h.Holder)
 			}
 		}
 		plan.Asked = append(plan.Asked, asked)

@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// Input is one look at the cluster. Nothing in it is changed, and the order of its lists does not matter.
+// Input is what one reconcile has read of the cluster. The planner does not change it, and the order of its lists does not matter.
 type Input struct {
 	Nodes        []corev1.Node
 	Sets         []v1alpha1.LiStatefulSet
@@ -49,12 +49,12 @@ type member struct {
 	// pod is nil while there is none.
 	pod *corev1.Pod
 	set *set
-	// left is as in Whereabouts.
+	// left is true from the grant of the Pod's removal on, as in Whereabouts.
 	left bool
 }
 
-// budget is a hard cap, of a set or an application.
-type budget struct {
+// podCap limits how many pods may be down: the hard cap of a set or an application, or a PDB.
+type podCap struct {
 	limit int32
 	// down counts the pods that have served and do not now, and moving those of them that an open grant has taken.
 	down, moving int32
@@ -62,8 +62,10 @@ type budget struct {
 
 type set struct {
 	*v1alpha1.LiStatefulSet
-	budget, application *budget
-	served              int
+	// setCap and applicationCap are the hard caps that its pods count against.
+	setCap, applicationCap *podCap
+	// served counts the pods that have served at some time.
+	served int
 }
 
 // NewPool joins the input.
@@ -71,20 +73,22 @@ func NewPool(in Input) *Pool {
 	p := &Pool{byName: make(map[string]*node, len(in.Nodes)), open: map[string][]*node{}}
 	for i := range in.Nodes {
 		n := &node{Node: &in.Nodes[i]}
-		p.nodes, p.byName[n.Name] = append(p.nodes, n), n
+		p.nodes = append(p.nodes, n)
+		p.byName[n.Name] = n
 	}
 	slices.SortFunc(p.nodes, func(a, b *node) int { return strings.Compare(a.Name, b.Name) })
 	for _, n := range p.nodes {
 		if n.Spec.Unschedulable || maintenance.MarkOf(n.Node) != nil || !maintenance.Ready(n.Node) {
 			continue
 		}
-		if p.open[""] = append(p.open[""], n); n.zone() != "" {
-			p.open[n.zone()] = append(p.open[n.zone()], n)
+		p.open[""] = append(p.open[""], n)
+		if n.zoneName() != "" {
+			p.open[n.zoneName()] = append(p.open[n.zoneName()], n)
 		}
 	}
 	sets := setsOf(in.Sets)
 	p.addMembers(in, sets)
-	countCaps(sets)
+	setCapLimits(sets)
 	return p
 }
 
@@ -92,16 +96,20 @@ func keyOf(o metav1.Object) types.NamespacedName {
 	return types.NamespacedName{Namespace: o.GetNamespace(), Name: o.GetName()}
 }
 
+// setsOf returns the sets that are not being deleted, by name. The sets of one application share its cap.
 func setsOf(all []v1alpha1.LiStatefulSet) map[types.NamespacedName]*set {
-	sets, applications := make(map[types.NamespacedName]*set, len(all)), map[types.NamespacedName]*budget{}
+	sets := make(map[types.NamespacedName]*set, len(all))
+	applications := map[types.NamespacedName]*podCap{}
 	for i := range all {
 		s := &all[i]
 		if s.DeletionTimestamp != nil {
 			continue
 		}
 		key := types.NamespacedName{Namespace: s.Namespace, Name: s.ApplicationName()}
-		applications[key] = cmp.Or(applications[key], &budget{})
-		sets[keyOf(s)] = &set{LiStatefulSet: s, budget: &budget{}, application: applications[key]}
+		if applications[key] == nil {
+			applications[key] = &podCap{}
+		}
+		sets[keyOf(s)] = &set{LiStatefulSet: s, setCap: &podCap{}, applicationCap: applications[key]}
 	}
 	return sets
 }
@@ -120,11 +128,12 @@ func (p *Pool) addMembers(in Input, sets map[types.NamespacedName]*set) {
 		if pod := pods[keyOf(s)]; statefulpod.Owned(s, pod) {
 			m.pod = pod
 		}
-		var on string
-		if on, m.left = Whereabouts(s, m.pod); p.byName[on] != nil {
-			p.byName[on].members = append(p.byName[on].members, m)
+		on, left := Whereabouts(s, m.pod)
+		m.left = left
+		if n := p.byName[on]; n != nil {
+			n.members = append(n.members, m)
 		}
-		m.count()
+		m.countInCaps()
 	}
 	for _, n := range p.nodes {
 		slices.SortFunc(n.members, func(a, b *member) int {
@@ -133,63 +142,78 @@ func (p *Pool) addMembers(in Input, sets map[types.NamespacedName]*set) {
 	}
 }
 
-func (m *member) count() {
+// countInCaps adds the member to the counters of its set and of its caps.
+func (m *member) countInCaps() {
 	if hardcap.Served(m.StatefulPod) {
 		m.set.served++
 	}
 	if !m.isDown() {
 		return
 	}
-	for _, b := range m.budgets() {
-		if b.down++; m.taken() {
+	for _, b := range m.bothCaps() {
+		b.down++
+		if m.isStoppedByGrant() {
 			b.moving++
 		}
 	}
 }
 
-func countCaps(sets map[types.NamespacedName]*set) {
-	caps := map[*budget]hardcap.Application{}
+// setCapLimits computes the limit of every set's and application's cap.
+func setCapLimits(sets map[types.NamespacedName]*set) {
+	caps := map[*podCap]hardcap.Application{}
 	for _, s := range sets {
-		if s.budget.limit = 1; s.Spec.MaxUnavailable != nil {
-			s.budget.limit = hardcap.Of(s.Spec.MaxUnavailable, s.served)
+		s.setCap.limit = 1
+		if s.Spec.MaxUnavailable != nil {
+			s.setCap.limit = hardcap.Of(s.Spec.MaxUnavailable, s.served)
 		}
-		caps[s.application] = caps[s.application].With(s.LiStatefulSet, s.budget.limit)
+		caps[s.applicationCap] = caps[s.applicationCap].With(s.LiStatefulSet, s.setCap.limit)
 	}
 	for application, c := range caps {
 		application.limit = c.MaxUnavailable()
 	}
 }
 
-func (n *node) zone() string { return n.Labels[corev1.LabelTopologyZone] }
+func (n *node) zoneName() string { return n.Labels[corev1.LabelTopologyZone] }
 
-func (m *member) budgets() [2]*budget { return [2]*budget{m.set.budget, m.set.application} }
+func (m *member) bothCaps() [2]*podCap { return [2]*podCap{m.set.setCap, m.set.applicationCap} }
 
 func (m *member) isDown() bool {
 	return hardcap.Served(m.StatefulPod) && (m.left || !statefulpod.Ready(m.pod))
 }
 
-// taken says whether an approved step has the pod down, or is about to.
-func (m *member) taken() bool {
-	return m.Spec.OutOfService || statefulpod.Open(m.StatefulPod) && statefulpod.Removing(m.Spec.Grant)
+// isStoppedByGrant reports whether an approved step has taken the pod down, or is about to.
+func (m *member) isStoppedByGrant() bool {
+	return m.Spec.OutOfService || (statefulpod.Open(m.StatefulPod) && statefulpod.Removing(m.Spec.Grant))
 }
 
-// staysDown says whether the pod, once it has left, may have to wait for a node to open. closed are further nodes that count as not open.
-// A wrong answer costs only time, so it knows neither room nor volumes: a pod with a PVC or a rule of placement is taken to stay in its zone.
+// staysDown reports whether the pod, once it has left, may have to wait for a node to open. closed are further nodes that count as not open.
+// A wrong answer costs only time, so it ignores capacity and volumes: a pod with a PVC or a rule of placement is taken to stay in its zone.
 func (p *Pool) staysDown(m *member, on *node, closed map[*node]bool) bool {
 	// A turn that is given in error cannot be taken back in time, so a pod whose volumes are unknown counts as bound to its node.
 	if m.pod == nil || m.Status.NodeBound || m.hasUnknownVolumes(on) || maintenance.WaitsForNode(m.set.LiStatefulSet, m.StatefulPod) {
 		return true
 	}
-	spec, zone := &m.pod.Spec, ""
-	apart := spec.Affinity != nil && spec.Affinity.PodAntiAffinity != nil && len(spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0
-	if apart || m.hasPVCs() ||
-		slices.ContainsFunc(spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool { return c.WhenUnsatisfiable == corev1.DoNotSchedule }) {
-		zone = on.zone()
+	spec := &m.pod.Spec
+	hasAntiAffinity := spec.Affinity != nil && spec.Affinity.PodAntiAffinity != nil &&
+		len(spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0
+	hasRequiredSpread := slices.ContainsFunc(spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
+		return c.WhenUnsatisfiable == corev1.DoNotSchedule
+	})
+	zone := ""
+	if hasAntiAffinity || m.hasPVCs() || hasRequiredSpread {
+		zone = on.zoneName()
 	}
 	return !slices.ContainsFunc(p.open[zone], func(n *node) bool {
-		return n != on && !closed[n] && !maintenance.Emptied(n.Node, spec.Tolerations) && statefulpod.Selects(m.pod, n.Node) &&
-			(!apart || !slices.ContainsFunc(n.members, func(o *member) bool { return o.set == m.set && !o.left }))
+		if n == on || closed[n] || maintenance.Emptied(n.Node, spec.Tolerations) || !statefulpod.Selects(m.pod, n.Node) {
+			return false
+		}
+		return !hasAntiAffinity || !n.runsPodOf(m.set)
 	})
+}
+
+// runsPodOf reports whether a pod of the set is on the node and has not left it.
+func (n *node) runsPodOf(s *set) bool {
+	return slices.ContainsFunc(n.members, func(m *member) bool { return m.set == s && !m.left })
 }
 
 // hasUnknownVolumes reports whether the pod has PVCs, and its status does not say yet where they can be used. NodeBound is written
@@ -200,36 +224,36 @@ func (m *member) hasUnknownVolumes(on *node) bool {
 	return m.hasPVCs() && !current && !beforeDrain
 }
 
-// hasPVCs needs the member's Pod.
+// hasPVCs reports whether the member's Pod, which must not be nil, mounts a PVC.
 func (m *member) hasPVCs() bool {
 	return slices.ContainsFunc(m.pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
 }
 
 // demand is how many pods count against each cap.
-type demand map[*budget]int32
+type demand map[*podCap]int32
 
 // demandOf counts pods of one node. A set with nodeGroup Together counts as one pod there.
 func demandOf(members []*member) demand {
 	d := demand{}
 	for _, m := range members {
-		if o := m.set.Spec.Disruption; o != nil && o.NodeGroup == v1alpha1.NodeGroupTogether && d[m.set.budget] > 0 {
+		if o := m.set.Spec.Disruption; o != nil && o.NodeGroup == v1alpha1.NodeGroupTogether && d[m.set.setCap] > 0 {
 			continue
 		}
-		for _, b := range m.budgets() {
+		for _, b := range m.bothCaps() {
 			d[b]++
 		}
 	}
 	return d
 }
 
-func (d demand) add(more demand) {
+func (d demand) addAll(more demand) {
 	for b, n := range more {
 		d[b] += n
 	}
 }
 
-// over are the caps that have no room for d beside what is used. More pods than a cap allows need it whole.
-func (d demand) over(used demand) (caps []*budget) {
+// exceededCaps returns the caps that have no room for d beside what is used. More pods than a cap allows need the whole cap.
+func (d demand) exceededCaps(used demand) (caps []*podCap) {
 	for b, n := range d {
 		if used[b]+min(n, b.limit) > b.limit {
 			caps = append(caps, b)
@@ -238,7 +262,7 @@ func (d demand) over(used demand) (caps []*budget) {
 	return caps
 }
 
-// tooLarge says whether d alone exceeds a cap.
+// tooLarge reports whether d alone exceeds a cap.
 func (d demand) tooLarge() bool {
 	for b, n := range d {
 		if n > b.limit {

@@ -30,16 +30,16 @@ type Picker struct {
 	// Stranded returns the pods of the closed nodes, guarded or not, that no other node can take. If it is nil, there are none.
 	Stranded func(closed []string) map[types.NamespacedName]bool
 
-	// selecting caches the PDBs of each pod, and limits the budget of each PDB.
+	// selecting caches the PDBs of each pod, and limits the cap of each PDB.
 	selecting map[*corev1.Pod][]*policyv1.PodDisruptionBudget
-	limits    map[*policyv1.PodDisruptionBudget]*budget
+	limits    map[*policyv1.PodDisruptionBudget]*podCap
 }
 
 // InOrder sorts the names of nodes for an upgrade: zone by zone, since applications spread over zones.
 func (p *Picker) InOrder(names []string) []string {
-	nodes := p.named(names)
+	nodes := p.nodesNamed(names)
 	slices.SortFunc(nodes, func(a, b *node) int {
-		return cmp.Or(strings.Compare(a.zone(), b.zone()), strings.Compare(a.Name, b.Name))
+		return cmp.Or(strings.Compare(a.zoneName(), b.zoneName()), strings.Compare(a.Name, b.Name))
 	})
 	sorted := namesOf(nodes)
 	at := slices.Index(sorted, p.Alone)
@@ -49,15 +49,15 @@ func (p *Picker) InOrder(names []string) []string {
 	return append(slices.Delete(sorted, at, at+1), p.Alone)
 }
 
-// Pick chooses at most so many of the pending nodes, in their order, that can be out together with the taken ones.
+// Pick chooses at most limit of the pending nodes, in their order, that can be out together with the taken ones.
 // The pods that stay down must fit their caps and PDBs, and half of the pool must stay open.
 // If pods prefer a spread over zones, so must half of each zone.
-// One node can always be out: what holds it is the operator's to say.
-func (p *Picker) Pick(taken, pending []string, most int) (picked []string) {
+// One node can always be out: the operator decides whether its pods may leave.
+func (p *Picker) Pick(taken, pending []string, limit int) (picked []string) {
 	out := slices.Clone(taken)
 	keepsZones := p.hasPreferredZoneSpread()
-	for _, n := range p.named(pending) {
-		if len(picked) >= most || slices.Contains(out, p.Alone) {
+	for _, n := range p.nodesNamed(pending) {
+		if len(picked) >= limit || slices.Contains(out, p.Alone) {
 			break
 		}
 		if len(out) == 0 || p.canJoin(out, n, keepsZones) {
@@ -74,7 +74,7 @@ func (p *Picker) canJoin(out []string, candidate *node, keepsZones bool) bool {
 	if candidate.Name == p.Alone || !p.halfStaysOpen(together) {
 		return false
 	}
-	if keepsZones && candidate.zone() != "" && !p.halfOfZoneStaysOpen(candidate.zone(), together) {
+	if keepsZones && candidate.zoneName() != "" && !p.halfOfZoneStaysOpen(candidate.zoneName(), together) {
 		return false
 	}
 	// Placing pods is costly, and most candidates that fail do so without it.
@@ -91,7 +91,8 @@ func (p *Picker) canJoin(out []string, candidate *node, keepsZones bool) bool {
 // MaxLackingNodes returns how many nodes a pool or a zone may lack during an upgrade: half of them, and always one.
 func MaxLackingNodes(size int) int { return max(1, size/2) }
 
-// halfStaysOpen also counts the nodes that are deleted, not Ready, or closed by somebody else.
+// halfStaysOpen reports whether half of the pool is open while the nodes are out. Nodes that are deleted, not Ready, or closed
+// by somebody else count as lacking too.
 func (p *Picker) halfStaysOpen(out []string) bool {
 	size := len(p.Selected)
 	for _, name := range out {
@@ -110,7 +111,7 @@ func (p *Picker) halfStaysOpen(out []string) bool {
 
 // guardedPodsFit reports whether Assent's pods that stay down with the nodes fit their caps and their users' PDBs.
 func (p *Picker) guardedPodsFit(names []string, stranded map[types.NamespacedName]bool) bool {
-	nodes := p.named(names)
+	nodes := p.nodesNamed(names)
 	closed := map[*node]bool{}
 	for _, n := range nodes {
 		closed[n] = true
@@ -129,15 +130,15 @@ func (p *Picker) guardedPodsFit(names []string, stranded map[types.NamespacedNam
 			}
 		}
 		need := demandOf(down)
-		// The operator does not know room. It would stop the first of these pods, and the others would wait for that one.
+		// The operator does not know the nodes' capacity. It would stop the first of these pods, and the others would wait for that one.
 		if crowdedOut && need.tooLarge() {
 			return false
 		}
-		need.add(p.demandOnPDBs(down))
-		if len(need.over(used)) > 0 {
+		need.addAll(p.demandOnPDBs(down))
+		if len(need.exceededCaps(used)) > 0 {
 			return false
 		}
-		used.add(need)
+		used.addAll(need)
 	}
 	return true
 }
@@ -159,23 +160,24 @@ func (p *Picker) demandOnPDBs(members []*member) demand {
 }
 
 // limitOf returns how many pods the PDB lets be down when all are healthy. It is at least one, as a cap is.
-func (p *Picker) limitOf(pdb *policyv1.PodDisruptionBudget) *budget {
+func (p *Picker) limitOf(pdb *policyv1.PodDisruptionBudget) *podCap {
 	if p.limits == nil {
-		p.limits = map[*policyv1.PodDisruptionBudget]*budget{}
+		p.limits = map[*policyv1.PodDisruptionBudget]*podCap{}
 	}
 	if p.limits[pdb] == nil {
-		p.limits[pdb] = &budget{limit: max(1, pdb.Status.ExpectedPods-pdb.Status.DesiredHealthy)}
+		p.limits[pdb] = &podCap{limit: max(1, pdb.Status.ExpectedPods-pdb.Status.DesiredHealthy)}
 	}
 	return p.limits[pdb]
 }
 
-// evictions is what the drains of some nodes still ask of one PDB.
+// evictions counts the evictions that the drains of some nodes still need from one PDB.
 type evictions struct {
 	// stranded pods keep their part of the PDB until their node returns. The moving ones can share one part, one after another.
 	stranded, moving int32
 }
 
-func (e evictions) needed() int32 { return e.stranded + min(1, e.moving) }
+// disruptionsNeeded returns how many disruptions the PDB must allow for the drains to end.
+func (e evictions) disruptionsNeeded() int32 { return e.stranded + min(1, e.moving) }
 
 // unguardedPodsFit reports whether the drains can all end, with the candidate's among them, before any of the nodes returns.
 // Pods that are evicted already are missing from disruptionsAllowed.
@@ -184,7 +186,7 @@ func (p *Picker) unguardedPodsFit(out []string, candidate string, stranded map[t
 	after := p.evictionsOn(append(slices.Clone(out), candidate), stranded)
 	for pdb, e := range after {
 		changed := e != before[pdb]
-		if changed && e.stranded > 0 && e.needed() > pdb.Status.DisruptionsAllowed {
+		if changed && e.stranded > 0 && e.disruptionsNeeded() > pdb.Status.DisruptionsAllowed {
 			return false
 		}
 	}
@@ -235,11 +237,11 @@ func PDBsSelecting(pod *corev1.Pod, all []policyv1.PodDisruptionBudget) (pdbs []
 	return pdbs
 }
 
-// Waves are the groups in which Pick takes the nodes, if all of a group end together.
-func (p *Picker) Waves(names []string, most int) (waves [][]string) {
+// Waves returns the groups in which Pick takes the nodes, if all of a group end together.
+func (p *Picker) Waves(names []string, limit int) (waves [][]string) {
 	pending := p.InOrder(names)
 	for len(pending) > 0 {
-		wave := p.Pick(nil, pending, max(1, most))
+		wave := p.Pick(nil, pending, max(1, limit))
 		waves = append(waves, wave)
 		pending = slices.DeleteFunc(pending, func(name string) bool { return slices.Contains(wave, name) })
 	}
@@ -260,14 +262,14 @@ func (p *Pool) Members() (members []Member) {
 	for _, n := range p.nodes {
 		for _, m := range n.members {
 			if m.pod != nil {
-				members = append(members, Member{Pod: m.pod, StatefulPod: m.StatefulPod, Set: m.set.LiStatefulSet, Cap: min(m.set.budget.limit, m.set.application.limit)})
+				members = append(members, Member{Pod: m.pod, StatefulPod: m.StatefulPod, Set: m.set.LiStatefulSet, Cap: min(m.set.setCap.limit, m.set.applicationCap.limit)})
 			}
 		}
 	}
 	return members
 }
 
-// Load is what some nodes ask of one set.
+// Load counts the pods of one set on some nodes.
 type Load struct {
 	Namespace, Set string
 	// Pods are on those nodes, and Down of them stay down with their node.
@@ -276,28 +278,31 @@ type Load struct {
 	Cap int32
 }
 
-// Rounds is how often so many pods of the set must go, one group after another.
+// Rounds returns in how many rounds so many pods of the set can go down, under its cap.
 func (l Load) Rounds(pods int32) int { return int((pods + l.Cap - 1) / l.Cap) }
 
-// Loads are those of all sets with pods on the nodes. The nodes count as closed one at a time.
+// Loads returns the Load of each set with pods on the nodes. The nodes count as closed one at a time.
 func (p *Pool) Loads(names []string) []Load {
 	at := map[*set]int{}
 	var loads []Load
-	for _, n := range p.named(names) {
+	for _, n := range p.nodesNamed(names) {
 		for _, m := range n.members {
 			if _, known := at[m.set]; !known {
-				at[m.set], loads = len(loads), append(loads, Load{Namespace: m.Namespace, Set: m.set.Name, Cap: min(m.set.budget.limit, m.set.application.limit)})
+				at[m.set] = len(loads)
+				loads = append(loads, Load{Namespace: m.Namespace, Set: m.set.Name, Cap: min(m.set.setCap.limit, m.set.applicationCap.limit)})
 			}
-			if loads[at[m.set]].Pods++; p.staysDown(m, n, nil) {
-				loads[at[m.set]].Down++
+			load := &loads[at[m.set]]
+			load.Pods++
+			if p.staysDown(m, n, nil) {
+				load.Down++
 			}
 		}
 	}
 	return loads
 }
 
-// named leaves out the nodes that do not exist.
-func (p *Pool) named(names []string) (nodes []*node) {
+// nodesNamed returns the nodes with these names, without those that do not exist.
+func (p *Pool) nodesNamed(names []string) (nodes []*node) {
 	for _, name := range names {
 		if n := p.byName[name]; n != nil {
 			nodes = append(nodes, n)

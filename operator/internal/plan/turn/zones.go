@@ -11,13 +11,13 @@ import (
 // A zone may always lack one node, as it does in a plain drain.
 func (p *Picker) halfOfZoneStaysOpen(zone string, out []string) bool {
 	size := 0
-	for _, n := range p.named(p.Selected) {
-		if n.zone() == zone {
+	for _, n := range p.nodesNamed(p.Selected) {
+		if n.zoneName() == zone {
 			size++
 		}
 	}
-	// A deleted Node no longer tells its zone, so it counts against each.
-	size += len(out) - len(p.named(out))
+	// A deleted Node has no known zone, so it counts against each.
+	size += len(out) - len(p.nodesNamed(out))
 	lacking := size
 	for _, n := range p.open[zone] {
 		if slices.Contains(p.Selected, n.Name) && !slices.Contains(out, n.Name) {
@@ -30,7 +30,7 @@ func (p *Picker) halfOfZoneStaysOpen(zone string, out []string) bool {
 // hasPreferredZoneSpread reports whether a pod of the pool could lose its spread over zones by a move.
 // It looks at the whole pool, since a pod that is on its way is on no node.
 func (p *Picker) hasPreferredZoneSpread() bool {
-	for _, n := range p.named(p.Selected) {
+	for _, n := range p.nodesNamed(p.Selected) {
 		for _, m := range n.members {
 			if m.pod != nil && !m.Status.NodeBound && prefersZoneSpread(m.pod) {
 				return true
