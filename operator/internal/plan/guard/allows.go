@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// DoesAsGranted says whether deleting the Pod now has the effect that was approved. The workload's controller decides what
+// DoesAsGranted reports whether deleting the Pod now has the effect that was approved. The workload's controller decides what
 // follows a delete. After an edit of the workload, an approved restart could be an update or a scale-in.
 func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod, present *corev1.Pod) bool {
 	g := standIn.Spec.Guards
@@ -20,8 +20,9 @@ func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.S
 	if pod.Spec.State == v1alpha1.Stopped {
 		return !returns && !w.resolved.keepsData
 	}
-	if s := w.statefulSet; s != nil && FromTheTop(s) && present != nil { // the status decides, and changes without an edit
-		return returns && nextRevision(s, pod.Spec.Index, oldPods(s, w.revisionOf(present))) == pod.Spec.Revision
+	// In a top-down update the StatefulSet's status determines the next revision, and it changes without an edit.
+	if s := w.statefulSet; s != nil && FromTheTop(s) && present != nil {
+		return returns && nextRevision(s, pod.Spec.Index, oldPodCount(s, w.revisionOf(present))) == pod.Spec.Revision
 	}
 	return returns && !g.Updates(pod)
 }

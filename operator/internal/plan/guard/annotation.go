@@ -1,4 +1,4 @@
 package guard
 
-// Option is the annotation by which a guarded workload sets an option, such as paused.
+// Option returns the key of the annotation by which a guarded workload sets an option, such as paused.
 func Option(name string) string { return optionPrefix + name }

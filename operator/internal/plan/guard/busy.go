@@ -18,18 +18,20 @@ import (
 // vetoTTL is how long a busy owner holds drains. Any status can get stuck, and then the policy decides alone.
 const vetoTTL = time.Hour
 
-func sign(path string, values ...string) v1alpha1.OwnerStatus {
+// statusSign returns the sign that a field under an owner's status has one of the values.
+func statusSign(path string, values ...string) v1alpha1.OwnerStatus {
 	return v1alpha1.OwnerStatus{Path: ".status." + path, Values: values}
 }
 
-func condition(kind, field, value string) v1alpha1.OwnerStatus {
-	return sign(fmt.Sprintf("conditions[?(@.type==%q)].%s", kind, field), value)
+// conditionSign returns the sign that a field of one of an owner's conditions has the value.
+func conditionSign(kind, field, value string) v1alpha1.OwnerStatus {
+	return statusSign(fmt.Sprintf("conditions[?(@.type==%q)].%s", kind, field), value)
 }
 
 var (
-	cloudNativePGBackup    = condition("LastBackupSucceeded", "reason", "BackupStarted")
-	crunchyManualBackup    = sign("pgbackrest.manualBackup.active", "1")
-	crunchyScheduledBackup = sign("pgbackrest.scheduledBackups[*].active", "1")
+	cloudNativePGBackup    = conditionSign("LastBackupSucceeded", "reason", "BackupStarted")
+	crunchyManualBackup    = statusSign("pgbackrest.manualBackup.active", "1")
+	crunchyScheduledBackup = statusSign("pgbackrest.scheduledBackups[*].active", "1")
 )
 
 // subjectBackup is the subject of a veto for nothing but a backup.
@@ -53,39 +55,41 @@ func strongerVeto(first, second *v1alpha1.Reason) *v1alpha1.Reason {
 }
 
 var openSearch = []v1alpha1.OwnerStatus{
-	sign("phase", "UPGRADING"),
-	sign(`componentsStatus[?(@.component=="RollingRestart")].status`, "InProgress"),
+	statusSign("phase", "UPGRADING"),
+	statusSign(`componentsStatus[?(@.component=="RollingRestart")].status`, "InProgress"),
 	// The operator 2.8 has no such phase, and another name for the restart.
-	sign(`componentsStatus[?(@.component=="Upgrader")].status`, "Upgrading"),
-	sign(`componentsStatus[?(@.component=="Restarter")].status`, "InProgress"),
+	statusSign(`componentsStatus[?(@.component=="Upgrader")].status`, "Upgrading"),
+	statusSign(`componentsStatus[?(@.component=="Restarter")].status`, "InProgress"),
 }
 
-// busyByDefault says, by API group, how operators report a switchover, an upgrade or a backup. The values are the constants of each one's
-// API. Left out is what an unready pod causes too, such as ECK's ApplyingChanges, Percona's initializing and MongoDB's Pending.
-// kube/owners.go has the right to read these kinds.
+// busyByDefault lists, by API group, how operators report a switchover, an upgrade or a backup. The values are the constants of each one's
+// API. It omits states that an unready pod causes too, such as ECK's ApplyingChanges, Percona's initializing and MongoDB's Pending.
+// kube/owners.go has the RBAC rules for these kinds.
 var busyByDefault = map[string][]v1alpha1.OwnerStatus{
 	"postgresql.cnpg.io": {
-		sign("phase", "Switchover in progress", "Failing over", "Upgrading cluster", "Upgrading Postgres major version", "Online upgrade in progress",
+		statusSign("phase", "Switchover in progress", "Failing over", "Upgrading cluster", "Upgrading Postgres major version", "Online upgrade in progress",
 			"Primary instance is being restarted in-place", "Primary instance is being restarted without a switchover", "Promoting to primary cluster"),
 		cloudNativePGBackup,
 	},
-	"elasticsearch.k8s.elastic.co":      {sign("inProgressOperations.upgrade.nodes[*].status", "PENDING", "DELETED"), sign("phase", "MigratingData")},
+	"elasticsearch.k8s.elastic.co":      {statusSign("inProgressOperations.upgrade.nodes[*].status", "PENDING", "DELETED"), statusSign("phase", "MigratingData")},
 	"postgres-operator.crunchydata.com": {crunchyManualBackup, crunchyScheduledBackup},
-	"acid.zalan.do":                     {sign("PostgresClusterStatus", "Updating")},
-	"k8s.mariadb.com":                   {condition("PrimarySwitched", "status", "False"), condition("Updated", "reason", "Updating")},
+	"acid.zalan.do":                     {statusSign("PostgresClusterStatus", "Updating")},
+	"k8s.mariadb.com":                   {conditionSign("PrimarySwitched", "status", "False"), conditionSign("Updated", "reason", "Updating")},
 	"opensearch.org":                    openSearch,
 	"opensearch.opster.io":              openSearch,
-	"clickhouse.altinity.com":           {sign("status", "InProgress")},
-	"cassandra.datastax.com":            {condition("Updating", "status", "True"), condition("RollingRestart", "status", "True"), condition("ReplacingNodes", "status", "True")},
-	"scylla.scylladb.com":               {sign("upgrade.state", "PreHooks", "RolloutInit", "RolloutRun", "PostHooks")},
+	"clickhouse.altinity.com":           {statusSign("status", "InProgress")},
+	"cassandra.datastax.com":            {conditionSign("Updating", "status", "True"), conditionSign("RollingRestart", "status", "True"), conditionSign("ReplacingNodes", "status", "True")},
+	"scylla.scylladb.com":               {statusSign("upgrade.state", "PreHooks", "RolloutInit", "RolloutRun", "PostHooks")},
 }
 
 // addVeto writes why drains wait, and since when the owner is busy.
 func addVeto(in Input, g *v1alpha1.Guards) {
-	if g.Veto = in.Workload.veto; g.Veto == nil || g.Veto.Kind == v1alpha1.KindFinal {
+	g.Veto = in.Workload.veto
+	if g.Veto == nil || g.Veto.Kind == v1alpha1.KindFinal {
 		return
 	}
-	if g.BusySince = new(metav1.NewTime(in.Now.Truncate(time.Second))); in.Set != nil && in.Set.Spec.Guards.BusySince != nil {
+	g.BusySince = new(metav1.NewTime(in.Now.Truncate(time.Second)))
+	if in.Set != nil && in.Set.Spec.Guards.BusySince != nil {
 		g.BusySince = in.Set.Spec.Guards.BusySince
 	}
 	if in.Now.Sub(g.BusySince.Time) >= vetoTTL {
@@ -93,7 +97,7 @@ func addVeto(in Input, g *v1alpha1.Guards) {
 	}
 }
 
-// Vetoes says whether a drain has to wait for an owner now, whatever the stand-in has heard so far. Only a workload that has Learned knows.
+// Vetoes reports whether a drain has to wait for a busy owner now, even if the stand-in does not show that yet. Learn must have been called.
 func (w *Workload) Vetoes(standIn *v1alpha1.LiStatefulSet) bool {
 	g := standIn.Spec.Guards
 	return w.veto != nil && (g.Veto != nil || g.BusySince == nil)
@@ -108,13 +112,14 @@ func groupOf(owner metav1.OwnerReference) string {
 	return schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).Group
 }
 
-func reportsWork(owner metav1.OwnerReference) bool {
+// hasBusyDefaults reports whether busyByDefault covers the owner's API group.
+func hasBusyDefaults(owner metav1.OwnerReference) bool {
 	_, known := busyByDefault[groupOf(owner)]
 	return known
 }
 
-// busy is why a drain waits for an owner; nil if it need not. A Policy's own list replaces the defaults.
-func busy(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
+// vetoOfOwner returns why a drain waits for an owner, or nil. own is a Policy's spec.busyWhen, which replaces the defaults.
+func vetoOfOwner(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
 	var veto *v1alpha1.Reason
 	for _, object := range o.Chain {
 		signs := own
@@ -125,7 +130,7 @@ func busy(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
 			veto = strongerVeto(veto, vetoFor(object, s))
 		}
 	}
-	// A role of an earlier release must hold no drain that nobody has asked to hold.
+	// A missing permission holds drains only if the Policy sets spec.busyWhen. The role of an earlier release must not hold any by itself.
 	if o.Forbidden != "" && len(own) > 0 {
 		return strongerVeto(veto, &v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
 			"Assent's operator may not read the status that the Policy's spec.busyWhen is about; the platform team can allow it to get %s", o.Forbidden)})
@@ -135,7 +140,7 @@ func busy(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
 
 // vetoFor returns nil unless the object shows the sign.
 func vetoFor(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) *v1alpha1.Reason {
-	value := shown(object, s)
+	value := matchingValue(object, s)
 	if value == "" {
 		return nil
 	}
@@ -147,13 +152,13 @@ func vetoFor(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) *v1alpha
 	return veto
 }
 
-// shown is the one of the values that the object has; empty for none.
-func shown(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) string {
+// matchingValue returns the one of the sign's values that the object's status has, or "" if it has none.
+func matchingValue(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) string {
 	path, err := parsePath(s.Path)
 	if err != nil {
-		return "" // CheckBusyWhen has told
+		return "" // CheckBusyWhen reports the error
 	}
-	// Nothing else of an owner is the Policy's business.
+	// A Policy may read nothing of an owner but its status.
 	found, _ := path.FindResults(map[string]any{"status": object.Object["status"]}) //nolint:errcheck // a status of another shape does not show it
 	for _, v := range slices.Concat(found...) {
 		if text := fmt.Sprint(v.Interface()); slices.Contains(s.Values, text) {

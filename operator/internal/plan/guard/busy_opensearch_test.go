@@ -13,7 +13,7 @@ func TestOpenSearchsOperator2IsBusy(t *testing.T) {
 			"apiVersion": "opensearch.opster.io/v1", "kind": "OpenSearchCluster",
 			"status": map[string]any{"phase": "RUNNING", "componentsStatus": []any{map[string]any{"component": component, "status": status}}},
 		}}
-		return busy(Owner{Chain: []*unstructured.Unstructured{cluster}}, nil) != nil
+		return vetoOfOwner(Owner{Chain: []*unstructured.Unstructured{cluster}}, nil) != nil
 	}
 	require.True(t, isBusy("Upgrader", "Upgrading"))
 	require.True(t, isBusy("Restarter", "InProgress"))

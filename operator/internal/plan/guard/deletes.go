@@ -11,14 +11,14 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// Delete is somebody's try to delete a Pod.
+// Delete is an attempt to delete a Pod.
 type Delete struct {
 	Pod     *corev1.Pod
 	User    authenticationv1.UserInfo
 	Options metav1.DeleteOptions
 }
 
-// Exempt says whether config/guards/targets.yaml lets the delete pass. That file gives the reasons.
+// Exempt reports whether config/guards/targets.yaml lets the delete pass. That file gives the reasons.
 func (d *Delete) Exempt() bool {
 	switch d.User.Username {
 	case "system:serviceaccount:kube-system:generic-garbage-collector", "system:serviceaccount:kube-system:namespace-controller":
@@ -32,11 +32,14 @@ func (d *Delete) Exempt() bool {
 		return true
 	}
 	disrupted := statefulpod.PodCondition(d.Pod, corev1.DisruptionTarget)
-	return d.Pod.DeletionTimestamp != nil || statefulpod.Terminal(d.Pod) || disrupted != nil && disrupted.Status == corev1.ConditionTrue ||
-		slices.Contains(d.User.Groups, "system:nodes") || d.Pod.Annotations[v1alpha1.AnnotationConfirmDeletion] == "true"
+	isDisruptionTarget := disrupted != nil && disrupted.Status == corev1.ConditionTrue
+	alreadyEnding := d.Pod.DeletionTimestamp != nil || statefulpod.Terminal(d.Pod) || isDisruptionTarget
+	byKubelet := slices.Contains(d.User.Groups, "system:nodes")
+	confirmed := d.Pod.Annotations[v1alpha1.AnnotationConfirmDeletion] == "true"
+	return alreadyEnding || byKubelet || confirmed
 }
 
-// HoldsDelete says whether the Policy's spec.holds covers a delete of the Pod.
+// HoldsDelete reports whether the Policy's spec.holds covers a delete of the Pod.
 func (w *Workload) HoldsDelete(pod *corev1.Pod, byStatefulSetController bool) bool {
 	switch {
 	case !byStatefulSetController:
@@ -47,9 +50,11 @@ func (w *Workload) HoldsDelete(pod *corev1.Pod, byStatefulSetController bool) bo
 	return w.HoldsBack(v1alpha1.HeldRollouts)
 }
 
-// StepOf is the step that a delete of the Pod would be asked as.
+// StepOf returns the type of step that a delete of the Pod counts as: a scale-in for a surplus Pod, otherwise a deployment.
 func (w *Workload) StepOf(pod *corev1.Pod) v1alpha1.OperationType {
-	if w.statefulSet != nil && !w.wants(w.indexOf(pod.Name, pod.Labels)) || w.listed != nil && !slices.Contains(w.listed, pod.Name) {
+	beyondReplicas := w.statefulSet != nil && !w.wantsOrdinal(w.indexOf(pod.Name, pod.Labels))
+	unlisted := w.listed != nil && !slices.Contains(w.listed, pod.Name)
+	if beyondReplicas || unlisted {
 		return v1alpha1.ScaleIn
 	}
 	return v1alpha1.Deployment

@@ -25,7 +25,7 @@ const (
 	deletionRequestInterval = 15 * time.Second
 )
 
-// deletionRequestedAt is when the recorded delete was last tried; long ago when that is not known.
+// deletionRequestedAt returns when the recorded delete was last tried, or the zero time if that is unknown.
 func deletionRequestedAt(s *v1alpha1.StatefulPod) time.Time {
 	at, err := time.Parse(time.RFC3339, s.Annotations[v1alpha1.AnnotationDeletionWishAt])
 	if err != nil {
@@ -34,12 +34,13 @@ func deletionRequestedAt(s *v1alpha1.StatefulPod) time.Time {
 	return at
 }
 
-// Among is a hash of the identity and availability of an application's pods, except one.
+// Among returns a hash of the identity and availability of an application's pods, except one.
 func Among(pods []corev1.Pod, except string) string {
-	var sum uint64 // of any order
+	var sum uint64 // a sum does not depend on the order of the pods
 	for i := range pods {
-		if pod, hash := &pods[i], fnv.New64a(); pod.Name != except {
+		if pod := &pods[i]; pod.Name != except {
 			ready := cmp.Or(statefulpod.PodCondition(pod, corev1.PodReady), &corev1.PodCondition{})
+			hash := fnv.New64a()
 			fmt.Fprintln(hash, pod.UID, pod.DeletionTimestamp != nil, ready.Status, ready.LastTransitionTime.Unix())
 			sum += hash.Sum64()
 		}
@@ -52,7 +53,8 @@ func Among(pods []corev1.Pod, except string) string {
 func (d *Delete) RecordDeletionRequest(s *v1alpha1.StatefulPod, pods []corev1.Pod, now time.Time) *v1alpha1.StatefulPod {
 	next := s.DeepCopy()
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationDeletionWish, string(d.Pod.UID))
-	next.Annotations[v1alpha1.AnnotationDeletionWishAmong], next.Annotations[v1alpha1.AnnotationDeletionWishBy] = Among(pods, d.Pod.Name), d.User.Username
+	next.Annotations[v1alpha1.AnnotationDeletionWishAmong] = Among(pods, d.Pod.Name)
+	next.Annotations[v1alpha1.AnnotationDeletionWishBy] = d.User.Username
 	if maps.Equal(s.Annotations, next.Annotations) && now.Sub(deletionRequestedAt(s)) < deletionRequestInterval {
 		return nil
 	}
@@ -65,8 +67,8 @@ func HasDeletionRequest(s v1alpha1.StatefulPod) bool {
 	return s.Annotations[v1alpha1.AnnotationDeletionWish] != ""
 }
 
-// expire drops the deletion requests that were not repeated. The request for a surplus pod stays: the workload's spec repeats it.
-func expire(in Input, members []member, p *Plan) {
+// expireDeletionRequests drops the deletion requests that were not repeated. The request for a surplus pod stays: the workload's spec repeats it.
+func expireDeletionRequests(in Input, members []member, p *Plan) {
 	var wanted []int32
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
@@ -76,10 +78,11 @@ func expire(in Input, members []member, p *Plan) {
 		if wanted == nil {
 			wanted = wantedIndices(in, members)
 		}
-		switch left := deletionRequestedAt(s).Add(deletionRequestTTL).Sub(in.Now); {
+		remaining := deletionRequestedAt(s).Add(deletionRequestTTL).Sub(in.Now)
+		switch {
 		case !slices.Contains(wanted, s.Spec.Index):
-		case left > 0:
-			p.again(left)
+		case remaining > 0:
+			p.requeueWithin(remaining)
 		default:
 			to := s.ObjectMeta.DeepCopy()
 			maps.DeleteFunc(to.Annotations, func(key, _ string) bool { return strings.HasPrefix(key, v1alpha1.AnnotationDeletionWish) })

@@ -25,90 +25,101 @@ import (
 var PolicyKind = v1alpha1.GroupVersion.WithKind("Policy")
 
 const (
-	// maxGroup pods form one group. Its stand-in lists their names.
-	maxGroup = 1000
+	// maxGroupPods is the maximum size of a group. Its stand-in lists the names of its pods.
+	maxGroupPods = 1000
 	// maxNameLength is that of a LiStatefulSet.
 	maxNameLength = 52
 )
 
-// IsGroup says whether the set stands in for pods that a Policy selects. A nil set does not.
+// IsGroup reports whether the set stands in for pods that a Policy selects. A nil set does not.
 func IsGroup(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.Kind == PolicyKind.Kind
 }
 
 // Groups sorts the pods of one namespace into the groups that its Policies select.
 type Groups struct {
-	// Policies are those that select pods, the one that decides first.
+	// Policies are those that select pods, in the order of their precedence.
 	Policies []*v1alpha1.Policy
-	// free are the StatefulSets that nothing guards, and taken the names of the others.
-	free  map[types.UID]bool
-	taken map[string]bool
+	// unguardedSets is true for the StatefulSets that nothing guards. guardedNames is true for the names of the guarded ones.
+	unguardedSets map[types.UID]bool
+	guardedNames  map[string]bool
 }
 
-// Groups needs the namespace's StatefulSets. A Policy that selects one of them selects no pods: the same labels are often on a
-// chart's other pods too, which its rules are not about.
+// Groups returns the Groups of a namespace with these StatefulSets. A Policy that selects one of them selects no pods: the same labels are
+// often on a chart's other pods too, which its rules are not about.
 func (all Policies) Groups(sets []metav1.PartialObjectMetadata) Groups {
-	g := Groups{free: map[types.UID]bool{}, taken: map[string]bool{}}
+	g := Groups{unguardedSets: map[types.UID]bool{}, guardedNames: map[string]bool{}}
 	forSets := map[string]bool{}
 	for i := range sets {
-		selecting := all.selecting(&sets[i], "")
+		selecting := all.selectingSet(&sets[i], "")
 		for _, p := range selecting {
 			forSets[p.Name] = true
 		}
-		g.taken[sets[i].Name] = len(selecting) > 0 || metav1.HasLabel(sets[i].ObjectMeta, v1alpha1.LabelPolicy)
-		g.free[sets[i].UID] = !g.taken[sets[i].Name] && sets[i].DeletionTimestamp == nil
+		g.guardedNames[sets[i].Name] = len(selecting) > 0 || metav1.HasLabel(sets[i].ObjectMeta, v1alpha1.LabelPolicy)
+		g.unguardedSets[sets[i].UID] = !g.guardedNames[sets[i].Name] && sets[i].DeletionTimestamp == nil
 	}
 	for i := range all {
 		p := &all[i]
-		if _, err := Targets(p); err == nil && p.Spec.Targets != nil && !forSets[p.Name] && p.DeletionTimestamp == nil && p.Spec.Holds.Has(v1alpha1.HeldDrains) {
+		_, err := Targets(p)
+		selectsPods := err == nil && p.Spec.Targets != nil && !forSets[p.Name]
+		if selectsPods && p.DeletionTimestamp == nil && p.Spec.Holds.Has(v1alpha1.HeldDrains) {
 			g.Policies = append(g.Policies, p)
 		}
 	}
-	slices.SortFunc(g.Policies, decidesFirst)
+	slices.SortFunc(g.Policies, comparePrecedence)
 	return g
 }
 
-// Of is the Policy that selects the pod, and the name of its group; nil for a pod that is in none.
+// Of returns the Policy that selects the pod, and the name of the pod's group. The Policy is nil if the pod is in no group.
 func (g Groups) Of(pod *corev1.Pod) (*v1alpha1.Policy, string) {
 	if !g.mayJoin(pod) {
 		return nil, ""
 	}
 	for _, p := range g.Policies {
 		selector, err := Targets(p)
-		if name := applicationOf(p, pod); err == nil && selector.Matches(labels.Set(pod.Labels)) && (name != "" || p.Spec.ApplicationLabel == "") {
-			if name = cmp.Or(name, p.Name); g.taken[name] {
-				name += "-pods"
-			}
-			return p, asName(name)
+		if err != nil || !selector.Matches(labels.Set(pod.Labels)) {
+			continue
 		}
+		name := applicationOf(p, pod)
+		if name == "" && p.Spec.ApplicationLabel != "" {
+			continue
+		}
+		name = cmp.Or(name, p.Name)
+		if g.guardedNames[name] {
+			name += "-pods"
+		}
+		return p, toSetName(name)
 	}
 	return nil, ""
 }
 
-// mayJoin leaves out what never moves or comes back, and what Assent has in another way.
+// mayJoin reports whether the pod can be in a group. Pods that never move or come back cannot, nor those that Assent protects in another
+// way.
 func (g Groups) mayJoin(pod *corev1.Pod) bool {
-	hold, owner := v1alpha1.Hold(pod.Labels[v1alpha1.LabelGuard]), cmp.Or(metav1.GetControllerOfNoCopy(pod), &metav1.OwnerReference{})
-	switch kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind); {
+	hold := v1alpha1.Hold(pod.Labels[v1alpha1.LabelGuard])
+	owner := cmp.Or(metav1.GetControllerOfNoCopy(pod), &metav1.OwnerReference{})
+	kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
+	switch {
 	case statefulpod.Terminal(pod), kind.Group == "batch", kind.Group == appsv1.GroupName && kind.Kind == "DaemonSet", kind.Group == PolicyKind.Group:
 		return false
 	case kind == StatefulSetKind:
-		return g.free[owner.UID]
+		return g.unguardedSets[owner.UID]
 	case owner.UID == "" && metav1.HasLabel(pod.ObjectMeta, appsv1.StatefulSetPodNameLabel): // its StatefulSet is being recreated
 		return false
 	}
 	return hold != v1alpha1.HoldByPod
 }
 
-// applicationOf is the application that the Policy names for a StatefulSet or a pod; empty for none.
+// applicationOf returns the application that the Policy names for a StatefulSet or a pod, or "".
 func applicationOf(p *v1alpha1.Policy, o metav1.Object) string {
 	if value := o.GetLabels()[p.Spec.ApplicationLabel]; value != "" {
-		return asName(value)
+		return toSetName(value)
 	}
 	return p.Spec.Application
 }
 
-// asName makes a set's name of a label's value. Different values stay different.
-func asName(value string) string {
+// toSetName turns a label's value into a valid name for a set. Different values stay different.
+func toSetName(value string) string {
 	if len(value) <= maxNameLength && len(validation.IsDNS1123Label(value)) == 0 {
 		return value
 	}
@@ -124,12 +135,12 @@ type group struct {
 	pods   []corev1.Pod
 }
 
-// Workload is the group of that name among the pods, which the Policy's selector has found; nil if there is none. The set of that name
+// Workload returns the group of that name among the pods that the Policy's selector has found, or nil if there is none. The set of that name
 // may be nil. A group without pods lasts as long as one of their owners.
 func (g Groups) Workload(p *v1alpha1.Policy, name string, pods []corev1.Pod, set *v1alpha1.LiStatefulSet) *Workload {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool {
-		by, its := g.Of(&pod)
-		return by != p || its != name
+		policy, groupName := g.Of(&pod)
+		return policy != p || groupName != name
 	})
 	o := &unstructured.Unstructured{}
 	o.SetGroupVersionKind(PolicyKind)
@@ -144,17 +155,21 @@ func (g Groups) Workload(p *v1alpha1.Policy, name string, pods []corev1.Pod, set
 	}
 	w.resolved = resolution{
 		policy: p.Name, acm: p.Spec.ACM, targetedBy: p.Name, targetedUID: p.UID, found: true, holds: v1alpha1.Holds{v1alpha1.HeldDrains}, busyWhen: p.Spec.BusyWhen,
-		observed: holdsNothing(p, IsGroup(set) && !Observes(set)), options: p.Spec.GuardOptions,
+		observed: onlyObserves(p, IsGroup(set) && !Observes(set)), options: p.Spec.GuardOptions,
 	}
-	ofStatefulSet := slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return g.free[cmp.Or(ownerOf(&pod), &metav1.OwnerReference{}).UID] })
-	if len(p.Spec.Holds) > 1 || len(p.Spec.Holds) == 0 && ofStatefulSet {
+	ofStatefulSet := slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
+		owner := cmp.Or(ownerOf(&pod), &metav1.OwnerReference{})
+		return g.unguardedSets[owner.UID]
+	})
+	expectsMoreThanDrains := len(p.Spec.Holds) > 1 || (len(p.Spec.Holds) == 0 && ofStatefulSet)
+	if expectsMoreThanDrains {
 		w.resolved.problem = fmt.Sprintf("Policy %s selects pods, and so holds only their drains; write spec.holds: [Drains], "+
 			"or let spec.targets match a StatefulSet's own labels", p.Name)
 	}
 	return w
 }
 
-// OptionsAmong are the annotations of a Policy that are options of its groups.
+// OptionsAmong returns the annotations of a Policy that are options of its groups.
 func OptionsAmong(annotations map[string]string) map[string]string {
 	found := maps.Clone(annotations)
 	maps.DeleteFunc(found, func(key, _ string) bool {
@@ -163,7 +178,7 @@ func OptionsAmong(annotations map[string]string) map[string]string {
 	return found
 }
 
-// GroupPods are the pods of a group, as the API server had them; ok is false for any other workload, and for nil.
+// GroupPods returns the pods of a group, as the API server had them; ok is false for any other workload, and for nil.
 func (w *Workload) GroupPods() (pods []corev1.Pod, ok bool) {
 	if w == nil || w.group == nil {
 		return nil, false
@@ -171,7 +186,8 @@ func (w *Workload) GroupPods() (pods []corev1.Pod, ok bool) {
 	return w.group.pods, true
 }
 
-// podNames are for the admission policy: an eviction shows nothing of its pod but the name.
+// podNames returns the sorted names of the group's pods. The admission policy needs them, since an eviction shows nothing of its pod but the
+// name.
 func (g *group) podNames(statefulPods []v1alpha1.StatefulPod) (names []string) {
 	for i := range g.pods {
 		names = append(names, g.pods[i].Name)
@@ -183,8 +199,8 @@ func (g *group) podNames(statefulPods []v1alpha1.StatefulPod) (names []string) {
 	return slices.Compact(names)
 }
 
-// groupIndices are those of a group's pods, and of as many missing ones as its size leaves room for. An owner may replace a pod by one of
-// another name, so only the size tells whether a pod that is gone is missed.
+// groupIndices returns the indices of a group's pods, and of as many missing pods as its size leaves room for. An owner may replace a pod by
+// one of another name, so only the size shows whether a deleted pod is missing.
 func groupIndices(in Input, members []member) []int32 {
 	used := map[int32]bool{}
 	for _, m := range members {
@@ -193,7 +209,8 @@ func groupIndices(in Input, members []member) []int32 {
 	indices := slices.Collect(maps.Keys(used))
 	var moved, others []int32
 	for i := range in.StatefulPods {
-		switch s := &in.StatefulPods[i]; {
+		s := &in.StatefulPods[i]
+		switch {
 		case used[s.Spec.Index]:
 		case statefulpod.Open(s):
 			moved = append(moved, s.Spec.Index)
@@ -201,16 +218,20 @@ func groupIndices(in Input, members []member) []int32 {
 			others = append(others, s.Spec.Index)
 		}
 	}
-	if len(indices)+len(moved) == 0 { // its owner has put it to sleep, which is no trouble to report
+	if len(indices)+len(moved) == 0 { // its owner has stopped all pods on purpose, so none is missing
 		return nil
 	}
-	for _, index := range slices.Concat(slices.Sorted(slices.Values(moved)), slices.Sorted(slices.Values(others))) {
-		if used[index] = true; len(indices) < int(in.Workload.replicas) {
+	slices.Sort(moved)
+	slices.Sort(others)
+	for _, index := range slices.Concat(moved, others) {
+		used[index] = true
+		if len(indices) < int(in.Workload.replicas) {
 			indices = append(indices, index)
 		}
 	}
-	for free := freeIndices(used); len(indices) < int(in.Workload.replicas); {
-		indices = append(indices, free())
+	nextFree := freeIndices(used)
+	for len(indices) < int(in.Workload.replicas) {
+		indices = append(indices, nextFree())
 	}
 	slices.Sort(indices)
 	return indices

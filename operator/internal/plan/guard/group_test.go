@@ -60,7 +60,7 @@ func TestGroupOfAPod(t *testing.T) {
 			require.Regexp(t, "^"+c.want+"$", got)
 		})
 	}
-	long := asName(strings.Repeat("a", 63))
+	long := toSetName(strings.Repeat("a", 63))
 	require.Len(t, long, maxNameLength)
 	require.Empty(t, validation.IsDNS1123Label(long))
 }
@@ -97,7 +97,7 @@ func TestOwners(t *testing.T) {
 		"no size":                 {owners: []string{`"spec": {"instances": [{}]}`}, indices: "0", veto: "none of the fields spec.replicas"},
 		"the Policy's size":       {spec: v1alpha1.PolicySpec{Size: 2}, owners: []string{`"spec": {}`}, indices: "0-1"},
 		"an owner is gone":        {owners: []string{""}, indices: "0", veto: "Cluster db0 is gone"},
-		"at the limit":            {owners: []string{fmt.Sprintf(`"spec": {"size": %d}`, maxGroup)}, indices: "0-999"},
+		"at the limit":            {owners: []string{fmt.Sprintf(`"spec": {"size": %d}`, maxGroupPods)}, indices: "0-999"},
 		"too many pods":           {owners: []string{`"spec": {"size": 9223372036854775807}`}, indices: "0", veto: "more than 1000 pods"},
 		"too many owners":         {owners: strings.Split(strings.Repeat(one+";", maxOwners)+one, ";"), indices: "0-32", veto: "more than 32 owners"},
 		"a backup":                {owners: []string{one + backup}, indices: "0", veto: `is "BackupStarted"`},

@@ -22,7 +22,7 @@ type member struct {
 	statefulPod *v1alpha1.StatefulPod
 }
 
-// deletionRequest is the UID of the last Pod of this name that its controller wanted to delete.
+// deletionRequest returns the UID of the last Pod of this name that its controller tried to delete.
 func (m member) deletionRequest() string {
 	if m.statefulPod == nil {
 		return ""
@@ -30,7 +30,7 @@ func (m member) deletionRequest() string {
 	return m.statefulPod.Annotations[v1alpha1.AnnotationDeletionWish]
 }
 
-// wantedRestart is that UID, or else the one of the last restart.
+// wantedRestart returns the UID of the Pod whose delete is requested, or else that of the last restart.
 func (m member) wantedRestart() string {
 	if m.statefulPod == nil {
 		return ""
@@ -38,7 +38,7 @@ func (m member) wantedRestart() string {
 	return statefulpod.WantedRestart(m.statefulPod)
 }
 
-// isNew says whether the member still needs a StatefulPod of this set. One of an earlier set may have the name for a moment.
+// isNew reports whether the member still needs a StatefulPod of this set. One of an earlier set may have the name for a moment.
 func (m member) isNew(set *v1alpha1.LiStatefulSet) bool {
 	return m.pod.DeletionTimestamp == nil && (m.statefulPod == nil || !metav1.IsControlledBy(m.statefulPod, set))
 }
@@ -46,10 +46,12 @@ func (m member) isNew(set *v1alpha1.LiStatefulSet) bool {
 // toMembers gives each Pod of the workload an index. A Pod without a number in its name is a new member, and gets the lowest
 // free index.
 func toMembers(in Input) []member {
-	byName, used := map[string]*v1alpha1.StatefulPod{}, map[int32]bool{}
+	byName := map[string]*v1alpha1.StatefulPod{}
+	used := map[int32]bool{}
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
-		byName[s.Name], used[s.Spec.Index] = s, true
+		byName[s.Name] = s
+		used[s.Spec.Index] = true
 	}
 	var members []member
 	for i := range in.Pods {
@@ -60,7 +62,8 @@ func toMembers(in Input) []member {
 			} else if used[m.index] && in.Workload.group != nil { // a pod without a number may have got it
 				m.index = -1
 			}
-			members, used[m.index] = append(members, m), true
+			members = append(members, m)
+			used[m.index] = true
 		}
 	}
 	slices.SortFunc(members, func(a, b member) int { return strings.Compare(a.pod.Name, b.pod.Name) })
@@ -73,7 +76,7 @@ func toMembers(in Input) []member {
 	return members
 }
 
-// freeIndices hands out those that are not used, from the lowest on.
+// freeIndices returns a function that hands out the unused indices, lowest first, and marks them as used.
 func freeIndices(used map[int32]bool) func() int32 {
 	var next int32
 	return func() int32 {
@@ -85,7 +88,7 @@ func freeIndices(used map[int32]bool) func() int32 {
 	}
 }
 
-// indexOf is the number in the Pod's name, or the index that it was given; -1 if it has neither.
+// indexOf returns the number in the Pod's name, or the index that it was given; -1 if it has neither.
 func (w *Workload) indexOf(pod string, podLabels map[string]string) int32 {
 	const generated = 5 // the API server ends a generated name with so many characters, which may all be digits
 	suffix := strings.TrimPrefix(pod, w.GetName()+"-")
@@ -98,18 +101,17 @@ func (w *Workload) indexOf(pod string, podLabels map[string]string) int32 {
 	return -1
 }
 
-// wantedIndices are the indices that the workload wants to keep. A StatefulSet and a list of pods name them. Of other kinds only the
-// number is known: if there are too many, those go that have no Pod, and then those that the controller tried to delete.
+// wantedIndices returns the indices that the workload keeps. A StatefulSet and a list of pods name them.
 func wantedIndices(in Input, members []member) []int32 {
 	w := in.Workload
 	switch {
 	case w.group != nil:
 		return groupIndices(in, members)
 	case w.statefulSet != nil:
-		indices := w.ordinals()
+		indices := w.wantedOrdinals()
 		for _, m := range members {
 			leftToController := in.Suspended || !w.HoldsBack(v1alpha1.HeldScaleIns)
-			if leftToController && !w.wants(m.index) { // it counts until its controller has deleted it
+			if leftToController && !w.wantsOrdinal(m.index) { // it counts until its controller has deleted it
 				indices = append(indices, m.index)
 			}
 		}
@@ -117,37 +119,53 @@ func wantedIndices(in Input, members []member) []int32 {
 	case w.listed != nil:
 		return listedIndices(in, members)
 	}
-	const stays, asked, gone, removed = 0, 1, 2, 3
+	return countedIndices(in, members)
+}
+
+// countedIndices returns the indices to keep for a workload that only states a number of pods. If there are too many, it drops
+// those without a Pod, and then those that the controller tried to delete.
+func countedIndices(in Input, members []member) []int32 {
+	// The highest rank is dropped first.
+	const (
+		running = iota
+		deleteRequested
+		missing
+		stopped
+	)
+	replicas := int(in.Workload.replicas)
 	rank := map[int32]int{}
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i].Spec
-		if rank[s.Index] = gone; s.State == v1alpha1.Stopped {
-			rank[s.Index] = removed
+		rank[s.Index] = missing
+		if s.State == v1alpha1.Stopped {
+			rank[s.Index] = stopped
 		}
 	}
 	for _, m := range members {
 		switch {
 		case m.pod.DeletionTimestamp != nil:
 		case m.deletionRequest() == string(m.pod.UID):
-			rank[m.index] = asked
+			rank[m.index] = deleteRequested
 		default:
-			rank[m.index] = stays
+			rank[m.index] = running
 		}
 	}
-	for i := int32(0); len(rank) < int(w.replicas); i++ { // pods that were never seen count as down
+	for i := int32(0); len(rank) < replicas; i++ { // pods that were never seen count as down
 		if _, known := rank[i]; !known {
-			rank[i] = gone
+			rank[i] = missing
 		}
 	}
-	indices := slices.SortedFunc(maps.Keys(rank), func(a, b int32) int { return cmp.Or(cmp.Compare(rank[a], rank[b]), cmp.Compare(a, b)) })
-	for len(indices) > int(w.replicas) && rank[indices[len(indices)-1]] != stays {
+	indices := slices.SortedFunc(maps.Keys(rank), func(a, b int32) int {
+		return cmp.Or(cmp.Compare(rank[a], rank[b]), cmp.Compare(a, b))
+	})
+	for len(indices) > replicas && rank[indices[len(indices)-1]] != running {
 		indices = indices[:len(indices)-1]
 	}
 	return indices
 }
 
-// ordinals are the indices that a StatefulSet wants.
-func (w *Workload) ordinals() []int32 {
+// wantedOrdinals returns the indices that follow from a StatefulSet's spec.
+func (w *Workload) wantedOrdinals() []int32 {
 	indices := make([]int32, w.replicas)
 	for i := range indices {
 		indices[i] = firstOrdinal(w.statefulSet) + int32(i)
@@ -155,9 +173,9 @@ func (w *Workload) ordinals() []int32 {
 	return indices
 }
 
-// removed are the StatefulPods of members that the workload has removed by itself, where scale-ins are not held. Each stays in the
-// stand-in until it is deleted: otherwise the chain would begin a scale-in for it.
-func removed(in Input, wanted []int32) (gone []*v1alpha1.StatefulPod) {
+// scaledInByController returns the StatefulPods of members that the workload has removed by itself, where scale-ins are not held. Each stays
+// in the stand-in until it is deleted: otherwise the chain would begin a scale-in for it.
+func scaledInByController(in Input, wanted []int32) (gone []*v1alpha1.StatefulPod) {
 	if in.Set == nil || in.Workload.HoldsBack(v1alpha1.HeldScaleIns) {
 		return nil
 	}
@@ -169,15 +187,18 @@ func removed(in Input, wanted []int32) (gone []*v1alpha1.StatefulPod) {
 	return gone
 }
 
-// listedIndices are those of the pods that the workload lists. One that was never seen and has no number takes a free index.
+// listedIndices returns the indices of the pods that the workload lists. One that was never seen and has no number takes a free index.
 func listedIndices(in Input, members []member) []int32 {
-	known, used := map[string]int32{}, map[int32]bool{}
+	known := map[string]int32{}
+	used := map[int32]bool{}
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
-		known[s.Name], used[s.Spec.Index] = s.Spec.Index, true
+		known[s.Name] = s.Spec.Index
+		used[s.Spec.Index] = true
 	}
 	for _, m := range members {
-		known[m.pod.Name], used[m.index] = m.index, true
+		known[m.pod.Name] = m.index
+		used[m.index] = true
 	}
 	var indices []int32
 	for _, name := range in.Workload.listed {
@@ -185,7 +206,8 @@ func listedIndices(in Input, members []member) []int32 {
 		if !ok {
 			index = in.Workload.indexOf(name, nil)
 		}
-		indices, used[index] = append(indices, index), true
+		indices = append(indices, index)
+		used[index] = true
 	}
 	free := freeIndices(used)
 	for i := range indices {

@@ -36,42 +36,50 @@ var (
 
 var options = map[string]option{
 	"acm": {
-		regexp.MustCompile(`^\S{1,63}$`), "a name from the operator's --acm flags",
-		func(s *spec) string { return s.ACM }, func(s *spec, v string) { s.ACM = v },
+		valid: regexp.MustCompile(`^\S{1,63}$`),
+		want:  "a name from the operator's --acm flags",
+		get:   func(s *spec) string { return s.ACM },
+		set:   func(s *spec, v string) { s.ACM = v },
 	},
 	"maxUnavailable": {
-		regexp.MustCompile(`^([1-9][0-9]{0,8}|([1-9][0-9]?|100)%)$`), "a number of at least 1, or 1% to 100%",
-		func(s *spec) string { return s.MaxUnavailable.String() }, func(s *spec, v string) { s.MaxUnavailable = ptr.To(intstr.Parse(v)) },
+		valid: regexp.MustCompile(`^([1-9][0-9]{0,8}|([1-9][0-9]?|100)%)$`),
+		want:  "a number of at least 1, or 1% to 100%",
+		get:   func(s *spec) string { return s.MaxUnavailable.String() },
+		set:   func(s *spec, v string) { s.MaxUnavailable = ptr.To(intstr.Parse(v)) },
 	},
-	"applicationMaxUnavailable": number(func(s *spec) **int32 { return &s.ApplicationMaxUnavailable }),
-	"progressDeadlineSeconds":   number(func(s *spec) **int32 { return &s.ProgressDeadlineSeconds }),
-	"paused":                    choice(func(s *spec) *v1alpha1.PauseMode { return &s.Paused }, "Rollout", "All"),
-	"disruption.nodeGroup":      choice(func(s *spec) *v1alpha1.NodeGroupMode { return &made(&s.Disruption).NodeGroup }, "Strict", "Together"),
-	"disruption.return":         choice(func(s *spec) *v1alpha1.ReturnMode { return &made(&s.Disruption).Return }, "Auto", "SameNode"),
-	"disruption.lostDisk":       choice(func(s *spec) *v1alpha1.LostDiskMode { return &made(&s.Disruption).LostDisk }, "Wait", "Rebuild"),
-	"eviction.pdb":              choice(func(s *spec) *v1alpha1.PDBMode { return &made(&s.Eviction).PDB }, "Managed", "DenyAll", "None"),
-	"eviction.unanswered":       choice(func(s *spec) *v1alpha1.UnansweredMode { return &made(&s.Eviction).Unanswered }, "Refuse", "PDB"),
+	"applicationMaxUnavailable": numberOption(func(s *spec) **int32 { return &s.ApplicationMaxUnavailable }),
+	"progressDeadlineSeconds":   numberOption(func(s *spec) **int32 { return &s.ProgressDeadlineSeconds }),
+	"paused":                    choiceOption(func(s *spec) *v1alpha1.PauseMode { return &s.Paused }, "Rollout", "All"),
+	"disruption.nodeGroup":      choiceOption(func(s *spec) *v1alpha1.NodeGroupMode { return &ensureAllocated(&s.Disruption).NodeGroup }, "Strict", "Together"),
+	"disruption.return":         choiceOption(func(s *spec) *v1alpha1.ReturnMode { return &ensureAllocated(&s.Disruption).Return }, "Auto", "SameNode"),
+	"disruption.lostDisk":       choiceOption(func(s *spec) *v1alpha1.LostDiskMode { return &ensureAllocated(&s.Disruption).LostDisk }, "Wait", "Rebuild"),
+	"eviction.pdb":              choiceOption(func(s *spec) *v1alpha1.PDBMode { return &ensureAllocated(&s.Eviction).PDB }, "Managed", "DenyAll", "None"),
+	"eviction.unanswered":       choiceOption(func(s *spec) *v1alpha1.UnansweredMode { return &ensureAllocated(&s.Eviction).Unanswered }, "Refuse", "PDB"),
 }
 
 // ownPodsOnly are the fields that work only where Assent creates the pods.
 var ownPodsOnly = []string{"canaries", "swap", "reservedIndices", "scaleIn", "update", "identity", "restore", "trafficDrain"}
 
-func number(field func(*spec) **int32) option {
+func numberOption(field func(*spec) **int32) option {
 	return option{
-		positive, "a number of at least 1",
-		func(s *spec) string { return strconv.Itoa(int(ptr.Deref(*field(s), 0))) },
-		func(s *spec, v string) { *field(s) = ptr.To(intstr.Parse(v).IntVal) },
+		valid: positive,
+		want:  "a number of at least 1",
+		get:   func(s *spec) string { return strconv.Itoa(int(ptr.Deref(*field(s), 0))) },
+		set:   func(s *spec, v string) { *field(s) = ptr.To(intstr.Parse(v).IntVal) },
 	}
 }
 
-func choice[T ~string](field func(*spec) *T, values ...string) option {
+func choiceOption[T ~string](field func(*spec) *T, values ...string) option {
 	return option{
-		regexp.MustCompile("^(" + strings.Join(values, "|") + ")$"), strings.Join(values, " or "),
-		func(s *spec) string { return string(*field(s)) }, func(s *spec, v string) { *field(s) = T(v) },
+		valid: regexp.MustCompile("^(" + strings.Join(values, "|") + ")$"),
+		want:  strings.Join(values, " or "),
+		get:   func(s *spec) string { return string(*field(s)) },
+		set:   func(s *spec, v string) { *field(s) = T(v) },
 	}
 }
 
-func made[T any](field **T) *T {
+// ensureAllocated returns *field, after allocating it if it is nil.
+func ensureAllocated[T any](field **T) *T {
 	if *field == nil {
 		*field = new(T)
 	}
@@ -98,6 +106,7 @@ func ReadOptions(o metav1.Object, into *v1alpha1.LiStatefulSetSpec) (problems []
 	return problems
 }
 
+// readOption sets one option, or returns why its annotation is ignored.
 func readOption(name, value, workload string, into *spec) (problem string) {
 	o, known := options[name]
 	field, _, _ := strings.Cut(name, ".")
@@ -123,7 +132,7 @@ func WriteOptions(from *v1alpha1.LiStatefulSetSpec, o *metav1.ObjectMeta) {
 	if from.Application != "" {
 		metav1.SetMetaDataLabel(o, v1alpha1.LabelApplication, from.Application)
 	}
-	from = from.DeepCopy() // reading a field makes its parent
+	from = from.DeepCopy() // reading a field allocates its parent
 	for name, option := range options {
 		if value := option.get(from); option.valid.MatchString(value) {
 			metav1.SetMetaDataAnnotation(o, optionPrefix+name, value)
@@ -131,7 +140,7 @@ func WriteOptions(from *v1alpha1.LiStatefulSetSpec, o *metav1.ObjectMeta) {
 	}
 }
 
-// BadPolicyName says why no policy can have this name; empty when one can.
+// BadPolicyName returns why the name is not valid for a policy, or "" if it is.
 func BadPolicyName(name string) string {
 	if policyName.MatchString(name) {
 		return ""

@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// maxOwners of one group's pods are read.
+// maxOwners is how many owners of one group's pods are read.
 const maxOwners = 32
 
 // Owner is an owner of a workload, or of one of a group's pods, as it was read.
@@ -25,7 +25,8 @@ type Owner struct {
 	Forbidden string
 }
 
-// ownerOf is the controller, or else the first owner: some operators do not call themselves that. It is nil for none.
+// ownerOf returns the object's controller, or else its first owner, since some operators do not set the controller flag. It is nil if there
+// is none.
 func ownerOf(o metav1.Object) *metav1.OwnerReference {
 	if all := o.GetOwnerReferences(); len(all) > 0 {
 		owner := cmp.Or(metav1.GetControllerOfNoCopy(o), &all[0])
@@ -34,7 +35,7 @@ func ownerOf(o metav1.Object) *metav1.OwnerReference {
 	return nil
 }
 
-// Above is the owner of an object if reading it may tell anything; else nil.
+// Above returns the object's owner if that is worth reading (see Reads), and otherwise nil.
 func (w *Workload) Above(o metav1.Object) *metav1.OwnerReference {
 	if owner := ownerOf(o); owner != nil && w.Reads(*owner) {
 		return owner
@@ -42,12 +43,15 @@ func (w *Workload) Above(o metav1.Object) *metav1.OwnerReference {
 	return nil
 }
 
-// Reads says whether an owner may tell that it is busy, or lead to one that does.
+// Reads reports whether an owner is worth reading: its status, or that of an owner above it, may show that it is busy.
 func (w *Workload) Reads(owner metav1.OwnerReference) bool {
-	return len(w.resolved.busyWhen) > 0 || w.resolved.busyWhen == nil && reportsWork(owner)
+	if w.resolved.busyWhen == nil {
+		return hasBusyDefaults(owner)
+	}
+	return len(w.resolved.busyWhen) > 0
 }
 
-// Owners are the workload's owner, or those of a group's pods. The stand-in, which may be nil, remembers the owner of a pod that is missing.
+// Owners returns the workload's owner, or those of a group's pods. The stand-in, which may be nil, remembers the owner of a pod that is missing.
 func (w *Workload) Owners(set *v1alpha1.LiStatefulSet) (owners []metav1.OwnerReference) {
 	add := func(owner *metav1.OwnerReference) {
 		if owner != nil && len(owners) <= maxOwners && !slices.Contains(owners, *owner) {
@@ -70,54 +74,62 @@ func (w *Workload) Owners(set *v1alpha1.LiStatefulSet) (owners []metav1.OwnerRef
 	return owners
 }
 
-// Learn takes what was read of the Owners: a group's size, and whether a drain has to wait for them.
+// Learn derives from the owners, as they were read, a group's size and whether a drain has to wait for them.
 func (w *Workload) Learn(owners []Owner) {
 	if w.group != nil {
 		w.veto = w.learnSize(owners)
 	}
 	for _, o := range owners {
-		w.veto = strongerVeto(w.veto, busy(o, w.resolved.busyWhen))
+		w.veto = strongerVeto(w.veto, vetoOfOwner(o, w.resolved.busyWhen))
 	}
 }
 
-// learnSize adds up what the owners want. It returns why that is not known; nil if it is.
+// learnSize sets a group's size: the Policy's spec.size, or else the sum of its owners' replicas. It returns why the size is unknown, or
+// nil.
 func (w *Workload) learnSize(owners []Owner) *v1alpha1.Reason {
-	g, unknown := w.group, ""
-	has := map[metav1.OwnerReference]bool{}
+	g := w.group
+	unknown := ""
+	hasPods := map[metav1.OwnerReference]bool{}
 	for i := range g.pods {
 		if owner := ownerOf(&g.pods[i]); owner != nil {
-			has[*owner] = true
+			hasPods[*owner] = true
 		} else {
 			unknown = "pod " + g.pods[i].Name + " has no owner"
 		}
 	}
 	var size int64
 	for _, o := range owners {
-		pods, tells := int64(0), false
+		pods, hasSize := int64(0), false
 		if len(o.Chain) > 0 {
-			pods, tells = sizeOf(o.Chain[0])
+			pods, hasSize = sizeOf(o.Chain[0])
 		}
-		switch name := o.Kind + " " + o.Name; {
-		case tells && pods == 0 && !has[o.OwnerReference], len(o.Chain) == 0 && !has[o.OwnerReference] && o.Forbidden == "":
+		name := o.Kind + " " + o.Name
+		scaledToZero := hasSize && pods == 0
+		deleted := len(o.Chain) == 0 && o.Forbidden == ""
+		switch {
+		case !hasPods[o.OwnerReference] && (scaledToZero || deleted):
 			continue // such as the ReplicaSet of an earlier rollout
 		case len(o.Chain) == 0 && o.Forbidden != "":
 			unknown = fmt.Sprintf("Assent's operator may not read %s; the platform team can allow it to get %s", name, o.Forbidden)
 		case len(o.Chain) == 0:
 			unknown = name + " is gone"
-		case !tells:
+		case !hasSize:
 			unknown = fmt.Sprintf("%s has none of the fields spec.%s", name, strings.Join(sizeFields, ", spec."))
 		}
-		size, w.owners = size+pods, append(w.owners, o.OwnerReference)
+		size += pods
+		w.owners = append(w.owners, o.OwnerReference)
 	}
 	switch {
 	case g.policy.Spec.Size > 0:
-		size, unknown = int64(g.policy.Spec.Size), ""
+		size = int64(g.policy.Spec.Size)
+		unknown = ""
 	case len(owners) > maxOwners:
 		unknown = fmt.Sprintf("its pods have more than %d owners", maxOwners)
-	case size > maxGroup:
-		unknown = fmt.Sprintf("its owners want more than %d pods", maxGroup)
+	case size > maxGroupPods:
+		unknown = fmt.Sprintf("its owners want more than %d pods", maxGroupPods)
 	}
-	if w.replicas = int32(size); unknown == "" {
+	if unknown == "" {
+		w.replicas = int32(size)
 		return nil
 	}
 	w.replicas = 0
@@ -125,10 +137,12 @@ func (w *Workload) learnSize(owners []Owner) *v1alpha1.Reason {
 		"a missing pod of %s would go unnoticed, since its size is not known: %s; or write spec.size in Policy %s", w.GetName(), unknown, g.policy.Name)}
 }
 
-// sizeFields are where the common kinds say how many pods they want. A list has an entry for each.
+// sizeFields are the fields of spec in which the common kinds state their number of pods. The field pods may be a list with an entry for
+// each.
 var sizeFields = []string{"replicas", "instances", "pods", "size", "members"}
 
-func sizeOf(o *unstructured.Unstructured) (pods int64, tells bool) {
+// sizeOf returns the number of pods in the first of the sizeFields that the object has.
+func sizeOf(o *unstructured.Unstructured) (pods int64, hasSize bool) {
 	spec, _ := o.Object["spec"].(map[string]any)
 	for _, field := range sizeFields {
 		switch value := spec[field].(type) {

@@ -28,7 +28,7 @@ type Input struct {
 	// Workload and Set of that name; nil when there is none.
 	Workload *Workload
 	Set      *v1alpha1.LiStatefulSet
-	// Indexes and StatefulPods with the set's label, whoever owns them. Only a workload that asks needs them, and Indexes only with a Set.
+	// Indexes and StatefulPods with the set's label, whoever owns them. They are needed only if Workload.Asks, and Indexes only with a Set.
 	Indexes      []v1alpha1.PodIndex
 	StatefulPods []v1alpha1.StatefulPod
 	// Operations of the set's application. They are read only while a delete is requested.
@@ -42,13 +42,13 @@ type Input struct {
 	Policy acmrequest.PolicyLookup
 	// Hold is how the API server would hold the pods; empty when the admission policy is not installed.
 	Hold v1alpha1.Hold
-	// OldRules: the admission policies are of a release that held neither PVCs nor evictions.
+	// OldRules is true if the admission policies are of a release that held neither PVCs nor evictions.
 	OldRules bool
-	// NoPolicyRules: they know neither targets nor mode Observe.
+	// NoPolicyRules is true if the admission policies support neither spec.targets nor mode Observe.
 	NoPolicyRules bool
 	// EvictionProblem is why evictions would not wait for the policy; empty when they would.
 	EvictionProblem string
-	// Suspended: the admission policies hold no pod for now, and the operator must not act on any.
+	// Suspended is true if the admission policies hold no pod for now, and the operator must not act on any.
 	Suspended bool
 	// Bindings is the value for AnnotationBindings; empty if it is not known.
 	Bindings string
@@ -79,99 +79,102 @@ type Plan struct {
 	Detached, PVCs, Pods []Relabel
 	// StatefulPods to create.
 	StatefulPods []v1alpha1.StatefulPod
-	// Clear are Pods that have ended, and Recreations those that are missing.
+	// Clear are finished Pods to delete. Recreations are missing Pods to create.
 	Clear       []*corev1.Pod
 	Recreations []Recreation
-	// NotGuarded says why the workload does not get the guard that it asks for.
+	// NotGuarded says why the workload is not guarded, although it has the label or a Policy selects it.
 	NotGuarded string
 	// Again is when to reconcile again; zero for never.
 	Again time.Duration
-	// OnlyWaits: there is nothing to write, and of all that no cache has, only a Pod without our labels could change that.
+	// OnlyWaits is true if there is nothing to write, and the only uncached change that matters is a new Pod without our labels.
 	OnlyWaits bool
 }
 
-// Idle says whether there is nothing to write and nothing to wait for.
-func (p *Plan) Idle() bool { return !p.writes() && p.Again == 0 }
+// Idle reports whether there is nothing to write and nothing to wait for.
+func (p *Plan) Idle() bool { return !p.hasWrites() && p.Again == 0 }
 
-func (p *Plan) writes() bool {
-	return p.Annotation != nil || p.Remove || p.StandIn != nil || p.Stopped != nil || len(p.ExpiredRequests)+len(p.Removed) > 0 || p.addsMembers() || p.recreates()
+func (p *Plan) hasWrites() bool {
+	changesStandIn := p.Remove || p.StandIn != nil
+	cleansUp := len(p.ExpiredRequests)+len(p.Removed) > 0
+	return p.Annotation != nil || changesStandIn || p.Stopped != nil || cleansUp || p.addsMembers() || p.recreatesPods()
 }
 
 func (p *Plan) addsMembers() bool {
 	return len(p.Detached)+len(p.PVCs)+len(p.Pods)+len(p.StatefulPods) > 0
 }
 
-func (p *Plan) recreates() bool { return len(p.Clear)+len(p.Recreations) > 0 }
+func (p *Plan) recreatesPods() bool { return len(p.Clear)+len(p.Recreations) > 0 }
 
-func (p *Plan) again(in time.Duration) {
+func (p *Plan) requeueWithin(in time.Duration) {
 	if p.Again == 0 || in < p.Again {
 		p.Again = in
 	}
 }
 
-// Make plans one step.
+// Make returns the next writes for a workload and its stand-in.
 func Make(in Input) Plan {
-	p := step(in)
-	annotate(in, &p)
-	p.OnlyWaits = p.OnlyWaits && p.Again > 0 && !p.writes()
+	p := planNextStep(in)
+	planObservedAnnotation(in, &p)
+	p.OnlyWaits = p.OnlyWaits && p.Again > 0 && !p.hasWrites()
 	return p
 }
 
-func step(in Input) Plan {
+// planNextStep decides whether the guard waits, ends, needs a new stand-in, is suspended or goes on, and plans that.
+func planNextStep(in Input) Plan {
 	w := in.Workload
 	switch {
 	case awaitsRestore(in):
-		return stalled(in, fmt.Sprintf("it is restored, and holds the pods until their StatefulSet and Policy %s are restored too; "+
+		return planProblemOnly(in, fmt.Sprintf("it is restored, and holds the pods until their StatefulSet and Policy %s are restored too; "+
 			"to free them: kubectl delete lss %s -n %s", in.Set.Spec.Guards.TargetedBy, in.Set.Name, in.Set.Namespace))
 	case awaitsSuccessor(in):
-		return untilSuccessor(in)
+		return planUntilSuccessor(in)
 	case !w.Asks():
-		return release(in, "")
+		return planGuardEnd(in, "")
 	case in.Set != nil && !in.Set.StandsIn():
 		return Plan{Again: problemRetry, NotGuarded: fmt.Sprintf(
 			"LiStatefulSet %s has the same name, so nothing is approved; if that one has the pods, delete this %s with --cascade=orphan", in.Set.Name, w.GetKind())}
 	case in.Set != nil && Observes(in.Set) != w.Observed(): // StatefulPods, Operations and the PDB go with the stand-in
-		return Plan{Remove: true, Ended: left(in, "Policy "+w.Policy()+" has mode Observe")}
+		return Plan{Remove: true, Ended: guardEndedMessage(in, "Policy "+w.Policy()+" has mode Observe")}
 	case in.Set != nil && !metav1.IsControlledBy(in.Set, w):
-		return replace(in, leftWithItsOwner(in)) // recreated, or restored from a backup
+		return planStandInReplacement(in, workloadReplacedMessage(in)) // recreated, or restored from a backup
 	case in.Set != nil && in.Set.ApplicationName() != w.Options().ApplicationName():
-		return replace(in, leftApplication(in)) // a set cannot change that
+		return planStandInReplacement(in, applicationChangedMessage(in)) // a set cannot change that
 	}
-	if why := cmp.Or(w.Unfit(), in.Refused, noPolicy(in)); why != "" {
-		return release(in, why)
+	if why := cmp.Or(w.Unfit(), in.Refused, policyProblem(in)); why != "" {
+		return planGuardEnd(in, why)
 	}
 	if !w.statusIsCurrent() {
-		return Plan{} // its controller writes the status, and the watch brings it
+		return Plan{} // its controller writes the status, which causes the next reconcile
 	}
 	if in.Suspended {
 		return whileSuspended(in, toMembers(in))
 	}
-	return keep(in, toMembers(in))
+	return planGuarded(in, toMembers(in))
 }
 
-// NeedsProbes says whether the plan depends on what the admission policies hold. The input has the stand-in's last word on that.
-// A complete guard that only waits for Pods or labels them needs no newer one, and a probe costs the API server time for each
-// labeled StatefulSet of the namespace.
+// NeedsProbes reports whether the plan depends on what the admission policies hold. The input has what the stand-in last recorded about
+// that. A complete guard that only waits for Pods or labels them needs no newer probe, which costs the API server time for each labeled
+// StatefulSet of the namespace.
 func NeedsProbes(in Input) bool {
 	if in.Suspended {
 		return false
 	}
 	p := Make(in)
-	return p.StandIn != nil || p.recreates() || in.Hold == v1alpha1.HoldByPod
+	return p.StandIn != nil || p.recreatesPods() || in.Hold == v1alpha1.HoldByPod
 }
 
-// keep plans for a workload that is guarded. The stand-in comes first: everything else is derived from it.
-func keep(in Input, members []member) Plan {
+// planGuarded plans for a workload that is guarded. The stand-in comes first: everything else is derived from it.
+func planGuarded(in Input, members []member) Plan {
 	if gone := scaledInUnseen(in, members); len(gone) > 0 {
 		return Plan{Removed: gone, Again: podRetry}
 	}
 	var p Plan
-	expire(in, members, &p)
-	p.Removed = removed(in, wantedIndices(in, members))
+	expireDeletionRequests(in, members, &p)
+	p.Removed = scaledInByController(in, wantedIndices(in, members))
 	stopped, waits := stoppedMember(in, members)
 	p.Stopped = stopped
 	if waits { // no watch announces the policy's answer
-		p.again(podRetry)
+		p.requeueWithin(podRetry)
 	}
 	set := toStandIn(in, members)
 	if in.Bindings != "" {
@@ -183,35 +186,36 @@ func keep(in Input, members []member) Plan {
 	}
 	// An observed stand-in gets no StatefulPods, so no controller of the chain can act on its pods.
 	if in.Workload.Observed() {
-		return onlyLabel(in, members)
+		return planLabelsOnly(in, members)
 	}
 	labelMembers(in, members, &p)
 	p.Detached = detachPVCs(in)
-	recreate(in, members, &p)
-	unknown := slices.ContainsFunc(members, func(m member) bool { return m.isNew(in.Set) })
+	planRecreations(in, members, &p)
+	hasNewMember := slices.ContainsFunc(members, func(m member) bool { return m.isNew(in.Set) })
 	g := set.Spec.Guards
-	if g.Refused = cmp.Or(in.PodsRefused, g.Refused); !p.addsMembers() && !p.recreates() {
+	g.Refused = cmp.Or(in.PodsRefused, g.Refused)
+	if !p.addsMembers() && !p.recreatesPods() {
 		g.Refused = ""
 	}
 	switch {
 	case in.missingPart() != "":
 		delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
-	case !p.addsMembers() && !unknown:
+	case !p.addsMembers() && !hasNewMember:
 		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.AnnotationGuardedBy, set.Spec.Policy)
 	}
 	if g.Refused != in.Set.Spec.Guards.Refused || !maps.Equal(set.Annotations, in.Set.Annotations) {
 		return Plan{StandIn: set, Again: p.Again}
 	}
-	if len(members) < in.Workload.expectedPods() || unknown {
-		p.again(podRetry)
+	if len(members) < in.Workload.expectedPods() || hasNewMember {
+		p.requeueWithin(podRetry)
 	}
 	switch {
 	case g.Refused != "":
 		p.Again = problemRetry
 	case !g.PolicyFound, g.Problem != "", in.Workload.statefulSet != nil && g.Hold == v1alpha1.HoldByPod, lacksPVCs(in, members):
-		p.again(problemRetry)
+		p.requeueWithin(problemRetry)
 	default:
-		p.OnlyWaits = !unknown
+		p.OnlyWaits = !hasNewMember
 	}
 	return p
 }
@@ -219,7 +223,7 @@ func keep(in Input, members []member) Plan {
 // MissesPart reports whether a probe has found an admission policy or the eviction webhook out of force.
 func (in *Input) MissesPart() bool { return in.missingPart() != "" }
 
-// missingPart says what the installation lacks to hold deletes, PVCs and evictions; empty when nothing.
+// missingPart returns what the installation lacks to hold deletes, PVCs and evictions, or "".
 func (in *Input) missingPart() string {
 	switch {
 	case in.Suspended:
@@ -234,21 +238,21 @@ func (in *Input) missingPart() string {
 	return in.EvictionProblem
 }
 
-// holdsPVCs says whether the API server keeps Pods from owning their PVCs.
+// holdsPVCs reports whether the API server keeps Pods from owning their PVCs.
 func (in *Input) holdsPVCs() bool { return in.Hold != "" && !in.OldRules && !in.NoPolicyRules }
 
-// hadPolicy says whether the workload is guarded by a policy that was found.
+// hadPolicy reports whether the workload is guarded by a policy that was found.
 func (in *Input) hadPolicy() bool { return in.Set.StandsIn() && in.Set.Spec.Guards.PolicyFound }
 
-// KnowsPolicy says whether the policy that the workload names was found earlier, so that no ACM need be asked.
+// KnowsPolicy reports whether the policy that the workload names was found earlier, so that no ACM need be asked.
 func (in *Input) KnowsPolicy() bool {
 	wanted := in.Workload.Options()
 	return in.hadPolicy() && wanted.Spec.Policy == in.Set.Spec.Policy && wanted.ACMName() == in.Set.ACMName()
 }
 
-// noPolicy says why the guard does not begin. A typing error must not block a rollout that nothing can ever approve. A guard
-// that has begun never ends this way: a lost bundle must not free a database's pods.
-func noPolicy(in Input) string {
+// policyProblem returns why the guard cannot begin for lack of a policy, or "". A typing error must not block a rollout that nothing can
+// ever approve. A guard that has begun never ends this way: a lost bundle must not free a database's pods.
+func policyProblem(in Input) string {
 	policy := in.Workload.GetLabels()[v1alpha1.LabelPolicy]
 	switch {
 	case in.hadPolicy(), in.Policy.Found:
@@ -260,10 +264,10 @@ func noPolicy(in Input) string {
 	return ""
 }
 
-// Refusal describes the API server's refusal of what was planned. Of several answers, one line each, the first will do.
+// Refusal describes the API server's refusal of what was planned. It uses only the first line of the answer.
 func Refusal(planned Plan, answer string) string {
 	answer, _, _ = strings.Cut(answer, "\n")
-	if !planned.addsMembers() && planned.recreates() {
+	if !planned.addsMembers() && planned.recreatesPods() {
 		return "the API server refuses: " + answer
 	}
 	return "its pods are neither updated nor evicted, because the API server refuses: " + answer +

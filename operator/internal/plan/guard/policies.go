@@ -19,7 +19,7 @@ const maxTargetTerms = 64
 // Policies are those of one namespace.
 type Policies []v1alpha1.Policy
 
-// Targets is the Policy's selector. Without one, or with a mistake in it, it selects nothing.
+// Targets returns the Policy's selector. Without one, or with a mistake in it, it selects nothing.
 func Targets(p *v1alpha1.Policy) (labels.Selector, error) {
 	t := p.Spec.Targets
 	if t == nil {
@@ -42,8 +42,8 @@ func Targets(p *v1alpha1.Policy) (labels.Selector, error) {
 	return selector, nil
 }
 
-// Select says whether any of them selects the StatefulSet.
-func (all Policies) Select(o metav1.Object) bool { return len(all.selecting(o, "")) > 0 }
+// Select reports whether any of them selects the StatefulSet.
+func (all Policies) Select(o metav1.Object) bool { return len(all.selectingSet(o, "")) > 0 }
 
 // ByNamespace splits a list of several namespaces.
 func (all Policies) ByNamespace() map[string]Policies {
@@ -54,47 +54,59 @@ func (all Policies) ByNamespace() map[string]Policies {
 	return split
 }
 
-// selecting are those that select the StatefulSet, the one that decides first: a further Policy never takes a set from one that
-// enforces. The Policy that has selected it so far keeps it through a mistake in its selector.
-func (all Policies) selecting(o metav1.Object, soFar string) (found []*v1alpha1.Policy) {
+// selectingSet returns the Policies that select the StatefulSet, in the order of their precedence: a new Policy never takes a set from one
+// that enforces. soFar names the Policy that has selected it until now, which keeps it despite a mistake in its selector.
+func (all Policies) selectingSet(o metav1.Object, soFar string) (found []*v1alpha1.Policy) {
 	if len(all) == 0 {
 		return nil
 	}
 	// A chart may give its StatefulSet no label of its own, and a new label may restart its pods.
 	withName := labels.Merge(o.GetLabels(), labels.Set{v1alpha1.LabelStatefulSet: o.GetName()})
 	for i := range all {
-		if selector, err := Targets(&all[i]); selector.Matches(withName) || err != nil && all[i].Name == soFar {
+		selector, err := Targets(&all[i])
+		keepsDespiteError := err != nil && all[i].Name == soFar
+		if selector.Matches(withName) || keepsDespiteError {
 			found = append(found, &all[i])
 		}
 	}
-	slices.SortFunc(found, decidesFirst)
+	slices.SortFunc(found, comparePrecedence)
 	return found
 }
 
-func decidesFirst(a, b *v1alpha1.Policy) int {
-	rank := map[v1alpha1.PolicyMode]int{v1alpha1.PolicyObserve: 1}
-	return cmp.Or(rank[a.Spec.Mode]-rank[b.Spec.Mode], a.CreationTimestamp.Compare(b.CreationTimestamp.Time), strings.Compare(a.Name, b.Name))
+// comparePrecedence orders Policies: those that enforce come first, then the older ones, then by name.
+func comparePrecedence(a, b *v1alpha1.Policy) int {
+	return cmp.Or(modeRank(a)-modeRank(b), a.CreationTimestamp.Compare(b.CreationTimestamp.Time), strings.Compare(a.Name, b.Name))
 }
 
-func (all Policies) named(name string) *v1alpha1.Policy {
+func modeRank(p *v1alpha1.Policy) int {
+	if p.Spec.Mode == v1alpha1.PolicyObserve {
+		return 1
+	}
+	return 0
+}
+
+func (all Policies) findByName(name string) *v1alpha1.Policy {
 	if at := slices.IndexFunc(all, func(p v1alpha1.Policy) bool { return p.Name == name }); at >= 0 {
 		return &all[at]
 	}
 	return nil
 }
 
-// holdsNothing says whether a Policy observes, with no floor under it. The floor belongs to the ACM, so an answer about an earlier
-// generation will do. Until there is one, a set that is guarded stays so. A nil Policy holds.
-func holdsNothing(p *v1alpha1.Policy, guarded bool) bool {
-	return p != nil && p.Spec.Mode == v1alpha1.PolicyObserve && p.Status.Floor == "" && (p.Status.ObservedGeneration > 0 || !guarded)
+// onlyObserves reports whether a Policy has mode Observe and no floor under it. The floor belongs to the ACM, so a status of an earlier
+// generation is good enough. Until the Policy has a status, a set that is guarded stays guarded. It is false for a nil Policy.
+func onlyObserves(p *v1alpha1.Policy, guarded bool) bool {
+	if p == nil || p.Spec.Mode != v1alpha1.PolicyObserve || p.Status.Floor != "" {
+		return false
+	}
+	return p.Status.ObservedGeneration > 0 || !guarded
 }
 
-// Targeted says whether the set stands in for a StatefulSet or for pods that a Policy selects. A nil set does not.
+// Targeted reports whether the set stands in for a StatefulSet or for pods that a Policy selects. A nil set does not.
 func Targeted(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.TargetedBy != ""
 }
 
-// Observes says whether the set is a stand-in that holds nothing. A nil set is not.
+// Observes reports whether the set is a stand-in that holds nothing. A nil set is not.
 func Observes(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.Hold == v1alpha1.HoldNone
 }

@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// resolution is what Policies say of a workload. With the zero value, its label alone counts.
+// resolution is what a workload gets from the Policies of its namespace. With the zero value, its label alone counts.
 type resolution struct {
 	// policy and acm decide, where the label does not name them.
 	policy, acm string
@@ -25,32 +25,40 @@ type resolution struct {
 	busyWhen []v1alpha1.OwnerStatus
 	// options are the Policy's, and count where no annotation names them.
 	options v1alpha1.GuardOptions
-	// found: the policy is a Policy, so no ACM need be asked whether it exists.
+	// found is true if the policy is a Policy object, so no ACM need be asked whether it exists.
 	found bool
-	// observed: nothing is held.
+	// observed is true if nothing is held.
 	observed bool
-	// byStandIn: only the present stand-in keeps it guarded. keepsData: that is for the PVCs of a scale-in.
-	byStandIn, keepsData bool
-	problem              string
+	// byStandIn is true if only the existing stand-in keeps the workload guarded.
+	byStandIn bool
+	// keepsData is true if it does so to protect the PVCs of a scale-in.
+	keepsData bool
+	problem   string
 }
 
 // Resolve finds out which policy decides about the workload, and in which mode. The set of its name may be nil.
 func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
-	w.resolved = w.byTargets(policies, set)
-	r, held := &w.resolved, set.StandsIn() && !Observes(set)
-	if p := policies.named(w.Policy()); p != nil {
+	w.resolved = w.resolveByTargets(policies, set)
+	r := &w.resolved
+	standInHolds := set.StandsIn() && !Observes(set)
+	p := policies.findByName(w.Policy())
+	if p != nil {
 		r.options = p.Spec.GuardOptions
 	}
-	// A Policy's status tells only of its own ACM's floor.
-	if p := policies.named(w.Policy()); p != nil && w.Options().ACMName() == (&v1alpha1.LiStatefulSet{Spec: spec{ACM: p.Spec.ACM}}).ACMName() {
-		r.found, r.observed = true, holdsNothing(p, held || w.labeled() && !Observes(set))
-		if w.labeled() && someSteps(p.Spec.Holds) != nil {
+	// A Policy's status only shows the floor of its own ACM.
+	if p != nil && w.Options().ACMName() == acmNameOf(p) {
+		guarded := standInHolds || (w.hasPolicyLabel() && !Observes(set))
+		r.found = true
+		r.observed = onlyObserves(p, guarded)
+		if w.hasPolicyLabel() && partialHolds(p.Spec.Holds) != nil {
 			r.problem = fmt.Sprintf("the label %s holds all steps, whatever spec.holds of Policy %s says; remove the label, and let spec.targets select it", v1alpha1.LabelPolicy, p.Name)
 		}
 	}
-	// For the label, config/guards/unlabel.yaml refuses such an end. No admission policy sees all ways to this one.
-	ends := r.observed || Targeted(set) && !w.Asks() || !w.HoldsBack(v1alpha1.HeldScaleIns)
-	if ends && held && set.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) && w.dataWouldGo() {
+	// The guard of scale-ins must not end while that would delete PVCs. For a removed label, config/guards/unlabel.yaml refuses that.
+	// No admission policy sees all the ways in which a Policy stops holding them.
+	noLongerSelected := Targeted(set) && !w.Asks()
+	releasesScaleIns := r.observed || noLongerSelected || !w.HoldsBack(v1alpha1.HeldScaleIns)
+	if releasesScaleIns && standInHolds && set.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) && w.wouldLosePVCs() {
 		*r = resolution{
 			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, byStandIn: true, keepsData: true,
 			holds: set.Spec.Guards.Held(), options: r.options,
@@ -60,67 +68,81 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	}
 }
 
-// byTargets also notes the Policy that selects a labeled StatefulSet. Its hold is then in place when an owner drops the label.
-func (w *Workload) byTargets(policies Policies, set *v1alpha1.LiStatefulSet) (r resolution) {
+// acmNameOf returns the name of the Policy's ACM, with the same default as for a set.
+func acmNameOf(p *v1alpha1.Policy) string {
+	set := &v1alpha1.LiStatefulSet{Spec: spec{ACM: p.Spec.ACM}}
+	return set.ACMName()
+}
+
+// resolveByTargets returns what follows from the Policy whose spec.targets selects the StatefulSet. It records that Policy for a labeled
+// StatefulSet too, so that its hold is already in place when an owner drops the label.
+func (w *Workload) resolveByTargets(policies Policies, set *v1alpha1.LiStatefulSet) (r resolution) {
 	soFar := ""
 	if Targeted(set) && !IsGroup(set) {
 		soFar = set.Spec.Guards.TargetedBy
 	}
-	all := policies.selecting(w, soFar)
+	all := policies.selectingSet(w, soFar)
 	if len(all) == 0 || w.GroupVersionKind() != StatefulSetKind {
 		return r
 	}
 	p := all[0]
-	if r.targetedBy = p.Name; p.DeletionTimestamp == nil { // else the garbage collector takes the owner away again
+	r.targetedBy = p.Name
+	if p.DeletionTimestamp == nil { // otherwise the garbage collector would remove the owner reference again
 		r.targetedUID = p.UID
 	}
-	if w.labeled() && w.GetLabels()[v1alpha1.LabelPolicy] != p.Name {
+	if w.hasPolicyLabel() && w.GetLabels()[v1alpha1.LabelPolicy] != p.Name {
 		if p.Spec.Mode == v1alpha1.PolicyObserve { // it must not make the label's guard hold more
 			return resolution{}
 		}
 		return r
 	}
-	r.policy, r.acm, r.application, r.found = p.Name, p.Spec.ACM, applicationOf(p, w), true
-	if r.busyWhen = p.Spec.BusyWhen; !w.labeled() {
-		r.holds = someSteps(p.Spec.Holds)
+	r.policy = p.Name
+	r.acm = p.Spec.ACM
+	r.application = applicationOf(p, w)
+	r.found = true
+	r.busyWhen = p.Spec.BusyWhen
+	if !w.hasPolicyLabel() {
+		r.holds = partialHolds(p.Spec.Holds)
 	}
 	if _, err := Targets(p); err != nil {
-		r.byStandIn, r.problem = true, fmt.Sprintf("Policy %s keeps this set, and selects no further one: %v", p.Name, err)
-	} else if len(all) > 1 && !w.labeled() {
+		r.byStandIn = true
+		r.problem = fmt.Sprintf("Policy %s keeps this set, and selects no further one: %v", p.Name, err)
+	} else if len(all) > 1 && !w.hasPolicyLabel() {
 		r.problem = fmt.Sprintf("Policies %s and %s both select it, and only %[1]s decides; narrow spec.targets of one", p.Name, all[1].Name)
 	}
 	return r
 }
 
-// someSteps is in one order, and nil if all steps are held.
-func someSteps(holds v1alpha1.Holds) v1alpha1.Holds {
+// partialHolds returns the held steps in a fixed order, or nil if all steps are held.
+func partialHolds(holds v1alpha1.Holds) v1alpha1.Holds {
 	all := v1alpha1.Holds{v1alpha1.HeldDrains, v1alpha1.HeldRollouts, v1alpha1.HeldScaleIns, v1alpha1.HeldDeletes}
-	if some := slices.DeleteFunc(slices.Clone(all), func(step v1alpha1.Held) bool { return !holds.Has(step) }); len(some) < len(all) {
+	some := slices.DeleteFunc(slices.Clone(all), func(step v1alpha1.Held) bool { return !holds.Has(step) })
+	if len(some) < len(all) {
 		return some
 	}
 	return nil
 }
 
-// HoldsBack says whether such steps wait for the policy, or would without mode Observe.
+// HoldsBack reports whether such steps wait for the policy, or would without mode Observe.
 func (w *Workload) HoldsBack(step v1alpha1.Held) bool { return w.resolved.holds.Has(step) }
 
-func (w *Workload) labeled() bool {
+func (w *Workload) hasPolicyLabel() bool {
 	_, labeled := w.GetLabels()[v1alpha1.LabelPolicy]
 	return labeled
 }
 
-// Policy names the policy that the workload asks for.
+// Policy returns the name of the workload's policy.
 func (w *Workload) Policy() string {
 	return cmp.Or(w.resolved.policy, w.GetLabels()[v1alpha1.LabelPolicy])
 }
 
-// HasPolicy says whether that policy is known to exist. A nil workload has none.
+// HasPolicy reports whether that policy is known to exist. A nil workload has none.
 func (w *Workload) HasPolicy() bool { return w.Asks() && w.resolved.found }
 
-// Observed says whether its Policy only records what it would hold. A nil workload is not.
+// Observed reports whether its Policy only records what it would hold. A nil workload is not.
 func (w *Workload) Observed() bool { return w.Asks() && w.resolved.observed }
 
-// PolicyHold is the hold that follows from Policies; empty where the label alone counts.
+// PolicyHold returns the hold that follows from Policies, or "" where the label alone counts.
 func (w *Workload) PolicyHold() v1alpha1.Hold {
 	switch {
 	case w.resolved.observed:
@@ -133,24 +155,31 @@ func (w *Workload) PolicyHold() v1alpha1.Hold {
 	return ""
 }
 
-// readOptions is ReadOptions with what a Policy adds.
+// readOptions is ReadOptions, with a Policy's options as defaults and with what its mode and spec.holds imply.
 func (w *Workload) readOptions(into *spec) (problems []string) {
 	o := w.resolved.options.DeepCopy()
-	into.MaxUnavailable, into.ApplicationMaxUnavailable, into.ProgressDeadlineSeconds = o.MaxUnavailable, o.ApplicationMaxUnavailable, o.ProgressDeadlineSeconds
-	into.Paused, into.Disruption, into.Eviction = o.Paused, o.Disruption, o.Eviction
+	into.MaxUnavailable = o.MaxUnavailable
+	into.ApplicationMaxUnavailable = o.ApplicationMaxUnavailable
+	into.ProgressDeadlineSeconds = o.ProgressDeadlineSeconds
+	into.Paused = o.Paused
+	into.Disruption = o.Disruption
+	into.Eviction = o.Eviction
 	problems = ReadOptions(w, into)
-	into.Policy, into.ACM, into.Application = w.Policy(), cmp.Or(into.ACM, w.resolved.acm), cmp.Or(into.Application, w.resolved.application)
+	into.Policy = w.Policy()
+	into.ACM = cmp.Or(into.ACM, w.resolved.acm)
+	into.Application = cmp.Or(into.Application, w.resolved.application)
 	if w.resolved.observed {
 		into.Paused = ""
 	}
 	switch {
 	case w.resolved.observed, !w.HoldsBack(v1alpha1.HeldDrains):
 		into.Eviction = nil
-		e := made(&into.Eviction)
-		e.PDB, e.Unanswered = v1alpha1.PDBNone, v1alpha1.UnansweredPDB
+		e := ensureAllocated(&into.Eviction)
+		e.PDB = v1alpha1.PDBNone
+		e.Unanswered = v1alpha1.UnansweredPDB
 	case w.resolved.holds != nil:
 		// An operator may add and remove a PDB of its own at any time, and Kubernetes evicts no pod that has two.
-		e := made(&into.Eviction)
+		e := ensureAllocated(&into.Eviction)
 		e.PDB = cmp.Or(e.PDB, v1alpha1.PDBNone)
 	}
 	if err := CheckBusyWhen(w.resolved.busyWhen); err != nil {
@@ -162,14 +191,14 @@ func (w *Workload) readOptions(into *spec) (problems []string) {
 	return problems
 }
 
-// deletesData says whether a StatefulSet's scale-in deletes PVCs.
+// deletesData reports whether a StatefulSet's scale-in deletes PVCs.
 func deletesData(s *appsv1.StatefulSet) bool {
 	r := s.Spec.PersistentVolumeClaimRetentionPolicy
 	return r != nil && r.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType && len(s.Spec.VolumeClaimTemplates) > 0
 }
 
-// dataWouldGo says whether Kubernetes might delete PVCs as soon as the guard ends. A new StatefulSet has not counted its pods yet.
-func (w *Workload) dataWouldGo() bool {
+// wouldLosePVCs reports whether Kubernetes might delete PVCs as soon as the guard ends. A new StatefulSet has not counted its pods yet.
+func (w *Workload) wouldLosePVCs() bool {
 	s := w.statefulSet
 	return s != nil && deletesData(s) && (!w.statusIsCurrent() || s.Status.Replicas > w.replicas)
 }

@@ -19,7 +19,7 @@ import (
 // reevaluationTime is how long a pod must have been unready. The step's reasons are about the unready pod by then.
 const reevaluationTime = 5 * time.Second
 
-// stoppedMember returns the one pod to delete now, or nil. With waits, a pod may qualify later.
+// stoppedMember returns the one pod to delete now, or nil. waits is true if a pod may qualify later.
 func stoppedMember(in Input, members []member) (pod *corev1.Pod, waits bool) {
 	if !Targeted(in.Set) || in.Workload.statefulSet == nil || in.Workload.Observed() || !in.Workload.HoldsBack(v1alpha1.HeldDeletes) ||
 		in.Set.Spec.Paused == v1alpha1.PausedAll {
@@ -45,7 +45,7 @@ func isStoppedForDelete(in Input, m member) bool {
 		return false
 	}
 	byController := strings.HasPrefix(s.Annotations[v1alpha1.AnnotationDeletionWishBy], "system:serviceaccount:")
-	return byController && m.pod.DeletionTimestamp == nil && !statefulpod.Ready(m.pod) && in.Workload.wants(m.index)
+	return byController && m.pod.DeletionTimestamp == nil && !statefulpod.Ready(m.pod) && in.Workload.wantsOrdinal(m.index)
 }
 
 // unreadySince returns when the pod was last Ready, or else when it was created.
@@ -79,7 +79,10 @@ func onlyDeferred(operations []v1alpha1.Operation, pod string) bool {
 // anotherIsRestarting reports whether another pod is terminating or missing, or is new and not Ready yet. A pod that was down before
 // this one does not count: it may be waiting for this member.
 func anotherIsRestarting(in Input, members []member, stopped member) bool {
-	return len(members) < in.Workload.expectedPods() || slices.ContainsFunc(members, func(m member) bool {
+	if len(members) < in.Workload.expectedPods() {
+		return true
+	}
+	return slices.ContainsFunc(members, func(m member) bool {
 		isNew := !m.pod.CreationTimestamp.Time.Before(unreadySince(stopped.pod)) && !isStoppedForDelete(in, m)
 		isStarting := isNew && !statefulpod.Ready(m.pod)
 		return m.pod.DeletionTimestamp != nil || isStarting

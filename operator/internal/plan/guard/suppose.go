@@ -12,19 +12,21 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// NextRevision stands for a revision that a StatefulSet does not have yet. Its controller alone knows the name.
+// NextRevision returns a placeholder for a revision that a StatefulSet does not have yet. Only its controller knows the real name.
 func NextRevision(statefulSet string) string { return statefulSet + "-next" }
 
-// Suppose is the stand-in as it would be after an edit of its StatefulSet. fromTheTop says that the pods would be updated from the
+// Suppose returns the stand-in as it would be after an edit of its StatefulSet. fromTheTop is true if the pods would be updated from the
 // highest ordinal down, and not in the policy's order. The real stand-in then offers one pod at a time; this one has them all.
 // The history has the data of its ControllerRevisions, by name.
 func Suppose(standIn *v1alpha1.LiStatefulSet, live *appsv1.StatefulSet, edited *Workload, history map[string][]byte) (set *v1alpha1.LiStatefulSet, fromTheTop bool) {
-	w, s := *edited, edited.statefulSet.DeepCopy()
+	w := *edited
+	s := edited.statefulSet.DeepCopy()
 	s.Status.UpdateRevision = live.Status.UpdateRevision
 	if !equality.Semantic.DeepEqual(s.Spec.Template, live.Spec.Template) {
 		s.Status.UpdateRevision = revisionFor(s, history)
 	}
-	s.Status.CurrentRevision, w.statefulSet = s.Status.UpdateRevision, s
+	s.Status.CurrentRevision = s.Status.UpdateRevision
+	w.statefulSet = s
 	in := Input{Workload: &w, Set: standIn, Hold: standIn.Spec.Guards.Hold, Policy: acmrequest.PolicyLookup{Found: true}}
 	return toStandIn(in, nil), FromTheTop(s)
 }

@@ -42,7 +42,7 @@ func whileSuspended(in Input, members []member) Plan {
 		}
 		return p
 	}
-	p := onlyLabel(in, members)
+	p := planLabelsOnly(in, members)
 	p.Detached = detachPVCs(in)
 	// Without StatefulPods, the chain withdraws its Operations, undoes their preparations, and has nothing to act on.
 	for i := range in.StatefulPods {
@@ -50,7 +50,7 @@ func whileSuspended(in Input, members []member) Plan {
 		switch {
 		case !metav1.IsControlledBy(s, in.Set):
 		case awaitsWithdrawal(in, s):
-			p.again(podRetry)
+			p.requeueWithin(podRetry)
 		default:
 			p.Removed = append(p.Removed, s)
 		}
@@ -59,7 +59,7 @@ func whileSuspended(in Input, members []member) Plan {
 	return p
 }
 
-// suspendedHold is the hold that follows from the label. The probes that would tell it all pass during a suspension.
+// suspendedHold returns the hold that follows from the label. The probes cannot find it out, since they all pass during a suspension.
 func suspendedHold(in Input) v1alpha1.Hold {
 	if in.Workload.statefulSet == nil || in.Hold == v1alpha1.HoldByPod {
 		return v1alpha1.HoldByPod
@@ -67,6 +67,7 @@ func suspendedHold(in Input) v1alpha1.Hold {
 	return v1alpha1.HoldByOwner
 }
 
+// suspendStandIn marks the stand-in as suspended, and switches its PDB off.
 func suspendStandIn(in Input, set *v1alpha1.LiStatefulSet) {
 	g := set.Spec.Guards
 	g.SuspendedSince = &metav1.Time{Time: in.Now.Truncate(time.Second)}
@@ -74,11 +75,11 @@ func suspendStandIn(in Input, set *v1alpha1.LiStatefulSet) {
 		g.SuspendedSince = in.Set.Spec.Guards.SuspendedSince
 	}
 	g.Problem = cmp.Or(HeldForPVCs(set, in.Workload.statefulSet), g.Problem)
-	made(&set.Spec.Eviction).PDB = v1alpha1.PDBNone
+	ensureAllocated(&set.Spec.Eviction).PDB = v1alpha1.PDBNone
 	delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
 }
 
-// awaitsWithdrawal reports whether a scale-in of the pod is open, though the stand-in has called it off. A scale-in that loses its
+// awaitsWithdrawal reports whether a scale-in of the pod is open, though the stand-in no longer needs it. A scale-in that loses its
 // StatefulPod counts as succeeded, and its preparation would not be undone.
 func awaitsWithdrawal(in Input, s *v1alpha1.StatefulPod) bool {
 	wanted, _ := Indices(in.Set)
@@ -109,7 +110,7 @@ func scaledInUnseen(in Input, members []member) (gone []*v1alpha1.StatefulPod) {
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
 		runs := slices.ContainsFunc(members, func(m member) bool { return m.statefulPod == s && m.pod.DeletionTimestamp == nil })
-		if metav1.IsControlledBy(s, in.Set) && s.Spec.State == v1alpha1.Running && !in.Workload.wants(s.Spec.Index) && !runs {
+		if metav1.IsControlledBy(s, in.Set) && s.Spec.State == v1alpha1.Running && !in.Workload.wantsOrdinal(s.Spec.Index) && !runs {
 			gone = append(gone, s)
 		}
 	}
@@ -128,7 +129,7 @@ func wakeController(in Input, members []member, p *Plan) {
 		return
 	}
 	if left := since.Add(wakeDelay).Sub(in.Now); left > 0 {
-		p.again(left)
+		p.requeueWithin(left)
 		return
 	}
 	from := &members[0].pod.ObjectMeta

@@ -25,36 +25,37 @@ var ourLabels = []string{
 	v1alpha1.LabelRevision, v1alpha1.LabelRestart, v1alpha1.LabelHolds, v1alpha1.LabelSelected,
 }
 
-// labelMembers makes the members known to the chain and to the ACM, which both find pods by their labels.
+// labelMembers plans the labels of the members' Pods and PVCs, and their missing StatefulPods. The chain and the ACM both find pods by those
+// labels.
 func labelMembers(in Input, members []member, p *Plan) {
 	pvcs := map[string]*corev1.PersistentVolumeClaim{}
 	for i := range in.PVCs {
 		pvcs[in.PVCs[i].Name] = &in.PVCs[i]
 	}
 	// An older PodIndex may still call a new pod's index absent, which would begin a scale-in.
-	staged := !slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return x.Spec.SetGeneration != in.Set.Generation })
+	indexesAreCurrent := !slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return x.Spec.SetGeneration != in.Set.Generation })
 	for _, m := range members {
-		identity := m.identity(in.Set)
+		identity := m.identityLabels(in.Set)
 		for _, name := range in.Workload.ClaimNames(m.pod.Name) {
 			if c := pvcs[name]; c != nil {
-				p.PVCs = relabel(p.PVCs, &c.ObjectMeta, held(c.Labels, identity))
+				p.PVCs = appendRelabel(p.PVCs, &c.ObjectMeta, withGuardLabels(c.Labels, identity))
 			}
 		}
-		next := m.labels(in.Set, in.Workload.revisionOf(m.pod))
-		p.Pods = relabel(p.Pods, &m.pod.ObjectMeta, next)
-		if m.statefulPod == nil && m.isNew(in.Set) && staged {
+		next := m.wantedPodLabels(in.Set, in.Workload.revisionOf(m.pod))
+		p.Pods = appendRelabel(p.Pods, &m.pod.ObjectMeta, next)
+		if m.statefulPod == nil && m.isNew(in.Set) && indexesAreCurrent {
 			p.StatefulPods = append(p.StatefulPods, toStatefulPod(in.Set, m, identity, next))
 		}
 	}
 	for i := range in.Pods {
-		if pod := &in.Pods[i]; !in.Workload.Has(pod) { // its controller has let go of it
-			p.Pods = relabel(p.Pods, &pod.ObjectMeta, without(pod.Labels, in.Workload.podLabels))
+		if pod := &in.Pods[i]; !in.Workload.Has(pod) { // its controller has released it
+			p.Pods = appendRelabel(p.Pods, &pod.ObjectMeta, withoutGuardLabels(pod.Labels, in.Workload.podLabels))
 		}
 	}
 }
 
-// identity are the labels that a member's Pod and PVCs share.
-func (m member) identity(set *v1alpha1.LiStatefulSet) map[string]string {
+// identityLabels returns the labels that a member's Pod and PVCs share.
+func (m member) identityLabels(set *v1alpha1.LiStatefulSet) map[string]string {
 	identity := map[string]string{
 		v1alpha1.LabelGuard: string(set.Spec.Guards.Hold), v1alpha1.LabelApplication: set.ApplicationName(),
 		v1alpha1.LabelSet: set.Name, v1alpha1.LabelIndex: strconv.Itoa(int(m.index)), v1alpha1.LabelIncarnation: "0",
@@ -69,11 +70,12 @@ func (m member) identity(set *v1alpha1.LiStatefulSet) map[string]string {
 	return identity
 }
 
-// labels are those that its Pod is to have.
-func (m member) labels(set *v1alpha1.LiStatefulSet, revision string) map[string]string {
-	all := held(m.pod.Labels, m.identity(set))
+// wantedPodLabels returns all labels that the member's Pod should have.
+func (m member) wantedPodLabels(set *v1alpha1.LiStatefulSet, revision string) map[string]string {
+	all := withGuardLabels(m.pod.Labels, m.identityLabels(set))
 	all[v1alpha1.LabelRevision] = revision
-	if delete(all, v1alpha1.LabelSelected); IsGroup(set) {
+	delete(all, v1alpha1.LabelSelected)
+	if IsGroup(set) {
 		all[v1alpha1.LabelSelected] = string(m.pod.UID)
 	}
 	if requested := m.wantedRestart(); requested != "" && requested != string(m.pod.UID) { // this Pod is the restart that was wanted
@@ -82,21 +84,22 @@ func (m member) labels(set *v1alpha1.LiStatefulSet, revision string) map[string]
 	return all
 }
 
-// SuccessorLabels are all labels of a Pod that a StatefulSet is creating, or nil if that is left to labelMembers. It must be the Pod
+// SuccessorLabels returns all labels of a Pod that a StatefulSet is creating, or nil if that is left to labelMembers. It must be the Pod
 // that an open grant waits for. Any other may follow from an edit, which the stand-in has to show first.
 func SuccessorLabels(standIn *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, pod *corev1.Pod) map[string]string {
 	workload, holds := Held(standIn)
-	owner, revision := metav1.GetControllerOfNoCopy(pod), pod.Labels[appsv1.ControllerRevisionHashLabelKey]
+	owner := metav1.GetControllerOfNoCopy(pod)
+	revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 	if !holds || owner == nil || owner.UID != workload || schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind) != StatefulSetKind {
 		return nil
 	}
 	if !metav1.IsControlledBy(s, standIn) || !statefulpod.Open(s) || s.Spec.State != v1alpha1.Running || s.Spec.Revision != revision {
 		return nil
 	}
-	return member{pod: pod, index: s.Spec.Index, statefulPod: s}.labels(standIn, revision)
+	return member{pod: pod, index: s.Spec.Index, statefulPod: s}.wantedPodLabels(standIn, revision)
 }
 
-// lacksPVCs says whether a member mounts a PVC of the workload that the input does not have. A Pod may have our labels from its
+// lacksPVCs reports whether a member mounts a PVC of the workload that the input does not have. A Pod may have our labels from its
 // creation on, while its new PVC has none, and so is in no cache.
 func lacksPVCs(in Input, members []member) bool {
 	known := make(map[string]bool, len(in.PVCs))
@@ -114,15 +117,15 @@ func lacksPVCs(in Input, members []member) bool {
 	return false
 }
 
-// held are the labels of a Pod or a PVC under the guard.
-func held(have, identity map[string]string) map[string]string {
+// withGuardLabels returns the labels of a Pod or a PVC with the identity added, and without those of an earlier state of the guard.
+func withGuardLabels(have, identity map[string]string) map[string]string {
 	next := maps.Clone(have)
 	delete(next, v1alpha1.LabelUnguarded)
 	delete(next, v1alpha1.LabelHolds)
 	return labels.Merge(next, identity)
 }
 
-// ClaimNames are the PVCs that a StatefulSet creates for the Pod.
+// ClaimNames returns the names of the PVCs that a StatefulSet creates for the Pod.
 func (w *Workload) ClaimNames(pod string) []string {
 	if w.statefulSet == nil {
 		return nil
@@ -134,7 +137,7 @@ func (w *Workload) ClaimNames(pod string) []string {
 	return names
 }
 
-// toStatefulPod approves a Pod as it runs.
+// toStatefulPod returns a StatefulPod that approves a running Pod as it is.
 func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels map[string]string) v1alpha1.StatefulPod {
 	return v1alpha1.StatefulPod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -150,34 +153,36 @@ func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels ma
 	}
 }
 
-// release gives everything back. With a reason the workload may still have its label, so its Pods and PVCs need one that frees them.
-func release(in Input, why string) Plan {
-	p := Plan{Remove: in.Set.StandsIn(), Ended: ended(in, why)}
+// planGuardEnd removes the stand-in and the guard's labels. If why is not empty, the workload may still have its label, so its Pods and PVCs
+// get LabelUnguarded, which frees them.
+func planGuardEnd(in Input, why string) Plan {
+	p := Plan{Remove: in.Set.StandsIn(), Ended: explainGuardEnd(in, why)}
 	var own map[string]string
 	if in.Workload != nil {
 		own = in.Workload.podLabels
 	}
 	if why != "" {
-		p.NotGuarded, p.Again = why+"; until then its pods are treated as without Assent", problemRetry
+		p.NotGuarded = why + "; until then its pods are treated as without Assent"
+		p.Again = problemRetry
 	}
 	freed := func(have map[string]string) map[string]string {
-		next := without(have, own)
-		if why != "" && in.Workload.labeled() {
+		next := withoutGuardLabels(have, own)
+		if why != "" && in.Workload.hasPolicyLabel() {
 			next[v1alpha1.LabelUnguarded] = in.Workload.GetLabels()[v1alpha1.LabelPolicy]
 		}
 		return next
 	}
 	for i := range in.PVCs {
-		p.PVCs = relabel(p.PVCs, &in.PVCs[i].ObjectMeta, freed(in.PVCs[i].Labels))
+		p.PVCs = appendRelabel(p.PVCs, &in.PVCs[i].ObjectMeta, freed(in.PVCs[i].Labels))
 	}
 	for i := range in.Pods {
-		p.Pods = relabel(p.Pods, &in.Pods[i].ObjectMeta, freed(in.Pods[i].Labels))
+		p.Pods = appendRelabel(p.Pods, &in.Pods[i].ObjectMeta, freed(in.Pods[i].Labels))
 	}
 	return p
 }
 
-// without are the labels without the guard's. Those that the workload sets itself stay: its selector may need them.
-func without(have, own map[string]string) map[string]string {
+// withoutGuardLabels returns the labels without the guard's. Those that the workload sets itself (own) stay: its selector may need them.
+func withoutGuardLabels(have, own map[string]string) map[string]string {
 	next := labels.Merge(have, nil)
 	delete(next, v1alpha1.LabelUnguarded)
 	for _, key := range ourLabels {
@@ -188,13 +193,14 @@ func without(have, own map[string]string) map[string]string {
 	return next
 }
 
-// relabel adds the object to the list if its labels change. An object that leaves the guard loses the chain's annotations too.
-func relabel(list []Relabel, o *metav1.ObjectMeta, next map[string]string) []Relabel {
+// appendRelabel adds the object to the list if its labels change. An object that leaves the guard loses the chain's annotations too.
+func appendRelabel(list []Relabel, o *metav1.ObjectMeta, next map[string]string) []Relabel {
 	if maps.Equal(o.Labels, next) {
 		return list
 	}
 	to := o.DeepCopy()
-	if to.Labels = next; next[v1alpha1.LabelGuard] == "" || next[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone) {
+	to.Labels = next
+	if next[v1alpha1.LabelGuard] == "" || next[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone) {
 		delete(to.Annotations, v1alpha1.AnnotationNeeds)
 		delete(to.Annotations, v1alpha1.AnnotationAbandoned)
 		delete(to.Annotations, v1alpha1.AnnotationEcho)

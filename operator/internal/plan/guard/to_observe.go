@@ -6,9 +6,9 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// onlyLabel plans for an observed workload whose stand-in is stored. The ACM finds the pods by their labels. They get no
+// planLabelsOnly plans for an observed workload whose stand-in is stored. The ACM finds the pods by their labels. They get no
 // StatefulPods, so the chain has nothing that it could open an Operation for, or delete.
-func onlyLabel(in Input, members []member) Plan {
+func planLabelsOnly(in Input, members []member) Plan {
 	var p Plan
 	labelMembers(in, members, &p)
 	p.StatefulPods = nil
@@ -16,7 +16,8 @@ func onlyLabel(in Input, members []member) Plan {
 	if p.addsMembers() {
 		refused = cmp.Or(in.PodsRefused, in.Set.Spec.Guards.Refused)
 	}
-	switch g := in.Set.Spec.Guards; {
+	g := in.Set.Spec.Guards
+	switch {
 	case refused != g.Refused:
 		p = Plan{StandIn: in.Set.DeepCopy()}
 		p.StandIn.Spec.Guards.Refused = refused
@@ -28,20 +29,23 @@ func onlyLabel(in Input, members []member) Plan {
 	return p
 }
 
-// annotate keeps AnnotationObserved true. Whoever else writes it has ended the guard for a moment, which is told.
-func annotate(in Input, p *Plan) {
+// planObservedAnnotation keeps the StatefulSet's AnnotationObserved in line with its Policy's mode. If somebody else has set it, that has
+// ended the guard for a moment, and the plan reports it.
+func planObservedAnnotation(in Input, p *Plan) {
 	w := in.Workload
 	if w == nil || w.GroupVersionKind() != StatefulSetKind || w.GetDeletionTimestamp() != nil {
 		return
 	}
-	have, want := w.GetAnnotations()[v1alpha1.AnnotationObserved], ""
-	if w.Observed() && w.labeled() {
+	have := w.GetAnnotations()[v1alpha1.AnnotationObserved]
+	want := ""
+	if w.Observed() && w.hasPolicyLabel() {
 		want = w.Policy()
 	}
 	if have == want {
 		return
 	}
-	if p.Annotation = &want; w.labeled() && have == w.Policy() {
-		p.Ended = cmp.Or(p.Ended, left(in, "the annotation "+v1alpha1.AnnotationObserved+" freed its pods for a moment, and is removed"))
+	p.Annotation = &want
+	if w.hasPolicyLabel() && have == w.Policy() {
+		p.Ended = cmp.Or(p.Ended, guardEndedMessage(in, "the annotation "+v1alpha1.AnnotationObserved+" freed its pods for a moment, and is removed"))
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
-// ToPod is the missing Pod, built from a ControllerRevision, with the fields that its Go type lacks.
+// ToPod builds the missing Pod from a ControllerRevision. It also returns the fields that the Pod's Go type lacks.
 func (w *Workload) ToPod(m Recreation, revision *appsv1.ControllerRevision) (*corev1.Pod, unknownfields.Fields, error) {
 	var patch struct {
 		Spec struct {
@@ -38,7 +38,7 @@ func (w *Workload) ToPod(m Recreation, revision *appsv1.ControllerRevision) (*co
 	return pod, fields, err
 }
 
-// Successor is the Pod that a StatefulSet would create from a stand-in's Revision. Its owner and Service are copied from any other Pod
+// Successor returns the Pod that a StatefulSet would create from a stand-in's Revision. Its owner and Service are copied from any other Pod
 // of the set.
 func Successor(s *v1alpha1.StatefulPod, revision *v1alpha1.Revision, sibling *corev1.Pod) (*corev1.Pod, unknownfields.Fields, error) {
 	from := podSource{set: s.Spec.Set, namespace: s.Namespace, service: sibling.Spec.Subdomain}
@@ -60,10 +60,10 @@ type podSource struct {
 	volumes []string
 }
 
-// toPod follows newStatefulSetPod in Kubernetes.
+// toPod builds a Pod from a template, as newStatefulSetPod in Kubernetes does.
 func (s podSource) toPod(index int32, revision string, template any) (*corev1.Pod, unknownfields.Fields, error) {
 	pod := &corev1.Pod{}
-	fields, err := decode(template, pod)
+	fields, err := decodeKeepingUnknown(template, pod)
 	if err != nil {
 		return nil, fields, fmt.Errorf("reading the template of revision %s: %w", revision, err)
 	}
@@ -74,9 +74,11 @@ func (s podSource) toPod(index int32, revision string, template any) (*corev1.Po
 			appsv1.StatefulSetPodNameLabel: name, appsv1.PodIndexLabel: strconv.Itoa(int(index)), appsv1.ControllerRevisionHashLabelKey: revision,
 		}),
 	}
-	pod.Spec.Hostname, pod.Spec.Subdomain = name, s.service
+	pod.Spec.Hostname = name
+	pod.Spec.Subdomain = s.service
 	for _, volume := range s.volumes {
-		pod.Spec.Volumes = append(slices.DeleteFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == volume }), corev1.Volume{
+		pod.Spec.Volumes = slices.DeleteFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == volume })
+		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{
 			Name:         volume,
 			VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: v1alpha1.ClaimName(volume, name)}},
 		})
@@ -84,22 +86,25 @@ func (s podSource) toPod(index int32, revision string, template any) (*corev1.Po
 	return pod, fields, nil
 }
 
-// ToClaim is the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
+// ToClaim returns the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
 func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, unknownfields.Fields, error) {
-	pvc, fields := &corev1.PersistentVolumeClaim{}, unknownfields.Fields{}
+	pvc := &corev1.PersistentVolumeClaim{}
+	fields := unknownfields.Fields{}
 	templates, _, err := unstructured.NestedSlice(w.Object, "spec", "volumeClaimTemplates")
 	if err == nil {
-		fields, err = decode(templates[n], pvc)
+		fields, err = decodeKeepingUnknown(templates[n], pvc)
 	}
 	if err != nil {
 		return nil, fields, fmt.Errorf("reading the PVC templates of %s: %w", w.GetName(), err)
 	}
-	pvc.Name, pvc.Namespace = v1alpha1.ClaimName(pvc.Name, pod), w.GetNamespace()
+	pvc.Name = v1alpha1.ClaimName(pvc.Name, pod)
+	pvc.Namespace = w.GetNamespace()
 	pvc.Labels = labels.Merge(pvc.Labels, w.statefulSet.Spec.Selector.MatchLabels)
 	return pvc, fields, nil
 }
 
-func decode(written, into any) (unknownfields.Fields, error) {
+// decodeKeepingUnknown converts a value into a typed object through JSON, and returns the fields that the type lacks.
+func decodeKeepingUnknown(written, into any) (unknownfields.Fields, error) {
 	raw, err := json.Marshal(written)
 	if err != nil {
 		return unknownfields.Fields{}, err

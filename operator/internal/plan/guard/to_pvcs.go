@@ -11,12 +11,13 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// GoesWithItsPod says whether the garbage collector deletes the PVC once its Pod is gone.
+// GoesWithItsPod reports whether the garbage collector deletes the PVC once its Pod is gone.
 func GoesWithItsPod(c *corev1.PersistentVolumeClaim) bool {
-	return slices.ContainsFunc(c.OwnerReferences, itsPod(c))
+	return slices.ContainsFunc(c.OwnerReferences, isOwnPod(c))
 }
 
-func itsPod(c *corev1.PersistentVolumeClaim) func(metav1.OwnerReference) bool {
+// isOwnPod returns a function that reports whether an owner of the PVC is the Pod that the PVC is named after.
+func isOwnPod(c *corev1.PersistentVolumeClaim) func(metav1.OwnerReference) bool {
 	return func(o metav1.OwnerReference) bool { return o.Kind == "Pod" && strings.HasSuffix(c.Name, "-"+o.Name) }
 }
 
@@ -27,11 +28,14 @@ func detachPVCs(in Input) (list []Relabel) {
 	for i := range in.PVCs {
 		c := &in.PVCs[i]
 		index, labeled := v1alpha1.IndexOf(c.Labels)
-		if w.statefulSet == nil || !w.HoldsBack(v1alpha1.HeldScaleIns) || !labeled || !GoesWithItsPod(c) || !in.holdsPVCs() && !w.wants(index) {
+		if w.statefulSet == nil || !w.HoldsBack(v1alpha1.HeldScaleIns) || !labeled || !GoesWithItsPod(c) {
+			continue
+		}
+		if !in.holdsPVCs() && !w.wantsOrdinal(index) {
 			continue
 		}
 		to := c.ObjectMeta.DeepCopy()
-		to.OwnerReferences = slices.DeleteFunc(to.OwnerReferences, itsPod(c))
+		to.OwnerReferences = slices.DeleteFunc(to.OwnerReferences, isOwnPod(c))
 		r := w.statefulSet.Spec.PersistentVolumeClaimRetentionPolicy
 		if r != nil && r.WhenDeleted == appsv1.DeletePersistentVolumeClaimRetentionPolicyType && len(to.OwnerReferences) == 0 {
 			to.OwnerReferences = []metav1.OwnerReference{w.AsOwner()}

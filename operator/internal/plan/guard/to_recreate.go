@@ -24,8 +24,8 @@ type Recreation struct {
 	Held *v1alpha1.StatefulPod
 	// Labels are ours. The chain sees no Pod without them, and would decide about a serving member as about a missing one.
 	Labels map[string]string
-	// DryRun: the StatefulSet controller should have created the Pod. Its own event may be lost: our refusals use up its rate limit for
-	// events.
+	// DryRun is true if the StatefulSet controller should have created the Pod, and a dry run is to show why it has not. The controller's own
+	// event may be lost: our refusals use up its rate limit for events.
 	DryRun bool
 }
 
@@ -37,112 +37,129 @@ type recreator struct {
 	statefulPods map[int32]*v1alpha1.StatefulPod
 }
 
-// recreate plans the missing Pods. It follows updateStatefulSet in Kubernetes.
-func recreate(in Input, members []member, p *Plan) {
+// planRecreations plans the missing Pods. It follows updateStatefulSet in Kubernetes.
+func planRecreations(in Input, members []member, p *Plan) {
 	w := in.Workload
-	if w.statefulSet == nil || !w.HoldsBack(v1alpha1.HeldRollouts) && !w.HoldsBack(v1alpha1.HeldScaleIns) {
+	holdsRolloutsOrScaleIns := w.HoldsBack(v1alpha1.HeldRollouts) || w.HoldsBack(v1alpha1.HeldScaleIns)
+	if w.statefulSet == nil || !holdsRolloutsOrScaleIns {
 		return
 	}
 	r := recreator{Input: in, plan: p, pods: map[int32]*corev1.Pod{}, statefulPods: map[int32]*v1alpha1.StatefulPod{}}
-	surplus, held := false, w.HoldsBack(v1alpha1.HeldScaleIns)
+	holdsScaleIns := w.HoldsBack(v1alpha1.HeldScaleIns)
+	surplus := false
 	for _, m := range members {
 		r.pods[m.index] = m.pod
-		surplus = surplus || held && !w.wants(m.index) && m.pod.DeletionTimestamp == nil
+		if holdsScaleIns && !w.wantsOrdinal(m.index) && m.pod.DeletionTimestamp == nil {
+			surplus = true
+		}
 	}
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
 		if !metav1.IsControlledBy(s, in.Set) {
 			continue
 		}
+		r.statefulPods[s.Spec.Index] = s
 		// The controller creates no pod beyond replicas. But until its scale-in is approved, the application counts on this one.
-		if r.statefulPods[s.Spec.Index] = s; held && !w.wants(s.Spec.Index) && s.Spec.State == v1alpha1.Running {
-			r.bring(Recreation{Index: s.Spec.Index, Revision: s.Spec.Revision, Held: s})
+		if holdsScaleIns && !w.wantsOrdinal(s.Spec.Index) && s.Spec.State == v1alpha1.Running {
+			r.planPod(Recreation{Index: s.Spec.Index, Revision: s.Spec.Revision, Held: s})
 		}
 	}
 	if w.statefulSet.Spec.PodManagementPolicy == appsv1.ParallelPodManagement {
-		r.parallel(surplus)
+		r.planParallel(surplus)
 	} else {
-		r.ordered()
+		r.planOrderedReady()
 	}
 }
 
-// parallel: since Kubernetes 1.38 the controller turns to surplus pods first, and gives up at our refusal.
-func (r *recreator) parallel(surplus bool) {
-	for _, i := range r.Workload.ordinals() {
+// planParallel handles podManagementPolicy Parallel. While a surplus pod is held, it creates all missing Pods: since Kubernetes 1.38 the
+// controller deletes surplus pods first, and gives up at our refusal.
+func (r *recreator) planParallel(surplus bool) {
+	for _, i := range r.Workload.wantedOrdinals() {
 		if surplus {
-			r.bring(Recreation{Index: i, Revision: nextRevision(r.Workload.statefulSet, i, 0)})
+			r.planPod(Recreation{Index: i, Revision: nextRevision(r.Workload.statefulSet, i, 0)})
 		} else if r.pods[i] == nil {
-			r.ask(i)
+			r.planDryRun(i)
 			return
 		}
 	}
 }
 
-// ordered: the controller stops at the lowest pod that is not Ready. Its own updates go from the top down, so a bad one keeps no
-// other pod from coming back. Ours go in the policy's order.
-func (r *recreator) ordered() {
+// planOrderedReady handles podManagementPolicy OrderedReady, where the controller stops at the lowest pod that is not Ready. Its own updates
+// go from the top down, so a bad one keeps no other pod from coming back. Ours go in the policy's order, so this creates the first
+// missing Pod above one that our update has left unready.
+func (r *recreator) planOrderedReady() {
 	stoppedByUs := false
-	for _, i := range r.Workload.ordinals() {
-		pod, s := r.pods[i], r.statefulPods[i]
+	for _, i := range r.Workload.wantedOrdinals() {
+		pod := r.pods[i]
+		s := r.statefulPods[i]
 		switch {
 		case statefulpod.Ready(pod) && !statefulpod.Terminal(pod):
 			continue
-		case r.hangs(pod, s):
+		case r.isStuckAfterUpdate(pod, s):
 			stoppedByUs = true
 			continue
 		case stoppedByUs && s != nil && (!statefulpod.Open(s) || s.Spec.Grant.Type == v1alpha1.Disrupt):
-			r.bring(Recreation{Index: i, Revision: s.Spec.Revision}) // as it was: the new revision has not proven itself
+			r.planPod(Recreation{Index: i, Revision: s.Spec.Revision}) // as it was: the new revision has not proven itself
 		case !stoppedByUs && pod == nil:
-			r.ask(i)
+			r.planDryRun(i)
 		}
 		return
 	}
 }
 
-// hangs says whether the Pod has not come up since we updated it. A drain may have moved it meanwhile, and the grant may have been
-// taken back: the status still tells of a step that never finished.
-func (r *recreator) hangs(pod *corev1.Pod, s *v1alpha1.StatefulPod) bool {
+// isStuckAfterUpdate reports whether an unready Pod has not come up since we updated it. A drain may have moved it meanwhile, and the grant
+// may have been revoked: the status then still shows a step that never finished.
+func (r *recreator) isStuckAfterUpdate(pod *corev1.Pod, s *v1alpha1.StatefulPod) bool {
 	if pod == nil || s == nil || statefulpod.Terminal(pod) {
 		return false
 	}
 	open := statefulpod.Open(s)
-	return open && s.Spec.Grant.Type == v1alpha1.Deployment ||
-		(open || s.Status.Acted != s.Status.Finished) && r.Workload.revisionOf(pod) != r.Workload.CurrentRevision()
+	if open && s.Spec.Grant.Type == v1alpha1.Deployment {
+		return true
+	}
+	unfinished := open || s.Status.Acted != s.Status.Finished
+	return unfinished && r.Workload.revisionOf(pod) != r.Workload.CurrentRevision()
 }
 
-// bring creates a missing Pod, and first clears one that has ended.
-func (r *recreator) bring(m Recreation) {
+// planPod plans to create a missing Pod. If a finished Pod still has the name, it plans to delete that first.
+func (r *recreator) planPod(m Recreation) {
 	pod := r.pods[m.Index]
 	switch {
 	case pod == nil && r.hasPVCs(m):
-		m.Labels = member{pod: &corev1.Pod{}, index: m.Index, statefulPod: r.statefulPods[m.Index]}.labels(r.Set, m.Revision)
+		m.Labels = member{pod: &corev1.Pod{}, index: m.Index, statefulPod: r.statefulPods[m.Index]}.wantedPodLabels(r.Set, m.Revision)
 		r.plan.Recreations = append(r.plan.Recreations, m)
-		r.plan.again(podRetry)
+		r.plan.requeueWithin(podRetry)
 	case pod == nil, pod.DeletionTimestamp != nil, !statefulpod.Terminal(pod):
 	case r.Now.Sub(pod.CreationTimestamp.Time) < recreateDelay:
-		r.plan.again(podRetry)
+		r.plan.requeueWithin(podRetry)
 	default:
 		r.plan.Clear = append(r.plan.Clear, pod)
 	}
 }
 
-// hasPVCs says whether the Pod would find its PVCs. A wanted Pod gets new ones. A held one is nothing without its data.
+// hasPVCs reports whether the Pod's PVCs let it be created. None may be terminating. A wanted Pod gets missing ones anew, but a held Pod is
+// useless without its data.
 func (r *recreator) hasPVCs(m Recreation) bool {
 	for _, name := range r.Workload.ClaimNames(v1alpha1.PodName(r.Workload.GetName(), m.Index, 0)) {
 		at := slices.IndexFunc(r.PVCs, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
-		if at < 0 && m.Held != nil || at >= 0 && r.PVCs[at].DeletionTimestamp != nil {
+		lostData := at < 0 && m.Held != nil
+		terminating := at >= 0 && r.PVCs[at].DeletionTimestamp != nil
+		if lostData || terminating {
 			return false
 		}
 	}
 	return true
 }
 
-// ask plans a dry run of a Pod that is overdue.
-func (r *recreator) ask(index int32) {
-	if s := r.statefulPods[index]; s != nil && (s.Status.Available || s.Status.Since != nil && r.Now.Sub(s.Status.Since.Time) < recreateDelay) {
-		r.plan.again(recreateDelay)
-		return
+// planDryRun plans a dry run of a Pod once it has been missing for recreateDelay, to learn why the controller does not create it.
+func (r *recreator) planDryRun(index int32) {
+	if s := r.statefulPods[index]; s != nil {
+		justWentDown := s.Status.Since != nil && r.Now.Sub(s.Status.Since.Time) < recreateDelay
+		if s.Status.Available || justWentDown {
+			r.plan.requeueWithin(recreateDelay)
+			return
+		}
 	}
 	r.plan.Recreations = append(r.plan.Recreations, Recreation{Index: index, Revision: nextRevision(r.Workload.statefulSet, index, 0), DryRun: true})
-	r.plan.again(problemRetry)
+	r.plan.requeueWithin(problemRetry)
 }

@@ -38,32 +38,41 @@ const NoEvictionRule = "config/guards/evictions.yaml is not in force, so evictio
 const NoEvictionWebhook = "the webhook evictions.assent.dev does not answer the API server, so the policy is asked about no eviction; " +
 	"apply config/default, and check that the API server reaches the operator and trusts its CA"
 
-// toStandIn says in a LiStatefulSet what the workload wants. The stand-in's annotations stay: an override is written there.
+// toStandIn returns the LiStatefulSet that mirrors the workload's desired state. It keeps the stand-in's annotations, since an override is
+// written there.
 func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
-	w, set := in.Workload, in.Set.DeepCopy()
+	w := in.Workload
+	set := in.Set.DeepCopy()
 	if set == nil {
 		set = w.Options()
 		set.OwnerReferences = []metav1.OwnerReference{w.AsOwner()}
 	}
 	indices := wantedIndices(in, members)
-	for _, s := range removed(in, indices) {
+	for _, s := range scaledInByController(in, indices) {
 		indices = append(indices, s.Spec.Index)
 	}
 	g := &v1alpha1.Guards{
-		Kind: w.GetKind(), Generation: w.GetGeneration(), Indices: indexrange.Format(indexrange.Of(indices)), Revision: w.GetName(),
-		Hold: cmp.Or(w.PolicyHold(), in.Hold, v1alpha1.HoldByPod), PolicyFound: in.Policy.Found || in.hadPolicy(),
-		Holds: unlessEmpty(w.resolved.holds), Owners: unlessEmpty(w.Owners(nil)),
+		Kind:        w.GetKind(),
+		Generation:  w.GetGeneration(),
+		Indices:     indexrange.Format(indexrange.Of(indices)),
+		Revision:    w.GetName(),
+		Hold:        cmp.Or(w.PolicyHold(), in.Hold, v1alpha1.HoldByPod),
+		PolicyFound: in.Policy.Found || in.hadPolicy(),
+		Holds:       unlessEmpty(w.resolved.holds),
+		Owners:      unlessEmpty(w.Owners(nil)),
 	}
 	addVeto(in, g)
 	if w.group != nil {
-		g.Owners, g.Pods = unlessEmpty(w.owners), unlessEmpty(w.group.podNames(in.StatefulPods))
+		g.Owners = unlessEmpty(w.owners)
+		g.Pods = unlessEmpty(w.group.podNames(in.StatefulPods))
 	}
 	set.Spec = spec{Guards: g, Replicas: ptr.To(int32(len(indices))), RevisionHistoryLimit: ptr.To[int32](0)}
 	set.Spec.Template.Raw = []byte("{}")
 	w.addTarget(set)
 	problems := w.readOptions(&set.Spec)
 	if in.hadPolicy() && !in.Policy.Found {
-		set.Spec.Policy, set.Spec.ACM = in.Set.Spec.Policy, in.Set.Spec.ACM
+		set.Spec.Policy = in.Set.Spec.Policy
+		set.Spec.ACM = in.Set.Spec.ACM
 		problems = append(problems, fmt.Sprintf("label %s: %s; policy %s goes on deciding",
 			v1alpha1.LabelPolicy, cmp.Or(in.Policy.Missing, "no ACM answers whether that policy exists"), set.Spec.Policy))
 	}
@@ -77,13 +86,14 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	if w.statefulSet != nil {
 		fromStatefulSet(w.statefulSet, &set.Spec, func(index int32) string { return lastRevision(in, members, index) })
 		if !w.HoldsBack(v1alpha1.HeldRollouts) { // its controller rolls it, and the chain updates only what leaves a node
-			g.OnDelete, g.TopDown = true, false
+			g.OnDelete = true
+			g.TopDown = false
 		}
 	}
 	if in.Set != nil && in.Set.Spec.Guards.Revision == g.Revision {
 		set.Spec.Template = in.Set.Spec.Template // the API server stores the same template in other bytes
 	} else if w.statefulSet != nil {
-		if raw, err := w.template(); err == nil {
+		if raw, err := w.encodePodTemplate(); err == nil {
 			set.Spec.Template.Raw = raw
 		}
 	}
@@ -114,7 +124,7 @@ func (w *Workload) addTarget(set *v1alpha1.LiStatefulSet) {
 	}
 }
 
-// lastRevision is that of the index's Pod, or of the one that it had; empty when none was seen.
+// lastRevision returns the revision of the index's Pod, or of the one that it had; empty when none was seen.
 func lastRevision(in Input, members []member, index int32) string {
 	if at := slices.IndexFunc(members, func(m member) bool { return m.index == index }); at >= 0 {
 		return in.Workload.revisionOf(members[at].pod)
@@ -125,27 +135,30 @@ func lastRevision(in Input, members []member, index int32) string {
 	return ""
 }
 
-// AsOwner refers to the workload. It does not block the workload's deletion, which would need a right to change the workload.
+// AsOwner returns an owner reference to the workload. It does not block the workload's deletion, which would need a right to change the workload.
 func (w *Workload) AsOwner() metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: w.GetAPIVersion(), Kind: w.GetKind(), Name: w.Edited().GetName(), UID: w.GetUID(), Controller: ptr.To(true)}
 }
 
-// fromStatefulSet adds what only a StatefulSet tells. No pod or PVC is created from the templates. They serve for a dry run of a pod's
+// fromStatefulSet fills the fields that only a StatefulSet has. No pod or PVC is created from the templates. They serve for a dry run of a pod's
 // successor before the pod is deleted.
 func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index int32) string) {
 	g := into.Guards
-	g.Revision, g.OnDelete = s.Status.UpdateRevision, s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
+	g.Revision = s.Status.UpdateRevision
+	g.OnDelete = s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
 	g.TopDown = FromTheTop(s) && s.Status.CurrentRevision != s.Status.UpdateRevision
-	next := cmp.Or(revisionOf(partition(s, 1)), s.Status.CurrentRevision) // of the pod that is the next to go
-	g.Partition = partition(s, oldPods(s, next))
+	next := cmp.Or(revisionOf(effectivePartition(s, 1)), s.Status.CurrentRevision) // of the pod that is the next to go
+	g.Partition = effectivePartition(s, oldPodCount(s, next))
 	if g.Partition > firstOrdinal(s) {
 		g.CurrentRevision = s.Status.CurrentRevision
 	}
-	if g.Selector = s.Spec.Selector.DeepCopy(); g.Selector != nil { // a chart's Jobs and Deployments may have the same labels
+	g.Selector = s.Spec.Selector.DeepCopy()
+	if g.Selector != nil { // a chart's Jobs and Deployments may have the same labels
 		g.Selector.MatchExpressions = append(g.Selector.MatchExpressions,
 			metav1.LabelSelectorRequirement{Key: appsv1.StatefulSetPodNameLabel, Operator: metav1.LabelSelectorOpExists})
 	}
-	into.MinReadySeconds, into.PodManagementPolicy = s.Spec.MinReadySeconds, s.Spec.PodManagementPolicy
+	into.MinReadySeconds = s.Spec.MinReadySeconds
+	into.PodManagementPolicy = s.Spec.PodManagementPolicy
 	if r := s.Spec.PersistentVolumeClaimRetentionPolicy; r != nil { // the policy is told that a scale-in deletes data
 		into.Retention = &v1alpha1.Retention{WhenScaled: v1alpha1.RetentionPolicy(r.WhenScaled)}
 	}
@@ -155,14 +168,15 @@ func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index in
 	}
 }
 
-// template is the StatefulSet's pod template. It keeps unknown fields: without them the API server may refuse the successor.
-func (w *Workload) template() ([]byte, error) {
+// encodePodTemplate returns the StatefulSet's pod template as JSON, without our labels and annotations. It keeps unknown fields: without
+// them the API server may refuse the successor.
+func (w *Workload) encodePodTemplate() ([]byte, error) {
 	written, _, err := unstructured.NestedFieldNoCopy(w.Object, "spec", "template")
 	if err != nil {
 		return nil, err
 	}
 	template := &corev1.PodTemplateSpec{}
-	fields, err := decode(written, template)
+	fields, err := decodeKeepingUnknown(written, template)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +187,8 @@ func (w *Workload) template() ([]byte, error) {
 	return fields.Encode(template)
 }
 
-// Held is the workload whose rollouts, scale-ins and evictions the set holds; ok is false when it holds none, or not yet all.
+// Held returns the UID of the workload whose rollouts, scale-ins and evictions the set holds. ok is false if it holds none,
+// or not yet all.
 func Held(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
 	owner := metav1.GetControllerOfNoCopy(set)
 	if owner == nil || !set.StandsIn() {
@@ -182,7 +197,7 @@ func Held(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
 	return owner.UID, set.Annotations[v1alpha1.AnnotationGuardedBy] != ""
 }
 
-// Edited names the object that users edit for a stand-in, as kubectl takes it.
+// Edited returns the object that users edit instead of a stand-in, as kind/name.
 func Edited(standIn *v1alpha1.LiStatefulSet) string {
 	if IsGroup(standIn) {
 		return "policies.assent.dev/" + standIn.Spec.Guards.TargetedBy
@@ -190,9 +205,10 @@ func Edited(standIn *v1alpha1.LiStatefulSet) string {
 	return strings.ToLower(standIn.Spec.Guards.Kind) + "/" + standIn.Name
 }
 
-// Maker names who creates a stand-in's pods.
+// Maker returns a description of the owner that creates a stand-in's pods, for messages.
 func Maker(standIn *v1alpha1.LiStatefulSet) string {
-	switch g := standIn.Spec.Guards; {
+	g := standIn.Spec.Guards
+	switch {
 	case !IsGroup(standIn):
 		return g.Kind + " " + standIn.Name
 	case len(g.OwnedBy()) == 1:
@@ -201,12 +217,13 @@ func Maker(standIn *v1alpha1.LiStatefulSet) string {
 	return "the owner of " + standIn.Name
 }
 
-// Indices are those that a stand-in's workload wants. Anybody may create a stand-in, so known is false beyond a workload's limits.
+// Indices returns the indices that a stand-in's workload keeps. Anybody may create a stand-in, so known is false beyond a workload's limits.
 func Indices(standIn *v1alpha1.LiStatefulSet) (indices []int32, known bool) {
 	ranges, err := indexrange.Parse(standIn.Spec.Guards.Indices)
 	var count int64
 	for _, r := range ranges {
-		if count += int64(r.Last) - int64(r.First) + 1; r.Last >= maxFirstOrdinal+maxReplicas {
+		count += int64(r.Last) - int64(r.First) + 1
+		if r.Last >= maxFirstOrdinal+maxReplicas {
 			return nil, false
 		}
 	}

@@ -13,12 +13,12 @@ import (
 const TopDown = "spec.updateStrategy: without rollingUpdate, pods are updated from the highest down, even the leader first or a broken pod last; " +
 	"for the policy's order, add rollingUpdate: {partition: 0}"
 
-// FromTheTop says whether only the highest old pod of a StatefulSet can be updated. See partition.
+// FromTheTop reports whether only the highest old pod of a StatefulSet can be updated. See effectivePartition.
 func FromTheTop(s *appsv1.StatefulSet) bool {
 	return s.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && s.Spec.UpdateStrategy.RollingUpdate == nil
 }
 
-// Weaknesses say what makes a StatefulSet's guard do less than its owner may expect, and what to change. A nil workload has none.
+// Weaknesses returns what makes a StatefulSet's guard do less than its owner may expect, and what to change. A nil workload has none.
 func (w *Workload) Weaknesses() (all []string) {
 	if !w.Asks() || w.Observed() || w.statefulSet == nil {
 		return nil

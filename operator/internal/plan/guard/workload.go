@@ -46,7 +46,7 @@ type Workload struct {
 	veto   *v1alpha1.Reason
 }
 
-// Read takes a StatefulSet, or any object with spec.selector and one of the sizeFields.
+// Read parses a StatefulSet, or any object with spec.selector and one of the sizeFields.
 func Read(o *unstructured.Unstructured) (*Workload, error) {
 	var common struct {
 		Spec struct {
@@ -60,7 +60,8 @@ func Read(o *unstructured.Unstructured) (*Workload, error) {
 	size, _ := sizeOf(o)
 	w := &Workload{Unstructured: o, Selector: labels.Everything(), replicas: int32(size), podLabels: s.Template.Labels}
 	if s.Pods != nil && !slices.ContainsFunc(s.Pods, func(p metav1.PartialObjectMetadata) bool { return p.Name == "" }) {
-		w.listed, w.replicas = make([]string, len(s.Pods)), int32(len(s.Pods))
+		w.listed = make([]string, len(s.Pods))
+		w.replicas = int32(len(s.Pods))
 		for i := range s.Pods {
 			w.listed[i] = s.Pods[i].Name
 		}
@@ -69,7 +70,8 @@ func Read(o *unstructured.Unstructured) (*Workload, error) {
 		w.Selector, err = metav1.LabelSelectorAsSelector(s.Selector)
 	}
 	if err == nil && o.GroupVersionKind() == StatefulSetKind {
-		if w.unreadable = unknownfields.CheckQuantities(o.Object, reflect.TypeFor[appsv1.StatefulSet]()); w.unreadable == nil {
+		w.unreadable = unknownfields.CheckQuantities(o.Object, reflect.TypeFor[appsv1.StatefulSet]())
+		if w.unreadable == nil {
 			w.statefulSet = &appsv1.StatefulSet{}
 			err = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, w.statefulSet)
 		}
@@ -80,12 +82,13 @@ func Read(o *unstructured.Unstructured) (*Workload, error) {
 	return w, nil
 }
 
-// Asks says whether the workload asks for the guard, or a Policy does for it. A nil workload does not.
+// Asks reports whether the workload should be guarded: it has the label or a Policy selects it, and it is not being deleted. It is false for
+// nil.
 func (w *Workload) Asks() bool {
-	return w != nil && (w.labeled() || w.resolved.policy != "") && w.GetDeletionTimestamp() == nil
+	return w != nil && (w.hasPolicyLabel() || w.resolved.policy != "") && w.GetDeletionTimestamp() == nil
 }
 
-// Has says whether the Pod is one of the workload's.
+// Has reports whether the Pod is one of the workload's.
 func (w *Workload) Has(pod *corev1.Pod) bool {
 	if w.group != nil {
 		return slices.ContainsFunc(w.group.pods, func(p corev1.Pod) bool { return p.UID == pod.UID })
@@ -93,7 +96,7 @@ func (w *Workload) Has(pod *corev1.Pod) bool {
 	return metav1.IsControlledBy(pod, w)
 }
 
-// Edited is the object that users edit, and on which they look for events.
+// Edited returns the object that users edit, and on which they look for events.
 func (w *Workload) Edited() *unstructured.Unstructured {
 	if w.group == nil {
 		return w.Unstructured
@@ -103,7 +106,7 @@ func (w *Workload) Edited() *unstructured.Unstructured {
 	return o
 }
 
-// Holds says whether the Pod is one of a workload that asks for the guard, and has not been let go for want of its policy.
+// Holds reports whether the Pod belongs to a workload that is guarded, and was not freed because its policy is missing.
 func (w *Workload) Holds(pod *corev1.Pod) bool {
 	if !w.Asks() || w.Observed() || !w.Has(pod) {
 		return false
@@ -112,13 +115,13 @@ func (w *Workload) Holds(pod *corev1.Pod) bool {
 	return (!freed || policy != w.GetLabels()[v1alpha1.LabelPolicy]) && w.Unfit() == ""
 }
 
-// Unfit says why the workload cannot be guarded, and what to change; empty when it can.
+// Unfit returns why the workload cannot be guarded and what to change, or "" if it can be.
 func (w *Workload) Unfit() string {
 	if w.unreadable != nil {
 		return w.unreadable.Error()
 	}
-	if w.group != nil && len(w.group.pods) > maxGroup {
-		return fmt.Sprintf("spec.targets: selects more than %d pods for %s; narrow it, or write spec.applicationLabel", maxGroup, w.GetName())
+	if w.group != nil && len(w.group.pods) > maxGroupPods {
+		return fmt.Sprintf("spec.targets: selects more than %d pods for %s; narrow it, or write spec.applicationLabel", maxGroupPods, w.GetName())
 	}
 	if w.replicas > maxReplicas {
 		return fmt.Sprintf("spec.replicas: at most %d pods can be guarded", maxReplicas)
@@ -130,7 +133,7 @@ func (w *Workload) Unfit() string {
 	if s := w.statefulSet; s != nil && s.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType {
 		return "spec.updateStrategy.type: Recreate stops all pods at once; write RollingUpdate or OnDelete"
 	}
-	// A controller lets go of a pod that its selector no longer matches.
+	// A controller releases a pod that its selector no longer matches.
 	ours := map[string]string{v1alpha1.LabelSet: w.GetName(), v1alpha1.LabelApplication: w.Options().ApplicationName()}
 	if w.Selector.Matches(labels.Set(w.podLabels)) && !w.Selector.Matches(labels.Merge(w.podLabels, ours)) {
 		return fmt.Sprintf("spec.selector: would not match pods with the labels %s; give the %s the same label %s as its pods",
@@ -139,14 +142,14 @@ func (w *Workload) Unfit() string {
 	return ""
 }
 
-// Options is a set with the workload's name and the options that it asks for.
+// Options returns an otherwise empty set with the workload's name, policy and options.
 func (w *Workload) Options() *v1alpha1.LiStatefulSet {
 	set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.GetNamespace(), Name: w.GetName()}}
 	w.readOptions(&set.Spec)
 	return set
 }
 
-// PodSpec is that of a StatefulSet's template; nil for other kinds.
+// PodSpec returns the spec of a StatefulSet's pod template, or nil for other kinds.
 func (w *Workload) PodSpec() *corev1.PodSpec {
 	if w.statefulSet == nil {
 		return nil
@@ -154,13 +157,16 @@ func (w *Workload) PodSpec() *corev1.PodSpec {
 	return &w.statefulSet.Spec.Template.Spec
 }
 
-// statusIsCurrent says whether the status is about the present spec.
+// statusIsCurrent reports whether the status is about the present spec.
 func (w *Workload) statusIsCurrent() bool {
 	s := w.statefulSet
-	return s == nil || s.Status.ObservedGeneration == s.Generation && s.Status.UpdateRevision != ""
+	if s == nil {
+		return true
+	}
+	return s.Status.ObservedGeneration == s.Generation && s.Status.UpdateRevision != ""
 }
 
-// expectedPods is how many Pods exist, as far as the workload tells.
+// expectedPods returns how many Pods should exist now, according to the workload.
 func (w *Workload) expectedPods() int {
 	if w.statefulSet != nil {
 		return int(w.statefulSet.Status.Replicas)
@@ -171,7 +177,8 @@ func (w *Workload) expectedPods() int {
 	return int(w.replicas)
 }
 
-// revisionOf names a Pod's revision. Other kinds have only one: their controllers say which pod is outdated by deleting it.
+// revisionOf returns a Pod's revision. Kinds other than StatefulSet have only one: their controllers show which pod is outdated by deleting
+// it.
 func (w *Workload) revisionOf(pod *corev1.Pod) string {
 	if hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey]; w.statefulSet != nil && hash != "" {
 		return hash
@@ -179,12 +186,12 @@ func (w *Workload) revisionOf(pod *corev1.Pod) string {
 	return w.GetName()
 }
 
-// wants says whether a StatefulSet wants the index.
-func (w *Workload) wants(index int32) bool {
+// wantsOrdinal reports whether the index is among a StatefulSet's ordinals.
+func (w *Workload) wantsOrdinal(index int32) bool {
 	return index >= firstOrdinal(w.statefulSet) && index-firstOrdinal(w.statefulSet) < w.replicas
 }
 
-// CurrentRevision is the one that a StatefulSet's last complete rollout brought.
+// CurrentRevision returns the revision of a StatefulSet's last complete rollout.
 func (w *Workload) CurrentRevision() string { return w.statefulSet.Status.CurrentRevision }
 
 func firstOrdinal(s *appsv1.StatefulSet) int32 {
@@ -194,17 +201,17 @@ func firstOrdinal(s *appsv1.StatefulSet) int32 {
 	return s.Spec.Ordinals.Start
 }
 
-// nextRevision is the one at which a StatefulSet creates the pod, once so many of its old pods have been deleted.
+// nextRevision returns the revision at which a StatefulSet creates the pod, once so many of its old pods have been deleted.
 func nextRevision(s *appsv1.StatefulSet, index, deleted int32) string {
-	if index < partition(s, deleted) {
+	if index < effectivePartition(s, deleted) {
 		return s.Status.CurrentRevision
 	}
 	return s.Status.UpdateRevision
 }
 
-// partition is the lowest ordinal that comes back at the update revision, once so many old pods have been deleted
+// effectivePartition returns the lowest ordinal that comes back at the update revision, once so many old pods have been deleted
 // (newVersionedStatefulSetPod in Kubernetes).
-func partition(s *appsv1.StatefulSet, deleted int32) int32 {
+func effectivePartition(s *appsv1.StatefulSet, deleted int32) int32 {
 	strategy := s.Spec.UpdateStrategy
 	switch {
 	case strategy.Type != appsv1.RollingUpdateStatefulSetStrategyType:
@@ -219,8 +226,8 @@ func partition(s *appsv1.StatefulSet, deleted int32) int32 {
 	return firstOrdinal(s) + max(0, s.Status.CurrentReplicas-deleted)
 }
 
-// oldPods is 1 for a pod that status.currentReplicas counts, and else 0.
-func oldPods(s *appsv1.StatefulSet, revision string) int32 {
+// oldPodCount returns 1 if status.currentReplicas counts a pod of that revision, and otherwise 0.
+func oldPodCount(s *appsv1.StatefulSet, revision string) int32 {
 	if revision == s.Status.CurrentRevision {
 		return 1
 	}
