@@ -24,7 +24,7 @@ func (in Input) AwaitedPods() (names []string) {
 
 // awaitsPod reports whether the record's undo begins as soon as the step's pod runs. The step may be nil.
 func (in Input) awaitsPod(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus) bool {
-	if r.UndoingSince != nil || step == nil || !restarted(step) {
+	if r.UndoingSince != nil || step == nil || !hasRestartedPod(step) {
 		return false
 	}
 	// The Policy's current value counts too, so that an edit frees a step that is already stuck.
@@ -33,13 +33,13 @@ func (in Input) awaitsPod(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatu
 	return r.UndoWhen == v1alpha1.UndoPodRunning || policyUndoesEarly
 }
 
-// restarted reports whether the step has deleted or updated its pod, and only waits for the pod to be available.
-func restarted(step *v1alpha1.InstanceStatus) bool {
+// hasRestartedPod reports whether the step has deleted or updated its pod, and only waits for the pod to be available.
+func hasRestartedPod(step *v1alpha1.InstanceStatus) bool {
 	return step.State == v1alpha1.Verifying && (step.Stage == v1alpha1.StageRemove || step.Stage == v1alpha1.StageUpdate)
 }
 
-// runs reports whether the pod's new containers have started. The pod may be nil.
-func runs(pod *corev1.Pod, now time.Time) bool {
+// newContainersRun reports whether the pod's new containers have started. The pod may be nil.
+func newContainersRun(pod *corev1.Pod, now time.Time) bool {
 	if pod == nil || pod.DeletionTimestamp != nil || pod.Status.Phase != corev1.PodRunning {
 		return false
 	}

@@ -32,7 +32,7 @@ func TestUndoWhenPodRunning(t *testing.T) {
 		"update under way": {func(f *fixture) { f.step.Stage, f.Pods["db-0"].Status.Conditions = v1alpha1.StageUpdate, resizing }, ""},
 		"no pod":           {func(f *fixture) { f.Pods = nil }, ""},
 		"pending":          {func(f *fixture) { f.Pods["db-0"].Status.Phase = corev1.PodPending }, ""},
-		"terminating":      {func(f *fixture) { f.Pods["db-0"].DeletionTimestamp = seconds(noon) }, ""},
+		"terminating":      {func(f *fixture) { f.Pods["db-0"].DeletionTimestamp = wholeSeconds(noon) }, ""},
 		"old pod waits":    {func(f *fixture) { f.step.State = v1alpha1.Waiting }, ""},
 		"old pod granted":  {func(f *fixture) { f.step.State = v1alpha1.Granted }, ""},
 		"old pod stops":    {func(f *fixture) { f.step.State = v1alpha1.Acting }, ""},

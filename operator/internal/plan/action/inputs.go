@@ -8,12 +8,14 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Inputs has one Input, without Tried and Now, for each Policy and each set of a namespace that has records or may get some.
+// Inputs returns one Input, without Tried and Now, for each Policy and each set of a namespace that has records or may get some.
 func Inputs(policies []v1alpha1.Policy, sets []v1alpha1.LiStatefulSet, operations []v1alpha1.Operation) (all []Input) {
-	named, needy := map[string]*v1alpha1.Policy{}, map[string]bool{}
+	policyByName := map[string]*v1alpha1.Policy{}
+	needsACMAction := map[string]bool{}
 	for i := range policies {
 		p := &policies[i]
-		if named[p.Name] = p; len(p.Spec.Actions)+len(p.Status.Actions) > 0 {
+		policyByName[p.Name] = p
+		if len(p.Spec.Actions)+len(p.Status.Actions) > 0 {
 			all = append(all, Input{Policy: p, Sets: sets, Operations: operations})
 		}
 	}
@@ -21,16 +23,16 @@ func Inputs(policies []v1alpha1.Policy, sets []v1alpha1.LiStatefulSet, operation
 		steps := operations[o].Status.Instances
 		for i := range steps {
 			if slices.ContainsFunc(steps[i].Needs, func(n v1alpha1.Need) bool { return n.ByACM }) {
-				needy[operations[o].Spec.Set] = true
+				needsACMAction[operations[o].Spec.Set] = true
 			}
 		}
 	}
 	for i := range sets {
 		s := &sets[i]
-		if !needy[s.Name] && len(s.Status.Actions) == 0 {
+		if !needsACMAction[s.Name] && len(s.Status.Actions) == 0 {
 			continue
 		}
-		in := Input{Policy: named[s.Spec.Policy], Set: s, Sets: sets[i : i+1], Operations: operations}
+		in := Input{Policy: policyByName[s.Spec.Policy], Set: s, Sets: sets[i : i+1], Operations: operations}
 		if in.Policy == nil {
 			in.Policy = &v1alpha1.Policy{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: s.Spec.Policy}}
 		}

@@ -40,7 +40,7 @@ func TestAnOwnUndoOutlastsItsPod(t *testing.T) {
 	f.step.Needs[0].ByACM, f.step.Needs[0].Undo, f.Operations[0].Spec.Type = true, true, v1alpha1.ScaleIn
 	require.Nil(t, f.own("")[0].UndoingSince)
 	f.end()
-	f.step.Needs, f.step.Since = nil, seconds(noon)
+	f.step.Needs, f.step.Since = nil, wholeSeconds(noon)
 	require.NotNil(t, f.own("refused")[0].UndoingSince)
 	f.Now = f.Now.Add(maxRetry)
 	require.Len(t, f.own(""), 1)

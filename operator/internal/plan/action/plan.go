@@ -18,21 +18,21 @@ import (
 const (
 	// maxRecords keeps a Policy within etcd's limit. Further needs wait.
 	maxRecords = 64
-	// defaultRepeat is the pause between two tries, unless the action names one. maxRetry bounds it after a failure.
+	// defaultRepeat is the pause between two tries, unless the action sets one. maxRetry bounds it after a failure.
 	defaultRepeat = 10 * time.Second
 	maxRetry      = time.Minute
-	// abandonAfter is how long an undo is tried that no Policy has, or whose set has left the Policy.
+	// abandonAfter is how long a failing undo is retried once its Policy no longer has it, or its set no longer names the Policy.
 	abandonAfter = time.Hour
 )
 
-// shipped stands for each action that comes with the ACM. They hand over within seconds, or not at all.
-var shipped = &v1alpha1.Action{RepeatSeconds: 3}
+// builtInAction stands for every action that comes with the ACM. Those succeed within seconds or not at all, so they repeat often.
+var builtInAction = &v1alpha1.Action{RepeatSeconds: 3}
 
 // Input is one Policy or set, with the sets and Operations of its namespace. Nothing in it is changed.
 type Input struct {
 	// Policy has only a name where a Set names a bundle.
 	Policy *v1alpha1.Policy
-	// Set, unless nil, has the records: those of the ACM's own actions. It is the only one in Sets then.
+	// Set is nil for the records of a Policy. Otherwise it has the records of the ACM's own actions, and is the only one in Sets.
 	Set        *v1alpha1.LiStatefulSet
 	Sets       []v1alpha1.LiStatefulSet
 	Operations []v1alpha1.Operation
@@ -43,7 +43,7 @@ type Input struct {
 	Now   time.Time
 }
 
-// Records are those that are stored.
+// Records returns the stored records.
 func (in Input) Records() []v1alpha1.ActionRecord {
 	if in.Set != nil {
 		return in.Set.Status.Actions
@@ -51,13 +51,15 @@ func (in Input) Records() []v1alpha1.ActionRecord {
 	return in.Policy.Status.Actions
 }
 
-// actionFor is nil for a need that these records are not for. A Policy's action comes before the ACM's.
+// actionFor returns the action for a need, or nil if these records are not responsible for it. A Policy's action takes precedence over the
+// ACM's.
 func (in Input) actionFor(need v1alpha1.Need) *v1alpha1.Action {
-	switch declared := in.Policy.Spec.ActionFor(need.Action); {
+	declared := in.Policy.Spec.ActionFor(need.Action)
+	switch {
 	case in.Set == nil:
 		return declared
 	case declared == nil && need.ByACM:
-		return shipped
+		return builtInAction
 	}
 	return nil
 }
@@ -65,9 +67,9 @@ func (in Input) actionFor(need v1alpha1.Need) *v1alpha1.Action {
 // Plan is what to store, and then what to call.
 type Plan struct {
 	Records []v1alpha1.ActionRecord
-	// Releases: a step no longer needs its record. A lagging cache may only make it seem so.
+	// Releases is true if a step no longer needs its record. With a lagging cache, that may be wrong.
 	Releases bool
-	// Due are among Records.
+	// Due are the Records whose call or undo is to be tried now.
 	Due []v1alpha1.ActionRecord
 	// Abandoned are undos that are given up.
 	Abandoned []v1alpha1.ActionRecord
@@ -75,44 +77,50 @@ type Plan struct {
 	Wait time.Duration
 }
 
-// Make plans.
+// Make returns the next records, and those whose call or undo is due.
 func Make(in Input) Plan {
-	p, wanted := Plan{}, in.wanted()
+	p := Plan{}
+	wanted := in.wantedRecords()
 	for _, r := range in.Records() {
-		step, asked := in.stepOf(&r), askedAgain(wanted, &r)
-		if r.UndoingSince == nil && in.releases(&r, step, asked) {
+		step := in.stepOf(&r)
+		asked := wantedVersionOf(wanted, &r)
+		if r.UndoingSince == nil && in.shouldUndo(&r, step, asked) {
 			p.Releases = true
-			r.UndoingSince, r.CalledAt, r.Answer, r.Failure = seconds(in.Now), nil, "", ""
+			r.UndoingSince = wholeSeconds(in.Now)
+			r.CalledAt = nil
+			r.Answer = ""
+			r.Failure = ""
 		}
 		switch {
 		case r.UndoingSince == nil:
 			p.Records = append(p.Records, r)
 			if in.awaitsPod(&r, step) {
-				p.waitAtMost(podPoll)
+				p.requeueWithin(podPoll)
 			}
 			// Once the step is approved, its pod may be gone. So only a call that has not succeeded is repeated then.
 			if asked != nil && asked.Digest == r.Digest && (step.State == v1alpha1.Waiting || r.CalledAt == nil) {
-				p.schedule(in, r)
+				p.scheduleTry(in, r)
 			}
 		case !r.OwesUndo(), in.removedItsTarget(&r):
 		case r.UndoWhen == v1alpha1.UndoCalledOff && step != nil && step.State == v1alpha1.Succeeded:
-		case in.abandons(&r):
+		case in.shouldAbandonUndo(&r):
 			p.Abandoned = append(p.Abandoned, r)
 		default:
 			p.Records = append(p.Records, r)
-			p.schedule(in, r)
+			p.scheduleTry(in, r)
 		}
 	}
 	for _, r := range wanted {
-		if len(p.Records) < maxRecords && find(p.Records, KeyOf(&r)) == nil {
-			p.Records, p.Due = append(p.Records, r), append(p.Due, r)
+		if len(p.Records) < maxRecords && findRecord(p.Records, KeyOf(&r)) == nil {
+			p.Records = append(p.Records, r)
+			p.Due = append(p.Due, r)
 		}
 	}
 	return p
 }
 
-// wanted has a new record for each need that a rule names now and that has an action.
-func (in Input) wanted() (records []v1alpha1.ActionRecord) {
+// wantedRecords returns a new record for each need that a rule names now and that has an action, oldest first.
+func (in Input) wantedRecords() (records []v1alpha1.ActionRecord) {
 	if in.Policy.Spec.Mode == v1alpha1.PolicyObserve {
 		return nil
 	}
@@ -128,7 +136,7 @@ func (in Input) wanted() (records []v1alpha1.ActionRecord) {
 				since, prepares := step.NeedsSince[need.Action]
 				a := in.actionFor(need)
 				// An approval may keep its need. The call must not follow its own early undo.
-				undoneEarly := a != nil && a.UndoWhen == v1alpha1.UndoPodRunning && restarted(step)
+				undoneEarly := a != nil && a.UndoWhen == v1alpha1.UndoPodRunning && hasRestartedPod(step)
 				if a != nil && prepares && !undoneEarly {
 					records = append(records, v1alpha1.ActionRecord{
 						Application: op.Spec.Application, Set: set.Name, Operation: op.Name, Pod: step.Pod, Index: step.Index, ACM: set.ACMName(),
@@ -145,13 +153,13 @@ func (in Input) wanted() (records []v1alpha1.ActionRecord) {
 }
 
 func digestOf(a *v1alpha1.Action) string {
-	if a == shipped {
+	if a == builtInAction {
 		return ""
 	}
 	return a.Digest()
 }
 
-// setOf is nil unless the set names the Policy.
+// setOf returns the set of that name, or nil if it is missing, being deleted, or names another policy.
 func (in Input) setOf(name string) *v1alpha1.LiStatefulSet {
 	for i := range in.Sets {
 		if s := &in.Sets[i]; s.Name == name && s.Spec.Policy == in.Policy.Name && s.DeletionTimestamp == nil {
@@ -174,13 +182,13 @@ func (in Input) stepOf(r *v1alpha1.ActionRecord) *v1alpha1.InstanceStatus {
 	return nil
 }
 
-// releases says whether the call is to be undone now. No edit takes away what an approved step relies on.
-func (in Input) releases(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus, asked *v1alpha1.ActionRecord) bool {
+// shouldUndo reports whether the call is to be undone now. An edit of the Policy never undoes what an approved step relies on.
+func (in Input) shouldUndo(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus, asked *v1alpha1.ActionRecord) bool {
 	switch {
 	case step == nil, !Stands(r, step.NeedsSince):
 		return true
 	case in.awaitsPod(r, step):
-		return runs(in.Pods[r.Pod], in.Now)
+		return newContainersRun(in.Pods[r.Pod], in.Now)
 	case step.State != v1alpha1.Waiting:
 		return false
 	case asked != nil:
@@ -193,7 +201,7 @@ func parametersOf(r *v1alpha1.ActionRecord) []byte {
 	return ptr.Deref(r.Need.Parameters, runtime.RawExtension{}).Raw
 }
 
-// removedItsTarget says whether the undo would go to a pod that its own step, or a later one, has removed for good.
+// removedItsTarget reports whether the undo would go to a pod that its own step, or a later one, has removed for good.
 func (in Input) removedItsTarget(r *v1alpha1.ActionRecord) bool {
 	removed := func(s v1alpha1.InstanceStatus) bool {
 		return s.Pod == r.Need.Subject && s.State == v1alpha1.Succeeded && !s.Since.Before(&r.Since)
@@ -203,13 +211,16 @@ func (in Input) removedItsTarget(r *v1alpha1.ActionRecord) bool {
 	})
 }
 
-func (in Input) abandons(r *v1alpha1.ActionRecord) bool {
+// shouldAbandonUndo reports whether to give up an undo that has failed for abandonAfter, and that the set's Policy no longer has.
+func (in Input) shouldAbandonUndo(r *v1alpha1.ActionRecord) bool {
 	a := in.actionFor(r.Need)
+	orphaned := a == nil || a.Undo == nil || in.setOf(r.Set) == nil
 	_, tried := in.Tried[KeyOf(r)]
-	return (a == nil || a.Undo == nil || in.setOf(r.Set) == nil) && tried && r.Failure != "" && in.Now.Sub(r.UndoingSince.Time) >= abandonAfter
+	return orphaned && tried && r.Failure != "" && in.Now.Sub(r.UndoingSince.Time) >= abandonAfter
 }
 
-func (p *Plan) schedule(in Input, r v1alpha1.ActionRecord) {
+// scheduleTry adds the record to Due if its pause is over, and otherwise shortens Wait to the end of the pause.
+func (p *Plan) scheduleTry(in Input, r v1alpha1.ActionRecord) {
 	pause := defaultRepeat
 	if a := in.actionFor(r.Need); a != nil && a.RepeatSeconds > 0 {
 		pause = time.Duration(a.RepeatSeconds) * time.Second
@@ -218,38 +229,44 @@ func (p *Plan) schedule(in Input, r v1alpha1.ActionRecord) {
 		pause = min(pause, maxRetry)
 	}
 	untried := r.CalledAt == nil && r.Failure == ""
-	if left := in.Tried[KeyOf(&r)].Add(pause).Sub(in.Now); untried || left <= 0 {
+	remaining := in.Tried[KeyOf(&r)].Add(pause).Sub(in.Now)
+	if untried || remaining <= 0 {
 		p.Due = append(p.Due, r)
 	} else {
-		p.waitAtMost(left)
+		p.requeueWithin(remaining)
 	}
 }
 
-func (p *Plan) waitAtMost(d time.Duration) {
+func (p *Plan) requeueWithin(d time.Duration) {
 	if p.Wait == 0 || d < p.Wait {
 		p.Wait = d
 	}
 }
 
-// Finish gives the records after some tries. Each try is its record, with the Failure that it ended in.
+// Finish returns the records after some tries. Each try is its record, with the Failure that it ended in.
 func Finish(records, tries []v1alpha1.ActionRecord, now time.Time) (next []v1alpha1.ActionRecord) {
 	for _, r := range records {
-		switch try := find(tries, KeyOf(&r)); {
+		try := findRecord(tries, KeyOf(&r))
+		switch {
 		case try == nil, !try.Since.Equal(&r.Since), !try.UndoingSince.Equal(r.UndoingSince):
 		case try.Failure != "":
-			r.CalledAt, r.Answer, r.Failure = nil, "", try.Failure
+			r.CalledAt = nil
+			r.Answer = ""
+			r.Failure = try.Failure
 		case r.UndoingSince != nil:
 			continue
 		default:
-			r.CalledAt, r.Answer, r.Failure = cmp.Or(r.CalledAt, seconds(now)), try.Answer, ""
+			r.CalledAt = cmp.Or(r.CalledAt, wholeSeconds(now))
+			r.Answer = try.Answer
+			r.Failure = ""
 		}
 		next = append(next, r)
 	}
 	return next
 }
 
-// askedAgain is what the record's own step wants in its place; nil when no rule names the need now.
-func askedAgain(wanted []v1alpha1.ActionRecord, r *v1alpha1.ActionRecord) *v1alpha1.ActionRecord {
+// wantedVersionOf returns the wanted record with the same key and Operation as r, or nil if no rule names that need now.
+func wantedVersionOf(wanted []v1alpha1.ActionRecord, r *v1alpha1.ActionRecord) *v1alpha1.ActionRecord {
 	for i := range wanted {
 		if wanted[i].Operation == r.Operation && KeyOf(&wanted[i]) == KeyOf(r) {
 			return &wanted[i]
@@ -258,7 +275,7 @@ func askedAgain(wanted []v1alpha1.ActionRecord, r *v1alpha1.ActionRecord) *v1alp
 	return nil
 }
 
-func find(records []v1alpha1.ActionRecord, key Key) *v1alpha1.ActionRecord {
+func findRecord(records []v1alpha1.ActionRecord, key Key) *v1alpha1.ActionRecord {
 	for i := range records {
 		if KeyOf(&records[i]) == key {
 			return &records[i]
@@ -267,4 +284,4 @@ func find(records []v1alpha1.ActionRecord, key Key) *v1alpha1.ActionRecord {
 	return nil
 }
 
-func seconds(t time.Time) *metav1.Time { return &metav1.Time{Time: t.Truncate(time.Second)} }
+func wholeSeconds(t time.Time) *metav1.Time { return &metav1.Time{Time: t.Truncate(time.Second)} }

@@ -132,7 +132,7 @@ func TestMake(t *testing.T) {
 			f.settle("no running pod")
 			f.Operations = append(f.Operations, v1alpha1.Operation{
 				ObjectMeta: metav1.ObjectMeta{Name: "other"}, Spec: v1alpha1.OperationSpec{Set: "db", Type: c.kind},
-				Status: v1alpha1.OperationStatus{Instances: []v1alpha1.InstanceStatus{{Pod: c.pod, State: c.state, Since: seconds(c.at)}}},
+				Status: v1alpha1.OperationStatus{Instances: []v1alpha1.InstanceStatus{{Pod: c.pod, State: c.state, Since: wholeSeconds(c.at)}}},
 			})
 			require.Len(t, Make(f.Input).Records, c.records)
 		})

@@ -12,16 +12,16 @@ import (
 // Key identifies a record within its Policy. It has no Operation, so a pod's steps take turns: the next waits for the undo of the last.
 type Key struct{ Pod, Action, Subject string }
 
-// KeyOf is the record's key.
+// KeyOf returns the record's key.
 func KeyOf(r *v1alpha1.ActionRecord) Key { return Key{r.Pod, r.Need.Action, r.Need.Subject} }
 
-// Stands says whether the record is for one of its step's present needs, and not for an earlier time that the step had that need.
+// Stands reports whether the record is for one of its step's present needs, and not for an earlier time that the step had that need.
 func Stands(r *v1alpha1.ActionRecord, needsSince map[string]metav1.Time) bool {
 	since, has := needsSince[r.Need.Action]
 	return has && r.UndoingSince == nil && since.Equal(&r.Since)
 }
 
-// CalledAt is since when the action's calls succeed, for all its subjects; zero while one does not.
+// CalledAt returns since when the action's calls succeed for all its subjects, or zero while one does not.
 func CalledAt(records []*v1alpha1.ActionRecord, action string) (at time.Time) {
 	for _, r := range records {
 		switch {
@@ -35,9 +35,10 @@ func CalledAt(records []*v1alpha1.ActionRecord, action string) (at time.Time) {
 	return at
 }
 
-// Describe words how the record's last try ended.
+// Describe returns a sentence on how the record's last try ended.
 func Describe(r *v1alpha1.ActionRecord) string {
-	what, end := "call", "succeeded"
+	what := "call"
+	end := "succeeded"
 	if r.UndoingSince != nil {
 		what = "undo"
 	}

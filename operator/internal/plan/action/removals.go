@@ -6,10 +6,10 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// maxRemoved is the CRD's limit. The oldest entries give way.
+// maxRemoved is the CRD's limit. The oldest entries are dropped.
 const maxRemoved = 16
 
-// WithRemovals adds the members that the records are to remove. Their record goes with its step, and the removal stays.
+// WithRemovals returns the list with the members that the records remove. A record ends with its step, but the removal lasts.
 func WithRemovals(removed []v1alpha1.RemovedMember, records []v1alpha1.ActionRecord) []v1alpha1.RemovedMember {
 	for i := range records {
 		if r := &records[i]; r.Shipped() && r.Need.Action == "member.remove" {
@@ -20,12 +20,13 @@ func WithRemovals(removed []v1alpha1.RemovedMember, records []v1alpha1.ActionRec
 	return removed[max(0, len(removed)-maxRemoved):]
 }
 
-// StillRemoved leaves out the members whose pod has become available since.
+// StillRemoved returns the list without the members whose pod has become available since their removal.
 func StillRemoved(removed []v1alpha1.RemovedMember, pods []v1alpha1.StatefulPod) (left []v1alpha1.RemovedMember) {
 	for _, m := range removed {
-		if !slices.ContainsFunc(pods, func(p v1alpha1.StatefulPod) bool {
+		rejoined := slices.ContainsFunc(pods, func(p v1alpha1.StatefulPod) bool {
 			return p.Name == m.Pod && p.Status.Available && p.Status.Since != nil && m.Since.Before(p.Status.Since)
-		}) {
+		})
+		if !rejoined {
 			left = append(left, m)
 		}
 	}

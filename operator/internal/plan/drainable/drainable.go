@@ -84,8 +84,8 @@ func (f Finding) Text() string {
 	return fmt.Sprintf("%s: %s: %s", f.Pod, f.Code, f.Message)
 }
 
-// stored returns the set's condition; nil if it has none.
-func stored(set *v1alpha1.LiStatefulSet) *Finding {
+// storedFinding returns the set's condition; nil if it has none.
+func storedFinding(set *v1alpha1.LiStatefulSet) *Finding {
 	c := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionDrainable)
 	if c == nil {
 		return nil
@@ -103,7 +103,7 @@ func stored(set *v1alpha1.LiStatefulSet) *Finding {
 // Current returns the set's condition for the metric and the plugin. It returns nil while the condition is absent or may be
 // outdated: an Operation is open, or a pod has become unavailable.
 func Current(set *v1alpha1.LiStatefulSet) *Finding {
-	f := stored(set)
+	f := storedFinding(set)
 	if f == nil || hasOperations(set) {
 		return nil
 	}
@@ -117,9 +117,9 @@ func Current(set *v1alpha1.LiStatefulSet) *Finding {
 // podName matches the name of a numbered pod, such as db-1.
 var podName = regexp.MustCompile(`\b[a-z][a-z0-9-]*-\d+\b`)
 
-// same reports whether two findings differ at most in wording. A message may count seconds or bytes, which must cause no write.
+// sameAs reports whether two findings differ at most in wording. A message may count seconds or bytes, which must cause no write.
 // The pods that it names do count, since a person would otherwise repair the wrong member.
-func (f Finding) same(other Finding) bool {
+func (f Finding) sameAs(other Finding) bool {
 	sameHold := f.Reason == other.Reason && f.Pod == other.Pod && f.Code == other.Code
 	if !sameHold || f.Status != metav1.ConditionFalse {
 		return sameHold
@@ -135,11 +135,11 @@ var plannedCodes = []string{
 
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.
 func OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p Preview) Finding {
-	holds := p.holds()
+	holds := p.lastingReasons()
 	if obstacleHolds(set, obstacle) {
 		holds = append(holds, obstacle)
 	}
-	failure := p.failure()
+	failure := p.failureText()
 	fault := slices.IndexFunc(holds, func(r v1alpha1.Reason) bool { return !isPlanned(r) })
 	switch {
 	case p.Unsupported:
@@ -147,22 +147,23 @@ func OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p 
 	case failure != "":
 		return Finding{Status: metav1.ConditionUnknown, Reason: reasonNoAnswer, Message: "no answer from the ACM: " + failure}
 	case fault >= 0:
-		return held(reasonHeld, pod, holds[fault])
+		return heldFinding(reasonHeld, pod, holds[fault])
 	case len(holds) > 0:
-		return held(reasonPlannedHold, pod, holds[0])
+		return heldFinding(reasonPlannedHold, pod, holds[0])
 	}
 	return Approved()
 }
 
-func held(reason, pod string, why v1alpha1.Reason) Finding {
-	code := strings.ReplaceAll(why.Code, ": ", ":") // stored splits the message there
+// heldFinding returns the finding that the drain of the pod would be held.
+func heldFinding(reason, pod string, why v1alpha1.Reason) Finding {
+	code := strings.ReplaceAll(why.Code, ": ", ":") // storedFinding splits the message there
 	return Finding{Status: metav1.ConditionFalse, Reason: reason, Pod: pod, Code: code, Message: why.Message}
 }
 
 func isPlanned(r v1alpha1.Reason) bool { return slices.Contains(plannedCodes, r.Code) }
 
-// failure also covers an ACM that answers only that it cannot decide now.
-func (p Preview) failure() string {
+// failureText returns why there is no usable answer, or "". An ACM that answers only that it cannot decide now counts as a failure too.
+func (p Preview) failureText() string {
 	for _, r := range p.Reasons {
 		if strings.HasPrefix(acmrequest.SystemCode(r), "acm.") {
 			return r.Code + ": " + r.Message
@@ -171,8 +172,8 @@ func (p Preview) failure() string {
 	return p.Failure
 }
 
-// holds returns the reasons that would remain after the waits and preparations of a healthy drain.
-func (p Preview) holds() []v1alpha1.Reason {
+// lastingReasons returns the reasons that would remain after the waits and preparations of a healthy drain.
+func (p Preview) lastingReasons() []v1alpha1.Reason {
 	var planned, others []v1alpha1.Reason
 	unexplainedNeeds := p.Needs
 	for _, r := range p.Reasons {

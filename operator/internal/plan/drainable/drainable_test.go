@@ -50,7 +50,7 @@ func deferred(needs int, codes ...string) Preview {
 }
 
 func lagging(message string) Finding {
-	return held(reasonHeld, "db-0", v1alpha1.Reason{Code: "caught_up.lagging", Message: message})
+	return heldFinding(reasonHeld, "db-0", v1alpha1.Reason{Code: "caught_up.lagging", Message: message})
 }
 
 func TestOfPod(t *testing.T) {
@@ -196,7 +196,7 @@ func TestSample(t *testing.T) {
 		require.Len(t, seen, len(pods))
 	})
 	t.Run("held_pod_comes_first", func(t *testing.T) {
-		set := with(idleSet(), held(reasonHeld, "db-2", v1alpha1.Reason{Code: "a.b"}))
+		set := with(idleSet(), heldFinding(reasonHeld, "db-2", v1alpha1.Reason{Code: "a.b"}))
 		require.Equal(t, []*v1alpha1.StatefulPod{&pods[2], &pods[0], &pods[1]}, Sample(set, pods[:3], Suspicion{}, noon))
 		require.Equal(t, "db-77", Sample(set, pods, Suspicion{Pod: "db-77"}, noon)[0].Name)
 	})

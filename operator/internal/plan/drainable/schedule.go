@@ -24,7 +24,8 @@ const (
 	// confirmFor is how long a hold must last before it is written. First facts, an election and a restart of the ACM take less.
 	confirmFor = 10 * time.Second
 	// minRetry and maxRetry bound the delay between checks meanwhile. The ACM keeps collecting for longer than maxRetry.
-	minRetry, maxRetry = time.Second, 4 * time.Second
+	minRetry = time.Second
+	maxRetry = 4 * time.Second
 	// restartTime is how long a pod may be unavailable before that counts as a fault. It may be part of an owner's rollout.
 	restartTime = 5 * time.Minute
 	// ownersPause is how long an owner may wait between two pods of a rollout that has no Operation.
@@ -40,10 +41,11 @@ func hasOperations(set *v1alpha1.LiStatefulSet) bool {
 // Idle reports whether no set of an application is changing. Otherwise the condition stays as it is, so that a rollout causes
 // no writes.
 func Idle(application []v1alpha1.LiStatefulSet, now time.Time) bool {
-	return !slices.ContainsFunc(application, func(set v1alpha1.LiStatefulSet) bool { return changing(&set, now) })
+	return !slices.ContainsFunc(application, func(set v1alpha1.LiStatefulSet) bool { return isChanging(&set, now) })
 }
 
-func changing(set *v1alpha1.LiStatefulSet, now time.Time) bool {
+// isChanging reports whether the set is in a rollout, or may be in one of its owner.
+func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 	facts := workload.FactsOf(set)
 	ready := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionReady)
 	switch {
@@ -56,12 +58,12 @@ func changing(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 		return since != nil && now.Sub(since.Time) < restartTime
 	}
 	justReady := now.Sub(ready.LastTransitionTime.Time) < ownersPause
-	return facts.RolloutsPass && justReady && stored(set) != nil
+	return facts.RolloutsPass && justReady && storedFinding(set) != nil
 }
 
-// slot numbers the periods of checkEvery, and returns the time until the next one. Each application has its own offset, which
+// checkPeriod numbers the periods of checkEvery, and returns the time until the next one. Each application has its own offset, which
 // spreads the checks evenly. Its sets share the offset, so that the ACM collects their facts once.
-func slot(set *v1alpha1.LiStatefulSet, now time.Time) (number int64, left time.Duration) {
+func checkPeriod(set *v1alpha1.LiStatefulSet, now time.Time) (number int64, left time.Duration) {
 	hash := fnv.New32a()
 	hash.Write([]byte(set.Namespace + "/" + set.ApplicationName()))
 	period := checkEvery.Milliseconds()
@@ -71,7 +73,7 @@ func slot(set *v1alpha1.LiStatefulSet, now time.Time) (number int64, left time.D
 
 // FirstDelay returns how long a new leader waits before it checks the set. It does not check all sets at once.
 func FirstDelay(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
-	f := stored(set)
+	f := storedFinding(set)
 	if f == nil {
 		return 0
 	}
@@ -79,14 +81,14 @@ func FirstDelay(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
 }
 
 func (f Finding) nextCheck(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
-	_, left := slot(set, now)
+	_, left := checkPeriod(set, now)
 	if f.Reason == reasonHeld || f.Reason == reasonNoAnswer {
 		return min(left, checkFaultEvery)
 	}
 	return left
 }
 
-// Suspicion is a finding that is not written yet. The zero value is none.
+// Suspicion is a finding that is not written until it has lasted for confirmFor. The zero value is none.
 type Suspicion struct {
 	Pod   string
 	Since time.Time
@@ -104,7 +106,7 @@ func Sample(set *v1alpha1.LiStatefulSet, all []v1alpha1.StatefulPod, suspicion S
 	slices.SortFunc(pods, func(a, b *v1alpha1.StatefulPod) int { return strings.Compare(a.Name, b.Name) })
 
 	lastHeld := suspicion.Pod
-	written := stored(set)
+	written := storedFinding(set)
 	if lastHeld == "" && written != nil {
 		lastHeld = written.Pod
 	}
@@ -115,7 +117,7 @@ func Sample(set *v1alpha1.LiStatefulSet, all []v1alpha1.StatefulPod, suspicion S
 	}
 	start := 0
 	if len(pods) > maxPods {
-		number, _ := slot(set, now)
+		number, _ := checkPeriod(set, now)
 		start = int(number * maxPods % int64(len(pods)))
 	}
 	for i := range min(len(pods), maxPods) {
@@ -138,8 +140,8 @@ type Plan struct {
 
 // Make compares a finding with the set's condition. It plans True at once, and any other value once it has lasted.
 func Make(set *v1alpha1.LiStatefulSet, found Finding, suspicion Suspicion, now time.Time) Plan {
-	written := stored(set)
-	if written != nil && written.same(found) {
+	written := storedFinding(set)
+	if written != nil && written.sameAs(found) {
 		return Plan{Again: found.nextCheck(set, now)}
 	}
 	if suspicion.Since.IsZero() {

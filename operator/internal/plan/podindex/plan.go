@@ -14,18 +14,18 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// Input is one look at a block. Nothing in it is changed.
+// Input is what one reconcile has read about a block. The planner does not change it.
 type Input struct {
 	Index *v1alpha1.PodIndex
-	// Blocks are all PodIndexes of the set, this one included. Needed while LooksAtWholeSet.
+	// Blocks are all PodIndexes of the set, this one included. Needed if NeedsWholeSet.
 	Blocks []v1alpha1.PodIndex
-	// StatefulPods of the block; of all blocks while LooksAtWholeSet.
+	// StatefulPods of the block; of all blocks if NeedsWholeSet.
 	StatefulPods []v1alpha1.StatefulPod
 	// Operations that this PodIndex owns, live and complete ones.
 	Operations []v1alpha1.Operation
 	// Ownerless are Operations of the block's name that nobody owns, as after a restore from a backup.
 	Ownerless []v1alpha1.Operation
-	// Claims of volumes that carry the set's label; only looked at for indices that are to come back or are new.
+	// Claims are those with the set's label. They matter only for indices that are new or come back.
 	Claims []corev1.PersistentVolumeClaim
 	// Set is nil when it is being deleted or gone: then nothing new is reserved.
 	Set *v1alpha1.LiStatefulSet
@@ -42,62 +42,73 @@ type Plan struct {
 	// Status is the new ledger. Reserved are its new Operations, to be created once it is stored.
 	Status   v1alpha1.PodIndexStatus
 	Reserved []v1alpha1.Operation
-	// StatusUrgent says whether the ledger must be written now. Otherwise at most once a second.
+	// StatusUrgent is true if the ledger must be written now. Otherwise at most once a second.
 	StatusUrgent bool
 	// StatusNotBefore is until when the ledger is not worth a write; zero if it is.
 	StatusNotBefore time.Time
 	// Expired are complete Operations that were kept long enough, oldest first.
 	Expired []v1alpha1.Operation
-	// LookAgain is when the next one expires; zero for never.
+	// LookAgain is when the next complete Operation expires; zero for never.
 	LookAgain time.Time
-	// Turn: an absent index waits for the scale-in of another block to end.
+	// Turn is true if an absent index waits for the scale-in of another block to end.
 	Turn bool
 }
 
-// Make plans.
+// Make returns the block's next ledger, and the Operations to create and to delete.
 func Make(in Input) Plan {
 	l := newLedger(in)
-	p := Plan{Ownerless: in.Ownerless, Missing: l.missing()}
-	l.release()
+	p := Plan{Ownerless: in.Ownerless, Missing: l.missingOperations()}
+	l.releaseEnded()
 	if in.Set != nil {
-		p.Turn = l.reserve()
+		p.Turn = l.reserveOperations()
 	}
-	for _, c := range l.reserved {
+	for _, c := range l.newReservations {
 		p.Reserved = append(p.Reserved, ToOperation(in.Index, c))
 	}
-	p.Status = l.status()
-	p.StatusUrgent = len(l.reserved) > 0 || l.dropped || p.Status.ObservedGeneration != in.Index.Status.ObservedGeneration
+	p.Status = l.toStatus()
+	p.StatusUrgent = len(l.newReservations) > 0 || l.dropped || p.Status.ObservedGeneration != in.Index.Status.ObservedGeneration
 	p.StatusNotBefore = l.postponedUntil(p.Status)
-	p.Expired, p.LookAgain = l.expired()
+	p.Expired, p.LookAgain = l.expiredOperations()
 	return p
 }
 
-// LooksAtWholeSet says whether other blocks matter: a set has one open scale-in, and the surplus on a node is counted over all.
+// LooksAtWholeSet reports whether the plan depends on other blocks: a set has one open scale-in, and the surplus on a node is
+// counted over all blocks.
 func LooksAtWholeSet(in Input) bool {
 	swaps := in.Set != nil && in.Set.Spec.Disruption != nil && in.Set.Spec.Disruption.NodeGroup == v1alpha1.NodeGroupSwap
+	if swaps && len(in.Index.Spec.Maintenance) > 0 {
+		return true
+	}
 	statefulPods := statefulpod.Newest(in.StatefulPods)
-	return swaps && len(in.Index.Spec.Maintenance) > 0 || slices.ContainsFunc(in.Index.Spec.Indices, func(e v1alpha1.StagedIndex) bool {
+	return slices.ContainsFunc(in.Index.Spec.Indices, func(e v1alpha1.StagedIndex) bool {
 		return e.Presence == v1alpha1.Absent && statefulPods[e.Index] != nil
 	})
 }
 
-// ledger is the PodIndex's status on its way to the next.
+// ledger is the working copy of the PodIndex's status, from which the next status is built.
 type ledger struct {
 	in           Input
 	statefulPods map[int32]*v1alpha1.StatefulPod
-	// left is what each index has left behind in claims.
-	left         map[int32]leftBehind
+	// leftovers is what each index has left behind in PVCs.
+	leftovers    map[int32]leftBehind
 	ops          map[string]*v1alpha1.Operation
 	reservations []v1alpha1.Claim
-	reserved     []v1alpha1.Claim
+	// newReservations are those of the reservations that this plan adds.
+	newReservations []v1alpha1.Claim
 	// sequence of the last reservation.
 	sequence int64
-	// dropped: an ended reservation was removed.
+	// dropped is true if an ended reservation was removed.
 	dropped bool
 }
 
 func newLedger(in Input) *ledger {
-	l := &ledger{in: in, statefulPods: statefulpod.Newest(in.StatefulPods), left: toLeft(in.Claims), ops: map[string]*v1alpha1.Operation{}, sequence: in.Index.Status.Sequence}
+	l := &ledger{
+		in:           in,
+		statefulPods: statefulpod.Newest(in.StatefulPods),
+		leftovers:    leftoversByIndex(in.Claims),
+		ops:          map[string]*v1alpha1.Operation{},
+		sequence:     in.Index.Status.Sequence,
+	}
 	for i := range in.Operations {
 		l.ops[in.Operations[i].Name] = &in.Operations[i]
 	}
@@ -110,8 +121,8 @@ func newLedger(in Input) *ledger {
 	return l
 }
 
-// lastGranted is the highest number of an Operation of the block that a grant names. Somebody may have deleted the PodIndex, and with it the
-// ledger: a new Operation of an old name would be taken for the one that the grant is of.
+// lastGranted returns the highest sequence number of the block's Operations that a grant names. Somebody may have deleted the PodIndex, and
+// with it the ledger. A new Operation with an old name would then be mistaken for the one that has the grant.
 func lastGranted(in Input) int64 {
 	var highest int64
 	for i := range in.StatefulPods {
@@ -126,13 +137,13 @@ func lastGranted(in Input) int64 {
 	return highest
 }
 
-// numberOf is the sequence number in an Operation's name.
+// numberOf returns the sequence number in an Operation's name.
 func numberOf(operation string) (int64, error) {
 	return strconv.ParseInt(operation[strings.LastIndex(operation, "-")+1:], 10, 64)
 }
 
-// missing lists the reserved Operations that are not there.
-func (l *ledger) missing() []v1alpha1.Operation {
+// missingOperations returns the reserved Operations that do not exist.
+func (l *ledger) missingOperations() []v1alpha1.Operation {
 	var list []v1alpha1.Operation
 	for _, c := range l.reservations {
 		if l.ops[c.Name] == nil {
@@ -142,9 +153,9 @@ func (l *ledger) missing() []v1alpha1.Operation {
 	return list
 }
 
-// release frees the indices of ended instances, and drops reservations that hold no index anymore. An instance ends for
+// releaseEnded frees the indices of ended instances, and drops reservations that hold no index anymore. An instance ends for
 // good, so a stale Operation can only delay this.
-func (l *ledger) release() {
+func (l *ledger) releaseEnded() {
 	kept := l.reservations[:0]
 	for _, c := range l.reservations {
 		ended := endedIndices(l.ops[c.Name])
@@ -173,26 +184,26 @@ func endedIndices(op *v1alpha1.Operation) map[int32]bool {
 	return ended
 }
 
-// holds says whether a live reservation of the type has the index.
-func (l *ledger) holds(t v1alpha1.OperationType, index int32) bool {
-	return holds(l.reservations, t, index)
+// isReserved reports whether a live reservation of the type has the index.
+func (l *ledger) isReserved(t v1alpha1.OperationType, index int32) bool {
+	return hasReservation(l.reservations, t, index)
 }
 
-func holds(reservations []v1alpha1.Claim, t v1alpha1.OperationType, index int32) bool {
+func hasReservation(reservations []v1alpha1.Claim, t v1alpha1.OperationType, index int32) bool {
 	for i := range reservations {
-		if reservations[i].Type == t && reservations[i].Cause != v1alpha1.CauseRebuild && reserves(&reservations[i], index) {
+		if reservations[i].Type == t && reservations[i].Cause != v1alpha1.CauseRebuild && reservesIndex(&reservations[i], index) {
 			return true
 		}
 	}
 	return false
 }
 
-// reserves says whether the reservation still has the index. Its instances are stored in ascending order.
-func reserves(c *v1alpha1.Claim, index int32) bool {
+// reservesIndex reports whether the reservation still has the index. Its instances are stored in ascending order.
+func reservesIndex(c *v1alpha1.Claim, index int32) bool {
 	at := sort.Search(len(c.Instances), func(i int) bool { return c.Instances[i].Index >= index })
 	return at < len(c.Instances) && c.Instances[at].Index == index && !c.Instances[at].Released
 }
 
-func byName(a, b v1alpha1.Operation) int {
+func byAgeThenName(a, b v1alpha1.Operation) int {
 	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), strings.Compare(a.Name, b.Name))
 }

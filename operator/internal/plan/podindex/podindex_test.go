@@ -382,7 +382,7 @@ func TestAnIndexComesBackAsTheStatefulPodThatHasItsData(t *testing.T) {
 		w.Index.Status.Incarnations = nil
 		p = Make(w.Input)
 		require.Equal(t, []string{c.want}, podsOf(p.Reserved[0]), "%s: also for a set that is made again", name)
-		if highest := toLeft(c.claims)[0].highest; highest > 0 {
+		if highest := leftoversByIndex(c.claims)[0].highest; highest > 0 {
 			require.Equal(t, []v1alpha1.IndexIncarnation{{Index: 0, Incarnation: highest}}, p.Status.Incarnations, name)
 		}
 	}

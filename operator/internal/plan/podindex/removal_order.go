@@ -10,7 +10,7 @@ import (
 func SortForRemoval(set *v1alpha1.LiStatefulSet, pods []*v1alpha1.StatefulPod) {
 	l := &ledger{in: Input{Set: set}}
 	slices.SortFunc(pods, func(a, b *v1alpha1.StatefulPod) int {
-		if l.sooner(a, b) == a {
+		if l.firstToRemove(a, b) == a {
 			return -1
 		}
 		return 1

@@ -16,14 +16,14 @@ const (
 	keepPerType = 10
 )
 
-// expired lists the complete Operations that were kept long enough, and when the next expires. An Operation stays while
+// expiredOperations lists the complete Operations that were kept long enough, and when the next expires. An Operation stays while
 // the ledger may still reserve it, or an open grant names it.
-func (l *ledger) expired() ([]v1alpha1.Operation, time.Time) {
-	granted := l.granted()
+func (l *ledger) expiredOperations() ([]v1alpha1.Operation, time.Time) {
+	granted := l.operationsWithOpenGrant()
 	byType := map[v1alpha1.OperationType][]v1alpha1.Operation{}
 	for i := range l.in.Operations {
 		op := l.in.Operations[i]
-		if op.Ended() && op.DeletionTimestamp.IsZero() && !granted[op.Name] && l.forgotten(op.Name) {
+		if op.Ended() && op.DeletionTimestamp.IsZero() && !granted[op.Name] && l.hasDropped(op.Name) {
 			byType[op.Spec.Type] = append(byType[op.Spec.Type], op)
 		}
 	}
@@ -31,7 +31,7 @@ func (l *ledger) expired() ([]v1alpha1.Operation, time.Time) {
 	var next time.Time
 	for _, ops := range byType {
 		slices.SortFunc(ops, func(a, b v1alpha1.Operation) int {
-			return cmp.Or(completedAt(&a).Compare(completedAt(&b)), byName(a, b))
+			return cmp.Or(completedAt(&a).Compare(completedAt(&b)), byAgeThenName(a, b))
 		})
 		for i := range ops {
 			end := completedAt(&ops[i]).Add(keepFor)
@@ -42,7 +42,7 @@ func (l *ledger) expired() ([]v1alpha1.Operation, time.Time) {
 			}
 		}
 	}
-	slices.SortFunc(expired, byName)
+	slices.SortFunc(expired, byAgeThenName)
 	return expired, next
 }
 
@@ -53,9 +53,9 @@ func completedAt(op *v1alpha1.Operation) time.Time {
 	return op.CreationTimestamp.Time
 }
 
-// forgotten says whether the ledger has given out the Operation's number and no longer lists it. A stale ledger does
-// not know the number yet.
-func (l *ledger) forgotten(name string) bool {
+// hasDropped reports whether the stored ledger has given out the Operation's number and no longer lists it. A stale ledger does not have the
+// number yet.
+func (l *ledger) hasDropped(name string) bool {
 	sequence, err := numberOf(name)
 	if err != nil || sequence > l.in.Index.Status.Sequence {
 		return false
@@ -63,8 +63,8 @@ func (l *ledger) forgotten(name string) bool {
 	return !slices.ContainsFunc(l.in.Index.Status.Claims, func(c v1alpha1.Claim) bool { return c.Name == name })
 }
 
-// granted holds the Operations that an unfinished grant names.
-func (l *ledger) granted() map[string]bool {
+// operationsWithOpenGrant returns the names of the Operations that an unfinished grant names.
+func (l *ledger) operationsWithOpenGrant() map[string]bool {
 	named := map[string]bool{}
 	for i := range l.in.StatefulPods {
 		if p := &l.in.StatefulPods[i]; statefulpod.Open(p) {

@@ -10,26 +10,27 @@ import (
 	"assent.dev/assent/operator/internal/plan/maintenance"
 )
 
-// maintain adds what the nodes ask for: a disruption for temporary maintenance, a swap for a retired or lost node. The
-// pods of one node share an Operation. It returns the Operations' deadlines.
-func (l *ledger) maintain(wanted map[operationKey][]v1alpha1.ClaimedInstance) map[operationKey]*metav1.Time {
+// addMaintenance adds the instances for the maintenance requests to wanted: a disruption for temporary maintenance, a swap for a retired or
+// lost node. The pods of one node share an Operation. It returns the Operations' deadlines.
+func (l *ledger) addMaintenance(wanted map[operationKey][]v1alpha1.ClaimedInstance) map[operationKey]*metav1.Time {
 	deadlines := map[operationKey]*metav1.Time{}
 	for w := range l.in.Index.Spec.Maintenance {
 		request := &l.in.Index.Spec.Maintenance[w]
-		s := l.on(request)
-		if s == nil || !l.present(request.Index) || l.holds(v1alpha1.SwapPods, request.Index) {
+		s := l.statefulPodOnNode(request)
+		if s == nil || !l.isPresent(request.Index) || l.isReserved(v1alpha1.SwapPods, request.Index) {
 			continue
 		}
 		o := operationKey{kind: v1alpha1.Disrupt, cause: request.Cause, target: v1alpha1.Target{Node: request.Node}}
 		i := instanceOf(s)
 		switch {
 		case request.NodeGone && !s.Status.NodeLocal:
-			continue // its data is not lost with the node: it is put back with it, without a second StatefulPod
-		case request.Mode == maintenance.Permanent || l.surplus(request):
-			o.kind, o.target.Revision = v1alpha1.SwapPods, l.moveTo(s)
-			i.Replacement = l.highest(request.Index) + 1
+			continue // its data is not lost with the node: its Pod is recreated on the same PVCs, without a second StatefulPod
+		case request.Mode == maintenance.Permanent || l.isSurplusOnNode(request):
+			o.kind = v1alpha1.SwapPods
+			o.target.Revision = l.replacementRevision(s)
+			i.Replacement = l.highestIncarnation(request.Index) + 1
 		}
-		if l.holds(o.kind, request.Index) {
+		if l.isReserved(o.kind, request.Index) {
 			continue
 		}
 		wanted[o] = append(wanted[o], i)
@@ -40,8 +41,8 @@ func (l *ledger) maintain(wanted map[operationKey][]v1alpha1.ClaimedInstance) ma
 	return deadlines
 }
 
-// on is the index's oldest StatefulPod that has not left the request's node.
-func (l *ledger) on(request *v1alpha1.MaintenanceWish) *v1alpha1.StatefulPod {
+// statefulPodOnNode returns the index's oldest StatefulPod that has not left the request's node, or nil.
+func (l *ledger) statefulPodOnNode(request *v1alpha1.MaintenanceWish) *v1alpha1.StatefulPod {
 	var oldest *v1alpha1.StatefulPod
 	for i := range l.in.StatefulPods {
 		s := &l.in.StatefulPods[i]
@@ -55,15 +56,15 @@ func (l *ledger) on(request *v1alpha1.MaintenanceWish) *v1alpha1.StatefulPod {
 	return oldest
 }
 
-func (l *ledger) present(index int32) bool {
+func (l *ledger) isPresent(index int32) bool {
 	return slices.ContainsFunc(l.in.Index.Spec.Indices, func(e v1alpha1.StagedIndex) bool {
 		return e.Index == index && e.Presence == v1alpha1.Present
 	})
 }
 
-// moveTo is the Revision of a pod's replacement. A swap keeps the Revision. Only an unavailable pod gets the desired
+// replacementRevision returns the Revision of a pod's replacement. A swap keeps the Revision. Only an unavailable pod gets the desired
 // one, which may repair it.
-func (l *ledger) moveTo(s *v1alpha1.StatefulPod) string {
+func (l *ledger) replacementRevision(s *v1alpha1.StatefulPod) string {
 	for _, e := range l.in.Index.Spec.Indices {
 		if e.Index == s.Spec.Index && !s.Status.Available && e.Revision != "" {
 			return e.Revision
@@ -72,9 +73,9 @@ func (l *ledger) moveTo(s *v1alpha1.StatefulPod) string {
 	return s.Spec.Revision
 }
 
-// surplus says whether nodeGroup Swap moves this pod for good. On an emptied node, the lowest indices up to
+// isSurplusOnNode reports whether nodeGroup Swap moves this pod for good. On an emptied node, the lowest indices up to
 // maxUnavailable get a disruption; the others are the surplus.
-func (l *ledger) surplus(request *v1alpha1.MaintenanceWish) bool {
+func (l *ledger) isSurplusOnNode(request *v1alpha1.MaintenanceWish) bool {
 	d := l.in.Set.Spec.Disruption
 	if d == nil || d.NodeGroup != v1alpha1.NodeGroupSwap || !request.Emptied {
 		return false
@@ -88,7 +89,7 @@ func (l *ledger) surplus(request *v1alpha1.MaintenanceWish) bool {
 	return lower >= l.maxUnavailable()
 }
 
-// maxUnavailable is the hard cap of the whole set, over all its blocks.
+// maxUnavailable returns the hard cap of the whole set, over all its blocks.
 func (l *ledger) maxUnavailable() int32 {
 	var wanted []int32
 	for i := range l.in.Blocks {

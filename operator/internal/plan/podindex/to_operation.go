@@ -23,75 +23,75 @@ type operationKey struct {
 	target v1alpha1.Target
 }
 
-// reserve reserves every index that differs from its desired state, unless a reservation of the same type holds it. It
+// reserveOperations reserves every index that differs from its desired state, unless a reservation of the same type holds it. It
 // returns whether an index has to wait for the scale-in of another block.
-func (l *ledger) reserve() (turn bool) {
+func (l *ledger) reserveOperations() (waitsForOtherBlock bool) {
 	wanted := map[operationKey][]v1alpha1.ClaimedInstance{}
 	for _, e := range l.in.Index.Spec.Indices {
-		o, ok := l.needs(e)
-		if ok && !l.holds(o.kind, e.Index) {
-			i := l.instance(e.Index)
+		o, ok := l.neededOperation(e)
+		if ok && !l.isReserved(o.kind, e.Index) {
+			i := l.instanceAt(e.Index)
 			i.Canary = e.Canary
 			if o.kind == v1alpha1.ScaleOut && o.cause != v1alpha1.CauseRestore {
-				i.Incarnation = l.incarnation(e.Index)
+				i.Incarnation = l.incarnationForScaleOut(e.Index)
 			}
 			wanted[o] = append(wanted[o], i)
 		}
 	}
-	deadlines := l.maintain(wanted)
+	deadlines := l.addMaintenance(wanted)
 	l.addRebuilds(wanted)
-	if index, ok, later := l.scaleIn(); ok {
-		wanted[operationKey{kind: v1alpha1.ScaleIn, cause: v1alpha1.CauseEdit}] = []v1alpha1.ClaimedInstance{l.instance(index)}
+	index, ok, later := l.nextScaleIn()
+	if ok {
+		wanted[operationKey{kind: v1alpha1.ScaleIn, cause: v1alpha1.CauseEdit}] = []v1alpha1.ClaimedInstance{l.instanceAt(index)}
 	} else {
-		turn = later
+		waitsForOtherBlock = later
 	}
-	for _, o := range sorted(wanted) {
+	for _, o := range sortedKeys(wanted) {
 		l.sequence++
 		instances := wanted[o]
 		slices.SortFunc(instances, func(a, b v1alpha1.ClaimedInstance) int { return cmp.Compare(a.Index, b.Index) })
-		l.reserved = append(l.reserved, v1alpha1.Claim{
+		l.newReservations = append(l.newReservations, v1alpha1.Claim{
 			Name: v1alpha1.OperationName(l.in.Index.Spec.Set, l.in.Index.Spec.Block, o.kind, l.sequence),
 			Type: o.kind, Cause: o.cause, Target: o.target, Deadline: deadlines[o], Instances: instances, Generation: l.in.Index.Generation,
 		})
 	}
-	l.reservations = append(l.reservations, l.reserved...)
-	return turn
+	l.reservations = append(l.reservations, l.newReservations...)
+	return waitsForOtherBlock
 }
 
-// needs says which Operation would bring a present index to its desired state.
-func (l *ledger) needs(e v1alpha1.StagedIndex) (operationKey, bool) {
+// neededOperation returns the Operation that would bring a present index to its desired state, if it needs one now.
+func (l *ledger) neededOperation(e v1alpha1.StagedIndex) (operationKey, bool) {
 	pod := l.statefulPods[e.Index]
 	switch {
 	case e.Presence != v1alpha1.Present:
 		return operationKey{}, false
 	case !workload.Of(l.in.Set).Creates() && (pod == nil || pod.Spec.State == v1alpha1.Stopped || e.Revision == "" || e.Restart != statefulpod.WantedRestart(pod)):
-		// The workload's controller adds pods. Another restart than the pod's own is from a PodIndex that lags.
+		// The workload's controller adds pods. A restart that differs from the pod's own comes from a PodIndex that lags.
 		return operationKey{}, false
-	case pod != nil && lost(pod) && (pod.Spec.Revision == e.Revision || l.holds(v1alpha1.SwapPods, e.Index)):
+	case pod != nil && needsRestore(pod) && (pod.Spec.Revision == e.Revision || l.isReserved(v1alpha1.SwapPods, e.Index)):
 		return operationKey{kind: v1alpha1.ScaleOut, cause: v1alpha1.CauseRestore, target: v1alpha1.Target{Revision: pod.Spec.Revision, Restart: pod.Spec.Restart}}, true
-	case l.holds(v1alpha1.SwapPods, e.Index), pod != nil && pod.Spec.State == v1alpha1.Stopped && l.holds(v1alpha1.Disrupt, e.Index):
-		// It is being moved, or waits for its node: what else is wanted of it comes after.
+	case l.isReserved(v1alpha1.SwapPods, e.Index), pod != nil && pod.Spec.State == v1alpha1.Stopped && l.isReserved(v1alpha1.Disrupt, e.Index):
+		// It is being moved, or waits for its node: any other change comes afterwards.
 		return operationKey{}, false
 	case pod == nil || pod.Spec.State == v1alpha1.Stopped:
 		// While it is being scaled in, the StatefulPod goes first: going back is a new Operation, after it. A new pod
 		// carries the restart that was asked for last, so that it is not restarted for it.
 		return operationKey{kind: v1alpha1.ScaleOut, cause: v1alpha1.CauseEdit, target: v1alpha1.Target{Revision: e.Revision, Restart: e.Restart}},
-			!l.holds(v1alpha1.ScaleIn, e.Index)
+			!l.isReserved(v1alpha1.ScaleIn, e.Index)
 	case pod.Spec.Revision != e.Revision || pod.Spec.Restart != e.Restart:
 		return operationKey{
 			kind: v1alpha1.Deployment, cause: deploymentCause(e, pod),
 			target: v1alpha1.Target{Revision: e.Revision, Restart: e.Restart},
 		}, true
-	case statefulpod.NeedsToRejoin(pod) && !l.holds(v1alpha1.ScaleIn, e.Index):
-		// It was to leave, and is wanted after all. What its application did by then keeps it down until it joins anew.
+	case statefulpod.NeedsToRejoin(pod) && !l.isReserved(v1alpha1.ScaleIn, e.Index):
+		// Its scale-in was called off after its application had removed the member. It stays down until a restart lets it join again.
 		return operationKey{kind: v1alpha1.Deployment, cause: v1alpha1.CauseRestart, target: v1alpha1.Target{Revision: e.Revision, Restart: e.Restart}}, true
 	}
 	return operationKey{}, false
 }
 
-// lost says whether the StatefulPod's Pod was taken away by nobody who was allowed to, and only comes back with an
-// approval.
-func lost(pod *v1alpha1.StatefulPod) bool {
+// needsRestore reports whether the StatefulPod's Pod was removed without a grant, and comes back only with an approval.
+func needsRestore(pod *v1alpha1.StatefulPod) bool {
 	return pod.Spec.RestoreNeedsApproval && pod.Spec.State == v1alpha1.Running && meta.IsStatusConditionTrue(pod.Status.Conditions, v1alpha1.ConditionPodLost)
 }
 
@@ -105,28 +105,34 @@ func deploymentCause(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
 	return v1alpha1.CauseRollout
 }
 
-// scaleIn picks the set's next index to remove, if it is in this block; sooner ranks the candidates. A set has one open
+// nextScaleIn picks the set's next index to remove, if it is in this block; firstToRemove ranks the candidates. A set has one open
 // scale-in, unless its policy lets several pods prepare. A pod that is down may always join pods that are up, which may be
-// waiting for it to go. later says that this block has a candidate whose turn has not come.
-func (l *ledger) scaleIn() (index int32, ok, later bool) {
+// waiting for it to go. later is true if this block has a candidate whose turn has not come.
+func (l *ledger) nextScaleIn() (index int32, ok, later bool) {
 	var next, here *v1alpha1.StatefulPod
-	open, downOpen := int32(0), false
+	open := int32(0)
+	downOpen := false // an open scale-in is for a pod that is down
 	for i := range l.in.Blocks {
 		b := &l.in.Blocks[i]
-		reservations, mine := b.Status.Claims, b.Spec.Block == l.in.Index.Spec.Block
+		reservations := b.Status.Claims
+		mine := b.Spec.Block == l.in.Index.Spec.Block
 		if mine {
-			b, reservations = l.in.Index, l.reservations
+			b = l.in.Index
+			reservations = l.reservations
 		}
 		for _, e := range b.Spec.Indices {
 			pod := l.statefulPods[e.Index]
 			switch {
-			case holds(reservations, v1alpha1.ScaleIn, e.Index):
-				open, downOpen = open+1, downOpen || pod == nil || !pod.Status.Available
-			case pod == nil, e.Presence != v1alpha1.Absent, holds(reservations, v1alpha1.SwapPods, e.Index):
+			case hasReservation(reservations, v1alpha1.ScaleIn, e.Index):
+				open++
+				if pod == nil || !pod.Status.Available {
+					downOpen = true
+				}
+			case pod == nil, e.Presence != v1alpha1.Absent, hasReservation(reservations, v1alpha1.SwapPods, e.Index):
 			default:
-				next = l.sooner(next, pod)
+				next = l.firstToRemove(next, pod)
 				if mine {
-					here = l.sooner(here, pod)
+					here = l.firstToRemove(here, pod)
 				}
 			}
 		}
@@ -134,32 +140,36 @@ func (l *ledger) scaleIn() (index int32, ok, later bool) {
 	if here == nil {
 		return 0, false, false
 	}
-	if here != next || downOpen || open >= l.maxScaleIns() && here.Status.Available {
+	if here != next || downOpen {
+		return 0, false, true
+	}
+	if open >= l.maxScaleIns() && here.Status.Available {
 		return 0, false, true
 	}
 	return here.Spec.Index, true, false
 }
 
-// maxScaleIns is how many scale-ins may be open, as the policy said of one that prepares in this block.
+// maxScaleIns returns how many scale-ins may be open. That is one, unless the policy has allowed more in its answer about a scale-in that
+// prepares in this block.
 func (l *ledger) maxScaleIns() int32 {
-	most := int32(1)
+	limit := int32(1)
 	for _, op := range l.ops {
 		if op.Spec.Type == v1alpha1.ScaleIn && len(op.Status.Instances) > 0 && len(op.Status.Instances[0].NeedsSince) > 0 {
-			most = max(most, op.Status.Instances[0].MaxPreparing)
+			limit = max(limit, op.Status.Instances[0].MaxPreparing)
 		}
 	}
-	return most
+	return limit
 }
 
-// sooner picks the pod to remove first: the one that is down, else the one that spec.scaleIn names, else the higher
+// firstToRemove picks the pod to remove first: the one that is down, else the one that spec.scaleIn names, else the higher
 // index.
-func (l *ledger) sooner(a, b *v1alpha1.StatefulPod) *v1alpha1.StatefulPod {
+func (l *ledger) firstToRemove(a, b *v1alpha1.StatefulPod) *v1alpha1.StatefulPod {
 	if a == nil {
 		return b
 	}
 	first := b.Spec.Index > a.Spec.Index
-	if l.named(a) != l.named(b) {
-		first = l.named(b)
+	if l.isListedForScaleIn(a) != l.isListedForScaleIn(b) {
+		first = l.isListedForScaleIn(b)
 	}
 	if a.Status.Available != b.Status.Available {
 		first = a.Status.Available
@@ -170,18 +180,18 @@ func (l *ledger) sooner(a, b *v1alpha1.StatefulPod) *v1alpha1.StatefulPod {
 	return a
 }
 
-// named says whether the set wants the pod's index removed before others.
-func (l *ledger) named(p *v1alpha1.StatefulPod) bool {
+// isListedForScaleIn reports whether spec.scaleIn lists the pod's index.
+func (l *ledger) isListedForScaleIn(p *v1alpha1.StatefulPod) bool {
 	set := l.in.Set
 	return set != nil && set.Spec.ScaleIn != nil && slices.Contains(set.Spec.ScaleIn.Indices, p.Spec.Index)
 }
 
-// instance describes the index's newest StatefulPod. Without one, it has the highest replacement number ever used.
-func (l *ledger) instance(index int32) v1alpha1.ClaimedInstance {
+// instanceAt describes the index's newest StatefulPod. Without one, it has the highest replacement number ever used.
+func (l *ledger) instanceAt(index int32) v1alpha1.ClaimedInstance {
 	if p := l.statefulPods[index]; p != nil {
 		return instanceOf(p)
 	}
-	return v1alpha1.ClaimedInstance{Index: index, Incarnation: l.highest(index)}
+	return v1alpha1.ClaimedInstance{Index: index, Incarnation: l.highestIncarnation(index)}
 }
 
 func instanceOf(p *v1alpha1.StatefulPod) v1alpha1.ClaimedInstance {
@@ -192,9 +202,10 @@ func instanceOf(p *v1alpha1.StatefulPod) v1alpha1.ClaimedInstance {
 	return i
 }
 
-// highest is the highest replacement number that the index ever had. Volumes outlive a set and its ledger.
-func (l *ledger) highest(index int32) int32 {
-	highest := l.left[index].highest
+// highestIncarnation returns the highest replacement number that the index ever had. It also reads that from PVCs, which outlive a set and
+// its ledger.
+func (l *ledger) highestIncarnation(index int32) int32 {
+	highest := l.leftovers[index].highest
 	for _, known := range l.in.Index.Status.Incarnations {
 		if known.Index == index {
 			highest = max(highest, known.Incarnation)
@@ -206,48 +217,49 @@ func (l *ledger) highest(index int32) int32 {
 	return highest
 }
 
-// incarnation is the replacement number for a scale-out. It is that of the existing StatefulPod, or of the claims with
-// the index's data, unless the set does not reuse claims. It need not be the highest: a swap may have been called off,
-// or have kept the old claims.
-func (l *ledger) incarnation(index int32) int32 {
-	switch left := l.left[index]; {
+// incarnationForScaleOut returns the replacement number for a scale-out. It is that of the existing StatefulPod, or of the PVCs with the
+// index's data, unless the set does not reuse PVCs. It need not be the highest: a swap may have been called off, or have kept the
+// old PVCs.
+func (l *ledger) incarnationForScaleOut(index int32) int32 {
+	left := l.leftovers[index]
+	switch {
 	case l.statefulPods[index] != nil:
 		return l.statefulPods[index].Spec.Incarnation
-	case !l.in.Set.ReusesClaims() && l.existed(index):
-		return l.highest(index) + 1
+	case !l.in.Set.ReusesClaims() && l.mayHaveExisted(index):
+		return l.highestIncarnation(index) + 1
 	case left.hasData:
 		return left.data
 	}
-	return l.highest(index)
+	return l.highestIncarnation(index)
 }
 
-// existed says whether the index may ever have had a pod. A memory that cannot be read is taken for yes.
-func (l *ledger) existed(index int32) bool {
+// mayHaveExisted reports whether the index may ever have had a pod. If status.everAvailable cannot be parsed, it assumes so.
+func (l *ledger) mayHaveExisted(index int32) bool {
 	ranges, err := indexrange.Parse(l.in.Set.Status.EverAvailable)
-	_, left := l.left[index]
-	return remembered(l.in.Index, index) || left || err != nil ||
+	_, left := l.leftovers[index]
+	return hasIncarnationEntry(l.in.Index, index) || left || err != nil ||
 		slices.ContainsFunc(ranges, func(r indexrange.Range) bool { return r.First <= index && index <= r.Last })
 }
 
-// remembered says whether the ledger knows a replacement number of the index.
-func remembered(x *v1alpha1.PodIndex, index int32) bool {
+// hasIncarnationEntry reports whether the PodIndex's status has a replacement number for the index.
+func hasIncarnationEntry(x *v1alpha1.PodIndex, index int32) bool {
 	return slices.ContainsFunc(x.Status.Incarnations, func(i v1alpha1.IndexIncarnation) bool { return i.Index == index })
 }
 
-// leftBehind is what claims tell of an index.
+// leftBehind is what the existing PVCs show about an index.
 type leftBehind struct {
-	// highest replacement number that has left a claim.
+	// highest is the highest replacement number that has a PVC.
 	highest int32
-	// data is the highest replacement number whose claims hold the index's data. A replacement that was never available
+	// data is the highest replacement number whose PVCs hold the index's data. A replacement that was never available
 	// has at most a part of the data.
 	data    int32
 	hasData bool
 }
 
-func toLeft(claims []corev1.PersistentVolumeClaim) map[int32]leftBehind {
+func leftoversByIndex(pvcs []corev1.PersistentVolumeClaim) map[int32]leftBehind {
 	all := map[int32]leftBehind{}
-	for i := range claims {
-		c := &claims[i]
+	for i := range pvcs {
+		c := &pvcs[i]
 		index, incarnation, ok := v1alpha1.IdentityOf(c.Labels)
 		if !ok || c.DeletionTimestamp != nil {
 			continue
@@ -255,24 +267,25 @@ func toLeft(claims []corev1.PersistentVolumeClaim) map[int32]leftBehind {
 		left := all[index]
 		left.highest = max(left.highest, incarnation)
 		if c.Annotations[v1alpha1.AnnotationFilling] == "" {
-			left.data, left.hasData = max(left.data, incarnation), true
+			left.data = max(left.data, incarnation)
+			left.hasData = true
 		}
 		all[index] = left
 	}
 	return all
 }
 
-// LooksForClaims says whether the block may reserve an index that has no StatefulPod: its data may have been left behind.
+// LooksForClaims reports whether the block may reserve an index that has no StatefulPod. Its data may then be in existing PVCs.
 func LooksForClaims(in Input) bool {
 	l := newLedger(in)
-	l.release()
+	l.releaseEnded()
 	return slices.ContainsFunc(in.Index.Spec.Indices, func(e v1alpha1.StagedIndex) bool {
-		return e.Presence == v1alpha1.Present && l.statefulPods[e.Index] == nil && !l.holds(v1alpha1.ScaleOut, e.Index)
+		return e.Presence == v1alpha1.Present && l.statefulPods[e.Index] == nil && !l.isReserved(v1alpha1.ScaleOut, e.Index)
 	})
 }
 
-// sorted lists the Operations in the order in which they get their sequence numbers.
-func sorted(operations map[operationKey][]v1alpha1.ClaimedInstance) []operationKey {
+// sortedKeys lists the Operations in the order in which they get their sequence numbers.
+func sortedKeys(operations map[operationKey][]v1alpha1.ClaimedInstance) []operationKey {
 	return slices.SortedFunc(maps.Keys(operations), func(a, b operationKey) int {
 		return cmp.Or(
 			cmp.Compare(a.kind, b.kind), cmp.Compare(a.cause, b.cause),
@@ -282,7 +295,7 @@ func sorted(operations map[operationKey][]v1alpha1.ClaimedInstance) []operationK
 	})
 }
 
-// ToOperation is the Operation exactly as reserved.
+// ToOperation returns the Operation exactly as reserved.
 func ToOperation(index *v1alpha1.PodIndex, c v1alpha1.Claim) v1alpha1.Operation {
 	op := v1alpha1.Operation{
 		ObjectMeta: metav1.ObjectMeta{

@@ -24,9 +24,9 @@ func (l *ledger) addRebuilds(wanted map[operationKey][]v1alpha1.ClaimedInstance)
 	}
 }
 
-// holdsRebuild reports whether a rebuild's reservation has the index. It stands beside that of a drain, whose pod may never return.
+// holdsRebuild reports whether a rebuild's reservation has the index. It may exist beside that of a drain, whose pod may never return.
 func (l *ledger) holdsRebuild(index int32) bool {
 	return slices.ContainsFunc(l.reservations, func(c v1alpha1.Claim) bool {
-		return c.Cause == v1alpha1.CauseRebuild && reserves(&c, index)
+		return c.Cause == v1alpha1.CauseRebuild && reservesIndex(&c, index)
 	})
 }

@@ -11,11 +11,11 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-func (l *ledger) status() v1alpha1.PodIndexStatus {
+func (l *ledger) toStatus() v1alpha1.PodIndexStatus {
 	s := v1alpha1.PodIndexStatus{
 		ObservedGeneration: l.in.Index.Generation,
 		Sequence:           l.sequence,
-		Incarnations:       l.incarnations(),
+		Incarnations:       l.highestIncarnations(),
 		Open:               int32(len(l.reservations)),
 	}
 	if len(l.reservations) > 0 {
@@ -29,7 +29,7 @@ func (l *ledger) status() v1alpha1.PodIndexStatus {
 			continue
 		}
 		s.Wanted++
-		if l.settled(e) {
+		if l.isSettled(e) {
 			s.Settled++
 		}
 	}
@@ -57,18 +57,18 @@ func (l *ledger) postponedUntil(next v1alpha1.PodIndexStatus) time.Time {
 	return time.Time{}
 }
 
-// settled says whether a present index is available as wanted and nothing is open for it.
-func (l *ledger) settled(e v1alpha1.StagedIndex) bool {
+// isSettled reports whether a present index is available as wanted and nothing is open for it.
+func (l *ledger) isSettled(e v1alpha1.StagedIndex) bool {
 	pod := l.statefulPods[e.Index]
-	if _, differs := l.needs(e); differs || pod == nil || !pod.Status.Available || pod.Spec.State != v1alpha1.Running {
+	_, differs := l.neededOperation(e)
+	if differs || pod == nil || !pod.Status.Available || pod.Spec.State != v1alpha1.Running {
 		return false
 	}
-	return !slices.ContainsFunc(l.reservations, func(c v1alpha1.Claim) bool { return reserves(&c, e.Index) })
+	return !slices.ContainsFunc(l.reservations, func(c v1alpha1.Claim) bool { return reservesIndex(&c, e.Index) })
 }
 
-// incarnations keeps the highest replacement number of each index. Number 0 needs an entry only if claims are not
-// reused.
-func (l *ledger) incarnations() []v1alpha1.IndexIncarnation {
+// highestIncarnations returns the highest replacement number of each index. Number 0 needs an entry only if PVCs are not reused.
+func (l *ledger) highestIncarnations() []v1alpha1.IndexIncarnation {
 	highest := map[int32]int32{}
 	for _, i := range l.in.Index.Status.Incarnations {
 		highest[i.Index] = i.Incarnation
@@ -78,7 +78,7 @@ func (l *ledger) incarnations() []v1alpha1.IndexIncarnation {
 			highest[index] = max(highest[index], pod.Spec.Incarnation)
 		}
 	}
-	for index, left := range l.left {
+	for index, left := range l.leftovers {
 		if index/v1alpha1.BlockSize == l.in.Index.Spec.Block && left.highest > 0 {
 			highest[index] = max(highest[index], left.highest)
 		}

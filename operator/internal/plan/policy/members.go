@@ -15,54 +15,63 @@ import (
 )
 
 const (
-	// maxSecrets of one set's pods are granted.
+	// maxSecrets is how many Secrets of one set's pods the ACM may read.
 	maxSecrets = 16
-	// maxSilent members of one set are named.
+	// maxSilent is how many members that do not answer a set's status lists.
 	maxSilent = 8
-	// A pod that stops during a look is no news. A grant needs time to reach the API server's authorizer.
-	patience, grantPatience = 2 * time.Second, 30 * time.Second
+	// problemDelay is how long a problem must last before it is reported: a pod may just have stopped during the check.
+	problemDelay = 2 * time.Second
+	// forbiddenDelay applies instead while a new permission may not have reached the API server's authorizer.
+	forbiddenDelay = 30 * time.Second
 )
 
 // Sight is what an ACM sees of one application.
 type Sight struct {
-	// Silent: the ACM has not answered, or has no such policy now. Asks is false when the policy looks at pods only.
-	Silent, Asks bool
+	// Silent is true if the ACM has not answered, or has no such policy now.
+	Silent bool
+	// Asks is true if the ACM queries the members. It is false if the policy uses only the state of the pods.
+	Asks bool
 	// Members are the Ready pods, and Advice and Unseen are for the first that is not visible.
 	Members []v1alpha1.PolicyMember
 	Advice  string
 	Unseen  v1alpha1.Unseen
 	// SetOf has each member's set, by pod.
 	SetOf map[string]string
-	// Secrets are those that the ACM wants to read. Forbidden: it may not yet.
+	// Secrets are those that the ACM needs to read. Forbidden is true if it may not read them yet.
 	Secrets   []string
 	Forbidden bool
 	// Outside are members that are up and have no pod in the application.
 	Outside []string
-	// NoneSeen is true if no member tells its state. DataAtRisk are the pods whose members report a failing disk, or no persistence.
+	// NoneSeen is true if no member reports its state. DataAtRisk are the pods whose members report a failing disk, or no persistence.
 	NoneSeen   bool
 	DataAtRisk []string
 }
 
-// Look is one look at an application. Nothing in it is changed.
+// Look is one check of an application's members. Its methods do not change it.
 type Look struct {
 	Sight
 	// Sets are the application's, and StatefulSets all of the namespace.
 	Sets         []v1alpha1.LiStatefulSet
 	StatefulSets []metav1.PartialObjectMetadata
-	// Troubled is since when each earlier look has found a problem; zero if the last found none.
+	// Troubled is since when every earlier check has found a problem; zero if the last found none.
 	Troubled, Now time.Time
-	// Before is what the last look saw.
+	// Before is what the last check saw.
 	Before Sight
 }
 
-// steadied lets a member that times out keep what it said at the last look. One slow answer makes no member silent, and hides no refusal.
-func (l Look) steadied() Look {
+// withoutSingleTimeouts returns a copy in which a member that has timed out once keeps its result of the last check. So one slow answer
+// neither makes a member silent nor hides a refusal.
+func (l Look) withoutSingleTimeouts() Look {
 	before := map[string]v1alpha1.PolicyMember{}
 	for _, m := range l.Before.Members {
 		before[m.Pod] = m
 	}
-	if !slices.ContainsFunc(l.Members, definite) && slices.ContainsFunc(l.Members, func(m v1alpha1.PolicyMember) bool { return m.TimedOut && definite(before[m.Pod]) }) {
-		l.Advice, l.Unseen = l.Before.Advice, l.Before.Unseen
+	timeoutHidesProblem := slices.ContainsFunc(l.Members, func(m v1alpha1.PolicyMember) bool {
+		return m.TimedOut && hasDefiniteProblem(before[m.Pod])
+	})
+	if timeoutHidesProblem && !slices.ContainsFunc(l.Members, hasDefiniteProblem) {
+		l.Advice = l.Before.Advice
+		l.Unseen = l.Before.Unseen
 	}
 	l.Members = slices.Clone(l.Members)
 	for i, m := range l.Members {
@@ -70,14 +79,14 @@ func (l Look) steadied() Look {
 			l.Members[i] = was
 		}
 	}
-	slices.SortStableFunc(l.Members, tellingFirst)
+	slices.SortStableFunc(l.Members, definiteProblemsFirst)
 	return l
 }
 
-func definite(m v1alpha1.PolicyMember) bool { return m.Message != "" && !m.TimedOut }
+func hasDefiniteProblem(m v1alpha1.PolicyMember) bool { return m.Message != "" && !m.TimedOut }
 
-// tellingFirst puts a definite problem before a time-out, and that before a member that is visible.
-func tellingFirst(a, b v1alpha1.PolicyMember) int {
+// definiteProblemsFirst puts a definite problem before a time-out, and that before a member that is visible.
+func definiteProblemsFirst(a, b v1alpha1.PolicyMember) int {
 	rank := func(m v1alpha1.PolicyMember) int {
 		switch {
 		case m.Visible:
@@ -90,21 +99,23 @@ func tellingFirst(a, b v1alpha1.PolicyMember) int {
 	return rank(a) - rank(b)
 }
 
-// problem is the reason and the message of a condition that is False; empty when all is well.
-func (l Look) problem() (reason, message string) {
+// visibilityProblem returns the reason and the message for the condition MembersVisible if that is False. Otherwise both are empty.
+func (l Look) visibilityProblem() (reason, message string) {
 	unseen := slices.DeleteFunc(slices.Clone(l.Members), func(m v1alpha1.PolicyMember) bool { return m.Visible })
 	if len(unseen) > 0 {
 		return "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s; %s", len(unseen), len(l.Members), unseen[0].Pod, unseen[0].Message, l.Advice)
 	}
-	if message = l.outside(); message != "" {
+	message = l.membersOutsideMessage()
+	if message != "" {
 		return "MembersOutside", message
 	}
 	return "", ""
 }
 
-// Trouble is Troubled for the next look.
+// Trouble returns the value of Troubled for the next check.
 func (l Look) Trouble() time.Time {
-	switch reason, _ := l.problem(); {
+	reason, _ := l.visibilityProblem()
+	switch {
 	case reason == "":
 		return time.Time{}
 	case l.Troubled.IsZero():
@@ -113,44 +124,55 @@ func (l Look) Trouble() time.Time {
 	return l.Troubled
 }
 
-// doubts says whether a problem is too young to be told.
-func (l Look) doubts() bool {
+// problemIsUnconfirmed reports whether a problem is too recent to be reported.
+func (l Look) problemIsUnconfirmed() bool {
 	age := l.Now.Sub(l.Trouble())
-	return age < patience || l.Forbidden && age < grantPatience
+	return age < problemDelay || (l.Forbidden && age < forbiddenDelay)
 }
 
-// Status is a set's after the look. Pods are the set's own.
+// Status returns the set's status after the check. pods are the set's own.
 func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.LiStatefulSetStatus {
 	s := set.Status
 	if l.Silent {
 		return s
 	}
-	s.Conditions, s.Secrets = slices.Clone(s.Conditions), l.granted(s.Secrets, pods)
-	s.UnseenSince, s.DataAtRisk = l.unseen(&set.Status)
+	s.Conditions = slices.Clone(s.Conditions)
+	s.Secrets = l.secretsToGrant(s.Secrets, pods)
+	s.UnseenSince, s.DataAtRisk = l.nextUnseenState(&set.Status)
 	c := metav1.Condition{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(l.Now)}
-	steady := l.steadied()
-	c.Reason, c.Message = steady.problem()
-	switch open := l.doubts() || len(l.Members) == 0; {
+	steady := l.withoutSingleTimeouts()
+	c.Reason, c.Message = steady.visibilityProblem()
+	undecided := l.problemIsUnconfirmed() || len(l.Members) == 0
+	switch {
 	case !l.Asks:
 		meta.RemoveStatusCondition(&s.Conditions, c.Type)
-		s.SilentMembers, s.Unseen = nil, v1alpha1.Unseen{}
+		s.SilentMembers = nil
+		s.Unseen = v1alpha1.Unseen{}
 		return s
-	case open && meta.FindStatusCondition(s.Conditions, c.Type) != nil:
+	case undecided && meta.FindStatusCondition(s.Conditions, c.Type) != nil:
 		return s
-	case open:
-		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "Connecting", "the ACM asks the pods once they are Ready"
+	case undecided:
+		c.Status = metav1.ConditionUnknown
+		c.Reason = "Connecting"
+		c.Message = "the ACM asks the pods once they are Ready"
 	case c.Reason == "":
-		c.Status, c.Reason, c.Message = metav1.ConditionTrue, "Visible", "each Ready pod answers the ACM"
+		c.Status = metav1.ConditionTrue
+		c.Reason = "Visible"
+		c.Message = "each Ready pod answers the ACM"
 	}
 	meta.SetStatusCondition(&s.Conditions, c)
-	if s.SilentMembers, s.Unseen = nil, (v1alpha1.Unseen{}); c.Status == metav1.ConditionFalse {
-		s.SilentMembers, s.Unseen = steady.silent(set.Name), steady.Unseen
+	s.SilentMembers = nil
+	s.Unseen = v1alpha1.Unseen{}
+	if c.Status == metav1.ConditionFalse {
+		s.SilentMembers = steady.silentMembers(set.Name)
+		s.Unseen = steady.Unseen
 	}
 	return s
 }
 
-// silent are the set's members that do not answer. If none answers, the login or the port is more likely at fault than the members.
-func (l Look) silent(set string) []v1alpha1.PolicyMember {
+// silentMembers returns the set's members that do not answer. If none answers, it returns nil: the login or the port is then more likely at
+// fault than the members.
+func (l Look) silentMembers(set string) []v1alpha1.PolicyMember {
 	own := slices.DeleteFunc(slices.Clone(l.Members), func(m v1alpha1.PolicyMember) bool { return l.SetOf[m.Pod] != set })
 	unseen := slices.DeleteFunc(slices.Clone(own), func(m v1alpha1.PolicyMember) bool { return m.Visible })
 	if len(unseen) == 0 || len(unseen) == len(own) {
@@ -159,8 +181,9 @@ func (l Look) silent(set string) []v1alpha1.PolicyMember {
 	return unseen[:min(len(unseen), maxSilent)]
 }
 
-// granted takes the ACM's word only for Secrets that a pod gets anyway. A grant outlasts the restart of the only pod.
-func (l Look) granted(before []string, pods []corev1.Pod) (names []string) {
+// secretsToGrant returns the Secrets that the ACM may read. Of those that it asks for, it gets only the ones that a pod uses anyway, or that
+// it had before. The permission outlasts the restart of the only pod.
+func (l Look) secretsToGrant(before []string, pods []corev1.Pod) (names []string) {
 	for _, name := range l.Secrets {
 		if slices.Contains(before, name) || slices.ContainsFunc(pods, func(p corev1.Pod) bool { return connection.Uses(&p.Spec, name) }) {
 			names = append(names, name)
@@ -172,14 +195,14 @@ func (l Look) granted(before []string, pods []corev1.Pod) (names []string) {
 	return names[:min(len(names), maxSecrets)]
 }
 
-// Again is when to look next. Each look logs in to every member.
+// Again returns the delay before the next check. Each check logs in to every member.
 func (l Look) Again() time.Duration {
 	switch {
 	case l.Silent:
 		return 5 * time.Second
 	case !l.Asks:
 		return 2 * time.Minute
-	case l.doubts():
+	case l.problemIsUnconfirmed():
 		return time.Second
 	case len(l.Members) == 0, !l.Trouble().IsZero():
 		return 5 * time.Second
@@ -187,8 +210,9 @@ func (l Look) Again() time.Duration {
 	return 30 * time.Second
 }
 
-// outside names the members of other StatefulSets. A member that no set of the namespace can have runs elsewhere, and just counts.
-func (l Look) outside() string {
+// membersOutsideMessage returns a message about members that run in a StatefulSet outside the application, or "". A member that fits no
+// StatefulSet of the namespace runs elsewhere, and is not reported.
+func (l Look) membersOutsideMessage() string {
 	var own, others []metav1.PartialObjectMetadata
 	for _, s := range l.StatefulSets {
 		if slices.ContainsFunc(l.Sets, func(set v1alpha1.LiStatefulSet) bool { return set.Name == s.Name }) {
@@ -197,12 +221,14 @@ func (l Look) outside() string {
 			others = append(others, s)
 		}
 	}
-	for _, fits := range []func(member string, s *metav1.PartialObjectMetadata) bool{
-		func(member string, s *metav1.PartialObjectMetadata) bool { return setOfHost(member) == s.Name },
-		func(member string, s *metav1.PartialObjectMetadata) bool { // members that go by address or by id
-			return setOfHost(member) == "" && slices.ContainsFunc(own, func(o metav1.PartialObjectMetadata) bool { return sameChart(&o, s) })
-		},
-	} {
+	byHostName := func(member string, s *metav1.PartialObjectMetadata) bool {
+		return setOfHost(member) == s.Name
+	}
+	// This is for members that are known by address or by id.
+	byChart := func(member string, s *metav1.PartialObjectMetadata) bool {
+		return setOfHost(member) == "" && slices.ContainsFunc(own, func(o metav1.PartialObjectMetadata) bool { return sameChart(&o, s) })
+	}
+	for _, fits := range []func(string, *metav1.PartialObjectMetadata) bool{byHostName, byChart} {
 		for i := range others {
 			members := slices.DeleteFunc(slices.Clone(l.Outside), func(member string) bool { return !fits(member, &others[i]) })
 			if len(members) > 0 {
@@ -214,7 +240,7 @@ func (l Look) outside() string {
 	return ""
 }
 
-// setOfHost is db for db-0.db.shop.svc:27017; empty when the name is no pod's.
+// setOfHost returns db for db-0.db.shop.svc:27017, and "" if the name is not that of a pod.
 func setOfHost(member string) string {
 	pod := member[:strings.IndexAny(member+".", ".:")]
 	pod = pod[strings.LastIndexAny(pod, "@/")+1:]
@@ -224,7 +250,7 @@ func setOfHost(member string) string {
 	return ""
 }
 
-// sameChart goes by Kubernetes' recommended labels.
+// sameChart reports whether two objects have the same instance and name, by Kubernetes' recommended labels.
 func sameChart(a, b *metav1.PartialObjectMetadata) bool {
 	const instance, name = "app.kubernetes.io/instance", "app.kubernetes.io/name"
 	return a.Labels[instance] != "" && a.Labels[instance] == b.Labels[instance] && a.Labels[name] == b.Labels[name]

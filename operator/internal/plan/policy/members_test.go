@@ -88,7 +88,7 @@ func TestOneTimeOut(t *testing.T) {
 func TestAGrantGetsTime(t *testing.T) {
 	l, s := lookAtDB(), refuses
 	s.Forbidden = true
-	for range grantPatience / time.Second {
+	for range forbiddenDelay / time.Second {
 		require.Contains(t, l.after(s), "Unknown")
 	}
 	require.Contains(t, l.after(s), "False")
@@ -98,13 +98,13 @@ func TestOnlySecretsOfThePodsAreGranted(t *testing.T) {
 	from := corev1.EnvFromSource{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "own"}}}
 	pods := []corev1.Pod{{Spec: corev1.PodSpec{Containers: []corev1.Container{{EnvFrom: []corev1.EnvFromSource{from}}}}}}
 	l, own := Look{Sight: answers}, []string{"own"}
-	require.Empty(t, l.granted(own, pods), "the ACM wants it no more")
+	require.Empty(t, l.secretsToGrant(own, pods), "the ACM wants it no more")
 	l.Secrets = []string{"foreign", "own"}
-	require.Equal(t, own, l.granted(nil, pods))
-	require.Equal(t, own, Look{Sight: Sight{Asks: true}}.granted(own, nil), "the only pod restarts")
-	require.Empty(t, Look{}.granted(own, pods), "another policy decides")
+	require.Equal(t, own, l.secretsToGrant(nil, pods))
+	require.Equal(t, own, Look{Sight: Sight{Asks: true}}.secretsToGrant(own, nil), "the only pod restarts")
+	require.Empty(t, Look{}.secretsToGrant(own, pods), "another policy decides")
 	l.Secrets = strings.Split("abcdefghijklmnopq", "")
-	require.Equal(t, l.Secrets[:maxSecrets], l.granted(l.Secrets, nil))
+	require.Equal(t, l.Secrets[:maxSecrets], l.secretsToGrant(l.Secrets, nil))
 }
 
 func TestMembersOfOtherStatefulSetsAreNamed(t *testing.T) {
@@ -117,9 +117,9 @@ func TestMembersOfOtherStatefulSetsAreNamed(t *testing.T) {
 		"arbiter-0.arbiter.shop.svc:27017": "arbiter", "rabbit@arbiter-12.x": "arbiter", "10.0.0.7:6379": "replicas", "db-3": "", "far-0.example.com": "",
 	} {
 		if l.Outside = []string{member}; want == "" {
-			require.Empty(t, l.outside(), member)
+			require.Empty(t, l.membersOutsideMessage(), member)
 			continue
 		}
-		require.Regexp(t, "^StatefulSet "+want+" is outside application db.*"+member+"; run: kubectl assent scan -n shop$", l.outside())
+		require.Regexp(t, "^StatefulSet "+want+" is outside application db.*"+member+"; run: kubectl assent scan -n shop$", l.membersOutsideMessage())
 	}
 }

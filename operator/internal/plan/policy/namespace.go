@@ -15,7 +15,7 @@ const (
 	maxPolicyBytes = 4 << 20
 )
 
-// Secrets are those that the ACM may read in the namespace of these Policies and sets, sorted.
+// Secrets returns the sorted names of the Secrets that the ACM may read in the namespace of these Policies and sets.
 func Secrets(all []v1alpha1.Policy, sets []v1alpha1.LiStatefulSet) (names []string) {
 	for i := range sets {
 		names = append(names, sets[i].Status.Secrets...)
@@ -27,14 +27,17 @@ func Secrets(all []v1alpha1.Policy, sets []v1alpha1.LiStatefulSet) (names []stri
 	return slices.Compact(names)
 }
 
-// TooMany says why a Policy does not fit beside those of its namespace; empty when it does, or when it does not grow.
+// TooMany returns why a Policy exceeds the limits of its namespace. It is empty if the Policy fits, or does not grow.
 func TooMany(p *v1alpha1.Policy, stored []v1alpha1.Policy) string {
 	own := sizeOf(p)
-	count, size := 1, own
+	count := 1
+	size := own
 	for i := range stored {
-		switch other := sizeOf(&stored[i]); {
+		other := sizeOf(&stored[i])
+		switch {
 		case stored[i].Name != p.Name:
-			count, size = count+1, size+other
+			count++
+			size += other
 		case own <= other:
 			return ""
 		}

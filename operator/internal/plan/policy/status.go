@@ -16,16 +16,16 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// maxMembers of one set stand in a status.
+// maxMembers is how many members of one set a Policy's status lists.
 const maxMembers = 16
 
 // Report is what an ACM says of a Policy.
 type Report struct {
 	// Silent says why the ACM has not answered. All but Unsupported is empty then.
 	Silent string
-	// Unsupported says that the ACM reads no Policies, as an earlier release.
+	// Unsupported is true for an ACM that reads no Policies, such as an earlier release.
 	Unsupported bool
-	// Current says that it has tried this generation.
+	// Current is true if the ACM has tried to load this generation.
 	Current                  bool
 	Revision, Problem, Floor string
 	// OutdatedTests names the tests that passed before an upgrade and fail now.
@@ -51,7 +51,7 @@ func Sets(p *v1alpha1.Policy, all []v1alpha1.LiStatefulSet) map[string]string {
 	return sets
 }
 
-// Wanted is how many members the sets should have together.
+// Wanted returns how many members the sets should have together.
 func Wanted(sets map[string]string, all []v1alpha1.LiStatefulSet) (wanted int) {
 	for i := range all {
 		if sets[all[i].Name] != "" {
@@ -61,26 +61,27 @@ func Wanted(sets map[string]string, all []v1alpha1.LiStatefulSet) (wanted int) {
 	return wanted
 }
 
-// StoredName is that of the ControllerRevision with some rules. A Policy that is created again has others.
+// StoredName returns the name of the ControllerRevision that stores the rules with that digest. It has the UID, so a recreated Policy gets
+// other names.
 func StoredName(p *v1alpha1.Policy, digest string) string {
 	return fmt.Sprintf("%s-%.8s-%s", p.Name, p.UID, digest)
 }
 
-// StoredDigest is the digest in StoredName.
+// StoredDigest returns the digest of the Policy's last good rules, from their StoredName.
 func StoredDigest(p *v1alpha1.Policy) string {
 	return strings.TrimPrefix(p.Status.LastGood, StoredName(p, ""))
 }
 
 const reasonUnsupported = "Unsupported"
 
-// Unseen says whether the ACM may not know of a new Policy yet. A failed report changes nothing about that.
+// Unseen reports whether the ACM may not know of a new Policy yet. A failed report changes nothing about that.
 // Only an ACM that reads no Policies is not waited for.
 func Unseen(p *v1alpha1.Policy) bool {
 	ready := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.PolicyReady)
 	return p.Status.ObservedGeneration == 0 && (ready == nil || ready.Reason != reasonUnsupported)
 }
 
-// Status is the Policy's after a report. Without news the last known revision, floor and members stay.
+// Status returns the Policy's status after a report. If the report is not current, the last known revision, floor and members stay.
 func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, now time.Time) v1alpha1.PolicyStatus {
 	s := *p.Status.DeepCopy()
 	set := func(kind string, status metav1.ConditionStatus, reason, message string) {
@@ -101,7 +102,9 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 		}
 		return s
 	}
-	s.ObservedGeneration, s.Revision, s.Floor = p.Generation, r.Revision, r.Floor
+	s.ObservedGeneration = p.Generation
+	s.Revision = r.Revision
+	s.Floor = r.Floor
 	switch {
 	case r.Problem == "" && p.Spec.Targets != nil && len(sets) == 0:
 		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "SelectsNothing", "spec.targets finds no StatefulSet and no pod that this Policy could decide for. "+
@@ -121,7 +124,8 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
 		members := slices.SortedFunc(slices.Values(r.Members[name]), unseenFirst)
 		for _, m := range members {
-			if all++; !m.Visible {
+			all++
+			if !m.Visible {
 				unseen = append(unseen, m)
 			}
 		}
@@ -133,7 +137,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	case all == 0:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "no member is asked, since the sets have no pods or nothing decides")
 	case len(unseen) > 0:
-		first := slices.MinFunc(unseen, tellingFirst)
+		first := slices.MinFunc(unseen, definiteProblemsFirst)
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s", len(unseen), all, first.Pod, first.Message))
 	case all < wanted:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "PodsMissing", fmt.Sprintf("the ACM sees %d of %d members; the others have no pod, or are not guarded yet", all, wanted))
@@ -144,20 +148,25 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 }
 
 func unseenFirst(a, b v1alpha1.PolicyMember) int {
-	return cmp.Or(tellingFirst(a, b), strings.Compare(a.Pod, b.Pod))
+	return cmp.Or(definiteProblemsFirst(a, b), strings.Compare(a.Pod, b.Pod))
 }
 
-// Again is when to ask the ACM next: soon after a condition has changed or while one is not true, and seldom at rest.
+// Again returns the delay before the next report: short after a condition has changed or while one is not true, and otherwise long.
 func Again(s v1alpha1.PolicyStatus, now time.Time) time.Duration {
-	const least, troubled, atRest = 200 * time.Millisecond, 5 * time.Second, 30 * time.Second
-	again := atRest
+	const (
+		minDelay      = 200 * time.Millisecond
+		troubledDelay = 5 * time.Second
+		idleDelay     = 30 * time.Second
+	)
+	again := idleDelay
 	for _, c := range s.Conditions {
-		if again = min(again, now.Sub(c.LastTransitionTime.Time)/2); c.Status != metav1.ConditionTrue && len(s.Sets) > 0 {
-			again = min(again, troubled)
+		again = min(again, now.Sub(c.LastTransitionTime.Time)/2)
+		if c.Status != metav1.ConditionTrue && len(s.Sets) > 0 {
+			again = min(again, troubledDelay)
 		}
 	}
 	if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.PolicyMembersVisible) {
 		return max(again, time.Second) // each report logs in to every member
 	}
-	return max(again, least)
+	return max(again, minDelay)
 }

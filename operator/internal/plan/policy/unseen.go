@@ -12,9 +12,9 @@ import (
 // maxDataAtRisk is the CRD's limit.
 const maxDataAtRisk = 256
 
-// unseen returns the set's next unseenSince and dataAtRisk. They are in the status so that they outlast the operator and the ACM.
+// nextUnseenState returns the set's next unseenSince and dataAtRisk. They are in the status so that they outlast the operator and the ACM.
 // The transition time of MembersVisible would not do: one silent member makes that condition False too.
-func (l Look) unseen(before *v1alpha1.LiStatefulSetStatus) (since *metav1.Time, dataAtRisk []string) {
+func (l Look) nextUnseenState(before *v1alpha1.LiStatefulSetStatus) (since *metav1.Time, dataAtRisk []string) {
 	if !l.Asks {
 		return nil, nil
 	}
@@ -26,14 +26,14 @@ func (l Look) unseen(before *v1alpha1.LiStatefulSetStatus) (since *metav1.Time, 
 		return nil, dataAtRisk
 	case before.UnseenSince != nil:
 		return before.UnseenSince, dataAtRisk
-	case l.doubts() || len(l.Members) == 0:
+	case l.problemIsUnconfirmed() || len(l.Members) == 0:
 		return nil, dataAtRisk
 	}
 	// The API server keeps whole seconds. Rounding down would shorten the wait.
 	return &metav1.Time{Time: l.Now.Truncate(time.Second).Add(time.Second)}, dataAtRisk
 }
 
-// dataAtRisk keeps a pod listed until its member is visible and reports no risk.
+// dataAtRisk returns the pods whose data is at risk. A pod stays listed until its member is visible and reports no risk.
 func (l Look) dataAtRisk(before []string) []string {
 	pods := slices.Clone(l.DataAtRisk)
 	for _, pod := range before {

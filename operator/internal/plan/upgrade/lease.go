@@ -17,7 +17,7 @@ const (
 // LeaseDuration returns how long other runs must wait after a renewal with this State.
 func (s State) LeaseDuration() time.Duration {
 	for _, m := range s.Members {
-		if m.taken() && m.Stage == Running {
+		if m.isTaken() && m.Stage == Running {
 			return longLease
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxDrains ends the chase of pods that tolerate the cordon, and come back after each drain.
+	// maxDrains limits the drains of a node, because of pods that tolerate the cordon, and come back after each drain.
 	maxDrains = 5
 	// checkEvery is how soon a check that has failed runs again.
 	checkEvery = 10 * time.Second
@@ -51,7 +51,7 @@ func (p *planner) advanceEmptying(m *member) {
 	switch {
 	case m.node == nil:
 		p.giveBack(m, EventGivenBack, "was deleted before its command")
-	case p.failed():
+	case p.hasFailed():
 		p.giveBack(m, EventGivenBack, "is given back")
 	case !closed:
 		p.closeIfUnobstructed(m)
@@ -205,7 +205,7 @@ func (p *planner) commandWaitsFor(m *member) string {
 	// A resumed run must finish the nodes whose command has begun, even if its limit is lower than their number.
 	begun := 0
 	for _, other := range p.members {
-		if other.taken() && other.Stage.CommandBegan() {
+		if other.isTaken() && other.Stage.CommandBegan() {
 			begun++
 		}
 	}
@@ -229,7 +229,7 @@ func (p *planner) advanceRunning(m *member) {
 		// The write before the command has failed, so the command has not begun.
 		p.enterStage(m, Emptying)
 		p.advanceEmptying(m)
-	case p.failed():
+	case p.hasFailed():
 		m.stuck = true
 		p.stopJob(m)
 	case !m.node.Spec.Unschedulable:
@@ -302,7 +302,7 @@ func (p *planner) advanceChecking(m *member) {
 
 // cleanNode removes from a node that is not taken whatever the upgrade has left there.
 func (p *planner) cleanNode(m *member) {
-	if m.node == nil || m.taken() {
+	if m.node == nil || m.isTaken() {
 		return
 	}
 	hasRecord := m.record.Stage != "" || hasOldTaint(m.node)

@@ -257,7 +257,7 @@ func (p *planner) reportWait(m *member, text string, routine bool) {
 	p.Events = append(p.Events, Event{Kind: EventWaiting, Node: m.Name, Text: text, Left: p.timeLeft(m), Routine: routine})
 }
 
-func (p *planner) failed() bool { return len(p.Memory.failures) > 0 }
+func (p *planner) hasFailed() bool { return len(p.Memory.failures) > 0 }
 
 // failRun lets the nodes that are in progress end, and takes no further one.
 func (p *planner) failRun(m *member, reason string) {

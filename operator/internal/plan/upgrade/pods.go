@@ -21,7 +21,7 @@ type Pod struct {
 	Pending, Ready, Terminating bool
 }
 
-// PodsOf leaves out the pods that have ended, and those that kubectl drain never evicts: mirror pods and pods of DaemonSets.
+// PodsOf converts the pods. It omits those that have ended, and those that kubectl drain never evicts: mirror pods and pods of DaemonSets.
 func PodsOf(all []corev1.Pod) (pods []Pod) {
 	for i := range all {
 		p := &all[i]

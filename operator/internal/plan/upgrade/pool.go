@@ -47,7 +47,7 @@ func (p *planner) lackingNodes() (lacking []string) {
 		case m.Skipped:
 		case defect != "":
 			lacking = append(lacking, m.Name+" "+defect)
-		case m.taken() || m.node.Spec.Unschedulable:
+		case m.isTaken() || m.node.Spec.Unschedulable:
 			lacking = append(lacking, m.Name+" is cordoned")
 		}
 	}
@@ -116,7 +116,7 @@ func (p *planner) replaceMember(m *member, successor *corev1.Node) {
 func (p *planner) giveBackExcess() {
 	excess := len(p.lackingNodes()) - p.maxLacking()
 	for _, m := range slices.Backward(p.members) {
-		if excess > 0 && m.taken() && m.Stage == Emptying {
+		if excess > 0 && m.isTaken() && m.Stage == Emptying {
 			p.giveBack(m, EventGivenBack, "comes later: the pool lacks too many nodes")
 			excess--
 		}
@@ -134,10 +134,10 @@ func (p *planner) advancePool() {
 	switch {
 	case slices.ContainsFunc(p.Actions, func(a Action) bool { return a.Write != nil || a.Inspect }):
 		// The Nodes are about to change.
-	case len(waiting) > 0 && !p.failed():
+	case len(waiting) > 0 && !p.hasFailed():
 		p.takeNodes(waiting)
 	case p.inProgress():
-	case p.failed():
+	case p.hasFailed():
 		p.endRun()
 	default:
 		p.awaitReturns()
@@ -196,7 +196,7 @@ func isOpen(m *member) bool { return m.node != nil && !m.node.Spec.Unschedulable
 // setAsideHeldNode gives back a node that an application has held for a while, and reports whether there was one.
 func (p *planner) setAsideHeldNode() bool {
 	for _, m := range p.members {
-		if !m.taken() || m.Stage != Emptying || m.setAside || !m.record.Stage.Taken() {
+		if !m.isTaken() || m.Stage != Emptying || m.setAside || !m.record.Stage.Taken() {
 			continue
 		}
 		t := turn.Of(m.node)
@@ -365,7 +365,7 @@ func (p *planner) missingAfterUpgrade(m *member) (text string, limit time.Durati
 }
 
 func (p *planner) endRun() {
-	p.Result = &Result{Failures: p.Memory.failures, LeftOut: map[string]string{}, Finished: !p.failed()}
+	p.Result = &Result{Failures: p.Memory.failures, LeftOut: map[string]string{}, Finished: !p.hasFailed()}
 	for _, m := range p.members {
 		switch {
 		case m.Stage == Done:

@@ -48,7 +48,7 @@ type Member struct {
 	Stage Stage     `json:"stage"`
 	// Skipped means that the user has taken the node out of the pool. Its Stage no longer changes.
 	Skipped bool `json:"skipped,omitempty"`
-	// MarkID tells the operator's answer to this attempt from an older one.
+	// MarkID distinguishes the operator's answer to this attempt from an older one.
 	MarkID string `json:"markID,omitempty"`
 	// BootID is the node's boot ID before the command.
 	BootID string `json:"bootID,omitempty"`
@@ -62,7 +62,7 @@ type Member struct {
 	Predecessor string `json:"predecessor,omitempty"`
 }
 
-func (m *Member) taken() bool { return !m.Skipped && m.Stage.Taken() }
+func (m *Member) isTaken() bool { return !m.Skipped && m.Stage.Taken() }
 
 // State is what an upgrade keeps from one run to the next.
 type State struct {
@@ -91,7 +91,7 @@ func (s State) Clone() State {
 // TakenNodes returns the names of the nodes that the upgrade keeps closed.
 func (s State) TakenNodes() (names []string) {
 	for _, m := range s.Members {
-		if m.taken() {
+		if m.isTaken() {
 			names = append(names, m.Name)
 		}
 	}
@@ -121,7 +121,7 @@ type Request struct {
 // Begin returns the State that a run starts with, and whether that resumes an upgrade. stored is nil if the Lease has no State.
 func Begin(stored *State, selected []corev1.Node, r Request) (state State, resumed bool, err error) {
 	if stored != nil {
-		resumed, err = stored.resumes(r)
+		resumed, err = stored.isResumedBy(r)
 	}
 	switch {
 	case err != nil:
@@ -141,8 +141,8 @@ func Begin(stored *State, selected []corev1.Node, r Request) (state State, resum
 	return state, resumed, state.skipNodes(r.Skip)
 }
 
-// resumes reports whether the request goes on with this upgrade. A new upgrade may replace it only while no node is taken.
-func (s State) resumes(r Request) (bool, error) {
+// isResumedBy reports whether the request goes on with this upgrade. A new upgrade may replace it only while no node is taken.
+func (s State) isResumedBy(r Request) (bool, error) {
 	var difference string
 	switch {
 	case s.Command != r.Command:
