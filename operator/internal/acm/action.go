@@ -38,7 +38,7 @@ func (p Policies) RunAction(ctx context.Context, policy types.NamespacedName, r 
 		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: policy.Namespace, Name: r.Application, Policy: policy.Name}, Record: record,
 	})
 	if err != nil {
-		return acmv1.CutText(fmt.Sprintf("ACM %q: %s", r.ACM, plain(status.Convert(err))), maxFailure)
+		return acmv1.CutText(fmt.Sprintf("ACM %q: %s", r.ACM, describeCallError(status.Convert(err))), maxFailure)
 	}
 	r.Answer = acmv1.CutText(response.GetAnswer(), maxFailure)
 	return acmv1.CutText(response.GetFailure(), maxFailure)

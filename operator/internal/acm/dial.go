@@ -25,15 +25,16 @@ type Connections map[string]grpc.ClientConnInterface
 // Files are the operator's certificate, its key and the CAs of the ACMs' certificates.
 type Files = transport.Files
 
-// Security says how connections are encrypted. Files go first, and count for every ACM. Without either a connection is plain.
+// Security says how connections are encrypted. Files take precedence, and apply to every ACM.
 type Security struct {
 	Files Files
-	// Own gives the certificate that the operator made for itself. It is shown at OwnHosts only: other ACMs would not know it.
+	// Own returns the certificate that the operator has issued to itself. It is used for OwnHosts only, since other ACMs would not trust it. A
+	// connection with neither Files nor Own is not encrypted.
 	Own      func() (*tls.Config, error)
 	OwnHosts []string
 }
 
-// Dial opens connections to the ACMs, by name. Nothing is sent before the first question. Names are looked up again when
+// Dial opens connections to the ACMs, by name. Nothing is sent before the first request. Names are looked up again when
 // a connection ends, so that replicas can come and go.
 func Dial(addresses map[string]string, security Security, c clock.Clock, log logr.Logger) (Connections, func() error, error) {
 	connections := Connections{}
@@ -46,11 +47,11 @@ func Dial(addresses map[string]string, security Security, c clock.Clock, log log
 		return errors.Join(errs...)
 	}
 	for name, address := range addresses {
-		shown, err := security.credentials(address, log.WithValues("acm", name))
+		creds, err := security.credentialsFor(address, log.WithValues("acm", name))
 		if err != nil {
 			return nil, nil, errors.Join(err, closeAll())
 		}
-		conn, err := grpc.NewClient(address, append(transport.DialOptions(), grpc.WithTransportCredentials(shown), resolve.WithoutBackoff(c))...)
+		conn, err := grpc.NewClient(address, append(transport.DialOptions(), grpc.WithTransportCredentials(creds), resolve.WithoutBackoff(c))...)
 		if err != nil {
 			return nil, nil, errors.Join(fmt.Errorf("opening a connection to ACM %q at %s: %w", name, address, err), closeAll())
 		}
@@ -60,32 +61,32 @@ func Dial(addresses map[string]string, security Security, c clock.Clock, log log
 	return connections, closeAll, nil
 }
 
-func (s Security) credentials(address string, log logr.Logger) (credentials.TransportCredentials, error) {
+func (s Security) credentialsFor(address string, log logr.Logger) (credentials.TransportCredentials, error) {
 	if s.Files != (Files{}) {
 		return s.Files.Credentials(func(err error) { log.Error(err, "certificates for the ACMs not read") })
 	}
 	// A target is [scheme://[resolver]/]host:port (gRPC's doc/naming.md).
 	if host, _, err := net.SplitHostPort(path.Base(address)); err == nil && slices.Contains(s.OwnHosts, host) {
-		return renewed{credentials.NewTLS(nil), s.Own}, nil
+		return renewingCredentials{credentials.NewTLS(nil), s.Own}, nil
 	}
 	log.Info("the connection is not encrypted; on more than one machine use --acm-secret, or --acm-tls-cert, --acm-tls-key and --acm-tls-ca")
 	return insecure.NewCredentials(), nil
 }
 
-// renewed gives each handshake the certificates of that moment.
-type renewed struct {
+// renewingCredentials uses the current certificates for each handshake.
+type renewingCredentials struct {
 	credentials.TransportCredentials
-	now func() (*tls.Config, error)
+	currentConfig func() (*tls.Config, error)
 }
 
 // ClientHandshake shows our certificate and checks that of the server.
-func (r renewed) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	config, err := r.now()
+func (r renewingCredentials) ClientHandshake(ctx context.Context, serverName string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	config, err := r.currentConfig()
 	if err != nil {
 		return nil, nil, err
 	}
-	return credentials.NewTLS(config).ClientHandshake(ctx, authority, raw)
+	return credentials.NewTLS(config).ClientHandshake(ctx, serverName, raw)
 }
 
 // Clone returns the receiver, which has no state.
-func (r renewed) Clone() credentials.TransportCredentials { return r }
+func (r renewingCredentials) Clone() credentials.TransportCredentials { return r }

@@ -25,7 +25,7 @@ func TestTheOperatorsOwnCertificateIsShownToItsOwnACMOnly(t *testing.T) {
 		"dns:///acm.team-a.svc:50051":                           "insecure",
 		"unix:///run/acm.sock":                                  "insecure",
 	} {
-		shown, err := security.credentials(address, logr.Discard())
+		shown, err := security.credentialsFor(address, logr.Discard())
 		require.NoError(t, err)
 		require.Equal(t, want, shown.Info().SecurityProtocol, address)
 	}

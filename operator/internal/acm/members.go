@@ -17,12 +17,13 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// lookLimit leaves the ACM time to read a Secret, and to wait for a member that hangs.
-const lookLimit = 10 * time.Second
+// membersTimeout leaves the ACM time to read a Secret, and to wait for a member that hangs.
+const membersTimeout = 10 * time.Second
 
-// members gives an empty answer for an ACM that does not know the call.
-func (p Policies) members(ctx context.Context, set *v1alpha1.LiStatefulSet, podSpec []byte) (*acmv1.GetMembersResponse, error) {
-	conn, name := p.Connections[set.ACMName()], set.ApplicationName()
+// getMembers calls GetMembers. The response is nil if the set's ACM is not configured, or does not implement the call.
+func (p Policies) getMembers(ctx context.Context, set *v1alpha1.LiStatefulSet, podSpec []byte) (*acmv1.GetMembersResponse, error) {
+	conn := p.Connections[set.ACMName()]
+	name := set.ApplicationName()
 	if conn == nil {
 		return nil, nil
 	}
@@ -35,23 +36,26 @@ func (p Policies) members(ctx context.Context, set *v1alpha1.LiStatefulSet, podS
 	return r, err
 }
 
-// See has the set's ACM ask the members of its application.
+// See has the set's ACM query the members of its application, and returns what it sees.
 func (p Policies) See(ctx context.Context, set *v1alpha1.LiStatefulSet) policy.Sight {
-	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
 	defer cancel()
-	r, err := p.members(ctx, set, nil)
+	r, err := p.getMembers(ctx, set, nil)
 	sight := policy.Sight{
 		Silent: err != nil, Asks: r.GetAsks(), Advice: acmv1.CutBundleError(r.GetAdvice()), Secrets: r.GetSecrets(), Forbidden: r.GetForbidden(), Outside: r.GetOutside(),
 	}
-	sight.NoneSeen, sight.DataAtRisk = r.GetUnseen(), r.GetDataAtRisk()
+	sight.NoneSeen = r.GetUnseen()
+	sight.DataAtRisk = r.GetDataAtRisk()
 	sight.Unseen.ConnectionHelps = r.GetConnectionHelps()
-	// These go into a command.
+	// The name and the key appear in a command that the user may copy, so they must be valid.
 	if len(validation.IsDNS1123Subdomain(r.GetRefusedSecret()))+len(validation.IsConfigMapKey(r.GetRefusedKey())) == 0 {
-		sight.Unseen.RefusedSecret, sight.Unseen.RefusedKey = r.GetRefusedSecret(), r.GetRefusedKey()
+		sight.Unseen.RefusedSecret = r.GetRefusedSecret()
+		sight.Unseen.RefusedKey = r.GetRefusedKey()
 	}
 	sight.SetOf = map[string]string{}
 	for _, m := range r.GetMembers() {
-		sight.Members, sight.SetOf[m.GetPod()] = append(sight.Members, memberOf(m)), m.GetSet()
+		sight.Members = append(sight.Members, memberOf(m))
+		sight.SetOf[m.GetPod()] = m.GetSet()
 	}
 	p.keepFactsFresh(ctx, set, sight)
 	return sight
@@ -65,11 +69,11 @@ func memberOf(m *acmv1.MemberSight) v1alpha1.PolicyMember {
 	return v1alpha1.PolicyMember{Pod: m.GetPod(), Visible: m.GetProblem() == "", Message: acmv1.CutBundleError(m.GetProblem()), TimedOut: timedOut}
 }
 
-// Secrets are those that the set's ACM would read for such pods; none when it does not tell at once.
+// Secrets returns the Secrets that the set's ACM would read for such pods, or none if it does not answer within a second.
 func (p Policies) Secrets(ctx context.Context, set *v1alpha1.LiStatefulSet, pod *corev1.PodSpec) []string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	raw, _ := json.Marshal(pod)      //nolint:errcheck // it was decoded from JSON
-	r, _ := p.members(ctx, set, raw) //nolint:errcheck // the set's status will tell
+	raw, _ := json.Marshal(pod)         //nolint:errcheck // it was decoded from JSON
+	r, _ := p.getMembers(ctx, set, raw) //nolint:errcheck // the set's status will report it
 	return r.GetSecrets()
 }

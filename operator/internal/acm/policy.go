@@ -19,17 +19,18 @@ import (
 // findLimit is below the time that the API server waits for a webhook.
 const findLimit = 3 * time.Second
 
-// Policies asks ACMs whether they could decide by a policy.
+// Policies makes the blocking calls to the ACMs: lookups and checks of policies, previews, and actions.
 type Policies struct {
 	// Cluster is the name by which this cluster is known to the ACMs.
 	Cluster     string
 	Connections Connections
 }
 
-// Fault is what an ACM says is wrong with a policy as such: that it knows none of that name, or that it cannot be used. Empty
-// when it has it, and when nobody can tell. The pod is any that the application has.
+// Fault returns why the ACM cannot use a policy: it has none of that name, or the policy is invalid. The result is empty if the policy is
+// usable, or if no ACM answers. pod is any pod of the application.
 func (p Policies) Fault(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string {
-	if r, _ := p.preview(ctx, acm, application, policy, pod); strings.HasPrefix(r.GetCode(), "bundle.") {
+	r, _ := p.previewForLookup(ctx, acm, application, policy, pod)
+	if strings.HasPrefix(r.GetCode(), "bundle.") {
 		return acmv1.CutText(r.GetCode()+": "+r.GetMessage(), acmv1.MaxReasonMessage)
 	}
 	return ""
@@ -43,15 +44,15 @@ func (p Policies) Find(ctx context.Context, set *v1alpha1.LiStatefulSet) acmrequ
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
 	application := types.NamespacedName{Namespace: set.Namespace, Name: set.ApplicationName()}
-	r, answered := p.preview(ctx, set.ACMName(), application, set.Spec.Policy, v1alpha1.PodName(set.Name, 0, 0))
+	r, answered := p.previewForLookup(ctx, set.ACMName(), application, set.Spec.Policy, v1alpha1.PodName(set.Name, 0, 0))
 	if r.GetCode() == acmrequest.CodeNoBundle {
 		return acmrequest.PolicyLookup{Missing: acmv1.CutText(r.GetMessage(), acmv1.MaxReasonMessage)}
 	}
 	return acmrequest.PolicyLookup{Found: answered}
 }
 
-// preview returns the first reason against disrupting the pod, unless a rule gave it, and whether an ACM answered.
-func (p Policies) preview(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) (*acmv1.Reason, bool) {
+// previewForLookup returns the first reason against disrupting the pod, unless a rule gave it, and whether an ACM answered.
+func (p Policies) previewForLookup(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) (*acmv1.Reason, bool) {
 	conn := p.Connections[acm]
 	if conn == nil {
 		return nil, false
@@ -61,18 +62,21 @@ func (p Policies) preview(ctx context.Context, acm string, application types.Nam
 		Type:        acmv1.OperationType_OPERATION_TYPE_DISRUPTION, Pods: []string{pod},
 	}
 	ctx = transport.ForApplication(transport.AsPolicyLookup(ctx), p.Cluster, application.Namespace, application.Name)
-	for range replicas + 1 {
+	for range maxReplicaRetries + 1 {
 		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, request)
-		// Our ACM makes no decision that it could put the reason in.
-		if code, message, _ := strings.Cut(status.Convert(err).Message(), ": "); strings.HasPrefix(code, "bundle.") {
+		// Without a usable bundle our ACM makes no decision, so the reason is in the error.
+		code, message, _ := strings.Cut(status.Convert(err).Message(), ": ")
+		if strings.HasPrefix(code, "bundle.") {
 			return &acmv1.Reason{Code: code, Message: message}, true
 		}
 		if err != nil || len(response.GetDecisions()) == 0 || len(response.GetDecisions()[0].GetReasons()) == 0 {
 			return nil, err == nil || status.Code(err) == codes.Unimplemented // an ACM without previews will never say more
 		}
-		if r := response.GetDecisions()[0].GetReasons()[0]; acmrequest.ByPolicy(acmrequest.ReasonOf(r)) {
+		r := response.GetDecisions()[0].GetReasons()[0]
+		if acmrequest.ByPolicy(acmrequest.ReasonOf(r)) {
 			return nil, true
-		} else if r.GetCode() != acmrequest.CodeNotDeciding { // else another replica decides
+		}
+		if r.GetCode() != acmrequest.CodeNotDeciding { // otherwise another replica decides
 			return r, true
 		}
 	}

@@ -19,15 +19,16 @@ import (
 // policyTimeout is below the time that the API server waits for the webhook of Policies.
 const policyTimeout = 4500 * time.Millisecond
 
-// call asks the Policy's ACM, always the same replica while that is there. It returns why there is no answer, or nothing.
-func (p Policies) call(ctx context.Context, object *v1alpha1.Policy, ask func(context.Context, acmv1.PolicyServiceClient) error) string {
+// callPolicyService calls the Policy's ACM, always the same replica while that is up. It returns why the call failed, or "".
+func (p Policies) callPolicyService(ctx context.Context, object *v1alpha1.Policy, ask func(context.Context, acmv1.PolicyServiceClient) error) string {
 	name := cmp.Or(object.Spec.ACM, "default")
 	if p.Connections[name] == nil {
 		return fmt.Sprintf("spec.acm: the operator has no --acm named %q", name)
 	}
 	ctx, cancel := context.WithTimeout(transport.ForApplication(ctx, p.Cluster, object.Namespace, object.Name), policyTimeout)
 	defer cancel()
-	switch err := ask(ctx, acmv1.NewPolicyServiceClient(p.Connections[name])); status.Code(err) {
+	err := ask(ctx, acmv1.NewPolicyServiceClient(p.Connections[name]))
+	switch status.Code(err) {
 	case codes.OK:
 		return ""
 	case codes.Unimplemented:
@@ -43,7 +44,7 @@ func (p Policies) call(ctx context.Context, object *v1alpha1.Policy, ask func(co
 
 // Check finds the mistakes of a Policy that is being applied.
 func (p Policies) Check(ctx context.Context, object *v1alpha1.Policy) (problems, warnings []string) {
-	if silent := p.call(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) error {
+	silent := p.callPolicyService(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) error {
 		raw, err := json.Marshal(object)
 		if err != nil {
 			return err
@@ -51,17 +52,18 @@ func (p Policies) Check(ctx context.Context, object *v1alpha1.Policy) (problems,
 		r, err := acm.CheckPolicy(ctx, &acmv1.CheckPolicyRequest{Cluster: p.Cluster, Namespace: object.Namespace, Object: raw})
 		problems, warnings = r.GetProblems(), r.GetWarnings()
 		return err
-	}); silent != "" {
+	})
+	if silent != "" {
 		return nil, []string{acmv1.UncheckedWarning(object.Namespace, object.Name, silent)}
 	}
 	return problems, warnings
 }
 
-// Report asks how a Policy stands, and whether the members of the sets can be seen.
+// Report returns the state of a Policy in its ACM, and whether the ACM sees the members of the sets.
 func (p Policies) Report(ctx context.Context, object *v1alpha1.Policy, sets map[string]string) policy.Report {
 	var r *acmv1.GetPolicyResponse
 	var unsupported bool
-	silent := p.call(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) (err error) {
+	silent := p.callPolicyService(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) (err error) {
 		r, err = acm.GetPolicy(ctx, &acmv1.GetPolicyRequest{
 			Cluster: p.Cluster, Namespace: object.Namespace, Name: object.Name, Sets: sets, StoredDigest: policy.StoredDigest(object),
 		})

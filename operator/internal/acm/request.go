@@ -7,7 +7,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// Encode is the whole request: the state, and who asks about which application.
+// Encode returns the Evaluate request: the application's state, with its name and the session.
 func Encode(cluster string, q acmrequest.Question) *acmv1.EvaluateRequest {
 	r := &acmv1.EvaluateRequest{
 		Application:   &acmv1.Application{Cluster: cluster, Namespace: q.Application.Namespace, Name: q.Application.Name, Policy: q.Policy},

@@ -25,17 +25,17 @@ const (
 	needFrame      = len(`{"action":"","subject":"","parameters":},`)
 )
 
-// Decode is the end of a question to which a response came: an answer, or acm.malformed.
+// Decode returns the answer in a response, or the failure acm.malformed.
 func Decode(r *acmv1.EvaluateResponse, q acmrequest.Question) acmrequest.Answer {
 	answer, err := answerOf(r, q)
 	if err != nil {
-		return failed(q, acmrequest.CodeMalformed, fmt.Sprintf("ACM %q: %v", q.ACM, err))
+		return failureAnswer(q, acmrequest.CodeMalformed, fmt.Sprintf("ACM %q: %v", q.ACM, err))
 	}
 	return answer
 }
 
-// answerOf reads a response to the question with that leadership term and number. What does not fit the question makes
-// the whole answer malformed; a decision about a pod that was not asked about is harmless and stays.
+// answerOf reads the response to a request. Anything that does not fit the request, such as another session or number, makes the whole
+// answer malformed. A decision about a pod that was not asked about is harmless, and is kept.
 func answerOf(r *acmv1.EvaluateResponse, q acmrequest.Question) (acmrequest.Answer, error) {
 	a := acmrequest.Answer{Session: q.Session, Number: q.Number, Problem: acmv1.CutBundleError(r.GetBundleError()), TakesOmitted: r.GetTakesOmitted()}
 	if r.GetSessionId() != q.Session || r.GetRequestNumber() != q.Number {
@@ -55,7 +55,7 @@ func answerOf(r *acmv1.EvaluateResponse, q acmrequest.Question) (acmrequest.Answ
 func decisionOf(d *acmv1.Decision) (acmrequest.Decision, error) {
 	out := acmrequest.Decision{
 		ID: d.GetDecisionId(), Operation: d.GetOperation(), Pod: d.GetPod(), Stage: v1alpha1.Stage(d.GetStage().Code()),
-		Verdict: acmrequest.Verdict(d.GetVerdict().Code()), RetryAfter: min(positive(d.GetRetryAfter()), acmv1.MaxRetryAfter),
+		Verdict: acmrequest.Verdict(d.GetVerdict().Code()), RetryAfter: min(nonNegativeDuration(d.GetRetryAfter()), acmv1.MaxRetryAfter),
 		Reasons: reasonsOf(d.GetReasons()), Revision: acmv1.CutBundleError(d.GetBundleRevision()),
 	}
 	if out.Stage == "" {
@@ -66,10 +66,11 @@ func decisionOf(d *acmv1.Decision) (acmrequest.Decision, error) {
 	}
 	var err error
 	out.MaxPreparing = min(max(d.GetMaxPreparing(), 0), acmv1.MaxPreparing)
-	if out.Needs, err = needsOf(d.GetNeeds()); err != nil {
+	out.Needs, err = needsOf(d.GetNeeds())
+	if err != nil {
 		return out, err
 	}
-	return out, evaluate(&out, d)
+	return out, readVerdictFields(&out, d)
 }
 
 // reasonsOf keeps the codes of the first reasons. Their messages share the room that is left, the first one first.
@@ -77,13 +78,15 @@ func reasonsOf(all []*acmv1.Reason) (out []v1alpha1.Reason) {
 	left := maxReasonBytes
 	for _, r := range all[:min(len(all), acmv1.MaxReasons)] {
 		read := acmrequest.ReasonOf(r)
-		if left -= reasonFrame + acmv1.TextSize(read.Code); read.Kind != "" {
+		left -= reasonFrame + acmv1.TextSize(read.Code)
+		if read.Kind != "" {
 			left -= len(`,"kind":""`) + len(read.Kind)
 		}
 		out = append(out, read)
 	}
 	for i := range out {
-		if size := len(`,"subject":""`) + acmv1.TextSize(out[i].Subject); out[i].Subject != "" && size <= left {
+		size := len(`,"subject":""`) + acmv1.TextSize(out[i].Subject)
+		if out[i].Subject != "" && size <= left {
 			left -= size
 		} else {
 			out[i].Subject = ""
@@ -103,14 +106,16 @@ func needsOf(all []*acmv1.Need) (out []v1alpha1.Need, err error) {
 		if err := acmv1.CheckNeed(n.GetAction(), n.GetSubject(), n.GetParameters().AsMap()); err != nil {
 			return nil, err
 		}
-		need, raw := v1alpha1.Need{Action: n.GetAction(), Subject: n.GetSubject(), ByACM: n.GetByAcm(), Undo: n.GetByAcm() && n.GetUndo()}, jsonOf(n.GetParameters())
+		need := v1alpha1.Need{Action: n.GetAction(), Subject: n.GetSubject(), ByACM: n.GetByAcm(), Undo: n.GetByAcm() && n.GetUndo()}
+		raw := jsonOf(n.GetParameters())
 		if raw != nil {
 			need.Parameters = &runtime.RawExtension{Raw: raw}
 		}
 		if need.ByACM {
 			left -= len(`,"byACM":true,"undo":true`)
 		}
-		if left -= needFrame + acmv1.TextSize(need.Action) + acmv1.TextSize(need.Subject) + len(raw); left < 0 {
+		left -= needFrame + acmv1.TextSize(need.Action) + acmv1.TextSize(need.Subject) + len(raw)
+		if left < 0 {
 			break
 		}
 		out = append(out, need)
@@ -118,11 +123,12 @@ func needsOf(all []*acmv1.Need) (out []v1alpha1.Need, err error) {
 	return out, nil
 }
 
-// evaluate checks what each verdict must come with.
-func evaluate(out *acmrequest.Decision, d *acmv1.Decision) error {
+// readVerdictFields copies the fields that belong to the verdict into out, and returns an error if a required one is missing or too large.
+func readVerdictFields(out *acmrequest.Decision, d *acmv1.Decision) error {
 	switch out.Verdict {
 	case acmrequest.Approve:
-		out.ExpiresAfter, out.WouldHold = positive(d.GetExpiresAfter()), wouldHold(d)
+		out.ExpiresAfter = nonNegativeDuration(d.GetExpiresAfter())
+		out.WouldHold = wouldHold(d)
 		out.RebuildChecked = d.GetRebuildChecked()
 		if out.ID == "" || out.ExpiresAfter == 0 {
 			return fmt.Errorf("an approval needs a decision id and a time to expire after")
@@ -138,7 +144,8 @@ func evaluate(out *acmrequest.Decision, d *acmv1.Decision) error {
 		if len(out.Reasons) == 0 {
 			return fmt.Errorf("a %s needs a reason", out.Verdict)
 		}
-		if out.DenialToken = d.GetDenialToken(); len(out.DenialToken) > acmv1.MaxDenialToken {
+		out.DenialToken = d.GetDenialToken()
+		if len(out.DenialToken) > acmv1.MaxDenialToken {
 			return fmt.Errorf("denial_token has %d bytes, at most %d are stored", len(out.DenialToken), acmv1.MaxDenialToken)
 		}
 	default:
@@ -147,7 +154,7 @@ func evaluate(out *acmrequest.Decision, d *acmv1.Decision) error {
 	return nil
 }
 
-// jsonOf is nil for what is absent, empty or cannot be written as JSON.
+// jsonOf returns the struct as JSON, or nil if it is absent, empty or cannot be encoded.
 func jsonOf(s *structpb.Struct) []byte {
 	if len(s.GetFields()) == 0 {
 		return nil
@@ -159,8 +166,8 @@ func jsonOf(s *structpb.Struct) []byte {
 	return raw
 }
 
-// positive reads a duration; absent, invalid and negative ones are 0.
-func positive(d *durationpb.Duration) time.Duration {
+// nonNegativeDuration reads a duration; absent, invalid and negative ones are 0.
+func nonNegativeDuration(d *durationpb.Duration) time.Duration {
 	if d == nil || !d.IsValid() {
 		return 0
 	}

@@ -28,8 +28,8 @@ func (c *Client) Follow(application types.NamespacedName, policy, acm string) {
 	conn := c.o.Connections[acm]
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a := c.application(application)
-	if a.followed == (follow{policy, acm}) && a.unfollow != nil {
+	a := c.ensureApplication(application)
+	if a.followed == (watchTarget{policy, acm}) && a.unfollow != nil {
 		return
 	}
 	if a.unfollow != nil {
@@ -40,16 +40,17 @@ func (c *Client) Follow(application types.NamespacedName, policy, acm string) {
 		return
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
-	a.followed, a.unfollow = follow{policy, acm}, cancel
+	a.followed = watchTarget{policy, acm}
+	a.unfollow = cancel
 	request := &acmv1.WatchRequest{ReportsForPreview: true, Application: &acmv1.Application{
 		Cluster: c.o.Cluster, Namespace: application.Namespace, Name: application.Name, Policy: policy,
 	}}
-	go c.follow(ctx, application, acmv1.NewClusterManagerServiceClient(conn), request)
+	go c.keepWatching(ctx, application, acmv1.NewClusterManagerServiceClient(conn), request)
 }
 
-// Unfollow stops listening and forgets the application, with any question under way.
+// Unfollow stops listening and forgets the application, and cancels any request under way.
 func (c *Client) Unfollow(name types.NamespacedName) {
-	c.ifKnown(name, func(a *application) {
+	c.ifKnown(name, func(a *applicationState) {
 		if a.unfollow != nil {
 			a.unfollow()
 		}
@@ -60,35 +61,45 @@ func (c *Client) Unfollow(name types.NamespacedName) {
 	})
 }
 
-// Notified takes whether "ask again" has come since it was last taken.
+// Notified reports whether the ACM has asked for a new request since the last call.
 func (c *Client) Notified(name types.NamespacedName) (notified bool) {
-	c.ifKnown(name, func(a *application) { notified, a.notified = a.notified, false })
+	c.ifKnown(name, func(a *applicationState) {
+		notified = a.notified
+		a.notified = false
+	})
 	return notified
 }
 
-// StateWanted takes whether the ACM has asked for the state, for a preview, since it was last taken.
+// StateWanted reports whether the ACM has asked for the application's state, for a preview, since the last call.
 func (c *Client) StateWanted(name types.NamespacedName) (wanted bool) {
-	c.ifKnown(name, func(a *application) { wanted, a.stateWanted = a.stateWanted, false })
+	c.ifKnown(name, func(a *applicationState) {
+		wanted = a.stateWanted
+		a.stateWanted = false
+	})
 	return wanted
 }
 
-// PolicyStatus takes what the ACM told of the application's policy by itself since it was last taken.
+// PolicyStatus returns the status of the application's policy, if the ACM has sent one since the last call.
 func (c *Client) PolicyStatus(name types.NamespacedName) (status acmrequest.PolicyStatus, told bool) {
-	c.ifKnown(name, func(a *application) {
-		status, told = a.policyStatus, a.told
-		a.policyStatus, a.told = acmrequest.PolicyStatus{}, false
+	c.ifKnown(name, func(a *applicationState) {
+		status = a.policyStatus
+		told = a.hasPolicyStatus
+		a.policyStatus = acmrequest.PolicyStatus{}
+		a.hasPolicyStatus = false
 	})
 	return status, told
 }
 
-// follow keeps a stream of notifications open.
-func (c *Client) follow(ctx context.Context, application types.NamespacedName, client acmv1.ClusterManagerServiceClient, request *acmv1.WatchRequest) {
-	wait, route := firstWait, c.route(ctx, application)
+// keepWatching keeps a stream of notifications open.
+func (c *Client) keepWatching(ctx context.Context, application types.NamespacedName, client acmv1.ClusterManagerServiceClient, request *acmv1.WatchRequest) {
+	wait := firstWait
+	route := c.routeToReplica(ctx, application)
 	for {
-		heard, err := c.listen(route, application, client, request)
+		heard, err := c.receiveNotifications(route, application, client, request)
 		if heard {
 			// It was the right replica, and is again once it is back.
-			wait, route = firstWait, c.route(ctx, application)
+			wait = firstWait
+			route = c.routeToReplica(ctx, application)
 		}
 		if code := status.Code(err); code == codes.PermissionDenied || code == codes.Unimplemented {
 			wait = refusedWait
@@ -104,34 +115,41 @@ func (c *Client) follow(ctx context.Context, application types.NamespacedName, c
 	}
 }
 
-func (c *Client) route(ctx context.Context, application types.NamespacedName) context.Context {
+// routeToReplica returns a context whose calls go to the ACM replica that is responsible for the application.
+func (c *Client) routeToReplica(ctx context.Context, application types.NamespacedName) context.Context {
 	return transport.ForApplication(ctx, c.o.Cluster, application.Namespace, application.Name)
 }
 
-// listen takes notifications until the stream breaks, and tells whether any came and why it broke.
-func (c *Client) listen(ctx context.Context, application types.NamespacedName, client acmv1.ClusterManagerServiceClient, request *acmv1.WatchRequest) (bool, error) {
-	// The stream opens the moment that an ACM is back, which ends the back-off of the questions.
+// receiveNotifications handles notifications until the stream breaks. It returns whether any came, and the stream's error.
+func (c *Client) receiveNotifications(ctx context.Context, application types.NamespacedName, client acmv1.ClusterManagerServiceClient, request *acmv1.WatchRequest) (bool, error) {
+	// The stream opens the moment that an ACM is back, which ends the back-off of the requests.
 	stream, err := client.Watch(ctx, request, grpc.WaitForReady(true))
 	if err != nil {
 		return false, err
 	}
 	for heard := false; ; heard = true {
-		told, err := stream.Recv()
+		notification, err := stream.Recv()
 		if err != nil {
 			return heard, err
 		}
-		c.hear(application, request.GetApplication().GetPolicy(), told)
+		c.handleNotification(application, request.GetApplication().GetPolicy(), notification)
 	}
 }
 
-// hear takes a notification, or how the policy stands, or both.
-func (c *Client) hear(name types.NamespacedName, policy string, r *acmv1.WatchResponse) {
-	c.ifKnown(name, func(a *application) {
+// handleNotification records a message of the stream: a reason to send a new request, the policy's status, or both.
+func (c *Client) handleNotification(name types.NamespacedName, policy string, r *acmv1.WatchResponse) {
+	c.ifKnown(name, func(a *applicationState) {
 		if r.BundleError != nil {
-			a.policyStatus, a.told = acmrequest.PolicyStatus{Policy: policy, Problem: acmv1.CutBundleError(r.GetBundleError())}, true
+			a.policyStatus = acmrequest.PolicyStatus{Policy: policy, Problem: acmv1.CutBundleError(r.GetBundleError())}
+			a.hasPolicyStatus = true
 		}
-		a.stateWanted = a.stateWanted || r.GetCause() == acmv1.CausePreview
-		a.notified = a.notified || a.unreachable || r.GetCause() != "" || r.BundleError == nil
-		c.signal(name)
+		if r.GetCause() == acmv1.CausePreview {
+			a.stateWanted = true
+		}
+		onlyPolicyStatus := r.GetCause() == "" && r.BundleError != nil
+		if a.unreachable || !onlyPolicyStatus {
+			a.notified = true
+		}
+		c.signalChange(name)
 	})
 }

@@ -25,16 +25,16 @@ const observeLimit = time.Second
 // wouldVerdicts are the warnings with which an ACM approves under mode Observe. Their message is "<code>: <message>".
 var wouldVerdicts = map[string]acmrequest.Verdict{"observe.would_defer": acmrequest.Defer, "observe.would_deny": acmrequest.Deny}
 
-// WouldHold previews a step that is about to happen. It gives the verdict and the reason; nil if mode Enforce would approve too.
+// WouldHold previews a step that is about to happen. It returns the verdict and the reason; nil if mode Enforce would approve too.
 // Without an answer the step would have waited. It asks again while the ACM is still collecting, as just after its restart.
 func (p Policies) WouldHold(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep {
-	held := previewed(nil, status.FromContextError(context.DeadlineExceeded).Err())
+	held := observedStepOf(nil, status.FromContextError(context.DeadlineExceeded).Err())
 	_ = wait.PollUntilContextTimeout(ctx, factsRetry, observeLimit, true, func(ctx context.Context) (bool, error) { //nolint:errcheck // the last answer stands
 		response, err := p.previewStep(ctx, set, step, pod)
 		if status.Code(err) == codes.DeadlineExceeded {
 			return true, nil
 		}
-		held = previewed(response, err)
+		held = observedStepOf(response, err)
 		return held == nil || !strings.HasPrefix(held.Reason.Code, "facts."), nil
 	})
 	return held
@@ -69,7 +69,8 @@ func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, 
 	return acmv1.NewClusterManagerServiceClient(conn).Preview(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), request)
 }
 
-func previewed(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {
+// observedStepOf returns the verdict and the first reason of a preview, or nil for a plain approval. A failed call counts as a deferral.
+func observedStepOf(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {
 	switch {
 	case status.Code(err) == codes.DeadlineExceeded:
 		return heldFor(acmrequest.Defer, acmrequest.CodeTimeout, fmt.Sprintf("the ACM did not answer within %s", observeLimit))
@@ -80,10 +81,11 @@ func previewed(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedSte
 	}
 	d := response.GetDecisions()[0]
 	// The policy's own reason says more than a full cap.
-	if held := wouldHold(d); held != nil || d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(d.GetReasons()) == 0 {
+	held := wouldHold(d)
+	if held != nil || d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(d.GetReasons()) == 0 {
 		return held
 	}
-	held := heldFor(acmrequest.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
+	held = heldFor(acmrequest.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
 	return withKind(held, d.GetReasons())
 }
 
@@ -98,7 +100,7 @@ func wouldHold(d *acmv1.Decision) *v1alpha1.ObservedStep {
 	return nil
 }
 
-// reasonsBehind returns what a warning of mode Observe tells of all reasons: their codes, and whether one is an unknown fact.
+// reasonsBehind returns what a warning of mode Observe says about all reasons: their codes, and whether one is an unknown fact.
 func reasonsBehind(warning *acmv1.Reason, firstCode string) []*acmv1.Reason {
 	reasons := []*acmv1.Reason{{Code: firstCode, Kind: warning.GetKind()}}
 	for _, code := range warning.GetDetails().GetFields()["codes"].GetListValue().GetValues() {

@@ -30,7 +30,7 @@ func TestPreviewed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := ""
-			if s := previewed(&acmv1.PreviewResponse{Decisions: []*acmv1.Decision{c.decision}}, c.err); s != nil {
+			if s := observedStepOf(&acmv1.PreviewResponse{Decisions: []*acmv1.Decision{c.decision}}, c.err); s != nil {
 				got = s.Verdict + "/" + s.Reason.Code + "/" + s.Reason.Message
 			}
 			require.Equal(t, c.want, got)
@@ -58,7 +58,7 @@ func TestPreviewedKind(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, c.want, previewed(&acmv1.PreviewResponse{Decisions: []*acmv1.Decision{c.decision}}, nil).Reason.Kind)
+			require.Equal(t, c.want, observedStepOf(&acmv1.PreviewResponse{Decisions: []*acmv1.Decision{c.decision}}, nil).Reason.Kind)
 		})
 	}
 }

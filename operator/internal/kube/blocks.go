@@ -18,7 +18,8 @@ import (
 
 // BlockOf names the block of an object as its PodIndex is named. Objects of a set that name no index share a block below 0.
 func BlockOf(o client.Object) string {
-	labels, block := o.GetLabels(), int32(-1)
+	labels := o.GetLabels()
+	block := int32(-1)
 	if index, ok := v1alpha1.IndexOf(labels); ok {
 		block = index / v1alpha1.BlockSize
 	} else if number, err := strconv.ParseInt(labels[v1alpha1.LabelBlock], 10, 32); err == nil {
@@ -27,7 +28,7 @@ func BlockOf(o client.Object) string {
 	return v1alpha1.PodIndexName(labels[v1alpha1.LabelSet], block)
 }
 
-// inBlock says whether objects of that kind belong to a block.
+// inBlock reports whether objects of that kind belong to a block.
 func inBlock(o client.Object) bool {
 	switch o.(type) {
 	case *v1alpha1.PodIndex, *v1alpha1.Operation, *v1alpha1.StatefulPod, *corev1.Pod, *corev1.PersistentVolumeClaim:
@@ -52,7 +53,7 @@ type Blocks[T any] struct {
 type Selection[T any] struct {
 	// Idle are in the order of their names.
 	Idle []T
-	// NewestPod is the resourceVersion up to which the watch of Pods had told of every change.
+	// NewestPod is the resourceVersion up to which the watch of Pods had reported every change.
 	NewestPod uint64
 
 	basis   string
@@ -60,16 +61,16 @@ type Selection[T any] struct {
 	changes map[string]uint64
 }
 
-// Changed takes an event of a watch. The cache shows the change by then.
+// Changed wakes the block of an object that a watch has reported. The cache shows the change by then.
 func (b *Blocks[T]) Changed(o client.Object) {
 	if !inBlock(o) {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.wake(BlockOf(o))
+	b.wakeLocked(BlockOf(o))
 	if _, ok := o.(*corev1.Pod); ok {
-		b.newestPod = max(b.newestPod, version(o))
+		b.newestPod = max(b.newestPod, versionOf(o))
 	}
 }
 
@@ -78,7 +79,7 @@ func (b *Blocks[T]) Wake(names ...string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, name := range names {
-		b.wake(name)
+		b.wakeLocked(name)
 	}
 }
 
@@ -87,11 +88,11 @@ func (b *Blocks[T]) WakeAll() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for name := range b.changes {
-		b.wake(name)
+		b.wakeLocked(name)
 	}
 }
 
-func (b *Blocks[T]) wake(name string) {
+func (b *Blocks[T]) wakeLocked(name string) {
 	if b.changes == nil {
 		b.changes = map[string]uint64{}
 	}
@@ -122,30 +123,33 @@ func (b *Blocks[T]) Select(basis string) Selection[T] {
 func (b *Blocks[T]) Keep(l Selection[T], idle map[string]T) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.basis, b.idle = l.basis, maps.Clone(idle)
-	maps.DeleteFunc(b.idle, func(name string, _ T) bool { return l.changes[name] == 0 || l.changes[name] != b.changes[name] })
+	b.basis = l.basis
+	b.idle = maps.Clone(idle)
+	maps.DeleteFunc(b.idle, func(name string, _ T) bool {
+		return l.changes[name] == 0 || l.changes[name] != b.changes[name]
+	})
 }
 
-// Reads says whether the reconcile reads the object's block.
+// Reads reports whether the reconcile reads the object's block.
 func (l Selection[T]) Reads(o client.Object) bool {
 	return len(l.Idle) == 0 || slices.Contains(l.awake, BlockOf(o))
 }
 
-// Within is a reader whose lists leave out the idle blocks. It is only for the kinds that belong to a block.
+// Within returns a reader whose lists leave out the idle blocks. It is only for the kinds that belong to a block.
 func (l Selection[T]) Within(r client.Reader) client.Reader {
 	if len(l.Idle) == 0 {
 		return r
 	}
-	return within{r, l.awake}
+	return awakeBlocksReader{r, l.awake}
 }
 
-type within struct {
+type awakeBlocksReader struct {
 	client.Reader
 	blocks []string
 }
 
 // List lists block by block.
-func (w within) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+func (w awakeBlocksReader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	var all []runtime.Object
 	for _, block := range w.blocks {
 		part := list.DeepCopyObject().(client.ObjectList)

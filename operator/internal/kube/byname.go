@@ -47,7 +47,7 @@ func Objects[T any, P Object[T]](list []T) []client.Object {
 	return all
 }
 
-// Keys are the names of a list's objects.
+// Keys returns the names of a list's objects.
 func Keys[T any, P Object[T]](list []T) []client.ObjectKey {
 	keys := make([]client.ObjectKey, len(list))
 	for i := range list {
@@ -56,7 +56,7 @@ func Keys[T any, P Object[T]](list []T) []client.ObjectKey {
 	return keys
 }
 
-// Same says whether two lists of one namespace have the same versions of the same objects, in any order.
+// Same reports whether two lists of one namespace have the same versions of the same objects, in any order.
 func Same[T any, P Object[T]](a, b []T) bool {
 	versions := make(map[string]string, len(a))
 	for i := range a {

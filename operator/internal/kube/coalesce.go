@@ -18,8 +18,8 @@ import (
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
-// Coalesce makes a watch handler that asks for the requests of an object after a delay, so that a burst of changes asks
-// once. With no delay each change asks at once.
+// Coalesce returns a watch handler that enqueues an object's requests after a delay, so that a burst of changes causes one reconcile. With
+// no delay, each change is enqueued at once.
 func Coalesce(delay time.Duration, requests func(client.Object) []reconcile.Request) handler.EventHandler {
 	return CoalesceBy(func(client.Object, reconcile.Request) time.Duration { return delay }, requests)
 }
@@ -33,13 +33,13 @@ func CoalesceBy(delay func(client.Object, reconcile.Request) time.Duration, requ
 	}
 	return handler.Funcs{
 		CreateFunc: func(_ context.Context, e event.CreateEvent, q queue) {
-			first, ok := q.(priorityqueue.PriorityQueue[reconcile.Request])
-			if !ok || e.IsInInitialList || !bringsPods(e.Object) {
+			priorityQueue, ok := q.(priorityqueue.PriorityQueue[reconcile.Request])
+			if !ok || e.IsInInitialList || !leadsToNewPods(e.Object) {
 				add(e.Object, q)
 				return
 			}
 			for _, r := range requests(e.Object) {
-				first.AddWithOpts(priorityqueue.AddOpts{After: delay(e.Object, r), Priority: new(1)}, r)
+				priorityQueue.AddWithOpts(priorityqueue.AddOpts{After: delay(e.Object, r), Priority: new(1)}, r)
 			}
 		},
 		UpdateFunc: func(_ context.Context, e event.UpdateEvent, q queue) {
@@ -53,9 +53,9 @@ func CoalesceBy(delay func(client.Object, reconcile.Request) time.Duration, requ
 	}
 }
 
-// bringsPods says whether a new object is a link on the way to new pods. Those go first: a new set would otherwise queue behind
-// every set that rolls, at each link of the chain.
-func bringsPods(o client.Object) bool {
+// leadsToNewPods reports whether a new object is a step toward new pods. Those get priority: a new set would otherwise queue behind every
+// set that rolls, in each controller of the chain.
+func leadsToNewPods(o client.Object) bool {
 	switch o := o.(type) {
 	case *v1alpha1.LiStatefulSet, *v1alpha1.PodIndex:
 		return true
@@ -65,7 +65,7 @@ func bringsPods(o client.Object) bool {
 	return false
 }
 
-// Request asks to reconcile the named object.
+// Request returns the request to reconcile the named object.
 func Request(namespace, name string) reconcile.Request {
 	return reconcile.Request{NamespacedName: types.NamespacedName{Namespace: namespace, Name: name}}
 }

@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/traces"
 )
 
-// Deps is what every controller is made of. All fields but Targets, Suspension, Traces, Actions, WholeUpTo, Nodes, NoTurns and Parallel are needed.
+// Deps are the dependencies of every controller. All fields but Targets, Suspension, Traces, Actions, WholeUpTo, Nodes, NoTurns and Parallel are needed.
 type Deps struct {
 	// Cached reads lag arbitrarily; nothing that must be right depends on them.
 	Cached client.Reader
@@ -30,19 +30,19 @@ type Deps struct {
 	// Traces is nil while tracing is off.
 	Traces *traces.Traces
 	// StatefulPods holds this process's last writes, from all its controllers. Nobody else writes StatefulPods, so with
-	// it a cache tells as much as a live read.
+	// it a cache is as current as a live read.
 	StatefulPods *Written[*v1alpha1.StatefulPod]
-	// Actions: Policies are cached, and their actions are run.
+	// Actions is true if Policies are cached, and their actions are run.
 	Actions bool
 	// Targets is nil where there are no Policies.
 	Targets *Targets
 	// Suspension is nil where Assent cannot be suspended.
 	Suspension *Suspension
-	// Marks tell how new the cached Pods are.
+	// Marks show how new the cached Pods are.
 	Marks *Marks
 	// WholeUpTo is the size up to which every reconcile reads all pods of a set or an application. In larger ones it skips idle blocks.
 	WholeUpTo int
-	// Nodes may be read; otherwise nothing is known of any.
+	// Nodes is true if the operator may read Nodes.
 	Nodes bool
 	// NoTurns is nil where nodes take no turns, and true while the API server refuses to store them.
 	NoTurns *atomic.Bool

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Each does n things, at most limit at once, and returns all errors. With a limit of 1 or less they are done in order, and the
-// first error ends it.
+// Each calls do for 0 to n-1, at most limit calls at once, and returns all errors. With a limit of 1 or less the calls are made in order,
+// and the first error ends them.
 func Each(n, limit int, do func(i int) error) error {
 	if limit <= 1 {
 		for i := range n {

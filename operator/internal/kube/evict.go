@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// EvictPod takes exactly the Pod that was read through the Eviction API. The grace period may be nil. The mark lets the operator's
+// EvictPod evicts exactly the Pod that was read. The grace period may be nil. The label and annotation AnnotationAnswered let the operator's
 // own eviction pass its webhook and config/guards/evictions.yaml.
 func (p *Pods) EvictPod(ctx context.Context, pod *corev1.Pod, gracePeriod *int64) error {
 	mark := map[string]string{v1alpha1.AnnotationAnswered: "granted"}
@@ -28,20 +28,22 @@ func (p *Pods) EvictPod(ctx context.Context, pod *corev1.Pod, gracePeriod *int64
 	return nil
 }
 
-// RefusedByPDB says whether an eviction has passed admission and failed at the PDBs. EvictionREST.Create names a cause for one PDB,
+// RefusedByPDB reports whether an eviction has passed admission and failed at the PDBs. EvictionREST.Create names a cause for one PDB,
 // and has only a text, with code 500, for several.
 func RefusedByPDB(err error) bool {
-	return apierrors.HasStatusCause(err, policyv1.DisruptionBudgetCause) ||
-		apierrors.IsInternalError(err) && strings.Contains(err.Error(), "more than one PodDisruptionBudget")
+	if apierrors.HasStatusCause(err, policyv1.DisruptionBudgetCause) {
+		return true
+	}
+	return apierrors.IsInternalError(err) && strings.Contains(err.Error(), "more than one PodDisruptionBudget")
 }
 
 // byAdmission has the texts of the API server's plugins for webhooks and policies. A webhook chooses its own code, even 404 or 500.
 var byAdmission = regexp.MustCompile(`admission webhook "[^"]*" denied the request|failed calling webhook "|ValidatingAdmissionPolicy '`)
 
-// RefusedByAdmission says whether a request ended in admission, and so has changed nothing.
+// RefusedByAdmission reports whether a request ended in admission, and so has changed nothing.
 func RefusedByAdmission(err error) bool { return err != nil && byAdmission.MatchString(err.Error()) }
 
-// MayNotEvict says whether the operator runs under the role of an earlier release. The text is that of the API server's authorizer.
+// MayNotEvict reports whether the operator runs under the role of an earlier release. The text is that of the API server's authorizer.
 func MayNotEvict(err error) bool {
 	return apierrors.IsForbidden(err) && !RefusedByAdmission(err) && strings.Contains(err.Error(), `cannot create resource "pods/eviction"`)
 }

@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/session"
 )
 
-// OutcomeOf tells from a write's error whether it happened. A clear refusal by the API server is Refused; a broken
+// OutcomeOf derives from a write's error whether it happened. A clear refusal by the API server is Refused; a broken
 // connection, a passed deadline or a server error leaves it Lost, since the request may still be carried out.
 func OutcomeOf(err error) session.Outcome {
 	if err == nil {
@@ -31,12 +31,12 @@ func OutcomeOf(err error) session.Outcome {
 	return session.Lost
 }
 
-// IsNamespaceTerminating says whether a create was refused because its namespace is going.
+// IsNamespaceTerminating reports whether a create was refused because its namespace is being deleted.
 func IsNamespaceTerminating(err error) bool {
 	return apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
 }
 
-// ResultOf ends a reconcile after a failed write. It retries soon if somebody else wrote first, and never in a namespace that is going.
+// ResultOf ends a reconcile after a failed write. It retries soon if somebody else wrote first, and never in a terminating namespace.
 func ResultOf(err error, conflictRetry time.Duration) (reconcile.Result, error) {
 	switch {
 	case IsNamespaceTerminating(err):
@@ -47,25 +47,26 @@ func ResultOf(err error, conflictRetry time.Duration) (reconcile.Result, error) 
 	return reconcile.Result{}, err
 }
 
-// IsRefused says whether the API server does not want an object as it is, or not now: only a person, or time, can help.
+// IsRefused reports whether the API server has rejected an object as invalid or forbidden. An immediate retry does not help.
 func IsRefused(err error) bool {
 	return apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err)
 }
 
-// IsOverQuota says whether a quota of the namespace stands against it: another form of the same would not fit either. The
-// API server tells that by its text alone.
+// IsOverQuota reports whether a ResourceQuota has rejected a request. Another form of the same object would not fit either. The API server
+// shows that only in its text.
 func IsOverQuota(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota")
 }
 
-// Older says whether a was stored before b; both are versions of one object or of objects of one kind. The API server
+// Older reports whether a was stored before b; both are versions of one object or of objects of one kind. The API server
 // guarantees since Kubernetes 1.35 that resourceVersions of a kind compare as numbers. An unreadable version is older
 // than every other.
-func Older(a, b client.Object) bool { return version(a) < version(b) }
+func Older(a, b client.Object) bool { return versionOf(a) < versionOf(b) }
 
-func version(o client.Object) uint64 { return number(o.GetResourceVersion()) }
+func versionOf(o client.Object) uint64 { return parseResourceVersion(o.GetResourceVersion()) }
 
-func number(resourceVersion string) uint64 {
+// parseResourceVersion returns a resourceVersion as a number, or 0 if it is none.
+func parseResourceVersion(resourceVersion string) uint64 {
 	v, err := strconv.ParseUint(resourceVersion, 10, 64)
 	if err != nil {
 		return 0

@@ -11,7 +11,7 @@ import (
 // Shared asks a cached List for objects that are shared with every other reader: they must not be changed.
 const Shared = client.UnsafeDisableDeepCopy
 
-// Owned says whether an owner of that UID is among the object's: a name alone may belong to a predecessor.
+// Owned reports whether the object has an owner with that UID. A name alone may belong to a predecessor.
 func Owned(o metav1.Object, owner types.UID) bool {
 	return slices.ContainsFunc(o.GetOwnerReferences(), func(ref metav1.OwnerReference) bool { return ref.UID == owner })
 }

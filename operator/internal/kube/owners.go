@@ -37,8 +37,8 @@ import (
 // maxOwnerDepth is how many owners are followed from a pod or a StatefulSet.
 const maxOwnerDepth = 3
 
-// ReadOwners lets a workload learn its size and its owners' status. No watch could cover kinds that are installed later, so it reads live.
-// The set of its name may be nil.
+// ReadOwners reads a workload's owners, and passes them to its Learn. It reads live, since no watch could cover kinds that are installed
+// later. The set of the workload's name may be nil.
 func (t *Targets) ReadOwners(ctx context.Context, w *guard.Workload, set *v1alpha1.LiStatefulSet) error {
 	if t == nil || !w.Asks() {
 		return nil
@@ -59,12 +59,14 @@ func (t *Targets) ReadOwners(ctx context.Context, w *guard.Workload, set *v1alph
 	return nil
 }
 
+// readChain reads an owner and the owners above it, up to maxOwnerDepth. The chain ends at one that is gone or forbidden.
 func (t *Targets) readChain(ctx context.Context, w *guard.Workload, first metav1.OwnerReference) (guard.Owner, error) {
 	owner := guard.Owner{OwnerReference: first}
 	for ref := &first; ref != nil && len(owner.Chain) < maxOwnerDepth; {
 		kind := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
 		o := OfKind(kind)
-		switch err := t.Live.Get(ctx, types.NamespacedName{Namespace: w.GetNamespace(), Name: ref.Name}, o); {
+		err := t.Live.Get(ctx, types.NamespacedName{Namespace: w.GetNamespace(), Name: ref.Name}, o)
+		switch {
 		case apierrors.IsForbidden(err):
 			resource, _ := meta.UnsafeGuessKindToResource(kind)
 			owner.Forbidden = resource.GroupResource().String()
@@ -74,7 +76,8 @@ func (t *Targets) readChain(ctx context.Context, w *guard.Workload, first metav1
 		case err != nil:
 			return owner, fmt.Errorf("reading the owner %s %s: %w", ref.Kind, ref.Name, err)
 		}
-		owner.Chain, ref = append(owner.Chain, o), w.Above(o)
+		owner.Chain = append(owner.Chain, o)
+		ref = w.Above(o)
 	}
 	return owner, nil
 }

@@ -14,13 +14,13 @@ import (
 	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
-// Pods is the narrow seam through which Pods and PVCs change. Every verb sends one request. All but the creating ones
-// change exactly the object that was read: a conflict means that nothing was changed.
+// Pods makes all changes to Pods and PVCs. Every method sends one request. All but the creating ones change exactly the object that was
+// read: a conflict means that nothing was changed.
 type Pods struct {
 	client client.Client
 }
 
-// NewPods creates the seam over a client.
+// NewPods returns a Pods that writes through the client.
 func NewPods(c client.Client) *Pods { return &Pods{client: c} }
 
 // CreatePod creates a Pod. After a nil error it exists as answered, in pod. AlreadyExists is an error: the caller checks who owns the
@@ -33,7 +33,7 @@ func (p *Pods) CreatePod(ctx context.Context, pod *corev1.Pod, fields unknownfie
 }
 
 // DeletePod deletes exactly the Pod that was read: same UID, same resourceVersion. After a nil error its termination has
-// begun or it is gone. With a grace period of 0 it is gone, and nobody has asked its node. Nil keeps the Pod's own.
+// begun or it is gone. With a grace period of 0 it is gone, without its node's confirmation. Nil keeps the Pod's own.
 func (p *Pods) DeletePod(ctx context.Context, pod *corev1.Pod, gracePeriod *int64) error {
 	options := []client.DeleteOption{Exactly(pod), client.PropagationPolicy(metav1.DeletePropagationBackground)}
 	if gracePeriod != nil {
@@ -45,7 +45,7 @@ func (p *Pods) DeletePod(ctx context.Context, pod *corev1.Pod, gracePeriod *int6
 	return nil
 }
 
-// Part of a Pod that is changed by itself. The whole is everything but its status and its containers' resources.
+// Part is a part of a Pod that is patched separately. WholePod is everything but its status and its containers' resources.
 type Part string
 
 // Parts of a Pod.
@@ -55,8 +55,8 @@ const (
 	PodResources Part = "resources"
 )
 
-// ChangePod makes that part of the Pod that was read what it is in next. After a nil error it is stored, and next is the
-// Pod as answered.
+// ChangePod patches one part of the Pod that was read to its value in next. After a nil error it is stored, and next is the API server's
+// answer.
 func (p *Pods) ChangePod(ctx context.Context, pod, next *corev1.Pod, part Part) error {
 	patch := client.StrategicMergeFrom(pod, client.MergeFromWithOptimisticLock{})
 	var err error
@@ -74,8 +74,8 @@ func (p *Pods) ChangePod(ctx context.Context, pod, next *corev1.Pod, part Part) 
 	return nil
 }
 
-// Abandon marks the Pod or PVC that was read, so that an act on it that is still on its way fails its precondition. After a
-// nil error no act of the given decision can happen to it anymore.
+// Abandon annotates the Pod or PVC that was read, so that a delete or patch that is still on its way fails its precondition. After a nil
+// error, no request under the given decision can change it anymore.
 func (p *Pods) Abandon(ctx context.Context, o client.Object, decision string) error {
 	marked, ok := o.DeepCopyObject().(client.Object)
 	if !ok {
@@ -96,8 +96,8 @@ func (p *Pods) CreatePVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim,
 	return nil
 }
 
-// GrowPVC asks for as much storage as the given PVC does; the rest of it is as read. After a nil error that is asked for,
-// not yet there.
+// GrowPVC patches the stored PVC's storage request to that of pvc, whose other fields must be as read. After a nil error the storage is
+// requested, but not provided yet.
 func (p *Pods) GrowPVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
 	patch := fmt.Sprintf(`{"metadata":{"uid":%q,"resourceVersion":%q},"spec":{"resources":{"requests":{"storage":%q}}}}`,
 		pvc.UID, pvc.ResourceVersion, pvc.Spec.Resources.Requests.Storage())
@@ -122,7 +122,7 @@ func (p *Pods) DeletePVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim)
 	return Delete(ctx, p.client, "PVC", pvc)
 }
 
-// Delete removes exactly the object that was read. After a nil error, NotFound included, it is going or gone.
+// Delete removes exactly the object that was read. After a nil error, NotFound included, it is terminating or gone.
 func Delete(ctx context.Context, c client.Writer, kind string, o client.Object, options ...client.DeleteOption) error {
 	if err := c.Delete(ctx, o, append(options, Exactly(o))...); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("deleting %s %s: %w", kind, o.GetName(), err)
@@ -135,12 +135,12 @@ func Exactly(o client.Object) client.Preconditions {
 	return client.Preconditions{UID: new(o.GetUID()), ResourceVersion: new(o.GetResourceVersion())}
 }
 
-// StatefulPods is the seam through which the approved side of a StatefulPod changes.
+// StatefulPods makes the changes to a StatefulPod's spec, which holds what is approved.
 type StatefulPods struct {
 	client client.Client
 }
 
-// NewStatefulPods creates the seam over a client.
+// NewStatefulPods returns a StatefulPods that writes through the client.
 func NewStatefulPods(c client.Client) *StatefulPods { return &StatefulPods{client: c} }
 
 // Create creates a StatefulPod with its first grant. After a nil error it is stored as answered, in pod.

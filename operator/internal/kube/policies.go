@@ -13,9 +13,10 @@ import (
 
 // +kubebuilder:rbac:groups=assent.dev,resources=policies,verbs=get;list;watch
 
-// HasPolicies says whether the CRD Policy is served and may be listed. The manifests of earlier releases have neither.
+// HasPolicies reports whether the CRD Policy is served and may be listed. The manifests of earlier releases have neither.
 func HasPolicies(ctx context.Context, live client.Reader, namespace string) (bool, error) {
-	switch err := live.List(ctx, &v1alpha1.PolicyList{}, client.InNamespace(namespace), client.Limit(1)); {
+	err := live.List(ctx, &v1alpha1.PolicyList{}, client.InNamespace(namespace), client.Limit(1))
+	switch {
 	case meta.IsNoMatchError(err), apierrors.IsNotFound(err), apierrors.IsForbidden(err):
 		return false, nil
 	case err != nil:

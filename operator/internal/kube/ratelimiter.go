@@ -37,7 +37,7 @@ func NewRateLimiter(c clock.PassiveClock, interval time.Duration) *RateLimiter {
 	return &RateLimiter{clock: c, interval: interval, all: rate.NewLimiter(globalQPS, globalBurst), last: map[types.NamespacedName]time.Time{}}
 }
 
-// Sooner is the smaller of two waits, of which one that is not positive does not count.
+// Sooner returns the shorter of two delays. One that is not positive does not count.
 func Sooner(a, b time.Duration) time.Duration {
 	switch {
 	case a <= 0:
@@ -48,7 +48,7 @@ func Sooner(a, b time.Duration) time.Duration {
 	return min(a, b)
 }
 
-// Wait is how long to wait for the key's next turn; 0 when it is now. An object with a long list of entries has its turn less
+// Wait returns how long to wait for the key's next turn; 0 when it is now. An object with a long list of entries has its turn less
 // often.
 func (p *RateLimiter) Wait(key types.NamespacedName, entries int) time.Duration {
 	p.mu.Lock()

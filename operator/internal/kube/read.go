@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Get reads one object and says whether it exists. NotFound is no error.
+// Get reads one object and reports whether it exists. NotFound is no error.
 func Get(ctx context.Context, r client.Reader, key types.NamespacedName, into client.Object, options ...client.GetOption) (bool, error) {
 	err := r.Get(ctx, key, into, options...)
 	if client.IgnoreNotFound(err) != nil {
@@ -24,7 +24,7 @@ type Reads struct {
 	Err       error
 }
 
-// Get reads one object and says whether it exists.
+// Get reads one object and reports whether it exists.
 func (r *Reads) Get(ctx context.Context, name string, into client.Object) (found bool) {
 	if r.Err == nil {
 		found, r.Err = Get(ctx, r.From, types.NamespacedName{Namespace: r.Namespace, Name: name}, into)

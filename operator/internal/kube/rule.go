@@ -18,19 +18,19 @@ import (
 // Rule is the setting of the admission policy assent-guarded-pods: the users who may not delete a guarded Pod.
 type Rule struct {
 	StatefulSetControllers, OtherControllers []string
-	// Old: it came with no rules for PVCs and evictions.
+	// Old is true if the policy is of a release without rules for PVCs and evictions.
 	Old bool
 }
 
 // ruleAnswer matches the message with which config/guards/pods.yaml refuses a probe.
 var ruleAnswer = regexp.MustCompile(`statefulSetControllers=\[(.*)\] otherControllers=\[(.*)\]( with claims and evictions)?`)
 
-// ReadRule asks the API server by a dry run, so the answer is what is in force. It is nil without the admission policy.
+// ReadRule returns the rule that is in force, which it finds out by a dry run. It returns nil without the admission policy.
 func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, error) {
 	return probeRule(ctx, c, metav1.ObjectMeta{Namespace: namespace, Labels: map[string]string{v1alpha1.LabelGuard: string(v1alpha1.HoldByPod)}})
 }
 
-// HoldOf says how the API server would hold the workload's Pods; empty without the admission policy.
+// HoldOf returns how the API server would hold the workload's Pods; empty without the admission policy.
 //
 // A StatefulSet may need HoldByPod too. An API server stops watching StatefulSets when the admission policy is deleted, and does
 // not begin again when it comes back (ensureParamsForPolicyLocked in k8s.io/apiserver starts a shared informer only once).

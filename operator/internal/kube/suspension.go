@@ -44,7 +44,7 @@ type Suspension struct {
 	lastRead, failing bool
 }
 
-// State is that of the last poll, except that a suspension lasts one poll longer. By then the API server holds pods again, so the
+// State returns the state of the last poll, except that a suspension lasts one poll longer. By then the API server holds pods again, so the
 // guard's probes do not find the admission policies missing.
 func (s *Suspension) State() SuspensionState {
 	if s == nil {
@@ -128,7 +128,7 @@ func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, erro
 	return state, nil
 }
 
-// Probes asks the admission policies through the client.
+// Probes returns a function that makes the dry runs for the admission policies through the client.
 func Probes(c client.Writer) probe.DryRun {
 	return func(ctx context.Context, i *v1alpha1.Inspection) error { return c.Create(ctx, i, client.DryRunAll) }
 }

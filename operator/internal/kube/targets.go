@@ -27,7 +27,7 @@ type Targets struct {
 	Live client.Reader
 }
 
-// StatefulSetMetadata is an empty object of the kind that Targets.Cache has.
+// StatefulSetMetadata returns an empty object of the kind that Targets.Cache has.
 func StatefulSetMetadata() *metav1.PartialObjectMetadata {
 	o := &metav1.PartialObjectMetadata{}
 	o.SetGroupVersionKind(guard.StatefulSetKind)
@@ -42,12 +42,15 @@ func SlimForTargets(o any) (any, error) {
 		m.SetOwnerReferences(nil)
 	}
 	if p, ok := o.(*v1alpha1.Policy); ok {
-		p.Spec.PolicyRules, p.Spec.Connection, p.Spec.Actions, p.Status.Sets = v1alpha1.PolicyRules{}, nil, nil, nil
+		p.Spec.PolicyRules = v1alpha1.PolicyRules{}
+		p.Spec.Connection = nil
+		p.Spec.Actions = nil
+		p.Status.Sets = nil
 	}
 	return o, nil
 }
 
-// Policies are those of a namespace, or of all.
+// Policies returns the Policies of a namespace, or of all namespaces for "".
 func (t *Targets) Policies(ctx context.Context, namespace string) (guard.Policies, error) {
 	if t == nil {
 		return nil, nil
@@ -57,18 +60,19 @@ func (t *Targets) Policies(ctx context.Context, namespace string) (guard.Policie
 	return list.Items, reads.Err
 }
 
-// StatefulSets are those of a namespace, or of all.
+// StatefulSets returns the metadata of the StatefulSets of a namespace, or of all namespaces for "".
 func (t *Targets) StatefulSets(ctx context.Context, namespace string) ([]metav1.PartialObjectMetadata, error) {
 	if t == nil {
 		return nil, nil
 	}
-	list, reads := &metav1.PartialObjectMetadataList{}, &Reads{From: t.Cache, Namespace: namespace}
+	list := &metav1.PartialObjectMetadataList{}
+	reads := &Reads{From: t.Cache, Namespace: namespace}
 	list.SetGroupVersionKind(guard.StatefulSetKind.GroupVersion().WithKind("StatefulSetList"))
 	List(ctx, reads, list)
 	return list.Items, reads.Err
 }
 
-// Selected are the StatefulSets that a Policy selects, in a namespace or in all.
+// Selected returns the StatefulSets that a Policy selects, in a namespace or in all.
 func (t *Targets) Selected(ctx context.Context, namespace string) (selected []client.Object, err error) {
 	policies, err := t.Policies(ctx, namespace)
 	if len(policies) == 0 {
@@ -84,7 +88,7 @@ func (t *Targets) Selected(ctx context.Context, namespace string) (selected []cl
 	return selected, err
 }
 
-// Find reads a workload through the reader, and resolves its policy. The set of that name may be nil. elsewhere says that the reader
+// Find reads a workload through the reader, and resolves its policy. The set of that name may be nil. elsewhere is true if the reader
 // has none, but there may be a targeted StatefulSet.
 func (t *Targets) Find(
 	ctx context.Context, r client.Reader, key types.NamespacedName, set *v1alpha1.LiStatefulSet, kinds ...schema.GroupVersionKind,
@@ -93,12 +97,14 @@ func (t *Targets) Find(
 	if err != nil {
 		return nil, false, err
 	}
-	if w, err = firstAsking(ctx, r, key, kinds, policies, set); err != nil || w != nil || t == nil {
+	w, err = readWorkload(ctx, r, key, kinds, policies, set)
+	if err != nil || w != nil || t == nil {
 		return w, false, err
 	}
 	o := StatefulSetMetadata()
 	found, err := Get(ctx, t.Cache, key, o)
-	return nil, found && policies.Select(o) || guard.Targeted(set), err
+	selected := found && policies.Select(o)
+	return nil, selected || guard.Targeted(set), err
 }
 
 // Workload is Find, with a live read of a targeted StatefulSet, or of the pods that a Policy selects.
@@ -112,11 +118,11 @@ func (t *Targets) Workload(
 	if err != nil || w.Asks() {
 		return w, err
 	}
-	group, err := t.group(ctx, key, set)
+	group, err := t.readGroup(ctx, key, set)
 	return cmp.Or(group, w), err
 }
 
-// Groups are those of one namespace.
+// Groups returns the groups of pods of one namespace.
 func (t *Targets) Groups(ctx context.Context, namespace string) (guard.Groups, error) {
 	policies, err := t.Policies(ctx, namespace)
 	if !slices.ContainsFunc(policies, func(p v1alpha1.Policy) bool { return p.Spec.Targets != nil }) {
@@ -129,8 +135,8 @@ func (t *Targets) Groups(ctx context.Context, namespace string) (guard.Groups, e
 	return policies.Groups(sets), nil
 }
 
-// group is nil if no Policy selects pods under that name.
-func (t *Targets) group(ctx context.Context, key types.NamespacedName, set *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
+// readGroup returns the group of that name with its pods read live, or nil if no Policy selects pods under that name.
+func (t *Targets) readGroup(ctx context.Context, key types.NamespacedName, set *v1alpha1.LiStatefulSet) (*guard.Workload, error) {
 	groups, err := t.Groups(ctx, key.Namespace)
 	for _, p := range groups.Policies {
 		selector, err := guard.Targets(p)
@@ -146,7 +152,7 @@ func (t *Targets) group(ctx context.Context, key types.NamespacedName, set *v1al
 	return nil, err
 }
 
-// HoldsTargets asks the API server by a dry run whether config/guards/targets.yaml is in force, and knows the hold.
+// HoldsTargets asks the API server by a dry run whether config/guards/targets.yaml is in force, and supports the hold.
 func HoldsTargets(ctx context.Context, c client.Writer, namespace string, hold v1alpha1.Hold) (bool, error) {
 	err := c.Create(ctx, &v1alpha1.Revision{
 		ObjectMeta: metav1.ObjectMeta{
@@ -154,8 +160,11 @@ func HoldsTargets(ctx context.Context, c client.Writer, namespace string, hold v
 		},
 		Spec: v1alpha1.RevisionSpec{Template: runtime.RawExtension{Raw: []byte("{}")}},
 	}, client.DryRunAll)
-	if err != nil && !strings.Contains(err.Error(), "targets are held") {
+	if err == nil {
+		return false, nil
+	}
+	if !strings.Contains(err.Error(), "targets are held") {
 		return false, fmt.Errorf("asking for the admission policy assent-targeted-pods by a dry run: %w", err)
 	}
-	return err != nil && (hold != v1alpha1.HoldPartial || strings.Contains(err.Error(), "also in part")), nil
+	return hold != v1alpha1.HoldPartial || strings.Contains(err.Error(), "also in part"), nil
 }

@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Watched are the resources in the View. What depends on the account's rights is cached beside them.
+// Watched returns the resources in the View. What depends on the account's rights is cached beside them.
 func Watched() []client.Object {
 	return []client.Object{
 		&v1alpha1.LiStatefulSet{}, &v1alpha1.Revision{}, &v1alpha1.PodIndex{}, &v1alpha1.Operation{}, &v1alpha1.StatefulPod{},
@@ -48,16 +48,16 @@ func (Group) ApplyToList(*client.ListOptions) {}
 // OfNoSet are the objects without a set's label.
 const OfNoSet Group = "set/"
 
-// OfApplication are the objects of an application. Its sets are among them, though they have no such label.
+// OfApplication returns the Group of an application's objects. Its sets are among them, though they have no such label.
 func OfApplication(name string) Group { return Group("application/" + name) }
 
-// AboutNode are the Operations that take pods off a node.
+// AboutNode returns the Group of the Operations that take pods off a node.
 func AboutNode(name string) Group { return Group("node/" + name) }
 
 func ofBlock(name string) Group { return Group("block/" + name) }
 
-// groups are those that the labels name, the smallest first.
-func groups(label func(string) (string, bool)) []string {
+// groupsByLabels returns the groups that follow from the labels, the smallest first.
+func groupsByLabels(label func(string) (string, bool)) []string {
 	var names []string
 	if set, ok := label(v1alpha1.LabelSet); ok {
 		if block, ok := label(v1alpha1.LabelBlock); ok {
@@ -72,7 +72,7 @@ func groups(label func(string) (string, bool)) []string {
 }
 
 func groupsOf(o client.Object) []string {
-	names := groups(labels.Set(o.GetLabels()).Lookup)
+	names := groupsByLabels(labels.Set(o.GetLabels()).Lookup)
 	if set, ok := o.(*v1alpha1.LiStatefulSet); ok {
 		names = append(names, string(OfApplication(set.ApplicationName())))
 	}
@@ -98,9 +98,10 @@ func (v *View) List(ctx context.Context, list client.ObjectList, options ...clie
 		}
 	}
 	if len(names) == 0 && o.LabelSelector != nil && o.FieldSelector == nil {
-		names = groups(o.LabelSelector.RequiresExactMatch)
-		if terms, _ := o.LabelSelector.Requirements(); len(names) > 0 && len(terms) == strings.Count(names[0], "/") {
-			o.LabelSelector = nil // the group says it all
+		names = groupsByLabels(o.LabelSelector.RequiresExactMatch)
+		terms, _ := o.LabelSelector.Requirements()
+		if len(names) > 0 && len(terms) == strings.Count(names[0], "/") {
+			o.LabelSelector = nil // the group covers every term of the selector
 		}
 	}
 	if len(names) > 0 && o.FieldSelector == nil {

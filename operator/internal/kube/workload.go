@@ -12,15 +12,16 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// OfKind is an empty object of a kind.
+// OfKind returns an empty object of a kind.
 func OfKind(kind schema.GroupVersionKind) *unstructured.Unstructured {
 	o := &unstructured.Unstructured{}
 	o.SetGroupVersionKind(kind)
 	return o
 }
 
-// firstAsking reads the first workload of that name that asks for the guard, or else any; nil when there is none.
-func firstAsking(
+// readWorkload reads the workloads of that name, kind by kind, and returns the first that should be guarded. If none should, it returns the
+// last that exists, or nil.
+func readWorkload(
 	ctx context.Context, r client.Reader, key types.NamespacedName, kinds []schema.GroupVersionKind, policies guard.Policies, set *v1alpha1.LiStatefulSet,
 ) (*guard.Workload, error) {
 	var w *guard.Workload
@@ -31,7 +32,8 @@ func firstAsking(
 		o := OfKind(kind)
 		found, err := Get(ctx, r, key, o)
 		if found {
-			if w, err = guard.Read(o); err == nil {
+			w, err = guard.Read(o)
+			if err == nil {
 				w.Resolve(policies, set)
 			}
 		}

@@ -42,8 +42,11 @@ func (w *Written[T]) Note(o T) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	key := client.ObjectKeyFromObject(o)
-	if old, known := w.objects[key]; known && (Older(o, old.object) || old.gone && old.object.GetUID() == o.GetUID()) {
-		return
+	if old, known := w.objects[key]; known {
+		deleted := old.gone && old.object.GetUID() == o.GetUID()
+		if Older(o, old.object) || deleted {
+			return
+		}
 	}
 	w.objects[key] = written[T]{object: o, at: w.clock.Now()}
 }
@@ -69,7 +72,7 @@ func (w *Written[T]) ForgetIf(matches func(T) bool) {
 	maps.DeleteFunc(w.objects, func(_ types.NamespacedName, mine written[T]) bool { return matches(mine.object) })
 }
 
-// Peek is what is remembered under a name, gone or not. It forgets nothing. Call it before reading the cache: somebody else's
+// Peek returns what is remembered under a name, gone or not. It forgets nothing. Call it before reading the cache: somebody else's
 // Latest may forget in between.
 func (w *Written[T]) Peek(key types.NamespacedName) (T, bool) {
 	w.mu.Lock()
@@ -78,7 +81,7 @@ func (w *Written[T]) Peek(key types.NamespacedName) (T, bool) {
 	return mine.object, known
 }
 
-// Latest is the newer of what the cache shows and what is remembered, and false if the object is known to be gone. It
+// Latest returns the newer of what the cache shows and what is remembered, and false if the object is known to be gone. It
 // forgets what the cache has caught up with.
 func (w *Written[T]) Latest(cached T) (T, bool) {
 	w.mu.Lock()

@@ -26,8 +26,8 @@ type answer struct {
 	Stage v1alpha1.Stage `json:"stage,omitempty"`
 }
 
-// request makes one call.
-func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Application, spec v1alpha1.InspectionSpec) (answer, error) {
+// callACM makes the call that the spec names, and converts its response.
+func callACM(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Application, spec v1alpha1.InspectionSpec) (answer, error) {
 	switch spec.Call {
 	case v1alpha1.InspectMembers:
 		response, err := acmv1.NewInspectServiceClient(conn).GetApplication(ctx, &acmv1.GetApplicationRequest{Application: a})
@@ -35,7 +35,8 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 	case v1alpha1.InspectPreview:
 		response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, previewRequest(a, spec))
 		got := answer{Verdicts: verdictsOf(response)}
-		if decisions := response.GetDecisions(); len(decisions) > 0 && decisions[0].GetStage().Code() == string(spec.Stage) {
+		decisions := response.GetDecisions()
+		if len(decisions) > 0 && decisions[0].GetStage().Code() == string(spec.Stage) {
 			got.Stage = spec.Stage
 		}
 		return got, err
@@ -57,7 +58,8 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 
 func previewRequest(a *acmv1.Application, spec v1alpha1.InspectionSpec) *acmv1.PreviewRequest {
 	r := &acmv1.PreviewRequest{Application: a, Type: acmv1.OperationTypeOf(string(spec.Type)), Pods: spec.Pods}
-	r.Stage, r.Cause = acmv1.StageOf(string(spec.Stage)), spec.Cause
+	r.Stage = acmv1.StageOf(string(spec.Stage))
+	r.Cause = spec.Cause
 	for _, u := range spec.Updates {
 		r.Updates = append(r.Updates, &acmv1.PreviewUpdate{
 			Pods: u.Pods, RevisionFrom: u.RevisionFrom, RevisionTo: u.RevisionTo, ImagesFrom: u.ImagesFrom, ImagesTo: u.ImagesTo, Rollback: u.Rollback,
@@ -87,7 +89,7 @@ const (
 	FactError        = "error"
 )
 
-// problemOf returns the most telling text among a member's facts. A collector explains most sicknesses as why a fact is unknown.
+// problemOf returns the most specific problem among a member's facts. For most problems, a collector only reports why a fact is unknown.
 func problemOf(member map[string]*structpb.Value) (problem, fact string) {
 	for _, name := range []string{FactNeedsRebuild, FactDiskError, FactError} {
 		if text := member[name].GetStringValue(); text != "" {
@@ -106,13 +108,13 @@ func problemOf(member map[string]*structpb.Value) (problem, fact string) {
 // maxProblem keeps the answer about a large, sick application within maxAnswerBytes.
 const maxProblem = 200
 
-// Members are the pods of the set's application, by name.
+// Members returns the pods of the set's application, by name.
 func (c *Client) Members(ctx context.Context, set *v1alpha1.LiStatefulSet) (map[string]Member, error) {
-	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectMembers})
+	got, err := c.callWithFallback(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectMembers})
 	return got.Members, err
 }
 
-// Record gives the HTTP answers that the collectors of the set's application get, as JSON. The ACM tells them only to the operator.
+// Record returns the HTTP responses that the collectors of the set's application get, as JSON. The ACM gives them only to the operator.
 func (c *Client) Record(ctx context.Context, set *v1alpha1.LiStatefulSet) (json.RawMessage, error) {
 	got, err := c.throughOperator(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectRecord})
 	return got.Recording, err
@@ -134,19 +136,19 @@ func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 		someHealthy = someHealthy || m.GetStructValue().GetFields()["healthy"].GetBoolValue()
 	}
 	for name, pod := range facts["pods"].GetStructValue().GetFields() {
-		says := roles[name].GetStructValue().GetFields()
-		m := Member{Role: says["role"].GetStringValue(), Zone: pod.GetStructValue().GetFields()["zone"].GetStringValue()}
-		healthy, known := says["healthy"]
+		memberFacts := roles[name].GetStructValue().GetFields()
+		m := Member{Role: memberFacts["role"].GetStringValue(), Zone: pod.GetStructValue().GetFields()["zone"].GetStringValue()}
+		healthy, known := memberFacts["healthy"]
 		switch {
 		case known && !healthy.GetBoolValue(): // Kubernetes may still call the pod available
 			m.Role = RoleUnhealthy
-		case someHealthy && !known && says != nil && pod.GetStructValue().GetFields()["ready"].GetBoolValue():
+		case someHealthy && !known && memberFacts != nil && pod.GetStructValue().GetFields()["ready"].GetBoolValue():
 			m.Role = RoleUnresponsive
 		case name == leader:
 			m.Role = "leader"
 		}
 		if m.Role == RoleUnhealthy || m.Role == RoleUnresponsive {
-			m.Problem, m.ProblemFact = problemOf(says)
+			m.Problem, m.ProblemFact = problemOf(memberFacts)
 		}
 		members[name] = m
 	}
@@ -166,14 +168,14 @@ type Verdict struct {
 func (c *Client) Preview(
 	ctx context.Context, set *v1alpha1.LiStatefulSet, kind v1alpha1.OperationType, pods []string, updates ...v1alpha1.InspectionUpdate,
 ) ([]Verdict, error) {
-	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: kind, Pods: pods, Updates: updates})
+	got, err := c.callWithFallback(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: kind, Pods: pods, Updates: updates})
 	return got.Verdicts, err
 }
 
 // PreviewLostDisk asks about the loss of a guarded pod's local disk. The verdict is empty if the ACM cannot preview that.
 func (c *Client) PreviewLostDisk(ctx context.Context, set *v1alpha1.LiStatefulSet, pod, cause string) (Verdict, error) {
 	spec := v1alpha1.InspectionSpec{Call: v1alpha1.InspectPreview, Type: v1alpha1.SwapPods, Stage: v1alpha1.StageRemove, Cause: cause, Pods: []string{pod}}
-	got, err := c.ask(ctx, set, spec)
+	got, err := c.callWithFallback(ctx, set, spec)
 	if err != nil || got.Stage != spec.Stage || len(got.Verdicts) == 0 {
 		return Verdict{}, err
 	}
@@ -230,13 +232,14 @@ type Fact struct {
 
 // Explain returns the newest decision about the pod in the Operation.
 func (c *Client) Explain(ctx context.Context, set *v1alpha1.LiStatefulSet, operation, pod string) (Explanation, error) {
-	got, err := c.ask(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectExplain, Operation: operation, Pods: []string{pod}})
+	got, err := c.callWithFallback(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectExplain, Operation: operation, Pods: []string{pod}})
 	return got.Explanation, err
 }
 
 func explanationOf(response *acmv1.ExplainResponse) Explanation {
 	var e Explanation
-	e.Time, e.ID = response.GetTime().AsTime(), response.GetDecision().GetDecisionId()
+	e.Time = response.GetTime().AsTime()
+	e.ID = response.GetDecision().GetDecisionId()
 	for _, r := range response.GetReasons() {
 		reason := Reason{Code: r.GetCode(), Message: r.GetMessage(), Place: r.GetPlace(), Title: r.GetTitle(), Description: r.GetDescription()}
 		for _, f := range r.GetRead() {

@@ -31,8 +31,8 @@ func readCertificate(ctx context.Context, secrets typedcorev1.SecretInterface, n
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, ServerName: appName, NextProtos: []string{"h2"}}, nil
 }
 
-func shakeHands(ctx context.Context, plain net.Conn, shown *tls.Config) (net.Conn, error) {
-	conn := tls.Client(plain, shown)
+func startTLS(ctx context.Context, plain net.Conn, config *tls.Config) (net.Conn, error) {
+	conn := tls.Client(plain, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(err, plain.Close())
 	}

@@ -63,22 +63,24 @@ type Client struct {
 
 // Open checks the options. Nothing is sent before the first call.
 func Open(o Options, cluster *rest.Config, api client.Writer) (*Client, error) {
-	shown := insecure.NewCredentials()
+	creds := insecure.NewCredentials()
 	if o.TLS != (transport.Files{}) {
 		var err error
-		if shown, err = o.TLS.Credentials(nil); err != nil {
+		creds, err = o.TLS.Credentials(nil)
+		if err != nil {
 			return nil, fmt.Errorf("--tls-cert, --tls-key, --tls-ca: %w", err)
 		}
 	}
-	c, target := &Client{o: o, api: api}, o.Address
+	c := &Client{o: o, api: api}
+	target := o.Address
 	// The operator's pace of reconnecting would send two port-forwards a second to the API server.
-	options := append(transport.DialOptions(), grpc.WithTransportCredentials(shown), resolve.WithoutBackoff(clock.RealClock{}), grpc.WithConnectParams(grpc.ConnectParams{
+	options := append(transport.DialOptions(), grpc.WithTransportCredentials(creds), resolve.WithoutBackoff(clock.RealClock{}), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 2, MaxDelay: 10 * time.Second}, MinConnectTimeout: o.Timeout,
 	}))
 	if o.Address == "" {
 		c.forward = &forward{config: cluster, namespace: o.Namespace, ownTLS: o.TLS != transport.Files{}}
 		target = "passthrough:///" + appName + "." + o.Namespace + ".svc" // the name in the ACM's certificate
-		options = append(options, grpc.WithContextDialer(c.forward.dial))
+		options = append(options, grpc.WithContextDialer(c.forward.dialACM))
 	} else if host, port, err := net.SplitHostPort(o.Address); err != nil || host == "" || port == "" {
 		return nil, fmt.Errorf("--acm: %q is no HOST:PORT; write one such as localhost:50051", o.Address)
 	}
@@ -86,7 +88,8 @@ func Open(o Options, cluster *rest.Config, api client.Writer) (*Client, error) {
 		options = append(options, grpc.WithAuthority(o.ServerName))
 	}
 	var err error
-	if c.conn, err = grpc.NewClient(target, options...); err != nil {
+	c.conn, err = grpc.NewClient(target, options...)
+	if err != nil {
 		return nil, fmt.Errorf("--acm: %w", err)
 	}
 	return c, nil
@@ -95,20 +98,22 @@ func Open(o Options, cluster *rest.Config, api client.Writer) (*Client, error) {
 // Close ends the connection and its port-forward.
 func (c *Client) Close() error { return c.conn.Close() }
 
-// ask makes one call about the set's application.
-func (c *Client) ask(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1alpha1.InspectionSpec) (answer, error) {
-	got, err := c.directly(ctx, set, spec)
-	closed, is := errors.AsType[noForwardError](err)
-	if !is {
+// callWithFallback makes one call about the set's application. If no port-forward is possible, it calls through the operator.
+func (c *Client) callWithFallback(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1alpha1.InspectionSpec) (answer, error) {
+	got, err := c.callDirectly(ctx, set, spec)
+	forwardErr, noForward := errors.AsType[noForwardError](err)
+	if !noForward {
 		return got, err
 	}
-	if got, err = c.throughOperator(ctx, set, spec); err != nil {
-		return got, fmt.Errorf("%w. Without the operator: %w", err, closed)
+	got, err = c.throughOperator(ctx, set, spec)
+	if err != nil {
+		return got, fmt.Errorf("%w. Without the operator: %w", err, forwardErr)
 	}
 	return got, nil
 }
 
-func (c *Client) directly(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1alpha1.InspectionSpec) (got answer, err error) {
+// callDirectly calls the ACM at its address, or through a port-forward.
+func (c *Client) callDirectly(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1alpha1.InspectionSpec) (got answer, err error) {
 	if name := set.ACMName(); c.forward != nil && name != "default" {
 		return got, noForwardError{fmt.Errorf("set %s has the ACM %q; give its address with --acm HOST:PORT", set.Name, name)}
 	}
@@ -116,20 +121,21 @@ func (c *Client) directly(ctx context.Context, set *v1alpha1.LiStatefulSet, spec
 	defer cancel()
 	a := applicationOf(c.o.Cluster, set)
 	if a.Cluster == "" {
-		if a.Cluster, err = c.clusterOf(ctx, a); err != nil {
+		a.Cluster, err = c.clusterOf(ctx, a)
+		if err != nil {
 			return got, err
 		}
 	}
-	got, err = request(ctx, c.conn, a, spec)
-	return got, c.failed(err)
+	got, err = callACM(ctx, c.conn, a, spec)
+	return got, c.explainError(err)
 }
 
-// clusterOf finds the operator's --cluster, which no object of the cluster tells.
+// clusterOf finds the operator's --cluster, which no object of the cluster has, among the applications that the ACM knows.
 func (c *Client) clusterOf(ctx context.Context, a *acmv1.Application) (string, error) {
 	if c.known == nil {
 		known, err := acmv1.NewInspectServiceClient(c.conn).ListApplications(ctx, &acmv1.ListApplicationsRequest{})
 		if err != nil && status.Code(err) != codes.Unimplemented { // another team's ACM may have previews only
-			return "", c.failed(err)
+			return "", c.explainError(err)
 		}
 		c.known = known
 	}
@@ -145,7 +151,8 @@ func (c *Client) clusterOf(ctx context.Context, a *acmv1.Application) (string, e
 		same = all
 	}
 	slices.Sort(same)
-	switch same = slices.Compact(same); len(same) {
+	same = slices.Compact(same)
+	switch len(same) {
 	case 0:
 		return "default", nil
 	case 1:
@@ -154,16 +161,17 @@ func (c *Client) clusterOf(ctx context.Context, a *acmv1.Application) (string, e
 	return "", fmt.Errorf("the ACM knows the clusters %s; name yours with --acm-cluster", strings.Join(same, ", "))
 }
 
-// failed words the error of a call for people.
-func (c *Client) failed(err error) error {
-	s, where := status.Convert(err), "the ACM at "+cmp.Or(c.o.Address, "the port-forward")
+// explainError returns the error of a call with advice for the user, or nil for nil.
+func (c *Client) explainError(err error) error {
+	s := status.Convert(err)
+	where := "the ACM at " + cmp.Or(c.o.Address, "the port-forward")
 	switch {
 	case err == nil:
 		return nil
 	case s.Code() == codes.NotFound:
 		return fmt.Errorf("%w: %s", ErrUnknown, s.Message())
-	case s.Code() == codes.Unavailable && c.forward.problem() != nil:
-		return c.forward.problem()
+	case s.Code() == codes.Unavailable && c.forward.lastDialError() != nil:
+		return c.forward.lastDialError()
 	case s.Code() == codes.Unimplemented:
 		return fmt.Errorf("%s does not offer this: %s", where, s.Message())
 	case s.Code() == codes.DeadlineExceeded && c.forward != nil && c.o.TLS == transport.Files{}: // a port-forward may not pass a hang-up on

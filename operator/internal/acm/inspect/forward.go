@@ -35,21 +35,21 @@ const (
 type forward struct {
 	config    *rest.Config
 	namespace string
-	// ownTLS says that the user brings a certificate, which gRPC shows.
+	// ownTLS is true if the user gives a certificate, so gRPC does the handshake.
 	ownTLS bool
 	// last is the outcome of the last dial. gRPC would pass it on as text within its own.
 	last atomic.Pointer[error]
 }
 
-// problem is why the last dial failed; nil when it did not, or when there is no port-forward.
-func (f *forward) problem() error {
+// lastDialError returns why the last dial failed; nil when it did not, or when there is no port-forward.
+func (f *forward) lastDialError() error {
 	if f == nil || f.last.Load() == nil {
 		return nil
 	}
 	return *f.last.Load()
 }
 
-func (f *forward) dial(ctx context.Context, _ string) (net.Conn, error) {
+func (f *forward) dialACM(ctx context.Context, _ string) (net.Conn, error) {
 	conn, err := f.toAnyPod(ctx)
 	if apierrors.IsForbidden(err) {
 		err = noForwardError{fmt.Errorf("you may not reach the ACM in namespace %s; ask for the Role assent-ask there, or give --acm HOST:PORT", f.namespace)}
@@ -76,16 +76,18 @@ func (f *forward) toAnyPod(ctx context.Context) (net.Conn, error) {
 		if port == 0 || !statefulpod.Ready(pod) {
 			continue
 		}
-		var shown *tls.Config
+		var tlsConfig *tls.Config
 		if secret := pod.Annotations[askSecret]; secret != "" && !f.ownTLS {
-			if shown, err = readCertificate(ctx, core.Secrets(f.namespace), secret); err != nil {
+			tlsConfig, err = readCertificate(ctx, core.Secrets(f.namespace), secret)
+			if err != nil {
 				return nil, err
 			}
 		}
 		var conn net.Conn
 		request := core.RESTClient().Post().Namespace(f.namespace).Resource("pods").Name(pod.Name).SubResource("portforward")
-		if conn, err = f.toPod(request, port); err == nil && shown != nil {
-			conn, err = shakeHands(ctx, conn, shown)
+		conn, err = f.toPod(request, port)
+		if err == nil && tlsConfig != nil {
+			conn, err = startTLS(ctx, conn, tlsConfig)
 		}
 		if err == nil {
 			return conn, nil
@@ -119,7 +121,7 @@ func (f *forward) toPod(request *rest.Request, port int32) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := streams(tunnel, port)
+	data, err := openStreams(tunnel, port)
 	if err != nil {
 		return nil, errors.Join(err, tunnel.Close())
 	}
@@ -144,9 +146,9 @@ func (f *forward) bySPDY(request *rest.Request) (httpstream.Connection, error) {
 	return tunnel, err
 }
 
-// streams opens one connection to the port. The kubelet connects once it has an error stream and a data stream with the same
+// openStreams opens one connection to the port. The kubelet connects once it has an error stream and a data stream with the same
 // request id (handleConnection in k8s.io/client-go/tools/portforward).
-func streams(tunnel httpstream.Connection, port int32) (data httpstream.Stream, err error) {
+func openStreams(tunnel httpstream.Connection, port int32) (data httpstream.Stream, err error) {
 	headers := http.Header{}
 	headers.Set(corev1.PortHeader, strconv.Itoa(int(port)))
 	headers.Set(corev1.PortForwardRequestIDHeader, "0")

@@ -32,11 +32,12 @@ type Relay struct {
 	Connections map[string]grpc.ClientConnInterface
 }
 
-// Answer takes namespace, application, policy and ACM from the stored set, so a request cannot choose them.
+// Answer makes the call that an Inspection names. It takes namespace, application, policy and ACM from the stored set, so a request cannot
+// choose them.
 func (r Relay) Answer(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1alpha1.InspectionSpec) v1alpha1.InspectionStatus {
 	conn := r.Connections[set.ACMName()]
 	if conn == nil {
-		return unanswered(v1alpha1.InspectionFailed, "the operator has no --acm named %q", set.ACMName())
+		return failureStatus(v1alpha1.InspectionFailed, "the operator has no --acm named %q", set.ACMName())
 	}
 	// The call is canceled and has no deadline, so no balancer can take one team's slow request for a late replica.
 	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -46,31 +47,32 @@ func (r Relay) Answer(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1a
 	context.AfterFunc(ctx, cancel)
 
 	a := applicationOf(r.Cluster, set)
-	got, err := request(transport.ForApplication(call, a.GetCluster(), a.GetNamespace(), a.GetName()), bounded{conn}, a, spec)
+	got, err := callACM(transport.ForApplication(call, a.GetCluster(), a.GetNamespace(), a.GetName()), sizeLimitedConn{conn}, a, spec)
 	var text []byte
 	if err == nil {
 		text, err = json.Marshal(got)
 	}
-	switch s := status.Convert(err); {
+	s := status.Convert(err)
+	switch {
 	case s.Code() == codes.ResourceExhausted, len(text) > maxAnswerBytes:
-		return unanswered(v1alpha1.InspectionTooLarge, "%v", ErrTooLarge)
+		return failureStatus(v1alpha1.InspectionTooLarge, "%v", ErrTooLarge)
 	case s.Code() == codes.NotFound:
-		return unanswered(v1alpha1.InspectionUnknown, "%s", s.Message())
+		return failureStatus(v1alpha1.InspectionUnknown, "%s", s.Message())
 	case err != nil && ctx.Err() != nil:
-		return unanswered(v1alpha1.InspectionFailed, "the ACM did not answer the operator within %s", relayTimeout)
+		return failureStatus(v1alpha1.InspectionFailed, "the ACM did not answer the operator within %s", relayTimeout)
 	case err != nil:
-		return unanswered(v1alpha1.InspectionFailed, "the operator asked the ACM: %s", s.Message())
+		return failureStatus(v1alpha1.InspectionFailed, "the operator asked the ACM: %s", s.Message())
 	}
 	return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionAnswered, Answer: string(text)}
 }
 
-func unanswered(result v1alpha1.InspectionResult, format string, args ...any) v1alpha1.InspectionStatus {
+func failureStatus(result v1alpha1.InspectionResult, format string, args ...any) v1alpha1.InspectionStatus {
 	return v1alpha1.InspectionStatus{Result: result, Message: acmv1.CutText(fmt.Sprintf(format, args...), acmv1.MaxReasonMessage)}
 }
 
-type bounded struct{ grpc.ClientConnInterface }
+type sizeLimitedConn struct{ grpc.ClientConnInterface }
 
 // Invoke refuses a large response before it is read.
-func (b bounded) Invoke(ctx context.Context, method string, in, out any, options ...grpc.CallOption) error {
+func (b sizeLimitedConn) Invoke(ctx context.Context, method string, in, out any, options ...grpc.CallOption) error {
 	return b.ClientConnInterface.Invoke(ctx, method, in, out, append(options, grpc.MaxCallRecvMsgSize(maxResponseBytes))...)
 }

@@ -18,8 +18,8 @@ import (
 // Interval is the pause between two lookups of a name, also after a failure.
 const Interval = time.Second
 
-// Replicas that are replaced one after another are all gone before gRPC would look their names up again by itself. It wants
-// to be told before the first connection.
+// Replicas that are replaced one after another are all gone before gRPC would look their names up again by itself. The interval
+// must be set before the first connection.
 func init() { dns.SetMinResolutionInterval(Interval) }
 
 // WithoutBackoff applies to targets with the scheme dns, and to those without a scheme.
@@ -34,7 +34,7 @@ type builder struct {
 
 // Build starts gRPC's resolver, and what replaces it.
 func (b builder) Build(target resolver.Target, conn resolver.ClientConn, o resolver.BuildOptions) (resolver.Resolver, error) {
-	r := &replacing{ClientConn: conn, failed: make(chan struct{}, 1), again: make(chan struct{}, 1), closed: make(chan struct{})}
+	r := &restartingResolver{ClientConn: conn, failed: make(chan struct{}, 1), again: make(chan struct{}, 1), closed: make(chan struct{})}
 	build := func() (resolver.Resolver, error) { return b.Builder.Build(target, r, o) }
 	first, err := build()
 	if err != nil {
@@ -44,14 +44,14 @@ func (b builder) Build(target resolver.Target, conn resolver.ClientConn, o resol
 	return r, nil
 }
 
-// replacing stands between the connection and gRPC's resolver, and hears of each failure.
-type replacing struct {
+// restartingResolver stands between the connection and gRPC's resolver, and replaces that resolver after each failure.
+type restartingResolver struct {
 	resolver.ClientConn
 	failed, again, closed chan struct{}
 	running               sync.WaitGroup
 }
 
-func (r *replacing) run(current resolver.Resolver, build func() (resolver.Resolver, error), c clock.Clock) {
+func (r *restartingResolver) run(current resolver.Resolver, build func() (resolver.Resolver, error), c clock.Clock) {
 	defer func() { current.Close() }()
 	for {
 		select {
@@ -66,7 +66,8 @@ func (r *replacing) run(current resolver.Resolver, build func() (resolver.Resolv
 				return
 			case <-c.After(Interval):
 			}
-			if next, err := build(); err != nil {
+			next, err := build()
+			if err != nil {
 				r.ReportError(err)
 			} else {
 				current = next
@@ -76,30 +77,30 @@ func (r *replacing) run(current resolver.Resolver, build func() (resolver.Resolv
 }
 
 // UpdateState passes addresses on. A name that does not exist comes as no addresses, which the balancer refuses.
-func (r *replacing) UpdateState(s resolver.State) error {
+func (r *restartingResolver) UpdateState(s resolver.State) error {
 	err := r.ClientConn.UpdateState(s)
 	if err != nil {
-		signal(r.failed)
+		trySend(r.failed)
 	}
 	return err
 }
 
 // ReportError passes on a lookup that got no answer.
-func (r *replacing) ReportError(err error) {
+func (r *restartingResolver) ReportError(err error) {
 	r.ClientConn.ReportError(err)
-	signal(r.failed)
+	trySend(r.failed)
 }
 
 // ResolveNow asks for another lookup.
-func (r *replacing) ResolveNow(resolver.ResolveNowOptions) { signal(r.again) }
+func (r *restartingResolver) ResolveNow(resolver.ResolveNowOptions) { trySend(r.again) }
 
 // Close ends all lookups.
-func (r *replacing) Close() {
+func (r *restartingResolver) Close() {
 	close(r.closed)
 	r.running.Wait()
 }
 
-func signal(to chan<- struct{}) {
+func trySend(to chan<- struct{}) {
 	select {
 	case to <- struct{}{}:
 	default:
