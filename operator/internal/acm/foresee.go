@@ -22,7 +22,7 @@ const (
 
 // Foresee returns what would hold a step of the pod's drain. The code is empty if the policy approves, now or after its preparation.
 func (p Policies) Foresee(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) (why v1alpha1.Reason) {
-	why = v1alpha1.Reason{Code: acmrequest.CodeTimeout, Message: "the ACM has not answered yet; ask again"}
+	why = v1alpha1.Reason{Code: acmrequest.CodeTimeout, Message: "the ACM has not answered yet; retry the dry run"}
 	_ = wait.PollUntilContextTimeout(ctx, factsRetry, factsLimit, true, func(ctx context.Context) (bool, error) { //nolint:errcheck // the last reason stands
 		response, err := p.previewStep(ctx, set, step, pod)
 		if ctx.Err() == nil {

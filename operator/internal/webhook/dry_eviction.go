@@ -23,7 +23,7 @@ func (e *evictions) previewEviction(ctx context.Context, r plan.EvictionRequest)
 	reads := &kube.Reads{From: e.Cached, Namespace: r.Pod.Namespace}
 	set := &v1alpha1.LiStatefulSet{}
 	if !reads.Get(ctx, r.StatefulPod.Spec.Set, set) {
-		return &plan.Refusal{Text: fmt.Sprintf("the set of pod %s could not be looked at; ask again", r.Pod.Name)}
+		return &plan.Refusal{Text: fmt.Sprintf("eviction of %s cannot be decided now and can be retried: the operator cannot read its set", r.Pod.Name)}
 	}
 	why := e.operatorObstacle(ctx, reads, set, r)
 	step := v1alpha1.Disrupt
@@ -35,9 +35,9 @@ func (e *evictions) previewEviction(ctx context.Context, r plan.EvictionRequest)
 	}
 	switch {
 	case reads.Err != nil:
-		return &plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", r.Pod.Name, reads.Err)}
+		return &plan.Refusal{Text: fmt.Sprintf("eviction of %s cannot be decided now and can be retried: %v", r.Pod.Name, reads.Err)}
 	case why.Code == "" && e.Foresee == nil:
-		why.Code, why.Message = acmrequest.CodeNotAsked, "this operator previews nothing"
+		why.Code, why.Message = acmrequest.CodeNotAsked, "this operator cannot preview evictions"
 	case why.Code == "":
 		why = e.Foresee(ctx, set, step, r.Pod.Name)
 	}
@@ -47,7 +47,7 @@ func (e *evictions) previewEviction(ctx context.Context, r plan.EvictionRequest)
 	if why.Code == "" {
 		return nil
 	}
-	return &plan.Refusal{Text: fmt.Sprintf("pod %s would not leave its node now: %s: %s; see: kubectl assent preview drain %s",
+	return &plan.Refusal{Text: fmt.Sprintf("pod %s would not leave its node now: %s: %s. Details: kubectl assent preview drain %s",
 		r.Pod.Name, why.Code, why.Message, r.Pod.Spec.NodeName)}
 }
 

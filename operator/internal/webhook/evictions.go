@@ -107,7 +107,7 @@ func (e *evictions) mayBeSuspended(s evictionTarget) bool {
 
 // refuseUnreadable refuses an eviction with a 429, because an object could not be read.
 func refuseUnreadable(pod string, err error) admission.Response {
-	return refuseEviction(&plan.Refusal{Text: fmt.Sprintf("pod %s could not be looked at: %v; ask again", pod, err)})
+	return refuseEviction(&plan.Refusal{Text: fmt.Sprintf("eviction of %s cannot be decided now and can be retried: %v", pod, err)})
 }
 
 // decideEviction allows or refuses the eviction of a pod that may be held, and records it on the StatefulPod.
@@ -158,7 +158,7 @@ func (e *evictions) recordOutcome(ctx context.Context, request plan.EvictionRequ
 		taken, err = e.recordEviction(ctx, request, refusal)
 	}
 	if err != nil {
-		log.FromContext(ctx).Error(err, "the next attempt will be recorded")
+		log.FromContext(ctx).Error(err, "cannot record the eviction on the StatefulPod; a retry of the eviction will record it")
 	}
 	return taken
 }

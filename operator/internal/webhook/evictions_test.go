@@ -30,7 +30,7 @@ func TestEvictions(t *testing.T) {
 
 		dry := &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}
 		require.True(t, apierrors.IsTooManyRequests(fx.evict(ours, dry)))
-		require.ErrorContains(t, fx.evict(ours, dry), "the set of pod db-0 could not be looked at", "without a verdict it does not pass")
+		require.ErrorContains(t, fx.evict(ours, dry), "eviction of db-0 cannot be decided now and can be retried: the operator cannot read its set", "without a verdict it does not pass")
 		require.Empty(t, fx.recorded("db-0"), "a dry run writes nothing")
 		marked := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"assent.dev/answered": "true"}}, DeleteOptions: dry}
 		require.True(t, apierrors.IsTooManyRequests(fx.SubResource("eviction").Create(t.Context(), ours, marked)), "a client's own mark is no answer")
@@ -64,7 +64,7 @@ func TestEvictions(t *testing.T) {
 		next := fx.pod("db-0", n2, spod)
 		err := fx.evict(next, nil)
 		require.True(t, apierrors.IsNotFound(err))
-		require.ErrorContains(t, err, "the pod db-0 that you evicted from node "+n1+" is gone; this one is its successor, and stays")
+		require.ErrorContains(t, err, "pod db-0 was already evicted from node "+n1+"; the current pod of that name is its replacement and is not evicted")
 		named := metav1.NewPreconditionDeleteOptions(string(next.UID))
 		named.DryRun = []string{metav1.DryRunAll}
 		require.True(t, apierrors.IsTooManyRequests(fx.evict(next, named)), "who names the successor means it")

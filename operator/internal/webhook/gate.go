@@ -116,8 +116,8 @@ func (c Callers) Roots() (*x509.CertPool, error) {
 }
 
 // untrustedMessage is the only answer that an unauthenticated caller gets.
-const untrustedMessage = "the Assent operator does not know this call as the API server's; ask again. " +
-	"If it lasts, the operator's log says why its webhooks lack their token"
+const untrustedMessage = "the Assent operator cannot authenticate this call as the API server's; retry it. " +
+	"If this lasts, the operator's log says why the webhook configurations lack their token"
 
 // serveStranger answers an unauthenticated call. It writes nothing. The caller may be an API server that lacks the token for a moment. It
 // would treat an HTTP error like an unreachable operator, and let some evictions pass. So an eviction of one of our pods gets a 429, and

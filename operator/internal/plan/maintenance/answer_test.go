@@ -67,19 +67,19 @@ func TestTheAnswerToAMark(t *testing.T) {
 		},
 		"nothing of ours is there, but may come": {
 			newYard(aNode("n1").marked(Temporary)), Waiting, 0,
-			"maintenance.schedulable: none of ours is here, but pods may still be put here; cordon the node, or make the mark a taint: assent.dev/maintenance=temporary:NoSchedule",
+			"maintenance.schedulable: no pod that Assent protects is on the node, but new ones can still be scheduled there; cordon the node, or make the mark a taint: assent.dev/maintenance=temporary:NoSchedule",
 		},
 		"a mark that only asks not to put pods here": {
 			newYard(aNode("n1").tainted(v1alpha1.AnnotationMaintenance, Temporary, corev1.TaintEffectPreferNoSchedule)), Waiting, 0,
-			"maintenance.schedulable: none of ours is here, but pods may still be put here; cordon the node, or make the mark a taint: assent.dev/maintenance=temporary:NoSchedule",
+			"maintenance.schedulable: no pod that Assent protects is on the node, but new ones can still be scheduled there; cordon the node, or make the mark a taint: assent.dev/maintenance=temporary:NoSchedule",
 		},
 		"lost for good, where nothing can come": {newYard(aNode("n1").marked(Permanent).outOfService()), Clear, 0, ""},
 		"silent, and nobody proved that it is lost": {
 			newYard(aNode("n1").marked(Permanent).cordoned().reports(corev1.ConditionUnknown)).pod("db-0").operation(v1alpha1.SwapPods, "db-0", v1alpha1.Acting), Waiting, 1,
-			"node.unproven: ns/db-0: may still run, though nobody hears of node n1; if that is off for good, delete the Node, or taint it node.kubernetes.io/out-of-service",
+			"node.unproven: ns/db-0: may still be running on the unreachable node n1; if the machine is off for good, delete the Node, or taint it node.kubernetes.io/out-of-service",
 		},
 		"nobody asked yet": {
-			newYard(temporary).pod("db-1").pod("db-0"), Waiting, 2, "acm.not_asked: ns/db-0: no Operation asks for it yet",
+			newYard(temporary).pod("db-1").pod("db-0"), Waiting, 2, "acm.not_asked: ns/db-0: no Operation has been created to move it yet",
 		},
 		"asked, and no answer": {
 			newYard(temporary).pod("db-0").operation(v1alpha1.Disrupt, "db-0", v1alpha1.Waiting), Waiting, 1,
@@ -117,7 +117,7 @@ func TestTheAnswerToAMark(t *testing.T) {
 		},
 		"a deadline that is none": {
 			newYard(aNode("n1").marked(Temporary).annotate(v1alpha1.AnnotationMaintenanceDeadline, "tonight")).pod("db-0"), Waiting, 1,
-			`maintenance.invalid: assent.dev/maintenance-deadline: "tonight" is no time and is not heeded; write one such as 2026-01-31T22:00:00Z`,
+			`maintenance.invalid: assent.dev/maintenance-deadline: "tonight" is not a valid time and is ignored; write one such as 2026-01-31T22:00:00Z`,
 		},
 		"the new one starts": {
 			newYard(permanent).pod("db-0").statefulPod("db-0", nil).operation(v1alpha1.SwapPods, "db-0", v1alpha1.Verifying), Waiting, 1,

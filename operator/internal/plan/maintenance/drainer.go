@@ -109,7 +109,7 @@ func parseDrainer(text string) (d Drainer, err error) {
 	}
 	switch {
 	case d == Drainer{}:
-		return d, errors.New("it says nothing; write a preset such as gke, or options such as wait=10m,forces")
+		return d, errors.New("the value is empty; write a preset such as gke, or options such as wait=10m,forces")
 	case d.Marks && d.Signal == "":
 		return d, errors.New("marks needs a taint, label, annotation or condition")
 	}
@@ -133,7 +133,7 @@ func (d *Drainer) setOption(key, value string) (err error) {
 	case "wait":
 		d.Wait, err = time.ParseDuration(value)
 		if err != nil || d.Wait < 0 {
-			return fmt.Errorf("wait: %.80q is no duration; write one such as 15m", value)
+			return fmt.Errorf("wait: %.80q is not a valid duration; write one such as 15m", value)
 		}
 		return nil
 	case "user":

@@ -157,7 +157,7 @@ func TestABadDrainerIsRefused(t *testing.T) {
 	_, err := ParseDrainers(Presets())
 	require.NoError(t, err)
 	for flag, want := range map[string]string{
-		"": "it says nothing", "gek": "begin with one of aks, ", "gke,wait=60": "no duration", "wait=-1s": "no duration", "wait=1m,marks": "marks needs a taint",
+		"": "the value is empty", "gek": "begin with one of aks, ", "gke,wait=60": "not a valid duration", "wait=-1s": "not a valid duration", "wait=1m,marks": "marks needs a taint",
 		"taint": "write taint=NAME", "gke,on": "write on=NAME", "gke,forces=never": "forces=false", "wait=1m,gke": `"gke" is unknown`,
 	} {
 		_, err := ParseDrainers([]string{flag})

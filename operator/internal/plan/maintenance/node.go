@@ -71,7 +71,7 @@ func (m *Mark) readDeadline(n *corev1.Node) {
 		return
 	}
 	if m.Problem == "" {
-		m.Problem = fmt.Sprintf("%s: %q is no time and is not heeded; write one such as 2026-01-31T22:00:00Z",
+		m.Problem = fmt.Sprintf("%s: %q is not a valid time and is ignored; write one such as 2026-01-31T22:00:00Z",
 			v1alpha1.AnnotationMaintenanceDeadline, text)
 	}
 }

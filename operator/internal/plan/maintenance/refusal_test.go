@@ -141,7 +141,7 @@ func TestWhoEvictedAPodIsNotGivenItsSuccessor(t *testing.T) {
 		require.Equal(t, c.gone, got.Gone, name)
 		if c.gone {
 			require.Nil(t, got.Record)
-			require.Equal(t, "the pod db-0 that you evicted from node n1 is gone; this one is its successor, and stays", got.Text)
+			require.Equal(t, "pod db-0 was already evicted from node n1; the current pod of that name is its replacement and is not evicted", got.Text)
 		}
 	}
 }

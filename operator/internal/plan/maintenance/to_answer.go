@@ -94,14 +94,14 @@ func (h *NodeView) answerWhileMarked(mark *Mark) Answer {
 	case len(remaining) > 0 && mark.Problem != "":
 		a.Reason = formatReason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
 	case len(remaining) > 0 && mark.Mode == Permanent && isUnreachable(h.Node) && !Lost(h.Node):
-		a.Reason = formatReason(acmrequest.CodeNodeUnproven, fmt.Sprintf("%s: may still run, though nobody hears of node %s; if that is off for good, delete the Node, or taint it %s",
+		a.Reason = formatReason(acmrequest.CodeNodeUnproven, fmt.Sprintf("%s: may still be running on the unreachable node %s; if the machine is off for good, delete the Node, or taint it %s",
 			lowestName(remaining), h.Node.Name, corev1.TaintNodeOutOfService))
 	case len(remaining) > 0 && others != "":
 		a.Reason = others
 	case len(remaining) > 0:
-		a.Reason = formatReason(acmrequest.CodeNotAsked, lowestName(remaining)+": no Operation asks for it yet")
+		a.Reason = formatReason(acmrequest.CodeNotAsked, lowestName(remaining)+": no Operation has been created to move it yet")
 	case !isClosed(h.Node) && !Lost(h.Node):
-		a.Reason = formatReason(acmrequest.CodeMaintenanceSchedulable, "none of ours is here, but pods may still be put here; "+
+		a.Reason = formatReason(acmrequest.CodeMaintenanceSchedulable, "no pod that Assent protects is on the node, but new ones can still be scheduled there; "+
 			"cordon the node, or make the mark a taint: "+v1alpha1.AnnotationMaintenance+"="+mark.Mode+":NoSchedule")
 	default:
 		a.State = Clear
@@ -144,7 +144,7 @@ func (h *NodeView) guardedPodReasons(mark *Mark) (denied, notClosed string) {
 	case !isClosed(h.Node):
 		notClosed = formatReason(acmrequest.CodeMaintenanceSchedulable, lowestName(all)+": its controller might put it back here; cordon the node")
 	default:
-		notClosed = formatReason(acmrequest.CodeNotAsked, lowestName(all)+": no Operation asks for it yet; none will if the pod tolerates "+
+		notClosed = formatReason(acmrequest.CodeNotAsked, lowestName(all)+": no Operation has been created to move it yet. None will be if the pod tolerates "+
 			"the cordon and the node's taints, since it would come straight back: add a NoSchedule taint that it does not tolerate, or narrow its tolerations")
 	}
 	return denied, notClosed

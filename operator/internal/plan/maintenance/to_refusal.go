@@ -75,16 +75,16 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	switch {
 	case p == nil:
 		// Were it passed on, the API server might find a successor by then.
-		return &Refusal{Gone: true, Text: "there is no such pod"}
+		return &Refusal{Gone: true, Text: "the pod to evict does not exist"}
 	case !owned && r.Guarded == "":
 		return nil
 	case r.UID != "" && r.UID != p.UID:
 		// The Eviction API compares the UIDs last. By then it has counted this Pod against its PDB, for two minutes.
-		return &Refusal{Gone: true, Conflict: true, Text: fmt.Sprintf("the pod %s with the UID %.80q is gone; this one is another, and stays", p.Name, r.UID)}
+		return &Refusal{Gone: true, Conflict: true, Text: fmt.Sprintf("pod %s with UID %.80q no longer exists; the current pod of that name has another UID and is not evicted", p.Name, r.UID)}
 	case p.DeletionTimestamp != nil, statefulpod.Terminal(p):
 		return nil
 	case !owned:
-		return &Refusal{Text: fmt.Sprintf("pod %s is guarded, and the operator has not taken it up yet; keep asking. If this lasts: kubectl describe %s -n %s",
+		return &Refusal{Text: fmt.Sprintf("eviction of %s is waiting for the operator to start guarding the pod and can be retried. If this lasts: kubectl describe %s -n %s",
 			p.Name, r.Guarded, p.Namespace)}
 	}
 	last, err := EvictionOf(r.StatefulPod)
@@ -93,12 +93,12 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	}
 	if last != nil && r.isRetryForPredecessor(last) {
 		return &Refusal{Gone: true, Text: fmt.Sprintf(
-			"the pod %s that you evicted from node %s is gone; this one is its successor, and stays", p.Name, last.Node)}
+			"pod %s was already evicted from node %s; the current pod of that name is its replacement and is not evicted", p.Name, last.Node)}
 	}
 	if r.Changes {
 		// Another version would start on its volumes without an approval. No drain waits for such a pod, so nothing is recorded.
-		return &Refusal{Text: fmt.Sprintf("pod %[1]s is on no node, and might come back at a revision that is not approved; see: kubectl get op -n %[2]s. "+
-			"If its data can take that: kubectl delete pod %[1]s -n %[2]s", p.Name, p.Namespace)}
+		return &Refusal{Text: fmt.Sprintf("eviction of %[1]s is refused: the pod is not scheduled, and might come back at a revision that is not approved. Details: kubectl get op -n %[2]s. "+
+			"If that revision is safe for its data: kubectl delete pod %[1]s -n %[2]s", p.Name, p.Namespace)}
 	}
 	if p.Spec.NodeName == "" {
 		return nil // it runs nowhere, and the Eviction API checks no PDB for it either (canIgnorePDB)
