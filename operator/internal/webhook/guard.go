@@ -141,7 +141,7 @@ func (o Options) reviewGuardEnd(ctx context.Context, req admission.Request) admi
 	policy := old.GetLabels()[v1alpha1.LabelPolicy]
 	if req.Operation != admissionv1.Delete {
 		return admission.Allowed("").WithWarnings(fmt.Sprintf(
-			"the guard of %s ends: without the label %s=%s, Kubernetes updates, scales in and evicts its pods unasked, also what waits now",
+			"the guard of %s ends: without the label %s=%s, Kubernetes updates, scales in and evicts its pods without an approval, including the steps that are waiting now",
 			old.GetName(), v1alpha1.LabelPolicy, policy))
 	}
 	options := metav1.DeleteOptions{}

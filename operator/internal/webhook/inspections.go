@@ -64,7 +64,7 @@ func (i *inspections) inspectSet(ctx context.Context, namespace string, spec v1a
 		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionFailed, Message: fmt.Sprintf("the operator cannot read the set: %v", err)}
 	}
 	if !i.quota.tryAcquire(namespace, i.Clock.Now()) {
-		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionBusy, Message: "the operator has too many such requests; ask again, or end a --watch in namespace " + namespace}
+		return v1alpha1.InspectionStatus{Result: v1alpha1.InspectionBusy, Message: "the operator is handling too many Inspections; retry, or stop a --watch in namespace " + namespace}
 	}
 	defer i.quota.release(namespace)
 	return i.Inspect(ctx, set, spec)

@@ -60,7 +60,7 @@ func stampOverrideAuthor(ctx context.Context, req admission.Request) admission.R
 	want := previous[v1alpha1.AnnotationBreakGlassBy]
 	if old, before := previous[v1alpha1.AnnotationBreakGlass]; !before || old != override || want == "" {
 		want = req.UserInfo.Username
-		log.FromContext(ctx).Info("somebody breaks the glass", "by", want, "order", override)
+		log.FromContext(ctx).Info("a break-glass override was set", "by", want, "order", override)
 	}
 	if by == want {
 		return admission.Allowed("")
@@ -81,8 +81,8 @@ func decodeAnnotations(raw []byte) (map[string]string, error) {
 
 // allowUnreviewed allows a request that could not be reviewed, with a warning.
 func allowUnreviewed(ctx context.Context, err error) admission.Response {
-	log.FromContext(ctx).Error(err, "a request passes unseen")
-	return admission.Allowed("").WithWarnings("the operator could not look at this: " + err.Error())
+	log.FromContext(ctx).Error(err, "cannot check a request, so it is allowed")
+	return admission.Allowed("").WithWarnings("the operator could not check this request, and allows it: " + err.Error())
 }
 
 // sets reviews LiStatefulSets.
@@ -132,7 +132,7 @@ func (s *sets) readNamesake(ctx context.Context, set, old *v1alpha1.LiStatefulSe
 	found := &appsv1.StatefulSet{}
 	if err := s.Live.Get(ctx, client.ObjectKeyFromObject(set), found); err != nil {
 		if !apierrors.IsNotFound(err) {
-			log.FromContext(ctx).Error(err, "a StatefulSet of the same name could not be looked for")
+			log.FromContext(ctx).Error(err, "cannot check for a StatefulSet of the same name")
 		}
 		return nil
 	}
@@ -189,9 +189,9 @@ func addDryRunResult(ctx context.Context, v *plan.Verdict, path, kind string, er
 	case apierrors.IsInvalid(err):
 		v.Problems = append(v.Problems, invalidFieldMessages(path, err)...)
 	case apierrors.IsForbidden(err):
-		v.Warnings = append(v.Warnings, fmt.Sprintf("%s: a %s of it would be refused now: %v", path, kind, err))
+		v.Warnings = append(v.Warnings, fmt.Sprintf("%s: the API server would currently refuse a %s from this template: %v", path, kind, err))
 	default:
-		log.FromContext(ctx).Info("a template could not be tried out", "field", path, "error", err.Error())
+		log.FromContext(ctx).Info("cannot check a template by a dry run", "field", path, "error", err.Error())
 	}
 }
 

@@ -26,7 +26,7 @@ func (r *review) checkCanaries() {
 			other, twice := taken[index]
 			switch {
 			case twice:
-				r.addProblem("%s.indices: %d is canary %s's already; leave it to one of them", path, index, other)
+				r.addProblem("%s.indices: %d already belongs to canary %s; list it in only one canary", path, index, other)
 			case slices.Contains(r.Set.Spec.ReservedIndices, index):
 				r.addProblem("%s.indices: %d is in spec.reservedIndices and never runs; name another", path, index)
 			case index < r.Set.FirstIndex():
@@ -37,7 +37,7 @@ func (r *review) checkCanaries() {
 		total += canarySize(c, n)
 	}
 	if total >= int(n) {
-		r.addProblem("spec.canaries: %d canary pods of %d are asked for; leave at least one pod to spec.template, or change that instead", total, n)
+		r.addProblem("spec.canaries: the canaries would take %d of %d pods; leave at least one pod to spec.template, or change that instead", total, n)
 	}
 }
 

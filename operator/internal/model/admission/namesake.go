@@ -10,7 +10,7 @@ func (r *review) checkNamesake() {
 	}
 	const deletes = appsv1.DeletePersistentVolumeClaimRetentionPolicyType
 	if p := r.Namesake.Spec.PersistentVolumeClaimRetentionPolicy; p != nil && (p.WhenScaled == deletes || p.WhenDeleted == deletes) {
-		r.addProblem("metadata.name: StatefulSet %s has this name, and deletes its PVCs as it makes room (persistentVolumeClaimRetentionPolicy); "+
+		r.addProblem("metadata.name: StatefulSet %s has this name, and would delete the PVCs that both use when it is scaled in or deleted (persistentVolumeClaimRetentionPolicy); "+
 			"to keep its pods and their data, run: kubectl assent take-over %[1]s", r.Set.Name)
 	}
 }

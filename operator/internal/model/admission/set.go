@@ -111,7 +111,7 @@ func (r *review) checkBreakGlass() {
 	case err != nil:
 		r.addProblem("%s", err)
 	case !o.Until.After(r.Now):
-		r.addProblem("%s: until: %s is past; write a time ahead, or remove the annotation", name, o.Until.UTC().Format(time.RFC3339))
+		r.addProblem("%s: until: %s is in the past; write a later time, or remove the annotation", name, o.Until.UTC().Format(time.RFC3339))
 	case override.TooLong(o, r.Now) != nil:
 		r.addProblem("%s", override.TooLong(o, r.Now))
 	default:
@@ -219,7 +219,7 @@ func (r *review) checkMounts(path string, t *corev1.PodTemplateSpec) bool {
 	}
 	for i := range r.Set.Spec.VolumeClaimTemplates {
 		if name := r.Set.Spec.VolumeClaimTemplates[i].Name; !used[name] {
-			r.addWarning("spec.volumeClaimTemplates[%s]: no container of %s mounts it, so nothing is kept there", name, path)
+			r.addWarning("spec.volumeClaimTemplates[%s]: no container of %s mounts it, so its PVCs stay empty", name, path)
 		}
 	}
 	return complete

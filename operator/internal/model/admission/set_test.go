@@ -83,9 +83,9 @@ var refused = map[string]struct {
 		[]string{`spec.acm: the operator knows no "payment"; write one of default, payments, or add it to the operator's --acm flags`}},
 
 	"as many canaries as pods": {canaries(canary("new", v1alpha1.Canary{Percent: ptr.To[int32](34)}), canary("old", v1alpha1.Canary{Count: ptr.To[int32](1)})),
-		[]string{"spec.canaries: 3 canary pods of 3 are asked for; leave at least one pod to spec.template, or change that instead"}},
+		[]string{"spec.canaries: the canaries would take 3 of 3 pods; leave at least one pod to spec.template, or change that instead"}},
 	"one index for two canaries": {canaries(canary("new", v1alpha1.Canary{Indices: []int32{1}}), canary("old", v1alpha1.Canary{Indices: []int32{1}})),
-		[]string{"spec.canaries[old].indices: 1 is canary new's already; leave it to one of them"}},
+		[]string{"spec.canaries[old].indices: 1 already belongs to canary new; list it in only one canary"}},
 	"a reserved index": {func(s *set) {
 		s.Spec.ReservedIndices = []int32{1}
 		canaries(canary("new", v1alpha1.Canary{Indices: []int32{1}}))(s)
@@ -101,7 +101,7 @@ var refused = map[string]struct {
 		[]string{"metadata.annotations[assent.dev/break-glass]: invalid character 'q' looking for beginning of value; " +
 			`want {"checks": ["quorum"], "reason": "...", "until": "2026-01-31T22:00:00Z"} or "force": "<Operation>" in place of checks`}},
 	"an override that has run out": {breakGlass(`{"checks":["quorum"],"reason":"x","until":"2026-01-05T12:00:00Z"}`),
-		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-05T12:00:00Z is past; write a time ahead, or remove the annotation"}},
+		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-05T12:00:00Z is in the past; write a later time, or remove the annotation"}},
 	"an override for ever": {breakGlass(`{"checks":["quorum"],"reason":"x","until":"2026-01-06T12:00:01Z"}`),
 		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-06T12:00:01Z is more than 24 hours ahead; write a nearer time, " +
 			"and change the bundle for what is needed longer"}},
@@ -210,7 +210,7 @@ func TestASetThatNamesNoACMNeedsTheDefaultOne(t *testing.T) {
 func TestAClaimThatNobodyMountsIsWarnedOf(t *testing.T) {
 	s := three()
 	s.Spec.VolumeClaimTemplates = append(s.Spec.VolumeClaimTemplates, v1alpha1.VolumeClaimTemplate{Name: "wal"})
-	require.Equal(t, []string{"spec.volumeClaimTemplates[wal]: no container of spec.template mounts it, so nothing is kept there"}, evaluate(s, nil).Warnings)
+	require.Equal(t, []string{"spec.volumeClaimTemplates[wal]: no container of spec.template mounts it, so its PVCs stay empty"}, evaluate(s, nil).Warnings)
 }
 
 func TestOnlyNewTemplatesAreWorthTryingOut(t *testing.T) {

@@ -145,7 +145,7 @@ func vetoFor(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) *v1alpha
 		return nil
 	}
 	veto := &v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Message: fmt.Sprintf(
-		"%s %s is busy: %s is %q; asked once that is over, or has lasted an hour", object.GetKind(), object.GetName(), s.Path[1:], value)}
+		"%s %s is busy: %s is %q; the drain waits until that ends, for at most an hour", object.GetKind(), object.GetName(), s.Path[1:], value)}
 	if showsBackup(s) {
 		veto.Subject = subjectBackup
 	}

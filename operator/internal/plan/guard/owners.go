@@ -134,7 +134,7 @@ func (w *Workload) learnSize(owners []Owner) *v1alpha1.Reason {
 	}
 	w.replicas = 0
 	return &v1alpha1.Reason{Code: acmrequest.CodeSizeUnknown, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
-		"a missing pod of %s would go unnoticed, since its size is not known: %s; or write spec.size in Policy %s", w.GetName(), unknown, g.policy.Name)}
+		"the size of %s is unknown, so a missing pod would go unnoticed: %s; or write spec.size in Policy %s", w.GetName(), unknown, g.policy.Name)}
 }
 
 // sizeFields are the fields of spec in which the common kinds state their number of pods. The field pods may be a list with an entry for

@@ -124,7 +124,7 @@ func planNextStep(in Input) Plan {
 	w := in.Workload
 	switch {
 	case awaitsRestore(in):
-		return planProblemOnly(in, fmt.Sprintf("it is restored, and holds the pods until their StatefulSet and Policy %s are restored too; "+
+		return planProblemOnly(in, fmt.Sprintf("this stand-in was restored from a backup, and holds the pods until their StatefulSet and Policy %s are restored too; "+
 			"to free them: kubectl delete lss %s -n %s", in.Set.Spec.Guards.TargetedBy, in.Set.Name, in.Set.Namespace))
 	case awaitsSuccessor(in):
 		return planUntilSuccessor(in)
@@ -132,7 +132,7 @@ func planNextStep(in Input) Plan {
 		return planGuardEnd(in, "")
 	case in.Set != nil && !in.Set.StandsIn():
 		return Plan{Again: problemRetry, NotGuarded: fmt.Sprintf(
-			"LiStatefulSet %s has the same name, so nothing is approved; if that one has the pods, delete this %s with --cascade=orphan", in.Set.Name, w.GetKind())}
+			"LiStatefulSet %s has the same name, so nothing is approved; if the LiStatefulSet owns the pods, delete this %s with --cascade=orphan", in.Set.Name, w.GetKind())}
 	case in.Set != nil && Observes(in.Set) != w.Observed(): // StatefulPods, Operations and the PDB go with the stand-in
 		return Plan{Remove: true, Ended: guardEndedMessage(in, "Policy "+w.Policy()+" has mode Observe")}
 	case in.Set != nil && !metav1.IsControlledBy(in.Set, w):
@@ -259,7 +259,7 @@ func policyProblem(in Input) string {
 	case in.Policy.Missing != "":
 		return fmt.Sprintf("label %s: %s", v1alpha1.LabelPolicy, in.Policy.Missing)
 	case slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.Labels[v1alpha1.LabelUnguarded] == policy }):
-		return fmt.Sprintf("label %s: no ACM answers whether policy %s exists by now", v1alpha1.LabelPolicy, policy)
+		return fmt.Sprintf("label %s: cannot check whether policy %s exists now, because no ACM answers", v1alpha1.LabelPolicy, policy)
 	}
 	return ""
 }

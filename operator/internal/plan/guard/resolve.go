@@ -106,7 +106,7 @@ func (w *Workload) resolveByTargets(policies Policies, set *v1alpha1.LiStatefulS
 	}
 	if _, err := Targets(p); err != nil {
 		r.byStandIn = true
-		r.problem = fmt.Sprintf("Policy %s keeps this set, and selects no further one: %v", p.Name, err)
+		r.problem = fmt.Sprintf("Policy %s has an invalid selector, so it keeps guarding this set but selects no new one: %v", p.Name, err)
 	} else if len(all) > 1 && !w.hasPolicyLabel() {
 		r.problem = fmt.Sprintf("Policies %s and %s both select it, and only %[1]s decides; narrow spec.targets of one", p.Name, all[1].Name)
 	}

@@ -156,7 +156,7 @@ func TestARestoredStandInWaits(t *testing.T) {
 		p := Make(in)
 		require.False(t, p.Remove, when)
 		require.Empty(t, p.Pods, when)
-		require.Contains(t, p.StandIn.Spec.Guards.Problem, "it is restored", when)
+		require.Contains(t, p.StandIn.Spec.Guards.Problem, "restored from a backup", when)
 	}
 	holds("alone")
 	in.Policies = policies

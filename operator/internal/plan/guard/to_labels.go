@@ -162,7 +162,7 @@ func planGuardEnd(in Input, why string) Plan {
 		own = in.Workload.podLabels
 	}
 	if why != "" {
-		p.NotGuarded = why + "; until then its pods are treated as without Assent"
+		p.NotGuarded = why + "; until then its pods are not guarded"
 		p.Again = problemRetry
 	}
 	freed := func(have map[string]string) map[string]string {

@@ -74,7 +74,7 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 		set.Spec.Policy = in.Set.Spec.Policy
 		set.Spec.ACM = in.Set.Spec.ACM
 		problems = append(problems, fmt.Sprintf("label %s: %s; policy %s goes on deciding",
-			v1alpha1.LabelPolicy, cmp.Or(in.Policy.Missing, "no ACM answers whether that policy exists"), set.Spec.Policy))
+			v1alpha1.LabelPolicy, cmp.Or(in.Policy.Missing, "cannot check whether that policy exists, because no ACM answers"), set.Spec.Policy))
 	}
 	if part := in.missingPart(); part != "" {
 		problems = append(problems, part)

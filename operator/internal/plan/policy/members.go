@@ -154,7 +154,7 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 	case undecided:
 		c.Status = metav1.ConditionUnknown
 		c.Reason = "Connecting"
-		c.Message = "the ACM asks the pods once they are Ready"
+		c.Message = "the ACM connects to the pods once they are Ready"
 	case c.Reason == "":
 		c.Status = metav1.ConditionTrue
 		c.Reason = "Visible"

@@ -135,7 +135,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	case len(sets) == 0:
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets", v1alpha1.LabelPolicy, p.Name))
 	case all == 0:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "no member is asked, since the sets have no pods or nothing decides")
+		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "the ACM connects to no member, since the sets have no pods or the Policy has no rules in force")
 	case len(unseen) > 0:
 		first := slices.MinFunc(unseen, definiteProblemsFirst)
 		set(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s", len(unseen), all, first.Pod, first.Message))

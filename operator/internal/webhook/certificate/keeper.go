@@ -126,7 +126,7 @@ func (k *Keeper) logNewError(err error) {
 	}
 	if text := err.Error(); text != k.lastError {
 		k.lastError = text
-		k.Log.Error(err, "certificates are not kept. Without the webhooks', sets are checked after they are written, and evictions get no answer. Without the ACM's, steps wait")
+		k.Log.Error(err, "cannot maintain the certificates. Without the webhooks' certificate, sets are checked only after they are stored, and evictions get no answer. Without the ACM's certificate, steps wait")
 	}
 }
 

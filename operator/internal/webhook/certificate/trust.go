@@ -26,8 +26,8 @@ func (k *Keeper) readConfigurations(ctx context.Context) (found []client.Object,
 		case err == nil:
 			found = append(found, o)
 		case apierrors.IsForbidden(err):
-			absent = append(absent, fmt.Errorf("this account has no right to %T %s, as it should be for one namespace: "+
-				"unless it is there, a cluster administrator copies %s of Secret %s/%s into it, and %s into its paths", o, k.Name, KeyTrusted, k.Namespace, k.Name, KeyToken))
+			absent = append(absent, fmt.Errorf("the operator may not read %T %s, which is expected if it runs for one namespace: "+
+				"if not done yet, a cluster administrator must copy %s of Secret %s/%s into its caBundle, and %s into its paths", o, k.Name, KeyTrusted, k.Namespace, k.Name, KeyToken))
 		case apierrors.IsNotFound(err):
 			absent = append(absent, fmt.Errorf("reading %T %s: %w", o, k.Name, err))
 		default:
