@@ -202,7 +202,7 @@ func failureAnswer(q acmrequest.Question, code, message string) acmrequest.Answe
 }
 
 func (c *Client) timeoutAnswer(q acmrequest.Question) acmrequest.Answer {
-	return failureAnswer(q, acmrequest.CodeTimeout, fmt.Sprintf("ACM %q did not answer within %s; asked again until it does", q.ACM, c.o.Timeout))
+	return failureAnswer(q, acmrequest.CodeTimeout, fmt.Sprintf("ACM %q did not answer within %s; the operator keeps retrying", q.ACM, c.o.Timeout))
 }
 
 func (c *Client) failedCall(q acmrequest.Question, err error) acmrequest.Answer {

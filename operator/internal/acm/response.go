@@ -131,7 +131,7 @@ func readVerdictFields(out *acmrequest.Decision, d *acmv1.Decision) error {
 		out.WouldHold = wouldHold(d)
 		out.RebuildChecked = d.GetRebuildChecked()
 		if out.ID == "" || out.ExpiresAfter == 0 {
-			return fmt.Errorf("an approval needs a decision id and a time to expire after")
+			return fmt.Errorf("an approval needs decision_id and expires_after")
 		}
 		if out.WouldHold == nil {
 			out.Warnings = reasonsOf(slices.DeleteFunc(slices.Clone(d.GetWarnings()), (*acmv1.Reason).GetDisabled))

@@ -22,7 +22,7 @@ func NewInformer(source cache.ListerWatcher, example runtime.Object, resync time
 			list, err := from.ListWithContext(ctx, options)
 			if sets, ok := list.(*v1alpha1.LiStatefulSetList); ok && err == nil {
 				for _, line := range sets.Unreadable {
-					log.FromContext(ctx).Error(errors.New(line), "a stored LiStatefulSet cannot be read, and nothing is done for it; mend it with kubectl edit")
+					log.FromContext(ctx).Error(errors.New(line), "a stored LiStatefulSet cannot be decoded, so the operator ignores it; fix it with kubectl edit")
 				}
 			}
 			return list, err

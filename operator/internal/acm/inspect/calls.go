@@ -49,7 +49,7 @@ func callACM(ctx context.Context, conn grpc.ClientConnInterface, a *acmv1.Applic
 	case v1alpha1.InspectRecord:
 		response, err := acmv1.NewPolicyServiceClient(conn).GetMembers(ctx, &acmv1.GetMembersRequest{Application: a, Record: true})
 		if err == nil && response.GetRecording() == nil {
-			err = errors.New("this ACM makes no recordings")
+			err = errors.New("this ACM does not support recordings")
 		}
 		return answer{Recording: response.GetRecording()}, err
 	}

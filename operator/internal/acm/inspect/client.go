@@ -28,7 +28,7 @@ import (
 )
 
 // ErrUnknown says that the ACM answered, and keeps nothing about the application or the pod.
-var ErrUnknown = errors.New("the ACM keeps nothing about it")
+var ErrUnknown = errors.New("the ACM has no record of it")
 
 // ErrTooLarge is about one answer. The next one may fit.
 var ErrTooLarge = errors.New("the ACM's answer is too large to pass through the operator")
@@ -179,7 +179,7 @@ func (c *Client) explainError(err error) error {
 	case s.Code() == codes.DeadlineExceeded:
 		return fmt.Errorf("%s did not answer within %s (--acm-timeout)", where, c.o.Timeout)
 	case c.o.TLS == transport.Files{} && (transport.WantsTLS(s.Message()) || strings.Contains(s.Message(), io.ErrClosedPipe.Error())): // a port-forward is a pipe
-		return fmt.Errorf("%s hangs up, and may want TLS: --tls-cert, --tls-key and --tls-ca", where)
+		return fmt.Errorf("%s closed the connection, and may want TLS: --tls-cert, --tls-key and --tls-ca", where)
 	case strings.Contains(s.Message(), "x509: ") && c.o.ServerName == "":
 		return fmt.Errorf("%s: %s; check --tls-ca and --tls-server-name", where, s.Message())
 	}

@@ -57,7 +57,7 @@ func (p *planner) advanceEmptying(m *member) {
 		p.closeIfUnobstructed(m)
 	case !m.node.Spec.Unschedulable || maintenance.MarkOf(m.node) == nil:
 		m.setAside = true
-		p.giveBack(m, EventGivenBack, "comes later: somebody has opened it")
+		p.giveBack(m, EventGivenBack, "is postponed: somebody has uncordoned it or removed its mark")
 	default:
 		p.emptyAndStartCommand(m)
 	}
@@ -69,9 +69,9 @@ func (p *planner) closeIfUnobstructed(m *member) {
 	reason := strings.Join(obstacles, "; ")
 	switch {
 	case maintenance.MarkOf(m.node) != nil:
-		p.giveBack(m, EventGivenBack, "comes later: somebody else has marked it")
+		p.giveBack(m, EventGivenBack, "is postponed: somebody else has marked it")
 	case len(p.lackingNodes()) > p.maxLacking():
-		p.reportWait(m, "waits for other nodes that the pool lacks", false)
+		p.reportWait(m, "waits for other nodes of the pool that are unavailable", false)
 	case !inspected:
 		p.addAction(m, Action{Inspect: true})
 	case len(obstacles) == 0:
@@ -79,10 +79,10 @@ func (p *planner) closeIfUnobstructed(m *member) {
 		p.addAction(m, Action{Write: p.closedNode(m), Event: Event{Kind: EventTaken, Text: "is cordoned and marked", Left: p.timeLeft(m)}})
 	case len(p.State.TakenNodes()) > 1:
 		m.postponed = true
-		p.giveBack(m, EventGivenBack, "comes later: "+reason)
+		p.giveBack(m, EventGivenBack, "is postponed: "+reason)
 	case !m.setAside: // the obstacle may pass while the other nodes go
 		m.setAside = true
-		p.giveBack(m, EventGivenBack, "comes later: "+reason)
+		p.giveBack(m, EventGivenBack, "is postponed: "+reason)
 	default:
 		m.leftOut = reason
 		p.giveBack(m, EventLeftOut, "is left out: "+reason)
@@ -210,7 +210,7 @@ func (p *planner) commandWaitsFor(m *member) string {
 		}
 	}
 	if len(p.lackingNodes()) > max(p.maxLacking(), begun) {
-		return "other nodes that the pool lacks"
+		return "other nodes of the pool that are unavailable"
 	}
 	return ""
 }

@@ -117,7 +117,7 @@ func (p *planner) giveBackExcess() {
 	excess := len(p.lackingNodes()) - p.maxLacking()
 	for _, m := range slices.Backward(p.members) {
 		if excess > 0 && m.isTaken() && m.Stage == Emptying {
-			p.giveBack(m, EventGivenBack, "comes later: the pool lacks too many nodes")
+			p.giveBack(m, EventGivenBack, "is postponed: too many nodes of the pool are unavailable")
 			excess--
 		}
 	}
@@ -185,7 +185,7 @@ func (p *planner) takeNodes(waiting []*member) {
 	switch {
 	case slices.ContainsFunc(p.members, func(m *member) bool { return m.Stage == Checking && !m.Skipped }):
 	case free < 0 || len(candidates) == 0:
-		p.waitOrLeaveOut(waiting, "the nodes that the pool lacks ("+listOf(lacking)+"); --skip takes a node out of the pool")
+		p.waitOrLeaveOut(waiting, "the unavailable nodes of the pool ("+listOf(lacking)+"); --skip takes a node out of the pool")
 	case p.hasSurvey():
 		p.pickNodes(waiting, candidates, free)
 	}
@@ -207,7 +207,7 @@ func (p *planner) setAsideHeldNode() bool {
 		held := slices.ContainsFunc(t.Holders, func(h turn.Holder) bool { return !t.HasTicket() || h.Code != acmrequest.CodeCapFull })
 		if held {
 			m.setAside = true
-			p.giveBack(m, EventGivenBack, "comes later: it waits for "+t.WaitsFor())
+			p.giveBack(m, EventGivenBack, "is postponed: it waits for "+t.WaitsFor())
 			p.cleanNode(m)
 			return true
 		}
