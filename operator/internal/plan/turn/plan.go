@@ -176,8 +176,8 @@ func (p *planner) approvalTimedOut(d *drain) bool {
 	})
 }
 
-// holdTimedOut reports whether the application has blocked the node for longer than its timeout, counted from since. A final reason has no
-// timeout.
+// holdTimedOut reports whether the application has blocked the node for longer than its timeout, counted from since. A final reason times out
+// at once.
 func (p *planner) holdTimedOut(a *applicationOnNode, since time.Time) bool {
 	switch {
 	case a.blocksNode() && a.blocker.Final:
