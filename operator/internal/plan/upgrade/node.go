@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxDrains ends the chase of pods that tolerate the cordon, and come back after each drain.
+	// maxDrains limits the drains of a node, because of pods that tolerate the cordon, and come back after each drain.
 	maxDrains = 5
 	// checkEvery is how soon a check that has failed runs again.
 	checkEvery = 10 * time.Second
@@ -51,13 +51,13 @@ func (p *planner) advanceEmptying(m *member) {
 	switch {
 	case m.node == nil:
 		p.giveBack(m, EventGivenBack, "was deleted before its command")
-	case p.failed():
+	case p.hasFailed():
 		p.giveBack(m, EventGivenBack, "is given back")
 	case !closed:
 		p.closeIfUnobstructed(m)
 	case !m.node.Spec.Unschedulable || maintenance.MarkOf(m.node) == nil:
 		m.setAside = true
-		p.giveBack(m, EventGivenBack, "comes later: somebody has opened it")
+		p.giveBack(m, EventGivenBack, "is postponed: somebody has uncordoned it or removed its mark")
 	default:
 		p.emptyAndStartCommand(m)
 	}
@@ -69,9 +69,9 @@ func (p *planner) closeIfUnobstructed(m *member) {
 	reason := strings.Join(obstacles, "; ")
 	switch {
 	case maintenance.MarkOf(m.node) != nil:
-		p.giveBack(m, EventGivenBack, "comes later: somebody else has marked it")
+		p.giveBack(m, EventGivenBack, "is postponed: somebody else has marked it")
 	case len(p.lackingNodes()) > p.maxLacking():
-		p.reportWait(m, "waits for other nodes that the pool lacks", false)
+		p.reportWait(m, "waits for other nodes of the pool that are unavailable", false)
 	case !inspected:
 		p.addAction(m, Action{Inspect: true})
 	case len(obstacles) == 0:
@@ -79,10 +79,10 @@ func (p *planner) closeIfUnobstructed(m *member) {
 		p.addAction(m, Action{Write: p.closedNode(m), Event: Event{Kind: EventTaken, Text: "is cordoned and marked", Left: p.timeLeft(m)}})
 	case len(p.State.TakenNodes()) > 1:
 		m.postponed = true
-		p.giveBack(m, EventGivenBack, "comes later: "+reason)
+		p.giveBack(m, EventGivenBack, "is postponed: "+reason)
 	case !m.setAside: // the obstacle may pass while the other nodes go
 		m.setAside = true
-		p.giveBack(m, EventGivenBack, "comes later: "+reason)
+		p.giveBack(m, EventGivenBack, "is postponed: "+reason)
 	default:
 		m.leftOut = reason
 		p.giveBack(m, EventLeftOut, "is left out: "+reason)
@@ -205,12 +205,12 @@ func (p *planner) commandWaitsFor(m *member) string {
 	// A resumed run must finish the nodes whose command has begun, even if its limit is lower than their number.
 	begun := 0
 	for _, other := range p.members {
-		if other.taken() && other.Stage.CommandBegan() {
+		if other.isTaken() && other.Stage.CommandBegan() {
 			begun++
 		}
 	}
 	if len(p.lackingNodes()) > max(p.maxLacking(), begun) {
-		return "other nodes that the pool lacks"
+		return "other nodes of the pool that are unavailable"
 	}
 	return ""
 }
@@ -229,7 +229,7 @@ func (p *planner) advanceRunning(m *member) {
 		// The write before the command has failed, so the command has not begun.
 		p.enterStage(m, Emptying)
 		p.advanceEmptying(m)
-	case p.failed():
+	case p.hasFailed():
 		m.stuck = true
 		p.stopJob(m)
 	case !m.node.Spec.Unschedulable:
@@ -302,7 +302,7 @@ func (p *planner) advanceChecking(m *member) {
 
 // cleanNode removes from a node that is not taken whatever the upgrade has left there.
 func (p *planner) cleanNode(m *member) {
-	if m.node == nil || m.taken() {
+	if m.node == nil || m.isTaken() {
 		return
 	}
 	hasRecord := m.record.Stage != "" || hasOldTaint(m.node)
