@@ -19,21 +19,21 @@ const (
 	reasonCrashes         = "Crashes"
 	reasonRemoved         = "RemovedByOthers"
 	reasonAwaitsApproval  = "AwaitsApproval"
-	reasonBack            = "PodExists"
+	reasonPodExists       = "PodExists"
 	reasonRefused         = "Refused"
-	reasonClaimsReady     = "AllExist"
-	reasonClaimsWait      = "Waiting"
-	reasonClaimsGrow      = "Growing"
+	reasonPVCsReady       = "AllExist"
+	reasonPVCsWaiting     = "Waiting"
+	reasonPVCsGrowing     = "Growing"
 	reasonPastGracePeriod = "PastGracePeriod"
 )
 
-// facts are conditions as they are set: the time of a transition is the observation's, not the library's clock.
-type facts struct {
+// conditionWriter sets the conditions of the next status. Transition times come from Input.Now, not from the library's clock.
+type conditionWriter struct {
 	in   Input
 	next *v1alpha1.StatefulPodStatus
 }
 
-func (f facts) set(kind string, yes bool, reason, text string) {
+func (f conditionWriter) setCondition(kind string, yes bool, reason, text string) {
 	status := metav1.ConditionFalse
 	if yes {
 		status = metav1.ConditionTrue
@@ -45,81 +45,85 @@ func (f facts) set(kind string, yes bool, reason, text string) {
 }
 
 func setConditions(in Input, p *Plan, pod *corev1.Pod, a Availability, next *v1alpha1.StatefulPodStatus) {
-	f := facts{in, next}
+	f := conditionWriter{in, next}
 	switch {
 	case a.Available:
-		f.set(v1alpha1.ConditionAvailable, true, reasonAvailable, "")
-	case pod != nil && crashes(pod):
-		f.set(v1alpha1.ConditionAvailable, false, reasonCrashes, a.Message)
+		f.setCondition(v1alpha1.ConditionAvailable, true, reasonAvailable, "")
+	case pod != nil && hasCrashingContainer(pod):
+		f.setCondition(v1alpha1.ConditionAvailable, false, reasonCrashes, a.Message)
 	default:
-		f.set(v1alpha1.ConditionAvailable, false, reasonUnavailable, a.Message)
+		f.setCondition(v1alpha1.ConditionAvailable, false, reasonUnavailable, a.Message)
 	}
-	f.claims()
-	f.lost(pod, a)
-	f.terminating(p, pod)
+	f.setPVCsReady()
+	f.setPodLost(pod, a)
+	f.setTerminating(p, pod)
 	if in.LastError != "" {
-		f.set(v1alpha1.ConditionPodAccepted, false, reasonRefused, in.LastError)
+		f.setCondition(v1alpha1.ConditionPodAccepted, false, reasonRefused, in.LastError)
 	} else {
 		meta.RemoveStatusCondition(&next.Conditions, v1alpha1.ConditionPodAccepted)
 	}
 }
 
-func (f facts) claims() {
+func (f conditionWriter) setPVCsReady() {
 	if len(f.in.StatefulPod.Spec.Claims) == 0 {
 		return
 	}
-	switch c := toClaims(f.in); {
-	case len(c.missing) > 0, c.waits != "":
-		f.set(v1alpha1.ConditionClaimsReady, false, reasonClaimsWait, c.waits)
-	case c.growing != "":
-		f.set(v1alpha1.ConditionClaimsReady, false, reasonClaimsGrow, c.growing)
+	c := comparePVCs(f.in)
+	switch {
+	case len(c.toCreate) > 0, c.waitMessage != "":
+		f.setCondition(v1alpha1.ConditionClaimsReady, false, reasonPVCsWaiting, c.waitMessage)
+	case c.resizeMessage != "":
+		f.setCondition(v1alpha1.ConditionClaimsReady, false, reasonPVCsGrowing, c.resizeMessage)
 	default:
-		f.set(v1alpha1.ConditionClaimsReady, true, reasonClaimsReady, "")
+		f.setCondition(v1alpha1.ConditionClaimsReady, true, reasonPVCsReady, "")
 	}
 }
 
-// NeedsToRejoin says whether the Pod crashes after its application was asked to deregister it.
+// NeedsToRejoin reports whether the Pod crashes after its application was asked to deregister it.
 func NeedsToRejoin(spod *v1alpha1.StatefulPod) bool {
 	c := meta.FindStatusCondition(spod.Status.Conditions, v1alpha1.ConditionAvailable)
 	return spod.Spec.AskedToLeave != "" && spod.Spec.State == v1alpha1.Running && c != nil && c.Reason == reasonCrashes
 }
 
-// TerminatingClaims is the status message about claims that are being deleted; empty when there are none. Their data is
+// TerminatingClaims returns the status message about PVCs that are being deleted, or "" if there are none. Their data is
 // lost when the Pod stops.
 func TerminatingClaims(spod *v1alpha1.StatefulPod) string {
 	c := meta.FindStatusCondition(spod.Status.Conditions, v1alpha1.ConditionClaimsReady)
-	if c == nil || c.Status == metav1.ConditionTrue || c.Reason != reasonClaimsWait {
+	if c == nil || c.Status == metav1.ConditionTrue || c.Reason != reasonPVCsWaiting {
 		return ""
 	}
 	return c.Message
 }
 
-// lost sets the condition PodLost: the Pod is going or gone without an approval. If restoring needs an approval, this
+// setPodLost sets the condition PodLost: the Pod is terminating or gone without an approval. If restoring needs an approval, this
 // condition triggers the Operation. It is then True from when the Pod is gone until there is a new one.
-func (f facts) lost(pod *corev1.Pod, a Availability) {
-	now := f.in
-	now.StatefulPod = &v1alpha1.StatefulPod{Spec: f.in.StatefulPod.Spec, Status: *f.next} // a grant that has just finished explains nothing
-	cause, asks := lossOf(now, pod), awaitsApproval(now.StatefulPod)
+func (f conditionWriter) setPodLost(pod *corev1.Pod, a Availability) {
+	// Use the next status: a grant that has just finished does not explain a missing Pod.
+	current := f.in
+	current.StatefulPod = &v1alpha1.StatefulPod{Spec: f.in.StatefulPod.Spec, Status: *f.next}
+	cause := describePodLoss(current, pod)
+	needsApproval := awaitsApproval(current.StatefulPod)
+	restored := a.Available || (f.in.StatefulPod.Spec.RestoreNeedsApproval && pod != nil)
 	known := meta.FindStatusCondition(f.next.Conditions, v1alpha1.ConditionPodLost)
 	switch {
-	case cause != "" && asks:
-		f.set(v1alpha1.ConditionPodLost, true, reasonAwaitsApproval, cause+"; it is recreated once that is approved (spec.restore of its set)")
+	case cause != "" && needsApproval:
+		f.setCondition(v1alpha1.ConditionPodLost, true, reasonAwaitsApproval, cause+"; it is recreated once that is approved (spec.restore of its set)")
 	case cause != "":
-		f.set(v1alpha1.ConditionPodLost, true, reasonRemoved, cause)
-	case known != nil && (a.Available || f.in.StatefulPod.Spec.RestoreNeedsApproval && pod != nil):
-		f.set(v1alpha1.ConditionPodLost, false, reasonBack, "")
+		f.setCondition(v1alpha1.ConditionPodLost, true, reasonRemoved, cause)
+	case known != nil && restored:
+		f.setCondition(v1alpha1.ConditionPodLost, false, reasonPodExists, "")
 	}
 }
 
-// lossOf says what became of the Pod with the recorded UID, if nobody was allowed to take it; empty when it was not lost.
-func lossOf(in Input, pod *corev1.Pod) string {
+// describePodLoss returns how the Pod with the recorded UID was lost without an approval, or "" if it was not lost.
+func describePodLoss(in Input, pod *corev1.Pod) string {
 	uid := in.StatefulPod.Status.PodUID
 	switch {
-	case in.StatefulPod.Spec.State != v1alpha1.Running, allowed(in.StatefulPod, uid):
+	case in.StatefulPod.Spec.State != v1alpha1.Running, grantRemovesPod(in.StatefulPod, uid):
 		return ""
 	case awaitsApproval(in.StatefulPod):
 		if pod == nil {
-			return "the Pod is gone" // whether or not anybody noted that there was one
+			return "the Pod is gone" // also if no UID was recorded
 		}
 		return ""
 	case uid == "":
@@ -129,18 +133,19 @@ func lossOf(in Input, pod *corev1.Pod) string {
 	case in.NodeGone:
 		return fmt.Sprintf("the Pod is lost with its node %s", pod.Spec.NodeName)
 	case pod.DeletionTimestamp != nil, Terminal(pod):
-		return "the Pod was stopped by somebody else" + why(pod)
+		return "the Pod was stopped by somebody else" + stopReasonSuffix(pod)
 	}
 	return ""
 }
 
-// allowed says whether an open grant takes this very Pod away, or took it.
-func allowed(spod *v1alpha1.StatefulPod, uid string) bool {
-	g := inHand(spod)
+// grantRemovesPod reports whether an open grant deletes or updates the Pod with this UID, or has done so.
+func grantRemovesPod(spod *v1alpha1.StatefulPod, uid string) bool {
+	g := openOwnGrant(spod)
 	return Removing(g) && g.Stage != v1alpha1.StageDrain && g.PodUID == uid
 }
 
-func why(pod *corev1.Pod) string {
+// stopReasonSuffix returns ": " and the reason that Kubernetes gives for stopping the Pod, or "" if it gives none.
+func stopReasonSuffix(pod *corev1.Pod) string {
 	if c := PodCondition(pod, corev1.DisruptionTarget); c != nil && c.Status == corev1.ConditionTrue {
 		return ": " + reasonText(c.Reason, c.Message)
 	}
@@ -150,23 +155,23 @@ func why(pod *corev1.Pod) string {
 	return ""
 }
 
-// terminating tells of a Pod that should have been gone and is not: since when, and what holds it. It is looked at again
-// when its grace period runs out.
-func (f facts) terminating(p *Plan, pod *corev1.Pod) {
+// setTerminating sets the condition Terminating for a Pod that has outlived its grace period: since when, and what blocks it.
+// Until then it requeues the StatefulPod for the end of the grace period.
+func (f conditionWriter) setTerminating(p *Plan, pod *corev1.Pod) {
 	if pod == nil || pod.DeletionTimestamp == nil {
 		meta.RemoveStatusCondition(&f.next.Conditions, v1alpha1.ConditionTerminating)
 		return
 	}
-	if left := pod.DeletionTimestamp.Add(patience).Sub(f.in.Now); left > 0 {
-		wake(p, left)
+	if left := pod.DeletionTimestamp.Add(statusDelay).Sub(f.in.Now); left > 0 {
+		requeueAfter(p, left)
 		return
 	}
-	f.set(v1alpha1.ConditionTerminating, true, reasonPastGracePeriod, fmt.Sprintf("the Pod should have been gone by %s, after a grace period of %s: %s",
-		pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 MST"), graceOf(pod), heldBy(pod)))
+	f.setCondition(v1alpha1.ConditionTerminating, true, reasonPastGracePeriod, fmt.Sprintf("the Pod should have been gone by %s, after a grace period of %s: %s",
+		pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 MST"), gracePeriodOf(pod), describeTerminationBlocker(pod)))
 }
 
-// heldBy says what keeps a Pod that should be gone, and what would end that.
-func heldBy(pod *corev1.Pod) string {
+// describeTerminationBlocker returns what keeps a terminating Pod from disappearing, and how to resolve that.
+func describeTerminationBlocker(pod *corev1.Pod) string {
 	var running []string
 	for i := range pod.Status.ContainerStatuses {
 		if s := &pod.Status.ContainerStatuses[i]; s.State.Running != nil {

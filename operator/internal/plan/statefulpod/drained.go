@@ -23,7 +23,7 @@ func StartsNormally(pod *corev1.Pod) bool {
 		return true
 	}
 	unschedulable := podConditionIs(pod, corev1.PodScheduled, corev1.ConditionFalse)
-	if unschedulable || pod.DeletionTimestamp != nil || Terminal(pod) || crashes(pod) {
+	if unschedulable || pod.DeletionTimestamp != nil || Terminal(pod) || hasCrashingContainer(pod) {
 		return false
 	}
 	containers := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)

@@ -6,24 +6,26 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// WantedRestart is the restart id that a guarded pod is to have: the UID of the Pod that its controller last tried to delete.
+// WantedRestart returns the desired restart id of a guarded pod: the UID of the Pod that its controller last tried to delete.
 func WantedRestart(spod *v1alpha1.StatefulPod) string {
 	return cmp.Or(spod.Annotations[v1alpha1.AnnotationDeletionWish], spod.Spec.Restart)
 }
 
-// MakeDeletes is Make for a pod that another controller creates, with its claims, and replaces when it fails. It only deletes, as approved.
-func MakeDeletes(in Input) Plan { return planWith(in, onlyDelete) }
+// MakeDeletes is Make for a guarded pod. Another controller creates that Pod and its PVCs, and replaces it when it fails, so
+// MakeDeletes plans only approved deletions.
+func MakeDeletes(in Input) Plan { return planWith(in, planOnlyDeletes) }
 
-func onlyDelete(in Input, p *Plan) {
+// planOnlyDeletes plans the next write of a rebuild, or else an approved deletion of the PVCs or the Pod.
+func planOnlyDeletes(in Input, p *Plan) {
 	if ActiveRebuild(in.StatefulPod) != nil {
 		planRebuild(in, p)
 	}
 	switch {
 	case p.Verb != Nothing, p.Impossible != "":
-	// A deletion of claims that cannot be acted on anymore is abandoned, also if the Pod is back meanwhile.
-	case in.Pod == nil, DeletesClaims(in.StatefulPod) && !usable(in):
-		deleteClaims(in, p)
+	// A PVC deletion whose approval is no longer usable is abandoned, even if the Pod has been recreated.
+	case in.Pod == nil, DeletesClaims(in.StatefulPod) && !approvalIsUsable(in):
+		planPVCDeletion(in, p)
 	case Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && awaitsAct(in):
-		act(in, p)
+		actOnGrant(in, p)
 	}
 }

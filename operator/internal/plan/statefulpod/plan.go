@@ -15,56 +15,56 @@ import (
 	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
-// waitRetry is when to look again at something that is waited for and that no watch announces.
+// waitRetry is the requeue delay while waiting for something that no watch reports.
 const waitRetry = 2 * time.Second
 
-// nodeRetry is when to look again at the nodes for a pod that waits for one.
+// nodeRetry is the requeue delay for a pod that waits for a node.
 const nodeRetry = 10 * time.Second
 
-// Input is one look at a StatefulPod. Nothing in it is changed.
+// Input is what one reconcile has read about a StatefulPod. The planner does not modify it.
 type Input struct {
 	StatefulPod *v1alpha1.StatefulPod
-	// Revision that the StatefulPod's spec names, and the one that the Pod was made from; nil when they do not exist.
-	// They are only looked at when a Pod is missing, may be misplaced, or is to be updated in place.
+	// Revision is the one that the StatefulPod's spec names, and From the one that the Pod was created from; nil if they do not exist.
+	// They are read only if a Pod is missing, may avoid a node needlessly, or is to be updated in place.
 	Revision, From *v1alpha1.Revision
-	// Admitted is what the API server would make of a new Pod of Revision; nil when it cannot be asked. Only looked at for an update in place.
+	// Admitted is the API server's dry-run result for a new Pod of Revision; nil if there is none. Read only for an in-place update.
 	Admitted *corev1.Pod
 	// Pod of the StatefulPod's name, whoever owns it; nil when there is none.
 	Pod *corev1.Pod
-	// Claims of the StatefulPod's claim names that exist.
+	// Claims are the existing PVCs that have one of the StatefulPod's PVC names.
 	Claims []corev1.PersistentVolumeClaim
-	// Siblings are the other StatefulPods of the index and SiblingPods their Pods. They are only looked at when a Pod
-	// is missing or claims are deleted.
+	// Siblings are the other StatefulPods of the index, and SiblingPods their Pods. They are read only if a Pod
+	// is missing or PVCs are deleted.
 	Siblings    []v1alpha1.StatefulPod
 	SiblingPods []corev1.Pod
-	// Retained: the set keeps claims after a scale-in. Read only before claims are deleted.
+	// Retained: the set keeps PVCs after a scale-in. Read only before PVCs are deleted.
 	Retained bool
-	// Operated: an operator runs the guarded workload, and may have deleted a claim in order to replace the member.
+	// Operated: an operator runs the guarded workload, and may have deleted a PVC in order to replace the member.
 	Operated bool
 	// Evictable: the set lets autoscalers ask for evictions. Read only while the Pod is missing or NeedsSafeToEvict.
 	Evictable bool
 	// NodeGone: there is proof that nothing runs anymore on the node that the Pod is on, or was on last.
 	NodeGone bool
-	// Unavoided are those of the StatefulPod's AvoidNodes that a new Pod needs no rule for: they keep it away themselves, or may
-	// have it back.
+	// Unavoided are those of the StatefulPod's AvoidNodes that a new Pod needs no affinity rule for: the node repels the Pod
+	// by itself, or the Pod may return to it.
 	Unavoided []string
-	// Reach says where the StatefulPod's volumes can be used; nil when nobody has looked.
+	// Reach says where the StatefulPod's volumes can be used; nil if they were not read.
 	Reach *Reach
-	// Volumes are those of RebuildVolumeNames that exist. They are read only for a rebuild, and are nil if they may not be.
+	// Volumes are the existing PVs of RebuildVolumeNames. They are read only for a rebuild. The map is nil if the operator may not read PVs.
 	Volumes map[string]*corev1.PersistentVolume
 	// VolumesRefused says why the operator could not read or patch a PV just now.
 	VolumesRefused string
-	// Session that looks.
+	// Session is the current leadership term.
 	Session string
 	// Approval of the grant's decision in this leadership term; nil when it has none.
 	Approval *approval.Held
-	// LastError is the last refusal by the API server to create the Pod or a claim; empty when there was none.
+	// LastError is the last refusal by the API server to create the Pod or a PVC; empty when there was none.
 	LastError string
-	// Impossible is its refusal just now to update the Pod in place.
+	// Impossible is the API server's refusal, in this reconcile, to update the Pod in place.
 	Impossible string
-	// EvictionRefused is its refusal just now to evict the Pod.
+	// EvictionRefused is the API server's refusal, in this reconcile, to evict the Pod.
 	EvictionRefused *v1alpha1.Reason
-	// Growth is its last refusal to let a claim grow.
+	// Growth is the API server's last refusal to resize a PVC.
 	Growth Refusal
 	Now    time.Time
 }
@@ -75,51 +75,51 @@ type Refusal struct {
 	Until time.Time
 }
 
-// Verb is the one thing to do to the Pod, or to the claims that are deleted.
+// Verb is the one thing to do to the Pod, or to the PVCs that are deleted.
 type Verb string
 
 // Verbs.
 const (
 	// Nothing is to be done.
 	Nothing Verb = ""
-	// CreatePod brings the Pod into being: after an approval, or again because it is missing.
+	// CreatePod creates the Pod: after an approval, or because it is missing.
 	CreatePod Verb = "create"
-	// DeletePod removes it, exactly as approved.
+	// DeletePod deletes the Pod, exactly as approved.
 	DeletePod Verb = "delete"
-	// ClearPod removes a Pod that ended for good, or can never begin, to be made again.
+	// ClearPod deletes a Pod that has ended or can never start, so that it is recreated.
 	ClearPod Verb = "clear"
-	// ForcePod removes a Pod whose node is proven to run nothing anymore, without waiting for that node.
+	// ForcePod deletes a Pod whose node is proven to run nothing anymore, without waiting for that node.
 	ForcePod Verb = "force"
-	// Abandon makes an act on the Pod that may still be on its way fail.
+	// Abandon annotates the Pod, so that a write that may still be in flight fails its precondition.
 	Abandon Verb = "abandon"
-	// TakeOutOfService takes it out of service, as approved.
+	// TakeOutOfService sets the Pod's readiness gate to false, as approved.
 	TakeOutOfService Verb = "drain"
-	// AdoptPod makes the StatefulPod its owner: it has none, and is as the StatefulPod's would be.
+	// AdoptPod makes the StatefulPod the owner of a matching Pod that has no owner.
 	AdoptPod Verb = "adopt"
-	// LabelPod gives it the labels of a StatefulSet's pod, or tells cluster-autoscaler that it is like one.
+	// LabelPod adds the labels of a StatefulSet's pod, or cluster-autoscaler's annotation safe-to-evict.
 	LabelPod Verb = "label"
-	// ServePod puts it into service.
+	// ServePod sets the Pod's readiness gate to true.
 	ServePod Verb = "serve"
-	// ForgetParameters takes off it what it was told for its start.
+	// ForgetParameters removes the annotations with the parameters of the Pod's first start.
 	ForgetParameters Verb = "forget-parameters"
-	// UpdatePod changes its images and what tells of them, or notes what is about to change.
+	// UpdatePod changes the Pod's images with their labels and annotations, or records the change that is about to start.
 	UpdatePod Verb = "update"
 	// ResizePod changes cpu and memory of its containers.
 	ResizePod Verb = "resize"
-	// DeleteClaims deletes claims, as approved.
+	// DeleteClaims deletes PVCs, as approved.
 	DeleteClaims Verb = "release"
-	// AbandonClaimDeletion makes a deletion of claims that may still be on its way fail.
+	// AbandonClaimDeletion annotates PVCs, so that a delete that may still be in flight fails its precondition.
 	AbandonClaimDeletion Verb = "abandon-release"
 	// DeleteClaimsAndPod deletes the old PVCs of a rebuild and then the Pod, as approved.
 	DeleteClaimsAndPod Verb = "rebuild"
 	// DiscardClaims deletes the new PVCs of a canceled rebuild.
 	DiscardClaims Verb = "discard-claim"
-	// ChangeVolume and ChangeClaim patch a PV and a PVC of a rebuild.
+	// ChangeVolume and ChangePVC patch a PV and a PVC of a rebuild.
 	ChangeVolume Verb = "change-volume"
 	ChangeClaim  Verb = "change-claim"
 )
 
-// Object is one of Kubernetes' API.
+// Object is a Kubernetes API object.
 type Object interface {
 	metav1.Object
 	runtime.Object
@@ -128,26 +128,26 @@ type Object interface {
 // Plan is what to do about a StatefulPod.
 type Plan struct {
 	Verb Verb
-	// Decision under which the act has to begin; empty for one that needs no approval, or has begun.
+	// Decision is the approval that the write needs; empty if it needs none, or continues a step that has begun.
 	Decision string
-	// CreateClaims to create before anything else.
+	// CreateClaims are the PVCs to create before any other write.
 	CreateClaims []*corev1.PersistentVolumeClaim
-	// GrowClaims are existing ones as they are to become. A refusal stops nothing else.
+	// GrowClaims are existing PVCs with their new size. If the API server refuses one, the rest of the plan goes on.
 	GrowClaims []*corev1.PersistentVolumeClaim
-	// FilledClaims have the index's data from now on, which is to be noted on them before the pod counts as having been available:
-	// then those that had it before may go.
+	// FilledClaims are PVCs that now have the index's data. That is recorded on them before the pod counts as having been available,
+	// because the PVCs that had the data before may be deleted from then on.
 	FilledClaims []*corev1.PersistentVolumeClaim
-	// Claims to delete, or to mark, for DeleteClaims and AbandonClaimDeletion.
+	// Claims are the PVCs to delete or annotate, for the verbs that do so.
 	Claims []*corev1.PersistentVolumeClaim
 	// From is the PV or PVC to patch as it was read, and To as it is to become.
 	From, To Object
 	// Rebuild is the next status of an active rebuild.
 	Rebuild *v1alpha1.RebuildStatus
-	// Pod to create, or what the Pod is to become.
+	// Pod is the Pod to create, or the existing Pod with its changes.
 	Pod *corev1.Pod
-	// Unknown are the fields of the Pod to create that its type lacks.
+	// Unknown are the fields of the Pod to create that the Go type lacks.
 	Unknown unknownfields.Fields
-	// Restores: the Pod to create replaces one that nobody was allowed to take away.
+	// Restores is true if the Pod to create replaces one that was lost without an approval.
 	Restores bool
 	// Wait says what the Pod's creation, or a step, waits for; empty when for nothing.
 	Wait string
@@ -156,15 +156,16 @@ type Plan struct {
 	// Status of the StatefulPod and whether it should be written now.
 	Status      v1alpha1.StatefulPodStatus
 	WriteStatus bool
-	// Interim: the status only repeats how far the Pod of a slow step is. It may wait when there are many such.
+	// Interim is true if the status only reports the progress of a slow step. Such a write may be delayed when there are many.
 	Interim bool
-	// Wake is when to look again if nothing happens; zero for never.
+	// Wake is the delay until the next reconcile if no event comes; zero for none.
 	Wake time.Duration
 }
 
-// Make plans one step for a pod that the operator creates. With the same input after the step was done it plans nothing.
-func Make(in Input) Plan { return planWith(in, step) }
+// Make plans one write for a pod that the operator creates. Once that write shows in the input, Make does not plan it again.
+func Make(in Input) Plan { return planWith(in, planNextWrite) }
 
+// planWith runs the step function, unless the StatefulPod is being deleted, and then computes the status.
 func planWith(in Input, step func(Input, *Plan)) Plan {
 	p := Plan{Impossible: in.Impossible}
 	if in.StatefulPod.DeletionTimestamp == nil {
@@ -174,108 +175,118 @@ func planWith(in Input, step func(Input, *Plan)) Plan {
 	return p
 }
 
-func step(in Input, p *Plan) {
+// planNextWrite chooses the next write for a Pod that the operator creates. The first case that applies wins.
+func planNextWrite(in Input, p *Plan) {
 	running := in.StatefulPod.Spec.State == v1alpha1.Running
 	if running {
-		tendClaims(in, p)
+		planPVCs(in, p)
 	}
 	switch {
 	case in.Pod == nil && running:
-		create(in, p)
+		planPodCreation(in, p)
 	case in.Pod == nil:
-		deleteClaims(in, p)
+		planPVCDeletion(in, p)
 		if in.StatefulPod.Spec.Node != "" && in.Reach != nil && !in.Reach.NodeLocal {
-			wake(p, nodeRetry) // it waits for its node, and another one may join that will do
+			requeueAfter(p, nodeRetry) // the pod waits for its node, but another suitable node may join
 		}
-	case running && adoptable(in):
-		adopt(in, p)
+	case running && isAdoptable(in):
+		planAdoption(in, p)
 	case len(in.StatefulPod.OwnerReferences) == 0 && len(in.Pod.OwnerReferences) == 0:
-		// A take-over or a restore is under way. Nobody must be advised to delete this Pod.
-		wake(p, waitRetry)
+		// A take-over or a restore is under way, so the status must not advise deleting this Pod.
+		requeueAfter(p, waitRetry)
 	case !Owned(in.StatefulPod, in.Pod):
-		p.wait(fmt.Sprintf("a Pod %s exists that is not this StatefulPod's; the Pod is created once that one is gone: delete it if nobody needs it", in.Pod.Name))
+		p.waitAndRetry(fmt.Sprintf("a Pod %s exists that is not this StatefulPod's; the Pod is created once that one is gone: delete it if nobody needs it", in.Pod.Name))
 	case in.Pod.DeletionTimestamp != nil:
-		// With a grace period of 0 only finalizers hold it, which nobody can force.
-		if in.NodeGone && graceOf(in.Pod) > 0 {
+		// With a grace period of 0 only finalizers block the Pod, and a forced delete does not remove those.
+		if in.NodeGone && gracePeriodOf(in.Pod) > 0 {
 			p.Verb = ForcePod
 		}
 	case running && in.NodeGone && in.Reach != nil && !in.Reach.NodeLocal:
 		p.Verb = ForcePod
 	case awaitsAct(in):
-		act(in, p)
+		actOnGrant(in, p)
 	case running && Terminal(in.Pod) && EvidenceOf(in.StatefulPod, in.Pod) != Changed:
-		clearEnded(in, p)
-	case running && misplaced(in) && EvidenceOf(in.StatefulPod, in.Pod) != Changed:
+		clearEndedPod(in, p)
+	case running && avoidsNodeNeedlessly(in) && EvidenceOf(in.StatefulPod, in.Pod) != Changed:
 		p.Verb = ClearPod
 	default:
-		tend(in, p)
+		maintainPod(in, p)
 	}
 }
 
-// tendClaims makes and grows the claims of a pod that is to run.
-func tendClaims(in Input, p *Plan) {
-	c := toClaims(in)
-	p.GrowClaims = c.grow
-	if available(in) {
+// planPVCs plans to create and resize the PVCs of a pod that should run.
+func planPVCs(in Input, p *Plan) {
+	c := comparePVCs(in)
+	p.GrowClaims = c.toResize
+	if podIsAvailable(in) {
 		p.FilledClaims = c.filling
 	}
-	if c.growing != "" {
-		wake(p, in.Growth.Until.Sub(in.Now))
-		// Changes of a claim are announced to the StatefulPod that it is named after.
+	if c.resizeMessage != "" {
+		requeueAfter(p, in.Growth.Until.Sub(in.Now))
+		// A PVC's events go to the StatefulPod that the PVC is named after, so this one has to poll.
 		if in.StatefulPod.Spec.ClaimsFrom != "" {
-			wake(p, patience)
+			requeueAfter(p, statusDelay)
 		}
 	}
-	if in.Pod == nil || pending(in.Pod) {
-		p.CreateClaims = c.missing
-		if c.waits != "" {
-			p.wait(c.waits)
+	if in.Pod == nil || isUnscheduled(in.Pod) {
+		p.CreateClaims = c.toCreate
+		if c.waitMessage != "" {
+			p.waitAndRetry(c.waitMessage)
 		}
 	}
 }
 
-// tend keeps a Pod that stays: into service when it can serve, and rid of what was for its start only or was asked of its node
-// in vain.
-func tend(in Input, p *Plan) {
-	if len(avoided(in.StatefulPod, in.Pod)) > 0 {
-		wake(p, nodeRetry) // it may become misplaced
+// maintainPod plans the writes to a running Pod that need no approval: putting it into service, removing its start parameters,
+// undoing a resize that its node did not apply, and adding missing labels and annotations.
+func maintainPod(in Input, p *Plan) {
+	if len(avoidedNodes(in.StatefulPod, in.Pod)) > 0 {
+		requeueAfter(p, nodeRetry) // avoiding those nodes may become needless
 	}
-	if serves(in) {
-		p.Verb, p.Pod = ServePod, withGate(in.Pod, corev1.ConditionTrue, in.Now)
+	if shouldEnterService(in) {
+		p.Verb = ServePod
+		p.Pod = withGate(in.Pod, corev1.ConditionTrue, in.Now)
 		return
 	}
 	if next := withoutParameters(in.StatefulPod, in.Pod, AvailabilityOf(in.StatefulPod, in.Pod, in.Now)); next != nil {
-		p.Verb, p.Pod = ForgetParameters, next
+		p.Verb = ForgetParameters
+		p.Pod = next
 		return
 	}
 	if undone := inplace.Undo(in.Pod, in.StatefulPod.Status.Impossible); undone != nil {
-		p.Verb, p.Pod = ResizePod, undone
+		p.Verb = ResizePod
+		p.Pod = undone
 		return
 	}
-	next := labeled(in.StatefulPod, in.Pod)
-	if next = cmp.Or(evictable(in, cmp.Or(next, in.Pod)), next); next != nil {
-		p.Verb, p.Pod = LabelPod, next
+	next := withStatefulSetLabels(in.StatefulPod, in.Pod)
+	if annotated := withSafeToEvict(in, cmp.Or(next, in.Pod)); annotated != nil {
+		next = annotated
+	}
+	if next != nil {
+		p.Verb = LabelPod
+		p.Pod = next
 	}
 }
 
-// wait notes what is waited for without anybody announcing its end.
-func (p *Plan) wait(text string) {
+// waitAndRetry records what the plan waits for, and requeues because no watch reports the end of that wait.
+func (p *Plan) waitAndRetry(text string) {
 	p.Wait = text
-	wake(p, waitRetry)
+	requeueAfter(p, waitRetry)
 }
 
-func wake(p *Plan, in time.Duration) {
+// requeueAfter moves the next reconcile forward to that delay. It ignores a delay that is not positive.
+func requeueAfter(p *Plan, in time.Duration) {
 	if in > 0 && (p.Wake == 0 || in < p.Wake) {
 		p.Wake = in
 	}
 }
 
-func pending(pod *corev1.Pod) bool {
+// isUnscheduled reports whether the Pod has no node yet and is not terminating.
+func isUnscheduled(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp == nil && pod.Spec.NodeName == ""
 }
 
-// inHand is the StatefulPod's own grant while it is open.
-func inHand(spod *v1alpha1.StatefulPod) *v1alpha1.Grant {
+// openOwnGrant returns the StatefulPod's own grant while that is open, or nil.
+func openOwnGrant(spod *v1alpha1.StatefulPod) *v1alpha1.Grant {
 	if Open(spod) {
 		return Own(spod)
 	}

@@ -127,7 +127,7 @@ func TestNoPodThatRunsIsTouchedWithoutAnApprovalThatHoldsNow(t *testing.T) {
 		case CreatePod:
 			require.Nil(t, l.Pod)
 			require.Equal(t, v1alpha1.Running, l.StatefulPod.Spec.State)
-			require.False(t, l.StatefulPod.Spec.RestoreNeedsApproval && inHand(l.StatefulPod) == nil)
+			require.False(t, l.StatefulPod.Spec.RestoreNeedsApproval && openOwnGrant(l.StatefulPod) == nil)
 		}
 	})
 }

@@ -17,10 +17,10 @@ import (
 //
 //	store the old PVCs' UIDs -> retain their PVs -> delete the PVCs, then the Pod -> give the PVs their reclaim policy back
 //
-// The PVCs go before the Pod, which keeps them until it is gone. The other way round, the StatefulSet controller could start a Pod on
-// the old volumes, or on some of them. rebuild_cancel.go has the way back.
+// The PVCs are deleted before the Pod, and terminate until it is gone. In the other order, the StatefulSet controller could start a Pod on
+// the old volumes, or on some of them. rebuild_cancel.go has the rollback.
 
-// rebuildRetry is when to read a rebuild's objects again. No watch tells of PVs, or of new PVCs before they have our labels.
+// rebuildRetry is the requeue delay of a rebuild. No watch covers PVs, or new PVCs before they have our labels.
 const rebuildRetry = time.Second
 
 // RebuildPhase returns the phase of the StatefulPod's last rebuild. It is empty if there was none.
@@ -73,7 +73,8 @@ type rebuilder struct {
 	status *v1alpha1.RebuildStatus
 }
 
-// planRebuild plans a write only while the stored status is current. So the old volumes are on record before they change.
+// planRebuild plans the next write of a rebuild, but only if the stored status is current. Otherwise it plans only the status write.
+// So the old volumes are recorded before they change.
 func planRebuild(in Input, p *Plan) {
 	stored := RebuildStatus(in.StatefulPod)
 	if in.VolumesRefused != "" {
@@ -83,15 +84,16 @@ func planRebuild(in Input, p *Plan) {
 	p.Rebuild = r.status
 	switch {
 	case r.spec.Canceled && len(stored.OldVolumes) == 0:
-		r.status.Phase, r.status.Problem = v1alpha1.RebuildCanceled, ""
+		r.status.Phase = v1alpha1.RebuildCanceled
+		r.status.Problem = ""
 	case in.Volumes == nil:
-		wake(p, nodeRetry)
+		requeueAfter(p, nodeRetry)
 	case r.spec.Canceled:
-		r.cancel()
+		r.planRollback()
 	case r.spec.CaughtUp != "":
 		r.releaseOldVolumes()
 	case len(stored.OldVolumes) == 0:
-		r.noteOldVolumes()
+		r.recordOldVolumes()
 	default:
 		r.replaceVolumes()
 	}
@@ -100,19 +102,21 @@ func planRebuild(in Input, p *Plan) {
 	}
 }
 
-// enter sets the phase. A problem of the last one is over then.
-func (r *rebuilder) enter(phase v1alpha1.RebuildPhase) {
+// enterPhase sets the phase. If the phase changes, it clears the problem.
+func (r *rebuilder) enterPhase(phase v1alpha1.RebuildPhase) {
 	if r.status.Phase != phase {
-		r.status.Phase, r.status.Problem = phase, ""
+		r.status.Phase = phase
+		r.status.Problem = ""
 	}
 }
 
 // giveUp ends the rebuild, and leaves all volumes as they are.
 func (r *rebuilder) giveUp(format string, args ...any) {
-	r.status.Phase, r.status.Problem = v1alpha1.RebuildCanceled, fmt.Sprintf(format, args...)
+	r.status.Phase = v1alpha1.RebuildCanceled
+	r.status.Problem = fmt.Sprintf(format, args...)
 }
 
-func (r *rebuilder) claimNamed(name string) *corev1.PersistentVolumeClaim {
+func (r *rebuilder) pvcNamed(name string) *corev1.PersistentVolumeClaim {
 	at := slices.IndexFunc(r.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
 	if at < 0 {
 		return nil
@@ -120,100 +124,103 @@ func (r *rebuilder) claimNamed(name string) *corev1.PersistentVolumeClaim {
 	return &r.Claims[at]
 }
 
-// oldClaim returns nil once the old PVC is gone, whatever has its name then.
-func (r *rebuilder) oldClaim(old v1alpha1.OldVolume) *corev1.PersistentVolumeClaim {
-	claim := r.claimNamed(old.Claim)
-	if claim == nil || string(claim.UID) != old.ClaimUID {
+// oldPVC returns the PVC with the recorded UID. It returns nil once that PVC is gone, even if another one has its name.
+func (r *rebuilder) oldPVC(old v1alpha1.OldVolume) *corev1.PersistentVolumeClaim {
+	pvc := r.pvcNamed(old.Claim)
+	if pvc == nil || string(pvc.UID) != old.ClaimUID {
 		return nil
 	}
-	return claim
+	return pvc
 }
 
-// oldClaims returns the old PVCs that are not deleted, and those that are terminating.
-func (r *rebuilder) oldClaims() (intact, terminating []*corev1.PersistentVolumeClaim) {
+// oldPVCs returns the old PVCs that are not deleted, and those that are terminating.
+func (r *rebuilder) oldPVCs() (intact, terminating []*corev1.PersistentVolumeClaim) {
 	for _, old := range r.status.OldVolumes {
-		claim := r.oldClaim(old)
+		pvc := r.oldPVC(old)
 		switch {
-		case claim == nil:
-		case claim.DeletionTimestamp == nil:
-			intact = append(intact, claim)
+		case pvc == nil:
+		case pvc.DeletionTimestamp == nil:
+			intact = append(intact, pvc)
 		default:
-			terminating = append(terminating, claim)
+			terminating = append(terminating, pvc)
 		}
 	}
 	return intact, terminating
 }
 
-// podKeeps reports whether a Pod that nobody has deleted keeps one of the PVCs. Kubernetes' PVC protection ignores a Pod
-// without a node (podUsesPVCForDeletion).
-func (r *rebuilder) podKeeps(claims []*corev1.PersistentVolumeClaim) bool {
+// podBlocksDeletionOf reports whether a scheduled Pod that is not terminating uses one of the PVCs. Kubernetes' PVC protection
+// ignores a Pod without a node (podUsesPVCForDeletion).
+func (r *rebuilder) podBlocksDeletionOf(pvcs []*corev1.PersistentVolumeClaim) bool {
 	if r.Pod == nil || r.Pod.Spec.NodeName == "" || r.Pod.DeletionTimestamp != nil {
 		return false
 	}
-	return slices.ContainsFunc(claims, func(c *corev1.PersistentVolumeClaim) bool { return uses(r.Pod, c.Name) })
+	return slices.ContainsFunc(pvcs, func(c *corev1.PersistentVolumeClaim) bool { return usesPVC(r.Pod, c.Name) })
 }
 
-// noteOldVolumes fixes the PVCs that this rebuild may delete.
-func (r *rebuilder) noteOldVolumes() {
+// recordOldVolumes records in the status which PVCs this rebuild may delete, or gives up if one of them must not be deleted.
+func (r *rebuilder) recordOldVolumes() {
 	var all []v1alpha1.OldVolume
 	for i := range r.Claims {
-		claim := &r.Claims[i]
-		isRequested := len(r.spec.ClaimUIDs) == 0 || slices.Contains(r.spec.ClaimUIDs, string(claim.UID))
+		pvc := &r.Claims[i]
+		isRequested := len(r.spec.ClaimUIDs) == 0 || slices.Contains(r.spec.ClaimUIDs, string(pvc.UID))
 		switch {
 		case !isRequested:
-			r.giveUp("PVC %s was created after the request, so nothing is deleted; ask again if that PVC is to go too", claim.Name)
+			r.giveUp("PVC %s was created after the request, so nothing is deleted; ask again if that PVC is to go too", pvc.Name)
 			return
-		case claim.DeletionTimestamp != nil:
-			r.giveUp("PVC %s is being deleted already; delete pod %s, and it starts with a new one", claim.Name, r.StatefulPod.Name)
+		case pvc.DeletionTimestamp != nil:
+			r.giveUp("PVC %s is being deleted already; delete pod %s, and it starts with a new one", pvc.Name, r.StatefulPod.Name)
 			return
-		case ofAnother(r.StatefulPod, claim) != "":
-			r.giveUp("PVC %s is that of pod %s of another set, so nothing is deleted", claim.Name, ofAnother(r.StatefulPod, claim))
+		case podOfOtherSet(r.StatefulPod, pvc) != "":
+			r.giveUp("PVC %s is that of pod %s of another set, so nothing is deleted", pvc.Name, podOfOtherSet(r.StatefulPod, pvc))
 			return
 		}
-		all = append(all, r.describe(claim))
+		all = append(all, r.toOldVolume(pvc))
 	}
 	if len(all) == 0 {
 		r.giveUp("pod %s has no PVC from a volumeClaimTemplate", r.StatefulPod.Name)
 		return
 	}
-	r.status.OldVolumes, r.status.Problem = all, ""
+	r.status.OldVolumes = all
+	r.status.Problem = ""
 }
 
-func (r *rebuilder) describe(claim *corev1.PersistentVolumeClaim) v1alpha1.OldVolume {
+// toOldVolume returns the status entry for a PVC and its PV.
+func (r *rebuilder) toOldVolume(pvc *corev1.PersistentVolumeClaim) v1alpha1.OldVolume {
 	old := v1alpha1.OldVolume{
-		Claim: claim.Name, ClaimUID: string(claim.UID), StorageClass: ptr.Deref(claim.Spec.StorageClassName, ""), Request: *claim.Spec.Resources.Requests.Storage(),
+		Claim: pvc.Name, ClaimUID: string(pvc.UID), StorageClass: ptr.Deref(pvc.Spec.StorageClassName, ""), Request: *pvc.Spec.Resources.Requests.Storage(),
 	}
-	volume := r.Volumes[claim.Spec.VolumeName]
-	if volume != nil && claim.Status.Phase != corev1.ClaimLost {
-		old.Volume, old.Capacity = volume.Name, *volume.Spec.Capacity.Storage()
+	volume := r.Volumes[pvc.Spec.VolumeName]
+	if volume != nil && pvc.Status.Phase != corev1.ClaimLost {
+		old.Volume = volume.Name
+		old.Capacity = *volume.Spec.Capacity.Storage()
 	}
 	return old
 }
 
-// replaceVolumes goes forward until the old PVCs are gone.
+// replaceVolumes sets the phase from the state of the old PVCs, and plans the next write towards deleting them.
 func (r *rebuilder) replaceVolumes() {
 	for i, old := range r.status.OldVolumes {
-		// It may have got its PV, or have grown, since it was noted.
-		if claim := r.oldClaim(old); claim != nil && claim.DeletionTimestamp == nil {
-			r.status.OldVolumes[i] = r.describe(claim)
+		// The PVC may have been bound or resized since it was recorded.
+		if pvc := r.oldPVC(old); pvc != nil && pvc.DeletionTimestamp == nil {
+			r.status.OldVolumes[i] = r.toOldVolume(pvc)
 		}
 	}
-	intact, terminating := r.oldClaims()
+	intact, terminating := r.oldPVCs()
 	untouched := len(intact) == len(r.status.OldVolumes)
 	retained := r.retainOldVolumes()
 	switch {
 	case untouched && !retained:
-		r.enter(v1alpha1.RebuildPreparing)
+		r.enterPhase(v1alpha1.RebuildPreparing)
 	case untouched:
-		r.enter(v1alpha1.RebuildPrepared)
-	case len(intact) > 0 || r.podKeeps(terminating):
-		r.enter(v1alpha1.RebuildInterrupted)
+		r.enterPhase(v1alpha1.RebuildPrepared)
+	case len(intact) > 0 || r.podBlocksDeletionOf(terminating):
+		r.enterPhase(v1alpha1.RebuildInterrupted)
 	case len(terminating) > 0:
-		r.enter(v1alpha1.RebuildReplacing)
-		wake(r.plan, rebuildRetry)
+		r.enterPhase(v1alpha1.RebuildReplacing)
+		requeueAfter(r.plan, rebuildRetry)
 		return
 	default:
-		r.enter(v1alpha1.RebuildCatchingUp)
+		r.enterPhase(v1alpha1.RebuildCatchingUp)
 		r.awaitNewPod()
 		return
 	}
@@ -223,44 +230,45 @@ func (r *rebuilder) replaceVolumes() {
 	}
 }
 
-// retainOldVolumes reports whether no PV would go with an old PVC. Otherwise it plans the next patch.
+// retainOldVolumes reports whether the PVs of all old PVCs have the policy Retain. If not, it plans the next patch.
 func (r *rebuilder) retainOldVolumes() bool {
 	for _, old := range r.status.OldVolumes {
-		claim, volume := r.oldClaim(old), r.Volumes[old.Volume]
+		pvc := r.oldPVC(old)
+		volume := r.Volumes[old.Volume]
 		switch {
-		case claim == nil || volume == nil:
-		case !isBoundTo(volume, claim):
+		case pvc == nil || volume == nil:
+		case !isBoundTo(volume, pvc):
 			// Anybody can write a PV's name into a PVC. Only the PV's own claimRef proves that it is this team's.
-			r.status.Problem = fmt.Sprintf("PV %s is not bound to PVC %s, which names it; wait for the binding, or delete the PVC yourself", volume.Name, claim.Name)
-			wake(r.plan, nodeRetry)
+			r.status.Problem = fmt.Sprintf("PV %s is not bound to PVC %s, which names it; wait for the binding, or delete the PVC yourself", volume.Name, pvc.Name)
+			requeueAfter(r.plan, nodeRetry)
 			return false
-		case !r.retains(volume):
-			r.changeVolume(volume, r.retained(volume))
+		case !r.isRetained(volume):
+			r.changeVolume(volume, r.withRetainPolicy(volume))
 			return false
 		}
 	}
 	return true
 }
 
-func isBoundTo(volume *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) bool {
-	return volume.Spec.ClaimRef != nil && volume.Spec.ClaimRef.UID == claim.UID
+func isBoundTo(volume *corev1.PersistentVolume, pvc *corev1.PersistentVolumeClaim) bool {
+	return volume.Spec.ClaimRef != nil && volume.Spec.ClaimRef.UID == pvc.UID
 }
 
-// hasMarked reports whether this very rebuild has noted the PV's reclaim policy. A former leader that still works on an earlier
-// rebuild can so not undo this one's Retain.
+// hasMarked reports whether this rebuild, and not an earlier one, has recorded the PV's reclaim policy. So a former leader that still
+// works on an earlier rebuild cannot undo this one's Retain.
 func (r *rebuilder) hasMarked(volume *corev1.PersistentVolume) bool {
 	return volume != nil && volume.Annotations[v1alpha1.AnnotationRetainedFor] == r.spec.ID
 }
 
-func (r *rebuilder) retains(volume *corev1.PersistentVolume) bool {
+func (r *rebuilder) isRetained(volume *corev1.PersistentVolume) bool {
 	return r.hasMarked(volume) && volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain
 }
 
-// retained returns the PV with the policy Retain. The same write notes the former policy, so no crash can lose it.
-func (r *rebuilder) retained(volume *corev1.PersistentVolume) *corev1.PersistentVolume {
+// withRetainPolicy returns a copy of the PV with the policy Retain. The same write records the former policy, so no crash can lose it.
+func (r *rebuilder) withRetainPolicy(volume *corev1.PersistentVolume) *corev1.PersistentVolume {
 	next := volume.DeepCopy()
 	policy := volume.Spec.PersistentVolumeReclaimPolicy
-	// An earlier rebuild may have ended with its guard, and have left Retain behind.
+	// An earlier rebuild may have ended because its workload was no longer guarded, and have left Retain behind.
 	isNoted := policy == corev1.PersistentVolumeReclaimRetain && metav1.HasAnnotation(volume.ObjectMeta, v1alpha1.AnnotationReclaimPolicy)
 	if !isNoted {
 		metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationReclaimPolicy, string(policy))
@@ -282,68 +290,74 @@ func withFormerPolicy(volume *corev1.PersistentVolume) *corev1.PersistentVolume 
 }
 
 func (r *rebuilder) changeVolume(from, to *corev1.PersistentVolume) {
-	r.plan.Verb, r.plan.From, r.plan.To = ChangeVolume, from, to
+	r.plan.Verb = ChangeVolume
+	r.plan.From = from
+	r.plan.To = to
 }
 
-// deleteUnderGrant deletes the PVCs and the Pod while the approval lasts. Afterwards it has the grant taken back, so that the
-// policy is asked again.
-func (r *rebuilder) deleteUnderGrant(claims []*corev1.PersistentVolumeClaim) {
-	g := inHand(r.StatefulPod)
+// deleteUnderGrant plans to delete the PVCs and the Pod while the approval is usable. After that it marks the grant as impossible,
+// so that the grant is revoked and the policy is asked again.
+func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
+	g := openOwnGrant(r.StatefulPod)
 	if g == nil || g.Rebuild != r.spec.ID || r.StatefulPod.Status.Impossible == g.Decision {
 		return
 	}
 	wasCanceled := func(c *corev1.PersistentVolumeClaim) bool {
 		return c.Annotations[v1alpha1.AnnotationAbandoned] == r.cancelMark()
 	}
-	if slices.ContainsFunc(claims, wasCanceled) {
+	if slices.ContainsFunc(pvcs, wasCanceled) {
 		return // the StatefulPod was read before the rebuild was canceled
 	}
 	isEvaluatedPod := r.Pod != nil && string(r.Pod.UID) == g.PodUID
 	switch {
 	case isEvaluatedPod && r.Pod.DeletionTimestamp == nil:
-		if under(r.Input, r.plan, DeleteClaimsAndPod) {
-			r.plan.Claims = claims
+		if planIfApproved(r.Input, r.plan, DeleteClaimsAndPod) {
+			r.plan.Claims = pvcs
 		} else if r.plan.Verb == Abandon {
-			r.abandonDeletes(claims, g.Decision)
+			r.abandonDeletes(pvcs, g.Decision)
 		}
-	case isEvaluatedPod && usable(r.Input): // a Pod on a dead node terminates for as long as nobody declares the node lost
-		r.plan.Verb, r.plan.Decision, r.plan.Claims = DeleteClaimsAndPod, g.Decision, claims
-	case !r.abandonDeletes(claims, g.Decision):
+	case isEvaluatedPod && approvalIsUsable(r.Input): // a Pod on a dead node terminates for as long as nobody declares the node lost
+		r.plan.Verb = DeleteClaimsAndPod
+		r.plan.Decision = g.Decision
+		r.plan.Claims = pvcs
+	case !r.abandonDeletes(pvcs, g.Decision):
 		r.plan.Impossible = fmt.Sprintf("decision %s was not acted on in time; the rebuild is asked about again", g.Decision)
 	}
 }
 
 // abandonDeletes makes late deletes of the PVCs fail their precondition. It returns false if all are marked already.
-func (r *rebuilder) abandonDeletes(claims []*corev1.PersistentVolumeClaim, mark string) bool {
+func (r *rebuilder) abandonDeletes(pvcs []*corev1.PersistentVolumeClaim, mark string) bool {
 	isMarked := func(c *corev1.PersistentVolumeClaim) bool { return c.Annotations[v1alpha1.AnnotationAbandoned] == mark }
-	left := slices.DeleteFunc(slices.Clone(claims), isMarked)
+	left := slices.DeleteFunc(slices.Clone(pvcs), isMarked)
 	if len(left) == 0 {
 		return false
 	}
-	r.plan.Verb, r.plan.Decision, r.plan.Claims = AbandonClaimDeletion, mark, left
+	r.plan.Verb = AbandonClaimDeletion
+	r.plan.Decision = mark
+	r.plan.Claims = left
 	return true
 }
 
-// awaitNewPod notes the Pod that runs on the new volumes. Only that Pod can have caught up.
+// awaitNewPod records the Pod that runs on the new volumes. Only that Pod can have caught up.
 func (r *rebuilder) awaitNewPod() {
 	r.status.PodUID = ""
 	switch {
-	case r.podLacksClaim():
+	case r.podLacksPVC():
 		r.plan.Verb = ClearPod
 	case r.Pod != nil && r.Pod.Spec.NodeName != "" && r.Pod.DeletionTimestamp == nil:
 		r.status.PodUID = string(r.Pod.UID)
 	default:
-		wake(r.plan, waitRetry)
+		requeueAfter(r.plan, waitRetry)
 	}
 }
 
-// podLacksClaim reports whether a Pod without a node waits for a PVC that is gone. The StatefulSet controller recreates that PVC
+// podLacksPVC reports whether a Pod without a node waits for a PVC that is gone. The StatefulSet controller recreates that PVC
 // only in its next sync, and watches no PVCs. Deleting the Pod, which has never run, causes that sync.
-func (r *rebuilder) podLacksClaim() bool {
-	if r.Pod == nil || !pending(r.Pod) {
+func (r *rebuilder) podLacksPVC() bool {
+	if r.Pod == nil || !isUnscheduled(r.Pod) {
 		return false
 	}
-	isMissing := func(old v1alpha1.OldVolume) bool { return r.claimNamed(old.Claim) == nil && uses(r.Pod, old.Claim) }
+	isMissing := func(old v1alpha1.OldVolume) bool { return r.pvcNamed(old.Claim) == nil && usesPVC(r.Pod, old.Claim) }
 	return slices.ContainsFunc(r.status.OldVolumes, isMissing)
 }
 
@@ -356,5 +370,5 @@ func (r *rebuilder) releaseOldVolumes() {
 			return
 		}
 	}
-	r.enter(v1alpha1.RebuildCompleted)
+	r.enterPhase(v1alpha1.RebuildCompleted)
 }

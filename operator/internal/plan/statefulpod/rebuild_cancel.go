@@ -10,67 +10,72 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// The way back reserves each old PV for its PVC's name, and lets the StatefulSet controller recreate the PVC. Kubernetes binds a
+// The rollback of a canceled rebuild reserves each old PV for its PVC's name, and lets the StatefulSet controller recreate the PVC. Kubernetes binds a
 // PV whose claimRef has that name and no UID before any other, whatever its class is (FindMatchingVolume, syncUnboundClaim).
 
 // cancelMark is the value of AnnotationAbandoned on an old PVC that must stay.
 func (r *rebuilder) cancelMark() string { return "canceled/" + r.spec.ID }
 
-// cancel plans the next write of the way back.
-func (r *rebuilder) cancel() {
-	intact, terminating := r.oldClaims()
+// planRollback plans the next write of a canceled rebuild.
+func (r *rebuilder) planRollback() {
+	intact, terminating := r.oldPVCs()
 	// A late delete would otherwise hit a PVC whose PV has the policy Delete again.
 	if r.spec.Started && r.abandonDeletes(intact, r.cancelMark()) {
 		return
 	}
-	if len(intact) < len(r.status.OldVolumes) && r.givesUpWayBack() {
+	if len(intact) < len(r.status.OldVolumes) && r.giveUpIfUnrestorable() {
 		return
 	}
-	if r.podKeeps(terminating) && Ready(r.Pod) {
+	if r.podBlocksDeletionOf(terminating) && Ready(r.Pod) {
 		// The member still serves from its old volumes, so its restart needs an approval like any other.
-		r.enter(v1alpha1.RebuildInterrupted)
+		r.enterPhase(v1alpha1.RebuildInterrupted)
 		r.deleteUnderGrant(nil)
 		return
 	}
-	r.enter(v1alpha1.RebuildRestoring)
+	r.enterPhase(v1alpha1.RebuildRestoring)
 	r.status.PodUID = ""
-	wake(r.plan, rebuildRetry)
-	for _, planned := range []func() bool{r.reserveOldVolume, r.bindUnboundClaim, r.discardNewClaim, r.clearPod, r.awaitBinding, r.markOldVolume, r.restorePolicy} {
-		if planned() {
+	requeueAfter(r.plan, rebuildRetry)
+	// Each step returns true if it has planned a write, or has to wait. Later steps do not run then.
+	steps := []func() bool{
+		r.reserveOldVolume, r.bindUnboundPVC, r.discardNewPVC, r.clearPod, r.awaitsBinding, r.markOldVolume, r.restorePolicy,
+	}
+	for _, step := range steps {
+		if step() {
 			return
 		}
 	}
-	r.enter(v1alpha1.RebuildCanceled)
+	r.enterPhase(v1alpha1.RebuildCanceled)
 }
 
-// toRestore returns the volumes whose PVC is deleted, and that had a PV.
-func (r *rebuilder) toRestore() []v1alpha1.OldVolume {
+// volumesToRestore returns the volumes whose PVC is deleted, and that had a PV.
+func (r *rebuilder) volumesToRestore() []v1alpha1.OldVolume {
 	return slices.DeleteFunc(slices.Clone(r.status.OldVolumes), func(old v1alpha1.OldVolume) bool {
-		claim := r.oldClaim(old)
-		return old.Volume == "" || (claim != nil && claim.DeletionTimestamp == nil)
+		pvc := r.oldPVC(old)
+		return old.Volume == "" || (pvc != nil && pvc.DeletionTimestamp == nil)
 	})
 }
 
-// isBack reports whether a PVC that stays has the old PV again.
-func (r *rebuilder) isBack(old v1alpha1.OldVolume) bool {
-	claim, volume := r.claimNamed(old.Claim), r.Volumes[old.Volume]
-	if claim == nil || volume == nil || claim.DeletionTimestamp != nil || claim.Spec.VolumeName != old.Volume {
+// isRestored reports whether the old PV is bound again to a PVC that is not terminating.
+func (r *rebuilder) isRestored(old v1alpha1.OldVolume) bool {
+	pvc := r.pvcNamed(old.Claim)
+	volume := r.Volumes[old.Volume]
+	if pvc == nil || volume == nil || pvc.DeletionTimestamp != nil || pvc.Spec.VolumeName != old.Volume {
 		return false
 	}
 	// A provisioner deletes a PV whose phase is still Released as soon as its policy is Delete.
-	return isBoundTo(volume, claim) && volume.Status.Phase == corev1.VolumeBound && claim.Status.Phase == corev1.ClaimBound
+	return isBoundTo(volume, pvc) && volume.Status.Phase == corev1.VolumeBound && pvc.Status.Phase == corev1.ClaimBound
 }
 
-// givesUpWayBack ends the rebuild if an old PV cannot be bound again. No new PVC is deleted for that.
-func (r *rebuilder) givesUpWayBack() bool {
-	for _, old := range r.toRestore() {
+// giveUpIfUnrestorable ends the rebuild and returns true if an old PV cannot be bound again. No new PVC is deleted in that case.
+func (r *rebuilder) giveUpIfUnrestorable() bool {
+	for _, old := range r.volumesToRestore() {
 		volume := r.Volumes[old.Volume]
 		switch {
-		case r.isBack(old):
+		case r.isRestored(old):
 			continue
 		case volume == nil || volume.DeletionTimestamp != nil:
 			r.giveUp("PV %s of PVC %s was deleted, so the old volumes are not bound again", old.Volume, old.Claim)
-		case !r.hasMarked(volume) || !r.namesClaim(volume, old.Claim):
+		case !r.hasMarked(volume) || !r.isReservedFor(volume, old.Claim):
 			r.giveUp("somebody has changed PV %s of PVC %s, so the old volumes are not bound again", old.Volume, old.Claim)
 		case !hasModes(volume, r.templateOf(old.Claim)):
 			r.giveUp("PV %s lacks the access mode or volume mode of the template, so it stays with Retain; bind it to PVC %s yourself", old.Volume, old.Claim)
@@ -82,16 +87,18 @@ func (r *rebuilder) givesUpWayBack() bool {
 	return false
 }
 
-func (r *rebuilder) namesClaim(volume *corev1.PersistentVolume, claim string) bool {
+// isReservedFor reports whether the PV's claimRef names that PVC in the StatefulPod's namespace.
+func (r *rebuilder) isReservedFor(volume *corev1.PersistentVolume, pvc string) bool {
 	ref := volume.Spec.ClaimRef
-	return ref != nil && ref.Namespace == r.StatefulPod.Namespace && ref.Name == claim
+	return ref != nil && ref.Namespace == r.StatefulPod.Namespace && ref.Name == pvc
 }
 
-func (r *rebuilder) templateOf(claim string) *corev1.PersistentVolumeClaimSpec {
-	at := slices.Index(ClaimNames(r.StatefulPod), claim)
+func (r *rebuilder) templateOf(pvc string) *corev1.PersistentVolumeClaimSpec {
+	at := slices.Index(ClaimNames(r.StatefulPod), pvc)
 	return &r.StatefulPod.Spec.Claims[at].Spec
 }
 
+// hasModes reports whether the PV has the volume mode and all access modes of the PVC spec.
 func hasModes(volume *corev1.PersistentVolume, wanted *corev1.PersistentVolumeClaimSpec) bool {
 	lacks := func(mode corev1.PersistentVolumeAccessMode) bool {
 		return !slices.Contains(volume.Spec.AccessModes, mode)
@@ -100,16 +107,18 @@ func hasModes(volume *corev1.PersistentVolume, wanted *corev1.PersistentVolumeCl
 	return sameMode && !slices.ContainsFunc(wanted.AccessModes, lacks)
 }
 
-// reserveOldVolume comes first, so that no further PVC of that name gets an empty volume.
+// reserveOldVolume reserves an old PV for its PVC's name. It is the first step, so that no further PVC of that name gets an empty volume.
 func (r *rebuilder) reserveOldVolume() bool {
-	for _, old := range r.toRestore() {
-		claim, volume := r.claimNamed(old.Claim), r.Volumes[old.Volume]
-		isBeingBound := claim != nil && claim.DeletionTimestamp == nil && isBoundTo(volume, claim)
+	for _, old := range r.volumesToRestore() {
+		pvc := r.pvcNamed(old.Claim)
+		volume := r.Volumes[old.Volume]
+		isBeingBound := pvc != nil && pvc.DeletionTimestamp == nil && isBoundTo(volume, pvc)
 		if volume.Spec.ClaimRef.UID == "" || isBeingBound {
 			continue
 		}
-		next := r.retained(volume)
-		next.Spec.ClaimRef.UID, next.Spec.ClaimRef.ResourceVersion = "", ""
+		next := r.withRetainPolicy(volume)
+		next.Spec.ClaimRef.UID = ""
+		next.Spec.ClaimRef.ResourceVersion = ""
 		// Kubernetes skips even a reserved PV that is smaller than the PVC. restorePolicy writes the true size back.
 		if wanted := r.templateOf(old.Claim).Resources.Requests.Storage(); wanted.Cmp(*volume.Spec.Capacity.Storage()) > 0 {
 			next.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: *wanted}
@@ -120,87 +129,93 @@ func (r *rebuilder) reserveOldVolume() bool {
 	return false
 }
 
-// bindUnboundClaim names the old PV in a new PVC that has none yet, so that PVC need not be deleted.
-func (r *rebuilder) bindUnboundClaim() bool {
-	for _, old := range r.toRestore() {
-		claim := r.claimNamed(old.Claim)
-		if claim == nil || claim.DeletionTimestamp != nil || claim.Spec.VolumeName != "" {
+// bindUnboundPVC names the old PV in a new PVC that has none yet, so that PVC need not be deleted.
+func (r *rebuilder) bindUnboundPVC() bool {
+	for _, old := range r.volumesToRestore() {
+		pvc := r.pvcNamed(old.Claim)
+		if pvc == nil || pvc.DeletionTimestamp != nil || pvc.Spec.VolumeName != "" {
 			continue
 		}
-		next := claim.DeepCopy()
+		next := pvc.DeepCopy()
 		next.Spec.VolumeName = old.Volume
-		r.plan.Verb, r.plan.From, r.plan.To = ChangeClaim, claim, next
+		r.plan.Verb = ChangeClaim
+		r.plan.From = pvc
+		r.plan.To = next
 		return true
 	}
 	return false
 }
 
-// discardNewClaim deletes a PVC that has another volume. That PV is retained first, since the member may have written to it.
-func (r *rebuilder) discardNewClaim() bool {
-	for _, old := range r.toRestore() {
-		claim := r.claimNamed(old.Claim)
-		if claim == nil || claim.DeletionTimestamp != nil || claim.Spec.VolumeName == old.Volume {
+// discardNewPVC deletes a PVC that has another volume. That PV is retained first, since the member may have written to it.
+func (r *rebuilder) discardNewPVC() bool {
+	for _, old := range r.volumesToRestore() {
+		pvc := r.pvcNamed(old.Claim)
+		if pvc == nil || pvc.DeletionTimestamp != nil || pvc.Spec.VolumeName == old.Volume {
 			continue
 		}
-		volume := r.Volumes[claim.Spec.VolumeName]
-		hasVolume := volume != nil && isBoundTo(volume, claim)
+		volume := r.Volumes[pvc.Spec.VolumeName]
+		hasVolume := volume != nil && isBoundTo(volume, pvc)
 		switch {
 		case hasVolume && !slices.Contains(r.status.KeptVolumes, volume.Name):
 			r.status.KeptVolumes = append(r.status.KeptVolumes, volume.Name)
-		case hasVolume && !r.retains(volume):
-			r.changeVolume(volume, r.retained(volume))
+		case hasVolume && !r.isRetained(volume):
+			r.changeVolume(volume, r.withRetainPolicy(volume))
 		default:
-			r.plan.Verb, r.plan.Claims = DiscardClaims, []*corev1.PersistentVolumeClaim{claim}
+			r.plan.Verb = DiscardClaims
+			r.plan.Claims = []*corev1.PersistentVolumeClaim{pvc}
 		}
 		return true
 	}
 	return false
 }
 
-// clearPod deletes a Pod that keeps a deleted PVC, or lacks one.
+// clearPod deletes a Pod that blocks the deletion of a PVC, or waits for a PVC that is gone.
 func (r *rebuilder) clearPod() bool {
 	var terminating []*corev1.PersistentVolumeClaim
 	for _, old := range r.status.OldVolumes {
-		if claim := r.claimNamed(old.Claim); claim != nil && claim.DeletionTimestamp != nil {
-			terminating = append(terminating, claim)
+		if pvc := r.pvcNamed(old.Claim); pvc != nil && pvc.DeletionTimestamp != nil {
+			terminating = append(terminating, pvc)
 		}
 	}
-	if !r.podKeeps(terminating) && !r.podLacksClaim() {
+	if !r.podBlocksDeletionOf(terminating) && !r.podLacksPVC() {
 		return false
 	}
 	r.plan.Verb = ClearPod
 	return true
 }
 
-func (r *rebuilder) awaitBinding() bool {
-	return slices.ContainsFunc(r.toRestore(), func(old v1alpha1.OldVolume) bool { return !r.isBack(old) })
+func (r *rebuilder) awaitsBinding() bool {
+	return slices.ContainsFunc(r.volumesToRestore(), func(old v1alpha1.OldVolume) bool { return !r.isRestored(old) })
 }
 
-// markOldVolume notes on a PVC that its class or size is not that of its PV, so that `rebuild --all` still finds it.
+// markOldVolume annotates a PVC whose class or size differs from that of its restored PV, so that `rebuild --all` still finds it.
 func (r *rebuilder) markOldVolume() bool {
-	for _, old := range r.toRestore() {
-		claim := r.claimNamed(old.Claim)
-		isAsBefore := ptr.Deref(claim.Spec.StorageClassName, "") == old.StorageClass && claim.Spec.Resources.Requests.Storage().Equal(old.Request)
-		if isAsBefore || claim.Annotations[v1alpha1.AnnotationOldVolume] == old.Volume {
+	for _, old := range r.volumesToRestore() {
+		pvc := r.pvcNamed(old.Claim)
+		isAsBefore := ptr.Deref(pvc.Spec.StorageClassName, "") == old.StorageClass && pvc.Spec.Resources.Requests.Storage().Equal(old.Request)
+		if isAsBefore || pvc.Annotations[v1alpha1.AnnotationOldVolume] == old.Volume {
 			continue
 		}
-		next := claim.DeepCopy()
+		next := pvc.DeepCopy()
 		metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationOldVolume, old.Volume)
-		r.plan.Verb, r.plan.From, r.plan.To = ChangeClaim, claim, next
+		r.plan.Verb = ChangeClaim
+		r.plan.From = pvc
+		r.plan.To = next
 		return true
 	}
 	return false
 }
 
-// restorePolicy ends the Retain of an old PV that is bound to a PVC that stays.
+// restorePolicy gives an old PV its former reclaim policy and size, once it is bound again.
 func (r *rebuilder) restorePolicy() bool {
 	for _, old := range r.status.OldVolumes {
-		claim, volume := r.claimNamed(old.Claim), r.Volumes[old.Volume]
-		if !r.hasMarked(volume) || claim == nil || !isBoundTo(volume, claim) {
+		pvc := r.pvcNamed(old.Claim)
+		volume := r.Volumes[old.Volume]
+		if !r.hasMarked(volume) || pvc == nil || !isBoundTo(volume, pvc) {
 			continue
 		}
 		next := withFormerPolicy(volume)
-		if r.oldClaim(old) == nil && r.templateOf(old.Claim).Resources.Requests.Storage().Cmp(old.Capacity) > 0 {
+		if r.oldPVC(old) == nil && r.templateOf(old.Claim).Resources.Requests.Storage().Cmp(old.Capacity) > 0 {
 			next.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: old.Capacity}
 		}
 		r.changeVolume(volume, next)

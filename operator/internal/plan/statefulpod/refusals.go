@@ -10,19 +10,23 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// A PDB's status follows its pods within moments. Later tries come as often as those of kubectl drain, and less often after some minutes.
+// Pauses between tries of a refused eviction. A PDB's status follows its pods within moments, so the first pause is short.
+// It doubles up to that of kubectl drain, and is longer after quickEvictions tries.
 const (
-	firstEvictionPause, evictionPause, longEvictionPause = 200 * time.Millisecond, 5 * time.Second, 30 * time.Second
-	quickEvictions                                       = 30
+	firstEvictionPause = 200 * time.Millisecond
+	evictionPause      = 5 * time.Second
+	longEvictionPause  = 30 * time.Second
+	quickEvictions     = 30
 )
 
-// EvictionRefused says whether Kubernetes has refused the eviction that the grant allows.
+// EvictionRefused reports whether Kubernetes has refused the eviction that the grant allows.
 func EvictionRefused(spod *v1alpha1.StatefulPod) bool {
-	r, g := spod.Status.EvictionRefused, spod.Spec.Grant
+	r := spod.Status.EvictionRefused
+	g := spod.Spec.Grant
 	return r != nil && g != nil && r.Decision == g.Decision
 }
 
-// NextEviction is when to try again after a refusal.
+// NextEviction returns when to retry a refused eviction.
 func NextEviction(r *v1alpha1.EvictionRefusal) time.Time {
 	if r.Tries > quickEvictions {
 		return r.At.Add(longEvictionPause)
@@ -30,6 +34,7 @@ func NextEviction(r *v1alpha1.EvictionRefusal) time.Time {
 	return r.At.Add(min(firstEvictionPause<<max(r.Tries-1, 0), evictionPause))
 }
 
+// setEvictionRefused records this reconcile's refusal. It continues the count of tries unless the retry is over a minute late.
 func setEvictionRefused(in Input, next *v1alpha1.StatefulPodStatus) {
 	if in.EvictionRefused == nil {
 		return
@@ -41,10 +46,10 @@ func setEvictionRefused(in Input, next *v1alpha1.StatefulPodStatus) {
 	next.EvictionRefused = r
 }
 
-// OverQuota says whether that refusal of the API server is a quota's. Its plugin ResourceQuota tells that by the text alone.
+// OverQuota reports whether a refusal of the API server comes from a ResourceQuota. Only the text of that admission plugin shows it.
 func OverQuota(refusal string) bool { return strings.Contains(refusal, "exceeded quota") }
 
-// Refused is why the API server does not take the Pod or a PVC; empty when it does.
+// Refused returns why the API server refuses to create the Pod or a PVC, or "" if it does not.
 func Refused(spod *v1alpha1.StatefulPod) string {
 	if c := meta.FindStatusCondition(spod.Status.Conditions, v1alpha1.ConditionPodAccepted); c != nil && c.Status == metav1.ConditionFalse {
 		return c.Message

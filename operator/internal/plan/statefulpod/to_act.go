@@ -12,92 +12,104 @@ import (
 	"assent.dev/assent/operator/internal/model/inplace"
 )
 
-// awaitsAct says whether the Pod is exactly the one that an open grant is about, and is not yet as granted.
+// awaitsAct reports whether an open grant disrupts exactly this Pod, and has not been acted on yet.
 func awaitsAct(in Input) bool {
-	g := inHand(in.StatefulPod)
+	g := openOwnGrant(in.StatefulPod)
 	return Removing(g) && g.PodUID == string(in.Pod.UID) && EvidenceOf(in.StatefulPod, in.Pod) == NotActed
 }
 
-// act does to the Pod what the grant allows.
-func act(in Input, p *Plan) {
+// actOnGrant plans the write to the Pod that the grant's stage allows.
+func actOnGrant(in Input, p *Plan) {
 	switch in.StatefulPod.Spec.Grant.Stage {
 	case v1alpha1.StageDrain:
-		if under(in, p, TakeOutOfService) {
+		if planIfApproved(in, p, TakeOutOfService) {
 			p.Pod = withGate(in.Pod, corev1.ConditionFalse, in.Now)
 		}
 	case v1alpha1.StageUpdate:
-		update(in, p)
+		planInPlaceUpdate(in, p)
 	default:
 		if in.StatefulPod.Spec.Grant.Rebuild != "" {
 			onlyAbandon(in, p)
 			return
 		}
-		if under(in, p, DeletePod) && comesBack(in.StatefulPod) && !in.Operated {
-			if why := toClaims(in).waits; why != "" { // it was seen too late for whoever approved
-				p.Verb, p.Decision = Nothing, ""
-				p.wait(why)
+		approved := planIfApproved(in, p, DeletePod)
+		if approved && podIsRecreated(in.StatefulPod) && !in.Operated {
+			// Keep the Pod if a PVC would block its successor. The approval did not know of that yet.
+			if why := comparePVCs(in).waitMessage; why != "" {
+				p.Verb = Nothing
+				p.Decision = ""
+				p.waitAndRetry(why)
 			}
 		}
 	}
 }
 
-// onlyAbandon is for the grant of a rebuild, under which only planRebuild deletes the Pod.
+// onlyAbandon handles the grant of a rebuild: it may plan Abandon, but never DeletePod. Only planRebuild deletes that Pod.
 func onlyAbandon(in Input, p *Plan) {
-	if under(in, p, DeletePod) {
-		p.Verb, p.Decision = Nothing, ""
+	if planIfApproved(in, p, DeletePod) {
+		p.Verb = Nothing
+		p.Decision = ""
 	}
 }
 
-// comesBack says whether the Pod that the grant takes away is made again, with the same volumes.
-func comesBack(spod *v1alpha1.StatefulPod) bool {
+// podIsRecreated reports whether the Pod that the grant deletes is recreated with the same volumes.
+func podIsRecreated(spod *v1alpha1.StatefulPod) bool {
 	t := spod.Spec.Grant.Type
 	return t == v1alpha1.Deployment || t == v1alpha1.Disrupt
 }
 
-// under plans an action if its approval is still usable, and says whether it is. Otherwise a call may still be on its
-// way, and is made to fail before the grant is taken back. This term's own late call to take a Pod out of service is simply
-// undone. Another term's was sent who knows when, and is stopped like any other.
-func under(in Input, p *Plan, verb Verb) bool {
+// planIfApproved plans the verb and returns true if the grant's approval is still usable. Otherwise an earlier call may still be
+// in flight, so it plans Abandon, which makes that call fail before the grant is revoked. The exception is this term's own call
+// to take a Pod out of service, which is simply undone if it arrives late. Another term's call may be of any age, so it is always abandoned.
+func planIfApproved(in Input, p *Plan, verb Verb) bool {
 	g := in.StatefulPod.Spec.Grant
-	mine := g.Session == in.Session && in.Approval != nil
-	switch {
-	case in.Pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision:
-	case mine && usable(in) && !Recovered(in.StatefulPod, in.Pod) && !EvictionRefused(in.StatefulPod):
-		p.Verb, p.Decision = verb, g.Decision
+	if in.Pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision {
+		return false
+	}
+	approvedInThisTerm := g.Session == in.Session && in.Approval != nil
+	if approvedInThisTerm && approvalIsUsable(in) && !Recovered(in.StatefulPod, in.Pod) && !EvictionRefused(in.StatefulPod) {
+		p.Verb = verb
+		p.Decision = g.Decision
 		return true
-	case g.Session != in.Session, mine && in.Approval.Phase == approval.Unknown && g.Stage != v1alpha1.StageDrain:
-		p.Verb, p.Decision = Abandon, g.Decision
+	}
+	ownCallMayBeInFlight := approvedInThisTerm && in.Approval.Phase == approval.Unknown && g.Stage != v1alpha1.StageDrain
+	if g.Session != in.Session || ownCallMayBeInFlight {
+		p.Verb = Abandon
+		p.Decision = g.Decision
 	}
 	return false
 }
 
-// Recovered says whether the open grant was given because the pod was down, and it is not down anymore. Nobody has
-// evaluated what taking it away would cost now, and the budget does not count it.
+// Recovered reports whether the open grant was given because the pod was down, and the pod is Ready again. The policy has not
+// evaluated what deleting it would cost now, and the cap does not count it.
 func Recovered(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	g := Own(spod)
 	return g != nil && g.Repair && EvidenceOf(spod, pod) == NotActed && Ready(pod)
 }
 
-// usable says whether the grant may be acted on: by this leadership term, before it expires.
-func usable(in Input) bool {
+// approvalIsUsable reports whether this leadership term has an approval for the grant that is neither used nor expired.
+func approvalIsUsable(in Input) bool {
 	return in.StatefulPod.Spec.Grant.Session == in.Session && in.Approval != nil &&
 		in.Approval.Phase != approval.Acted && !in.Approval.Expired(in.Now)
 }
 
-// update changes the Pod step by step. The first one needs the approval; what has begun is finished by whoever leads, since
-// it counts as in flight until then.
-func update(in Input, p *Plan) {
+// planInPlaceUpdate plans the next write of an in-place update. Only the first write needs the approval. Any leader finishes
+// an update that has begun, because it counts as in flight until then.
+func planInPlaceUpdate(in Input, p *Plan) {
 	g := in.StatefulPod.Spec.Grant
 	if p.Impossible != "" || in.StatefulPod.Status.Impossible == g.Decision {
-		tend(in, p)
+		maintainPod(in, p)
 		return
 	}
 	if in.NodeGone {
 		p.giveUp(fmt.Sprintf("node %s is gone", in.Pod.Spec.NodeName))
 		return
 	}
-	if !inplace.Begun(in.Pod, g.Decision) && !under(in, p, UpdatePod) {
-		return
+	if !inplace.Begun(in.Pod, g.Decision) {
+		approved := planIfApproved(in, p, UpdatePod)
+		if !approved {
+			return
+		}
 	}
 	if in.From == nil || in.Revision == nil {
 		p.giveUp(fmt.Sprintf("Revision %s or %s does not exist", in.Pod.Labels[v1alpha1.LabelRevision], in.StatefulPod.Spec.Revision))
@@ -113,21 +125,29 @@ func update(in Input, p *Plan) {
 	switch s.Kind {
 	case inplace.Wait:
 		p.Wait = s.Why
-		wake(p, s.In)
+		requeueAfter(p, s.In)
 	case inplace.Refuse:
 		p.giveUp(s.Why)
 	case inplace.Resize:
-		p.Verb, p.Pod = ResizePod, s.Pod
+		p.Verb = ResizePod
+		p.Pod = s.Pod
 	case inplace.Finish:
 		setLabels(in.StatefulPod, s.Pod)
 		replaceParameters(in.StatefulPod, s.Pod)
-		p.Verb, p.Pod = UpdatePod, s.Pod
+		p.Verb = UpdatePod
+		p.Pod = s.Pod
 	default:
-		p.Verb, p.Pod = UpdatePod, s.Pod
+		p.Verb = UpdatePod
+		p.Pod = s.Pod
 	}
 }
 
-func (p *Plan) giveUp(why string) { p.Verb, p.Decision, p.Impossible = Nothing, "", why }
+// giveUp drops the planned write, and records why the grant cannot be carried out.
+func (p *Plan) giveUp(why string) {
+	p.Verb = Nothing
+	p.Decision = ""
+	p.Impossible = why
+}
 
 // replaceParameters gives the Pod the parameters of its new approval in place of the old one's.
 func replaceParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod) {
@@ -139,22 +159,22 @@ func replaceParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod) {
 	setParameters(spod, pod)
 }
 
-// serves says whether the Pod is to be put into service now: its containers are ready, and nobody wants it out. Having been
-// taken out of service is about the Pod that was then stopped or updated, not about what it became.
-func serves(in Input) bool {
+// shouldEnterService reports whether to set the Pod's readiness gate to true: its containers are ready, and nothing keeps it out of
+// service. Under an update or remove grant, spec.outOfService applies to the Pod before that step, not to the result.
+func shouldEnterService(in Input) bool {
 	pod := in.Pod
 	if !Gated(pod) || podConditionIs(pod, v1alpha1.GateInService, corev1.ConditionTrue) ||
 		!podConditionIs(pod, corev1.ContainersReady, corev1.ConditionTrue) {
 		return false
 	}
-	if g := inHand(in.StatefulPod); g != nil && (g.Stage == v1alpha1.StageUpdate || g.Stage == v1alpha1.StageRemove) {
-		why, _ := behind(in.StatefulPod, pod, in.Now)
+	if g := openOwnGrant(in.StatefulPod); g != nil && (g.Stage == v1alpha1.StageUpdate || g.Stage == v1alpha1.StageRemove) {
+		why, _ := pendingInPlaceUpdate(in.StatefulPod, pod, in.Now)
 		return why == "" && EvidenceOf(in.StatefulPod, pod) == Acted
 	}
 	return !in.StatefulPod.Spec.OutOfService
 }
 
-// withGate is the Pod with its gate up or down.
+// withGate returns a copy of the Pod with the condition of its readiness gate set to status.
 func withGate(pod *corev1.Pod, status corev1.ConditionStatus, now time.Time) *corev1.Pod {
 	next := pod.DeepCopy()
 	c := PodCondition(next, v1alpha1.GateInService)
@@ -162,6 +182,7 @@ func withGate(pod *corev1.Pod, status corev1.ConditionStatus, now time.Time) *co
 		next.Status.Conditions = append(next.Status.Conditions, corev1.PodCondition{Type: v1alpha1.GateInService})
 		c = &next.Status.Conditions[len(next.Status.Conditions)-1]
 	}
-	c.Status, c.LastTransitionTime = status, metav1.NewTime(now.Truncate(time.Second))
+	c.Status = status
+	c.LastTransitionTime = metav1.NewTime(now.Truncate(time.Second))
 	return next
 }

@@ -14,22 +14,24 @@ const (
 	safeToEvictVolumes = safeToEvict + "-local-volumes"
 )
 
-// NeedsSafeToEvict says whether cluster-autoscaler would evict the Pod if it were a StatefulSet's, and has not been told so.
-// By default it never empties a node with a Pod of a controller that it does not know (its rule replicated). The annotation
+// NeedsSafeToEvict reports whether cluster-autoscaler would evict the Pod if it were a StatefulSet's, and the Pod lacks the annotation.
+// By default cluster-autoscaler never empties a node with a Pod of an unknown controller (its rule replicated). The annotation
 // also overrides its rule localstorage, so a Pod that this rule protects does not get it.
 func NeedsSafeToEvict(pod *corev1.Pod) bool {
-	if _, told := pod.Annotations[safeToEvict]; told {
+	if _, annotated := pod.Annotations[safeToEvict]; annotated {
 		return false
 	}
 	expendable := strings.Split(pod.Annotations[safeToEvictVolumes], ",")
 	return !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-		onDisk := v.HostPath != nil || v.EmptyDir != nil && v.EmptyDir.Medium != corev1.StorageMediumMemory
+		emptyDirOnDisk := v.EmptyDir != nil && v.EmptyDir.Medium != corev1.StorageMediumMemory
+		onDisk := v.HostPath != nil || emptyDirOnDisk
 		return onDisk && !slices.Contains(expendable, v.Name)
 	})
 }
 
-// evictable is the Pod with the annotation that lets cluster-autoscaler ask for its eviction; nil when it is not to get it.
-func evictable(in Input, pod *corev1.Pod) *corev1.Pod {
+// withSafeToEvict returns a copy of the Pod with the annotation that lets cluster-autoscaler request its eviction.
+// It returns nil if the Pod should not get the annotation.
+func withSafeToEvict(in Input, pod *corev1.Pod) *corev1.Pod {
 	if !in.Evictable || !NeedsSafeToEvict(pod) {
 		return nil
 	}

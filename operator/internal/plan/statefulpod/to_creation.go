@@ -10,29 +10,32 @@ import (
 	"assent.dev/assent/operator/internal/model/approval"
 )
 
-// permitted says whether the StatefulPod may get a Pod. The first Pod of an add stage needs the approval in hand, and so does
-// every one that got lost of a set that wants it so; else a Pod that should run is put back without asking anybody.
-func permitted(in Input, p *Plan) bool {
-	g := inHand(in.StatefulPod)
-	first := g != nil && g.Stage == v1alpha1.StageAdd && !made(in)
-	if first && !usable(in) || awaitsApproval(in.StatefulPod) {
-		p.CreateClaims, p.Wait = nil, ""
+// authorizeCreation reports whether the StatefulPod may get a Pod, and updates the plan: it sets the decision for the first Pod of an
+// add stage, and drops the PVCs to create if the answer is no. That first Pod needs a usable approval, and so does a lost Pod
+// if the set's spec.restore requires it. Any other Pod that should run is recreated without an approval.
+func authorizeCreation(in Input, p *Plan) bool {
+	g := openOwnGrant(in.StatefulPod)
+	isFirstPod := g != nil && g.Stage == v1alpha1.StageAdd && !firstPodWasCreated(in)
+	lacksApproval := isFirstPod && !approvalIsUsable(in)
+	if lacksApproval || awaitsApproval(in.StatefulPod) {
+		p.CreateClaims = nil
+		p.Wait = ""
 		return false
 	}
-	if first {
+	if isFirstPod {
 		p.Decision = g.Decision
 	}
 	return true
 }
 
-// create makes a missing Pod.
-func create(in Input, p *Plan) {
-	if !permitted(in, p) {
+// planPodCreation plans to create the missing Pod, or records what that waits for.
+func planPodCreation(in Input, p *Plan) {
+	if !authorizeCreation(in, p) {
 		return
 	}
 	if p.Wait == "" {
-		if why := obstacle(in); why != "" {
-			p.wait(why)
+		if why := creationObstacle(in); why != "" {
+			p.waitAndRetry(why)
 		}
 	}
 	if p.Wait != "" {
@@ -40,60 +43,62 @@ func create(in Input, p *Plan) {
 	}
 	pod, fields, err := nextPod(in)
 	if err != nil {
-		p.wait(err.Error())
+		p.waitAndRetry(err.Error())
 		return
 	}
-	p.Verb, p.Pod, p.Unknown = CreatePod, cmp.Or(evictable(in, pod), pod), fields
-	p.Restores = p.Decision == "" && !Removing(inHand(in.StatefulPod))
+	p.Verb = CreatePod
+	p.Pod = cmp.Or(withSafeToEvict(in, pod), pod)
+	p.Unknown = fields
+	p.Restores = p.Decision == "" && !Removing(openOwnGrant(in.StatefulPod))
 }
 
-// made says whether the first Pod of an open add stage has existed: it is recorded, or this leadership term remembers
-// that it made it, since the Pod may be gone again before anything was recorded.
-func made(in Input) bool {
+// firstPodWasCreated reports whether the first Pod of an open add stage has existed. Either the status records that, or this
+// leadership term remembers creating it: the Pod may be gone again before the status is written.
+func firstPodWasCreated(in Input) bool {
 	g := in.StatefulPod.Spec.Grant
-	return in.StatefulPod.Status.Acted == g.Decision ||
-		g.Session == in.Session && in.Approval != nil && in.Approval.Phase == approval.Acted
+	createdInThisTerm := g.Session == in.Session && in.Approval != nil && in.Approval.Phase == approval.Acted
+	return in.StatefulPod.Status.Acted == g.Decision || createdInThisTerm
 }
 
-// awaitsApproval says whether a missing Pod is only made again under a grant that is still to come. What was taken away
-// under an open grant comes back under the same.
+// awaitsApproval reports whether recreating a missing Pod needs a new grant. A Pod that was deleted under an open grant
+// is recreated under the same grant.
 func awaitsApproval(spod *v1alpha1.StatefulPod) bool {
-	return spod.Spec.RestoreNeedsApproval && inHand(spod) == nil
+	return spod.Spec.RestoreNeedsApproval && openOwnGrant(spod) == nil
 }
 
-// obstacle says what keeps a missing Pod from being made, besides claims; empty when nothing.
-func obstacle(in Input) string {
+// creationObstacle returns what prevents the creation of the missing Pod, apart from its own PVCs, or "" if nothing does.
+func creationObstacle(in Input) string {
 	if in.Revision == nil {
 		return fmt.Sprintf("Revision %s does not exist; the Pod is created once it does", in.StatefulPod.Spec.Revision)
 	}
-	if why := leftBehind(in); why != "" {
+	if why := describeStrandedVolumes(in); why != "" {
 		return why
 	}
 	for i := range in.SiblingPods {
 		pod := &in.SiblingPods[i]
-		if claim := sharedClaim(in.StatefulPod, pod); claim != "" {
-			return fmt.Sprintf("Pod %s still has PVC %s; the Pod is created once that one is gone", pod.Name, claim)
+		if pvc := sharedPVC(in.StatefulPod, pod); pvc != "" {
+			return fmt.Sprintf("Pod %s still has PVC %s; the Pod is created once that one is gone", pod.Name, pvc)
 		}
-		if goesBy(in.StatefulPod, pod) {
+		if hasHostnameOf(in.StatefulPod, pod) {
 			return fmt.Sprintf("Pod %s still has the hostname %s; the Pod is created once that one is gone", pod.Name, pod.Spec.Hostname)
 		}
 	}
 	return ""
 }
 
-// sharedClaim is a claim of the StatefulPod that the Pod uses; empty when there is none.
-func sharedClaim(spod *v1alpha1.StatefulPod, pod *corev1.Pod) string {
+// sharedPVC returns the name of a PVC of the StatefulPod that the Pod uses, or "".
+func sharedPVC(spod *v1alpha1.StatefulPod, pod *corev1.Pod) string {
 	for i := range spod.Spec.Claims {
-		if name := claimName(spod, spod.Spec.Claims[i].Name); uses(pod, name) {
+		if name := pvcName(spod, spod.Spec.Claims[i].Name); usesPVC(pod, name) {
 			return name
 		}
 	}
 	return ""
 }
 
-func uses(pod *corev1.Pod, claim string) bool {
+func usesPVC(pod *corev1.Pod, pvc string) bool {
 	for i := range pod.Spec.Volumes {
-		if c := pod.Spec.Volumes[i].PersistentVolumeClaim; c != nil && c.ClaimName == claim {
+		if c := pod.Spec.Volumes[i].PersistentVolumeClaim; c != nil && c.ClaimName == pvc {
 			return true
 		}
 	}

@@ -12,62 +12,67 @@ import (
 	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
-// nodeName is the only field of nodes that a selector may name.
-const nodeName = "metadata.name"
+// nodeNameField is the only field of nodes that a selector may name.
+const nodeNameField = "metadata.name"
 
-// place says where the Pod may be: on the node that it has to return to, on none that it has to avoid, and else spread over
-// nodes and zones.
-func place(spod *v1alpha1.StatefulPod, spec *corev1.PodSpec) {
+// setPlacement adds node affinity for the node that the Pod has to return to, and against the nodes that it has to avoid.
+// It adds the default spread if the template has neither spread constraints nor pod anti-affinity.
+func setPlacement(spod *v1alpha1.StatefulPod, spec *corev1.PodSpec) {
 	var fields []corev1.NodeSelectorRequirement
 	if spod.Spec.Node != "" {
-		fields = append(fields, corev1.NodeSelectorRequirement{Key: nodeName, Operator: corev1.NodeSelectorOpIn, Values: []string{spod.Spec.Node}})
+		fields = append(fields, corev1.NodeSelectorRequirement{Key: nodeNameField, Operator: corev1.NodeSelectorOpIn, Values: []string{spod.Spec.Node}})
 	}
 	for _, n := range spod.Spec.AvoidNodes {
-		if n != spod.Spec.Node && !hasData(spod, n) {
-			fields = append(fields, corev1.NodeSelectorRequirement{Key: nodeName, Operator: corev1.NodeSelectorOpNotIn, Values: []string{n}})
+		if n != spod.Spec.Node && !dataIsBoundTo(spod, n) {
+			fields = append(fields, corev1.NodeSelectorRequirement{Key: nodeNameField, Operator: corev1.NodeSelectorOpNotIn, Values: []string{n}})
 		}
 	}
 	if len(fields) > 0 {
-		requireAlso(spec, &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: fields}}})
+		addRequiredNodeAffinity(spec, &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: fields}}})
 	}
 	if len(spec.TopologySpreadConstraints) == 0 && (spec.Affinity == nil || spec.Affinity.PodAntiAffinity == nil) {
-		spread(spod, spec)
+		setDefaultSpread(spod, spec)
 	}
 }
 
-// hasData says whether the StatefulPod's data can only be used on that node, so that avoiding it would be to wait for
-// ever.
-func hasData(spod *v1alpha1.StatefulPod, node string) bool {
+// dataIsBoundTo reports whether the StatefulPod's volumes can only be used on that node. A Pod that avoided it would never be scheduled.
+func dataIsBoundTo(spod *v1alpha1.StatefulPod, node string) bool {
 	return spod.Status.NodeBound && spod.Status.Node == node
 }
 
-// nextPod is the Pod to create now. It names no node that it need not avoid: Karpenter adds no node for a Pod with matchFields or
-// with a requirement on the hostname (Provisioner.Validate), and a Pod that names a node cannot return there after a reboot.
+// nextPod returns the Pod to create now. Its affinity names as few nodes as possible: Karpenter adds no node for a Pod with matchFields or
+// with a requirement on the hostname (Provisioner.Validate), and a Pod that avoids a node cannot return there after a reboot.
 func nextPod(in Input) (*corev1.Pod, unknownfields.Fields, error) {
 	spod := *in.StatefulPod
 	spod.Spec.AvoidNodes = slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(n string) bool { return slices.Contains(in.Unavoided, n) })
 	return ToPod(&spod, in.Revision)
 }
 
-// avoided are the nodes that a Pod without a node avoids because its StatefulPod says so.
-func avoided(spod *v1alpha1.StatefulPod, pod *corev1.Pod) []string {
-	required := requiredOf(pod)
-	if !pending(pod) || required == nil {
+// avoidedNodes returns those of the StatefulPod's AvoidNodes that an unscheduled Pod's affinity excludes.
+func avoidedNodes(spod *v1alpha1.StatefulPod, pod *corev1.Pod) []string {
+	required := requiredNodeAffinity(pod)
+	if !isUnscheduled(pod) || required == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(node string) bool {
-		return !slices.ContainsFunc(required.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
-			return slices.ContainsFunc(t.MatchFields, func(f corev1.NodeSelectorRequirement) bool {
-				return f.Operator == corev1.NodeSelectorOpNotIn && slices.Contains(f.Values, node)
-			})
-		})
-	})
+	return slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(node string) bool { return !excludesByName(required, node) })
 }
 
-// misplaced says whether a Pod that no node has taken yet avoids a node that a new Pod would not: that node's maintenance is
-// over, or it turns out to have the data. The Pod has never run, and its affinity cannot change.
-func misplaced(in Input) bool {
-	old := avoided(in.StatefulPod, in.Pod)
+// excludesByName reports whether a term of the selector has a NotIn field requirement with the node's name.
+func excludesByName(selector *corev1.NodeSelector, node string) bool {
+	for _, term := range selector.NodeSelectorTerms {
+		for _, field := range term.MatchFields {
+			if field.Operator == corev1.NodeSelectorOpNotIn && slices.Contains(field.Values, node) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// avoidsNodeNeedlessly reports whether an unscheduled Pod avoids a node that a new Pod would not: the node's maintenance is
+// over, or the node turns out to have the data. Such a Pod is recreated, because it has never run and its affinity is immutable.
+func avoidsNodeNeedlessly(in Input) bool {
+	old := avoidedNodes(in.StatefulPod, in.Pod)
 	if len(old) == 0 || in.Revision == nil {
 		return false
 	}
@@ -75,24 +80,25 @@ func misplaced(in Input) bool {
 	if err != nil {
 		return false
 	}
-	still := avoided(in.StatefulPod, next)
+	still := avoidedNodes(in.StatefulPod, next)
 	return slices.ContainsFunc(old, func(node string) bool { return !slices.Contains(still, node) })
 }
 
-// Selects says whether the Pod's node selector and required node affinity allow the node.
+// Selects reports whether the Pod's node selector and required node affinity allow the node.
 func Selects(pod *corev1.Pod, node *corev1.Node) bool {
-	return labels.ValidatedSetSelector(pod.Spec.NodeSelector).Matches(labels.Set(node.Labels)) && matchesNode(requiredOf(pod), node)
+	return labels.ValidatedSetSelector(pod.Spec.NodeSelector).Matches(labels.Set(node.Labels)) && matchesNode(requiredNodeAffinity(pod), node)
 }
 
-func requiredOf(pod *corev1.Pod) *corev1.NodeSelector {
+func requiredNodeAffinity(pod *corev1.Pod) *corev1.NodeSelector {
 	if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil {
 		return a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 	}
 	return nil
 }
 
-// requireAlso lets the pod be only where both what it requires and the selector allow it. The terms of each are alternatives.
-func requireAlso(spec *corev1.PodSpec, also *corev1.NodeSelector) {
+// addRequiredNodeAffinity restricts the pod to nodes that match both its required affinity and the selector. The terms of each are
+// alternatives, so the result has one term for each pair.
+func addRequiredNodeAffinity(spec *corev1.PodSpec, also *corev1.NodeSelector) {
 	spec.Affinity = cmp.Or(spec.Affinity, &corev1.Affinity{})
 	spec.Affinity.NodeAffinity = cmp.Or(spec.Affinity.NodeAffinity, &corev1.NodeAffinity{})
 	required := &spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
@@ -115,10 +121,10 @@ func requireAlso(spec *corev1.PodSpec, also *corev1.NodeSelector) {
 	*required = &corev1.NodeSelector{NodeSelectorTerms: terms}
 }
 
-// spread puts the application's pods on different nodes and in different zones where there is room, and elsewhere rather than
-// nowhere. Zones are no second spread constraint: the scheduler ignores nodes that lack a constraint's label, so that in a
+// setDefaultSpread makes the application's pods prefer different nodes and zones, without blocking their scheduling.
+// Zones use anti-affinity instead of a second spread constraint: the scheduler ignores nodes that lack a constraint's label, so in a
 // cluster without zones pods would not be spread over nodes either.
-func spread(spod *v1alpha1.StatefulPod, spec *corev1.PodSpec) {
+func setDefaultSpread(spod *v1alpha1.StatefulPod, spec *corev1.PodSpec) {
 	pods := &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelApplication: spod.Spec.Application}}
 	spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
 		MaxSkew: 1, TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: pods,

@@ -28,8 +28,8 @@ const (
 	EnvNode        = "ASSENT_NODE"
 )
 
-// ToPod makes the StatefulPod's Pod from the approved Revision, and returns the fields that the Pod's type lacks. It errs if
-// the Revision's template is no pod template.
+// ToPod builds the StatefulPod's Pod from the approved Revision, and also returns the fields that the Go type lacks. It returns an error if
+// the Revision's template is not a pod template.
 func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod, unknownfields.Fields, error) {
 	template := corev1.PodTemplateSpec{}
 	fields, err := unknownfields.Decode(revision.Spec.Template.Raw, &template)
@@ -45,30 +45,32 @@ func ToPod(spod *v1alpha1.StatefulPod, revision *v1alpha1.Revision) (*corev1.Pod
 	setVolumes(spod, &pod.Spec)
 	pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(spod, v1alpha1.GroupVersion.WithKind("StatefulPod"))}
 	setLabels(spod, pod)
-	if !started(spod) {
+	if !hasStartedWithParameters(spod) {
 		setParameters(spod, pod)
 	}
 	setNames(spod, &pod.Spec)
 	setEnv(spod, &pod.Spec)
 	tolerateUnreachable(&pod.Spec)
-	place(spod, &pod.Spec)
+	setPlacement(spod, &pod.Spec)
 	if spod.Spec.Gated && !Gated(pod) {
 		pod.Spec.ReadinessGates = append(pod.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: v1alpha1.GateInService})
 	}
 	return pod, fields, nil
 }
 
-// setNames gives the Pod its DNS name. A StatefulPod without a subdomain was made by a release that ignored the names in
-// the template: its member keeps the name by which its peers know it.
+// setNames sets the Pod's hostname and subdomain. A StatefulPod without a subdomain was created by a release that ignored the names in
+// the template. Its member keeps the name by which its peers know it.
 func setNames(spod *v1alpha1.StatefulPod, spec *corev1.PodSpec) {
 	if spod.Spec.Subdomain == "" {
-		spec.Hostname, spec.Subdomain = hostname(spod), spod.Spec.Set
+		spec.Hostname = hostnameOf(spod)
+		spec.Subdomain = spod.Spec.Set
 		return
 	}
-	spec.Hostname, spec.Subdomain = cmp.Or(spec.Hostname, hostname(spod)), cmp.Or(spec.Subdomain, spod.Spec.Subdomain)
+	spec.Hostname = cmp.Or(spec.Hostname, hostnameOf(spod))
+	spec.Subdomain = cmp.Or(spec.Subdomain, spod.Spec.Subdomain)
 }
 
-func hostname(spod *v1alpha1.StatefulPod) string {
+func hostnameOf(spod *v1alpha1.StatefulPod) string {
 	return cmp.Or(spod.Spec.Hostname, spod.Name)
 }
 
@@ -78,22 +80,22 @@ func setParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod) {
 	}
 }
 
-// started says whether a Pod has already started with the approval's parameters. They may tell it to begin a cluster,
-// which must not happen twice.
-func started(spod *v1alpha1.StatefulPod) bool {
+// hasStartedWithParameters reports whether a Pod has already started with the approval's parameters. They may make it bootstrap
+// a cluster, which must not happen twice.
+func hasStartedWithParameters(spod *v1alpha1.StatefulPod) bool {
 	g := Own(spod)
 	return g == nil || spod.Status.Started == g.Decision || spod.Status.Finished == g.Decision
 }
 
-// withoutParameters is the Pod without the parameters that it has started with, for its containers may start again; nil
-// when it has none, or has yet to start.
+// withoutParameters returns a copy of the Pod without its start parameters, so that a restarted container does not see them again.
+// It returns nil if the Pod has none, or has not started yet.
 func withoutParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod, a Availability) *corev1.Pod {
-	if !started(spod) && (!a.Ready || EvidenceOf(spod, pod) != Acted) {
+	if !hasStartedWithParameters(spod) && (!a.Ready || EvidenceOf(spod, pod) != Acted) {
 		return nil
 	}
 	var next *corev1.Pod
 	for k := range spod.Spec.Parameters {
-		if _, told := pod.Annotations[v1alpha1.AnnotationParameterPrefix+k]; !told {
+		if _, annotated := pod.Annotations[v1alpha1.AnnotationParameterPrefix+k]; !annotated {
 			continue
 		}
 		if next == nil {
@@ -104,14 +106,14 @@ func withoutParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod, a Availabili
 	return next
 }
 
-// statefulSetLabels are those that the StatefulSet controller gives a pod (updateIdentity in Kubernetes). A replacement that
-// keeps its index's hostname goes by that name, so that a Service for the single pod keeps its endpoint.
+// statefulSetLabels returns the labels that the StatefulSet controller gives a pod (updateIdentity in Kubernetes). A replacement that
+// keeps its index's hostname gets that as its pod name label, so that a Service for the single pod keeps its endpoint.
 func statefulSetLabels(spod *v1alpha1.StatefulPod) map[string]string {
-	return map[string]string{appsv1.PodIndexLabel: strconv.Itoa(int(spod.Spec.Index)), appsv1.StatefulSetPodNameLabel: hostname(spod)}
+	return map[string]string{appsv1.PodIndexLabel: strconv.Itoa(int(spod.Spec.Index)), appsv1.StatefulSetPodNameLabel: hostnameOf(spod)}
 }
 
-// labeled is the Pod with the statefulSetLabels that it lacks; nil when it has them.
-func labeled(spod *v1alpha1.StatefulPod, pod *corev1.Pod) *corev1.Pod {
+// withStatefulSetLabels returns a copy of the Pod with the statefulSetLabels that it lacks, or nil if it has them all.
+func withStatefulSetLabels(spod *v1alpha1.StatefulPod, pod *corev1.Pod) *corev1.Pod {
 	all := labels.Merge(statefulSetLabels(spod), pod.Labels)
 	if len(all) == len(pod.Labels) {
 		return nil
@@ -121,9 +123,13 @@ func labeled(spod *v1alpha1.StatefulPod, pod *corev1.Pod) *corev1.Pod {
 	return next
 }
 
-// goesBy says whether the Pod has the StatefulPod's hostname, or would have it if its template named none.
-func goesBy(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
-	return pod.Spec.Hostname == hostname(spod) || spod.Spec.Subdomain != "" && pod.Labels[appsv1.StatefulSetPodNameLabel] == hostname(spod)
+// hasHostnameOf reports whether the Pod has the StatefulPod's hostname, or would have it if its template named none.
+func hasHostnameOf(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
+	hostname := hostnameOf(spod)
+	if pod.Spec.Hostname == hostname {
+		return true
+	}
+	return spod.Spec.Subdomain != "" && pod.Labels[appsv1.StatefulSetPodNameLabel] == hostname
 }
 
 func setLabels(spod *v1alpha1.StatefulPod, pod *corev1.Pod) {
@@ -141,14 +147,14 @@ func setLabels(spod *v1alpha1.StatefulPod, pod *corev1.Pod) {
 	}
 }
 
-// setVolumes gives every claim the volume of its template's name, in place of one that the pod template may have.
+// setVolumes adds a volume for each PVC, named after its template. It replaces a volume of that name in the pod template.
 func setVolumes(spod *v1alpha1.StatefulPod, spec *corev1.PodSpec) {
 	volumes := slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool {
 		return slices.ContainsFunc(spod.Spec.Claims, func(c v1alpha1.VolumeClaimTemplate) bool { return c.Name == v.Name })
 	})
 	for _, c := range spod.Spec.Claims {
 		volumes = append(volumes, corev1.Volume{Name: c.Name, VolumeSource: corev1.VolumeSource{
-			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claimName(spod, c.Name)},
+			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: pvcName(spod, c.Name)},
 		}})
 	}
 	spec.Volumes = volumes
@@ -158,11 +164,11 @@ func setEnv(spod *v1alpha1.StatefulPod, spec *corev1.PodSpec) {
 	env := []corev1.EnvVar{
 		{Name: EnvIndex, Value: strconv.Itoa(int(spod.Spec.Index))},
 		{Name: EnvIncarnation, Value: strconv.Itoa(int(spod.Spec.Incarnation))},
-		{Name: EnvRevision, ValueFrom: field("metadata.labels['" + v1alpha1.LabelRevision + "']")},
+		{Name: EnvRevision, ValueFrom: envFromField("metadata.labels['" + v1alpha1.LabelRevision + "']")},
 		{Name: EnvSet, Value: spod.Spec.Set},
 		{Name: EnvApplication, Value: spod.Spec.Application},
-		{Name: EnvZone, ValueFrom: field("metadata.labels['" + corev1.LabelTopologyZone + "']")},
-		{Name: EnvNode, ValueFrom: field("spec.nodeName")},
+		{Name: EnvZone, ValueFrom: envFromField("metadata.labels['" + corev1.LabelTopologyZone + "']")},
+		{Name: EnvNode, ValueFrom: envFromField("spec.nodeName")},
 	}
 	AddEnv(env, spec)
 }
@@ -176,11 +182,11 @@ func AddEnv(env []corev1.EnvVar, spec *corev1.PodSpec) {
 	}
 }
 
-func field(path string) *corev1.EnvVarSource {
+func envFromField(path string) *corev1.EnvVarSource {
 	return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: path}}
 }
 
-// withDefaults puts ours first; a variable that the template sets itself stays the template's.
+// withDefaults returns our variables followed by the template's. It omits ours where the template sets the same name.
 func withDefaults(ours, theirs []corev1.EnvVar) []corev1.EnvVar {
 	missing := slices.DeleteFunc(slices.Clone(ours), func(e corev1.EnvVar) bool {
 		return slices.ContainsFunc(theirs, func(t corev1.EnvVar) bool { return t.Name == e.Name })
@@ -188,12 +194,11 @@ func withDefaults(ours, theirs []corev1.EnvVar) []corev1.EnvVar {
 	return append(missing, theirs...)
 }
 
-// tolerateUnreachable keeps Kubernetes from deleting the Pod 300 s after its node was last heard of: that is no proof
-// that it does not run, and removing it is not ours to do without asking. Nor is a mark of maintenance, which may be a taint,
-// for Kubernetes to carry out: it is asked about.
+// tolerateUnreachable adds tolerations, so that Kubernetes does not delete the Pod 300 s after its node's last heartbeat. A silent
+// node is no proof that the Pod has stopped, and deleting it needs an approval. The same holds for the maintenance mark, which may be a taint.
 func tolerateUnreachable(spec *corev1.PodSpec) {
 	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable, v1alpha1.AnnotationMaintenance} {
-		if !tolerates(spec.Tolerations, key) {
+		if !toleratesNoExecute(spec.Tolerations, key) {
 			spec.Tolerations = append(spec.Tolerations, corev1.Toleration{
 				Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute,
 			})
@@ -201,11 +206,12 @@ func tolerateUnreachable(spec *corev1.PodSpec) {
 	}
 }
 
-func tolerates(all []corev1.Toleration, key string) bool {
+func toleratesNoExecute(all []corev1.Toleration, key string) bool {
 	for i := range all {
 		t := &all[i]
-		effect := t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute
-		if effect && (t.Key == key || t.Key == "" && t.Operator == corev1.TolerationOpExists) {
+		matchesEffect := t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute
+		matchesAnyKey := t.Key == "" && t.Operator == corev1.TolerationOpExists
+		if matchesEffect && (t.Key == key || matchesAnyKey) {
 			return true
 		}
 	}

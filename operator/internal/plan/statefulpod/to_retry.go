@@ -9,16 +9,16 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// firstPause and longestPause bound the time between the creation of a Pod that did not last and that of the next one. A Pod that
-// lasted for longestPause has lasted.
+// firstPause and longestPause bound the time between the creation of a Pod that ended early and that of the next one. A Pod that
+// has existed for longestPause resets the back-off.
 const (
 	firstPause   = 2 * time.Second
 	longestPause = 5 * time.Minute
 )
 
-// clearEnded removes a Pod that has ended for good, to be made again. The first one in a row is made again at once, every further one after
-// twice the pause: a node may refuse each Pod as soon as it comes. Until then the Pod stays, for people to look at.
-func clearEnded(in Input, p *Plan) {
+// clearEndedPod plans to delete a Failed or Succeeded Pod, so that it is recreated. The first Pod in a row is deleted at once. For each further
+// one the pause doubles, because a node may reject every Pod immediately. During the pause the Pod stays, so that users can inspect it.
+func clearEndedPod(in Input, p *Plan) {
 	before := endedBefore(in)
 	next := in.Pod.CreationTimestamp.Add(pauseAfter(before))
 	left := next.Sub(in.Now)
@@ -28,12 +28,13 @@ func clearEnded(in Input, p *Plan) {
 	}
 	p.Wait = fmt.Sprintf("%d Pods in a row have ended, the next one is created at %s: %s",
 		before+1, next.UTC().Format("15:04:05 MST"), EndOf(in.Pod))
-	wake(p, left)
+	requeueAfter(p, left)
 }
 
-// endedBefore counts the Pods in a row that ended before this one. What was approved since they did starts anew.
+// endedBefore returns how many Pods in a row ended before this one. A new grant resets the count.
 func endedBefore(in Input) int32 {
-	last, g := in.StatefulPod.Status.Ended, inHand(in.StatefulPod)
+	last := in.StatefulPod.Status.Ended
+	g := openOwnGrant(in.StatefulPod)
 	switch {
 	case last == nil, g != nil && in.StatefulPod.Status.Acted != g.Decision:
 		return 0
@@ -49,7 +50,7 @@ func pauseAfter(ended int32) time.Duration {
 	return min(firstPause<<min(max(0, ended-1), 10), longestPause)
 }
 
-// setEnded records how many Pods in a row did not last. It is in the status, so that whoever leads next goes on with the pauses.
+// setEnded records how many Pods in a row have ended early. The count is in the status, so that the next leader continues the back-off.
 func setEnded(in Input, p *Plan, a Availability, next *v1alpha1.StatefulPodStatus) {
 	if next.Acted != in.StatefulPod.Status.Acted {
 		next.Ended = nil
@@ -64,11 +65,11 @@ func setEnded(in Input, p *Plan, a Availability, next *v1alpha1.StatefulPodStatu
 		if left <= 0 {
 			next.Ended = nil
 		}
-		wake(p, left)
+		requeueAfter(p, left)
 	}
 }
 
-// EndOf says why a Pod has ended for good: in its node's words, or how its containers did.
+// EndOf returns why a Pod has ended: the reason in its status, or else the exit of its first terminated container.
 func EndOf(pod *corev1.Pod) string {
 	if pod.Status.Reason != "" {
 		return reasonText(pod.Status.Reason, pod.Status.Message)

@@ -15,30 +15,33 @@ import (
 	"assent.dev/assent/operator/internal/model/inplace"
 )
 
-// patience is how long a step that goes as approved may take before the status tells of the time in between: most pods
-// are back before, at the cost of one write.
-const patience = 5 * time.Second
+// statusDelay is how long an approved step may take before its intermediate states are written to the status. Most pods
+// are back sooner, and then cost only one write.
+const statusDelay = 5 * time.Second
 
-// drainPatience replaces patience until a drained pod has its successor. One write then tells that the pod is down, and its new node.
-const drainPatience = 2 * patience
+// drainStatusDelay replaces statusDelay until a drained pod has its successor. One write then reports that the pod is down, and its new node.
+const drainStatusDelay = 2 * statusDelay
 
-// toStatus projects what is seen. The grant's finish is recorded at once; changes in the middle of an approved step wait
-// for patience to run out.
+// toStatus computes the next status, and whether to write it now. The end of a grant is written at once. Changes in the middle
+// of an approved step wait for statusDelay.
 func toStatus(in Input, p *Plan) {
 	old := in.StatefulPod.Status
 	next := *old.DeepCopy()
 	pod := ownPod(in)
 	a := AvailabilityOf(in.StatefulPod, pod, in.Now)
 	next.ObservedGeneration = in.StatefulPod.Generation
-	setGrant(in, pod, a, &next)
+	setGrantProgress(in, pod, a, &next)
 	if pod != nil {
 		if next.PodUID != string(pod.UID) {
-			next.PodUID, next.Impossible, next.EvictionRefused = string(pod.UID), "", nil // another Pod may be able to
+			next.PodUID = string(pod.UID)
+			// What failed for the last Pod may work for this one.
+			next.Impossible = ""
+			next.EvictionRefused = nil
 		}
 		next.PodRevision = pod.Labels[v1alpha1.LabelRevision]
 		next.Node = cmp.Or(pod.Spec.NodeName, next.Node)
 	}
-	if g := inHand(in.StatefulPod); p.Impossible != "" && g != nil {
+	if g := openOwnGrant(in.StatefulPod); p.Impossible != "" && g != nil {
 		next.Impossible = g.Decision
 	}
 	setEvictionRefused(in, &next)
@@ -52,29 +55,33 @@ func toStatus(in Input, p *Plan) {
 		}
 	}
 	if in.Reach != nil {
-		next.NodeBound, next.NodeLocal = in.Reach.NodeBound, in.Reach.NodeLocal
+		next.NodeBound = in.Reach.NodeBound
+		next.NodeLocal = in.Reach.NodeLocal
 		next.LocalClaims = slices.Concat(in.Reach.Local, in.Reach.OtherLocal)
 		slices.Sort(next.LocalClaims)
 	}
-	next.Message = message(in, p, a)
+	next.Message = statusMessage(in, p, a)
 	if next.Available != a.Available || next.Since == nil {
 		now := metav1.NewTime(in.Now.Truncate(time.Second))
-		next.Available, next.Since = a.Available, &now
+		next.Available = a.Available
+		next.Since = &now
 	}
-	next.EverAvailable = next.EverAvailable || a.Available && len(p.FilledClaims) == 0
+	if a.Available && len(p.FilledClaims) == 0 {
+		next.EverAvailable = true
+	}
 	setEnded(in, p, a, &next)
 	setConditions(in, p, pod, a, &next)
 	p.Status = next
-	wake(p, a.In)
+	requeueAfter(p, a.In)
 	if reflect.DeepEqual(old, next) {
 		return
 	}
-	if left := inTheMiddle(in, p, pod, old, next); left > 0 {
-		wake(p, left)
+	if left := statusWriteDelay(in, p, pod, old, next); left > 0 {
+		requeueAfter(p, left)
 		return
 	}
 	p.WriteStatus = true
-	p.Interim = pod != nil && goesOn(in, p, old, next) && !troubled(old) && !troubled(next)
+	p.Interim = pod != nil && isRoutineProgress(in, p, old, next) && !hasProblemCondition(old) && !hasProblemCondition(next)
 }
 
 func ownPod(in Input) *corev1.Pod {
@@ -84,17 +91,20 @@ func ownPod(in Input) *corev1.Pod {
 	return nil
 }
 
-func available(in Input) bool { return AvailabilityOf(in.StatefulPod, ownPod(in), in.Now).Available }
+func podIsAvailable(in Input) bool {
+	return AvailabilityOf(in.StatefulPod, ownPod(in), in.Now).Available
+}
 
-// setGrant records how far the grant has come: acted on, and finished once all is as approved.
-func setGrant(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.StatefulPodStatus) {
+// setGrantProgress records that the grant was acted on, and that it is finished once everything is as approved.
+func setGrantProgress(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.StatefulPodStatus) {
 	g := Own(in.StatefulPod)
 	if g == nil || next.Finished == g.Decision {
 		return
 	}
 	if g.Stage == v1alpha1.StageRelease {
-		exist, left := claimsToDelete(in)
-		if in.Pod != nil || len(left) > 0 || in.Retained && len(exist) > 0 {
+		exist, left := pvcsToDelete(in)
+		keepsPVCs := in.Retained && len(exist) > 0
+		if in.Pod != nil || len(left) > 0 || keepsPVCs {
 			return
 		}
 		next.Acted = g.Decision
@@ -110,20 +120,21 @@ func setGrant(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.Stateful
 	if len(in.StatefulPod.Spec.Parameters) > 0 && a.Ready {
 		next.Started = g.Decision
 	}
-	if finished(in.StatefulPod, pod, a) {
+	if grantIsFulfilled(in.StatefulPod, pod, a) {
 		next.Finished = g.Decision
 	}
 }
 
-// finished says whether what the grant allowed to be done to the Pod has come to its end.
-func finished(spod *v1alpha1.StatefulPod, pod *corev1.Pod, a Availability) bool {
+// grantIsFulfilled reports whether the Pod has reached the state that the grant leads to.
+func grantIsFulfilled(spod *v1alpha1.StatefulPod, pod *corev1.Pod, a Availability) bool {
 	if g := spod.Spec.Grant; g.Stage == v1alpha1.StageDrain {
 		return pod != nil && string(pod.UID) == g.PodUID && changedAsGranted(spod, pod)
 	}
 	return spod.Spec.State == v1alpha1.Running && a.Available && AtApproved(spod, pod)
 }
 
-func message(in Input, p *Plan, a Availability) string {
+// statusMessage returns the most important message: an error, then a wait, then the reason why the pod is unavailable.
+func statusMessage(in Input, p *Plan, a Availability) string {
 	switch {
 	case in.LastError != "":
 		return in.LastError
@@ -131,61 +142,67 @@ func message(in Input, p *Plan, a Availability) string {
 		return p.Impossible
 	case p.Wait != "":
 		return p.Wait
-	case in.Reach != nil && in.Reach.NodeBound && in.Pod != nil && pending(in.Pod) && in.StatefulPod.Status.Node == "":
+	case in.Reach != nil && in.Reach.NodeBound && in.Pod != nil && isUnscheduled(in.Pod) && in.StatefulPod.Status.Node == "":
 		return "its volumes can be used on none of the nodes that it may run on; with volumeBindingMode WaitForFirstConsumer, their storage class creates " +
 			"volumes where the pod is to run"
 	}
 	return a.Message
 }
 
-// goesOn says whether a step is under way, and the status has no news that another controller acts on at once.
-func goesOn(in Input, p *Plan, old, next v1alpha1.StatefulPodStatus) bool {
-	return inHand(in.StatefulPod) != nil && next.Finished == old.Finished && next.Started == old.Started && next.EverAvailable == old.EverAvailable &&
-		next.Impossible == old.Impossible && reflect.DeepEqual(next.Ended, old.Ended) && in.LastError == "" && p.Wait == "" &&
-		in.EvictionRefused == nil && equality.Semantic.DeepEqual(next.Rebuild, old.Rebuild)
+// isRoutineProgress reports whether a step is under way, and the status has no change that another controller must see at once.
+func isRoutineProgress(in Input, p *Plan, old, next v1alpha1.StatefulPodStatus) bool {
+	if openOwnGrant(in.StatefulPod) == nil {
+		return false
+	}
+	sameMilestones := next.Finished == old.Finished && next.Started == old.Started && next.EverAvailable == old.EverAvailable
+	sameFailures := next.Impossible == old.Impossible && reflect.DeepEqual(next.Ended, old.Ended)
+	unhindered := in.LastError == "" && p.Wait == "" && in.EvictionRefused == nil
+	return sameMilestones && sameFailures && unhindered && equality.Semantic.DeepEqual(next.Rebuild, old.Rebuild)
 }
 
-// troubled says whether a condition tells of more than a pod on its way.
-func troubled(s v1alpha1.StatefulPodStatus) bool {
+// hasProblemCondition reports whether a condition has a reason that a normal start or stop of the pod does not explain.
+func hasProblemCondition(s v1alpha1.StatefulPodStatus) bool {
 	return slices.ContainsFunc(s.Conditions, func(c metav1.Condition) bool {
-		return !slices.Contains([]string{reasonAvailable, reasonUnavailable, reasonClaimsReady, reasonBack}, c.Reason)
+		return !slices.Contains([]string{reasonAvailable, reasonUnavailable, reasonPVCsReady, reasonPodExists}, c.Reason)
 	})
 }
 
-// inTheMiddle is how long the status need not be written yet: a step is going on as approved, for less than patience.
-func inTheMiddle(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.StatefulPodStatus) time.Duration {
-	if !goesOn(in, p, old, next) {
+// statusWriteDelay returns how much longer the status write can wait. It is positive only while an approved step makes routine
+// progress, and has taken less than statusDelay.
+func statusWriteDelay(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.StatefulPodStatus) time.Duration {
+	if !isRoutineProgress(in, p, old, next) {
 		return 0
 	}
 	var began time.Time
-	stopPatience := patience
+	stopDelay := statusDelay
 	if Drained(in.StatefulPod) {
-		stopPatience = drainPatience
+		stopDelay = drainStatusDelay
 	}
 	switch {
 	case pod == nil && in.StatefulPod.Spec.State == v1alpha1.Stopped && in.StatefulPod.Spec.Grant.Type == v1alpha1.Disrupt:
 		return 0 // it waits for its node, perhaps for hours
-	case pod == nil && p.Verb == Nothing && old.Available && len(in.StatefulPod.Spec.TakenDownAt) > 0: // another controller is to create it, and may be refused
+	case pod == nil && p.Verb == Nothing && old.Available && len(in.StatefulPod.Spec.TakenDownAt) > 0:
+		// Another controller has to create the Pod, and the API server may refuse that.
 		began = slices.MaxFunc(in.StatefulPod.Spec.TakenDownAt, func(a, b metav1.MicroTime) int { return a.Compare(b.Time) }).Time
-		return began.Add(stopPatience).Sub(in.Now)
+		return began.Add(stopDelay).Sub(in.Now)
 	case pod == nil:
-		return patience
+		return statusDelay
 	case DeletesClaims(in.StatefulPod):
-		return 0 // another controller has made the Pod again, and the step ends only once the status names it
+		return 0 // another controller has recreated the Pod, and the step ends only once the status names it
 	case pod.DeletionTimestamp != nil:
-		began = pod.DeletionTimestamp.Add(-graceOf(pod))
-		return began.Add(stopPatience).Sub(in.Now)
+		began = pod.DeletionTimestamp.Add(-gracePeriodOf(pod))
+		return began.Add(stopDelay).Sub(in.Now)
 	case EvidenceOf(in.StatefulPod, pod) == NotActed:
-		return patience
+		return statusDelay
 	default:
 		began = pod.CreationTimestamp.Time
 		if changed := inplace.Since(pod); changed.After(began) {
 			began = changed
 		}
 	}
-	return began.Add(patience).Sub(in.Now)
+	return began.Add(statusDelay).Sub(in.Now)
 }
 
-func graceOf(pod *corev1.Pod) time.Duration {
+func gracePeriodOf(pod *corev1.Pod) time.Duration {
 	return time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second
 }

@@ -12,13 +12,13 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Volume is what a claim is bound to.
+// Volume is what a PVC is bound to.
 type Volume struct {
-	// Claim is the claim's name.
+	// Claim is the PVC's name.
 	Claim string
 	// Volume is nil when it cannot be read.
 	Volume *corev1.PersistentVolume
-	// Other: the pod template names the claim. It binds the pod like its own, and no swap replaces it.
+	// Other is true if the pod template names the PVC. It restricts the pod's nodes like the pod's own PVCs, and no swap replaces it.
 	Other bool
 }
 
@@ -37,14 +37,14 @@ func OtherClaims(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (names []string) {
 
 // Reach says where a StatefulPod's volumes can be used.
 type Reach struct {
-	// NodeBound: no other Node that exists can use them all, so that the pod waits for its own one rather than go elsewhere.
+	// NodeBound is true if no other existing Node can use all the volumes. The pod then waits for its own node.
 	NodeBound bool
-	// Local are the claims whose data is kept on the node itself and is lost with it.
+	// Local are the PVCs whose data is kept on the node itself and is lost with it.
 	Local []string
-	// OtherLocal are such claims that the pod template names.
+	// OtherLocal are such PVCs that the pod template names.
 	OtherLocal []string
-	// NodeLocal: that is so of all claims. Only then is there nothing to lose by beginning anew with empty ones. A network disk in a
-	// zone of one node is bound to that node, and still there after it.
+	// NodeLocal is true if all PVCs are local. Only then is nothing more lost by starting with empty ones. A network disk in a
+	// zone with one node is bound to that node, but outlives it.
 	NodeLocal bool
 }
 
@@ -52,22 +52,21 @@ type Reach struct {
 // or none if they may not be read. For a pod that never had a node, node is empty and nodes are the allowed ones;
 // NodeBound then says that none fits.
 func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
-	r := Reach{NodeBound: true}
-	exists, unread, own := false, false, 0
-	for i := range nodes {
-		exists = exists || nodes[i].Name == node
-		r.NodeBound = r.NodeBound && (nodes[i].Name == node || slices.ContainsFunc(volumes, func(v Volume) bool { return !usableOn(v.Volume, &nodes[i]) }))
-	}
+	r := Reach{NodeBound: !otherNodeCanUse(volumes, node, nodes)}
+	unread := false
+	own := 0
 	for _, v := range volumes {
-		unread = unread || v.Volume == nil
-		local := KeptOn(v.Volume, node) && !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.Name != node && usableOn(v.Volume, &n) })
-		if v.Other {
-			if local {
-				r.OtherLocal = append(r.OtherLocal, v.Claim)
-			}
-			continue
+		if v.Volume == nil {
+			unread = true
 		}
-		if own++; local {
+		if !v.Other {
+			own++
+		}
+		isLocal := KeptOn(v.Volume, node) && !otherNodeCanUse([]Volume{v}, node, nodes)
+		switch {
+		case isLocal && v.Other:
+			r.OtherLocal = append(r.OtherLocal, v.Claim)
+		case isLocal:
 			r.Local = append(r.Local, v.Claim)
 		}
 	}
@@ -76,11 +75,32 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	switch {
 	case node == "":
 		r.NodeBound = r.NodeBound && !unread && len(nodes) > 0
-	case !exists:
+	case !containsNode(nodes, node):
 		// The node is gone, or none may be read. A disk that is not lost with its node then waits for any node that can use it.
 		r.NodeBound = r.NodeBound && (unread || otherLocal || len(r.Local) > 0)
 	}
 	return r
+}
+
+// otherNodeCanUse reports whether one of the nodes, other than the named one, can use all the volumes.
+func otherNodeCanUse(volumes []Volume, node string, nodes []corev1.Node) bool {
+	for i := range nodes {
+		other := &nodes[i]
+		isUnusable := func(v Volume) bool { return !usableOn(v.Volume, other) }
+		if other.Name != node && !slices.ContainsFunc(volumes, isUnusable) {
+			return true
+		}
+	}
+	return false
+}
+
+func containsNode(nodes []corev1.Node, name string) bool {
+	for i := range nodes {
+		if nodes[i].Name == name {
+			return true
+		}
+	}
+	return false
 }
 
 // LocalClaims returns the StatefulPod's PVCs that are lost with its node. An earlier release has stored only NodeLocal.
@@ -91,7 +111,7 @@ func LocalClaims(spod *v1alpha1.StatefulPod) []string {
 	return spod.Status.LocalClaims
 }
 
-// usableOn says whether a node fulfills a volume's required affinity. One that cannot be read is usable nowhere.
+// usableOn reports whether a node matches a PV's required affinity. A PV that could not be read (nil) is usable nowhere.
 func usableOn(volume *corev1.PersistentVolume, node *corev1.Node) bool {
 	if volume == nil {
 		return false
@@ -99,31 +119,31 @@ func usableOn(volume *corev1.PersistentVolume, node *corev1.Node) bool {
 	return volume.Spec.NodeAffinity == nil || matchesNode(volume.Spec.NodeAffinity.Required, node)
 }
 
-// matchesNode follows the rules of Kubernetes' scheduler: one of the terms is enough, of a term all requirements are needed, and a
-// term without any fits no node. Without a selector every node fits.
+// matchesNode reports whether the node matches the selector, by the rules of Kubernetes' scheduler: one matching term is enough,
+// a term needs all its requirements, and an empty term matches no node. A nil selector matches every node.
 func matchesNode(selector *corev1.NodeSelector, node *corev1.Node) bool {
 	return selector == nil || slices.ContainsFunc(selector.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
-		return len(t.MatchExpressions)+len(t.MatchFields) > 0 && fulfills(node.Labels, t.MatchExpressions) &&
-			fulfills(labels.Set{nodeName: node.Name}, t.MatchFields)
+		return len(t.MatchExpressions)+len(t.MatchFields) > 0 && matchesRequirements(node.Labels, t.MatchExpressions) &&
+			matchesRequirements(labels.Set{nodeNameField: node.Name}, t.MatchFields)
 	})
 }
 
-// operators are those of node selectors, as label selectors know them.
-var operators = map[corev1.NodeSelectorOperator]selection.Operator{
+// selectorOperators maps the operators of node selectors to those of label selectors.
+var selectorOperators = map[corev1.NodeSelectorOperator]selection.Operator{
 	corev1.NodeSelectorOpIn: selection.In, corev1.NodeSelectorOpNotIn: selection.NotIn,
 	corev1.NodeSelectorOpExists: selection.Exists, corev1.NodeSelectorOpDoesNotExist: selection.DoesNotExist,
 	corev1.NodeSelectorOpGt: selection.GreaterThan, corev1.NodeSelectorOpLt: selection.LessThan,
 }
 
-func fulfills(set labels.Set, requirements []corev1.NodeSelectorRequirement) bool {
+func matchesRequirements(set labels.Set, requirements []corev1.NodeSelectorRequirement) bool {
 	return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool {
-		requirement, err := labels.NewRequirement(r.Key, operators[r.Operator], r.Values)
+		requirement, err := labels.NewRequirement(r.Key, selectorOperators[r.Operator], r.Values)
 		return err != nil || !requirement.Matches(set)
 	})
 }
 
-// KeptOn says whether a volume's data is on that node's own disks: each term of its affinity names the node. Labels of the node cannot
-// be asked, since it may be gone.
+// KeptOn reports whether a PV's data is on that node's own disks: each term of its affinity names the same host. It does not use the
+// Node's labels, because the Node may be gone.
 func KeptOn(volume *corev1.PersistentVolume, node string) bool {
 	if volume == nil || node == "" || volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return false
@@ -140,8 +160,8 @@ func KeptOn(volume *corev1.PersistentVolume, node string) bool {
 	return len(hosts) == 1
 }
 
-// hostOf is the one node that a term names; empty when it names none. Providers of local disks have labels of their own for that,
-// whose value is the Node's name. kubernetes.io/hostname may have another one.
+// hostOf returns the single node that a term names, or "". Providers of local disks use labels of their own, whose value is the
+// Node's name. The value of kubernetes.io/hostname may differ from that name.
 func hostOf(term *corev1.NodeSelectorTerm, node string) string {
 	for _, r := range slices.Concat(term.MatchFields, term.MatchExpressions) {
 		if r.Operator != corev1.NodeSelectorOpIn || len(r.Values) != 1 {
@@ -155,8 +175,8 @@ func hostOf(term *corev1.NodeSelectorTerm, node string) string {
 	return ""
 }
 
-// leftBehind says why a Pod whose node is gone is not made again with its claims; empty when it can be.
-func leftBehind(in Input) string {
+// describeStrandedVolumes returns why a Pod whose node is gone cannot be recreated with its PVCs, or "" if it can.
+func describeStrandedVolumes(in Input) string {
 	node := in.StatefulPod.Status.Node
 	switch {
 	case !in.NodeGone || in.Reach == nil || len(in.Reach.Local) == 0:

@@ -1,0 +1,73 @@
+package statefulpod
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/approval"
+)
+
+// planPVCDeletion plans the approved deletion of the PVCs of a StatefulPod without a Pod, unless the set retains them.
+// If the approval is no longer usable, it makes a delete that may still be in flight fail before the grant is revoked.
+func planPVCDeletion(in Input, p *Plan) {
+	g := openOwnGrant(in.StatefulPod)
+	if g == nil || g.Stage != v1alpha1.StageRelease || in.StatefulPod.Status.Impossible == g.Decision {
+		return
+	}
+	_, left := pvcsToDelete(in)
+	approvedInThisTerm := g.Session == in.Session && in.Approval != nil
+	switch {
+	case len(left) == 0:
+	case in.Retained:
+		p.Wait = "the set keeps the PVCs of what is scaled in (spec.retention.whenScaled), so they stay"
+	case approvedInThisTerm && approvalIsUsable(in):
+		p.Verb = DeleteClaims
+		p.Decision = g.Decision
+		p.Claims = left
+	case g.Session != in.Session, approvedInThisTerm && in.Approval.Phase == approval.Unknown:
+		for _, c := range left {
+			if c.Annotations[v1alpha1.AnnotationAbandoned] != g.Decision {
+				p.Claims = append(p.Claims, c)
+			}
+		}
+		if len(p.Claims) == 0 {
+			p.Impossible = fmt.Sprintf("decision %s was not acted on in time; PVCs are left as they are until asked again", g.Decision)
+			return
+		}
+		p.Verb = AbandonClaimDeletion
+		p.Decision = g.Decision
+	}
+}
+
+// pvcsToDelete lists the StatefulPod's existing PVCs, and those among them that are not terminating yet. It leaves
+// out PVCs of another StatefulPod of the index, and of another set.
+func pvcsToDelete(in Input) (exist, left []*corev1.PersistentVolumeClaim) {
+	for i := range in.Claims {
+		c := &in.Claims[i]
+		if usedBySibling(in, c.Name) || podOfOtherSet(in.StatefulPod, c) != "" {
+			continue
+		}
+		exist = append(exist, c)
+		if c.DeletionTimestamp == nil {
+			left = append(left, c)
+		}
+	}
+	return exist, left
+}
+
+func usedBySibling(in Input, pvc string) bool {
+	for i := range in.Siblings {
+		if slices.Contains(ClaimNames(&in.Siblings[i]), pvc) {
+			return true
+		}
+	}
+	for i := range in.SiblingPods {
+		if usesPVC(&in.SiblingPods[i], pvc) {
+			return true
+		}
+	}
+	return false
+}
