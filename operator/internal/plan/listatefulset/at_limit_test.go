@@ -14,7 +14,7 @@ func TestAtLimit(t *testing.T) {
 	t.Run("message", func(t *testing.T) {
 		stored := func(message string) string {
 			v := &view{in: Input{Set: &v1alpha1.LiStatefulSet{}}}
-			all := v.conditions(nil, []metav1.Condition{{Type: v1alpha1.ConditionStalled, Message: message}}, "")
+			all := v.allConditions(nil, []metav1.Condition{{Type: v1alpha1.ConditionStalled, Message: message}}, "")
 			return all[len(all)-1].Message
 		}
 		longest := strings.Repeat("x", maxMessage)

@@ -8,30 +8,30 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// toCanaries gives each canary its members. Those named by index come first, and of two canaries that name one index the
-// first has it. A canary by count or percent keeps the members it has as long as its size allows, adds the highest free
-// indices and drops its own highest; together such canaries leave one pod to the baseline.
+// toCanaries returns the canary of each index that belongs to one. Canaries that list indices are served first, and of two that list
+// the same index the first gets it. A canary by count or percent keeps its members as long as its size allows. It grows by the highest free
+// indices, and shrinks by its own highest. Together such canaries leave at least one pod to the baseline.
 func toCanaries(set *v1alpha1.LiStatefulSet, wanted []int32, before map[int32]v1alpha1.StagedIndex) map[int32]string {
 	canaries := set.Spec.Canaries
 	if len(canaries) == 0 {
 		return nil
 	}
-	of := map[int32]string{}
+	canaryOf := map[int32]string{}
 	for i := range canaries {
 		for _, index := range canaries[i].Indices {
-			if _, there := slices.BinarySearch(wanted, index); there && of[index] == "" {
-				of[index] = canaries[i].Name
+			if _, isWanted := slices.BinarySearch(wanted, index); isWanted && canaryOf[index] == "" {
+				canaryOf[index] = canaries[i].Name
 			}
 		}
 	}
-	spare := len(wanted) - 1 - len(of)
+	spare := len(wanted) - 1 - len(canaryOf)
 	missing := make([]int, len(canaries))
 	for i := range canaries {
 		missing[i] = canarySize(&canaries[i], len(wanted))
 	}
-	take := func(i int, index int32) {
-		if missing[i] > 0 && spare > 0 && of[index] == "" {
-			of[index] = canaries[i].Name
+	assignIfRoom := func(i int, index int32) {
+		if missing[i] > 0 && spare > 0 && canaryOf[index] == "" {
+			canaryOf[index] = canaries[i].Name
 			missing[i]--
 			spare--
 		}
@@ -39,19 +39,19 @@ func toCanaries(set *v1alpha1.LiStatefulSet, wanted []int32, before map[int32]v1
 	for i := range canaries {
 		for _, index := range wanted {
 			if before[index].Canary == canaries[i].Name {
-				take(i, index)
+				assignIfRoom(i, index)
 			}
 		}
 	}
 	for i := range canaries {
 		for _, index := range slices.Backward(wanted) {
-			take(i, index)
+			assignIfRoom(i, index)
 		}
 	}
-	return of
+	return canaryOf
 }
 
-// canarySize is how many pods a canary by count or percent wants of n: at least 1 and at most n-1; 0 for one by indices.
+// canarySize returns how many of n pods a canary by count or percent gets: at least 1 and at most n-1. It returns 0 for a canary by indices.
 func canarySize(c *v1alpha1.Canary, n int) int {
 	if c.Count == nil && c.Percent == nil {
 		return 0

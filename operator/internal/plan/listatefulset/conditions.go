@@ -37,30 +37,32 @@ const (
 	reasonNameTaken          = "NameTaken"
 	reasonGuardIncomplete    = "GuardIncomplete"
 	reasonNotStalled         = "NotStalled"
-	reasonClaimsAsWanted     = "AsWanted"
-	reasonClaimsGrowing      = "Growing"
-	reasonClaimsWaiting      = "Waiting"
+	reasonPVCsAsWanted       = "AsWanted"
+	reasonPVCsGrowing        = "Growing"
+	reasonPVCsWaiting        = "Waiting"
 	reasonGuarded            = "Guarded"
 	reasonOptedOut           = "OptedOut"
-	reasonSecondBudget       = "SecondBudget"
-	reasonBudgetTaken        = "BudgetTaken"
+	reasonSecondPDB          = "SecondBudget"
+	reasonPDBTaken           = "BudgetTaken"
 	reasonOverrideInForce    = "InForce"
 	reasonOverrideExpired    = "Expired"
 	reasonOverrideRemoved    = "Removed"
 	reasonOverrideUnreadable = "OverrideUnreadable"
 )
 
-// patient are the reasons for which nobody has to do anything: all is well, it goes on by itself, or a person wants it so. Every other one
-// needs a person, and no set is Stable beside it.
-var patient = map[string]bool{
+// needsNoAction has the reasons that need no action from a user: all is well, the set progresses by itself, or a user chose this state.
+// Any other reason needs a user, and keeps the set from being Stable.
+var needsNoAction = map[string]bool{
 	reasonAvailable: true, reasonUnavailable: true, reasonTemplateAccepted: true, reasonOperationsOpen: true, reasonStaging: true,
-	reasonNothingOpen: true, reasonNeedsHelp: true, reasonAgreed: true, reasonNotStalled: true, reasonClaimsAsWanted: true,
-	reasonClaimsGrowing: true, reasonGuarded: true, reasonOptedOut: true, reasonOverrideInForce: true, reasonOverrideExpired: true,
+	reasonNothingOpen: true, reasonNeedsHelp: true, reasonAgreed: true, reasonNotStalled: true, reasonPVCsAsWanted: true,
+	reasonPVCsGrowing: true, reasonGuarded: true, reasonOptedOut: true, reasonOverrideInForce: true, reasonOverrideExpired: true,
 	reasonOverrideRemoved: true, reasonNoPodNames: true,
 }
 
-// Holds says whether a condition keeps its set from being Stable.
-func Holds(c *metav1.Condition) bool { return !patient[c.Reason] || c.Reason == reasonClaimsGrowing }
+// Holds reports whether a condition keeps its set from being Stable.
+func Holds(c *metav1.Condition) bool {
+	return !needsNoAction[c.Reason] || c.Reason == reasonPVCsGrowing
+}
 
 // HasOperations reports whether a set's conditions say that an Operation is open, or about to be created.
 func HasOperations(conditions []metav1.Condition) bool {
@@ -72,18 +74,18 @@ func HasOperations(conditions []metav1.Condition) bool {
 // maxMessage keeps a condition's message readable; the API accepts 32 KiB.
 const maxMessage = 1024
 
-// told lists the conditions that can report a problem, Stalled first. Four are optional: ClaimsAsWanted needs claims,
+// problemConditions returns the conditions that can report a problem, Stalled first. Four are optional: ClaimsAsWanted needs PVCs,
 // ServiceFits a Service that does not fit, OverrideActive an override now or earlier, and
 // PolicyAccepted is copied from the operation controller.
-func (v *view) told(old []metav1.Condition) []metav1.Condition {
-	all := []metav1.Condition{v.stalled(), v.templateValid(), v.agreed(), v.facts.guard}
+func (v *view) problemConditions(old []metav1.Condition) []metav1.Condition {
+	all := []metav1.Condition{v.stalledCondition(), v.templateValidCondition(), v.agreedCondition(), v.facts.guard}
 	if len(v.in.Set.Spec.VolumeClaimTemplates) > 0 {
-		all = append(all, claimsAsWanted(v.in))
+		all = append(all, pvcsAsWantedCondition(v.in))
 	}
-	if why := v.facts.services.unfit; why != "" {
-		all = append(all, condition(v1alpha1.ConditionServiceFits, false, reasonNoPodNames, why))
+	if why := v.facts.services.noDNSNames; why != "" {
+		all = append(all, newCondition(v1alpha1.ConditionServiceFits, false, reasonNoPodNames, why))
 	}
-	if c := v.override.condition(meta.FindStatusCondition(old, v1alpha1.ConditionOverrideActive)); c != nil {
+	if c := v.override.toCondition(meta.FindStatusCondition(old, v1alpha1.ConditionOverrideActive)); c != nil {
 		all = append(all, *c)
 	}
 	for _, c := range old {
@@ -94,13 +96,14 @@ func (v *view) told(old []metav1.Condition) []metav1.Condition {
 	return all
 }
 
-// fromACM are the conditions that whoever asks the ACM writes.
+// fromACM has the conditions that other controllers write from the ACM's answers. This planner only copies them.
 var fromACM = map[string]bool{v1alpha1.ConditionPolicyAccepted: true, v1alpha1.ConditionMembersVisible: true, v1alpha1.ConditionDrainable: true}
 
-// conditions are the set's, with transition times of Now: those told of, and the two that follow from them and from the summary.
-func (v *view) conditions(old, told []metav1.Condition, waitingFor string) []metav1.Condition {
+// allConditions returns the problem conditions plus Ready and Reconciling, sorted by type. A condition whose status changes gets
+// Input.Now as its transition time.
+func (v *view) allConditions(old, problems []metav1.Condition, waitingFor string) []metav1.Condition {
 	var next []metav1.Condition
-	for _, c := range append([]metav1.Condition{v.isReady(), v.reconciling(told[0], waitingFor)}, told...) {
+	for _, c := range append([]metav1.Condition{v.readyCondition(), v.reconcilingCondition(problems[0], waitingFor)}, problems...) {
 		if fromACM[c.Type] {
 			next = append(next, c)
 			continue
@@ -119,7 +122,7 @@ func (v *view) conditions(old, told []metav1.Condition, waitingFor string) []met
 	return next
 }
 
-func condition(kind string, isTrue bool, reason, message string) metav1.Condition {
+func newCondition(kind string, isTrue bool, reason, message string) metav1.Condition {
 	status := metav1.ConditionFalse
 	if isTrue {
 		status = metav1.ConditionTrue
@@ -127,10 +130,10 @@ func condition(kind string, isTrue bool, reason, message string) metav1.Conditio
 	return metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message}
 }
 
-func (v *view) isReady() metav1.Condition {
-	counts := fmt.Sprintf("%d of %d available", v.avail, v.wanted)
+func (v *view) readyCondition() metav1.Condition {
+	counts := fmt.Sprintf("%d of %d available", v.available, v.wanted)
 	if v.exist > v.wanted {
-		counts = fmt.Sprintf("%d of %d wanted pods available, %d others still to go", v.avail, v.wanted, v.exist-v.wanted)
+		counts = fmt.Sprintf("%d of %d wanted pods available, %d others still to go", v.available, v.wanted, v.exist-v.wanted)
 	}
 	if r := v.facts.revisions.baseline.update; r != "" {
 		counts += fmt.Sprintf(", %d at %s", v.updated, r)
@@ -138,73 +141,75 @@ func (v *view) isReady() metav1.Condition {
 			counts += " or their canary's Revision"
 		}
 	}
-	problem := v.problem()
+	problem := v.firstSpecProblem()
+	outdated := v.updated < v.wanted && workload.Of(v.in.Set).Creates()
 	switch {
 	case problem != nil:
-		return condition(v1alpha1.ConditionReady, false, problem.reason, counts+"; the spec cannot be carried out in full")
+		return newCondition(v1alpha1.ConditionReady, false, problem.reason, counts+"; the spec cannot be carried out in full")
 	case len(v.open) > 0:
-		return condition(v1alpha1.ConditionReady, false, reasonOperationsOpen, counts)
+		return newCondition(v1alpha1.ConditionReady, false, reasonOperationsOpen, counts)
 	case v.pending:
-		return condition(v1alpha1.ConditionReady, false, reasonStaging, counts)
-	case v.avail < v.wanted || v.updated < v.wanted && workload.Of(v.in.Set).Creates() || v.exist != v.wanted:
-		return condition(v1alpha1.ConditionReady, false, reasonUnavailable, counts)
+		return newCondition(v1alpha1.ConditionReady, false, reasonStaging, counts)
+	case v.available < v.wanted || outdated || v.exist != v.wanted:
+		return newCondition(v1alpha1.ConditionReady, false, reasonUnavailable, counts)
 	}
-	return condition(v1alpha1.ConditionReady, true, reasonAvailable, counts)
+	return newCondition(v1alpha1.ConditionReady, true, reasonAvailable, counts)
 }
 
-// reconciling is never True together with Stalled: kstatus would take whichever it reads first.
-func (v *view) reconciling(stalled metav1.Condition, waitingFor string) metav1.Condition {
+// reconcilingCondition returns the condition Reconciling. It is never True together with Stalled: kstatus would take whichever it reads first.
+func (v *view) reconcilingCondition(stalled metav1.Condition, waitingFor string) metav1.Condition {
 	switch {
 	case stalled.Status == metav1.ConditionTrue:
-		return condition(v1alpha1.ConditionReconciling, false, reasonNeedsHelp, "see the condition Stalled")
+		return newCondition(v1alpha1.ConditionReconciling, false, reasonNeedsHelp, "see the condition Stalled")
 	case len(v.open) > 0:
-		return condition(v1alpha1.ConditionReconciling, true, reasonOperationsOpen, waitingFor)
+		return newCondition(v1alpha1.ConditionReconciling, true, reasonOperationsOpen, waitingFor)
 	case v.pending:
-		return condition(v1alpha1.ConditionReconciling, true, reasonStaging, "Operations to be created")
+		return newCondition(v1alpha1.ConditionReconciling, true, reasonStaging, "Operations to be created")
 	}
-	return condition(v1alpha1.ConditionReconciling, false, reasonNothingOpen, "no Operation is open")
+	return newCondition(v1alpha1.ConditionReconciling, false, reasonNothingOpen, "no Operation is open")
 }
 
-// stalled is for what somebody has to look at.
-func (v *view) stalled() metav1.Condition {
-	denied, guard := v.denied(), workload.FactsOf(v.in.Set)
-	problem := cmp.Or(v.problem(), v.facts.services.problem)
+// stalledCondition returns the condition Stalled, with the most important problem that needs a user.
+func (v *view) stalledCondition() metav1.Condition {
+	denied := v.firstDenial()
+	guard := workload.FactsOf(v.in.Set)
+	problem := cmp.Or(v.firstSpecProblem(), v.facts.services.problem)
 	switch {
-	case v.problem() != nil:
+	case v.firstSpecProblem() != nil: // already in problem
 	case v.conflict != "":
 		problem = &specProblem{reasonConflict, v.conflict}
-	case guard.Refused+guard.Problem != "":
+	case guard.Refused != "" || guard.Problem != "":
 		problem = &specProblem{reasonGuardIncomplete, cmp.Or(guard.Refused, guard.Problem)}
 	case denied != "":
 		problem = &specProblem{reasonDenied, denied}
-	case v.refused() != "":
-		problem = &specProblem{reasonPodRefused, v.refused()}
+	case v.firstRefusedPod() != "":
+		problem = &specProblem{reasonPodRefused, v.firstRefusedPod()}
 	case v.in.Refused != "":
 		problem = &specProblem{reasonRefused, v.in.Refused}
-	case len(v.facts.unfit) > 0:
-		problem = &specProblem{reasonNameTaken, few(v.facts.unfit)}
-	case v.in.Taken != "" && predecessors(v.in.Found) == "":
-		problem = &specProblem{reasonNameTaken, v.taken()}
+	case len(v.facts.notAdopted) > 0:
+		problem = &specProblem{reasonNameTaken, joinFew(v.facts.notAdopted)}
+	case v.in.Taken != "" && describeLeftovers(v.in.Found) == "":
+		problem = &specProblem{reasonNameTaken, v.nameTakenMessage()}
 	case len(v.late) > 0:
-		problem = &specProblem{reasonDeadline, v.late[0].String() + v.more()}
+		problem = &specProblem{reasonDeadline, v.late[0].String() + v.moreLateSuffix()}
 	}
 	if problem != nil {
-		return condition(v1alpha1.ConditionStalled, true, problem.reason, problem.message)
+		return newCondition(v1alpha1.ConditionStalled, true, problem.reason, problem.message)
 	}
-	return condition(v1alpha1.ConditionStalled, false, reasonNotStalled, "nothing is stalled")
+	return newCondition(v1alpha1.ConditionStalled, false, reasonNotStalled, "nothing is stalled")
 }
 
-// more says how many others are late.
-func (v *view) more() string {
+// moreLateSuffix returns "; and N more" if more than one pod is past the progress deadline.
+func (v *view) moreLateSuffix() string {
 	if len(v.late) == 1 {
 		return ""
 	}
 	return fmt.Sprintf("; and %d more", len(v.late)-1)
 }
 
-// refused is the first pod that the API server does not take, or would not take in the place of one that runs, and why; empty when it
-// takes all.
-func (v *view) refused() string {
+// firstRefusedPod returns the name of the first pod that the API server refuses to create, with the reason, or "" if there is none.
+// That includes the successor of a Pod that still runs.
+func (v *view) firstRefusedPod() string {
 	for _, i := range v.facts.layout.wanted {
 		p := v.facts.desired.statefulPods[i]
 		if p == nil {
@@ -224,26 +229,26 @@ func (v *view) refused() string {
 	return ""
 }
 
-func (v *view) templateValid() metav1.Condition {
-	if problem := v.problem(); problem != nil {
-		return condition(v1alpha1.ConditionTemplateValid, false, problem.reason, problem.message)
+func (v *view) templateValidCondition() metav1.Condition {
+	if problem := v.firstSpecProblem(); problem != nil {
+		return newCondition(v1alpha1.ConditionTemplateValid, false, problem.reason, problem.message)
 	}
 	what := "the template is Revision "
 	if v.in.Set.Spec.Revision != "" {
 		what = "spec.revision takes the template's place: Revision "
 	}
-	return condition(v1alpha1.ConditionTemplateValid, true, reasonTemplateAccepted, what+v.facts.revisions.baseline.update)
+	return newCondition(v1alpha1.ConditionTemplateValid, true, reasonTemplateAccepted, what+v.facts.revisions.baseline.update)
 }
 
-// problem is why the spec cannot be carried out in full; nil when it can.
-func (v *view) problem() *specProblem {
-	return cmp.Or(v.facts.revisions.problem, v.facts.revisions.misfit)
+// firstSpecProblem returns why the spec cannot be carried out in full, or nil if it can.
+func (v *view) firstSpecProblem() *specProblem {
+	return cmp.Or(v.facts.revisions.problem, v.facts.revisions.canaryProblem)
 }
 
-func (v *view) agreed() metav1.Condition {
+func (v *view) agreedCondition() metav1.Condition {
 	if v.conflict != "" {
-		return condition(v1alpha1.ConditionApplicationAgreed, false, reasonConflict, v.conflict)
+		return newCondition(v1alpha1.ConditionApplicationAgreed, false, reasonConflict, v.conflict)
 	}
-	return condition(v1alpha1.ConditionApplicationAgreed, true, reasonAgreed,
+	return newCondition(v1alpha1.ConditionApplicationAgreed, true, reasonAgreed,
 		fmt.Sprintf("all sets of application %s have policy %s and ACM %s", v.in.Set.ApplicationName(), v.in.Set.Spec.Policy, v.in.Set.ACMName()))
 }

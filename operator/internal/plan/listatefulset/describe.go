@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/model/indexrange"
 )
 
-// Describe tells a block as people read it: "0-2 at db-55c631b23c; 3 at db-91ab6f2c00 as canary new; 4 absent".
+// Describe returns a PodIndex's spec as one line: "0-2 at db-55c631b23c; 3 at db-91ab6f2c00 as canary new; 4 absent".
 func Describe(x *v1alpha1.PodIndex) string {
 	by := map[string][]int32{}
 	for _, e := range x.Spec.Indices {

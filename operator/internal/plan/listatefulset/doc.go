@@ -1,3 +1,3 @@
-// Package listatefulset plans a LiStatefulSet's Revisions, PodIndexes, Services, budget and status. It is pure: Input
-// holds all it knows, the time included. The order of the slices does not change the plan.
+// Package listatefulset plans a LiStatefulSet's Revisions, PodIndexes, Services, PDB and status. It is pure: Input
+// has everything that it reads, including the time. The order of the slices does not change the plan.
 package listatefulset

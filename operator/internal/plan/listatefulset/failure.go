@@ -13,15 +13,15 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// lookAgain is how often a failure is looked at again: its cause may change and nothing announce that.
-const lookAgain = time.Minute
+// failureRefresh is the requeue delay while a pod is overdue. The cause may change without a watch event.
+const failureRefresh = time.Minute
 
 // defaultDeadline is how many seconds a pod may take to become available unless the set says otherwise.
 const defaultDeadline = 600
 
-// overdue lists the pods past the progress deadline, and when the next deadline passes. A pod's time counts from when
+// overduePods returns the pods past the progress deadline, and when to check again. A pod's time counts from when
 // it was last available. Each new Operation for the pod restarts that time.
-func (v *view) overdue() ([]cause.Failure, time.Time) {
+func (v *view) overduePods() ([]cause.Failure, time.Time) {
 	deadline := time.Duration(ptr.Deref(v.in.Set.Spec.ProgressDeadlineSeconds, defaultDeadline)) * time.Second
 	actual := map[string]*corev1.Pod{}
 	for i := range v.in.Pods {
@@ -30,6 +30,7 @@ func (v *view) overdue() ([]cause.Failure, time.Time) {
 	lastOperations := v.lastOperations()
 	var late []cause.Failure
 	var next time.Time
+	// passed reports whether the deadline has passed. If not, it moves next forward to that deadline.
 	passed := func(since time.Time) bool {
 		at := since.Add(deadline)
 		if !at.After(v.in.Now) {
@@ -42,7 +43,7 @@ func (v *view) overdue() ([]cause.Failure, time.Time) {
 	}
 	for _, i := range v.facts.layout.wanted {
 		p := v.facts.desired.statefulPods[i]
-		if p == nil || p.Spec.State != v1alpha1.Running || available(p) || p.Status.Since == nil {
+		if p == nil || p.Spec.State != v1alpha1.Running || countsAsAvailable(p) || p.Status.Since == nil {
 			continue
 		}
 		since := p.Status.Since.Time
@@ -53,16 +54,17 @@ func (v *view) overdue() ([]cause.Failure, time.Time) {
 			late = append(late, cause.FailureOf(p, actual[p.Name]))
 		}
 	}
-	if f, since := v.heldBack(); f != nil && passed(since) {
-		late = append(late, *f)
+	deferred, since := v.firstDeferredPod()
+	if deferred != nil && passed(since) {
+		late = append(late, *deferred)
 	}
-	if again := v.in.Now.Add(lookAgain); len(late) > 0 && (next.IsZero() || again.Before(next)) {
-		next = again
+	if len(late) > 0 {
+		next = earlierDeadline(next, v.in.Now.Add(failureRefresh))
 	}
 	return late, next
 }
 
-// lastOperations is, by pod, when its newest live Operation was created.
+// lastOperations returns, by pod name, when the pod's newest open Operation was created.
 func (v *view) lastOperations() map[string]time.Time {
 	at := map[string]time.Time{}
 	for n := range v.in.Operations {
@@ -79,12 +81,12 @@ func (v *view) lastOperations() map[string]time.Time {
 	return at
 }
 
-// heldBack is the first pod that a policy has been deferring since nothing moves anymore; nil while anything is in flight,
-// and while a person holds the set.
-func (v *view) heldBack() (*cause.Failure, time.Time) {
+// firstDeferredPod returns the first pod that the policy defers, and when any step last changed its state. It returns nil while
+// a step is in flight, or while the set is paused.
+func (v *view) firstDeferredPod() (*cause.Failure, time.Time) {
 	var first *v1alpha1.InstanceStatus
 	var moved time.Time
-	if v.paused() {
+	if v.isPaused() {
 		return nil, moved
 	}
 	for _, o := range v.open {
@@ -96,7 +98,7 @@ func (v *view) heldBack() (*cause.Failure, time.Time) {
 			if s.Since != nil && s.Since.After(moved) {
 				moved = s.Since.Time
 			}
-			// A whole pool may be marked, and the last node's turn is hours away. Whoever holds the line is late instead.
+			// A whole pool may be marked, and the last node's turn is hours away. Only the pod that blocks the queue counts as late.
 			inLine := len(s.Reasons) == 0 || acmrequest.SystemCode(s.Reasons[0]) == acmrequest.CodeNodeTurn
 			if first == nil && s.State == v1alpha1.Waiting && s.Verdict == string(acmrequest.Defer) && !inLine {
 				first = s
@@ -108,7 +110,7 @@ func (v *view) heldBack() (*cause.Failure, time.Time) {
 	}
 	class := cause.ClassPolicy
 	if strings.HasPrefix(acmrequest.SystemCode(first.Reasons[0]), "acm.") {
-		class = cause.ClassPlatform // nobody to ask
+		class = cause.ClassPlatform // the ACM did not answer
 	}
 	return &cause.Failure{Class: class, Kind: "deferred", Text: waitreason.ForSet(first)}, moved
 }

@@ -15,8 +15,8 @@ import (
 // defaultHistory is how many unused Revisions are kept unless the set says otherwise.
 const defaultHistory = 10
 
-// wanted says whether the spec asks for a Revision, or for one that is equal.
-func (r revisions) wanted(name string) bool {
+// isWanted reports whether the Revision has the content of the baseline or of a canary.
+func (r revisions) isWanted(name string) bool {
 	if r.baseline.equal[name] {
 		return true
 	}
@@ -28,8 +28,8 @@ func (r revisions) wanted(name string) bool {
 	return false
 }
 
-// updates says whether a Revision is the one that pods are brought to.
-func (r revisions) updates(name string) bool {
+// isUpdateRevision reports whether pods of the baseline or of a canary are updated to this Revision.
+func (r revisions) isUpdateRevision(name string) bool {
 	if r.baseline.update == name {
 		return true
 	}
@@ -41,8 +41,8 @@ func (r revisions) updates(name string) bool {
 	return false
 }
 
-// uses counts, for each Revision, the indices that are desired or approved to run it.
-func uses(in Input) map[string]int32 {
+// countRevisionUses counts, for each Revision, the indices that are desired or approved to run it.
+func countRevisionUses(in Input) map[string]int32 {
 	type use struct {
 		revision string
 		index    int32
@@ -63,26 +63,27 @@ func uses(in Input) map[string]int32 {
 		count[u.revision]++
 	}
 	for _, b := range in.Resting {
-		for revision, n := range b.uses {
+		for revision, n := range b.revisionUses {
 			count[revision] += n
 		}
 	}
 	return count
 }
 
-// toRevisionStatus counts users and keeps when a Revision was last one that is wanted: nothing while it is.
+// toRevisionStatus returns the Revisions whose status changes. The status has the number of pods, and the time at which the Revision
+// stopped being an update revision.
 func toRevisionStatus(in Input, r revisions) []v1alpha1.Revision {
 	if r.problem != nil {
 		return nil
 	}
-	count := uses(in)
+	count := countRevisionUses(in)
 	now := metav1.NewTime(in.Now.Truncate(1e9))
 	var changed []v1alpha1.Revision
 	for i := range in.Revisions {
 		old := &in.Revisions[i]
 		status := v1alpha1.RevisionStatus{Pods: count[old.Name], LastUsed: old.Status.LastUsed}
 		switch {
-		case r.updates(old.Name):
+		case r.isUpdateRevision(old.Name):
 			status.LastUsed = nil
 		case status.LastUsed == nil:
 			status.LastUsed = &now
@@ -97,16 +98,16 @@ func toRevisionStatus(in Input, r revisions) []v1alpha1.Revision {
 	return changed
 }
 
-// unused lists the Revisions beyond the history limit that nothing names anymore.
-func unused(in Input, r revisions) []v1alpha1.Revision {
+// expiredRevisions returns the Revisions beyond the history limit that nothing references anymore, oldest first.
+func expiredRevisions(in Input, r revisions) []v1alpha1.Revision {
 	if r.problem != nil {
 		return nil
 	}
-	named := references(in)
+	named := referencedRevisions(in)
 	var free []v1alpha1.Revision
 	for i := range in.Revisions {
 		x := &in.Revisions[i]
-		if !named[x.Name] && !r.wanted(x.Name) && x.DeletionTimestamp.IsZero() {
+		if !named[x.Name] && !r.isWanted(x.Name) && x.DeletionTimestamp.IsZero() {
 			free = append(free, *x)
 		}
 	}
@@ -115,7 +116,7 @@ func unused(in Input, r revisions) []v1alpha1.Revision {
 	return free[:max(0, len(free)-limit)]
 }
 
-// byLastUse puts the one first that has not been wanted for the longest time.
+// byLastUse orders Revisions by their last use, oldest first.
 func byLastUse(a, b *v1alpha1.Revision) int {
 	return cmp.Or(lastUsed(a).Compare(lastUsed(b).Time), strings.Compare(a.Name, b.Name))
 }
@@ -124,8 +125,8 @@ func lastUsed(r *v1alpha1.Revision) metav1.Time {
 	return ptr.Deref(r.Status.LastUsed, r.CreationTimestamp)
 }
 
-// references holds every Revision that a PodIndex, a StatefulPod, a grant, a live Operation or the set's status names.
-func references(in Input) map[string]bool {
+// referencedRevisions returns every Revision that a PodIndex, a StatefulPod, a grant, an open Operation or the set's status names.
+func referencedRevisions(in Input) map[string]bool {
 	named := map[string]bool{in.Set.Status.CurrentRevision: true, in.Set.Status.UpdateRevision: true}
 	for i := range in.Indexes {
 		for _, e := range in.Indexes[i].Spec.Indices {

@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/model/workload"
 )
 
-// Replicas is the number of pods the set wants.
+// Replicas returns the desired number of pods.
 func Replicas(set *v1alpha1.LiStatefulSet) int32 { return ptr.Deref(set.Spec.Replicas, 1) }
 
 // layout is which indices are wanted and what each is for.
@@ -19,54 +19,58 @@ func Replicas(set *v1alpha1.LiStatefulSet) int32 { return ptr.Deref(set.Spec.Rep
 // corrupt such a record, and leave permanent gaps. Canaries are remembered in the PodIndex, because moving one costs two restarts.
 type layout struct {
 	set *v1alpha1.LiStatefulSet
-	// wanted indices, ascending, without those at rest.
+	// wanted are the desired indices, ascending, without those of idle blocks.
 	wanted []int32
-	// canary that a wanted index belongs to; the others are the baseline.
+	// canary has the canary of each wanted index that belongs to one. The other indices are the baseline.
 	canary map[int32]string
 	// leaving are reserved indices that stay until every wanted one has been available.
 	leaving map[int32]bool
-	// restart is the id asked for, of those in restarted; of all when that is empty.
+	// restart is the id in spec.restart. It applies to the indices in restarted, or to all if that is empty.
 	restart   string
 	restarted sets.Set[int32]
 	// remounts has the indices whose volumes wait for a restart.
 	remounts remounts
 }
 
-func (l layout) wants(index int32) bool {
+func (l layout) wantsIndex(index int32) bool {
 	_, found := slices.BinarySearch(l.wanted, index)
 	return found
 }
 
 func toLayout(in Input, s desired) layout {
-	wanted, known := workload.Of(in.Set).Indices(in.Set, cmp.Or(s.top(in.Resting), stoppedTop(in.Set)))
+	wanted, known := workload.Of(in.Set).Indices(in.Set, cmp.Or(s.indexLimit(in.Resting), stoppedIndexLimit(in.Set)))
 	if !known {
-		wanted = s.known(layout{}) // so that none is scaled in
+		wanted = s.knownIndices(layout{}) // so that none is scaled in
 	}
 	l := layout{set: in.Set, wanted: wanted}
-	l.canary = toCanaries(in.Set, l.wanted, s.before)
-	l.wanted = in.awake(l.wanted)
-	l.leaving, l.remounts = leaving(in, s, l.wanted), toRemounts(in, s)
+	l.canary = toCanaries(in.Set, l.wanted, s.stored)
+	l.wanted = in.withoutIdleIndices(l.wanted)
+	l.leaving = leavingIndices(in, s, l.wanted)
+	l.remounts = toRemounts(in, s)
 	if r := in.Set.Spec.Restart; r != nil {
-		l.restart, l.restarted = r.ID, sets.New(r.Indices...)
+		l.restart = r.ID
+		l.restarted = sets.New(r.Indices...)
 	}
 	return l
 }
 
-// anchor is the block that has to be written before all others, if there is one: that of the highest wanted index, while
-// this index is not Present and a higher one leaves. A crash after the higher one's write would leave top too low, and
-// an index that scaleIn names would stay in its place.
-func anchor(in Input, s desired, l layout) (block int32, found bool) {
+// anchorBlock returns the block that must be written before all others, if there is one. That is the block of the highest wanted index, while
+// this index is not Present and a higher one is being removed. A crash after only the higher block's write would make indexLimit too low,
+// and an index that spec.scaleIn names would stay instead.
+func anchorBlock(in Input, s desired, l layout) (block int32, found bool) {
 	if in.Set.Spec.ScaleIn == nil || len(in.Set.Spec.ScaleIn.Indices) == 0 || len(l.wanted) == 0 {
 		return 0, false
 	}
 	highest := l.wanted[len(l.wanted)-1]
-	return highest / v1alpha1.BlockSize, s.before[highest].Presence != v1alpha1.Present && highest < s.top(in.Resting)
+	found = s.stored[highest].Presence != v1alpha1.Present && highest < s.indexLimit(in.Resting)
+	return highest / v1alpha1.BlockSize, found
 }
 
-// leaving keeps reserved indices that serve until those in their place have been available once. Those below
+// leavingIndices returns the reserved indices that keep their pods until every wanted index has been available once. Indices below
 // ordinals.start count as reserved.
-func leaving(in Input, s desired, wanted []int32) map[int32]bool {
-	reserved, first := sets.New(in.Set.Spec.ReservedIndices...), in.Set.FirstIndex()
+func leavingIndices(in Input, s desired, wanted []int32) map[int32]bool {
+	reserved := sets.New(in.Set.Spec.ReservedIndices...)
+	first := in.Set.FirstIndex()
 	if len(reserved) == 0 && first == 0 {
 		return nil
 	}
@@ -81,7 +85,7 @@ func leaving(in Input, s desired, wanted []int32) map[int32]bool {
 	}
 	stay := map[int32]bool{}
 	for i := range ever {
-		if (reserved.Has(i) || i < first) && s.before[i].Presence == v1alpha1.Present {
+		if (reserved.Has(i) || i < first) && s.stored[i].Presence == v1alpha1.Present {
 			stay[i] = true
 		}
 	}

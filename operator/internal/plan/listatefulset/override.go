@@ -19,52 +19,54 @@ type overrideStatus struct {
 	given      *v1alpha1.Override
 	unreadable error
 	inForce    bool
-	// idle says which of its checks hold nothing up, and what does.
-	idle string
+	// idleChecks says which of the override's checks block nothing, and what blocks the steps instead.
+	idleChecks string
 }
 
 func readOverride(set *v1alpha1.LiStatefulSet, operations []v1alpha1.Operation, now time.Time) overrideStatus {
 	o := overrideStatus{}
-	if o.given, o.unreadable = override.Read(set.Annotations); !override.InForce(o.given, now) {
+	o.given, o.unreadable = override.Read(set.Annotations)
+	if !override.InForce(o.given, now) {
 		o.unreadable = cmp.Or(o.unreadable, override.TooLong(o.given, now))
 		return o
 	}
 	o.unreadable = override.Missing(o.given, operations)
-	o.inForce, o.idle = o.unreadable == nil, override.Idle(o.given, operations)
+	o.inForce = o.unreadable == nil
+	o.idleChecks = override.Idle(o.given, operations)
 	return o
 }
 
-// active is the override while it is in force; else nil.
-func (o overrideStatus) active() *v1alpha1.Override {
+// activeOverride returns the override while it is in force, and nil otherwise.
+func (o overrideStatus) activeOverride() *v1alpha1.Override {
 	if !o.inForce {
 		return nil
 	}
 	return o.given
 }
 
-// condition tells who overrides what, and until when. It is nil if the set never had an override.
-func (o overrideStatus) condition(old *metav1.Condition) *metav1.Condition {
+// toCondition returns the condition OverrideActive: who overrides what, and until when. It returns nil if the set never had an override.
+func (o overrideStatus) toCondition(old *metav1.Condition) *metav1.Condition {
 	var c metav1.Condition
 	switch {
 	case o.unreadable != nil:
-		c = condition(v1alpha1.ConditionOverrideActive, false, reasonOverrideUnreadable, o.unreadable.Error())
+		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideUnreadable, o.unreadable.Error())
 	case o.inForce:
-		c = condition(v1alpha1.ConditionOverrideActive, true, reasonOverrideInForce, describeOverride(o.given))
-		if o.idle != "" {
-			c.Message += "; " + o.idle
+		c = newCondition(v1alpha1.ConditionOverrideActive, true, reasonOverrideInForce, describeOverride(o.given))
+		if o.idleChecks != "" {
+			c.Message += "; " + o.idleChecks
 		}
 	case o.given != nil:
-		c = condition(v1alpha1.ConditionOverrideActive, false, reasonOverrideExpired, fmt.Sprintf(
-			"the override of %s ran out at %s; remove the annotation %s", o.given.By, when(o.given.Until), v1alpha1.AnnotationBreakGlass))
+		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideExpired, fmt.Sprintf(
+			"the override of %s ran out at %s; remove the annotation %s", o.given.By, formatTime(o.given.Until), v1alpha1.AnnotationBreakGlass))
 	case old != nil:
-		c = condition(v1alpha1.ConditionOverrideActive, false, reasonOverrideRemoved, "there is no override")
+		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideRemoved, "there is no override")
 	default:
 		return nil
 	}
 	return &c
 }
 
-// describeOverride says "ann skips quorum for 0-2 until 2026-01-05 13:00 UTC: members 1 and 2 are lost".
+// describeOverride returns a line such as "ann skips quorum for 0-2 until 2026-01-05 13:00 UTC: members 1 and 2 are lost".
 func describeOverride(o *v1alpha1.Override) string {
 	what := "skips " + strings.Join(o.Checks, ", ")
 	if o.Force != "" {
@@ -73,7 +75,7 @@ func describeOverride(o *v1alpha1.Override) string {
 	if len(o.Indices) > 0 {
 		what += " for " + indexrange.Format(indexrange.Of(o.Indices))
 	}
-	return fmt.Sprintf("%s %s until %s: %s", o.By, what, when(o.Until), o.Reason)
+	return fmt.Sprintf("%s %s until %s: %s", o.By, what, formatTime(o.Until), o.Reason)
 }
 
-func when(t metav1.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }
+func formatTime(t metav1.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }

@@ -51,16 +51,16 @@ var people = map[string]struct {
 	reasonDeadline: {func(w *world) {
 		w.StatefulPods[1].Status.Available, w.StatefulPods[1].Status.Since, w.StatefulPods[1].Status.Message = false, &metav1.Time{Time: noon.Add(-time.Hour)}, "container main: CrashLoopBackOff"
 	}, stateRestoring, "db-1: container main: CrashLoopBackOff"},
-	reasonClaimsWaiting: {func(w *world) {
+	reasonPVCsWaiting: {func(w *world) {
 		w.Set.Spec.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
 		w.tells(v1alpha1.ConditionClaimsReady, "Waiting", "PVC data-db-1 is being deleted; its data is lost when the Pod stops")
 	}, stateWaiting, "db-1: PVC data-db-1 is being deleted; its data is lost when the Pod stops; save it, then scale the pod in and out again"},
-	reasonSecondBudget: {func(w *world) {
+	reasonSecondPDB: {func(w *world) {
 		all := policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: "all"}}
 		all.Spec.Selector = &metav1.LabelSelector{}
 		w.Budgets = append(w.Budgets, all)
 	}, stateWaiting, "Delete it, or write spec.eviction.pdb: None"},
-	reasonBudgetTaken:        {func(w *world) { w.Budgets[0].OwnerReferences, w.Budgets[0].Labels = nil, nil }, stateWaiting, "rename or delete it"},
+	reasonPDBTaken:           {func(w *world) { w.Budgets[0].OwnerReferences, w.Budgets[0].Labels = nil, nil }, stateWaiting, "rename or delete it"},
 	reasonOverrideUnreadable: {func(w *world) { w.Set.Annotations = map[string]string{v1alpha1.AnnotationBreakGlass: "{"} }, stateWaiting, "break-glass"},
 }
 
@@ -83,7 +83,7 @@ func TestWhateverNeedsAPersonIsInTheStateWithWhatToDo(t *testing.T) {
 			require.Contains(t, reasons, reason)
 			require.Equal(t, c.state, s.Summary.State, s.Summary.WaitingFor)
 			require.Contains(t, s.Summary.WaitingFor, c.says)
-			if !byPods[reason] {
+			if !reasonsInHeadline[reason] {
 				w.Operations = append(w.Operations, operation("db-0-dep-2", v1alpha1.Deployment, "db-2", v1alpha1.Verifying, "", "not ready yet"))
 				require.Contains(t, Make(w.Input).Status.Summary.WaitingFor, c.says, "nor does anything that goes on hide it")
 			}
@@ -104,7 +104,7 @@ func TestEveryReasonIsKnownToNeedAPersonOrNot(t *testing.T) {
 		reason, err := strconv.Unquote(spec.Values[0].(*ast.BasicLit).Value)
 		require.NoError(t, err)
 		_, needs := people[reason]
-		require.NotEqual(t, needs, patient[reason], "%s: either nobody has to do anything, or the table says what the state tells", reason)
+		require.NotEqual(t, needs, needsNoAction[reason], "%s: either nobody has to do anything, or the table says what the state tells", reason)
 		seen++
 		return true
 	})

@@ -12,7 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/model/workload"
 )
 
-// Input is one look at a set and everything that belongs to it. Nothing in it is changed.
+// Input is what one reconcile has read of a set and its objects. The planner does not modify it.
 type Input struct {
 	Set *v1alpha1.LiStatefulSet
 	// Revisions, Indexes, Operations and StatefulPods that this very set owns.
@@ -20,7 +20,7 @@ type Input struct {
 	Indexes      []v1alpha1.PodIndex
 	Operations   []v1alpha1.Operation
 	StatefulPods []v1alpha1.StatefulPod
-	// Found is what has the set's name and is not its own.
+	// Found are objects with the set's label that the set does not own.
 	Found Found
 	// Siblings are the sets of the same application and namespace, with or without this one.
 	Siblings []v1alpha1.LiStatefulSet
@@ -28,20 +28,20 @@ type Input struct {
 	Services []corev1.Service
 	// Budgets are the PodDisruptionBudgets of the namespace, without those of other sets.
 	Budgets []policyv1.PodDisruptionBudget
-	// Claims that carry the set's label.
+	// Claims are the PVCs that carry the set's label.
 	Claims []corev1.PersistentVolumeClaim
-	// Marked are claims, by UID, that were marked in this process so that nobody prunes them. It is only read.
+	// Marked has the UIDs of the PVCs that this process has already protected from pruning. The planner only reads it.
 	Marked map[types.UID]bool
 	// Pods of the set. They may be stale: they feed the status, and no Pod is removed on their account.
 	Pods []corev1.Pod
 	// Nodes are those of the pods that are down. They feed the status.
 	Nodes map[string]cause.Node
-	// Resting are blocks as an earlier plan on the same Basis left them. The lists have nothing of those.
-	// Such a look is only good for the statuses.
+	// Resting are the idle blocks of an earlier plan with the same Basis. Their objects are missing from the lists above.
+	// With idle blocks, only the statuses of the plan may be written.
 	Resting []*Block
-	// WholeUpTo is the Size up to which no block rests.
+	// WholeUpTo is the Size up to which no block becomes idle.
 	WholeUpTo int
-	// Refused says what the API server does not let us write, Taken which name another object has; empty when nothing.
+	// Refused is the API server's last refusal of a write. Taken says which needed name another object has. Both may be empty.
 	Refused, Taken string
 	Now            time.Time
 }
@@ -50,37 +50,37 @@ type Input struct {
 type Plan struct {
 	// Stale: a PodIndex was made from a newer generation of the set. Nothing else is planned then.
 	Stale bool
-	// Adoption is what the set takes over. Then nothing else is planned until it is seen to be the set's, or that was refused.
+	// Adoption lists the objects to adopt. Nothing else is planned until the set owns them, or the API server has refused that.
 	Adoption Adoption
 	// Revisions to create: of templates that have none.
 	Revisions    []v1alpha1.Revision
 	IndexChanges IndexChanges
-	// Services and Budget to apply: what is as wanted, or not ours to touch, is not among them.
+	// Services and PDB are the objects to apply. Those that are up to date, or belong to somebody else, are left out.
 	Services []corev1.Service
 	Budget   *policyv1.PodDisruptionBudget
-	// RemoveServices and RemoveBudgets are ours and not wanted anymore.
+	// RemoveServices and RemovePDBs belong to the set, and are no longer wanted.
 	RemoveServices []corev1.Service
 	RemoveBudgets  []policyv1.PodDisruptionBudget
-	// Claims whose owners, labels or annotations change, as they should be.
+	// Claims are the PVCs whose owners, labels or annotations change, with those changes.
 	Claims []corev1.PersistentVolumeClaim
 	// Scale is what a PodDisruptionBudget of the user needs to count the pods.
 	Scale Scale
 	// RevisionStatus has the Revisions whose status changes.
 	RevisionStatus []v1alpha1.Revision
-	// Unused Revisions beyond the history limit, oldest first. Removing one wants a live look first.
+	// Unused are the Revisions beyond the history limit, oldest first. The controller must confirm with a live read before it deletes one.
 	Unused []v1alpha1.Revision
 	// Status of the set, and whether it has to be written now. Otherwise at most once a second.
 	Status       v1alpha1.LiStatefulSetStatus
 	StatusUrgent bool
 	// StatusFleeting: another controller's next write will outdate the status, so it is written only if it lasts.
 	StatusFleeting bool
-	// LookAgain is when a deadline passes; zero for never.
+	// LookAgain is when the next deadline passes; zero if there is none.
 	LookAgain time.Time
-	// Resting are the blocks that the next look may leave out unless they change, by name.
+	// Resting are the blocks, by name, that the next reconcile may skip unless they change.
 	Resting map[string]*Block
 }
 
-// Make plans. An invalid template leaves the PodIndexes as they are.
+// Make returns the writes for a set. An invalid template leaves the PodIndexes as they are.
 func Make(in Input) Plan {
 	if newestGeneration(in.Indexes) > in.Set.Generation {
 		return Plan{Stale: true}
@@ -97,20 +97,25 @@ func Make(in Input) Plan {
 		p.Revisions = r.create
 		p.IndexChanges = toPodIndexes(in, s, l, r)
 	}
-	services, budgets := services{}, toBudgets(in)
+	services := services{}
+	pdbs := planPDB(in)
 	if workload.Of(in.Set).Creates() {
-		services, p.Claims, p.Scale = toServices(in, r), toClaims(in), toScale(in, s, l)
+		services = toServices(in, r)
+		p.Claims = planPVCChanges(in)
+		p.Scale = toScale(in, s, l)
 	}
-	p.Services, p.RemoveServices = services.apply, services.remove
-	p.Budget, p.RemoveBudgets = budgets.apply, budgets.remove
+	p.Services = services.apply
+	p.RemoveServices = services.remove
+	p.Budget = pdbs.apply
+	p.RemoveBudgets = pdbs.remove
 	p.RevisionStatus = toRevisionStatus(in, r)
-	p.Unused = unused(in, r)
-	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: budgets.guard, unfit: unfit}
+	p.Unused = expiredRevisions(in, r)
+	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: pdbs.guard, notAdopted: unfit}
 	p.Status, p.LookAgain = toStatus(in, f)
-	p.LookAgain = earlier(p.LookAgain, earlier(l.remounts.next, p.Scale.next))
-	p.Resting = toResting(in, f, p)
-	p.StatusUrgent = urgent(in.Set.Status, p.Status)
-	p.StatusFleeting = fleeting(in, p.Status)
+	p.LookAgain = earlierDeadline(p.LookAgain, earlierDeadline(l.remounts.next, p.Scale.next))
+	p.Resting = planIdleBlocks(in, f, p)
+	p.StatusUrgent = isUrgentChange(in.Set.Status, p.Status)
+	p.StatusFleeting = isTransientStatus(in, p.Status)
 	return p
 }
 
@@ -122,9 +127,12 @@ func newestGeneration(indexes []v1alpha1.PodIndex) int64 {
 	return newest
 }
 
-// earlier compares two deadlines. The zero time is never.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+// earlierDeadline returns the earlier of two deadlines. The zero time stands for no deadline.
+func earlierDeadline(a, b time.Time) time.Time {
+	if a.IsZero() {
+		return b
+	}
+	if !b.IsZero() && b.Before(a) {
 		return b
 	}
 	return a

@@ -133,12 +133,12 @@ func TestACanaryNeverLosesAMemberThatItCouldKeep(t *testing.T) {
 		percent := rapid.Int32Range(1, 99).Draw(t, "percent")
 		c.w.canaries(byPercent("x", "b", percent), byCount("y", "c", 2)).replicas(rapid.Int32Range(6, 300).Draw(t, "before")).settle()
 		before := map[int32]string{}
-		for i, e := range readDesired(c.w.Input).before {
+		for i, e := range readDesired(c.w.Input).stored {
 			before[i] = e.Canary
 		}
 		more := rapid.Int32Range(0, 300).Draw(t, "more")
 		c.w.replicas(Replicas(c.w.Set) + more).settle()
-		after := readDesired(c.w.Input).before
+		after := readDesired(c.w.Input).stored
 		for i, name := range before {
 			if name != "" {
 				require.Equal(t, name, after[i].Canary, "index %d", i)

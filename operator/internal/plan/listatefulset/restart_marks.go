@@ -15,41 +15,42 @@ import (
 // restartKey matches the annotation of kubectl rollout restart, kubectl.kubernetes.io/restartedAt, and its imitations.
 var restartKey = regexp.MustCompile(`(?i)restarted-?at$`)
 
-// restartMark says whether an annotation of a template is only there to restart the pods. Other annotations configure
+// isRestartMark reports whether an annotation of a template is only there to restart the pods. Other annotations configure
 // something, such as a sidecar, so their removal has to reach the pods.
-func restartMark(key, value string) bool {
+func isRestartMark(key, value string) bool {
 	_, err := time.Parse(time.RFC3339, value)
 	return err == nil || restartKey.MatchString(key)
 }
 
-// unmarkedIs says whether a Revision is the wanted template, but for restart marks that the template has lost.
-func unmarkedIs(r *v1alpha1.Revision, want *Template) bool {
+// differsOnlyByRestartMarks reports whether a Revision equals the wanted template, except for restart marks that the template no longer has.
+func differsOnlyByRestartMarks(r *v1alpha1.Revision, want *Template) bool {
 	have := &corev1.PodTemplateSpec{}
-	if fields, err := unknownfields.Decode(r.Spec.Template.Raw, have); err != nil || unknownfields.Difference(fields, want.Unknown) != "" {
+	fields, err := unknownfields.Decode(r.Spec.Template.Raw, have)
+	if err != nil || unknownfields.Difference(fields, want.Unknown) != "" {
 		return false
 	}
 	before := len(have.Annotations)
 	maps.DeleteFunc(have.Annotations, func(key, value string) bool {
 		_, kept := want.Decoded.Annotations[key]
-		return !kept && restartMark(key, value)
+		return !kept && isRestartMark(key, value)
 	})
 	return len(have.Annotations) < before && equality.Semantic.DeepEqual(have, &want.Decoded)
 }
 
-// orMarked also counts the pods as up to date that differ by lost restart marks only. Unused Revisions are left out, so
-// that the history limit still removes them.
-func (a *archive) orMarked(r revision) revision {
+// includeRestartMarked adds to r.equal the Revisions in use that differ only by removed restart marks, so that their pods count as
+// up to date. Unused Revisions are left out, so that the history limit still removes them.
+func (a *archive) includeRestartMarked(r revision) revision {
 	used := maps.Clone(a.desired)
 	for i := range a.in.StatefulPods {
 		used[a.in.StatefulPods[i].Spec.Revision] = true
 	}
 	for _, b := range a.in.Resting {
-		for name := range b.uses {
+		for name := range b.revisionUses {
 			used[name] = true
 		}
 	}
 	for name := range used {
-		if have := a.byName[name]; have != nil && !r.equal[name] && unmarkedIs(have, &r.template) {
+		if have := a.byName[name]; have != nil && !r.equal[name] && differsOnlyByRestartMarks(have, &r.template) {
 			r.equal[name] = true
 		}
 	}

@@ -266,7 +266,7 @@ func TestPDBOfAStandInOutlastsTheOperator(t *testing.T) {
 			in := set("db", 3, "a").settle().replicas(c.wanted).Input
 			in.Set.Spec.Guards = &v1alpha1.Guards{Hold: v1alpha1.HoldByOwner, Selector: c.selector}
 			in.Set.Spec.Eviction = &v1alpha1.Eviction{PDB: c.mode}
-			b := toBudgets(in).apply
+			b := planPDB(in).apply
 			require.Equal(t, "by-owner", b.Labels[v1alpha1.LabelGuard])
 			require.Equal(t, c.followsSize, b.Spec.MaxUnavailable != nil)
 			require.Equal(t, c.followsSize, b.Spec.MinAvailable == nil)

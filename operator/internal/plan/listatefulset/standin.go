@@ -10,7 +10,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// namedRevision names the Revision as the workload does. A workload without a template gets no Revision object.
+// namedRevision returns the revisions of a guarded workload, which chooses the name itself. A workload without a template gets no Revision object.
 func namedRevision(in Input, name string) revisions {
 	r := revisions{baseline: revision{update: name, equal: map[string]bool{name: true}}}
 	if slices.ContainsFunc(in.Revisions, func(r v1alpha1.Revision) bool { return r.Name == name }) {
@@ -23,10 +23,10 @@ func namedRevision(in Input, name string) revisions {
 	return r
 }
 
-// budgetOfWorkload leaves guarded pods to the budget that they have: Kubernetes evicts no pod that has two. Without pods nobody
-// can tell yet whether they have one.
-func budgetOfWorkload(mine *policyv1.PodDisruptionBudget, others []string) budgets {
-	out := budgets{guard: condition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "there is no pod to evict")}
+// deferToWorkloadPDB plans no PDB for a guarded workload, and removes ours. It is for pods that have a PDB already, because Kubernetes
+// evicts no pod that has two. It is also for a workload without pods, where that is not known yet.
+func deferToWorkloadPDB(mine *policyv1.PodDisruptionBudget, others []string) pdbChanges {
+	out := pdbChanges{guard: newCondition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "there is no pod to evict")}
 	if len(others) > 0 {
 		out.guard.Message = "PodDisruptionBudget " + strings.Join(others, ", ") + " must agree with the policy"
 	}
@@ -36,21 +36,25 @@ func budgetOfWorkload(mine *policyv1.PodDisruptionBudget, others []string) budge
 	return out
 }
 
-// countObserved counts by the Pods, which have no StatefulPods under mode Observe.
+// countObserved counts the Pods themselves, because there are no StatefulPods under mode Observe.
 func (v *view) countObserved() {
-	v.exist, v.avail, v.updated = int32(len(v.in.Pods)), 0, 0
+	v.exist = int32(len(v.in.Pods))
+	v.available = 0
+	v.updated = 0
 	for i := range v.in.Pods {
 		pod := &v.in.Pods[i]
-		if index, ok := v1alpha1.IndexOf(pod.Labels); !ok || !v.facts.layout.wants(index) || !statefulpod.Ready(pod) {
+		index, ok := v1alpha1.IndexOf(pod.Labels)
+		if !ok || !v.facts.layout.wantsIndex(index) || !statefulpod.Ready(pod) {
 			continue
 		}
-		if v.avail++; pod.Labels[v1alpha1.LabelRevision] == v.facts.revisions.baseline.update {
+		v.available++
+		if pod.Labels[v1alpha1.LabelRevision] == v.facts.revisions.baseline.update {
 			v.updated++
 		}
 	}
 }
 
-// indicesOfPods are those that have a Pod.
+// indicesOfPods returns the indices that have a Pod.
 func indicesOfPods(in Input) map[int32]bool {
 	seen := map[int32]bool{}
 	for i := range in.Pods {

@@ -64,21 +64,21 @@ func TestAServiceOfSomebodyElseIsNeverWrittenAndToldOfWhereItDoesNotFit(t *testi
 func TestAClaimFollowsEachEditOfItsTemplateOnce(t *testing.T) {
 	type m = map[string]string
 	const options = "argocd.argoproj.io/sync-options"
-	first := claimMetadata{Labels: m{"chart": "1", "old": "x"}, Annotations: m{options: "A=b", corev1.BetaStorageClassAnnotation: "fast"}}
+	first := pvcMetadata{Labels: m{"chart": "1", "old": "x"}, Annotations: m{options: "A=b", corev1.BetaStorageClassAnnotation: "fast"}}
 	c := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{
 		Labels:      m{"chart": "1", "old": "x", "theirs": "y", v1alpha1.LabelSet: "db"},
 		Annotations: m{options: "A=b,Prune=false,Delete=false", corev1.BetaStorageClassAnnotation: "fast"},
 	}}
-	require.False(t, follow(c, claimTemplate{first, first}))
+	require.False(t, syncPVCMetadata(c, pvcTemplate{first, first}))
 
-	second := claimTemplate{first, claimMetadata{Labels: m{"chart": "2", "new": "z", v1alpha1.LabelSet: "other"}}}
-	require.True(t, follow(c, second))
+	second := pvcTemplate{first, pvcMetadata{Labels: m{"chart": "2", "new": "z", v1alpha1.LabelSet: "other"}}}
+	require.True(t, syncPVCMetadata(c, second))
 	require.Equal(t, m{"chart": "2", "new": "z", "theirs": "y", v1alpha1.LabelSet: "db"}, c.Labels)
 	require.Subset(t, c.Annotations, m{options: "Prune=false,Delete=false", corev1.BetaStorageClassAnnotation: "fast"})
 	c.Labels["chart"] = "by a tool"
-	require.False(t, follow(c, second))
+	require.False(t, syncPVCMetadata(c, second))
 
-	require.True(t, follow(c, claimTemplate{first, first}))
+	require.True(t, syncPVCMetadata(c, pvcTemplate{first, first}))
 	require.Equal(t, m{"chart": "1", "old": "x", "theirs": "y", v1alpha1.LabelSet: "db"}, c.Labels)
 }
 

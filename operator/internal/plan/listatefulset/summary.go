@@ -44,12 +44,12 @@ const (
 	stateSuspended = "Suspended"
 )
 
-// Waits says whether a set has no step in flight, and is kept from what its spec wants.
+// Waits reports whether a set has no step in flight, and something keeps it from reaching its spec.
 func Waits(s v1alpha1.Summary) bool {
 	return s.State == stateWaiting || s.State == stateDenied || s.State == statePaused || s.State == stateInvalid
 }
 
-// Paused says whether a pause holds all open Operations of a set.
+// Paused reports whether a pause holds all open Operations of a set.
 func Paused(s v1alpha1.Summary) bool { return s.State == statePaused }
 
 var workingStates = map[v1alpha1.OperationType]string{
@@ -60,20 +60,21 @@ var workingStates = map[v1alpha1.OperationType]string{
 	v1alpha1.SwapPods:   stateSwapping,
 }
 
-// byPods are reasons that the line of an Operation, or of a pod that is not available, gives in its own words.
-var byPods = map[string]bool{reasonDenied: true, reasonPodRefused: true, reasonDeadline: true, reasonConflict: true}
+// reasonsInHeadline are the reasons that the headline already reports, through an Operation or an unavailable pod.
+var reasonsInHeadline = map[string]bool{reasonDenied: true, reasonPodRefused: true, reasonDeadline: true, reasonConflict: true}
 
-// summary derives the one line for people; Since stays while the state, the pod and the code do. Whatever needs a person is in it, and no set
-// is Stable then.
-func (v *view) summary(old v1alpha1.Summary, told []metav1.Condition) v1alpha1.Summary {
-	s := v.headline()
+// toSummary returns the status's one-line summary. It includes every problem that needs a user, and the set is not Stable then.
+// Since is kept while the state, the pod and the code stay the same.
+func (v *view) toSummary(old v1alpha1.Summary, problems []metav1.Condition) v1alpha1.Summary {
+	s := v.toHeadline()
 	stable := s.State == stateStable
-	for _, c := range told {
+	for _, c := range problems {
 		if c.Type == v1alpha1.ConditionDrainable {
 			continue // it is about a drain that nobody has requested, so nothing waits
 		}
-		seen := c.Type == v1alpha1.ConditionMembersVisible && c.Status != metav1.ConditionFalse
-		if seen || patient[c.Reason] || strings.Contains(s.WaitingFor, c.Message) || byPods[c.Reason] && !stable {
+		membersVisible := c.Type == v1alpha1.ConditionMembersVisible && c.Status != metav1.ConditionFalse
+		alreadyReported := strings.Contains(s.WaitingFor, c.Message) || (reasonsInHeadline[c.Reason] && !stable)
+		if membersVisible || needsNoAction[c.Reason] || alreadyReported {
 			continue
 		}
 		if stable {
@@ -82,9 +83,9 @@ func (v *view) summary(old v1alpha1.Summary, told []metav1.Condition) v1alpha1.S
 		if s.WaitingFor != "" {
 			s.WaitingFor += "; "
 		}
-		s.WaitingFor += v.brief(c)
+		s.WaitingFor += v.briefMessage(c)
 	}
-	if s.State == old.State && subject(s) == subject(old) && old.Since != nil {
+	if s.State == old.State && summarySubject(s) == summarySubject(old) && old.Since != nil {
 		s.Since = old.Since
 		return s
 	}
@@ -95,20 +96,22 @@ func (v *view) summary(old v1alpha1.Summary, told []metav1.Condition) v1alpha1.S
 	return s
 }
 
-// brief keeps only the first clause about members. Their errors and the advice would make kubectl's table several screens wide.
-func (v *view) brief(c metav1.Condition) string {
+// briefMessage returns the condition's message, but of MembersVisible only the first clause. The members' errors and the advice would make
+// kubectl's table several screens wide.
+func (v *view) briefMessage(c metav1.Condition) string {
 	if end := strings.IndexAny(c.Message, ";,"); end > 0 && c.Type == v1alpha1.ConditionMembersVisible {
 		return c.Message[:end] + "; see kubectl assent why " + v.in.Set.Name
 	}
 	return c.Message
 }
 
-func (v *view) headline() v1alpha1.Summary {
+// toHeadline returns the summary's state, and the most important thing that the set waits for.
+func (v *view) toHeadline() v1alpha1.Summary {
 	if problem := v.facts.revisions.problem; problem != nil {
 		return v1alpha1.Summary{State: stateInvalid, WaitingFor: problem.message}
 	}
 	working := v.firstOpen(func(o *v1alpha1.Operation) bool { return v1alpha1.InstanceState(o.Status.State).InFlight() })
-	if denied := v.denied(); denied != "" {
+	if denied := v.firstDenial(); denied != "" {
 		state := stateDenied
 		if working != nil {
 			state = workingStates[working.Spec.Type]
@@ -118,53 +121,54 @@ func (v *view) headline() v1alpha1.Summary {
 	if working != nil {
 		return v1alpha1.Summary{State: workingStates[working.Spec.Type], WaitingFor: waitreason.OperationForSet(working), Since: working.Status.Since}
 	}
-	return v.idle()
+	return v.idleHeadline()
 }
 
-// idle is the headline while nothing is in flight.
-func (v *view) idle() v1alpha1.Summary {
+// idleHeadline returns the headline while no step is in flight.
+func (v *view) idleHeadline() v1alpha1.Summary {
 	waiting := v.firstOpen(func(*v1alpha1.Operation) bool { return true })
 	switch {
 	case workload.FactsOf(v.in.Set).Suspended:
 		return v1alpha1.Summary{State: stateSuspended, WaitingFor: workload.FactsOf(v.in.Set).Problem}
 	case workload.FactsOf(v.in.Set).Observed:
 		return v1alpha1.Summary{State: stateObserving}
-	case v.paused():
+	case v.isPaused():
 		return v1alpha1.Summary{State: statePaused, WaitingFor: v.in.Set.PausedBy() + ": " + string(v.in.Set.Spec.Paused) + "; remove it to go on"}
 	case waiting != nil && (waiting.Status.Reason == "" || waiting.Status.Reason == acmrequest.CodeNotAsked):
 		return v1alpha1.Summary{State: workingStates[waiting.Spec.Type], WaitingFor: waitreason.OperationForSet(waiting)}
 	case waiting != nil:
 		return v1alpha1.Summary{State: stateWaiting, WaitingFor: waitreason.OperationForSet(waiting), Since: waiting.Status.Since}
 	case v.in.Taken != "":
-		return v1alpha1.Summary{State: stateWaiting, WaitingFor: v.taken()}
+		return v1alpha1.Summary{State: stateWaiting, WaitingFor: v.nameTakenMessage()}
 	case workload.FactsOf(v.in.Set).Refused != "":
 		return v1alpha1.Summary{State: stateWaiting, WaitingFor: workload.FactsOf(v.in.Set).Refused}
 	case v.pending:
-		return v1alpha1.Summary{State: v.direction(), WaitingFor: "Operations to be created"}
-	case v.facts.revisions.misfit != nil:
-		return v1alpha1.Summary{State: stateInvalid, WaitingFor: v.facts.revisions.misfit.message}
+		return v1alpha1.Summary{State: v.pendingState(), WaitingFor: "Operations to be created"}
+	case v.facts.revisions.canaryProblem != nil:
+		return v1alpha1.Summary{State: stateInvalid, WaitingFor: v.facts.revisions.canaryProblem.message}
 	}
-	if down := v.unavailable(); v.avail < v.wanted || down != "" {
+	down := v.describeUnavailablePods()
+	if v.available < v.wanted || down != "" {
 		return v1alpha1.Summary{State: stateRestoring, WaitingFor: down}
 	}
-	if claims := claimsAsWanted(v.in); claims.Status == metav1.ConditionFalse {
-		return v1alpha1.Summary{State: stateWaiting, WaitingFor: claims.Message}
+	if pvcs := pvcsAsWantedCondition(v.in); pvcs.Status == metav1.ConditionFalse {
+		return v1alpha1.Summary{State: stateWaiting, WaitingFor: pvcs.Message}
 	}
-	return v1alpha1.Summary{State: stateStable, WaitingFor: v.reminders()}
+	return v1alpha1.Summary{State: stateStable, WaitingFor: v.reminderMessage()}
 }
 
-// taken says what has a name that the set needs, and what ends that.
-func (v *view) taken() string {
-	if left := predecessors(v.in.Found); left != "" {
+// nameTakenMessage returns which object has a name that the set needs, and how that is resolved.
+func (v *view) nameTakenMessage() string {
+	if left := describeLeftovers(v.in.Found); left != "" {
 		return fmt.Sprintf("an earlier set %s has left %s; this goes on once Kubernetes has removed that", v.in.Set.Name, left)
 	}
 	return v.in.Taken + "; it is not this set's: delete it"
 }
 
-// reminders lists what only a person ends: canaries, an undo, an override.
-func (v *view) reminders() string {
+// reminderMessage lists the states that only a user can end: an override, an undo by spec.revision, and canaries.
+func (v *view) reminderMessage() string {
 	var lines []string
-	if o := v.override.active(); o != nil {
+	if o := v.override.activeOverride(); o != nil {
 		lines = append(lines, fmt.Sprintf("a break-glass override of %s is in force until %s", o.By, o.Until.UTC().Format("2006-01-02 15:04 MST")))
 	}
 	if r := v.in.Set.Spec.Revision; r != "" {
@@ -175,11 +179,11 @@ func (v *view) reminders() string {
 			lines = append(lines, fmt.Sprintf("canary %s runs on %s: make its template spec.template, or remove it", c.Name, c.Indices))
 		}
 	}
-	return few(lines)
+	return joinFew(lines)
 }
 
-// direction is where a set goes whose Operations are not made yet.
-func (v *view) direction() string {
+// pendingState returns the summary's state for a set whose Operations are not created yet.
+func (v *view) pendingState() string {
 	switch {
 	case v.exist < v.wanted:
 		return stateScalingOut
@@ -189,8 +193,8 @@ func (v *view) direction() string {
 	return stateUpdating
 }
 
-// paused says whether every open Operation is held by the set's pause.
-func (v *view) paused() bool {
+// isPaused reports whether every open Operation is held by the set's pause.
+func (v *view) isPaused() bool {
 	switch v.in.Set.Spec.Paused {
 	case v1alpha1.PausedAll:
 		return len(v.open) > 0
@@ -202,7 +206,7 @@ func (v *view) paused() bool {
 	return false
 }
 
-// firstOpen is the first open Operation that matches: scale-in before deployment before scale-out, then by name.
+// firstOpen returns the first open Operation that matches, or nil. The order is scale-in, swap, disruption, deployment, scale-out, then by name.
 func (v *view) firstOpen(match func(*v1alpha1.Operation) bool) *v1alpha1.Operation {
 	for _, t := range []v1alpha1.OperationType{v1alpha1.ScaleIn, v1alpha1.SwapPods, v1alpha1.Disrupt, v1alpha1.Deployment, v1alpha1.ScaleOut} {
 		for _, o := range v.open {
@@ -214,8 +218,8 @@ func (v *view) firstOpen(match func(*v1alpha1.Operation) bool) *v1alpha1.Operati
 	return nil
 }
 
-// denied names the first denied pod and its reason; empty when there is none.
-func (v *view) denied() string {
+// firstDenial returns the first denied pod and its reason, or "".
+func (v *view) firstDenial() string {
 	for _, o := range v.open {
 		for i := range o.Status.Instances {
 			if s := &o.Status.Instances[i]; s.State == v1alpha1.Denied {
@@ -226,9 +230,9 @@ func (v *view) denied() string {
 	return ""
 }
 
-// subject is the line's pod and code, without the message. While restoring it is the pod alone, since each new Pod
+// summarySubject returns the summary's pod and code, without the message. While restoring it returns only the pod, because each new Pod
 // waits for something else.
-func subject(s v1alpha1.Summary) string {
+func summarySubject(s v1alpha1.Summary) string {
 	fields := 2
 	if s.State == stateRestoring {
 		fields = 1
@@ -237,9 +241,9 @@ func subject(s v1alpha1.Summary) string {
 	return strings.Join(parts[:min(fields, len(parts))], ": ")
 }
 
-// unavailable says which wanted pods are missing, at most three by name. One whose Pods ended one after the other until a moment ago is among
-// them, though the newest serves: it may be the next.
-func (v *view) unavailable() string {
+// describeUnavailablePods lists the wanted pods that are unavailable, at most three by name. It includes a pod whose Pods have recently ended
+// several times in a row, even if the newest is available, because that one may end too.
+func (v *view) describeUnavailablePods() string {
 	var lines []string
 	for _, i := range v.facts.layout.wanted {
 		p := v.facts.desired.statefulPods[i]
@@ -247,11 +251,11 @@ func (v *view) unavailable() string {
 		case p == nil && !workload.Of(v.in.Set).Creates():
 			lines = append(lines, fmt.Sprintf("pod %d: %s has not created it yet", i, workload.FactsOf(v.in.Set).Maker))
 		case p == nil:
-		case !available(p):
+		case !countsAsAvailable(p):
 			lines = append(lines, p.Name+": "+cmp.Or(p.Status.Message, "not available"))
 		case p.Status.Ended != nil && p.Status.Ended.Times > 1:
 			lines = append(lines, fmt.Sprintf("%s: serves again, after %d Pods in a row that have ended: %s", p.Name, p.Status.Ended.Times, p.Status.Ended.Reason))
 		}
 	}
-	return few(lines)
+	return joinFew(lines)
 }

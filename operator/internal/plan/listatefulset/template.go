@@ -22,7 +22,7 @@ type Template struct {
 	Canonical []byte
 	// Decoded is the same as the API's type.
 	Decoded corev1.PodTemplateSpec
-	// Unknown is what that type lacks: fields of a newer Kubernetes, or typos. All are under spec.
+	// Unknown are the fields that this type lacks: those of a newer Kubernetes, or typos. All are under spec.
 	Unknown unknownfields.Fields
 }
 
@@ -39,7 +39,8 @@ func ReadTemplateAt(path string, raw []byte) (Template, error) {
 		return Template{}, fmt.Errorf("%s: %w", path, err)
 	}
 	t := Template{Canonical: canonical}
-	if t.Unknown, err = unknownfields.Decode(canonical, &t.Decoded); err != nil {
+	t.Unknown, err = unknownfields.Decode(canonical, &t.Decoded)
+	if err != nil {
 		return Template{}, fmt.Errorf("%s: %w", path, err)
 	}
 	// Only fields under spec reach the API server. Without containers, a misspelled name is the likely cause.
@@ -48,11 +49,11 @@ func ReadTemplateAt(path string, raw []byte) (Template, error) {
 			return Template{}, fmt.Errorf("%s: unknown field %q; correct or remove the field", path, field)
 		}
 	}
-	return t, check(path, &t.Decoded)
+	return t, validateTemplate(path, &t.Decoded)
 }
 
-// check refuses what can never run. The API server checks the rest when a Pod is created.
-func check(path string, t *corev1.PodTemplateSpec) error {
+// validateTemplate rejects a template that can never run, or uses a reserved label or annotation. The API server checks the rest when a Pod is created.
+func validateTemplate(path string, t *corev1.PodTemplateSpec) error {
 	if len(t.Spec.Containers) == 0 {
 		return fmt.Errorf("%s.spec.containers: at least one container is needed", path)
 	}
@@ -64,7 +65,8 @@ func check(path string, t *corev1.PodTemplateSpec) error {
 		values map[string]string
 	}{{"labels", t.Labels}, {"annotations", t.Annotations}} {
 		for _, k := range slices.Sorted(maps.Keys(m.values)) {
-			if strings.HasPrefix(k, reservedPrefix) && !(m.field == "annotations" && v1alpha1.IsSetting(k)) {
+			isSetting := m.field == "annotations" && v1alpha1.IsSetting(k)
+			if strings.HasPrefix(k, reservedPrefix) && !isSetting {
 				return fmt.Errorf("%s.metadata.%s[%s]: names under %s are the operator's own; choose another", path, m.field, k, reservedPrefix)
 			}
 		}
@@ -72,7 +74,7 @@ func check(path string, t *corev1.PodTemplateSpec) error {
 	return nil
 }
 
-// Canonical rewrites a JSON object with keys sorted and null members dropped. Numbers keep their text. It errs if raw
+// Canonical rewrites a JSON object with keys sorted and null members dropped. Numbers keep their text. It returns an error if raw
 // is not exactly one object.
 func Canonical(raw []byte) ([]byte, error) {
 	d := json.NewDecoder(bytes.NewReader(raw))

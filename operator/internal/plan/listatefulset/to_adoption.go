@@ -14,8 +14,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// Found is what carries the set's label and is not owned by this very set: an earlier set's of its name, or nobody's, as after a restore
-// from a backup, which brings no owners back.
+// Found has the objects that carry the set's label, but that this set does not own. They belong to an earlier set of the same name, or
+// have no owner, as after a restore from a backup.
 type Found struct {
 	Revisions    []v1alpha1.Revision
 	Indexes      []v1alpha1.PodIndex
@@ -30,64 +30,68 @@ type Adoption struct {
 	Indexes      []v1alpha1.PodIndex
 }
 
-// Empty says whether there is nothing to take over.
+// Empty reports whether there is nothing to take over.
 func (a Adoption) Empty() bool { return len(a.Revisions)+len(a.StatefulPods)+len(a.Indexes) == 0 }
 
-// toAdoption takes over what has no owner and fits. What names an owner, whoever that is, is never taken: its set lives, is being deleted, or
-// is gone, and then Kubernetes collects it. unfit says what stays without an owner, why, and what to do about it.
+// toAdoption returns the ownerless objects that fit the set. It never adopts an object with an owner: that owner exists, or else the garbage
+// collector deletes the object. unfit has a message for each ownerless object that is not adopted, with the reason and what to do.
 // Deleting restored objects and starting over would lose which volumes each pod has.
 func toAdoption(in Input) (a Adoption, unfit []string) {
 	for i := range in.Found.Revisions {
-		if r := &in.Found.Revisions[i]; ownerless(r) && r.Spec.Set == in.Set.Name {
-			a.Revisions = append(a.Revisions, *adopted(in.Set, r.DeepCopy()))
+		if r := &in.Found.Revisions[i]; isOwnerless(r) && r.Spec.Set == in.Set.Name {
+			a.Revisions = append(a.Revisions, *withSetAsOwner(in.Set, r.DeepCopy()))
 		}
 	}
-	for _, p := range preferred(in.Found.StatefulPods) {
-		if !ownerless(p) || p.Spec.Set != in.Set.Name {
+	for _, p := range sortByAdoptionOrder(in.Found.StatefulPods) {
+		if !isOwnerless(p) || p.Spec.Set != in.Set.Name {
 			continue
 		}
-		if why := misfit(in, a.StatefulPods, p); why != "" {
+		if why := adoptionObstacle(in, a.StatefulPods, p); why != "" {
 			unfit = append(unfit, fmt.Sprintf("StatefulPod %s has no owner and is not taken over: %s", p.Name, why))
 			continue
 		}
-		a.StatefulPods = append(a.StatefulPods, *adopted(in.Set, asRestored(in.Set, p)))
+		a.StatefulPods = append(a.StatefulPods, *withSetAsOwner(in.Set, asRestored(in.Set, p)))
 	}
 	for i := range in.Found.Indexes {
 		x := &in.Found.Indexes[i]
 		switch {
-		case !ownerless(x) || x.Spec.Set != in.Set.Name:
+		case !isOwnerless(x) || x.Spec.Set != in.Set.Name:
 		case x.Spec.Application != in.Set.ApplicationName():
 			unfit = append(unfit, fmt.Sprintf("PodIndex %s has no owner and is not taken over: it is of application %s; delete it: kubectl delete podindex %s",
 				x.Name, x.Spec.Application, x.Name))
 		default:
-			next := adopted(in.Set, x.DeepCopy())
-			next.Spec.SetGeneration, next.Spec.Maintenance = 0, nil // generations begin anew with the set, and nodes ask again
+			next := withSetAsOwner(in.Set, x.DeepCopy())
+			next.Spec.SetGeneration = 0 // the new set's generation starts over
+			next.Spec.Maintenance = nil // the maintenance controller adds its requests again
 			a.Indexes = append(a.Indexes, *next)
 		}
 	}
 	return a, unfit
 }
 
-// asRestored is a StatefulPod as it can be taken over. One without its status may be from another cluster: nobody knows what became of its
-// grant, and the nodes are others. Where members of the set have been up already, the ones that come later have missed what was written
-// since, or were removed for good: they start only once that is approved.
+// asRestored returns a copy of the StatefulPod to adopt. One without a status may come from another cluster, so its grant and its nodes
+// are dropped. If members of the set have been available already, it is also stopped until a start is approved: it has missed the writes
+// since then, or was removed for good.
 func asRestored(set *v1alpha1.LiStatefulSet, p *v1alpha1.StatefulPod) *v1alpha1.StatefulPod {
 	next := p.DeepCopy()
 	if p.Status.ObservedGeneration > 0 {
 		return next
 	}
-	next.Spec.Grant, next.Spec.Node, next.Spec.AvoidNodes, next.Spec.OutOfService = nil, "", nil, false
+	next.Spec.Grant = nil
+	next.Spec.Node = ""
+	next.Spec.AvoidNodes = nil
+	next.Spec.OutOfService = false
 	if set.Status.EverAvailable != "" {
 		next.Spec.State = v1alpha1.Stopped
 	}
 	return next
 }
 
-// restoredRestarts gives the restart ids of the Pods without an owner, by index.
+// restoredRestarts returns the restart ids of the ownerless Pods, by index.
 func restoredRestarts(pods []corev1.Pod) map[int32]string {
 	ids := map[int32]string{}
 	for i := range pods {
-		if pod := &pods[i]; ownerless(pod) {
+		if pod := &pods[i]; isOwnerless(pod) {
 			if index, ok := v1alpha1.IndexOf(pod.Labels); ok {
 				ids[index] = pod.Labels[v1alpha1.LabelRestart]
 			}
@@ -96,19 +100,20 @@ func restoredRestarts(pods []corev1.Pod) map[int32]string {
 	return ids
 }
 
-func ownerless(o metav1.Object) bool {
+// isOwnerless reports whether the object has no owner and is not being deleted.
+func isOwnerless(o metav1.Object) bool {
 	return len(o.GetOwnerReferences()) == 0 && o.GetDeletionTimestamp() == nil
 }
 
-func adopted[T metav1.Object](set *v1alpha1.LiStatefulSet, o T) T {
+func withSetAsOwner[T metav1.Object](set *v1alpha1.LiStatefulSet, o T) T {
 	o.SetOwnerReferences([]metav1.OwnerReference{*metav1.NewControllerRef(set, v1alpha1.GroupVersion.WithKind("LiStatefulSet"))})
 	return o
 }
 
-// preferred sorts the StatefulPods of each index so that the one with the data comes first. That is the oldest running
+// sortByAdoptionOrder returns the StatefulPods by index, and within an index the one with the data first. That is the oldest running
 // one, because a swap stops the old pod only after its replacement has been available. If all are stopped, it is the
 // newest.
-func preferred(statefulPods []v1alpha1.StatefulPod) []*v1alpha1.StatefulPod {
+func sortByAdoptionOrder(statefulPods []v1alpha1.StatefulPod) []*v1alpha1.StatefulPod {
 	list := make([]*v1alpha1.StatefulPod, len(statefulPods))
 	for i := range statefulPods {
 		list[i] = &statefulPods[i]
@@ -125,9 +130,9 @@ func preferred(statefulPods []v1alpha1.StatefulPod) []*v1alpha1.StatefulPod {
 	return list
 }
 
-// misfit says why an ownerless StatefulPod is not adopted, and what to do; empty if it fits. An adopted pod starts at
-// once. So it must be alone on its index, and its own claims must exist.
-func misfit(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) string {
+// adoptionObstacle returns why an ownerless StatefulPod is not adopted, and what to do; "" if it fits. An adopted pod starts at
+// once, so it must be alone on its index, and its own PVCs must exist.
+func adoptionObstacle(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) string {
 	remove := "delete it: kubectl delete statefulpod " + p.Name
 	if p.Spec.Application != in.Set.ApplicationName() {
 		return fmt.Sprintf("it is of application %s; %s", p.Spec.Application, remove)
@@ -145,15 +150,15 @@ func misfit(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) str
 		return ""
 	}
 	for _, name := range statefulpod.ClaimNames(p) {
-		if why := unusable(in, p, name); why != "" {
+		if why := describeUnusablePVC(in, p, name); why != "" {
 			return fmt.Sprintf("%s; restore that PVC as it was, or let the pod begin with an empty volume: kubectl delete statefulpod %s", why, p.Name)
 		}
 	}
 	return ""
 }
 
-// unusable says why a claim is not there for the pod; empty when it is.
-func unusable(in Input, p *v1alpha1.StatefulPod, name string) string {
+// describeUnusablePVC returns why the pod cannot use the named PVC, or "" if it can.
+func describeUnusablePVC(in Input, p *v1alpha1.StatefulPod, name string) string {
 	for i := range in.Claims {
 		c := &in.Claims[i]
 		if c.Name != name {
@@ -171,24 +176,24 @@ func unusable(in Input, p *v1alpha1.StatefulPod, name string) string {
 	return fmt.Sprintf("its PVC %s does not exist, or not with the label %s=%s", name, v1alpha1.LabelSet, in.Set.Name)
 }
 
-// predecessors names what an earlier set of this name has left and Kubernetes has yet to collect; empty when nothing.
-func predecessors(f Found) string {
+// describeLeftovers lists the objects of an earlier set of this name that are not garbage-collected yet; "" if there are none.
+func describeLeftovers(f Found) string {
 	var names []string
 	for i := range f.Revisions {
-		if !ownerless(&f.Revisions[i]) {
+		if !isOwnerless(&f.Revisions[i]) {
 			names = append(names, "Revision "+f.Revisions[i].Name)
 		}
 	}
 	for i := range f.Indexes {
-		if !ownerless(&f.Indexes[i]) {
+		if !isOwnerless(&f.Indexes[i]) {
 			names = append(names, "PodIndex "+f.Indexes[i].Name)
 		}
 	}
 	for i := range f.StatefulPods {
-		if !ownerless(&f.StatefulPods[i]) {
+		if !isOwnerless(&f.StatefulPods[i]) {
 			names = append(names, "StatefulPod "+f.StatefulPods[i].Name)
 		}
 	}
 	slices.Sort(names)
-	return few(names)
+	return joinFew(names)
 }

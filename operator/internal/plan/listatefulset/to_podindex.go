@@ -13,19 +13,19 @@ import (
 
 // IndexChanges is what changes in the set's blocks, in the order of the writes: Create, then Update. Both lists go from the
 // highest block down, so that a shrinking set is never seen with a low index absent and a higher one still wanted. Only
-// the anchor goes ahead.
+// the block of anchorBlock goes first.
 type IndexChanges struct {
 	Create []v1alpha1.PodIndex
 	Update []v1alpha1.PodIndex
 }
 
-// Empty says whether all PodIndexes are up to date.
+// Empty reports whether all PodIndexes are up to date.
 func (s IndexChanges) Empty() bool { return len(s.Create) == 0 && len(s.Update) == 0 }
 
-// desired is the desired state as the PodIndexes hold it now.
+// desired is the desired state as it is stored in the PodIndexes.
 type desired struct {
 	blocks map[int32]*v1alpha1.PodIndex
-	before map[int32]v1alpha1.StagedIndex
+	stored map[int32]v1alpha1.StagedIndex
 	// statefulPods has the newest StatefulPod of each index.
 	statefulPods map[int32]*v1alpha1.StatefulPod
 	// leaves has the indices whose pods are to leave their nodes.
@@ -37,7 +37,7 @@ type desired struct {
 func readDesired(in Input) desired {
 	s := desired{
 		blocks:       make(map[int32]*v1alpha1.PodIndex, len(in.Indexes)),
-		before:       make(map[int32]v1alpha1.StagedIndex, v1alpha1.BlockSize*len(in.Indexes)),
+		stored:       make(map[int32]v1alpha1.StagedIndex, v1alpha1.BlockSize*len(in.Indexes)),
 		statefulPods: statefulpod.Newest(in.StatefulPods),
 		leaves:       map[int32]bool{},
 		restored:     restoredRestarts(in.Pods),
@@ -46,7 +46,7 @@ func readDesired(in Input) desired {
 		x := &in.Indexes[i]
 		s.blocks[x.Spec.Block] = x
 		for _, e := range x.Spec.Indices {
-			s.before[e.Index] = e
+			s.stored[e.Index] = e
 		}
 		for m := range x.Spec.Maintenance {
 			s.leaves[x.Spec.Maintenance[m].Index] = true
@@ -55,15 +55,15 @@ func readDesired(in Input) desired {
 	return s
 }
 
-// top is one past the highest index in use. An index is in use if it is Present, or has a StatefulPod but no PodIndex.
-func (s desired) top(resting []*Block) int32 {
+// indexLimit returns the highest index in use, plus one. An index is in use if it is Present, or has a StatefulPod but no PodIndex.
+func (s desired) indexLimit(idle []*Block) int32 {
 	top := int32(0)
-	for _, b := range resting {
+	for _, b := range idle {
 		for _, r := range b.wanted {
 			top = max(top, r.Last+1)
 		}
 	}
-	for i, e := range s.before {
+	for i, e := range s.stored {
 		if e.Presence == v1alpha1.Present {
 			top = max(top, i+1)
 		}
@@ -80,41 +80,46 @@ func (s desired) top(resting []*Block) int32 {
 // Absent. It never touches spec.maintenance.
 func toPodIndexes(in Input, s desired, l layout, r revisions) IndexChanges {
 	next := map[int32][]v1alpha1.StagedIndex{}
-	for _, i := range s.known(l) {
+	for _, i := range s.knownIndices(l) {
 		next[i/v1alpha1.BlockSize] = append(next[i/v1alpha1.BlockSize], desiredIndex(i, s, l, r))
 	}
 	var out IndexChanges
 	blocks := s.highestFirst(next)
-	if first, found := anchor(in, s, l); found {
-		// A lost block above it would be created before the anchor is updated. It waits for the next plan.
-		blocks = slices.DeleteFunc(blocks, func(b int32) bool { return b == first || b > first && s.blocks[b] == nil && s.blocks[first] != nil })
+	if first, found := anchorBlock(in, s, l); found {
+		// Creates come before updates, so a missing block above the anchor would be written first. It waits for the next plan.
+		blocks = slices.DeleteFunc(blocks, func(b int32) bool {
+			wouldOvertake := b > first && s.blocks[b] == nil && s.blocks[first] != nil
+			return b == first || wouldOvertake
+		})
 		blocks = slices.Insert(blocks, 0, first)
 	}
 	for _, block := range blocks {
-		old, indices := s.blocks[block], next[block]
+		old := s.blocks[block]
+		indices := next[block]
 		switch {
-		case in.rests(block):
+		case in.isIdleBlock(block):
 		case old == nil:
 			out.Create = append(out.Create, newPodIndex(in.Set, block, indices))
 		case old.Spec.SetGeneration != in.Set.Generation || !slices.Equal(old.Spec.Indices, indices):
 			changed := old.DeepCopy()
-			changed.Spec.SetGeneration, changed.Spec.Indices = in.Set.Generation, indices
+			changed.Spec.SetGeneration = in.Set.Generation
+			changed.Spec.Indices = indices
 			out.Update = append(out.Update, *changed)
 		}
 	}
 	return out
 }
 
-// known lists, ascending, the indices that are wanted, are in a PodIndex, or have a StatefulPod.
-func (s desired) known(l layout) []int32 {
+// knownIndices lists, ascending, the indices that are wanted, are in a PodIndex, or have a StatefulPod.
+func (s desired) knownIndices(l layout) []int32 {
 	all := slices.Clone(l.wanted)
-	for i := range s.before {
-		if !l.wants(i) {
+	for i := range s.stored {
+		if !l.wantsIndex(i) {
 			all = append(all, i)
 		}
 	}
 	for i := range s.statefulPods {
-		if _, seen := s.before[i]; !seen && !l.wants(i) {
+		if _, seen := s.stored[i]; !seen && !l.wantsIndex(i) {
 			all = append(all, i)
 		}
 	}
@@ -130,40 +135,43 @@ func (s desired) highestFirst(next map[int32][]v1alpha1.StagedIndex) []int32 {
 	return slices.Compact(blocks)
 }
 
-// desiredIndex is what is wanted of one index.
+// desiredIndex returns the PodIndex entry for one index.
 func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedIndex {
-	old := s.before[i]
+	old := s.stored[i]
 	switch {
 	case l.leaving[i]:
 		old.Canary = ""
 		return old
-	case !l.wants(i):
+	case !l.wantsIndex(i):
 		return v1alpha1.StagedIndex{Index: i, Presence: v1alpha1.Absent}
 	}
 	pod := s.statefulPods[i]
 	return workload.Of(l.set).Member(l.set, workload.Member{
-		BySpec: v1alpha1.StagedIndex{Index: i, Presence: v1alpha1.Present, Canary: l.canary[i], Revision: r.of(l.canary[i], old, pod), Restart: restartOf(i, s, l)},
-		Pod:    pod, Available: pod != nil && available(pod), Leaves: s.leaves[i],
+		BySpec: v1alpha1.StagedIndex{Index: i, Presence: v1alpha1.Present, Canary: l.canary[i], Revision: r.revisionFor(l.canary[i], old, pod), Restart: restartOf(i, s, l)},
+		Pod:    pod, Available: pod != nil && countsAsAvailable(pod), Leaves: s.leaves[i],
 	})
 }
 
-// restartOf is the id of the last restart that was asked of the index. A pod recreated is made for the one that is asked for
-// now, so that it is not restarted for it.
+// restartOf returns the id of the last restart that was requested for the index. A recreated pod gets the id that is requested
+// now, so that it is not restarted again.
 func restartOf(i int32, s desired, l layout) string {
-	old, pod := s.before[i], s.statefulPods[i]
-	id, asked := old.Restart, ""
+	old := s.stored[i]
+	pod := s.statefulPods[i]
+	id := old.Restart
+	asked := ""
 	switch {
 	case l.restart != "" && (len(l.restarted) == 0 || l.restarted.Has(i)):
-		id, asked = l.restart, l.restart
+		id = l.restart
+		asked = l.restart
 	case old.Presence != v1alpha1.Present && pod != nil:
-		id = pod.Spec.Restart // back before it was gone
+		id = pod.Spec.Restart // the index is wanted again before its StatefulPod was deleted
 	case old.Presence != v1alpha1.Present:
 		id = s.restored[i]
 	}
 	if pod == nil {
 		return id
 	}
-	return l.remounts.restart(pod, id, asked)
+	return l.remounts.restartID(pod, id, asked)
 }
 
 func newPodIndex(set *v1alpha1.LiStatefulSet, block int32, indices []v1alpha1.StagedIndex) v1alpha1.PodIndex {

@@ -16,8 +16,8 @@ import (
 // its syncFrequency of one minute. A PVC does not tell whether its driver can do that.
 const onlineGrowth = 3 * time.Minute
 
-// remountID is the restart id for volumes that grow. It has a checksum of their sizes, so that a pod restarts once for a size
-// even if that does not help, and one of the id in spec.restart, whose place it takes.
+// remountID matches the restart id for growing volumes. Its first checksum is that of their sizes, so that a pod restarts only once for a size
+// even if that does not help. The second is that of the id in spec.restart, which this id replaces.
 var remountID = regexp.MustCompile(`^grow-([0-9a-f]{8})-([0-9a-f]{8})$`)
 
 // remounts are the pods whose file systems grow only when they are mounted again.
@@ -28,8 +28,10 @@ type remounts struct {
 	next time.Time
 }
 
+// toRemounts finds the pods whose file systems have waited longer than onlineGrowth to be resized.
 func toRemounts(in Input, s desired) remounts {
-	out, growing := remounts{sizes: map[int32]string{}}, map[string]*corev1.PersistentVolumeClaim{}
+	out := remounts{sizes: map[int32]string{}}
+	growing := map[string]*corev1.PersistentVolumeClaim{}
 	for i := range in.Claims {
 		c := &in.Claims[i]
 		if has, bound := c.Status.Capacity[corev1.ResourceStorage]; bound && has.Cmp(*c.Spec.Resources.Requests.Storage()) < 0 {
@@ -40,22 +42,23 @@ func toRemounts(in Input, s desired) remounts {
 		return out
 	}
 	for index, p := range s.statefulPods {
-		switch since, waits := waitsForMount(p, growing); {
+		since, waits := waitsForMount(p, growing)
+		switch {
 		case !waits:
 		case in.Now.Before(since.Add(onlineGrowth)):
-			out.next = earlier(out.next, since.Add(onlineGrowth))
+			out.next = earlierDeadline(out.next, since.Add(onlineGrowth))
 		default:
 			sizes := ""
 			for i := range p.Spec.Claims {
 				sizes += p.Spec.Claims[i].Spec.Resources.Requests.Storage().String() + " "
 			}
-			out.sizes[index] = checksum(sizes)
+			out.sizes[index] = crc32Hex(sizes)
 		}
 	}
 	return out
 }
 
-// waitsForMount says since when all of a pod's PVCs that grow wait for their node only. Then one restart serves them all.
+// waitsForMount reports whether all growing PVCs of a pod wait only for their node, and since when. One restart then resizes them all.
 func waitsForMount(p *v1alpha1.StatefulPod, growing map[string]*corev1.PersistentVolumeClaim) (since time.Time, waits bool) {
 	for i, name := range statefulpod.ClaimNames(p) {
 		c := growing[name]
@@ -66,14 +69,15 @@ func waitsForMount(p *v1alpha1.StatefulPod, growing map[string]*corev1.Persisten
 		if pending == nil || !c.Spec.Resources.Requests.Storage().Equal(*p.Spec.Claims[i].Spec.Resources.Requests.Storage()) {
 			return time.Time{}, false
 		}
-		if waits = true; pending.LastTransitionTime.After(since) {
+		waits = true
+		if pending.LastTransitionTime.After(since) {
 			since = pending.LastTransitionTime.Time
 		}
 	}
 	return since, waits
 }
 
-// resizePending is the condition by which a PVC says that its volume has grown, and its file system has not; nil without one.
+// resizePending returns the PVC's condition FileSystemResizePending if it is True: the volume has grown, and its file system has not.
 func resizePending(c *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClaimCondition {
 	for i := range c.Status.Conditions {
 		if found := &c.Status.Conditions[i]; found.Type == corev1.PersistentVolumeClaimFileSystemResizePending && found.Status == corev1.ConditionTrue {
@@ -83,18 +87,23 @@ func resizePending(c *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClai
 	return nil
 }
 
-// restart gives a pod's restart id. Apart from its volumes it would be id. Asked is that of spec.restart, if that names the pod.
-func (r remounts) restart(p *v1alpha1.StatefulPod, id, asked string) string {
+// restartID returns the pod's restart id, including restarts for its volumes. id is the result without those, and requested is
+// the id in spec.restart if that applies to the pod.
+func (r remounts) restartID(p *v1alpha1.StatefulPod, id, requested string) string {
 	approved := remountID.FindStringSubmatch(p.Spec.Restart)
-	// A restart for volumes that was approved also stands for spec.restart. One that was not approved is dropped here, and
-	// comes back below while it is needed.
-	if asked == "" && remountID.MatchString(id) || asked != "" && approved != nil && approved[2] == checksum(asked) {
+	// An approved restart for volumes also fulfills spec.restart. One that was not approved is dropped here, and
+	// is added again below while it is needed.
+	onlyForVolumes := requested == "" && remountID.MatchString(id)
+	approvedCoversRequest := requested != "" && approved != nil && approved[2] == crc32Hex(requested)
+	if onlyForVolumes || approvedCoversRequest {
 		id = p.Spec.Restart
 	}
-	if sizes, due := r.sizes[p.Spec.Index]; due && !(id == p.Spec.Restart && approved != nil && approved[1] == sizes) {
-		return fmt.Sprintf("grow-%s-%s", sizes, checksum(asked))
+	sizes, due := r.sizes[p.Spec.Index]
+	approvedForSizes := id == p.Spec.Restart && approved != nil && approved[1] == sizes
+	if due && !approvedForSizes {
+		return fmt.Sprintf("grow-%s-%s", sizes, crc32Hex(requested))
 	}
 	return id
 }
 
-func checksum(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text))) }
+func crc32Hex(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text))) }

@@ -22,12 +22,12 @@ const hashLength = 10
 type revisions struct {
 	// baseline is spec.revision or that of spec.template.
 	baseline revision
-	// canaries by name; one whose template cannot be used has no update.
+	// canaries has each canary's revision by name. That of a canary with an invalid template has no update.
 	canaries map[string]revision
 	// create are the Revisions to make.
 	create []v1alpha1.Revision
-	// problem says why the baseline cannot be used; misfit says why a canary cannot.
-	problem, misfit *specProblem
+	// problem says why the baseline cannot be used; canaryProblem says why a canary cannot.
+	problem, canaryProblem *specProblem
 }
 
 // revision is what some of the pods are to run.
@@ -40,11 +40,11 @@ type revision struct {
 	template Template
 }
 
-// specProblem is what a user has to mend.
+// specProblem is a problem that a user has to fix, as a condition's reason and message.
 type specProblem struct{ reason, message string }
 
 // RevisionName names the Revision of a canonical template: <set>-<hash>, and <set>-<hash>-<attempt> when another
-// content already has that name. The name is a label of the pods: where it would be too long, the hash gives way.
+// content already has that name. The name is a label of the pods: if it would be too long, the hash is shortened.
 func RevisionName(set string, canonical []byte, attempt int) string {
 	sum := sha256.Sum256(canonical)
 	name := set + "-" + hex.EncodeToString(sum[:])[:hashLength]
@@ -55,14 +55,14 @@ func RevisionName(set string, canonical []byte, attempt int) string {
 	return name
 }
 
-// toRevisions finds the Revision of each template by content, not by name, so that an equal one is never made twice.
+// toRevisions finds the Revision of each template by content, not by name, so that an equal one is never created twice.
 func toRevisions(in Input, s desired) revisions {
 	if name := workload.FactsOf(in.Set).Revision; name != "" {
 		return namedRevision(in, name)
 	}
 	a := newArchive(in, s)
 	r := revisions{canaries: map[string]revision{}}
-	r.baseline, r.problem = a.baseline()
+	r.baseline, r.problem = a.baselineRevision()
 	if r.problem != nil {
 		return r
 	}
@@ -75,12 +75,12 @@ func toRevisions(in Input, s desired) revisions {
 		t, err := ReadTemplateAt("spec.canaries["+c.Name+"].template", c.Template.Raw)
 		if err != nil {
 			r.canaries[c.Name] = revision{}
-			if r.misfit == nil {
-				r.misfit = &specProblem{reasonTemplateInvalid, err.Error() + "; its pods stay on what they have"}
+			if r.canaryProblem == nil {
+				r.canaryProblem = &specProblem{reasonTemplateInvalid, err.Error() + "; its pods stay on what they have"}
 			}
 			continue
 		}
-		r.canaries[c.Name] = a.orMarked(a.find(t, last[c.Name]))
+		r.canaries[c.Name] = a.includeRestartMarked(a.findOrCreate(t, last[c.Name]))
 	}
 	r.create = a.create
 	return r
@@ -104,7 +104,7 @@ func newArchive(in Input, s desired) *archive {
 			a.byContent[string(canonical)] = append(a.byContent[string(canonical)], r.Name)
 		}
 	}
-	for _, e := range s.before {
+	for _, e := range s.stored {
 		a.desired[e.Revision] = true
 	}
 	for _, b := range in.Resting {
@@ -115,31 +115,31 @@ func newArchive(in Input, s desired) *archive {
 	return a
 }
 
-// baseline is spec.revision if that is named, and otherwise the Revision of spec.template.
-func (a *archive) baseline() (revision, *specProblem) {
+// baselineRevision returns the Revision that spec.revision names, or else that of spec.template.
+func (a *archive) baselineRevision() (revision, *specProblem) {
 	set := a.in.Set
 	if set.Spec.Revision == "" {
 		t, err := ReadTemplate(set.Spec.Template.Raw)
 		if err != nil {
 			return revision{}, &specProblem{reasonTemplateInvalid, err.Error()}
 		}
-		return a.orMarked(a.find(t, set.Status.UpdateRevision)), nil
+		return a.includeRestartMarked(a.findOrCreate(t, set.Status.UpdateRevision)), nil
 	}
 	named := a.byName[set.Spec.Revision]
 	if named == nil {
 		return revision{}, &specProblem{reasonRevisionNotFound, fmt.Sprintf(
-			"spec.revision: this set has no Revision %s; write one of %s, or remove the field to run spec.template", set.Spec.Revision, a.names())}
+			"spec.revision: this set has no Revision %s; write one of %s, or remove the field to run spec.template", set.Spec.Revision, a.listNames())}
 	}
 	t, err := ReadTemplateAt("Revision "+named.Name, named.Spec.Template.Raw)
 	if err != nil {
 		return revision{}, &specProblem{reasonTemplateInvalid, err.Error()}
 	}
-	r := a.find(t, named.Name)
+	r := a.findOrCreate(t, named.Name)
 	return r, nil
 }
 
-// names lists the set's Revisions, the one last used first.
-func (a *archive) names() string {
+// listNames lists the set's Revisions, the one last used first.
+func (a *archive) listNames() string {
 	list := slices.Clone(a.in.Revisions)
 	slices.SortFunc(list, func(a, b v1alpha1.Revision) int { return byLastUse(&b, &a) })
 	names := make([]string, len(list))
@@ -149,9 +149,9 @@ func (a *archive) names() string {
 	return strings.Join(names, ", ")
 }
 
-// find is the Revision of a template. Of several equal ones it is the one last wanted, else one in use; when there is
-// none it is to be made.
-func (a *archive) find(t Template, last string) revision {
+// findOrCreate returns the Revision of a template. Of several equal ones it prefers last, and then one in use. If there is
+// none, it plans to create one.
+func (a *archive) findOrCreate(t Template, last string) revision {
 	r := revision{equal: map[string]bool{}, template: t}
 	equal := a.byContent[string(t.Canonical)]
 	for _, n := range equal {
@@ -162,17 +162,19 @@ func (a *archive) find(t Template, last string) revision {
 		r.update = last
 	case len(equal) > 0:
 		inUse := slices.DeleteFunc(slices.Clone(equal), func(n string) bool { return !a.desired[n] })
-		if r.update = shortest(inUse); r.update == "" {
-			r.update = shortest(equal)
+		r.update = shortestName(inUse)
+		if r.update == "" {
+			r.update = shortestName(equal)
 		}
 	default:
-		r.update = a.make(t.Canonical)
+		r.update = a.addRevision(t.Canonical)
 		r.equal[r.update] = true
 	}
 	return r
 }
 
-func (a *archive) make(canonical []byte) string {
+// addRevision plans to create a Revision under the first free name, and returns that name.
+func (a *archive) addRevision(canonical []byte) string {
 	attempt := 0
 	for a.byName[RevisionName(a.in.Set.Name, canonical, attempt)] != nil {
 		attempt++
@@ -184,18 +186,19 @@ func (a *archive) make(canonical []byte) string {
 	return r.Name
 }
 
-// shortest is the shortest name, then the first: the one without a suffix. It is empty for none.
-func shortest(names []string) string {
+// shortestName returns the shortest name, which is the one without a suffix. Of equally short ones it returns the first in order, and "" for none.
+func shortestName(names []string) string {
 	best := ""
 	for _, n := range names {
-		if best == "" || len(n) < len(best) || len(n) == len(best) && n < best {
+		winsTie := len(n) == len(best) && n < best
+		if best == "" || len(n) < len(best) || winsTie {
 			best = n
 		}
 	}
 	return best
 }
 
-// NewRevision is the Revision of a canonical template. The set becomes its controlling owner when it is created.
+// NewRevision returns the Revision of a canonical template, with the set as its controlling owner.
 func NewRevision(set *v1alpha1.LiStatefulSet, canonical []byte, attempt int) *v1alpha1.Revision {
 	return &v1alpha1.Revision{
 		ObjectMeta: ownMeta(set, RevisionName(set.Name, canonical, attempt)),
@@ -203,7 +206,7 @@ func NewRevision(set *v1alpha1.LiStatefulSet, canonical []byte, attempt int) *v1
 	}
 }
 
-// wantedOf is what the members of a canary are to run; the baseline for no name.
+// wantedOf returns the revision for the members of a canary, or the baseline if canary is empty.
 func (r revisions) wantedOf(canary string) revision {
 	if canary == "" {
 		return r.baseline
@@ -211,9 +214,9 @@ func (r revisions) wantedOf(canary string) revision {
 	return r.canaries[canary]
 }
 
-// of is the Revision that an index is to run: what it has already if the content is the wanted one. Members of a canary
-// that cannot be used stay as they are.
-func (r revisions) of(canary string, desired v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
+// revisionFor returns the Revision that an index should run. The index keeps its Revision if that has the wanted content, or if
+// its canary's template is invalid.
+func (r revisions) revisionFor(canary string, desired v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
 	want := r.wantedOf(canary)
 	switch {
 	case want.equal[desired.Revision]:

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // Scale lets a PDB with maxUnavailable or a percentage count the set's pods.
@@ -38,22 +37,31 @@ const (
 	markFor   = 2 * time.Minute
 )
 
-// Empty says whether there is nothing to write.
+// Empty reports whether there is nothing to write.
 func (s Scale) Empty() bool { return len(s.StatefulPods) == 0 && s.Pod == nil }
 
+// toScale plans the replicas of the StatefulPods, if a PDB that selects the set's pods needs them.
 func toScale(in Input, s desired, l layout) Scale {
 	replicas := Replicas(in.Set)
-	needed, behind := false, false
+	needed := false
+	behind := false
 	for i := range in.Budgets {
-		if b := &in.Budgets[i]; needsScale(b) && (workload.Selects(b, in.Pods...) || slices.ContainsFunc(in.Resting, selectedBy(b))) {
-			allowed := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
-			needed, behind = true, behind || b.Status.ExpectedPods < replicas || allowed != nil && allowed.Reason == policyv1.SyncFailedReason
+		b := &in.Budgets[i]
+		if !needsScale(b) || !selectsPodsOfSet(in, b) {
+			continue
+		}
+		needed = true
+		allowed := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
+		syncFailed := allowed != nil && allowed.Reason == policyv1.SyncFailedReason
+		if b.Status.ExpectedPods < replicas || syncFailed {
+			behind = true
 		}
 	}
 	if !needed {
 		return Scale{}
 	}
-	out, first := Scale{}, firstStatefulPod(in, s, l)
+	out := Scale{}
+	first := firstStatefulPod(in, s, l)
 	write := func(p *v1alpha1.StatefulPod, n int32) {
 		if p.Spec.Replicas != n {
 			next := p.DeepCopy()
@@ -70,15 +78,17 @@ func toScale(in Input, s desired, l layout) Scale {
 		}
 	}
 	if first != nil && (behind || first.Spec.Replicas != replicas) {
-		out.mark(in, first)
+		out.markPod(in, first)
 	}
 	return out
 }
 
-func (s *Scale) mark(in Input, first *v1alpha1.StatefulPod) {
+// markPod plans to annotate the first StatefulPod's Pod, which makes the disruption controller count again.
+func (s *Scale) markPod(in Input, first *v1alpha1.StatefulPod) {
 	s.Mark = strconv.Itoa(int(Replicas(in.Set)))
 	if age := in.Now.Sub(first.CreationTimestamp.Time); age < markFor {
-		s.Mark, s.next = s.Mark+" after "+age.Truncate(markEvery).String(), in.Now.Add(markEvery)
+		s.Mark = s.Mark + " after " + age.Truncate(markEvery).String()
+		s.next = in.Now.Add(markEvery)
 	}
 	for i := range in.Pods {
 		if pod := &in.Pods[i]; metav1.IsControlledBy(pod, first) && pod.Annotations[v1alpha1.AnnotationReplicas] != s.Mark {
@@ -87,18 +97,17 @@ func (s *Scale) mark(in Input, first *v1alpha1.StatefulPod) {
 	}
 }
 
-// needsScale is false only for a minAvailable that is a number (getExpectedPodCount in the disruption controller).
+// needsScale reports whether the PDB depends on its pods' controllers' scale. Only a minAvailable that is a number does not
+// (getExpectedPodCount in the disruption controller).
 func needsScale(b *policyv1.PodDisruptionBudget) bool {
-	return b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String
+	hasPercentage := b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String
+	return b.Spec.MaxUnavailable != nil || hasPercentage
 }
 
-func selectedBy(b *policyv1.PodDisruptionBudget) func(*Block) bool {
-	return func(r *Block) bool { return slices.Contains(r.selectedBy, b.Name) }
-}
-
-// firstStatefulPod is that of the lowest wanted index; nil if there is none, or if its block is idle.
+// firstStatefulPod returns the StatefulPod of the lowest wanted index. It returns nil if there is none, or if its block is idle.
 func firstStatefulPod(in Input, s desired, l layout) *v1alpha1.StatefulPod {
-	if len(l.wanted) == 0 || slices.ContainsFunc(in.Resting, func(b *Block) bool { return len(b.wanted) > 0 && b.wanted[0].First < l.wanted[0] }) {
+	hasLowerIndex := func(b *Block) bool { return len(b.wanted) > 0 && b.wanted[0].First < l.wanted[0] }
+	if len(l.wanted) == 0 || slices.ContainsFunc(in.Resting, hasLowerIndex) {
 		return nil
 	}
 	return s.statefulPods[l.wanted[0]]

@@ -20,17 +20,17 @@ import (
 // FieldOwner owns the fields of what this plan applies.
 const FieldOwner = "assent-listatefulset"
 
-// services is what is to become of the set's Services.
+// services are the writes to the set's Services, and their problems.
 type services struct {
 	apply, remove []corev1.Service
 	// problem says why one of them is not as wanted.
 	problem *specProblem
-	// unfit says why the user's own Service gives the pods no names. Many sets need none, so nothing stalls for it.
-	unfit string
+	// noDNSNames says why the user's own Service gives the pods no DNS names. Many sets need none, so this does not stall the set.
+	noDNSNames string
 }
 
-// toServices wants the governing Service and, if the spec asks for one, that of the clients. Others that the set made before
-// are removed. One of somebody else is left alone.
+// toServices plans the governing Service and, if the spec has clientService, the one for clients. It removes other Services that the set
+// controls, and leaves those of other owners alone.
 func toServices(in Input, r revisions) services {
 	have := map[string]*corev1.Service{}
 	for i := range in.Services {
@@ -38,14 +38,14 @@ func toServices(in Input, r revisions) services {
 	}
 	var s services
 	wanted := map[string]bool{in.Set.Name: true}
-	s.govern(in.Set, r, have)
+	s.planGoverningService(in.Set, r, have)
 	if c := in.Set.Spec.ClientService; c != nil {
 		name := clientServiceName(in.Set)
 		wanted[name] = true
 		ports := clientPorts(c, r.baseline.template)
 		switch {
 		case len(ports) > 0:
-			s.want(in.Set, clientService(in.Set, name, ports), have[name])
+			s.applyIfNeeded(in.Set, clientService(in.Set, name, ports), have[name])
 		case r.problem == nil && s.problem == nil:
 			s.problem = &specProblem{reasonServiceInvalid, "spec.clientService.ports: no container of spec.template names a port, so write those that clients use"}
 		}
@@ -58,46 +58,51 @@ func toServices(in Input, r revisions) services {
 	return s
 }
 
-// govern sees to the Service under which the pods get their names. One that spec.serviceName names is never made here: it
+// planGoverningService plans the Service that gives the pods their DNS names. It never creates one that spec.serviceName names: that one
 // may come later in the same manifest, or serve other sets too.
-func (s *services) govern(set *v1alpha1.LiStatefulSet, r revisions, have map[string]*corev1.Service) {
-	name, template := set.GoverningService(), &r.baseline.template.Decoded
-	old, named := have[name], set.Spec.ServiceName != ""
-	if old == nil && !named || old != nil && name == set.Name && ours(set, old) {
-		s.want(set, governingService(set), old)
+func (s *services) planGoverningService(set *v1alpha1.LiStatefulSet, r revisions, have map[string]*corev1.Service) {
+	name := set.GoverningService()
+	template := &r.baseline.template.Decoded
+	old := have[name]
+	named := set.Spec.ServiceName != ""
+	isMissingDefault := old == nil && !named
+	isOwn := old != nil && name == set.Name && belongsToSet(set, old)
+	if isMissingDefault || isOwn {
+		s.applyIfNeeded(set, governingService(set), old)
 		return
 	}
-	why := givesNoNames(old, labels.Merge(template.Labels, ownMeta(set, name).Labels))
+	why := whyNoDNSNames(old, labels.Merge(template.Labels, ownMeta(set, name).Labels))
+	usesOtherSubdomain := template.Spec.Subdomain != "" && template.Spec.Subdomain != name
 	switch {
-	case why == "", r.problem != nil, cmp.Or(template.Spec.Subdomain, name) != name:
+	case why == "", r.problem != nil, usesOtherSubdomain:
 	case named:
-		s.unfit = fmt.Sprintf("spec.serviceName: Service %s %s; for DNS names the pods need it with clusterIP: None and a selector of their labels", name, why)
+		s.noDNSNames = fmt.Sprintf("spec.serviceName: Service %s %s; for DNS names the pods need it with clusterIP: None and a selector of their labels", name, why)
 	default:
 		s.problem = &specProblem{reasonServiceTaken, fmt.Sprintf("Service %s exists and is not this set's, and it %s. "+
 			"If the pods need no DNS names, write spec.serviceName: %[1]s; else create the set with a headless Service in spec.serviceName", name, why)}
 	}
 }
 
-// givesNoNames says why a Service gives pods with these labels no DNS names; empty when it does. Kubernetes promises them
+// whyNoDNSNames says why a Service gives pods with these labels no DNS names; empty when it does. Kubernetes promises them
 // under a headless Service only ("DNS for Services and Pods"). Without a selector, its owner writes the endpoints.
-func givesNoNames(s *corev1.Service, pod map[string]string) string {
+func whyNoDNSNames(s *corev1.Service, pod map[string]string) string {
 	switch {
 	case s == nil:
 		return "does not exist"
 	case s.Spec.ClusterIP != corev1.ClusterIPNone:
 		return "is not headless"
-	case !carries(pod, s.Spec.Selector):
+	case !hasLabels(pod, s.Spec.Selector):
 		return fmt.Sprintf("selects other pods (%s)", labels.Set(s.Spec.Selector))
 	}
 	return ""
 }
 
-// want applies a Service unless it is as wanted or another's.
-func (s *services) want(set *v1alpha1.LiStatefulSet, want corev1.Service, old *corev1.Service) {
+// applyIfNeeded plans to apply a Service, unless it is up to date or belongs to somebody else.
+func (s *services) applyIfNeeded(set *v1alpha1.LiStatefulSet, want corev1.Service, old *corev1.Service) {
 	switch {
 	case old == nil:
 		s.apply = append(s.apply, want)
-	case !ours(set, old):
+	case !belongsToSet(set, old):
 		if s.problem == nil {
 			s.problem = &specProblem{reasonServiceTaken, fmt.Sprintf(
 				"Service %s exists and is not this set's, so clients have none; write another name into spec.clientService.name", want.Name)}
@@ -107,13 +112,14 @@ func (s *services) want(set *v1alpha1.LiStatefulSet, want corev1.Service, old *c
 	}
 }
 
-// ours says whether what has a name that the set needs is its own: owned by it, or made for a set of its name and nobody's, as after a restore
+// belongsToSet reports whether the set controls the object, or the object has the set's label and no owner, as after a restore
 // from a backup.
-func ours(set *v1alpha1.LiStatefulSet, o metav1.Object) bool {
-	return metav1.IsControlledBy(o, set) || ownerless(o) && o.GetLabels()[v1alpha1.LabelSet] == set.Name
+func belongsToSet(set *v1alpha1.LiStatefulSet, o metav1.Object) bool {
+	isRestored := isOwnerless(o) && o.GetLabels()[v1alpha1.LabelSet] == set.Name
+	return metav1.IsControlledBy(o, set) || isRestored
 }
 
-// ServiceNames are the names of the Services that the set wants.
+// ServiceNames returns the names of the Services that the set needs.
 func ServiceNames(set *v1alpha1.LiStatefulSet) []string {
 	if set.Spec.ClientService == nil {
 		return []string{set.GoverningService()}
@@ -128,22 +134,22 @@ func clientServiceName(set *v1alpha1.LiStatefulSet) string {
 	return set.Name + "-client"
 }
 
-// governingService is headless and named as the set: one DNS name a pod, published before the pod is ready because members
-// of a cluster have to find each other first.
+// governingService returns the headless Service with the set's name. It publishes each pod's DNS name before the pod is ready, because
+// the members of a cluster have to find each other first.
 func governingService(set *v1alpha1.LiStatefulSet) corev1.Service {
 	return corev1.Service{ObjectMeta: ownMeta(set, set.Name), Spec: corev1.ServiceSpec{
 		ClusterIP: corev1.ClusterIPNone, PublishNotReadyAddresses: true, Selector: map[string]string{v1alpha1.LabelSet: set.Name},
 	}}
 }
 
-// clientService leads to pods that are Ready only.
+// clientService returns the Service for clients, which routes only to Ready pods.
 func clientService(set *v1alpha1.LiStatefulSet, name string, ports []corev1.ServicePort) corev1.Service {
 	return corev1.Service{ObjectMeta: ownMeta(set, name), Spec: corev1.ServiceSpec{
 		Ports: ports, Selector: map[string]string{v1alpha1.LabelSet: set.Name},
 	}}
 }
 
-// ownMeta is the metadata of what belongs to the set and goes with it.
+// ownMeta returns the metadata for an object that the set controls.
 func ownMeta(set *v1alpha1.LiStatefulSet, name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{
 		Name: name, Namespace: set.Namespace,
@@ -154,7 +160,7 @@ func ownMeta(set *v1alpha1.LiStatefulSet, name string) metav1.ObjectMeta {
 	}
 }
 
-// clientPorts are those of the spec, or else all that the template's containers name, each once.
+// clientPorts returns the ports of spec.clientService, or else every distinct port of the template's containers.
 func clientPorts(c *v1alpha1.ClientService, t Template) []corev1.ServicePort {
 	var ports []corev1.ServicePort
 	add := func(name string, protocol corev1.Protocol, port int32, target intstr.IntOrString) {
@@ -186,9 +192,10 @@ func clientPorts(c *v1alpha1.ClientService, t Template) []corev1.ServicePort {
 
 // serviceIsAsWanted compares only our fields. A type, annotation or port that somebody else added is kept.
 func serviceIsAsWanted(have, want *corev1.Service) bool {
-	if !carries(have.Labels, want.Labels) || !maps.Equal(have.Spec.Selector, want.Spec.Selector) ||
-		have.Spec.PublishNotReadyAddresses != want.Spec.PublishNotReadyAddresses ||
-		want.Spec.ClusterIP != "" && have.Spec.ClusterIP != want.Spec.ClusterIP {
+	sameLabelsAndSelector := hasLabels(have.Labels, want.Labels) && maps.Equal(have.Spec.Selector, want.Spec.Selector)
+	samePublishing := have.Spec.PublishNotReadyAddresses == want.Spec.PublishNotReadyAddresses
+	clusterIPFits := want.Spec.ClusterIP == "" || have.Spec.ClusterIP == want.Spec.ClusterIP
+	if !sameLabelsAndSelector || !samePublishing || !clusterIPFits {
 		return false
 	}
 	for _, w := range want.Spec.Ports {
@@ -201,7 +208,7 @@ func serviceIsAsWanted(have, want *corev1.Service) bool {
 	return appliedPorts(have) <= len(want.Spec.Ports)
 }
 
-// appliedPorts counts the ports of a Service that we applied, as its managed fields tell; 0 when they do not.
+// appliedPorts returns how many ports of the Service we applied, according to its managedFields; 0 if those do not show it.
 func appliedPorts(have *corev1.Service) int {
 	for _, m := range have.ManagedFields {
 		if m.Manager != FieldOwner || m.Operation != metav1.ManagedFieldsOperationApply || m.FieldsV1 == nil {
@@ -220,8 +227,8 @@ func appliedPorts(have *corev1.Service) int {
 	return 0
 }
 
-// carries says whether all wanted labels are there.
-func carries(have, want map[string]string) bool {
+// hasLabels reports whether all wanted labels are there.
+func hasLabels(have, want map[string]string) bool {
 	for k, v := range want {
 		if have[k] != v {
 			return false

@@ -21,7 +21,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// facts is what the other parts of the plan found out.
+// facts are the results of the other parts of the plan, from which the status is computed.
 type facts struct {
 	desired      desired
 	layout       layout
@@ -30,45 +30,46 @@ type facts struct {
 	services     services
 	// guard is the condition EvictionGuarded.
 	guard metav1.Condition
-	// unfit says what has no owner and is not taken over.
-	unfit []string
+	// notAdopted has a message for each ownerless object that is not adopted.
+	notAdopted []string
 }
 
-// view is the set as its status tells it.
+// view has the counts and findings from which the set's status is written.
 type view struct {
 	in     Input
 	facts  facts
 	wanted int32
-	// exist, avail and updated count indices, ready Pods.
-	exist    int32
-	ready    int32
-	avail    int32
-	updated  int32
-	canaries []v1alpha1.CanaryStatus
-	open     []*v1alpha1.Operation
-	late     []cause.Failure
-	pending  bool
-	conflict string
-	override overrideStatus
+	// exist, available and updated count indices. ready counts Pods.
+	exist     int32
+	ready     int32
+	available int32
+	updated   int32
+	canaries  []v1alpha1.CanaryStatus
+	open      []*v1alpha1.Operation
+	late      []cause.Failure
+	pending   bool
+	conflict  string
+	override  overrideStatus
 }
 
+// toStatus returns the set's next status, and when it has to be computed again.
 func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
-	v := look(in, f)
+	v := newView(in, f)
 	var again time.Time
-	v.late, again = v.overdue()
-	if o := v.override.active(); o != nil {
-		again = earlier(again, o.Until.Time)
+	v.late, again = v.overduePods()
+	if o := v.override.activeOverride(); o != nil {
+		again = earlierDeadline(again, o.Until.Time)
 	} else if o := v.override.given; override.TooLong(o, in.Now) != nil {
-		again = earlier(again, o.Until.Add(-override.Longest))
+		again = earlierDeadline(again, o.Until.Add(-override.Longest))
 	}
 	old := in.Set.Status
 	s := v1alpha1.LiStatefulSetStatus{
 		ObservedGeneration: in.Set.Generation,
 		Replicas:           v.exist,
 		ReadyReplicas:      v.ready,
-		AvailableReplicas:  v.avail,
+		AvailableReplicas:  v.available,
 		UpdatedReplicas:    v.updated,
-		CurrentRevision:    v.current(),
+		CurrentRevision:    v.currentRevision(),
 		UpdateRevision:     v.facts.revisions.baseline.update,
 		Selector:           v1alpha1.LabelSet + "=" + in.Set.Name,
 		EverAvailable:      everAvailable(in, f),
@@ -85,21 +86,24 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		Actions:            old.Actions,
 		Canaries:           v.canaries,
 		CanariesDoneAt:     v.canariesDone(old.CanariesDoneAt),
-		Override:           v.override.active(),
+		Override:           v.override.activeOverride(),
 	}
-	told := v.told(old.Conditions)
-	s.Summary = v.summary(old.Summary, told)
-	s.Conditions = v.conditions(old.Conditions, told, s.Summary.WaitingFor)
-	if s.Cause = v.rootCause(s); s.Cause != nil && len(in.Nodes) > 0 || len(v.open) > 0 && len(in.Siblings) > 1 {
-		again = earlier(again, in.Now.Add(causeRefresh))
+	problems := v.problemConditions(old.Conditions)
+	s.Summary = v.toSummary(old.Summary, problems)
+	s.Conditions = v.allConditions(old.Conditions, problems, s.Summary.WaitingFor)
+	s.Cause = v.rootCause(s)
+	mayDependOnNode := s.Cause != nil && len(in.Nodes) > 0
+	mayDependOnSibling := len(v.open) > 0 && len(in.Siblings) > 1
+	if mayDependOnNode || mayDependOnSibling {
+		again = earlierDeadline(again, in.Now.Add(causeRefresh))
 	}
 	return s, again
 }
 
-// causeRefresh is how old a cause may be that rests on a Node or on another set's status. Neither is watched.
+// causeRefresh is the maximum age of a cause that depends on a Node or on another set's status. Neither is watched.
 const causeRefresh = 15 * time.Second
 
-// rootCause is that of the set with its next status.
+// rootCause returns the root cause of the set's wait, based on its next status.
 func (v *view) rootCause(next v1alpha1.LiStatefulSetStatus) *v1alpha1.RootCause {
 	set := *v.in.Set
 	set.Status = next
@@ -113,11 +117,11 @@ func (v *view) rootCause(next v1alpha1.LiStatefulSetStatus) *v1alpha1.RootCause 
 	return cause.New(in).Status()
 }
 
-func look(in Input, f facts) *view {
+func newView(in Input, f facts) *view {
 	if f.revisions.problem != nil {
 		f.revisions.baseline, f.revisions.canaries = lastWanted(in.Set)
 	}
-	v := &view{in: in, facts: f, wanted: Replicas(in.Set), exist: int32(len(f.desired.statefulPods)), ready: ready(in.Pods)}
+	v := &view{in: in, facts: f, wanted: Replicas(in.Set), exist: int32(len(f.desired.statefulPods)), ready: countReadyPods(in.Pods)}
 	v.countPods()
 	if workload.FactsOf(in.Set).Observed {
 		v.countObserved()
@@ -127,22 +131,26 @@ func look(in Input, f facts) *view {
 			v.open = append(v.open, &in.Operations[i])
 		}
 	}
-	v.pending = len(f.revisions.create) > 0 || !f.indexChanges.Empty() || v.unreserved()
+	v.pending = len(f.revisions.create) > 0 || !f.indexChanges.Empty() || v.hasUnreservedWork()
 	for _, b := range in.Resting {
-		v.exist, v.avail, v.ready, v.updated, v.pending = v.exist+b.pods, v.avail+b.pods, v.ready+b.ready, v.updated+b.updated, v.pending || b.pending
+		v.exist = v.exist + b.pods
+		v.available = v.available + b.pods
+		v.ready = v.ready + b.ready
+		v.updated = v.updated + b.updated
+		v.pending = v.pending || b.pending
 		for i := range b.open {
 			v.open = append(v.open, &b.open[i])
 		}
 	}
 	slices.SortFunc(v.open, func(a, b *v1alpha1.Operation) int { return strings.Compare(a.Name, b.Name) })
 	v.pending = v.pending && f.revisions.problem == nil
-	v.conflict = disagreement(in)
+	v.conflict = describeApplicationConflict(in)
 	v.override = readOverride(in.Set, in.Operations, in.Now)
 	return v
 }
 
-// ready counts the Pods that are Ready.
-func ready(pods []corev1.Pod) int32 {
+// countReadyPods counts the Pods that are Ready.
+func countReadyPods(pods []corev1.Pod) int32 {
 	n := int32(0)
 	for i := range pods {
 		if statefulpod.ReportsReady(&pods[i]) {
@@ -152,7 +160,7 @@ func ready(pods []corev1.Pod) int32 {
 	return n
 }
 
-// lastWanted is what was asked for before the spec could not be used anymore.
+// lastWanted returns the baseline and the canaries from the status, for a set whose spec has become invalid.
 func lastWanted(set *v1alpha1.LiStatefulSet) (revision, map[string]revision) {
 	of := func(name string) revision { return revision{update: name, equal: map[string]bool{name: name != ""}} }
 	canaries := map[string]revision{}
@@ -163,28 +171,27 @@ func lastWanted(set *v1alpha1.LiStatefulSet) (revision, map[string]revision) {
 }
 
 func (v *view) countPods() {
-	up, updated := map[int32]bool{}, map[int32]bool{}
+	up := map[int32]bool{}
+	updated := map[int32]bool{}
 	for i := range v.in.StatefulPods {
 		p := &v.in.StatefulPods[i]
-		if p.Spec.State != v1alpha1.Running || !v.facts.layout.wants(p.Spec.Index) {
+		if p.Spec.State != v1alpha1.Running || !v.facts.layout.wantsIndex(p.Spec.Index) {
 			continue
 		}
-		if available(p) {
+		if countsAsAvailable(p) {
 			equal := v.facts.revisions.wantedOf(v.facts.layout.canary[p.Spec.Index]).equal
 			up[p.Spec.Index] = true
-			updated[p.Spec.Index] = updated[p.Spec.Index] || equal[p.Status.PodRevision] && equal[p.Spec.Revision]
+			if equal[p.Status.PodRevision] && equal[p.Spec.Revision] {
+				updated[p.Spec.Index] = true
+			}
 		}
 	}
-	v.avail = int32(len(up))
-	for _, yes := range updated {
-		if yes {
-			v.updated++
-		}
-	}
+	v.available = int32(len(up))
+	v.updated += int32(len(updated))
 	v.canaries = canaryStatuses(v.in.Set, v.facts, updated)
 }
 
-// canaryStatuses tells how far each canary of the spec is.
+// canaryStatuses returns the progress of each canary of the spec.
 func canaryStatuses(set *v1alpha1.LiStatefulSet, f facts, updated map[int32]bool) []v1alpha1.CanaryStatus {
 	members := map[string][]int32{}
 	for i, name := range f.layout.canary {
@@ -207,8 +214,8 @@ func canaryStatuses(set *v1alpha1.LiStatefulSet, f facts, updated map[int32]bool
 	return all
 }
 
-// canariesDone is since when every pod of every canary has been available at its Revision; nil while one is not, or none
-// is wanted.
+// canariesDone returns since when every pod of every canary has been available at its Revision. It returns nil while one is not, or if no canary
+// has a pod.
 func (v *view) canariesDone(old *metav1.Time) *metav1.Time {
 	wanted := int32(0)
 	for _, c := range v.canaries {
@@ -227,14 +234,15 @@ func (v *view) canariesDone(old *metav1.Time) *metav1.Time {
 	return &now
 }
 
-// available says whether a pod counts. While a grant to take it away is open, its status may be some seconds old.
-func available(p *v1alpha1.StatefulPod) bool {
+// countsAsAvailable reports whether the pod is available and has no open grant that disrupts it. Under such a grant its status may be
+// some seconds old.
+func countsAsAvailable(p *v1alpha1.StatefulPod) bool {
 	leaving := statefulpod.Open(p) && p.Spec.Grant.Stage != v1alpha1.StageAdd
 	return p.Status.Available && !leaving
 }
 
-// unreserved says whether a PodIndex is not reconciled yet, or differs from its StatefulPods.
-func (v *view) unreserved() bool {
+// hasUnreservedWork reports whether a PodIndex is not reconciled yet, or differs from its StatefulPods.
+func (v *view) hasUnreservedWork() bool {
 	for i := range v.in.Indexes {
 		x := &v.in.Indexes[i]
 		if x.Status.ObservedGeneration != x.Generation {
@@ -243,7 +251,7 @@ func (v *view) unreserved() bool {
 		for _, e := range x.Spec.Indices {
 			pod := v.facts.desired.statefulPods[e.Index]
 			leftToWorkload := !workload.Of(v.in.Set).Creates() && e.Presence == v1alpha1.Present && (pod == nil || e.Revision == "")
-			if !leftToWorkload && differs(e, pod) {
+			if !leftToWorkload && differsFromDesired(e, pod) {
 				return true
 			}
 		}
@@ -251,18 +259,18 @@ func (v *view) unreserved() bool {
 	return false
 }
 
-func differs(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) bool {
+func differsFromDesired(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) bool {
 	if e.Presence == v1alpha1.Absent {
 		return pod != nil
 	}
 	return pod == nil || pod.Spec.State != v1alpha1.Running || pod.Spec.Revision != e.Revision || pod.Spec.Restart != e.Restart
 }
 
-// current is the Revision that all pods have in common; the last one that they had while they differ.
-func (v *view) current() string {
+// currentRevision returns the Revision that all pods run. While they differ, it returns the last one that they had in common.
+func (v *view) currentRevision() string {
 	var running []string
 	for i := range v.in.StatefulPods {
-		running = withOnce(running, v.in.StatefulPods[i].Status.PodRevision)
+		running = appendUnique(running, v.in.StatefulPods[i].Status.PodRevision)
 	}
 	for _, b := range v.in.Resting {
 		running = append(running, b.running...)
@@ -272,7 +280,8 @@ func (v *view) current() string {
 		if v.facts.revisions.baseline.equal[have] {
 			have = v.facts.revisions.baseline.update
 		}
-		if have == "" || common != "" && have != common {
+		differs := common != "" && have != common
+		if have == "" || differs {
 			return v.in.Set.Status.CurrentRevision
 		}
 		common = have
@@ -280,17 +289,17 @@ func (v *view) current() string {
 	return cmp.Or(common, v.in.Set.Status.CurrentRevision)
 }
 
-// everAvailable remembers an index while it is wanted, has a StatefulPod, or is stopped with the whole set: a new pod
-// of an index that had gone for good starts anew.
+// everAvailable returns the indices that have been available, as ranges. It keeps an index while that is wanted, has a StatefulPod, or is
+// stopped with the whole set. A new pod of an index that was removed for good starts as a new member.
 func everAvailable(in Input, f facts) string {
 	kept := map[int32]bool{}
 	known, err := indexrange.Parse(in.Set.Status.EverAvailable)
 	if err != nil {
 		known = nil // written by somebody else: what the StatefulPods say is all that is known
 	}
-	waiting := stopped(in)
-	for _, i := range in.awake(indexrange.Indices(indexrange.Join(known))) {
-		if f.layout.wants(i) || f.desired.statefulPods[i] != nil || waiting[i] {
+	waiting := stoppedIndices(in)
+	for _, i := range in.withoutIdleIndices(indexrange.Indices(indexrange.Join(known))) {
+		if f.layout.wantsIndex(i) || f.desired.statefulPods[i] != nil || waiting[i] {
 			kept[i] = true
 		}
 	}
@@ -314,8 +323,8 @@ func everAvailable(in Input, f facts) string {
 	return indexrange.Format(indexrange.Join(ever))
 }
 
-// disagreement names what the sets of the application differ in; nothing is granted to any of them meanwhile.
-func disagreement(in Input) string {
+// describeApplicationConflict returns how the policies or ACMs of the application's sets differ, or "". No set gets a grant while they do.
+func describeApplicationConflict(in Input) string {
 	mine := in.Set
 	var others []string
 	for i := range in.Siblings {
@@ -335,8 +344,9 @@ func disagreement(in Input) string {
 		mine.ApplicationName(), mine.Spec.Policy, mine.ACMName(), strings.Join(others, "; "))
 }
 
-// urgent says whether a change must not wait: the generation, a condition's status, or a state that ends the watching.
-func urgent(old, next v1alpha1.LiStatefulSetStatus) bool {
+// isUrgentChange reports whether the status must be written at once: the observed generation changed, or a condition was added,
+// removed or changed its status.
+func isUrgentChange(old, next v1alpha1.LiStatefulSetStatus) bool {
 	if old.ObservedGeneration != next.ObservedGeneration || len(old.Conditions) != len(next.Conditions) {
 		return true
 	}

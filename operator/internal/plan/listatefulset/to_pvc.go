@@ -15,10 +15,11 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// toClaims returns the claims whose owners, labels or annotations must change, ready to store. A claim is marked against
+// planPVCChanges returns the PVCs whose owners, labels or annotations must change, ready to store. A PVC is marked against
 // pruning once in each process, so the operator does not fight a tool that removes the annotations.
-func toClaims(in Input) []corev1.PersistentVolumeClaim {
-	used, templates := usedClaims(in.StatefulPods), claimTemplates(in)
+func planPVCChanges(in Input) []corev1.PersistentVolumeClaim {
+	used := usedPVCNames(in.StatefulPods)
+	templates := pvcTemplates(in)
 	var changed []corev1.PersistentVolumeClaim
 	for i := range in.Claims {
 		c := &in.Claims[i]
@@ -27,12 +28,14 @@ func toClaims(in Input) []corev1.PersistentVolumeClaim {
 		}
 		next := *c
 		next.ObjectMeta = *c.ObjectMeta.DeepCopy()
-		changes := own(in.Set, &next, used)
+		changes := syncPVCOwner(in.Set, &next, used)
 		if t, ok := templates[c.Name]; ok {
-			changes = follow(&next, t) || changes
+			metadataChanged := syncPVCMetadata(&next, t)
+			changes = changes || metadataChanged
 		}
-		if !in.Marked[c.UID] && (used[c.Name] || madeFor(in.Set, c.Name)) {
-			changes = statefulpod.Keep(&next) || changes
+		if !in.Marked[c.UID] && (used[c.Name] || isPVCNameOfSet(in.Set, c.Name)) {
+			protectionAdded := statefulpod.Keep(&next)
+			changes = changes || protectionAdded
 		}
 		if changes {
 			changed = append(changed, *next.DeepCopy())
@@ -42,16 +45,17 @@ func toClaims(in Input) []corev1.PersistentVolumeClaim {
 	return changed
 }
 
-// own sets a claim's owners as the set's retention wants, and says whether they changed. With whenDeleted Delete the
-// set owns its claims, also those left by a scale-in, and Kubernetes collects them with the set. Otherwise the claims
-// outlive the set.
-func own(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, used map[string]bool) bool {
+// syncPVCOwner adds or removes the set as an owner of the PVC, and reports whether that changed the PVC. With whenDeleted Delete the
+// set owns its PVCs, also those left by a scale-in, and Kubernetes deletes them with the set. Otherwise the PVCs outlive the set.
+func syncPVCOwner(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, used map[string]bool) bool {
 	deletes := set.Spec.Retention != nil && set.Spec.Retention.WhenDeleted == v1alpha1.RetentionDelete
 	at := slices.IndexFunc(c.OwnerReferences, func(o metav1.OwnerReference) bool { return o.UID == set.UID })
+	isOwner := at >= 0
+	shouldOwn := deletes && (isOwner || pvcBelongsToSet(set, c, used))
 	switch {
-	case (at >= 0) == (deletes && (at >= 0 || belongs(set, c, used))):
+	case isOwner == shouldOwn:
 		return false
-	case at >= 0:
+	case isOwner:
 		c.OwnerReferences = slices.Delete(c.OwnerReferences, at, at+1)
 	default:
 		c.OwnerReferences = append(c.OwnerReferences, metav1.OwnerReference{
@@ -61,27 +65,27 @@ func own(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, used map[
 	return true
 }
 
-// belongs says whether a claim with the set's label is the set's own: a StatefulPod uses it, or it was created for one
-// during the set's life. A claim that an earlier set of the same name owns never belongs.
-func belongs(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, used map[string]bool) bool {
-	made := c.CreationTimestamp.After(set.CreationTimestamp.Time) && madeFor(set, c.Name)
+// pvcBelongsToSet reports whether a PVC with the set's label is the set's own: a StatefulPod uses it, or it was created for one
+// during the set's life. A PVC that an earlier set of the same name owns never belongs.
+func pvcBelongsToSet(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, used map[string]bool) bool {
+	made := c.CreationTimestamp.After(set.CreationTimestamp.Time) && isPVCNameOfSet(set, c.Name)
 	return (used[c.Name] || made) && !statefulpod.LeftToCollector(c, set.UID)
 }
 
-// numbered matches what follows the set's name in a pod's name: an index, and perhaps a replacement number.
-var numbered = regexp.MustCompile(`^[0-9]+(-i[0-9]+)?$`)
+// podNameSuffix matches what follows the set's name in a pod's name: an index, and perhaps a replacement number.
+var podNameSuffix = regexp.MustCompile(`^[0-9]+(-i[0-9]+)?$`)
 
-// madeFor says whether a claim has the name of one that is made for a pod of the set. A copy that somebody saved data in may carry
+// isPVCNameOfSet reports whether the name is that of a PVC for a pod of the set. Labels are not enough: a user's copy of a PVC may carry
 // the same labels, and has to outlive the set.
-func madeFor(set *v1alpha1.LiStatefulSet, claim string) bool {
+func isPVCNameOfSet(set *v1alpha1.LiStatefulSet, pvcName string) bool {
 	return slices.ContainsFunc(set.Spec.VolumeClaimTemplates, func(t v1alpha1.VolumeClaimTemplate) bool {
-		rest, ok := strings.CutPrefix(claim, v1alpha1.ClaimName(t.Name, set.Name)+"-")
-		return ok && numbered.MatchString(rest)
+		suffix, ok := strings.CutPrefix(pvcName, v1alpha1.ClaimName(t.Name, set.Name)+"-")
+		return ok && podNameSuffix.MatchString(suffix)
 	})
 }
 
-// usedClaims are the names of the claims of all StatefulPods.
-func usedClaims(statefulPods []v1alpha1.StatefulPod) map[string]bool {
+// usedPVCNames returns the names of the PVCs of all StatefulPods.
+func usedPVCNames(statefulPods []v1alpha1.StatefulPod) map[string]bool {
 	used := map[string]bool{}
 	for i := range statefulPods {
 		for _, name := range statefulpod.ClaimNames(&statefulPods[i]) {
@@ -91,8 +95,8 @@ func usedClaims(statefulPods []v1alpha1.StatefulPod) map[string]bool {
 	return used
 }
 
-// claimsAsWanted tells of claims that somebody deletes, or that are smaller than the templates want or on their way there.
-func claimsAsWanted(in Input) metav1.Condition {
+// pvcsAsWantedCondition returns the condition ClaimsAsWanted. It is False if a PVC is being deleted, or is smaller than its template.
+func pvcsAsWantedCondition(in Input) metav1.Condition {
 	wanted := map[string]*v1alpha1.VolumeClaimTemplate{}
 	for i := range in.Set.Spec.VolumeClaimTemplates {
 		wanted[in.Set.Spec.VolumeClaimTemplates[i].Name] = &in.Set.Spec.VolumeClaimTemplates[i]
@@ -104,7 +108,7 @@ func claimsAsWanted(in Input) metav1.Condition {
 				why += "; " + waitreason.ClaimDeletedAdvice
 			}
 			terminating = append(terminating, in.StatefulPods[i].Name+": "+why)
-		} else if line := claimsBehind(&in.StatefulPods[i], wanted); line != "" {
+		} else if line := describePVCLag(&in.StatefulPods[i], wanted); line != "" {
 			lines = append(lines, line)
 		}
 	}
@@ -112,15 +116,15 @@ func claimsAsWanted(in Input) metav1.Condition {
 	slices.Sort(lines)
 	switch {
 	case len(terminating) > 0:
-		return condition(v1alpha1.ConditionClaimsAsWanted, false, reasonClaimsWaiting, few(append(terminating, lines...)))
+		return newCondition(v1alpha1.ConditionClaimsAsWanted, false, reasonPVCsWaiting, joinFew(append(terminating, lines...)))
 	case len(lines) > 0:
-		return condition(v1alpha1.ConditionClaimsAsWanted, false, reasonClaimsGrowing, few(lines))
+		return newCondition(v1alpha1.ConditionClaimsAsWanted, false, reasonPVCsGrowing, joinFew(lines))
 	}
-	return condition(v1alpha1.ConditionClaimsAsWanted, true, reasonClaimsAsWanted, "")
+	return newCondition(v1alpha1.ConditionClaimsAsWanted, true, reasonPVCsAsWanted, "")
 }
 
-// claimsBehind says which claims of a StatefulPod are not as wanted, or what their growth waits for.
-func claimsBehind(p *v1alpha1.StatefulPod, wanted map[string]*v1alpha1.VolumeClaimTemplate) string {
+// describePVCLag returns which PVC of a StatefulPod is smaller than its template, or what its expansion waits for; "" if none is.
+func describePVCLag(p *v1alpha1.StatefulPod, wanted map[string]*v1alpha1.VolumeClaimTemplate) string {
 	if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionClaimsReady); c != nil && c.Status == metav1.ConditionFalse && c.Message != "" {
 		return p.Name + ": " + c.Message
 	}
@@ -133,8 +137,8 @@ func claimsBehind(p *v1alpha1.StatefulPod, wanted map[string]*v1alpha1.VolumeCla
 	return ""
 }
 
-// few joins at most three lines and says how many more there are.
-func few(lines []string) string {
+// joinFew joins at most three lines and says how many more there are.
+func joinFew(lines []string) string {
 	if len(lines) > 3 {
 		lines = append(slices.Clone(lines[:3]), fmt.Sprintf("and %d more", len(lines)-3))
 	}

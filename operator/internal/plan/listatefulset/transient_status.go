@@ -12,30 +12,33 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// fleeting reports whether the next status only tells of a drain that is between two controllers' writes. Each step of a drain
-// passes through the PodIndex, the StatefulPod and the Operation within moments, and the set need not repeat each of them.
-func fleeting(in Input, next v1alpha1.LiStatefulSetStatus) bool {
+// isTransientStatus reports whether the next status differs only by a drain that is between two controllers' writes. Each step of a drain
+// passes through the PodIndex, the StatefulPod and the Operation within moments, and the set's status need not repeat each of them.
+func isTransientStatus(in Input, next v1alpha1.LiStatefulSetStatus) bool {
 	stored := in.Set.Status
 	hidesUnreadyPod := meta.IsStatusConditionTrue(stored.Conditions, v1alpha1.ConditionReady) && next.ReadyReplicas < stored.ReadyReplicas
 	if hidesUnreadyPod {
 		return false
 	}
-	drainLags := ledgerLagsDrain(in) || operationLagsGrant(in) || operationLagsPod(in)
+	drainLags := podIndexLagsDrain(in) || operationLagsGrant(in) || operationLagsPod(in)
 	return drainLags && equality.Semantic.DeepEqual(withoutProgress(stored), withoutProgress(next))
 }
 
 // withoutProgress returns the part of a status that no drain changes. Other controllers decide on that part, so it never waits.
 func withoutProgress(s v1alpha1.LiStatefulSetStatus) v1alpha1.LiStatefulSetStatus {
-	s.ReadyReplicas, s.AvailableReplicas, s.UpdatedReplicas = 0, 0, 0
-	s.Summary, s.Cause = v1alpha1.Summary{}, nil
+	s.ReadyReplicas = 0
+	s.AvailableReplicas = 0
+	s.UpdatedReplicas = 0
+	s.Summary = v1alpha1.Summary{}
+	s.Cause = nil
 	s.Conditions = slices.DeleteFunc(slices.Clone(s.Conditions), func(c metav1.Condition) bool {
 		return c.Type == v1alpha1.ConditionReady || c.Type == v1alpha1.ConditionReconciling
 	})
 	return s
 }
 
-// ledgerLagsDrain reports whether a PodIndex has yet to take up a node's request, or to release a disruption that has ended.
-func ledgerLagsDrain(in Input) bool {
+// podIndexLagsDrain reports whether a PodIndex has yet to process a maintenance request, or to release a disruption that has ended.
+func podIndexLagsDrain(in Input) bool {
 	if slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool { return !op.Ended() }) {
 		return false
 	}

@@ -1,0 +1,84 @@
+package listatefulset
+
+import (
+	"encoding/json"
+	"maps"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// pvcMetadata is the labels and annotations that a PVC gets from its template.
+type pvcMetadata struct {
+	Labels      map[string]string `json:"labels,omitempty"`
+	Annotations map[string]string `json:"annotations,omitempty"`
+}
+
+// pvcTemplate is the metadata of a PVC's template: when its StatefulPod was created, and in the set now.
+type pvcTemplate struct{ original, current pvcMetadata }
+
+// pvcTemplates returns the templates of the PVCs in use, by PVC name.
+func pvcTemplates(in Input) map[string]pvcTemplate {
+	now := map[string]pvcMetadata{}
+	for _, t := range in.Set.Spec.VolumeClaimTemplates {
+		now[t.Name] = pvcMetadata{t.Labels, t.Annotations}
+	}
+	all := map[string]pvcTemplate{}
+	for i := range in.StatefulPods {
+		for n, name := range statefulpod.ClaimNames(&in.StatefulPods[i]) {
+			t := &in.StatefulPods[i].Spec.Claims[n]
+			all[name] = pvcTemplate{original: pvcMetadata{t.Labels, t.Annotations}, current: now[t.Name]}
+		}
+	}
+	return all
+}
+
+// syncPVCMetadata gives a PVC the labels and annotations of its template, and reports whether the PVC changed. It records them in an
+// annotation, so that a later edit of the template can remove them, and the operator does not fight a tool that changes them.
+func syncPVCMetadata(c *corev1.PersistentVolumeClaim, t pvcTemplate) bool {
+	note, err := json.Marshal(t.current)
+	last, noted := c.Annotations[v1alpha1.AnnotationFromTemplate]
+	if err != nil || last == string(note) {
+		return false
+	}
+	var before pvcMetadata
+	if err := json.Unmarshal([]byte(last), &before); err != nil {
+		before = t.original
+	}
+	have := c.ObjectMeta.DeepCopy()
+	next := c.ObjectMeta.DeepCopy()
+	next.Labels = replaceEntries(c.Labels, before.Labels, t.current.Labels)
+	next.Annotations = replaceEntries(c.Annotations, before.Annotations, t.current.Annotations)
+	// The marks against pruning extend annotations that the template may have too.
+	statefulpod.Keep(have)
+	statefulpod.Keep(next)
+	if !noted && maps.Equal(have.Labels, next.Labels) && maps.Equal(have.Annotations, next.Annotations) {
+		return false
+	}
+	next.Annotations[v1alpha1.AnnotationFromTemplate] = string(note)
+	c.ObjectMeta = *next
+	return true
+}
+
+// replaceEntries returns have without the keys of before, and with the entries of now. It never changes the operator's own entries, or the
+// annotation that names a storage class, which is immutable (ValidatePersistentVolumeClaimUpdate in Kubernetes).
+func replaceEntries(have, before, now map[string]string) map[string]string {
+	fixed := func(key string) bool {
+		return strings.HasPrefix(key, reservedPrefix) || key == corev1.BetaStorageClassAnnotation
+	}
+	next := map[string]string{}
+	for k, v := range have {
+		if _, templated := before[k]; !templated || fixed(k) {
+			next[k] = v
+		}
+	}
+	for k, v := range now {
+		if !fixed(k) {
+			next[k] = v
+		}
+	}
+	return next
+}

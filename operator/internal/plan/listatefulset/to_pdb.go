@@ -1,0 +1,155 @@
+package listatefulset
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
+)
+
+// pdbChanges are the writes to the set's PodDisruptionBudget, and the condition EvictionGuarded.
+type pdbChanges struct {
+	// apply is nil if the PDB is up to date or not wanted.
+	apply  *policyv1.PodDisruptionBudget
+	remove []policyv1.PodDisruptionBudget
+	guard  metav1.Condition
+}
+
+// BudgetName returns the name of the set's PodDisruptionBudget.
+func BudgetName(set *v1alpha1.LiStatefulSet) string { return set.Name + "-eviction-guard" }
+
+// planPDB plans the set's PodDisruptionBudget. Node autoscalers plan with it, and it decides evictions that neither the webhook
+// answers nor an admission policy refuses. PDBs of others are never changed; the condition reports one that selects the set's pods.
+func planPDB(in Input) pdbChanges {
+	want := newPDB(in.Set, minAvailable(in))
+	adaptPDBForStandIn(in, want)
+	var mine *policyv1.PodDisruptionBudget
+	var others []string
+	for i := range in.Budgets {
+		b := &in.Budgets[i]
+		switch {
+		case b.Name == want.Name && belongsToSet(in.Set, b), metav1.IsControlledBy(b, in.Set):
+			mine = b
+		case selectsPodsOfSet(in, b):
+			others = append(others, b.Name)
+		}
+	}
+	slices.Sort(others)
+	hasNoPods := len(in.Pods) == 0 && int(in.Size()) == len(in.StatefulPods)
+	tooEarlyToCreate := mine == nil && hasNoPods
+	if !workload.Of(in.Set).Creates() && (len(others) > 0 || tooEarlyToCreate) {
+		return deferToWorkloadPDB(mine, others)
+	}
+	taken := slices.ContainsFunc(in.Budgets, func(b policyv1.PodDisruptionBudget) bool {
+		return b.Name == want.Name && !belongsToSet(in.Set, &b)
+	})
+	out := pdbChanges{}
+	off := pdbMode(in.Set) == v1alpha1.PDBNone
+	upToDate := mine != nil && metav1.IsControlledBy(mine, in.Set) && pdbIsAsWanted(mine, want)
+	switch {
+	case off && mine != nil && mine.DeletionTimestamp.IsZero():
+		out.remove = append(out.remove, *mine)
+	case !off && !taken && !upToDate:
+		out.apply = want
+	}
+	out.guard = evictionGuardedCondition(want.Name, pdbMode(in.Set), taken, others)
+	const refuses = ", so config/guards refuses such evictions before any PodDisruptionBudget is asked"
+	switch ptr.Deref(in.Set.Spec.Eviction, v1alpha1.Eviction{}).Unanswered {
+	case v1alpha1.UnansweredRefuse:
+		out.guard.Message += ". spec.eviction.unanswered is Refuse" + refuses
+	case "":
+		out.guard.Message += ". Unless the installation has another default, spec.eviction.unanswered is Refuse" + refuses
+	}
+	return out
+}
+
+// selectsPodsOfSet reports whether the PDB selects one of the set's Pods, including those of idle blocks.
+func selectsPodsOfSet(in Input, pdb *policyv1.PodDisruptionBudget) bool {
+	if workload.Selects(pdb, in.Pods...) {
+		return true
+	}
+	return slices.ContainsFunc(in.Resting, func(b *Block) bool { return slices.Contains(b.selectedBy, pdb.Name) })
+}
+
+// evictionGuardedCondition returns the condition EvictionGuarded. taken is true if another object has the name of the set's PDB,
+// and others are the other PDBs that select the set's pods.
+func evictionGuardedCondition(name string, mode v1alpha1.PDBMode, taken bool, others []string) metav1.Condition {
+	whileUnanswered := "while the eviction webhook is away and spec.eviction.unanswered is PDB"
+	off := mode == v1alpha1.PDBNone
+	switch {
+	case taken:
+		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonPDBTaken, fmt.Sprintf(
+			"PodDisruptionBudget %s exists and is not this set's, so nothing of ours refuses evictions %s; rename or delete it", name, whileUnanswered))
+	case len(others) > 0 && off:
+		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonOptedOut, fmt.Sprintf(
+			"spec.eviction.pdb is None: %s, PodDisruptionBudget %s decides alone", whileUnanswered, strings.Join(others, ", ")))
+	case len(others) > 0:
+		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonSecondPDB, fmt.Sprintf(
+			"PodDisruptionBudget %s selects pods of this set too; of a pod with two, Kubernetes fails every eviction with an error %s. Delete it, or write spec.eviction.pdb: None",
+			strings.Join(others, ", "), whileUnanswered))
+	case off:
+		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonOptedOut, "spec.eviction.pdb is None: "+whileUnanswered+", every eviction succeeds")
+	case mode == v1alpha1.PDBManaged:
+		return newCondition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "PodDisruptionBudget "+name+" allows one eviction at a time "+whileUnanswered)
+	}
+	return newCondition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "PodDisruptionBudget "+name+" refuses evictions "+whileUnanswered)
+}
+
+func pdbMode(set *v1alpha1.LiStatefulSet) v1alpha1.PDBMode {
+	if e := set.Spec.Eviction; e != nil && e.PDB != "" {
+		return e.PDB
+	}
+	return v1alpha1.PDBManaged
+}
+
+// minAvailable returns all pods but one, because node autoscalers request no eviction where a PDB allows none. It counts pods
+// that are still to be removed, and the replacement in a swap; otherwise each would allow one more eviction.
+// For DenyAll it returns more pods than there can be.
+func minAvailable(in Input) int32 {
+	if pdbMode(in.Set) == v1alpha1.PDBDenyAll {
+		return math.MaxInt32
+	}
+	return max(Replicas(in.Set), in.Size(), 1) - 1
+}
+
+// newPDB returns the set's PDB with minAvailable. A maxUnavailable would need further writes: see Scale.
+func newPDB(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptionBudget {
+	// A Pod that another controller creates while the operator is down lacks our label.
+	selector := cmp.Or(workload.FactsOf(set).Selector, &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: set.Name}})
+	return &policyv1.PodDisruptionBudget{ObjectMeta: ownMeta(set, BudgetName(set)), Spec: policyv1.PodDisruptionBudgetSpec{
+		MinAvailable: new(intstr.FromInt32(available)),
+		Selector:     selector,
+	}}
+}
+
+// adaptPDBForStandIn prepares a stand-in's PDB for a suspension or an uninstall. The label lets people delete all such PDBs at once.
+// One that stays must follow the StatefulSet's replicas by itself: after a scale-in, its minAvailable would block every drain.
+// While pods are still to leave, only minAvailable counts them.
+func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
+	if workload.Of(in.Set).Creates() {
+		return
+	}
+	facts := workload.FactsOf(in.Set)
+	b.Labels[v1alpha1.LabelGuard] = string(facts.Hold)
+	ofStatefulSet := facts.Selector != nil
+	if ofStatefulSet && pdbMode(in.Set) == v1alpha1.PDBManaged && in.Size() <= Replicas(in.Set) {
+		b.Spec.MinAvailable = nil
+		b.Spec.MaxUnavailable = new(intstr.FromInt32(1))
+	}
+}
+
+func pdbIsAsWanted(have, want *policyv1.PodDisruptionBudget) bool {
+	return hasLabels(have.Labels, want.Labels) && reflect.DeepEqual(have.Spec.MinAvailable, want.Spec.MinAvailable) &&
+		reflect.DeepEqual(have.Spec.MaxUnavailable, want.Spec.MaxUnavailable) && equality.Semantic.DeepEqual(have.Spec.Selector, want.Spec.Selector)
+}
