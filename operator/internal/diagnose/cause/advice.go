@@ -9,25 +9,26 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// advice is what ends a wait. The message says what the wait is.
+// advice describes how a wait ends, and which commands help. The Cause's message says what the wait is.
 type advice struct {
 	endsWhen      string
 	ways, details []way
-	// person: nothing helps but a person. stuck: it may pass, but seldom does.
-	person, stuck bool
-	// down: a pod does not serve. underWay: an approved step is carried out. inLine: other pods or the next request come first.
-	down, underWay, inLine bool
-	// follows: a pod that is down or in flight gives this reason to all others.
-	follows bool
-	// aside: it wants attention, but holds no step.
-	aside    bool
-	ofPolicy bool
-	// blind is true if no verdict means anything while the cause lasts.
-	blind bool
+	// needsPerson is true if only a user can end the wait. oftenStuck is true if it can end by itself, but seldom does.
+	needsPerson, oftenStuck bool
+	// podDown is true if a pod does not serve, underWay if an approved step is being carried out, and queued if other pods or the
+	// next request come first.
+	podDown, underWay, queued bool
+	// followsFromDownPod is true if any pod that is down or in flight causes this reason for all other pods.
+	followsFromDownPod bool
+	// blocksNoStep is true for a problem that needs attention, but makes no step wait.
+	blocksNoStep bool
+	ofPolicy     bool
+	// verdictsMeaningless is true if no verdict means anything while the cause lasts.
+	verdictsMeaningless bool
 	// repairOnly is true if going ahead without the policy would not help, or is for the owner of the nodes to decide.
 	repairOnly bool
-	// ask names who can end the wait where the team cannot.
-	ask string
+	// whomToAsk names who can end the wait if the team cannot.
+	whomToAsk string
 }
 
 // Whom a team has to ask.
@@ -37,7 +38,7 @@ const (
 	platformSetsFloor  = "the platform team, whose floor policy holds the step; no Policy of yours can lift it"
 )
 
-// onlyPodHeld is the code of a team that holds its only pod.
+// onlyPodHeld is the code with which a team's policy blocks the restart of its only pod.
 const onlyPodHeld = "restart.held"
 
 // redisNotOnDisk is what the bundle redis_replication says in place of guard.not_on_disk.
@@ -46,23 +47,23 @@ const redisNotOnDisk = "redis_replication.not_on_disk"
 const podAvailable = "its Pod is available"
 
 var (
-	askedAgain = advice{endsWhen: "the operator has asked again, by itself", inLine: true, ask: platformRunsAssent}
-	noAnswer   = advice{endsWhen: "an ACM answers in time", stuck: true, ways: []way{callOff, force}, details: []way{acmPods}, ask: platformRunsAssent}
-	noFacts    = advice{endsWhen: "the ACM gets fresh facts from the application", follows: true, ways: []way{callOff, force}, details: []way{acmLog}}
-	badPolicy  = advice{endsWhen: "the policy is corrected", person: true, ways: []way{editPolicy, callOff, force}}
-	pdbBlocks  = advice{endsWhen: "one PDB selects the pod, and allows a disruption", stuck: true, follows: true, ways: []way{callOff, loosenPDB}, details: []way{listPDBs}}
-	denied     = advice{endsWhen: "the change is called off, or the policy is edited", ofPolicy: true, person: true, ways: []way{callOff, skipChecks}}
-	final      = advice{
-		endsWhen: "the team accepts the outage or adds a member; waiting does not help", ofPolicy: true, person: true, ways: []way{callOff, acceptOutage, skipChecks},
+	adviceRetried   = advice{endsWhen: "the operator has asked again, by itself", queued: true, whomToAsk: platformRunsAssent}
+	adviceNoAnswer  = advice{endsWhen: "an ACM answers in time", oftenStuck: true, ways: []way{callOff, forceStep}, details: []way{acmPods}, whomToAsk: platformRunsAssent}
+	adviceNoFacts   = advice{endsWhen: "the ACM gets fresh facts from the application", followsFromDownPod: true, ways: []way{callOff, forceStep}, details: []way{acmLog}}
+	adviceBadPolicy = advice{endsWhen: "the policy is corrected", needsPerson: true, ways: []way{editPolicy, callOff, forceStep}}
+	advicePDBBlocks = advice{endsWhen: "one PDB selects the pod, and allows a disruption", oftenStuck: true, followsFromDownPod: true, ways: []way{callOff, loosenPDB}, details: []way{listPDBs}}
+	adviceDenied    = advice{endsWhen: "the change is called off, or the policy is edited", ofPolicy: true, needsPerson: true, ways: []way{callOff, skipChecks}}
+	adviceFinal     = advice{
+		endsWhen: "the team accepts the outage or adds a member; waiting does not help", ofPolicy: true, needsPerson: true, ways: []way{callOff, acceptOutage, skipChecks},
 	}
-	settling   = advice{endsWhen: "the pause after the members' last change is over, by itself", ofPolicy: true, inLine: true, follows: true}
-	catchingUp = advice{endsWhen: "the member has caught up, by itself unless it is cut off; kubectl assent why tells which", ofPolicy: true, follows: true, ways: []way{callOff, skipLag}}
-	removed    = advice{
-		endsWhen: "you have added the member again, as its bundle's page says, or the scale-in is finished", down: true, person: true,
+	adviceSettling      = advice{endsWhen: "the pause after the members' last change is over, by itself", ofPolicy: true, queued: true, followsFromDownPod: true}
+	adviceCatchingUp    = advice{endsWhen: "the member has caught up, by itself unless it is cut off; kubectl assent why tells which", ofPolicy: true, followsFromDownPod: true, ways: []way{callOff, skipLag}}
+	adviceMemberRemoved = advice{
+		endsWhen: "you have added the member again, as its bundle's page says, or the scale-in is finished", podDown: true, needsPerson: true,
 		ways: []way{finishScaleIn}, details: []way{podLog},
 	}
-	floor    = advice{endsWhen: "the platform's floor policy no longer objects", ofPolicy: true, ways: []way{skipChecks, callOff}}
-	deferred = advice{
+	adviceFloor    = advice{endsWhen: "the platform's floor policy no longer objects", ofPolicy: true, ways: []way{skipChecks, callOff}}
+	adviceDeferred = advice{
 		endsWhen: "the policy no longer objects; it is asked whenever the facts change", ofPolicy: true, ways: []way{callOff, skipChecks},
 	}
 )
@@ -70,120 +71,120 @@ var (
 // byDataRisk has the codes of the check guard for a member whose data would be lost.
 var byDataRisk = map[string]advice{
 	acmrequest.CodeDiskFails: {
-		endsWhen: "the member can write to its disk again, so free or enlarge its volume; a restart before that may lose data", ofPolicy: true, person: true,
+		endsWhen: "the member can write to its disk again, so free or enlarge its volume; a restart before that may lose data", ofPolicy: true, needsPerson: true,
 		ways: []way{growPVC, rebuildCorruptMember, callOff}, details: []way{describePVCs, podLog},
 	},
 	acmrequest.CodeNotOnDisk: {
-		endsWhen: "a healthy member would keep the data, or the team accepts the loss", ofPolicy: true, follows: true,
+		endsWhen: "a healthy member would keep the data, or the team accepts the loss", ofPolicy: true, followsFromDownPod: true,
 		ways: []way{callOff, acceptDataLoss},
 	},
 	acmrequest.CodeDataUnknown: {
-		endsWhen: "the member is known to have its data on a PVC, its pod is Ready again, or its process has ended", ofPolicy: true, stuck: true, follows: true,
+		endsWhen: "the member is known to have its data on a PVC, its pod is Ready again, or its process has ended", ofPolicy: true, oftenStuck: true, followsFromDownPod: true,
 		ways: []way{callOff}, details: []way{podLog},
 	},
 }
 
-// byCode has the system's reason codes. A policy may use the same ones, and gets none of this advice.
+// byCode has the advice for the system's reason codes. A policy that uses the same code does not get this advice.
 var byCode = map[string]advice{
-	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", down: true, stuck: true, ways: []way{outOfService, rebuildOffDeadNode}, details: []way{describeNode}, repairOnly: true, ask: platformRunsNodes},
-	CodeNodeClosed:      {endsWhen: "its node is open again", down: true, ways: []way{openNode}, repairOnly: true, ask: platformRunsNodes},
-	CodeUnschedulable:   {endsWhen: "a node has room for the Pod", down: true, stuck: true, ways: []way{reopenLast, editSet, takeBack}, details: []way{describePod}, ask: platformRunsNodes},
-	CodeImage:           {endsWhen: "the image can be pulled", down: true, stuck: true, ways: []way{setImage, takeBack}, details: []way{describePod}},
-	CodeCrashes:         {endsWhen: "the container stays up", down: true, stuck: true, ways: []way{editSet, rebuildCorruptMember, takeBack}, details: []way{podLog}},
-	CodeNotReady:        {endsWhen: podAvailable, down: true, ways: []way{restartPod}, details: []way{describePod}},
-	CodeMemberDown:      {endsWhen: "the member is healthy again", down: true, stuck: true, ways: []way{restartPod}, details: []way{podLog}},
-	CodeMissing:         {endsWhen: "the workload's controller has created the Pod", down: true, ways: []way{editSet}, details: []way{describeSet}},
-	CodeFinalizer:       {endsWhen: "the finalizer's controller removes it", down: true, person: true, ways: []way{dropFinalizers}, details: []way{describePod}},
-	CodeTerminating:     {endsWhen: "the old Pod is gone", down: true, person: true, ways: []way{forceDelete}, details: []way{describePod}},
-	CodePVCUnusable:     {endsWhen: pvcGone, down: true, stuck: true, ways: []way{releasePVCs}, details: []way{describePVCs}},
-	CodePVCLost:         {endsWhen: "the node is back with its disk, or the pod has new PVCs", down: true, person: true, ways: []way{replaceLostPVCs, rebuildLostMember, consentToRebuild}, details: []way{describePVCs}},
+	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", podDown: true, oftenStuck: true, ways: []way{outOfService, rebuildOffDeadNode}, details: []way{describeNode}, repairOnly: true, whomToAsk: platformRunsNodes},
+	CodeNodeClosed:      {endsWhen: "its node is open again", podDown: true, ways: []way{openNode}, repairOnly: true, whomToAsk: platformRunsNodes},
+	CodeUnschedulable:   {endsWhen: "a node has room for the Pod", podDown: true, oftenStuck: true, ways: []way{reopenLastNode, editSet, takeBack}, details: []way{describePod}, whomToAsk: platformRunsNodes},
+	CodeImage:           {endsWhen: "the image can be pulled", podDown: true, oftenStuck: true, ways: []way{setImage, takeBack}, details: []way{describePod}},
+	CodeCrashes:         {endsWhen: "the container stays up", podDown: true, oftenStuck: true, ways: []way{editSet, rebuildCorruptMember, takeBack}, details: []way{podLog}},
+	CodeNotReady:        {endsWhen: podAvailable, podDown: true, ways: []way{restartPod}, details: []way{describePod}},
+	CodeMemberDown:      {endsWhen: "the member is healthy again", podDown: true, oftenStuck: true, ways: []way{restartPod}, details: []way{podLog}},
+	CodeMissing:         {endsWhen: "the workload's controller has created the Pod", podDown: true, ways: []way{editSet}, details: []way{describeSet}},
+	CodeFinalizer:       {endsWhen: "the finalizer's controller removes it", podDown: true, needsPerson: true, ways: []way{dropFinalizers}, details: []way{describePod}},
+	CodeTerminating:     {endsWhen: "the old Pod is gone", podDown: true, needsPerson: true, ways: []way{forceDelete}, details: []way{describePod}},
+	CodePVCUnusable:     {endsWhen: pvcGone, podDown: true, oftenStuck: true, ways: []way{releasePVCs}, details: []way{describePVCs}},
+	CodePVCLost:         {endsWhen: "the node is back with its disk, or the pod has new PVCs", podDown: true, needsPerson: true, ways: []way{replaceLostPVCs, rebuildLostMember, consentToRebuild}, details: []way{describePVCs}},
 	CodeUnderWay:        {endsWhen: "Kubernetes has carried the step out", underWay: true, details: []way{describePod}},
 
-	acmrequest.CodeNotAsked:        {endsWhen: "the operator has asked, and an ACM has answered", inLine: true, details: []way{operatorPods}, ask: platformRunsAssent},
-	acmrequest.CodeUnavailable:     noAnswer,
-	acmrequest.CodeTimeout:         noAnswer,
-	acmrequest.CodeNotDeciding:     askedAgain,
-	acmrequest.CodeGrantExpired:    askedAgain,
-	acmrequest.CodeStateChanged:    askedAgain,
-	acmrequest.CodeForced:          {endsWhen: "the forced step is done", inLine: true, repairOnly: true},
-	acmrequest.CodeMalformed:       {endsWhen: "the versions of operator and ACM fit", person: true, ways: []way{callOff, force}, details: []way{acmLog}, ask: platformRunsAssent},
-	acmrequest.CodeRefused:         {endsWhen: "the ACM accepts the operator's request", person: true, ways: []way{callOff, force}, details: []way{acmLog}, ask: platformRunsAssent},
-	acmrequest.CodeCapFull:         {endsWhen: "one more pod may be down", inLine: true, follows: true, ways: []way{callOff}},
-	acmrequest.CodePodBusy:         {endsWhen: "what the message names has ended", inLine: true, follows: true},
-	acmrequest.CodeOnlyCopy:        {endsWhen: "another pod has the data, the node stays, or the team gives the data up", stuck: true, follows: true, ways: []way{giveUpDisk, callOff}, repairOnly: true},
-	acmrequest.CodeSwaps:           {endsWhen: "one of the open swaps ends", inLine: true, follows: true, ways: []way{moreSwaps}},
-	acmrequest.CodePreparing:       {endsWhen: "the pod that prepares is done", inLine: true, follows: true},
-	acmrequest.CodeFactsBehind:     {endsWhen: "the ACM has facts from after the last step, by itself", inLine: true, follows: true, ask: platformRunsAssent},
-	acmrequest.CodeActionFailed:    {endsWhen: "the call succeeds; it is repeated", stuck: true, ways: []way{editPolicy, callOff, force}},
-	acmrequest.CodeEvictionRefused: {endsWhen: "the cluster's admission rule allows the eviction; it is tried again", stuck: true, ways: []way{callOff, force}},
-	acmrequest.CodePaused:          {endsWhen: "the set is resumed", person: true, ways: []way{resume}, repairOnly: true},
-	acmrequest.CodeConflict:        {endsWhen: "all sets of the application name the same policy and ACM", person: true, ways: []way{agree}, repairOnly: true},
-	acmrequest.CodePodRefused:      {endsWhen: "the API server accepts the Pod", down: true, person: true, ways: []way{enlargeQuota, editSet, takeBack}, details: []way{quota}, repairOnly: true},
-	acmrequest.CodeNodeGroup:       {endsWhen: "that many pods may be down at once, or the drain is called off", person: true, ways: []way{callOff, together}, ask: platformRunsNodes},
-	acmrequest.CodeNodeDenied:      {endsWhen: "the denied pod may leave too, or the drain is called off", person: true, ways: []way{callOff}, details: []way{whyNode}, ask: platformRunsNodes},
-	acmrequest.CodeNoPlace:         {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{callOff, force}, details: []way{listNodes}, ask: platformRunsNodes},
-	acmrequest.CodeNodeTurn:        {endsWhen: "the nodes before this one are back, and no other application holds it", inLine: true, follows: true, ways: []way{callOff}, details: []way{whyNode}, repairOnly: true, ask: platformRunsNodes},
-	acmrequest.CodeNodeOthers:      {endsWhen: "the other applications on the node are approved too", inLine: true, follows: true, details: []way{whyNode}, ask: platformRunsNodes},
-	acmrequest.CodeOwnerBusy:       {endsWhen: "the owner's status says that its work is over", ways: []way{callOff, force}},
-	acmrequest.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the owner tells it", person: true, ways: []way{writeSize, callOff, force}, repairOnly: true},
-	acmrequest.CodeClaimDeleted:    {endsWhen: "the data is safe: " + waitreason.ClaimDeletedAdvice, person: true, ways: []way{giveUpPVC, callOff}, details: []way{describePVCs}, repairOnly: true},
+	acmrequest.CodeNotAsked:        {endsWhen: "the operator has asked, and an ACM has answered", queued: true, details: []way{operatorPods}, whomToAsk: platformRunsAssent},
+	acmrequest.CodeUnavailable:     adviceNoAnswer,
+	acmrequest.CodeTimeout:         adviceNoAnswer,
+	acmrequest.CodeNotDeciding:     adviceRetried,
+	acmrequest.CodeGrantExpired:    adviceRetried,
+	acmrequest.CodeStateChanged:    adviceRetried,
+	acmrequest.CodeForced:          {endsWhen: "the forced step is done", queued: true, repairOnly: true},
+	acmrequest.CodeMalformed:       {endsWhen: "the versions of operator and ACM fit", needsPerson: true, ways: []way{callOff, forceStep}, details: []way{acmLog}, whomToAsk: platformRunsAssent},
+	acmrequest.CodeRefused:         {endsWhen: "the ACM accepts the operator's request", needsPerson: true, ways: []way{callOff, forceStep}, details: []way{acmLog}, whomToAsk: platformRunsAssent},
+	acmrequest.CodeCapFull:         {endsWhen: "one more pod may be down", queued: true, followsFromDownPod: true, ways: []way{callOff}},
+	acmrequest.CodePodBusy:         {endsWhen: "what the message names has ended", queued: true, followsFromDownPod: true},
+	acmrequest.CodeOnlyCopy:        {endsWhen: "another pod has the data, the node stays, or the team gives the data up", oftenStuck: true, followsFromDownPod: true, ways: []way{giveUpDisk, callOff}, repairOnly: true},
+	acmrequest.CodeSwaps:           {endsWhen: "one of the open swaps ends", queued: true, followsFromDownPod: true, ways: []way{allowMoreSwaps}},
+	acmrequest.CodePreparing:       {endsWhen: "the pod that prepares is done", queued: true, followsFromDownPod: true},
+	acmrequest.CodeFactsBehind:     {endsWhen: "the ACM has facts from after the last step, by itself", queued: true, followsFromDownPod: true, whomToAsk: platformRunsAssent},
+	acmrequest.CodeActionFailed:    {endsWhen: "the call succeeds; it is repeated", oftenStuck: true, ways: []way{editPolicy, callOff, forceStep}},
+	acmrequest.CodeEvictionRefused: {endsWhen: "the cluster's admission rule allows the eviction; it is tried again", oftenStuck: true, ways: []way{callOff, forceStep}},
+	acmrequest.CodePaused:          {endsWhen: "the set is resumed", needsPerson: true, ways: []way{resumeSet}, repairOnly: true},
+	acmrequest.CodeConflict:        {endsWhen: "all sets of the application name the same policy and ACM", needsPerson: true, ways: []way{alignPolicies}, repairOnly: true},
+	acmrequest.CodePodRefused:      {endsWhen: "the API server accepts the Pod", podDown: true, needsPerson: true, ways: []way{enlargeQuota, editSet, takeBack}, details: []way{describeQuota}, repairOnly: true},
+	acmrequest.CodeNodeGroup:       {endsWhen: "that many pods may be down at once, or the drain is called off", needsPerson: true, ways: []way{callOff, groupPodsOfNode}, whomToAsk: platformRunsNodes},
+	acmrequest.CodeNodeDenied:      {endsWhen: "the denied pod may leave too, or the drain is called off", needsPerson: true, ways: []way{callOff}, details: []way{whyNode}, whomToAsk: platformRunsNodes},
+	acmrequest.CodeNoPlace:         {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{callOff, forceStep}, details: []way{listNodes}, whomToAsk: platformRunsNodes},
+	acmrequest.CodeNodeTurn:        {endsWhen: "the nodes before this one are back, and no other application holds it", queued: true, followsFromDownPod: true, ways: []way{callOff}, details: []way{whyNode}, repairOnly: true, whomToAsk: platformRunsNodes},
+	acmrequest.CodeNodeOthers:      {endsWhen: "the other applications on the node are approved too", queued: true, followsFromDownPod: true, details: []way{whyNode}, whomToAsk: platformRunsNodes},
+	acmrequest.CodeOwnerBusy:       {endsWhen: "the owner's status says that its work is over", ways: []way{callOff, forceStep}},
+	acmrequest.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the owner tells it", needsPerson: true, ways: []way{writeSize, callOff, forceStep}, repairOnly: true},
+	acmrequest.CodeClaimDeleted:    {endsWhen: "the data is safe: " + waitreason.ClaimDeletedAdvice, needsPerson: true, ways: []way{giveUpPVC, callOff}, details: []way{describePVCs}, repairOnly: true},
 
 	acmrequest.CodeRebuildRefused: {
-		endsWhen: "what the message names is corrected, or the rebuild is called off", person: true, ways: []way{leaveWithoutRebuild, callOff},
-		repairOnly: true, ask: platformRunsAssent,
+		endsWhen: "what the message names is corrected, or the rebuild is called off", needsPerson: true, ways: []way{leaveWithoutRebuild, callOff},
+		repairOnly: true, whomToAsk: platformRunsAssent,
 	},
 	acmrequest.CodeRebuildNotDeclared: {
-		endsWhen: "the policy says that an empty member rejoins, or the rebuild is called off", person: true,
+		endsWhen: "the policy says that an empty member rejoins, or the rebuild is called off", needsPerson: true,
 		ways: []way{declareRejoining, leaveWithoutRebuild, callOff}, repairOnly: true,
 	},
-	acmrequest.CodeRebuildWaiting: {endsWhen: "the members have caught up", follows: true, ways: []way{cancelRebuild, forceRelease}, details: []way{podLog}},
+	acmrequest.CodeRebuildWaiting: {endsWhen: "the members have caught up", followsFromDownPod: true, ways: []way{cancelRebuild, forceRelease}, details: []way{podLog}},
 
-	acmrequest.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", person: true, ways: []way{unmark}, repairOnly: true, ask: platformRunsNodes},
+	acmrequest.CodeMaintenanceInvalid:     {endsWhen: "the node's mark is corrected or removed", needsPerson: true, ways: []way{unmarkNode}, repairOnly: true, whomToAsk: platformRunsNodes},
 	acmrequest.CodeMaintenanceUnderway:    {endsWhen: "the approved step is done", underWay: true},
-	acmrequest.CodeMaintenanceReturning:   {endsWhen: "the pods are available again", ways: []way{openNode}, repairOnly: true, ask: platformRunsNodes},
-	acmrequest.CodeMaintenanceSchedulable: {endsWhen: "the node is cordoned", person: true, ways: []way{cordon}, repairOnly: true, ask: platformRunsNodes},
-	acmrequest.CodeNodeUnproven:           {endsWhen: "the node is back, or is declared lost", person: true, ways: []way{outOfService}, repairOnly: true, ask: platformRunsNodes},
+	acmrequest.CodeMaintenanceReturning:   {endsWhen: "the pods are available again", ways: []way{openNode}, repairOnly: true, whomToAsk: platformRunsNodes},
+	acmrequest.CodeMaintenanceSchedulable: {endsWhen: "the node is cordoned", needsPerson: true, ways: []way{cordonNode}, repairOnly: true, whomToAsk: platformRunsNodes},
+	acmrequest.CodeNodeUnproven:           {endsWhen: "the node is back, or is declared lost", needsPerson: true, ways: []way{outOfService}, repairOnly: true, whomToAsk: platformRunsNodes},
 
-	"acm.starting":       askedAgain,
-	"session.superseded": askedAgain,
-	"session.new":        {endsWhen: "the approvals of the operator's last leader have expired, by itself", ask: platformRunsAssent},
-	"facts.stale":        noFacts,
-	"facts.missing":      noFacts,
-	"bundle.missing":     {endsWhen: "the ACM has a policy of that name", person: true, ways: []way{editSet, force}},
-	"bundle.invalid":     badPolicy,
-	"policy.undefined":   badPolicy,
-	"policy.conflict":    badPolicy,
-	"policy.error":       badPolicy,
-	"policy.malformed":   badPolicy,
-	"policy.no_approval": {endsWhen: "a rule of the policy approves", ways: []way{editPolicy, callOff, force}},
-	"policy.timeout":     {endsWhen: "the policy answers within its time", ways: []way{editPolicy, callOff, force}, details: []way{acmLog}},
+	"acm.starting":       adviceRetried,
+	"session.superseded": adviceRetried,
+	"session.new":        {endsWhen: "the approvals of the operator's last leader have expired, by itself", whomToAsk: platformRunsAssent},
+	"facts.stale":        adviceNoFacts,
+	"facts.missing":      adviceNoFacts,
+	"bundle.missing":     {endsWhen: "the ACM has a policy of that name", needsPerson: true, ways: []way{editSet, forceStep}},
+	"bundle.invalid":     adviceBadPolicy,
+	"policy.undefined":   adviceBadPolicy,
+	"policy.conflict":    adviceBadPolicy,
+	"policy.error":       adviceBadPolicy,
+	"policy.malformed":   adviceBadPolicy,
+	"policy.no_approval": {endsWhen: "a rule of the policy approves", ways: []way{editPolicy, callOff, forceStep}},
+	"policy.timeout":     {endsWhen: "the policy answers within its time", ways: []way{editPolicy, callOff, forceStep}, details: []way{acmLog}},
 }
 
 const pvcGone = "the PVC is gone; its finalizers say who holds it"
 
-// byCondition has the reasons of a set's conditions that no pod's step explains.
+// byCondition has the advice for the reasons of a set's conditions that no pod's step explains.
 var byCondition = map[string]advice{
-	"TemplateInvalid":     {endsWhen: "the template is corrected", person: true, ways: []way{editSet}},
-	"RevisionNotFound":    {endsWhen: "spec.revision names a Revision of the set, or is removed", person: true, ways: []way{cancelUndo}},
+	"TemplateInvalid":     {endsWhen: "the template is corrected", needsPerson: true, ways: []way{editSet}},
+	"RevisionNotFound":    {endsWhen: "spec.revision names a Revision of the set, or is removed", needsPerson: true, ways: []way{cancelUndo}},
 	"ApplicationConflict": byCode[acmrequest.CodeConflict],
-	"GuardIncomplete":     {endsWhen: "what the message names is corrected", person: true, ways: []way{editSet}, details: []way{quota}},
-	"ServiceTaken":        {endsWhen: "the Service fits, or the set accepts it", aside: true, person: true, ways: []way{acceptService}, details: []way{listServices}},
-	"ServiceInvalid":      {endsWhen: "the set's Service is corrected", aside: true, person: true, ways: []way{editSet}},
-	"ObjectRefused":       {endsWhen: "the API server accepts the object", person: true, ways: []way{editSet}, details: []way{describeSet}},
-	"NameTaken":           {endsWhen: "the other object is gone, or fits the set", person: true, ways: []way{editSet}, details: []way{describeSet}},
-	"Refused":             {endsWhen: "the policy is corrected; its last good version decides", aside: true, person: true, ways: []way{editPolicy}, details: []way{acmLog}},
-	"Growing":             {endsWhen: "the PVCs have grown", aside: true, details: []way{describePVCs}},
-	"Waiting":             {endsWhen: pvcGone, stuck: true, details: []way{describePVCs}},
-	"SecondBudget":        {endsWhen: "one PDB selects the pods", aside: true, person: true, ways: []way{dropOwnPDB}, details: []way{listPDBs}},
-	"BudgetTaken":         {endsWhen: "the other PDB is gone", aside: true, person: true, details: []way{listPDBs}},
-	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", aside: true, person: true, ways: []way{endOverride}},
-	"MembersOutside":      {endsWhen: "all members are in one application", aside: true, stuck: true, details: []way{scanSets}},
-	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", stuck: true, ways: []way{admitACM, joinMesh, correctSecret, editPolicy, createPolicy}, details: []way{scanSets}},
+	"GuardIncomplete":     {endsWhen: "what the message names is corrected", needsPerson: true, ways: []way{editSet}, details: []way{describeQuota}},
+	"ServiceTaken":        {endsWhen: "the Service fits, or the set accepts it", blocksNoStep: true, needsPerson: true, ways: []way{acceptService}, details: []way{listServices}},
+	"ServiceInvalid":      {endsWhen: "the set's Service is corrected", blocksNoStep: true, needsPerson: true, ways: []way{editSet}},
+	"ObjectRefused":       {endsWhen: "the API server accepts the object", needsPerson: true, ways: []way{editSet}, details: []way{describeSet}},
+	"NameTaken":           {endsWhen: "the other object is gone, or fits the set", needsPerson: true, ways: []way{editSet}, details: []way{describeSet}},
+	"Refused":             {endsWhen: "the policy is corrected; its last good version decides", blocksNoStep: true, needsPerson: true, ways: []way{editPolicy}, details: []way{acmLog}},
+	"Growing":             {endsWhen: "the PVCs have grown", blocksNoStep: true, details: []way{describePVCs}},
+	"Waiting":             {endsWhen: pvcGone, oftenStuck: true, details: []way{describePVCs}},
+	"SecondBudget":        {endsWhen: "one PDB selects the pods", blocksNoStep: true, needsPerson: true, ways: []way{dropOwnPDB}, details: []way{listPDBs}},
+	"BudgetTaken":         {endsWhen: "the other PDB is gone", blocksNoStep: true, needsPerson: true, details: []way{listPDBs}},
+	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", blocksNoStep: true, needsPerson: true, ways: []way{endOverride}},
+	"MembersOutside":      {endsWhen: "all members are in one application", blocksNoStep: true, oftenStuck: true, details: []way{scanSets}},
+	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", oftenStuck: true, ways: []way{admitACM, joinMesh, correctSecret, editPolicy, createPolicy}, details: []way{scanSets}},
 }
 
-// NeedsPerson says whether only a person can end the wait for a reason of the system, or a final one.
+// NeedsPerson reports whether only a person can end the wait: the system's code needs one, or the reason is final.
 func NeedsPerson(r v1alpha1.Reason) bool {
-	return byCode[acmrequest.SystemCode(r)].person || r.Kind == v1alpha1.KindFinal
+	return byCode[acmrequest.SystemCode(r)].needsPerson || r.Kind == v1alpha1.KindFinal
 }
 
 // healthRisks has the library's checks that judge the health of the other members, and what skipping each may cost.
@@ -199,16 +200,16 @@ var healthRisks = map[string]string{
 	"guard":     "more pods may be down than the application can spare",
 }
 
-// goesLast are the library's codes that only set the order.
-var goesLast = map[string]bool{"leader.last": true, "primary.last": true, "shards.leader_last": true}
+// orderingCodes are the library's codes that only decide the order of pods.
+var orderingCodes = map[string]bool{"leader.last": true, "primary.last": true, "shards.leader_last": true}
 
-// OnlyOrders says whether a reason merely lets other pods go first.
+// OnlyOrders reports whether a reason merely lets other pods go first.
 func OnlyOrders(r v1alpha1.Reason) bool {
-	return goesLast[r.Code] || r.Code == "leader.settling" || acmrequest.SystemCode(r) == acmrequest.CodePreparing
+	return orderingCodes[r.Code] || r.Code == "leader.settling" || acmrequest.SystemCode(r) == acmrequest.CodePreparing
 }
 
-// catchesUp are codes that every healthy rollout gives for a while.
-var catchesUp = map[string]bool{"caught_up.lagging": true, "caught_up.catching_up": true}
+// catchUpCodes are the codes that every healthy rollout has for a while.
+var catchUpCodes = map[string]bool{"caught_up.lagging": true, "caught_up.catching_up": true}
 
 func riskOf(code string) string {
 	return healthRisks[checkOf(code)]
@@ -218,7 +219,8 @@ func riskOf(code string) string {
 var shipped = strings.Fields(`cloudnative_pg elasticsearch etcd galera kafka mongodb mysql nats patroni postgresql prometheus rabbitmq redis
 	redis_cluster redis_replication zookeeper`)
 
-func aboutHealth(code string) bool {
+// isHealthCode reports whether the code comes from a check or a shipped bundle that judges the members' health.
+func isHealthCode(code string) bool {
 	prefix, _, _ := strings.Cut(code, ".")
 	return healthRisks[prefix] != "" || slices.Contains(shipped, prefix)
 }

@@ -23,7 +23,7 @@ func TestAdviceCoversAllCodes(t *testing.T) {
 
 func TestQuote(t *testing.T) {
 	for _, word := range []string{"", "db-0", "--check=a.b", "it's", `$(echo x) "y" \z`, "a b;c", "*", "~", "=x", "`echo`", "{a,b}", "#"} {
-		out, err := exec.CommandContext(t.Context(), "bash", "-c", "printf '[%s]' "+quote(word)).Output()
+		out, err := exec.CommandContext(t.Context(), "bash", "-c", "printf '[%s]' "+shellQuote(word)).Output()
 		require.NoError(t, err)
 		require.Equal(t, "["+word+"]", string(out))
 	}
@@ -40,7 +40,7 @@ func TestAboutHealth(t *testing.T) {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, m := range regexp.MustCompile(`codes: \[([\w.]+)`).FindAllSubmatch(text, -1) {
-			require.True(t, aboutHealth(string(m[1])), "%s: add the prefix of %s to shipped", file, m[1])
+			require.True(t, isHealthCode(string(m[1])), "%s: add the prefix of %s to shipped", file, m[1])
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package cause finds what holds a set up, and the commands that end the wait. The operator writes the result into status.cause,
+// Package cause finds what blocks a set, and the commands that end the wait. The operator writes the result into status.cause,
 // where the console and the alerts read it. The kubectl plugin calls the same code for a single pod, Operation or node.
 //
 // A policy gives every reason that applies. One dead member therefore shows as a missing majority, a failed check `budget` and a full
@@ -17,7 +17,7 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// Input is what is known of one set. Nothing in it is changed.
+// Input is what is known of one set. The package does not modify it.
 type Input struct {
 	Set *v1alpha1.LiStatefulSet
 	// Operations are the open ones, by name.
@@ -27,7 +27,7 @@ type Input struct {
 	Pods         []corev1.Pod
 	// Nodes are those that NodesOf names, as far as they can be read.
 	Nodes map[string]Node
-	// Siblings are the application's other sets. Of one without StatefulPods, status.cause counts.
+	// Siblings are the application's other sets. For a sibling without StatefulPods, its status.cause is used.
 	Siblings []Input
 	// Unhealthy has, by pod, each member that is down by the ACM's newest facts. Policies are those of the namespace.
 	// TopDown: the StatefulSet's update strategy keeps lower pods waiting behind the highest old one. Only the plugin knows these.
@@ -41,15 +41,15 @@ type Input struct {
 
 // Cause is one reason for a wait. The zero value is none.
 type Cause struct {
-	// Subject is where it lies: pod/db-1, node/n1 or set/db.
+	// Subject is the object that has the problem: pod/db-1, node/n1 or set/db.
 	Subject       string
 	Code, Message string
 	Since         *metav1.Time
 
 	advice advice
 	at     situation
-	// holds is the step that was traced to this cause; nil if the cause is a step's own.
-	holds *situation
+	// blockedStep is the step that was traced to this cause; nil if the cause is the step's own reason.
+	blockedStep *situation
 }
 
 // rank orders causes: the lowest explains most.
@@ -67,32 +67,33 @@ const (
 	rankNone
 )
 
-func (c Cause) rank() rank {
-	switch a := &c.advice; {
+func (c Cause) severityRank() rank {
+	a := &c.advice
+	switch {
 	case c.Subject == "":
 		return rankNone
-	case c.Code == reasonNotVisible, a.blind:
+	case c.Code == reasonNotVisible, a.verdictsMeaningless:
 		return rankBlind
-	case a.aside:
+	case a.blocksNoStep:
 		return rankAside
-	case a.person:
+	case a.needsPerson:
 		return rankPerson
-	case a.stuck:
+	case a.oftenStuck:
 		return rankStuck
 	case a.underWay:
 		return rankUnderWay
-	case a.down:
+	case a.podDown:
 		return rankDown
-	case a.inLine:
+	case a.queued:
 		return rankInLine
 	}
 	return rankWaits
 }
 
-// Compare puts the cause first that explains most.
-func Compare(a, b Cause) int { return cmp.Compare(a.rank(), b.rank()) }
+// Compare orders causes, with the one that explains most first.
+func Compare(a, b Cause) int { return cmp.Compare(a.severityRank(), b.severityRank()) }
 
-// moreSevere returns a on a tie.
+// moreSevere returns the cause that explains more, and a on a tie.
 func moreSevere(a, b Cause) Cause {
 	if Compare(b, a) < 0 {
 		return b
@@ -100,13 +101,13 @@ func moreSevere(a, b Cause) Cause {
 	return a
 }
 
-// NeedsPerson says that nothing else can end the wait.
-func (c Cause) NeedsPerson() bool { return c.advice.person }
+// NeedsPerson reports whether only a person can end the wait.
+func (c Cause) NeedsPerson() bool { return c.advice.needsPerson }
 
 // EndsWhen completes the sentence "The wait ends when".
 func (c Cause) EndsWhen() string { return c.advice.endsWhen }
 
-// Pod is the first pod that the cause affects, and Operation that of its step. Either may be empty.
+// Pod returns the first pod that the cause affects, and the Operation of its step. Either may be empty.
 func (c Cause) Pod() (pod, operation string) {
 	if c.at.op != nil {
 		operation = c.at.op.Name
@@ -114,41 +115,41 @@ func (c Cause) Pod() (pod, operation string) {
 	return c.at.pod, operation
 }
 
-// OfPod says whether the cause is a pod that is down or in flight.
-func (c Cause) OfPod() bool { return c.advice.down || c.advice.underWay }
+// OfPod reports whether the cause is a pod that is down or in flight.
+func (c Cause) OfPod() bool { return c.advice.podDown || c.advice.underWay }
 
-// Follows says whether a member that is down would explain the cause.
-func (c Cause) Follows() bool { return c.advice.follows }
+// Follows reports whether a member that is down would explain the cause.
+func (c Cause) Follows() bool { return c.advice.followsFromDownPod }
 
-// OfPolicy says whether a rule of the policy gave the cause.
+// OfPolicy reports whether a rule of the policy gave the cause.
 func (c Cause) OfPolicy() bool { return c.advice.ofPolicy }
 
-// Ways end the wait. Repairs come first, then the ways that take a risk, and calling the change off comes last.
+// Ways returns the commands that end the wait. Repairs come first, then the ways that take a risk, and calling the change off comes last.
 func (c Cause) Ways() []Way {
-	all := c.offer(c.advice.ways)
+	all := c.buildWays(c.advice.ways)
 	if c.closesOwnNode() {
 		all = nil
 	}
 	if c.waitsBehindHighestPod() {
-		all = slices.Insert(all, 0, anyOrder(c.at))
+		all = slices.Insert(all, 0, allowAnyUpdateOrder(c.at))
 	}
 	if !c.advice.underWay { // a step that only awaits its turn needs no way out
 		all = append(all, c.waysOfHeldStep(all)...)
 	}
-	slices.SortStableFunc(all, func(a, b Way) int { return cmp.Compare(a.order(), b.order()) })
+	slices.SortStableFunc(all, func(a, b Way) int { return cmp.Compare(a.sortOrder(), b.sortOrder()) })
 	return all
 }
 
 // waitsBehindHighestPod reports whether a pod is down, and the StatefulSet's update strategy keeps the fix from it.
 func (c Cause) waitsBehindHighestPod() bool {
 	mayNeedUpdate := slices.Contains([]string{CodeNotReady, CodeMemberDown, CodeCrashes, CodeImage, CodeUnschedulable}, c.Code)
-	return mayNeedUpdate && c.advice.down && c.at.Input != nil && c.at.TopDown && c.at.op == nil
+	return mayNeedUpdate && c.advice.podDown && c.at.Input != nil && c.at.TopDown && c.at.op == nil
 }
 
-// heldStep returns the step that waits for the cause. It has no step if none does.
+// heldStep returns the situation of the step that waits for the cause. Its step is nil if none waits.
 func (c Cause) heldStep() situation {
-	if c.holds != nil {
-		return *c.holds
+	if c.blockedStep != nil {
+		return *c.blockedStep
 	}
 	if c.at.step != nil && c.at.step.State.InFlight() {
 		return situation{}
@@ -164,13 +165,13 @@ func (c Cause) waysOfHeldStep(offered []Way) (ways []Way) {
 	}
 	ahead := c.wayAhead(held)
 	ahead.LastResort = true
-	if !c.advice.person {
+	if !c.advice.needsPerson {
 		ahead.Does = "if you cannot wait, " + ahead.Does
 	}
 	ways = append(ways, ahead)
-	if c.holds != nil {
+	if c.blockedStep != nil {
 		off := callOff(held)
-		if c.advice.down && c.at.pod != "" {
+		if c.advice.podDown && c.at.pod != "" {
 			off.Does += "; " + c.at.pod + " is still down then"
 		}
 		ways = append(ways, off)
@@ -185,7 +186,7 @@ func (c Cause) wayAhead(held situation) Way {
 	if c.advice.repairOnly && !c.closesOwnNode() {
 		return Way{}
 	}
-	if c.holds == nil || !c.waitsForRepair() {
+	if c.blockedStep == nil || !c.waitsForRepair() {
 		return goAhead(held)
 	}
 	return goAhead(c.at.waitingStep()) // the update of the pod that is down may be its repair
@@ -193,7 +194,7 @@ func (c Cause) wayAhead(held situation) Way {
 
 // closesOwnNode reports whether a pod is down for the very maintenance that the held step belongs to. Opening the node calls that off.
 func (c Cause) closesOwnNode() bool {
-	return c.Code == CodeNodeClosed && c.holds != nil && c.holds.node == c.at.node
+	return c.Code == CodeNodeClosed && c.blockedStep != nil && c.blockedStep.node == c.at.node
 }
 
 // WhomToAsk names who can end a wait that the team may be unable to end. It returns "" for other waits.
@@ -201,13 +202,14 @@ func (c Cause) WhomToAsk() string {
 	if held := c.heldStep(); held.step != nil && heldByFloor(held.step) {
 		return platformSetsFloor
 	}
-	return c.advice.ask
+	return c.advice.whomToAsk
 }
 
-// Details are commands that only show more.
-func (c Cause) Details() []Way { return c.offer(c.advice.details) }
+// Details returns commands that only show more information.
+func (c Cause) Details() []Way { return c.buildWays(c.advice.details) }
 
-func (c Cause) offer(ways []way) (all []Way) {
+// buildWays returns the commands of the ways that apply to this cause, without duplicates.
+func (c Cause) buildWays(ways []way) (all []Way) {
 	c.at.message = c.Message
 	for _, w := range ways {
 		made := w(c.at)
@@ -222,17 +224,20 @@ func (c Cause) offer(ways []way) (all []Way) {
 // maxMessage has room for the ACM's error about a member, and for what to write then.
 const maxMessage = 2048
 
-// Status is the cause in the form of status.cause, without the ways out.
+// Status returns the cause in the form of status.cause, without the ways out.
 func (c Cause) Status() *v1alpha1.RootCause {
+	// A user has chosen the pause, so it raises no alert.
+	isPause := c.Code == acmrequest.CodePaused && !c.advice.ofPolicy
 	s := &v1alpha1.RootCause{
 		Code: c.Code, ByPolicy: c.advice.ofPolicy, Subject: c.Subject, Message: c.Message, Since: c.Since, EndsWhen: c.EndsWhen(),
-		Stuck: c.advice.stuck || c.advice.person && (c.Code != acmrequest.CodePaused || c.advice.ofPolicy), // a person wants a pause, so it raises no alert
+		Stuck: c.advice.oftenStuck || (c.advice.needsPerson && !isPause),
 	}
 	if len(s.Message) > maxMessage {
 		s.Message = strings.ToValidUTF8(s.Message[:maxMessage-3], "") + "..."
 	}
 	if c.at.Set != nil {
-		s.Set, s.Stuck = c.at.Set.Name, s.Stuck || stalled(c.at.Set)
+		s.Set = c.at.Set.Name
+		s.Stuck = s.Stuck || isStalled(c.at.Set)
 	}
 	return s
 }

@@ -11,15 +11,15 @@ import (
 // The commands of this file change nothing.
 
 func describePod(s situation) Way {
-	return offer("see the Pod", s.kubectl("describe", "pod", s.pod), s.may("get", "pods", s.pod))
+	return newWay("see the Pod", s.kubectlCommand("describe", "pod", s.pod), s.rightTo("get", "pods", s.pod))
 }
 
 func podLog(s situation) Way {
-	return offer("read its log", s.kubectl("logs", s.pod, "--all-containers", "--tail=50"), s.may("get", "pods/log", s.pod))
+	return newWay("read its log", s.kubectlCommand("logs", s.pod, "--all-containers", "--tail=50"), s.rightTo("get", "pods/log", s.pod))
 }
 
 func describeSet(s situation) Way {
-	return offer("see the set's events", s.kubectl("describe", s.workload()), s.onWorkload("get"))
+	return newWay("see the set's events", s.kubectlCommand("describe", s.workloadRef()), s.rightOnWorkload("get"))
 }
 
 func describePVCs(s situation) Way {
@@ -27,46 +27,47 @@ func describePVCs(s situation) Way {
 	if s.down != nil {
 		selector += fmt.Sprintf(",%s=%d", v1alpha1.LabelIndex, s.down.Spec.Index)
 	}
-	return offer("see the PVCs and their finalizers", s.kubectl("describe", "pvc", "-l", selector), s.may("list", "persistentvolumeclaims", ""))
+	return newWay("see the PVCs and their finalizers", s.kubectlCommand("describe", "pvc", "-l", selector), s.rightTo("list", "persistentvolumeclaims", ""))
 }
 
-func quota(s situation) Way {
+func describeQuota(s situation) Way {
 	if !statefulpod.OverQuota(s.message) && !strings.Contains(s.message, "failed quota") {
 		return Way{}
 	}
-	return offer("see the quota", s.kubectl("describe", "resourcequota"), s.may("list", "resourcequotas", ""))
+	return newWay("see the quota", s.kubectlCommand("describe", "resourcequota"), s.rightTo("list", "resourcequotas", ""))
 }
 
 func listPDBs(s situation) Way {
-	return offer("see the PDBs", s.kubectl("get", "pdb"), s.may("list", "poddisruptionbudgets.policy", ""))
+	return newWay("see the PDBs", s.kubectlCommand("get", "pdb"), s.rightTo("list", "poddisruptionbudgets.policy", ""))
 }
 
 func listServices(s situation) Way {
-	return offer("see the Services", s.kubectl("get", "services"), s.may("list", "services", ""))
+	return newWay("see the Services", s.kubectlCommand("get", "services"), s.rightTo("list", "services", ""))
 }
 
 func scanSets(s situation) Way {
-	if !s.guarded() {
+	if !s.isGuarded() {
 		return Way{}
 	}
-	return offer("see the Secret, the ports and the sets that belong together", s.kubectl("assent", "scan", "-o", "wide"), s.may("list", "statefulsets.apps", ""))
+	return newWay("see the Secret, the ports and the sets that belong together", s.kubectlCommand("assent", "scan", "-o", "wide"), s.rightTo("list", "statefulsets.apps", ""))
 }
 
 func whyNode(s situation) Way {
-	return offer("see all that waits on the node", s.Shell.Why(s.Set.Namespace, "node/"+s.node))
+	return newWay("see all that waits on the node", s.Shell.Why(s.Set.Namespace, "node/"+s.node))
 }
 
 func describeNode(s situation) Way {
-	return offer("see the node", s.Shell.Kubectl("", "describe", "node", s.node), Right{Verb: "get", Resource: "nodes", Name: s.node})
+	return newWay("see the node", s.Shell.Kubectl("", "describe", "node", s.node), Right{Verb: "get", Resource: "nodes", Name: s.node})
 }
 
 func listNodes(s situation) Way {
-	return offer("see which nodes are cordoned", s.Shell.Kubectl("", "get", "nodes"), Right{Verb: "list", Resource: "nodes"})
+	return newWay("see which nodes are cordoned", s.Shell.Kubectl("", "get", "nodes"), Right{Verb: "list", Resource: "nodes"})
 }
 
+// systemPods returns a kubectl command for the pods of the operator or the ACM.
 func (s situation) systemPods(does, name string, args ...string) Way {
 	command := s.Shell.Kubectl(s.Shell.SystemNamespace, append(args, "-l", "app.kubernetes.io/name="+name)...)
-	return offer(does, command, Right{Namespace: s.Shell.SystemNamespace, Verb: "list", Resource: "pods"})
+	return newWay(does, command, Right{Namespace: s.Shell.SystemNamespace, Verb: "list", Resource: "pods"})
 }
 
 func acmPods(s situation) Way {

@@ -19,18 +19,18 @@ const (
 	ClassPolicy      = "policy"
 )
 
-// Failure is why a step does not come to its end in time.
+// Failure is why a step does not finish in time.
 type Failure struct {
 	// Class and Kind, such as platform and image.
 	Class, Kind string
-	// Text names the pod and says what is wrong, in the words of whoever found it.
+	// Text names the pod and says what is wrong, in the words of the component that reported it.
 	Text string
 }
 
 // String is the message of the condition Stalled.
 func (f Failure) String() string { return fmt.Sprintf("%s (%s): %s", f.Class, f.Kind, f.Text) }
 
-// FailureOf says why a StatefulPod's Pod is not available.
+// FailureOf returns why a StatefulPod's Pod is not available.
 func FailureOf(p *v1alpha1.StatefulPod, pod *corev1.Pod) Failure {
 	text := cmp.Or(p.Status.Message, "not available")
 	if !statefulpod.Owned(p, pod) {
@@ -76,8 +76,10 @@ func containerWithoutImage(pod *corev1.Pod) string {
 	return ""
 }
 
+// failureOfContainer returns why a container does not run, and false if its status shows no failure.
 func failureOfContainer(s *corev1.ContainerStatus) (Failure, bool) {
-	ended, waiting := statefulpod.CrashOf(s), s.State.Waiting
+	ended := statefulpod.CrashOf(s)
+	waiting := s.State.Waiting
 	switch {
 	case waiting != nil && slices.Contains(imageReasons, waiting.Reason):
 		return Failure{ClassPlatform, "image", fmt.Sprintf("waits for image %s: %s", s.Image, cmp.Or(waiting.Message, waiting.Reason))}, true

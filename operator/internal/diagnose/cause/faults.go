@@ -17,87 +17,94 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// codeOfFailure has the kinds of Failure that do not pass by themselves.
+// codeOfFailure has the code for each kind of Failure that does not end by itself.
 var codeOfFailure = map[string]string{"scheduling": CodeUnschedulable, "image": CodeImage, "crash": CodeCrashes, "start": CodeCrashes}
 
-// fault says why a pod is not available. The Pod may be nil.
-func (s situation) fault(p *v1alpha1.StatefulPod, pod *corev1.Pod) Cause {
-	s.down, s.actual = p, pod
+// podFault returns why a pod is not available. The Pod may be nil.
+func (s situation) podFault(p *v1alpha1.StatefulPod, pod *corev1.Pod) Cause {
+	s.down = p
+	s.livePod = pod
 	if s.step != nil && s.step.State == v1alpha1.Holding {
-		return s.underWay()
+		return s.underWayCause()
 	}
 	if c := moreSevere(s.faultOfNode(), s.faultOfStatus()); c.Subject != "" {
 		return c
 	}
-	failure, message := FailureOf(p, pod), cmp.Or(p.Status.Message, "not available")
-	switch code := codeOfFailure[failure.Kind]; {
+	failure := FailureOf(p, pod)
+	message := cmp.Or(p.Status.Message, "not available")
+	code := codeOfFailure[failure.Kind]
+	switch {
 	case code != "" && pod.DeletionTimestamp == nil:
-		return s.cause(code, strings.TrimPrefix(failure.Text, p.Name+": "), p.Status.Since)
+		return s.newCause(code, strings.TrimPrefix(failure.Text, p.Name+": "), p.Status.Since)
 	case s.step != nil:
-		return s.underWay()
-	case pod == nil && s.guarded():
-		return s.cause(CodeMissing, message, p.Status.Since)
+		return s.underWayCause()
+	case pod == nil && s.isGuarded():
+		return s.newCause(CodeMissing, message, p.Status.Since)
 	}
-	return s.cause(CodeNotReady, message, p.Status.Since)
+	return s.newCause(CodeNotReady, message, p.Status.Since)
 }
 
-// faultOfNode is none unless the pod depends on its last node: its Pod is there, or its volumes are.
+// faultOfNode returns a cause in the pod's last node, if the Pod is still there or its volumes are. Otherwise it returns the zero Cause.
 func (s situation) faultOfNode() Cause {
 	p := &s.down.Status
-	there, unscheduled := s.actual != nil && s.actual.Spec.NodeName == p.Node, s.actual != nil && s.actual.Spec.NodeName == ""
+	isOnNode := s.livePod != nil && s.livePod.Spec.NodeName == p.Node
+	unscheduled := s.livePod != nil && s.livePod.Spec.NodeName == ""
 	s.node = p.Node
-	switch node := s.Nodes[p.Node]; {
+	node := s.Nodes[p.Node]
+	waitsForNode := unscheduled && p.NodeBound
+	switch {
 	case node.Lost && unscheduled && maintenance.CannotSwap(s.down):
-		return s.lostPVCs()
-	case node.Dead && (there || unscheduled && p.NodeBound):
-		c := s.cause(CodeNodeUnreachable, fmt.Sprintf("%s is not Ready, so %s is down", s.node, s.pod), p.Since)
-		c.advice.person = meta.IsStatusConditionTrue(p.Conditions, v1alpha1.ConditionTerminating)
+		return s.lostPVCsCause()
+	case node.Dead && (isOnNode || waitsForNode):
+		c := s.newCause(CodeNodeUnreachable, fmt.Sprintf("%s is not Ready, so %s is down", s.node, s.pod), p.Since)
+		c.advice.needsPerson = meta.IsStatusConditionTrue(p.Conditions, v1alpha1.ConditionTerminating)
 		return c
-	case unscheduled && p.NodeBound && s.closed():
-		return s.cause(CodeNodeClosed, fmt.Sprintf("%s is cordoned or tainted, and only it can use the volumes of %s", s.node, s.pod), p.Since)
+	case waitsForNode && s.nodeIsClosed():
+		return s.newCause(CodeNodeClosed, fmt.Sprintf("%s is cordoned or tainted, and only it can use the volumes of %s", s.node, s.pod), p.Since)
 	}
 	return Cause{}
 }
 
-// faultOfStatus is what the StatefulPod's conditions report; it may be none.
+// faultOfStatus returns the cause that the StatefulPod's conditions report, or the zero Cause.
 func (s situation) faultOfStatus() Cause {
 	p := &s.down.Status
 	if c := meta.FindStatusCondition(p.Conditions, v1alpha1.ConditionTerminating); c != nil && c.Status == metav1.ConditionTrue {
-		if s.actual != nil && len(s.actual.Finalizers) > 0 {
-			return s.cause(CodeFinalizer, s.pod+" is deleted, and kept by the finalizer "+strings.Join(s.actual.Finalizers, ", "), p.Since)
+		if s.livePod != nil && len(s.livePod.Finalizers) > 0 {
+			return s.newCause(CodeFinalizer, s.pod+" is deleted, and kept by the finalizer "+strings.Join(s.livePod.Finalizers, ", "), p.Since)
 		}
-		return s.cause(CodeTerminating, c.Message, p.Since)
+		return s.newCause(CodeTerminating, c.Message, p.Since)
 	}
 	if why := statefulpod.Refused(s.down); why != "" {
-		return s.cause(acmrequest.CodePodRefused, why, p.Since)
+		return s.newCause(acmrequest.CodePodRefused, why, p.Since)
 	}
 	if why := statefulpod.TerminatingClaims(s.down); why != "" {
-		return s.cause(CodePVCUnusable, why, p.Since)
+		return s.newCause(CodePVCUnusable, why, p.Since)
 	}
 	return Cause{}
 }
 
-// underWay is an approved step against which nothing is known. While a grant is open, the Operation's message is newer than the StatefulPod's.
-func (s situation) underWay() Cause {
+// underWayCause returns the cause for an approved step without a known problem. It prefers the Operation's message, which is newer
+// than the StatefulPod's while a grant is open.
+func (s situation) underWayCause() Cause {
 	if s.step.State == v1alpha1.Holding {
-		return s.cause(CodeNodeClosed, s.pod+" is stopped, and comes back when the node is open again", s.step.Since)
+		return s.newCause(CodeNodeClosed, s.pod+" is stopped, and comes back when the node is open again", s.step.Since)
 	}
-	message, about := strings.CutPrefix(s.op.Status.Message, s.pod+": ")
-	if !about && s.step.Since != nil {
+	message, isAboutPod := strings.CutPrefix(s.op.Status.Message, s.pod+": ")
+	if !isAboutPod && s.step.Since != nil {
 		unavailable := ""
 		if s.down != nil {
 			unavailable = cmp.Or(s.down.Status.Message, "not available")
 		}
 		message = strings.TrimPrefix(waitreason.ForOperation(s.op, s.step, unavailable), s.pod+": ")
 	}
-	c := s.cause(CodeUnderWay, message, s.step.Since)
+	c := s.newCause(CodeUnderWay, message, s.step.Since)
 	if s.step.State == v1alpha1.Verifying {
 		c.advice.endsWhen = podAvailable + ", usually by itself"
 	}
-	if stalled(s.Set) {
+	if isStalled(s.Set) {
 		c.advice.ways = []way{editSet, takeBack}
 	}
-	if s.owedUndo() >= 0 {
+	if s.owedUndoIndex() >= 0 {
 		c.advice.endsWhen = podAvailable + "; the undo of its action waits for that too"
 		c.advice.ways = slices.Insert(c.advice.ways, 0, undoEarly)
 	}

@@ -24,7 +24,8 @@ type Step struct {
 // Finder traces the waits of one set. Its cost is linear in the set's open steps.
 type Finder struct {
 	in *Input
-	// faults has each pod that is down or in flight, by name. obstacles has them for the whole application, the most severe first.
+	// faults has the cause of each pod of the set that is down or in flight, by name. obstacles has those of the whole
+	// application, the most severe first.
 	faults    map[string]Cause
 	obstacles []Cause
 	// blind is set while the ACM sees none of the set's members.
@@ -33,15 +34,15 @@ type Finder struct {
 	samples []Step
 }
 
-// New reads the input once.
+// New analyzes the input once, and returns a Finder for it.
 func New(in Input) *Finder {
 	f := &Finder{in: &in, faults: map[string]Cause{}}
 	f.findFaults(f.readSteps())
 	f.addUnhealthy()
 	f.addSickness()
-	f.blameRemovals()
-	f.addWaysBack()
-	for _, c := range f.conditions() {
+	f.explainRemovedMembers()
+	f.addRebuildRollbacks()
+	for _, c := range f.conditionCauses() {
 		if c.Code == reasonNotVisible {
 			f.blind = c
 		}
@@ -65,10 +66,11 @@ func (f *Finder) readSteps() map[string]Step {
 	inFlight := map[string]Step{}
 	for _, op := range f.in.Operations {
 		for i := range op.Status.Instances {
-			switch s := (Step{op, &op.Status.Instances[i]}); {
+			s := Step{op, &op.Status.Instances[i]}
+			switch {
 			case s.State.InFlight():
 				inFlight[s.Pod] = s
-			case !s.State.Ended() && len(f.samples) < maxSamples && !slices.ContainsFunc(f.samples, s.alike):
+			case !s.State.Ended() && len(f.samples) < maxSamples && !slices.ContainsFunc(f.samples, s.hasSameReasons):
 				f.samples = append(f.samples, s)
 			}
 		}
@@ -76,36 +78,42 @@ func (f *Finder) readSteps() map[string]Step {
 	return inFlight
 }
 
-func (s Step) alike(o Step) bool {
+// hasSameReasons reports whether two steps have the same state, type of Operation and reasons, ignoring the messages.
+func (s Step) hasSameReasons(o Step) bool {
 	return s.State == o.State && s.Operation.Spec.Type == o.Operation.Spec.Type &&
 		slices.EqualFunc(s.Reasons, o.Reasons, func(a, b v1alpha1.Reason) bool { return a.Code == b.Code && a.Author == b.Author && a.Kind == b.Kind })
 }
 
+// findFaults fills faults with the silent members, the steps in flight and the unavailable pods. A later entry replaces an earlier one.
 func (f *Finder) findFaults(inFlight map[string]Step) {
 	var since *metav1.Time
 	if c := meta.FindStatusCondition(f.in.Set.Status.Conditions, v1alpha1.ConditionMembersVisible); c != nil {
 		since = &c.LastTransitionTime
 	}
 	for _, m := range f.in.Set.Status.SilentMembers {
-		f.faults[m.Pod] = f.memberDown(m.Pod, "does not answer: "+m.Message, since)
+		f.faults[m.Pod] = f.memberDownCause(m.Pod, "does not answer: "+m.Message, since)
 	}
 	for pod, step := range inFlight {
-		f.faults[pod] = f.about(pod, step).underWay()
+		f.faults[pod] = f.situationOf(pod, step).underWayCause()
 	}
 	var pods map[string]*corev1.Pod
 	for i := range f.in.StatefulPods {
 		p := &f.in.StatefulPods[i]
-		if p.Status.Available || p.Spec.State == v1alpha1.Stopped && inFlight[p.Name].Operation == nil {
+		if p.Status.Available {
+			continue
+		}
+		if p.Spec.State == v1alpha1.Stopped && inFlight[p.Name].Operation == nil {
 			continue
 		}
 		if pods == nil {
-			pods = byName(f.in.Pods)
+			pods = podsByName(f.in.Pods)
 		}
-		f.faults[p.Name] = f.about(p.Name, inFlight[p.Name]).fault(p, pods[p.Name])
+		f.faults[p.Name] = f.situationOf(p.Name, inFlight[p.Name]).podFault(p, pods[p.Name])
 	}
 }
 
-// addUnhealthy blames no member if none is well: without a quorum, the survivors report themselves unhealthy too.
+// addUnhealthy adds a fault for each unhealthy member. If no member is healthy, it adds only those beside a healthy leader: without
+// a quorum, the survivors report themselves unhealthy too.
 func (f *Finder) addUnhealthy() {
 	var further []string
 	for i := range f.in.StatefulPods {
@@ -119,42 +127,44 @@ func (f *Finder) addUnhealthy() {
 	for _, pod := range further {
 		sickness := f.in.Unhealthy[pod]
 		if someIsWell || sickness.BesideLeader {
-			f.faults[pod] = f.memberDown(pod, "is "+sickness.adjective(), nil)
+			f.faults[pod] = f.memberDownCause(pod, "is "+sickness.stateWord(), nil)
 		}
 	}
 }
 
-// blameRemovals explains a pod that fails after the ACM has removed its member. Its scale-in was called off too late.
-func (f *Finder) blameRemovals() {
+// explainRemovedMembers rewrites the cause of a pod that fails after the ACM has removed its member. Its scale-in was called off too late.
+func (f *Finder) explainRemovedMembers() {
 	for _, m := range f.in.Set.Status.RemovedMembers {
-		if c := f.faults[m.Pod]; c.Code == CodeCrashes || c.Code == CodeNotReady || c.Code == CodeMemberDown {
+		c := f.faults[m.Pod]
+		if c.Code == CodeCrashes || c.Code == CodeNotReady || c.Code == CodeMemberDown {
 			c.Message = fmt.Sprintf("the ACM was asked to take %s out of its cluster for a scale-in, at %s, and adds no member; %s",
 				m.Pod, m.Since.UTC().Format(time.RFC3339), c.Message)
-			c.advice = removed
-			if !f.leaving(m.Pod) {
+			c.advice = adviceMemberRemoved
+			if !f.hasOpenScaleIn(m.Pod) {
 				f.faults[m.Pod] = c
 			}
 		}
 	}
 }
 
-// leaving says whether the pod's scale-in is open.
-func (f *Finder) leaving(pod string) bool {
+// hasOpenScaleIn reports whether the pod's scale-in is open.
+func (f *Finder) hasOpenScaleIn(pod string) bool {
 	return slices.ContainsFunc(f.in.Operations, func(op *v1alpha1.Operation) bool {
 		return op.Spec.Type == v1alpha1.ScaleIn &&
 			slices.ContainsFunc(op.Status.Instances, func(s v1alpha1.InstanceStatus) bool { return s.Pod == pod && !s.State.Ended() })
 	})
 }
 
-// memberDown spares a pod with an open grant. An Operation's status lags behind its grants, and the member may have been asked after the Pod's deletion.
-func (f *Finder) memberDown(pod, how string, since *metav1.Time) Cause {
+// memberDownCause returns the cause for a Ready pod whose member is down. A pod with an open grant counts as under way instead:
+// an Operation's status lags behind its grants, and the member may have been queried after the Pod's deletion.
+func (f *Finder) memberDownCause(pod, how string, since *metav1.Time) Cause {
 	if slices.ContainsFunc(f.in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && statefulpod.Open(&p) }) {
-		return f.about(pod, Step{}).cause(CodeUnderWay, "its step is approved", nil)
+		return f.situationOf(pod, Step{}).newCause(CodeUnderWay, "its step is approved", nil)
 	}
-	return f.about(pod, Step{}).cause(CodeMemberDown, pod+" is Ready, but its member "+how, since)
+	return f.situationOf(pod, Step{}).newCause(CodeMemberDown, pod+" is Ready, but its member "+how, since)
 }
 
-func byName(pods []corev1.Pod) map[string]*corev1.Pod {
+func podsByName(pods []corev1.Pod) map[string]*corev1.Pod {
 	all := make(map[string]*corev1.Pod, len(pods))
 	for i := range pods {
 		all[pods[i].Name] = &pods[i]
@@ -162,32 +172,35 @@ func byName(pods []corev1.Pod) map[string]*corev1.Pod {
 	return all
 }
 
-// obstaclesOf takes a status only where it is about that set's own pods. Else two sets would keep a cause alive between them.
+// obstaclesOf returns the pods of another set that are down or in flight. It uses that set's status.cause only if it is about the set's
+// own pods. Otherwise two sets would keep copying a cause from each other.
 func obstaclesOf(sibling *Input) []Cause {
 	if len(sibling.StatefulPods) > 0 {
 		return New(*sibling).obstacles
 	}
-	told := sibling.Set.Status.Cause
-	if told == nil || told.Set != sibling.Set.Name || told.ByPolicy || !byCode[told.Code].down {
+	stored := sibling.Set.Status.Cause
+	if stored == nil || stored.Set != sibling.Set.Name || stored.ByPolicy || !byCode[stored.Code].podDown {
 		return nil
 	}
-	c := situation{Input: sibling}.cause(told.Code, told.Message, told.Since)
-	c.Subject, c.advice.ways, c.advice.details = told.Subject, nil, nil
-	if len(told.WaysOut) > 0 { // the further ones are about that set's own steps
-		c.advice.ways = []way{func(situation) Way { return Way{WayOut: told.WaysOut[0]} }}
+	c := situation{Input: sibling}.newCause(stored.Code, stored.Message, stored.Since)
+	c.Subject = stored.Subject
+	c.advice.ways = nil
+	c.advice.details = nil
+	if len(stored.WaysOut) > 0 { // the further ones are about that set's own steps
+		c.advice.ways = []way{func(situation) Way { return Way{WayOut: stored.WaysOut[0]} }}
 	}
 	return []Cause{c}
 }
 
-// Own is what the pod itself says that it waits for: its step's first reason, or why it is down. It is none for an idle pod.
+// Own returns the pod's own cause, without tracing it: its step's first reason, or why it is down. It returns the zero Cause for an idle pod.
 func (f *Finder) Own(pod string, step Step) Cause {
 	switch {
 	case step.Operation == nil, step.State.InFlight():
 		return f.faults[pod]
 	case len(step.Reasons) == 0:
-		return f.about(pod, step).reason(v1alpha1.Reason{Code: acmrequest.CodeNotAsked})
+		return f.situationOf(pod, step).causeOfReason(v1alpha1.Reason{Code: acmrequest.CodeNotAsked})
 	}
-	return f.about(pod, step).reason(step.Reasons[0])
+	return f.situationOf(pod, step).causeOfReason(step.Reasons[0])
 }
 
 // Root traces the pod's wait to what has to change first.
@@ -195,30 +208,36 @@ func (f *Finder) Root(pod string, step Step) Cause {
 	if step.Operation == nil || step.State.InFlight() {
 		return f.faults[pod]
 	}
-	root := f.trace(step)
-	if root.rank() == rankInLine && root.Code != acmrequest.CodeNotAsked { // those before it in the line wait for something
+	root := f.traceStep(step)
+	if root.severityRank() == rankInLine && root.Code != acmrequest.CodeNotAsked { // the steps ahead in the queue may be blocked
 		for _, other := range f.samples {
-			root = moreSevere(root, f.trace(other))
+			root = moreSevere(root, f.traceStep(other))
 		}
 	}
 	if root.at.step != step.InstanceStatus {
-		root.holds = new(f.about(pod, step))
+		root.blockedStep = new(f.situationOf(pod, step))
 	}
 	return root
 }
 
-// trace picks the most severe among a waiting step's own reasons, and what these follow from.
-func (f *Finder) trace(step Step) Cause {
+// traceStep returns the most severe of a waiting step's reasons. A reason that only follows from a pod that is down is replaced by
+// that pod's cause.
+func (f *Finder) traceStep(step Step) Cause {
 	if len(step.Reasons) == 0 {
 		return f.Own(step.Pod, step)
 	}
 	var root Cause
-	at, behind := f.about(step.Pod, step), f.behind(step.Pod)
-	at.unwell = behind.Subject != ""
+	at := f.situationOf(step.Pod, step)
+	obstacle := f.obstacleFor(step.Pod)
+	at.applicationUnwell = obstacle.Subject != ""
 	for _, r := range step.Reasons {
-		c := at.reason(r)
-		if c.advice.follows && at.unwell && (!c.advice.person || behind.rank() == rankBlind || r.Code == tooFewUp && behind.advice.down) {
-			c = behind
+		c := at.causeOfReason(r)
+		followsFromObstacle := c.advice.followsFromDownPod && at.applicationUnwell
+		// A reason that needs a person stays, unless the obstacle puts the verdict itself in doubt.
+		deniedForDownPod := r.Code == tooFewUp && obstacle.advice.podDown
+		replaceable := !c.advice.needsPerson || obstacle.severityRank() == rankBlind || deniedForDownPod
+		if followsFromObstacle && replaceable {
+			c = obstacle
 		}
 		root = moreSevere(root, c)
 	}
@@ -228,24 +247,25 @@ func (f *Finder) trace(step Step) Cause {
 // tooFewUp is the library's only denial that counts who is up. It is decided again every 30 seconds.
 const tooFewUp = "quorum.scale_in"
 
-// Obstacles are the application's pods that are down or in flight, the most severe first.
+// Obstacles returns the causes of the application's pods that are down or in flight, the most severe first.
 func (f *Finder) Obstacles() []Cause { return f.obstacles }
 
-// behind is what makes the application unwell, as seen from one pod. The pod's own fault counts last: its step may be the repair.
-func (f *Finder) behind(pod string) Cause {
+// obstacleFor returns the application's most severe obstacle, as seen from one pod, or the zero Cause. The pod's own fault counts
+// last, because its step may be the repair.
+func (f *Finder) obstacleFor(pod string) Cause {
 	if f.blind.Subject != "" {
 		return f.blind
 	}
 	if i := slices.IndexFunc(f.obstacles, func(c Cause) bool { return c.at.pod != pod }); i >= 0 {
 		return f.obstacles[i]
 	}
-	if own := f.faults[pod]; own.rank() <= rankStuck && own.Code != CodeMemberDown {
+	if own := f.faults[pod]; own.severityRank() <= rankStuck && own.Code != CodeMemberDown {
 		return own
 	}
 	return Cause{}
 }
 
-// Status is status.cause. It is nil for an idle set, and while steps only await their turn.
+// Status returns the set's status.cause. It returns nil for an idle set, and while steps only wait for their turn.
 func (f *Finder) Status() *v1alpha1.RootCause {
 	var first Cause
 	for _, s := range f.samples {
@@ -257,10 +277,12 @@ func (f *Finder) Status() *v1alpha1.RootCause {
 	for _, c := range f.OfSet() {
 		first = moreSevere(first, c)
 	}
-	if first.Subject == "" || first.rank() >= rankUnderWay && !stalled(f.in.Set) {
+	progressesNormally := first.severityRank() >= rankUnderWay && !isStalled(f.in.Set)
+	if first.Subject == "" || progressesNormally {
 		return nil
 	}
-	s, ways := first.Status(), first.Ways()
+	s := first.Status()
+	ways := first.Ways()
 	for _, w := range ways[:min(len(ways), maxWays)] {
 		s.WaysOut = append(s.WaysOut, w.WayOut)
 	}
@@ -270,6 +292,6 @@ func (f *Finder) Status() *v1alpha1.RootCause {
 // maxWays is the CRD's limit.
 const maxWays = 8
 
-func stalled(set *v1alpha1.LiStatefulSet) bool {
+func isStalled(set *v1alpha1.LiStatefulSet) bool {
 	return meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionStalled)
 }

@@ -203,7 +203,7 @@ func TestPolicyCodes(t *testing.T) {
 		told := New(*in).Status()
 		require.Equal(t, "pod/db-0", told.Subject, code)
 		require.True(t, told.ByPolicy, code)
-		require.Equal(t, deferred.endsWhen, told.EndsWhen, code)
+		require.Equal(t, adviceDeferred.endsWhen, told.EndsWhen, code)
 		require.NotContains(t, fmt.Sprint(told.WaysOut), "taint", code)
 	}
 }

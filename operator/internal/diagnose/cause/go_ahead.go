@@ -26,7 +26,7 @@ func goAhead(s situation) Way {
 	case s.isRebuild(): // deleting the Pod rebuilds nothing, and the end of the guard would leave the old PVs behind
 		return Way{}
 	case s.endsWithDelete():
-		return deletePod(s).risks(s.riskOfDelete())
+		return deletePod(s).withRisk(s.riskOfDelete())
 	case s.allReasons(isCapFull):
 		return raiseCap(s)
 	case s.allReasons(isPreference) && s.takesOverride():
@@ -34,7 +34,7 @@ func goAhead(s situation) Way {
 	case s.lacksRules():
 		return useDefaultPolicy(s)
 	case s.allReasons(endsUnderObserve):
-		return observe(s)
+		return switchToObserve(s)
 	}
 	return endGuard(s)
 }
@@ -76,18 +76,19 @@ func endsUnderObserve(r v1alpha1.Reason) bool {
 func (s situation) lacksRules() bool {
 	return slices.ContainsFunc(s.step.Reasons, func(r v1alpha1.Reason) bool {
 		code := acmrequest.SystemCode(r)
-		return code == acmrequest.CodeNoBundle || (code == "bundle.invalid" && !s.ownPolicy())
+		return code == acmrequest.CodeNoBundle || (code == "bundle.invalid" && !s.hasOwnPolicy())
 	})
 }
 
 // endsWithDelete reports whether deleting the pod is all that the step does. A LiStatefulSet would restore the pod as it was.
 func (s situation) endsWithDelete() bool {
-	switch spec := &s.op.Spec; spec.Type {
+	spec := &s.op.Spec
+	switch spec.Type {
 	case v1alpha1.Disrupt:
-		return s.guarded() || spec.Cause == v1alpha1.CauseEviction
+		return s.isGuarded() || spec.Cause == v1alpha1.CauseEviction
 	case v1alpha1.Deployment:
 		// Kubernetes alone would not update an unready pod, so mode Observe does not help it.
-		return s.guarded() && (s.isUnavailable(s.pod) || spec.Cause == v1alpha1.CauseRestart)
+		return s.isGuarded() && (s.isUnavailable(s.pod) || spec.Cause == v1alpha1.CauseRestart)
 	default:
 		return false
 	}
@@ -114,17 +115,17 @@ func (s situation) riskOfDelete() string {
 	return "the pod stops without an approval, so " + unchecked
 }
 
-// deletePod stops one pod past the policy. Where deletes are held, the annotation lets this one pass.
+// deletePod returns the command that deletes one pod without an approval. If deletes need an approval, it first adds the annotation that confirms this one.
 func deletePod(s situation) Way {
-	w := offer("delete "+s.pod+" yourself", s.kubectl("delete", "pod", s.pod), s.may("delete", "pods", s.pod))
+	w := newWay("delete "+s.pod+" yourself", s.kubectlCommand("delete", "pod", s.pod), s.rightTo("delete", "pods", s.pod))
 	if !guard.Targeted(s.Set) {
 		return w
 	}
-	confirm := s.kubectl("annotate", "--overwrite", "pod", s.pod, v1alpha1.AnnotationConfirmDeletion+"=true")
-	return offer(w.Does, confirm, s.may("patch", "pods", s.pod)).then(w)
+	confirm := s.kubectlCommand("annotate", "--overwrite", "pod", s.pod, v1alpha1.AnnotationConfirmDeletion+"=true")
+	return newWay(w.Does, confirm, s.rightTo("patch", "pods", s.pod)).followedBy(w)
 }
 
-// raiseCap allows one pod more than the application has down.
+// raiseCap returns the command that raises the cap to one pod more than the application has down.
 func raiseCap(s situation) Way {
 	pods := s.Set.Status.Replicas - s.Set.Status.AvailableReplicas
 	for i := range s.Siblings {
@@ -132,24 +133,24 @@ func raiseCap(s situation) Way {
 	}
 	pods = max(pods, 1) + 1
 	does := fmt.Sprintf("let %d pods be down at once", pods)
-	w := s.limit(does, "maxUnavailable", pods)
+	w := s.setLimit(does, "maxUnavailable", pods)
 	if s.Set.Spec.ApplicationMaxUnavailable != nil {
-		w = w.then(s.limit(does, "applicationMaxUnavailable", pods))
+		w = w.followedBy(s.setLimit(does, "applicationMaxUnavailable", pods))
 	}
-	return w.risks("that holds for all later steps, until you set it back")
+	return w.withRisk("that holds for all later steps, until you set it back")
 }
 
-// limit sets a number of the set's spec, which a guarded workload takes as an annotation.
-func (s situation) limit(does, field string, pods int32) Way {
-	if s.guarded() {
-		return s.edit(does, "annotate", "--overwrite", s.workload(), fmt.Sprintf("%s=%d", guard.Option(field), pods))
+// setLimit returns the command that sets a number in the set's spec, or its annotation on a guarded workload.
+func (s situation) setLimit(does, field string, pods int32) Way {
+	if s.isGuarded() {
+		return s.editWorkload(does, "annotate", "--overwrite", s.workloadRef(), fmt.Sprintf("%s=%d", guard.Option(field), pods))
 	}
-	return s.patch(does, fmt.Sprintf(`{%q:%d}`, field, pods))
+	return s.patchSpec(does, fmt.Sprintf(`{%q:%d}`, field, pods))
 }
 
 // takesOverride reports whether an entry can be added to the Policy's spec.overrides without losing the others, or to a new Policy.
 func (in *Input) takesOverride() bool {
-	if in.ownPolicy() {
+	if in.hasOwnPolicy() {
 		return in.decidingPolicy() != nil
 	}
 	return isShipped(in.Set.Spec.Policy)
@@ -175,57 +176,58 @@ func liftChecks(s situation) Way {
 	const risk = "it stays off until you remove that entry from the Policy's spec.overrides"
 	policy := s.decidingPolicy()
 	if policy == nil {
-		return s.newPolicy(does, "-rules", "overrides", s.Shell.Words("["+entry+"]")).risks(risk)
+		return s.newPolicy(does, "-rules", "overrides", s.Shell.Words("["+entry+"]")).withRisk(risk)
 	}
-	return s.addOverride(does, policy, entry).risks(risk)
+	return s.addOverride(does, policy, entry).withRisk(risk)
 }
 
+// useDefaultPolicy returns the command that switches the application to the policy default, or ends the guard if that is not possible.
 func useDefaultPolicy(s situation) Way {
 	if guard.Targeted(s.Set) || s.Set.Spec.Policy == "default" {
 		return endGuard(s)
 	}
-	return s.useEverywhere("let the policy default decide, which looks at pods only", "default").risks(unchecked)
+	return s.useEverywhere("let the policy default decide, which looks at pods only", "default").withRisk(unchecked)
 }
 
-// observe stops the rules from holding anything. Unlike the end of the guard, it leaves the platform's floor in force.
-func observe(s situation) Way {
+// switchToObserve returns the command that puts the rules into mode Observe. Unlike the end of the guard, it leaves the platform's floor in force.
+func switchToObserve(s situation) Way {
 	const does = "let the Policy only observe"
-	if s.guarded() && s.deletesPVCs() { // the switch is refused until the stand-in shows Retain
+	if s.isGuarded() && s.deletesPVCs() { // the switch is refused until the stand-in shows Retain
 		return endGuard(s)
 	}
 	var w Way
 	risk := unchecked + ", until you set the Policy's mode to Enforce"
 	switch {
-	case guard.Targeted(s.Set), s.ownPolicy() && s.othersUnderPolicy() == "":
+	case guard.Targeted(s.Set), s.hasOwnPolicy() && s.othersUnderPolicy() == "":
 		w = s.patchPolicy(does, fmt.Sprintf(`{"mode":%q}`, v1alpha1.PolicyObserve))
 		risk = s.riskForAll(risk)
-	case !s.ownPolicy() && isShipped(s.Set.Spec.Policy):
+	case !s.hasOwnPolicy() && isShipped(s.Set.Spec.Policy):
 		w = s.newPolicy(does, "-observe", "mode", string(v1alpha1.PolicyObserve))
 	default: // a Policy for this application alone
 		w = s.createAndUsePolicy(does, s.Set.ApplicationName()+"-observe", "default", "mode", string(v1alpha1.PolicyObserve))
 		risk = unchecked + ", until you name the policy " + s.Set.Spec.Policy + " again"
 	}
-	if !s.guarded() && slices.ContainsFunc(s.step.Reasons, isCapFull) {
+	if !s.isGuarded() && slices.ContainsFunc(s.step.Reasons, isCapFull) {
 		raise := raiseCap(s)
-		w = w.then(raise)
+		w = w.followedBy(raise)
 		w.Does += ", and " + raise.Does
 	}
-	return s.retainingPVCs(w).risks(risk)
+	return s.retainingPVCs(w).withRisk(risk)
 }
 
-// endGuard leaves a workload to Kubernetes. It needs no ACM. A LiStatefulSet has no other controller.
+// endGuard returns the command that leaves a workload to Kubernetes. It needs no ACM. There is none for a LiStatefulSet, which has no other controller.
 func endGuard(s situation) Way {
 	const does = "end the guard, so that Kubernetes goes on alone"
-	if !s.guarded() {
+	if !s.isGuarded() {
 		return Way{}
 	}
-	w := s.edit(does, "label", s.workload(), v1alpha1.LabelPolicy+"-")
+	w := s.editWorkload(does, "label", s.workloadRef(), v1alpha1.LabelPolicy+"-")
 	risk := unchecked + ", until you label it again"
 	if guard.Targeted(s.Set) {
 		w = s.patchPolicy(does, `{"targets":null}`)
 		risk = s.riskForAll(unchecked + ", until you restore the Policy's spec.targets")
 	}
-	return s.retainingPVCs(w).risks(risk)
+	return s.retainingPVCs(w).withRisk(risk)
 }
 
 // deletesPVCs reports whether a scale-in is open that would delete PVCs.
@@ -235,26 +237,28 @@ func (s situation) deletesPVCs() bool {
 	return shrinks && retention.WhenScaled == v1alpha1.RetentionDelete
 }
 
-// retainingPVCs keeps the PVCs of a scale-in that goes on unchecked. The admission policies refuse the command otherwise.
+// retainingPVCs prefixes the way with a command that retains the PVCs, if a scale-in would delete them unchecked. The admission policies
+// refuse the way otherwise.
 func (s situation) retainingPVCs(w Way) Way {
 	if !s.deletesPVCs() {
 		return w
 	}
 	field := "retention"
-	if s.guarded() {
+	if s.isGuarded() {
 		field = "persistentVolumeClaimRetentionPolicy"
 	}
-	return s.patch("keep the PVCs, and "+w.Does, fmt.Sprintf(`{%q:{"whenScaled":"Retain"}}`, field)).then(w)
+	return s.patchSpec("keep the PVCs, and "+w.Does, fmt.Sprintf(`{%q:{"whenScaled":"Retain"}}`, field)).followedBy(w)
 }
 
 // waitsForRepair reports whether the held step can only follow the repair of the pod that is down.
 func (c Cause) waitsForRepair() bool {
-	down, held := &c.at, c.holds
+	down := &c.at
+	held := c.blockedStep
 	if down.down == nil || held.op.Spec.Type == v1alpha1.Disrupt || held.pod == down.pod {
 		return false
 	}
 	// The next pod would get the revision that has just failed. And under OrderedReady, Kubernetes stops at an unready pod.
 	failedItsUpdate := down.op != nil && down.op.Spec.Type == v1alpha1.Deployment && held.op.Spec.Type == v1alpha1.Deployment
-	ordered := held.guarded() && held.Set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
+	ordered := held.isGuarded() && held.Set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
 	return failedItsUpdate || (ordered && down.Set == held.Set && !held.endsWithDelete())
 }

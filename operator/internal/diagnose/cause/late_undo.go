@@ -9,10 +9,10 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// owedUndo returns the index in spec.actions of an action whose undo waits for the pod, which runs and is not Ready. Else it returns -1.
-func (s situation) owedUndo() int {
+// owedUndoIndex returns the index in spec.actions of an action whose undo waits for the pod, which runs and is not Ready. Else it returns -1.
+func (s situation) owedUndoIndex() int {
 	policy := s.decidingPolicy()
-	runsUnready := s.actual != nil && s.actual.Status.Phase == corev1.PodRunning && s.step.State == v1alpha1.Verifying
+	runsUnready := s.livePod != nil && s.livePod.Status.Phase == corev1.PodRunning && s.step.State == v1alpha1.Verifying
 	if policy == nil || !runsUnready {
 		return -1
 	}
@@ -24,12 +24,14 @@ func (s situation) owedUndo() int {
 	})
 }
 
-// undoEarly is for an action whose effect outlives the restart, and fails the readiness probe.
+// undoEarly returns the command that undoes an action as soon as the pod runs. It helps if the action's effect outlives the restart, and
+// fails the readiness probe.
 func undoEarly(s situation) Way {
-	at, policy := s.owedUndo(), s.decidingPolicy()
+	at := s.owedUndoIndex()
+	policy := s.decidingPolicy()
 	need := policy.Spec.Actions[at].Need
 	patch := fmt.Sprintf(`[{"op":"test","path":"/spec/actions/%[1]d/need","value":%[2]q},{"op":"add","path":"/spec/actions/%[1]d/undoWhen","value":%[3]q}]`,
 		at, need, v1alpha1.UndoPodRunning)
 	does := "if the action " + need + " keeps " + s.pod + " unready, undo it as soon as the pod runs"
-	return offer(does, s.kubectl("patch", policies, policy.Name, "--type=json", "-p", patch), s.may("patch", policies, policy.Name))
+	return newWay(does, s.kubectlCommand("patch", policies, policy.Name, "--type=json", "-p", patch), s.rightTo("patch", policies, policy.Name))
 }

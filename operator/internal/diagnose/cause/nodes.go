@@ -10,13 +10,13 @@ import (
 	"assent.dev/assent/operator/internal/plan/maintenance"
 )
 
-// Node is what matters here of a node.
+// Node is the state of a Node that matters for causes.
 type Node struct {
 	// Annotated: it is marked by the annotation. A mark may also be among the Taints.
 	Dead, Cordoned, Annotated bool
 	// Lost: it is deleted, or declared out of service.
 	Lost bool
-	// Timed: it has a deadline, which would count for its next mark too.
+	// Timed is true if the Node has a maintenance deadline, which would also apply to its next mark.
 	Timed  bool
 	Taints []corev1.Taint
 }
@@ -47,13 +47,14 @@ func NodesOf(pods []v1alpha1.StatefulPod, operations []v1alpha1.Operation) (name
 	return slices.Compact(names)
 }
 
-// itsNode is a guess where the node may not be read: the usual way to ask for the step.
-func (s situation) itsNode() Node {
+// nodeOrGuess returns the situation's node. If that may not be read, it assumes the state that usually causes such a step.
+func (s situation) nodeOrGuess() Node {
 	node, known := s.Nodes[s.node]
 	switch {
 	case known, s.op == nil:
 	case s.op.Spec.Cause == v1alpha1.CauseMaintenance:
-		node.Cordoned, node.Annotated = true, true
+		node.Cordoned = true
+		node.Annotated = true
 	case s.op.Spec.Cause == v1alpha1.CauseEviction:
 		node.Cordoned = !slices.ContainsFunc(s.StatefulPods, func(p v1alpha1.StatefulPod) bool {
 			if p.Name != s.pod {
@@ -66,34 +67,39 @@ func (s situation) itsNode() Node {
 	return node
 }
 
-// closingTaints are the keys of those that keep the set's pods off the node. Without a Pod to tell what they tolerate, any taint
-// of a stranger might be the one that dedicates the node to them.
+// closingTaints returns the keys of the taints that keep the set's pods off the node. Without a Pod, whose tolerations it needs, it
+// assumes that all are tolerated: an unknown taint might be the one that dedicates the node to these pods.
 func (s situation) closingTaints() []string {
 	tolerations := []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
-	if s.actual != nil {
-		tolerations = s.actual.Spec.Tolerations
+	if s.livePod != nil {
+		tolerations = s.livePod.Spec.Tolerations
 	} else if len(s.Pods) > 0 {
-		tolerations = s.Pods[max(0, slices.IndexFunc(s.Pods, func(p corev1.Pod) bool { return p.Name == s.pod }))].Spec.Tolerations
+		at := slices.IndexFunc(s.Pods, func(p corev1.Pod) bool { return p.Name == s.pod })
+		if at < 0 {
+			at = 0 // any other Pod of the set will do
+		}
+		tolerations = s.Pods[at].Spec.Tolerations
 	}
-	return maintenance.ClosingTaints(s.itsNode().Taints, tolerations)
+	return maintenance.ClosingTaints(s.nodeOrGuess().Taints, tolerations)
 }
 
-func (s situation) closed() bool { return s.itsNode().Cordoned || len(s.closingTaints()) > 0 }
+func (s situation) nodeIsClosed() bool { return s.nodeOrGuess().Cordoned || len(s.closingTaints()) > 0 }
 
+// editNode joins kubectl commands that need the right to patch the node.
 func (s situation) editNode(does string, commands ...[]string) Way {
 	lines := make([]string, len(commands))
 	for i, args := range commands {
 		lines[i] = s.Shell.Kubectl("", args...)
 	}
-	return offer(does, strings.Join(lines, " && "), Right{Verb: "patch", Resource: "nodes", Name: s.node})
+	return newWay(does, strings.Join(lines, " && "), Right{Verb: "patch", Resource: "nodes", Name: s.node})
 }
 
-// unmarking removes the annotations, and the taints with these keys.
-func (s situation) unmarking(keys []string) (commands [][]string) {
-	if s.itsNode().Annotated {
+// unmarkCommands returns the commands that remove the maintenance annotations, and the taints with these keys.
+func (s situation) unmarkCommands(keys []string) (commands [][]string) {
+	if s.nodeOrGuess().Annotated {
 		commands = append(commands, []string{"annotate", "node", s.node, v1alpha1.AnnotationMaintenance + "-"})
 	}
-	if s.itsNode().Timed {
+	if s.nodeOrGuess().Timed {
 		commands = append(commands, []string{"annotate", "node", s.node, v1alpha1.AnnotationMaintenanceDeadline + "-"})
 	}
 	for _, key := range keys {
@@ -102,15 +108,15 @@ func (s situation) unmarking(keys []string) (commands [][]string) {
 	return commands
 }
 
-// reopen takes away all that asks the pod to leave the node, or keeps it off. An open node needs nothing.
-// An autoscaler would go on without its taint, and delete the node.
-func (s situation) reopen(does string) Way {
-	if slices.ContainsFunc(s.itsNode().Taints, func(t corev1.Taint) bool { return maintenance.OfAutoscaler(t.Key) }) {
+// reopenNode returns the command that removes everything that makes the pod leave the node, or keeps it off. There is none for an open
+// node, or for one that an autoscaler has tainted: the autoscaler would go on without its taint, and delete the node.
+func (s situation) reopenNode(does string) Way {
+	if slices.ContainsFunc(s.nodeOrGuess().Taints, func(t corev1.Taint) bool { return maintenance.OfAutoscaler(t.Key) }) {
 		return Way{}
 	}
 	keys := s.closingTaints()
-	commands := s.unmarking(keys)
-	if s.itsNode().Cordoned {
+	commands := s.unmarkCommands(keys)
+	if s.nodeOrGuess().Cordoned {
 		commands = append(commands, []string{"uncordon", s.node})
 	}
 	w := s.editNode(does, commands...)
@@ -120,24 +126,24 @@ func (s situation) reopen(does string) Way {
 	return w
 }
 
-func cordon(s situation) Way { return s.editNode("cordon the node", []string{"cordon", s.node}) }
+func cordonNode(s situation) Way { return s.editNode("cordon the node", []string{"cordon", s.node}) }
 
-func unmark(s situation) Way {
+func unmarkNode(s situation) Way {
 	marks := slices.DeleteFunc(s.closingTaints(), func(key string) bool { return key != v1alpha1.AnnotationMaintenance })
-	return s.editNode("remove the mark", s.unmarking(marks)...)
+	return s.editNode("remove the mark", s.unmarkCommands(marks)...)
 }
 
 func openNode(s situation) Way {
-	if s.itsNode().Dead {
+	if s.nodeOrGuess().Dead {
 		return Way{}
 	}
-	return s.reopen("open node " + s.node + " again, if nobody drains it or works on it")
+	return s.reopenNode("open node " + s.node + " again, if nobody drains it or works on it")
 }
 
-// reopenLast gives an unschedulable Pod the node back that it has left.
-func reopenLast(s situation) Way {
+// reopenLastNode returns the command that reopens the node that an unschedulable Pod has left.
+func reopenLastNode(s situation) Way {
 	s.node = s.down.Status.Node
-	if _, known := s.Nodes[s.node]; !known || !s.closed() {
+	if _, known := s.Nodes[s.node]; !known || !s.nodeIsClosed() {
 		return Way{}
 	}
 	return openNode(s)

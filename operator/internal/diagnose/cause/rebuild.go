@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// statefulPod returns nil if the pod is not the set's, or was not read.
+// statefulPod returns the named StatefulPod, or nil if it is not the set's or was not read.
 func (in *Input) statefulPod(name string) *v1alpha1.StatefulPod {
 	at := slices.IndexFunc(in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == name })
 	if at < 0 {
@@ -25,36 +25,37 @@ func (in *Input) statefulPod(name string) *v1alpha1.StatefulPod {
 // isRebuild reports whether the step belongs to the Operation of a rebuild.
 func (s situation) isRebuild() bool { return s.op != nil && s.op.Spec.Cause == v1alpha1.CauseRebuild }
 
-// canRebuild reports whether the command rebuild knows the pod, and has not begun with it.
+// canRebuild reports whether `kubectl assent rebuild` supports the pod, and no rebuild of it is active.
 func (s situation) canRebuild() bool {
 	hasOthers := s.Set.Status.Replicas > 1 || len(s.Siblings) > 0
 	return rebuild.Refusal(s.Set) == "" && hasOthers && statefulpod.ActiveRebuild(s.statefulPod(s.pod)) == nil
 }
 
-// offerRebuild returns the command rebuild. The condition begins its sentence.
+// offerRebuild returns the command `kubectl assent rebuild`. Its description starts with condition.
 func offerRebuild(s situation, condition string) Way {
 	if !s.canRebuild() {
 		return Way{}
 	}
 	does := condition + "rebuild " + s.pod + " from the others; its old PVs stay until it has caught up"
-	return offer(does, s.kubectl("assent", "rebuild", s.Set.Name, "--pod", s.pod), s.may("patch", setResource, s.Set.Name))
+	return newWay(does, s.kubectlCommand("assent", "rebuild", s.Set.Name, "--pod", s.pod), s.rightTo("patch", setResource, s.Set.Name))
 }
 
-// rebuildLostMember is for a member whose data cannot be used again.
+// rebuildLostMember offers a rebuild for a member whose data cannot be used again.
 func rebuildLostMember(s situation) Way {
 	if s.prefersRebuild() {
 		return offerRebuild(s, "")
 	}
 	w := offerRebuild(s, "once a Policy sets rejoins_empty, ")
-	return w.risks("the policy default cannot tell whether it has caught up")
+	return w.withRisk("the policy default cannot tell whether it has caught up")
 }
 
 // prefersRebuild reports whether the command rebuild comes before deleting the PVCs by hand. The policy default refuses it.
 func (s situation) prefersRebuild() bool {
-	return s.canRebuild() && (s.Set.Spec.Policy != "default" || s.ownPolicy())
+	return s.canRebuild() && (s.Set.Spec.Policy != "default" || s.hasOwnPolicy())
 }
 
-// rebuildCorruptMember is for a member of which only a person can tell whether its disk is the cause. A step of its own explains more.
+// rebuildCorruptMember offers a rebuild for a member whose disk may be corrupt, which only a person can judge. It offers none while
+// the pod has a step in flight, which is the more likely cause.
 func rebuildCorruptMember(s situation) Way {
 	if s.step != nil && s.step.State.InFlight() {
 		return Way{}
@@ -62,12 +63,12 @@ func rebuildCorruptMember(s situation) Way {
 	return offerRebuild(s, "if its disk is corrupt, ")
 }
 
-// rebuildOffDeadNode is for a member whose disk is in its node.
+// rebuildOffDeadNode offers a rebuild for a member with a local disk on a node that is not Ready.
 func rebuildOffDeadNode(s situation) Way {
 	if s.down == nil || len(statefulpod.LocalClaims(s.down)) == 0 {
 		return Way{}
 	}
-	return offerRebuild(s, "if the node will not return, ").risks("it goes on only once the node is deleted or declared lost")
+	return offerRebuild(s, "if the node will not return, ").withRisk("it goes on only once the node is deleted or declared lost")
 }
 
 // consentToRebuild lets the operator rebuild each member whose local disk goes for good with its node.
@@ -77,16 +78,16 @@ func consentToRebuild(s situation) Way {
 		return Way{}
 	}
 	const does = "for later: consent to a rebuild whenever a node is retired with a local disk"
-	w := s.edit(does, "annotate", "--overwrite", s.workload(), guard.Option("disruption.lostDisk")+"="+string(v1alpha1.LostDiskRebuild))
-	return w.risks("the operator then deletes such PVCs by itself")
+	w := s.editWorkload(does, "annotate", "--overwrite", s.workloadRef(), guard.Option("disruption.lostDisk")+"="+string(v1alpha1.LostDiskRebuild))
+	return w.withRisk("the operator then deletes such PVCs by itself")
 }
 
-// cancelRebuild is the way back of the rebuild that the situation waits for. That may be of another set of the application.
+// cancelRebuild returns the command that cancels the rebuild that the situation waits for. That may be in another set of the application.
 func cancelRebuild(s situation) Way {
 	pod := s.pod
-	isOfOther := acmrequest.SystemCode(s.given) == acmrequest.CodeRebuildWaiting && s.given.Subject != ""
+	isOfOther := acmrequest.SystemCode(s.stepReason) == acmrequest.CodeRebuildWaiting && s.stepReason.Subject != ""
 	if isOfOther {
-		pod = s.given.Subject
+		pod = s.stepReason.Subject
 	}
 	r := statefulpod.ActiveRebuild(s.statefulPod(pod))
 	switch {
@@ -96,15 +97,15 @@ func cancelRebuild(s situation) Way {
 		return Way{}
 	}
 	set := pod[:max(0, strings.LastIndex(pod, "-"))]
-	command := s.kubectl("assent", "rebuild", set, "--pod", pod, "--cancel")
+	command := s.kubectlCommand("assent", "rebuild", set, "--pod", pod, "--cancel")
 	if r != nil && !r.Started {
-		return offer("call the rebuild off; "+pod+" keeps its volumes", command, s.may("patch", setResource, set)).callingOff()
+		return newWay("call the rebuild off; "+pod+" keeps its volumes", command, s.rightTo("patch", setResource, set)).callingOff()
 	}
-	return offer("if "+pod+" does not rejoin, bind its old volumes again", command, s.may("patch", setResource, set))
+	return newWay("if "+pod+" does not rejoin, bind its old volumes again", command, s.rightTo("patch", setResource, set))
 }
 
-// addWaysBack offers the way back for each member that is down in its rebuild.
-func (f *Finder) addWaysBack() {
+// addRebuildRollbacks adds cancelRebuild to the ways of each member that is down during its rebuild.
+func (f *Finder) addRebuildRollbacks() {
 	for pod, c := range f.faults {
 		if r := statefulpod.ActiveRebuild(f.in.statefulPod(pod)); r != nil && r.Started {
 			c.advice.ways = append(slices.Clone(c.advice.ways), cancelRebuild)
@@ -119,7 +120,7 @@ func forceRelease(s situation) Way {
 		return Way{}
 	}
 	does := "if you know that " + s.pod + " has caught up, release its old volumes"
-	return s.override(does, "--force="+s.op.Name).risks("the way back is gone then")
+	return s.overrideWay(does, "--force="+s.op.Name).withRisk("the way back is gone then")
 }
 
 // declareRejoining writes into the team's Policy that its chart lets an empty member rejoin, or creates one.
@@ -128,12 +129,12 @@ func declareRejoining(s situation) Way {
 	const risk = "a member that does not rejoin stays down until you cancel its rebuild"
 	policy := s.decidingPolicy()
 	switch {
-	case !s.ownPolicy():
-		return s.newPolicy(does, "-rejoins", "checks", s.Shell.Words(checks)).risks(risk)
+	case !s.hasOwnPolicy():
+		return s.newPolicy(does, "-rejoins", "checks", s.Shell.Words(checks)).withRisk(risk)
 	case policy != nil && s.othersUnderPolicy() != "":
-		return s.addOverride(does, policy, s.overrideEntry("", json.RawMessage(checks))).risks(risk)
+		return s.addOverride(does, policy, s.overrideEntry("", json.RawMessage(checks))).withRisk(risk)
 	}
-	return s.patchPolicy(does, `{"checks":`+checks+`}`).risks(s.riskForAll(risk))
+	return s.patchPolicy(does, `{"checks":`+checks+`}`).withRisk(s.riskForAll(risk))
 }
 
 // leaveWithoutRebuild lets a drain go on whose member cannot be rebuilt.
@@ -143,5 +144,5 @@ func leaveWithoutRebuild(s situation) Way {
 	}
 	w := deletePod(s)
 	w.Does = "let the node go without a rebuild: " + w.Does
-	return w.risks(s.pod + " stays down until you give it new PVCs")
+	return w.withRisk(s.pod + " stays down until you give it new PVCs")
 }

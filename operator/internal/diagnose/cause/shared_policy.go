@@ -37,7 +37,7 @@ func (in *Input) othersUnderPolicy() string {
 
 // riskForAll adds the other sets of the Policy to the risk of an edit of that Policy.
 func (in *Input) riskForAll(risk string) string {
-	if others := in.othersUnderPolicy(); in.ownPolicy() && others != "" {
+	if others := in.othersUnderPolicy(); in.hasOwnPolicy() && others != "" {
 		return risk + ". The same holds for " + others
 	}
 	return risk
@@ -46,7 +46,7 @@ func (in *Input) riskForAll(risk string) string {
 // patchPolicy merges fields into the spec of the set's own Policy.
 func (s situation) patchPolicy(does, spec string) Way {
 	name := s.Set.Spec.Policy
-	return offer(does, s.kubectl("patch", policies, name, "--type=merge", "-p", `{"spec":`+spec+`}`), s.may("patch", policies, name))
+	return newWay(does, s.kubectlCommand("patch", policies, name, "--type=merge", "-p", `{"spec":`+spec+`}`), s.rightTo("patch", policies, name))
 }
 
 // overrideEntry returns an entry of spec.overrides that sets checks for this application. The type of Operation may be empty, for all.
@@ -65,5 +65,5 @@ func (s situation) addOverride(does string, policy *v1alpha1.Policy, entry strin
 	if policy.Spec.Overrides == nil {
 		patch = fmt.Sprintf(`[{"op":"add","path":"/spec/overrides","value":[%s]}]`, entry)
 	}
-	return offer(does, s.kubectl("patch", policies, policy.Name, "--type=json", "-p", patch), s.may("patch", policies, policy.Name))
+	return newWay(does, s.kubectlCommand("patch", policies, policy.Name, "--type=json", "-p", patch), s.rightTo("patch", policies, policy.Name))
 }

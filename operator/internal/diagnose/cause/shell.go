@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Shell writes commands to copy. They lead to the cluster and the ACM that the report is about.
+// Shell builds command lines for a user to copy. They address the cluster and the ACM that the report is about.
 type Shell struct {
 	// ClusterFlags go on every command, and ACMFlags on those that ask the ACM.
 	ClusterFlags, ACMFlags []string
@@ -17,7 +17,7 @@ type Shell struct {
 	SystemNamespace string
 }
 
-// Kubectl is a kubectl command line. The namespace is empty for objects that have none.
+// Kubectl returns a kubectl command line. The namespace is empty for cluster-scoped objects.
 func (s Shell) Kubectl(namespace string, args ...string) string {
 	words := slices.Concat([]string{"kubectl"}, args)
 	if namespace != "" {
@@ -30,17 +30,17 @@ func (s Shell) Kubectl(namespace string, args ...string) string {
 func (Shell) Words(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {
-		quoted[i] = quote(w)
+		quoted[i] = shellQuote(w)
 	}
 	return strings.Join(quoted, " ")
 }
 
-// Why is the command that explains a subject, such as pod/db-1.
+// Why returns the command that explains a subject, such as pod/db-1.
 func (s Shell) Why(namespace, subject string) string {
 	return s.Kubectl(namespace, append([]string{"assent", "why", subject}, s.ACMFlags...)...)
 }
 
-// NewPolicy creates a Policy that extends a bundle by one field, whose value is a word of the shell.
+// NewPolicy returns the command that creates a Policy which extends a bundle by one field. value must be quoted for the shell.
 func (s Shell) NewPolicy(namespace, name, extends, field, value string) string {
 	manifest := fmt.Sprintf(`apiVersion: %s\nkind: Policy\nmetadata: {name: %q}\nspec: {extends: %q, %s: %%s}`, v1alpha1.GroupVersion, name, extends, field)
 	return s.Words("printf", manifest) + " " + value + " | " + s.Kubectl(namespace, "create", "-f", "-")
@@ -49,20 +49,20 @@ func (s Shell) NewPolicy(namespace, name, extends, field, value string) string {
 // OutageAccepted are the checks of a Policy that lets a set go although it can never spare a pod.
 const OutageAccepted = `{"restart":{"outage":"unavoidable"}}`
 
-// AcceptOutage writes OutageAccepted into a Policy.
+// AcceptOutage returns the command that writes OutageAccepted into a Policy.
 func (s Shell) AcceptOutage(namespace, policy string) string {
 	return s.Kubectl(namespace, "patch", policies, policy, "--type=merge", "-p", `{"spec":{"checks":`+OutageAccepted+`}}`)
 }
 
-// override leaves the reason to a shell variable. A blind paste then has no reason, and is refused.
-func (s Shell) override(namespace, set string, args ...string) string {
+// overrideCommand returns `kubectl assent override` with the reason in a shell variable. Pasted without thought, it has no reason and is refused.
+func (s Shell) overrideCommand(namespace, set string, args ...string) string {
 	return s.Kubectl(namespace, append([]string{"assent", "override", set}, args...)...) + ` --reason "$WHY"`
 }
 
-// plainWord means nothing special to sh, bash or zsh. zsh expands a leading =.
+// plainWord matches a word that needs no quotes in sh, bash or zsh. zsh expands a leading =.
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9_@+:,./-][A-Za-z0-9_@+=:,./-]*$`)
 
-func quote(word string) string {
+func shellQuote(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}

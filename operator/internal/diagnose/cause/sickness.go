@@ -21,7 +21,7 @@ type Sickness struct {
 	BesideLeader bool
 }
 
-func (s Sickness) adjective() string {
+func (s Sickness) stateWord() string {
 	if s.Silent {
 		return "unresponsive"
 	}
@@ -38,6 +38,7 @@ func (f *Finder) addSickness() {
 	}
 }
 
+// withSickness returns the cause with the member's own problem in its message, and with the ways that fit that problem.
 func (c Cause) withSickness(s Sickness) Cause {
 	messageHasProblem := slices.ContainsFunc(c.at.Set.Status.SilentMembers, func(m v1alpha1.PolicyMember) bool { return m.Pod == c.at.pod })
 	if s.Problem != "" && !messageHasProblem {
@@ -48,7 +49,7 @@ func (c Cause) withSickness(s Sickness) Cause {
 	case s.NeedsRebuild:
 		c.Message += ". A restart does not help; it must be rebuilt from the primary"
 		c.advice.endsWhen = "the member has a new copy of the data"
-		c.advice.person = true
+		c.advice.needsPerson = true
 		c.advice.ways = []way{deleteMemberByHand, rebuildLostMember}
 	case s.DiskFails:
 		c.Message += ". A restart does not help, and may lose data"
@@ -79,10 +80,10 @@ func deleteMemberByHand(s situation) Way {
 	does := "give " + s.pod + " empty volumes, if it copies the primary's data when it starts"
 	w := deletePod(s)
 	if len(names) > 0 {
-		command := s.kubectl(slices.Concat([]string{"delete", "pvc"}, names, []string{"--wait=false"})...)
-		w = offer(does, command, s.may("delete", "persistentvolumeclaims", "")).then(w)
+		command := s.kubectlCommand(slices.Concat([]string{"delete", "pvc"}, names, []string{"--wait=false"})...)
+		w = newWay(does, command, s.rightTo("delete", "persistentvolumeclaims", "")).followedBy(w)
 	}
 	w.Does = does
 	w.removesCause = !s.prefersRebuild()
-	return w.risks("the data on its volumes is deleted, so first make sure that the primary has all of it")
+	return w.withRisk("the data on its volumes is deleted, so first make sure that the primary has all of it")
 }

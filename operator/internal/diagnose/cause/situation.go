@@ -19,17 +19,17 @@ type situation struct {
 	op        *v1alpha1.Operation
 	step      *v1alpha1.InstanceStatus
 	pod, node string
-	// down and actual are set for a pod that is not available; actual only if its Pod exists.
+	// down and livePod are set for a pod that is not available; livePod only if its Pod exists.
 	down    *v1alpha1.StatefulPod
-	actual  *corev1.Pod
+	livePod *corev1.Pod
 	message string
-	// given is the step's reason that the cause stands for, if any.
-	given v1alpha1.Reason
-	// unwell: a member of the application is down, in flight or out of sight.
-	unwell bool
+	// stepReason is the step's reason that the cause stands for, if any.
+	stepReason v1alpha1.Reason
+	// applicationUnwell is true if a member of the application is down, in flight or not visible to the ACM.
+	applicationUnwell bool
 }
 
-func (f *Finder) about(pod string, step Step) situation {
+func (f *Finder) situationOf(pod string, step Step) situation {
 	s := situation{Input: f.in, pod: pod, op: step.Operation, step: step.InstanceStatus}
 	if s.op != nil {
 		s.node = s.op.Spec.Target.Node
@@ -37,7 +37,8 @@ func (f *Finder) about(pod string, step Step) situation {
 	return s
 }
 
-func (s situation) cause(code, message string, since *metav1.Time) Cause {
+// newCause returns a cause with the system's advice for the code. Its subject is the node, the pod or the set.
+func (s situation) newCause(code, message string, since *metav1.Time) Cause {
 	c := Cause{Code: code, Message: message, Since: since, advice: byCode[code], at: s}
 	switch {
 	case s.Set == nil, code == CodeNodeUnreachable, code == CodeNodeClosed, code == CodePVCLost:
@@ -50,40 +51,42 @@ func (s situation) cause(code, message string, since *metav1.Time) Cause {
 	return c
 }
 
-// reason is one reason of a waiting step, taken at its word.
-func (s situation) reason(r v1alpha1.Reason) Cause {
-	c := s.cause(r.Code, r.Message, s.step.Since)
-	if c.at.given = r; acmrequest.ByPolicy(r) {
+// causeOfReason returns the cause for one reason of a waiting step, without tracing it. It chooses the advice by the reason's author and kind.
+func (s situation) causeOfReason(r v1alpha1.Reason) Cause {
+	c := s.newCause(r.Code, r.Message, s.step.Since)
+	c.at.stepReason = r
+	if acmrequest.ByPolicy(r) {
 		c.Subject = "pod/" + s.pod
 	}
 	switch {
 	case r.Kind == v1alpha1.KindPDB, r.Kind == v1alpha1.KindSecondPDB:
-		c.advice = pdbBlocks
+		c.advice = advicePDBBlocks
 	case acmrequest.SystemCode(r) == acmrequest.CodeOnlyCopy:
-		c.advice.person = r.Kind == v1alpha1.KindFinal
-	case !acmrequest.ByPolicy(r):
+		c.advice.needsPerson = r.Kind == v1alpha1.KindFinal
+	case !acmrequest.ByPolicy(r): // keeps the advice of byCode
 	case r.Kind == v1alpha1.KindFloor:
-		c.advice = floor
-		c.advice.person = s.step.State == v1alpha1.Denied
-		c.advice.follows = aboutHealth(r.Code)
+		c.advice = adviceFloor
+		c.advice.needsPerson = s.step.State == v1alpha1.Denied
+		c.advice.followsFromDownPod = isHealthCode(r.Code)
 	case acmrequest.ProtectsData(r) && len(s.step.Needs) == 0:
 		c.advice = byDataRisk[r.Code]
-		c.advice.person = c.advice.person || s.step.State == v1alpha1.Denied
+		c.advice.needsPerson = c.advice.needsPerson || s.step.State == v1alpha1.Denied
 	case r.Code == redisNotOnDisk:
 		c.advice = byDataRisk[acmrequest.CodeNotOnDisk]
-		c.advice.person = true
+		c.advice.needsPerson = true
 	case r.Kind == v1alpha1.KindFinal, r.Code == onlyPodHeld:
-		c.advice = final
+		c.advice = adviceFinal
 	case s.step.State == v1alpha1.Denied:
-		c.advice = denied
-		c.advice.follows = aboutHealth(r.Code)
-	case aboutHealth(r.Code) && strings.HasSuffix(r.Code, ".settling"):
-		c.advice = settling
-	case catchesUp[r.Code]:
-		c.advice = catchingUp
+		c.advice = adviceDenied
+		c.advice.followsFromDownPod = isHealthCode(r.Code)
+	case isHealthCode(r.Code) && strings.HasSuffix(r.Code, ".settling"):
+		c.advice = adviceSettling
+	case catchUpCodes[r.Code]:
+		c.advice = adviceCatchingUp
 	default:
-		c.advice = deferred
-		c.advice.follows, c.advice.inLine = aboutHealth(r.Code), goesLast[r.Code]
+		c.advice = adviceDeferred
+		c.advice.followsFromDownPod = isHealthCode(r.Code)
+		c.advice.queued = orderingCodes[r.Code]
 	}
 	if len(s.step.Needs) > 0 && s.step.State == v1alpha1.Waiting {
 		c.advice.endsWhen = needsText(s.step.Needs)
@@ -104,23 +107,25 @@ func (s situation) waitingStep() situation {
 	return situation{}
 }
 
-func (s situation) kubectl(args ...string) string { return s.Shell.Kubectl(s.Set.Namespace, args...) }
+func (s situation) kubectlCommand(args ...string) string {
+	return s.Shell.Kubectl(s.Set.Namespace, args...)
+}
 
-// workload names the object that users edit, as kubectl takes it.
-func (s situation) workload() string {
-	if s.guarded() {
+// workloadRef names the object that users edit, as kubectl takes it.
+func (s situation) workloadRef() string {
+	if s.isGuarded() {
 		return guard.Edited(s.Set)
 	}
 	return "lss/" + s.Set.Name
 }
 
-// supported says whether the plugin's undo and restart know the workload's kind.
-func (s situation) supported() bool {
-	return !s.guarded() || workload.FactsOf(s.Set).Kind == "StatefulSet"
+// pluginSupportsKind reports whether the plugin's undo and restart know the workload's kind.
+func (s situation) pluginSupportsKind() bool {
+	return !s.isGuarded() || workload.FactsOf(s.Set).Kind == "StatefulSet"
 }
 
-// ownPolicy says whether a Policy of the namespace decides.
-func (in *Input) ownPolicy() bool { return in.decidingPolicy() != nil || in.Set.Status.PolicyObject }
+// hasOwnPolicy reports whether a Policy of the namespace decides.
+func (in *Input) hasOwnPolicy() bool { return in.decidingPolicy() != nil || in.Set.Status.PolicyObject }
 
-// guarded says whether the set stands in for a workload.
-func (in *Input) guarded() bool { return !workload.Of(in.Set).Creates() }
+// isGuarded reports whether the set stands in for a workload.
+func (in *Input) isGuarded() bool { return !workload.Of(in.Set).Creates() }

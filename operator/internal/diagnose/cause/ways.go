@@ -31,8 +31,8 @@ type Way struct {
 	removesCause bool
 }
 
-// order sorts repairs first, then the ways that take a risk, and those that call the change off last.
-func (w Way) order() int {
+// sortOrder sorts repairs first, then the ways that take a risk, and those that call the change off last.
+func (w Way) sortOrder() int {
 	switch {
 	case w.CallsOff:
 		return 2
@@ -43,24 +43,25 @@ func (w Way) order() int {
 }
 
 // GoesAhead reports whether the way completes the change at a risk, in place of a repair.
-func (w Way) GoesAhead() bool { return w.order() == 1 }
+func (w Way) GoesAhead() bool { return w.sortOrder() == 1 }
 
-// then runs the next command once this one has succeeded.
-func (w Way) then(next Way) Way {
+// followedBy returns a way that runs the next command once this one has succeeded.
+func (w Way) followedBy(next Way) Way {
 	w.Command += " && " + next.Command
 	w.Needs = slices.Concat(w.Needs, next.Needs)
 	return w
 }
 
-// way gives the zero Way where its command would not work. This file has the repairs.
+// way builds one command for a situation. It returns the zero Way if the command would not work there. A way only builds
+// the command for the user to run, so "deletePod" deletes nothing. This file has the repairs.
 type way func(situation) Way
 
-func offer(does, command string, needs ...Right) Way {
+func newWay(does, command string, needs ...Right) Way {
 	return Way{WayOut: v1alpha1.WayOut{Does: does, Command: command}, Needs: needs}
 }
 
-// may is a right in the set's namespace. The resource is written as for kubectl: pods/log, policies.assent.dev.
-func (s situation) may(verb, resource, name string) Right {
+// rightTo returns a right in the set's namespace. The resource is written as for kubectl: pods/log, policies.assent.dev.
+func (s situation) rightTo(verb, resource, name string) Right {
 	resource, subresource, _ := strings.Cut(resource, "/")
 	resource, group, _ := strings.Cut(resource, ".")
 	return Right{Namespace: s.Set.Namespace, Verb: verb, Group: group, Resource: resource, Subresource: subresource, Name: name}
@@ -68,104 +69,106 @@ func (s situation) may(verb, resource, name string) Right {
 
 const setResource, policies = "listatefulsets.assent.dev", "policies.assent.dev"
 
-func (s situation) onWorkload(verb string) Right {
+// rightOnWorkload returns a right on the object that users edit: the guarded workload, or else the LiStatefulSet.
+func (s situation) rightOnWorkload(verb string) Right {
 	owner := metav1.GetControllerOfNoCopy(s.Set)
-	if !s.guarded() || owner == nil {
-		return s.may(verb, setResource, s.Set.Name)
+	if !s.isGuarded() || owner == nil {
+		return s.rightTo(verb, setResource, s.Set.Name)
 	}
 	resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
-	return s.may(verb, resource.GroupResource().String(), owner.Name)
+	return s.rightTo(verb, resource.GroupResource().String(), owner.Name)
 }
 
-// edit is a command that changes the workload.
-func (s situation) edit(does string, args ...string) Way {
-	return offer(does, s.kubectl(args...), s.onWorkload("patch"))
+// editWorkload returns a kubectl command that needs the right to patch the workload.
+func (s situation) editWorkload(does string, args ...string) Way {
+	return newWay(does, s.kubectlCommand(args...), s.rightOnWorkload("patch"))
 }
 
-func (s situation) patch(does, spec string) Way {
-	return s.edit(does, "patch", s.workload(), "--type=merge", "-p", `{"spec":`+spec+`}`)
+func (s situation) patchSpec(does, spec string) Way {
+	return s.editWorkload(does, "patch", s.workloadRef(), "--type=merge", "-p", `{"spec":`+spec+`}`)
 }
 
-// option sets a field of two levels, which a guarded workload takes as an annotation.
-func (s situation) option(does, outer, inner, value string) Way {
-	if s.guarded() {
-		return s.edit(does, "annotate", "--overwrite", s.workload(), guard.Option(outer+"."+inner)+"="+value)
+// setOption returns the command that sets spec.<outer>.<inner>, or its annotation on a guarded workload.
+func (s situation) setOption(does, outer, inner, value string) Way {
+	if s.isGuarded() {
+		return s.editWorkload(does, "annotate", "--overwrite", s.workloadRef(), guard.Option(outer+"."+inner)+"="+value)
 	}
-	return s.patch(does, fmt.Sprintf(`{%q:{%q:%q}}`, outer, inner, value))
+	return s.patchSpec(does, fmt.Sprintf(`{%q:{%q:%q}}`, outer, inner, value))
 }
 
-// finishScaleIn is for a pod whose member is removed. Only the highest pod can leave alone.
+// finishScaleIn offers to scale in by one, for a pod whose member is already removed. That works only for the highest pod.
 func finishScaleIn(s situation) Way {
 	pods := ptr.Deref(s.Set.Spec.Replicas, 1)
-	if !s.supported() || s.pod != v1alpha1.PodName(s.Set.Name, pods-1, 0) {
+	if !s.pluginSupportsKind() || s.pod != v1alpha1.PodName(s.Set.Name, pods-1, 0) {
 		return Way{}
 	}
-	return s.patch("finish the scale-in", fmt.Sprintf(`{"replicas":%d}`, pods-1))
+	return s.patchSpec("finish the scale-in", fmt.Sprintf(`{"replicas":%d}`, pods-1))
 }
 
 func editSet(s situation) Way {
 	switch {
 	case !guard.IsGroup(s.Set):
-		return s.edit("correct the set", "edit", s.workload())
+		return s.editWorkload("correct the set", "edit", s.workloadRef())
 	case s.down != nil: // the Policy has no template, so no edit of it repairs a pod
 		return Way{}
 	}
-	return s.edit("correct the Policy", "edit", s.workload())
+	return s.editWorkload("correct the Policy", "edit", s.workloadRef())
 }
 
-// setImage is for a guarded StatefulSet, the only kind that kubectl set image knows.
+// setImage offers kubectl set image for a guarded StatefulSet, the only kind that this command knows. For other kinds it offers editSet.
 func setImage(s situation) Way {
-	container := containerWithoutImage(s.actual)
-	if !s.guarded() || !s.supported() || container == "" {
+	container := containerWithoutImage(s.livePod)
+	if !s.isGuarded() || !s.pluginSupportsKind() || container == "" {
 		return editSet(s)
 	}
-	w := s.edit("name an image that can be pulled (set IMAGE first)", "set", "image", s.workload())
+	w := s.editWorkload("name an image that can be pulled (set IMAGE first)", "set", "image", s.workloadRef())
 	w.Command += " " + s.Shell.Words(container+"=") + `"${IMAGE:?}"`
 	return w
 }
 
-// enlargeQuota is for the platform team: the role edit may only read a ResourceQuota.
+// enlargeQuota offers to edit the ResourceQuota. That is for the platform team: the role edit may only read it.
 func enlargeQuota(s situation) Way {
-	if quota(s).Command == "" {
+	if describeQuota(s).Command == "" {
 		return Way{}
 	}
-	return offer("raise the quota", s.kubectl("edit", "resourcequota"), s.may("patch", "resourcequotas", ""))
+	return newWay("raise the quota", s.kubectlCommand("edit", "resourcequota"), s.rightTo("patch", "resourcequotas", ""))
 }
 
-// writeSize does not guess: the pods that exist may be too few, which is what the size is to tell.
+// writeSize offers to set the Policy's spec.size. It proposes no number, because some of the pods may be missing.
 func writeSize(s situation) Way {
-	w := s.edit("say how many pods each application of the Policy has (set SIZE first)", "patch", s.workload(), "--type=merge")
+	w := s.editWorkload("say how many pods each application of the Policy has (set SIZE first)", "patch", s.workloadRef(), "--type=merge")
 	w.Command += ` -p '{"spec":{"size":'"${SIZE:?}"'}}'`
 	return w
 }
 
 func editPolicy(s situation) Way {
-	if !s.ownPolicy() {
+	if !s.hasOwnPolicy() {
 		return Way{}
 	}
-	return offer("correct the Policy", s.kubectl("edit", policies, s.Set.Spec.Policy), s.may("patch", policies, s.Set.Spec.Policy))
+	return newWay("correct the Policy", s.kubectlCommand("edit", policies, s.Set.Spec.Policy), s.rightTo("patch", policies, s.Set.Spec.Policy))
 }
 
-// correctSecret keeps the password out of every command's arguments.
+// correctSecret offers to write the right password into the Secret. The password appears in no command's arguments.
 func correctSecret(s situation) Way {
 	from := s.Set.Status.Unseen
 	if from.RefusedSecret == "" {
 		return Way{}
 	}
 	command := `: "${PASSWORD:?}" && ` + s.Shell.Words("printf", `{"data":{"`+from.RefusedKey+`":"%s"}}`) + ` "$(printf %s "$PASSWORD" | base64 | tr -d '\n')" | ` +
-		s.kubectl("patch", "secret", from.RefusedSecret, "--patch-file=/dev/stdin")
-	return offer("give the Secret the password that the members have (set PASSWORD first)", command, s.may("patch", "secrets", from.RefusedSecret))
+		s.kubectlCommand("patch", "secret", from.RefusedSecret, "--patch-file=/dev/stdin")
+	return newWay("give the Secret the password that the members have (set PASSWORD first)", command, s.rightTo("patch", "secrets", from.RefusedSecret))
 }
 
-// createPolicy is for sets that name a bundle, whose members need a port, login or CA that only the user knows.
+// createPolicy offers a Policy for sets that name a bundle, and whose members need a port, login or CA that only the user knows.
 func createPolicy(s situation) Way {
-	if !s.Set.Status.Unseen.ConnectionHelps || s.ownPolicy() {
+	if !s.Set.Status.Unseen.ConnectionHelps || s.hasOwnPolicy() {
 		return Way{}
 	}
 	return s.newPolicy("write a Policy (set CONNECTION to its {...} first)", "-login", "connection", `"${CONNECTION:?}"`)
 }
 
-// newPolicy extends the sets' bundle by one field, whose value is a word of the shell.
+// newPolicy returns the commands that create a Policy which extends the sets' bundle by one field, and make the sets use it.
+// value must be quoted for the shell.
 func (s situation) newPolicy(does, suffix, field, value string) Way {
 	name := s.Set.ApplicationName()
 	if name == s.Set.Spec.Policy { // it would hide the bundle from all other sets of the namespace
@@ -178,7 +181,7 @@ func (s situation) createAndUsePolicy(does, wantedName, extends, field, value st
 	name := s.freePolicyName(wantedName)
 	w := s.useEverywhere(does, name)
 	w.Command = s.Shell.NewPolicy(s.Set.Namespace, name, extends, field, value) + " && " + w.Command
-	w.Needs = slices.Insert(w.Needs, 0, s.may("create", policies, ""))
+	w.Needs = slices.Insert(w.Needs, 0, s.rightTo("create", policies, ""))
 	return w
 }
 
@@ -195,7 +198,7 @@ func (s situation) freePolicyName(wanted string) string {
 func (s situation) useEverywhere(does, policy string) Way {
 	w := s.usePolicy(does, policy)
 	for i := range s.Siblings {
-		w = w.then(situation{Input: &s.Siblings[i]}.usePolicy("", policy))
+		w = w.followedBy(situation{Input: &s.Siblings[i]}.usePolicy("", policy))
 	}
 	return w
 }
@@ -204,29 +207,31 @@ func (s situation) usePolicy(does, policy string) Way {
 	if guard.IsGroup(s.Set) { // a label on its Policy would name nothing
 		return editSet(situation{Input: s.Input})
 	}
-	if s.guarded() {
-		return s.edit(does, "label", "--overwrite", s.workload(), v1alpha1.LabelPolicy+"="+policy)
+	if s.isGuarded() {
+		return s.editWorkload(does, "label", "--overwrite", s.workloadRef(), v1alpha1.LabelPolicy+"="+policy)
 	}
-	return s.patch(does, fmt.Sprintf(`{"policy":%q}`, policy))
+	return s.patchSpec(does, fmt.Sprintf(`{"policy":%q}`, policy))
 }
 
 func namePolicy(s situation) Way {
-	w := s.edit("if the policy does not exist, name one that does (set POLICY first)", "assent", "guard", s.Set.Name)
+	w := s.editWorkload("if the policy does not exist, name one that does (set POLICY first)", "assent", "guard", s.Set.Name)
 	w.Command += ` --policy "${POLICY:?}"`
 	return w
 }
 
-func resume(s situation) Way { return s.edit("resume the set", "assent", "resume", s.Set.Name) }
+func resumeSet(s situation) Way {
+	return s.editWorkload("resume the set", "assent", "resume", s.Set.Name)
+}
 
 func cancelUndo(s situation) Way {
-	return s.edit("go back to spec.template", "assent", "undo", s.Set.Name, "--cancel")
+	return s.editWorkload("go back to spec.template", "assent", "undo", s.Set.Name, "--cancel")
 }
 
 func endOverride(s situation) Way {
-	return offer("remove the override", s.kubectl("assent", "override", s.Set.Name, "--end"), s.may("patch", setResource, s.Set.Name))
+	return newWay("remove the override", s.kubectlCommand("assent", "override", s.Set.Name, "--end"), s.rightTo("patch", setResource, s.Set.Name))
 }
 
-// restartPod is not offered while a step of the pod waits: the restart would wait for the same reason.
+// restartPod offers to restart the pod, unless the pod has an open step: the restart would wait for the same reason.
 func restartPod(s situation) Way {
 	if guard.IsGroup(s.Set) && !workload.FactsOf(s.Set).Owned { // nobody would recreate it
 		return Way{}
@@ -236,9 +241,9 @@ func restartPod(s situation) Way {
 			return Way{}
 		}
 	}
-	w := s.edit("if "+s.pod+" does not recover, restart it; the policy is asked first", "assent", "restart", s.Set.Name, "--pod="+s.pod)
-	if s.guarded() {
-		w.Needs = []Right{s.may("create", "pods/eviction", s.pod)}
+	w := s.editWorkload("if "+s.pod+" does not recover, restart it; the policy is asked first", "assent", "restart", s.Set.Name, "--pod="+s.pod)
+	if s.isGuarded() {
+		w.Needs = []Right{s.rightTo("create", "pods/eviction", s.pod)}
 	}
 	return w
 }
@@ -249,20 +254,20 @@ func growPVC(s situation) Way {
 		return Way{}
 	}
 	name := v1alpha1.ClaimName(s.Set.Spec.VolumeClaimTemplates[0].Name, s.pod)
-	command := s.kubectl("patch", "pvc", name, "--type=merge") + ` -p '{"spec":{"resources":{"requests":{"storage":"'"${SIZE:?}"'"}}}}'`
-	return offer("if the volume is full and its StorageClass allows expansion, enlarge it (set SIZE first)", command, s.may("patch", "persistentvolumeclaims", name))
+	command := s.kubectlCommand("patch", "pvc", name, "--type=merge") + ` -p '{"spec":{"resources":{"requests":{"storage":"'"${SIZE:?}"'"}}}}'`
+	return newWay("if the volume is full and its StorageClass allows expansion, enlarge it (set SIZE first)", command, s.rightTo("patch", "persistentvolumeclaims", name))
 }
 
-func anyOrder(s situation) Way {
-	return s.patch("let the policy choose the order, so that a pod that is down is updated first", `{"updateStrategy":{"rollingUpdate":{"partition":0}}}`)
+func allowAnyUpdateOrder(s situation) Way {
+	return s.patchSpec("let the policy choose the order, so that a pod that is down is updated first", `{"updateStrategy":{"rollingUpdate":{"partition":0}}}`)
 }
 
 func dropOwnPDB(s situation) Way {
-	return s.option("keep your PDB, and drop the set's", "eviction", "pdb", "None")
+	return s.setOption("keep your PDB, and drop the set's", "eviction", "pdb", "None")
 }
 
-// agree lets the younger set follow the oldest that differs.
-func agree(s situation) Way {
+// alignPolicies offers to resolve a conflict between this set and the oldest one that differs, by giving the younger the older one's policy.
+func alignPolicies(s situation) Way {
 	var oldest *v1alpha1.LiStatefulSet
 	for i := range s.Siblings {
 		other := s.Siblings[i].Set
@@ -274,8 +279,11 @@ func agree(s situation) Way {
 	if oldest == nil || oldest.ACMName() != s.Set.ACMName() {
 		return editSet(s)
 	}
+	older := oldest
 	if s.Set.CreationTimestamp.Before(&oldest.CreationTimestamp) {
-		oldest, s.Input = s.Set, &Input{Set: oldest, Shell: s.Shell}
+		// This set is the older one, so the command is for the other.
+		older = s.Set
+		s.Input = &Input{Set: oldest, Shell: s.Shell}
 	}
-	return s.usePolicy(fmt.Sprintf("if set %s is right, give %s its policy", oldest.Name, s.Set.Name), oldest.Spec.Policy)
+	return s.usePolicy(fmt.Sprintf("if set %s is right, give %s its policy", older.Name, s.Set.Name), older.Spec.Policy)
 }

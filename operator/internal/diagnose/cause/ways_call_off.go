@@ -14,7 +14,8 @@ func (w Way) callingOff() Way {
 	return w
 }
 
-// callOff takes back what caused a step that waits. Once a rollout has updated pods, going back would wait for the same reason.
+// callOff offers to revert what caused a waiting step. It offers nothing once a rollout has updated pods, because going back would wait
+// for the same reason.
 func callOff(s situation) Way {
 	switch {
 	case s.isRebuild():
@@ -22,9 +23,9 @@ func callOff(s situation) Way {
 	case s.op == nil, s.op.Spec.Cause == v1alpha1.CauseRollout && s.Set.Status.UpdatedReplicas > 0:
 		return Way{}
 	case s.op.Spec.Cause == v1alpha1.CauseMaintenance:
-		return s.reopen("call the maintenance of node " + s.node + " off, if nobody works on it; " + s.pod + " stays").callingOff()
+		return s.reopenNode("call the maintenance of node " + s.node + " off, if nobody works on it; " + s.pod + " stays").callingOff()
 	case s.op.Spec.Cause == v1alpha1.CauseEviction:
-		return s.reopen("call the drain off, so that " + s.pod + " stays (stop kubectl drain first)").callingOff()
+		return s.reopenNode("call the drain off, so that " + s.pod + " stays (stop kubectl drain first)").callingOff()
 	}
 	return takeBack(s)
 }
@@ -33,14 +34,16 @@ func callOff(s situation) Way {
 func takeBack(s situation) Way { return undoEdit(s).callingOff() }
 
 func undoEdit(s situation) Way {
-	switch status := &s.Set.Status; {
+	status := &s.Set.Status
+	hasPreviousRevision := status.CurrentRevision != "" && status.CurrentRevision != status.UpdateRevision
+	switch {
 	case s.op == nil:
 	case s.op.Spec.Cause == v1alpha1.CauseEdit:
 		if served, err := indexrange.Parse(status.EverAvailable); err == nil {
 			return s.scaleTo(len(indexrange.Indices(served)))
 		}
-	case s.op.Spec.Cause == v1alpha1.CauseRollout && status.CurrentRevision != "" && status.CurrentRevision != status.UpdateRevision && s.supported():
-		return s.edit("call the rollout off, and go back to revision "+status.CurrentRevision, "assent", "undo", s.Set.Name)
+	case s.op.Spec.Cause == v1alpha1.CauseRollout && hasPreviousRevision && s.pluginSupportsKind():
+		return s.editWorkload("call the rollout off, and go back to revision "+status.CurrentRevision, "assent", "undo", s.Set.Name)
 	case s.op.Spec.Cause == v1alpha1.CauseRollout, s.op.Spec.Cause == v1alpha1.CauseCanary:
 		return editSet(s)
 	}
@@ -49,8 +52,8 @@ func undoEdit(s situation) Way {
 
 // scaleTo patches the workload, since the role edit lacks the subresource scale of a LiStatefulSet.
 func (s situation) scaleTo(pods int) Way {
-	if pods == 0 || pods == int(ptr.Deref(s.Set.Spec.Replicas, 1)) || !s.supported() {
+	if pods == 0 || pods == int(ptr.Deref(s.Set.Spec.Replicas, 1)) || !s.pluginSupportsKind() {
 		return editSet(s)
 	}
-	return s.patch(fmt.Sprintf("go back to %d pods", pods), fmt.Sprintf(`{"replicas":%d}`, pods)).callingOff()
+	return s.patchSpec(fmt.Sprintf("go back to %d pods", pods), fmt.Sprintf(`{"replicas":%d}`, pods)).callingOff()
 }

@@ -100,8 +100,8 @@ func causeWith(l listedCode, changes ...func(*Input)) Cause {
 	in.StatefulPods[2].Status.LocalClaims = []string{"data-db-2"}
 	f := New(*in)
 	about := situation{Input: f.in, pod: "db-2", node: "n2", down: &in.StatefulPods[2]}
-	c := about.cause(l.code, "", nil)
-	c.holds = new(f.about("db-0", step))
+	c := about.newCause(l.code, "", nil)
+	c.blockedStep = new(f.situationOf("db-0", step))
 	step.Reasons = []v1alpha1.Reason{{Code: acmrequest.CodeCapFull}}
 	return c
 }
@@ -154,7 +154,7 @@ func TestEveryCodeHasAWayForward(t *testing.T) {
 func requireWayForward(t *testing.T, shape string, c Cause, mayAsk bool) {
 	t.Helper()
 	require.NotEmpty(t, c.EndsWhen(), "%s: the code has no advice", shape)
-	require.True(t, slices.IsSortedFunc(c.Ways(), func(a, b Way) int { return a.order() - b.order() }), shape)
+	require.True(t, slices.IsSortedFunc(c.Ways(), func(a, b Way) int { return a.sortOrder() - b.sortOrder() }), shape)
 	first := firstForEditor(c)
 	if first.Command != "" && !first.CallsOff {
 		return

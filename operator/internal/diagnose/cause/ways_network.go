@@ -39,14 +39,14 @@ func admitACM(s situation) Way {
 	if s.Network == nil || !s.usesInstalledACM() || s.memberAnswered() {
 		return Way{}
 	}
-	sets, ports := s.Network.closed(s.Shell.SystemNamespace)
+	sets, ports := s.Network.closedSets(s.Shell.SystemNamespace)
 	if len(sets) == 0 {
 		return Way{}
 	}
 	ofSets := metav1.LabelSelectorRequirement{Key: v1alpha1.LabelSet, Operator: metav1.LabelSelectorOpIn, Values: sets}
 	pods := metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{ofSets}}
-	return offer("admit the ACM to "+portsText(ports)+", which your NetworkPolicies close",
-		s.Shell.AdmitACM(s.Set.Namespace, sets[0], pods, ports), s.may("create", "networkpolicies.networking.k8s.io", ""))
+	return newWay("admit the ACM to "+portsText(ports)+", which your NetworkPolicies close",
+		s.Shell.AdmitACM(s.Set.Namespace, sets[0], pods, ports), s.rightTo("create", "networkpolicies.networking.k8s.io", ""))
 }
 
 // usesInstalledACM reports whether the set's ACM is the one whose namespace and labels are known.
@@ -61,8 +61,8 @@ func (s situation) memberAnswered() bool {
 	return unseen.RefusedSecret != "" || refusedByMember
 }
 
-// closed returns the sets whose pods are all isolated and refuse the ACM on some port, and those ports. Both are sorted.
-func (n *Network) closed(acmNamespace string) (sets []string, ports []int) {
+// closedSets returns the sets whose pods are all isolated and refuse the ACM on some port, and those ports. Both are sorted.
+func (n *Network) closedSets(acmNamespace string) (sets []string, ports []int) {
 	closedOf := map[string][]int{}
 	hasOpenPod := map[string]bool{}
 	for i := range n.Pods {
@@ -161,7 +161,7 @@ func NamedPorts(spec *corev1.PodSpec) map[string]int {
 	return named
 }
 
-// joinMesh lets the ACM through the mesh that the ACM blames.
+// joinMesh offers to let the ACM through the service mesh that the ACM's message names.
 func joinMesh(s situation) Way {
 	switch {
 	case strings.Contains(s.message, connection.Istio.Advice()):
@@ -172,8 +172,8 @@ func joinMesh(s situation) Way {
 	return Way{}
 }
 
-// exemptFromIstio leaves the mode of all other ports to the namespace. A sidecar in the ACM would not do: Istio sends an HTTP request for
-// a pod's IP address without mTLS (Istio, "Understanding Traffic Routing").
+// exemptFromIstio offers a PeerAuthentication that accepts plain connections on the members' ports, and leaves the other ports' mode to the
+// namespace. A sidecar in the ACM would not do: Istio sends an HTTP request for a pod's IP address without mTLS (Istio, "Understanding Traffic Routing").
 func exemptFromIstio(s situation) Way {
 	if s.Network == nil || len(s.Network.Ports) == 0 {
 		return Way{}
@@ -188,10 +188,10 @@ func exemptFromIstio(s situation) Way {
 		"portLevelMtls": modes,
 	}
 	ports := portsText(s.Network.Ports)
-	w := offer("let Istio accept connections without mTLS on "+ports,
+	w := newWay("let Istio accept connections without mTLS on "+ports,
 		s.Shell.createObject(s.Set.Namespace, "security.istio.io/v1", "PeerAuthentication", application+"-"+acmName, spec),
-		s.may("create", "peerauthentications.security.istio.io", ""),
-	).risks("every pod that your NetworkPolicies admit can reach " + ports + " without mTLS")
+		s.rightTo("create", "peerauthentications.security.istio.io", ""),
+	).withRisk("every pod that your NetworkPolicies admit can reach " + ports + " without mTLS")
 	w.removesCause = true
 	return w
 }
@@ -200,13 +200,14 @@ func exemptFromIstio(s situation) Way {
 const linkerdPatch = `{"spec":{"template":{"metadata":{"annotations":{"linkerd.io/inject":"enabled",` +
 	`"config.linkerd.io/skip-inbound-ports":"50051,8080","config.linkerd.io/skip-outbound-ports":"50051"}}}}}`
 
-// injectLinkerd is for the platform team. Linkerd's proxy uses mTLS for a pod's IP address too (Linkerd, "Automatic mTLS").
+// injectLinkerd offers to add a Linkerd proxy to the ACM, which the platform team has to do. That proxy uses mTLS for a pod's
+// IP address too (Linkerd, "Automatic mTLS").
 func injectLinkerd(s situation) Way {
 	if !s.usesInstalledACM() {
 		return Way{}
 	}
 	namespace := s.Shell.SystemNamespace
-	return offer("if the ACM has no Linkerd proxy yet, have the platform team add one; that needs Linkerd's CNI plugin",
+	return newWay("if the ACM has no Linkerd proxy yet, have the platform team add one; that needs Linkerd's CNI plugin",
 		s.Shell.Kubectl(namespace, "patch", "deployment", acmName, "--type=merge", "-p", linkerdPatch),
 		Right{Namespace: namespace, Verb: "patch", Group: "apps", Resource: "deployments", Name: acmName})
 }

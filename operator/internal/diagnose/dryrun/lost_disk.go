@@ -10,7 +10,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/operation"
 )
 
-// LostDisk returns what the operator itself would put in the way if the guarded pod's node went for good. The code is empty for nothing.
+// LostDisk returns the reason with which the operator itself would block the retirement of the guarded pod's node. The code is empty if there is none.
 func LostDisk(in operation.Input, s *v1alpha1.StatefulPod) v1alpha1.Reason {
 	retired := corev1.Node{Spec: corev1.NodeSpec{Unschedulable: true}}
 	retired.Name = s.Status.Node

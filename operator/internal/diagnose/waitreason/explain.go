@@ -1,4 +1,4 @@
-// Package waitreason words why a pod's step waits. The Operation, the set, a Node and a refused eviction all show
+// Package waitreason builds the texts that say why a pod's step waits. The Operation, the set, a Node and a refused eviction all show
 // the same reason, each in its own format:
 //
 //	Operation   db-1: 1 of 3 voters would be up
@@ -17,11 +17,11 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// ClaimDeletedAdvice is what to do about a deleted claim that only its running Pod keeps alive.
+// ClaimDeletedAdvice says what to do about a deleted PVC that exists only as long as its Pod runs.
 const ClaimDeletedAdvice = "save it, then scale the pod in and out again, or retire its node"
 
-// acting says what an approved stage does to a pod.
-var acting = map[v1alpha1.Stage]string{
+// stageInProgress says what an approved stage does to a pod.
+var stageInProgress = map[v1alpha1.Stage]string{
 	v1alpha1.StageAdd:     "its Pod is being created as approved",
 	v1alpha1.StageDrain:   "its Pod is being taken out of service as approved",
 	v1alpha1.StageUpdate:  "its Pod is being changed in place as approved",
@@ -29,56 +29,57 @@ var acting = map[v1alpha1.Stage]string{
 	v1alpha1.StageRelease: "its PVCs are being deleted as approved",
 }
 
-// ForOperation is the message of an Operation that shows this instance. The code has a column of its own.
-// unavailable says why the Pod is not available; it is empty when the Pod is.
+// ForOperation returns the message of an Operation that shows this instance. It omits the code, which has a column of its own.
+// unavailable says why the Pod is not available; it is empty if the Pod is available.
 func ForOperation(op *v1alpha1.Operation, s *v1alpha1.InstanceStatus, unavailable string) string {
 	since := s.Since.UTC().Format("15:04:05 MST")
 	switch s.State {
 	case v1alpha1.Granted:
 		return fmt.Sprintf("%s: %s is approved by decision %s, to be acted on since %s", s.Pod, s.Stage, s.DecisionID, since)
 	case v1alpha1.Acting:
-		return fmt.Sprintf("%s: %s since %s", s.Pod, acting[s.Stage], since)
+		return fmt.Sprintf("%s: %s since %s", s.Pod, stageInProgress[s.Stage], since)
 	case v1alpha1.Holding:
 		return fmt.Sprintf("%s: stopped since %s; it comes back once the maintenance of node %s is over", s.Pod, since, op.Spec.Target.Node)
 	case v1alpha1.Verifying:
 		return fmt.Sprintf("%s: has waited since %s for its Pod to be available: %s", s.Pod, since, cmp.Or(unavailable, "about to be recorded as available"))
 	}
-	r := reasonOf(s)
-	return join(s.Pod, cmp.Or(r.Message, r.Code))
+	r := shownReason(s)
+	return joinParts(s.Pod, cmp.Or(r.Message, r.Code))
 }
 
-// ForSet is the line for a waiting or denied instance in the set's summary and conditions.
+// ForSet returns the line for a waiting or denied instance in the set's summary and conditions.
 func ForSet(s *v1alpha1.InstanceStatus) string {
-	r := reasonOf(s)
-	return join(s.Pod, r.Code, r.Message)
+	r := shownReason(s)
+	return joinParts(s.Pod, r.Code, r.Message)
 }
 
-// OperationForSet is the same line for the instance that the Operation itself shows.
+// OperationForSet returns the line of ForSet for the instance that the Operation's own status shows.
 func OperationForSet(op *v1alpha1.Operation) string {
 	if op.Status.Message == "" {
-		return join(op.Name, notAsked.Code, notAsked.Message)
+		return joinParts(op.Name, notAsked.Code, notAsked.Message)
 	}
 	pod, text, ok := strings.Cut(op.Status.Message, ": ")
 	if !ok || strings.HasPrefix(text, op.Status.Reason) {
 		return op.Status.Message
 	}
-	return join(pod, op.Status.Reason, text)
+	return joinParts(pod, op.Status.Reason, text)
 }
 
-// ForNode is the reason in a Node's answer. The answer is not rewritten when only its text changes, so a step in flight is told
-// without details.
+// ForNode returns the reason in a Node's answer. It has no details of a step in flight, because the answer is not rewritten when
+// only its text changes.
 func ForNode(op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
-	pod, r := op.Namespace+"/"+s.Pod, reasonOf(s)
+	pod := op.Namespace + "/" + s.Pod
+	r := shownReason(s)
 	switch {
 	case s.State == v1alpha1.Verifying:
-		return join(acmrequest.CodeMaintenanceUnderway, pod, fmt.Sprintf("Operation %s waits until a new Pod is available", op.Name))
+		return joinParts(acmrequest.CodeMaintenanceUnderway, pod, fmt.Sprintf("Operation %s waits until a new Pod is available", op.Name))
 	case s.State.InFlight():
-		return join(acmrequest.CodeMaintenanceUnderway, pod, fmt.Sprintf("%s of Operation %s is approved and goes on", s.Stage, op.Name))
+		return joinParts(acmrequest.CodeMaintenanceUnderway, pod, fmt.Sprintf("%s of Operation %s is approved and goes on", s.Stage, op.Name))
 	}
-	return join(r.Code, pod, r.Message)
+	return joinParts(r.Code, pod, r.Message)
 }
 
-// ForEviction is the text that refuses an eviction. op and s are nil while no Operation concerns the pod.
+// ForEviction returns the message with which an eviction is refused. op and s are nil while the pod has no Operation.
 func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
 	head := fmt.Sprintf("pod %s leaves its node when its policy approves; keep asking. ", pod.Name)
 	command := "kubectl get op -n " + pod.Namespace
@@ -86,8 +87,8 @@ func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.
 		return head + "The operator is told and creates an Operation for it: " + command
 	}
 	state := string(s.State)
-	if r := reasonOf(s); len(s.Reasons) > 0 {
-		state += " for " + join(r.Code, r.Message)
+	if r := shownReason(s); len(s.Reasons) > 0 {
+		state += " for " + joinParts(r.Code, r.Message)
 	}
 	if s.Since != nil {
 		state += ", since " + s.Since.UTC().Format(time.RFC3339)
@@ -97,13 +98,13 @@ func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.
 
 var notAsked = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "nobody was asked yet"}
 
-// reasonOf is the one reason that is shown for an instance.
-func reasonOf(s *v1alpha1.InstanceStatus) v1alpha1.Reason {
+// shownReason returns the one reason that is shown for an instance.
+func shownReason(s *v1alpha1.InstanceStatus) v1alpha1.Reason {
 	if len(s.Reasons) == 0 {
 		return notAsked
 	}
 	return s.Reasons[0]
 }
 
-// join leaves out an empty last part: a policy may give a code without a message.
-func join(parts ...string) string { return strings.TrimSuffix(strings.Join(parts, ": "), ": ") }
+// joinParts joins the parts with ": ". It omits an empty last part, because a policy may give a code without a message.
+func joinParts(parts ...string) string { return strings.TrimSuffix(strings.Join(parts, ": "), ": ") }

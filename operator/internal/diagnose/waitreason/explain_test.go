@@ -31,7 +31,7 @@ func TestEveryPlaceShowsTheSameReason(t *testing.T) {
 		since := metav1.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
 		s := &v1alpha1.InstanceStatus{Pod: "db-1", State: v1alpha1.Waiting, Since: &since, Reasons: c.reasons}
 		op := &v1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0-dis-1"}}
-		op.Status.Reason, op.Status.Message = reasonOf(s).Code, ForOperation(op, s, "")
+		op.Status.Reason, op.Status.Message = shownReason(s).Code, ForOperation(op, s, "")
 		require.Equal(t, c.operation, op.Status.Message, name)
 		require.Equal(t, c.set, ForSet(s), name)
 		require.Equal(t, c.set, OperationForSet(op), name)

@@ -2,8 +2,8 @@ package waitreason
 
 import "assent.dev/assent/operator/api/v1alpha1"
 
-// Type names a type of Operation for people, to whom "deployment" means Kubernetes' Deployment.
-// Only the cause tells an update from a restart. It is empty if it is not known.
+// Type returns the name of a type of Operation for users, who would take "deployment" for Kubernetes' Deployment.
+// Only the cause distinguishes an update from a restart. cause is empty if it is not known.
 func Type(t v1alpha1.OperationType, cause string) string {
 	switch {
 	case t != v1alpha1.Deployment:

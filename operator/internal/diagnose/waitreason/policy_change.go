@@ -19,10 +19,10 @@ func Held(set string, operations []v1alpha1.Operation) (text string, found bool)
 		if op.Spec.Set != set {
 			continue
 		}
-		if text := inState(op, v1alpha1.Denied); text != "" {
+		if text := describeStepsInState(op, v1alpha1.Denied); text != "" {
 			denied = append(denied, text)
 		}
-		if text := inState(op, v1alpha1.Waiting); text != "" {
+		if text := describeStepsInState(op, v1alpha1.Waiting); text != "" {
 			waiting = append(waiting, text)
 		}
 	}
@@ -34,14 +34,18 @@ func Held(set string, operations []v1alpha1.Operation) (text string, found bool)
 	return "it held " + strings.Join(append(denied, waiting...), ", "), true
 }
 
-// inState says "Operation db-0-dep-2 (2 Denied, such as db-0: x.keep)"; empty when no step has the state.
-func inState(op *v1alpha1.Operation, state v1alpha1.InstanceState) string {
-	count, example := 0, ""
+// describeStepsInState returns a text such as "Operation db-0-dep-2 (2 Denied, such as db-0: x.keep)", or "" if no step has the state.
+func describeStepsInState(op *v1alpha1.Operation, state v1alpha1.InstanceState) string {
+	count := 0
+	example := ""
 	for i := range op.Status.Instances {
-		if s := &op.Status.Instances[i]; s.State == state {
-			if count++; count == 1 {
-				example = join(s.Pod, reasonOf(s).Code)
-			}
+		s := &op.Status.Instances[i]
+		if s.State != state {
+			continue
+		}
+		count++
+		if count == 1 {
+			example = joinParts(s.Pod, shownReason(s).Code)
 		}
 	}
 	if count == 0 {

@@ -1,5 +1,5 @@
-// Package dryrun runs the operator's planners on an edit or a drain that has not happened. It tells which steps would follow, and
-// what the operator itself would put in their way.
+// Package dryrun runs the operator's planners on an edit or a drain that has not happened. It returns the steps that would follow, and
+// what would block them in the operator itself.
 package dryrun
 
 import (
@@ -26,7 +26,7 @@ type Step struct {
 	Set, Pod string
 	Index    int32
 	Type     v1alpha1.OperationType
-	// Obstacle keeps the operator from asking the ACM; its code is empty when nothing does.
+	// Obstacle is the reason that keeps the operator from asking the ACM. Its code is empty if there is none.
 	Obstacle v1alpha1.Reason
 	// StaysDown: the pod comes back only when its node does.
 	StaysDown bool
@@ -34,7 +34,7 @@ type Step struct {
 	Update *v1alpha1.InspectionUpdate
 }
 
-// Updates are those of the steps, each with all its pods.
+// Updates returns the distinct updates of the steps, each with all its pods.
 func Updates(steps []Step) (all []v1alpha1.InspectionUpdate) {
 	for _, s := range steps {
 		if s.Update == nil {
@@ -44,21 +44,23 @@ func Updates(steps []Step) (all []v1alpha1.InspectionUpdate) {
 			return u.RevisionFrom == s.Update.RevisionFrom && u.RevisionTo == s.Update.RevisionTo
 		})
 		if at < 0 {
-			at, all = len(all), append(all, *s.Update)
+			at = len(all)
+			all = append(all, *s.Update)
 		}
 		all[at].Pods = append(all[at].Pods, s.Pod)
 	}
 	return all
 }
 
-// Edit gives the steps that bring the pods to the edited set, those that are wanted already included. Scale-ins come in their order.
-// The input is the application as it is; its Operations do not matter. Its Templates are the set's history.
+// Edit returns the steps that bring the pods to the edited set, including those that are due already. Scale-ins are in their order.
+// The input is the application as it is; its Operations are ignored. Its Templates are the set's history.
 func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
 	in.Sets = slices.Clone(in.Sets)
-	in.Sets[slices.IndexFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Name == edited.Name })] = *edited
-	pods := ofSet(in.StatefulPods, edited)
+	setAt := slices.IndexFunc(in.Sets, func(s v1alpha1.LiStatefulSet) bool { return s.Name == edited.Name })
+	in.Sets[setAt] = *edited
+	pods := ownedBy(in.StatefulPods, edited)
 	plan := listatefulset.Make(listatefulset.Input{
-		Set: edited, Revisions: ofSet(in.Revisions, edited), Indexes: ofSet(in.Indexes, edited), StatefulPods: pods, Now: in.Now,
+		Set: edited, Revisions: ownedBy(in.Revisions, edited), Indexes: ownedBy(in.Indexes, edited), StatefulPods: pods, Now: in.Now,
 	})
 	if plan.Stale {
 		return nil, errors.New("the set was edited meanwhile; try again")
@@ -72,9 +74,10 @@ func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
 		in.Templates[plan.Revisions[i].Name] = operation.ReadTemplate(plan.Revisions[i].Spec.Template.Raw, time.Time{})
 	}
 	maps.Copy(in.Templates, history)
-	in.Indexes = fresh(in.Indexes)
+	in.Indexes = withoutReservations(in.Indexes)
 	for _, x := range plan.IndexChanges.Update {
-		in.Indexes[slices.IndexFunc(in.Indexes, func(old v1alpha1.PodIndex) bool { return old.Name == x.Name })].Spec.Indices = x.Spec.Indices
+		at := slices.IndexFunc(in.Indexes, func(old v1alpha1.PodIndex) bool { return old.Name == x.Name })
+		in.Indexes[at].Spec.Indices = x.Spec.Indices
 	}
 	for _, x := range plan.IndexChanges.Create {
 		x.UID = types.UID(x.Name)
@@ -82,7 +85,7 @@ func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
 		in.Indexes = append(in.Indexes, x)
 	}
 	steps := stepsOf(in, func(op *v1alpha1.Operation) bool { return op.Spec.Set == edited.Name })
-	return withAllScaleIns(steps, edited, ofSet(in.Indexes, edited), pods), nil
+	return withAllScaleIns(steps, edited, ownedBy(in.Indexes, edited), pods), nil
 }
 
 // withAllScaleIns adds the removals that follow the first: the planner opens one at a time.
@@ -110,16 +113,17 @@ func withAllScaleIns(steps []Step, set *v1alpha1.LiStatefulSet, blocks []v1alpha
 	return steps
 }
 
-// Drain gives the steps that follow when the nodes are cordoned and their pods are evicted.
+// Drain returns the steps that follow when the nodes are cordoned and their pods are evicted.
 func Drain(in operation.Input, nodes map[string]bool) []Step {
-	in.Indexes = fresh(in.Indexes)
+	in.Indexes = withoutReservations(in.Indexes)
 	blocks := map[string]*v1alpha1.PodIndex{}
 	for i := range in.Indexes {
 		blocks[in.Indexes[i].Name] = &in.Indexes[i]
 	}
 	for i := range in.StatefulPods {
 		p := &in.StatefulPods[i]
-		if x := blocks[v1alpha1.PodIndexName(p.Spec.Set, p.Spec.Index/v1alpha1.BlockSize)]; x != nil && nodes[p.Status.Node] {
+		x := blocks[v1alpha1.PodIndexName(p.Spec.Set, p.Spec.Index/v1alpha1.BlockSize)]
+		if x != nil && nodes[p.Status.Node] {
 			x.Spec.Maintenance = append(x.Spec.Maintenance, v1alpha1.MaintenanceWish{
 				Index: p.Spec.Index, Mode: maintenance.Temporary, Cause: v1alpha1.CauseEviction, Node: p.Status.Node, PodUID: p.Status.PodUID, Emptied: true,
 			})
@@ -128,22 +132,25 @@ func Drain(in operation.Input, nodes map[string]bool) []Step {
 	return stepsOf(in, func(op *v1alpha1.Operation) bool { return nodes[op.Spec.Target.Node] })
 }
 
-// fresh are the blocks without reservations and maintenance, so that each wanted step is planned anew.
-func fresh(indexes []v1alpha1.PodIndex) []v1alpha1.PodIndex {
+// withoutReservations returns copies of the blocks without reservations and maintenance requests, so that each due step is planned again.
+func withoutReservations(indexes []v1alpha1.PodIndex) []v1alpha1.PodIndex {
 	indexes = slices.Clone(indexes)
 	for i := range indexes {
-		indexes[i].Status.Claims, indexes[i].Spec.Maintenance = nil, nil
+		indexes[i].Status.Claims = nil
+		indexes[i].Spec.Maintenance = nil
 	}
 	return indexes
 }
 
-// stepsOf plans the Operations of all blocks, and asks the next planner about those that are chosen.
+// stepsOf runs the podindex planner on all blocks, and then the operation planner on the chosen Operations. It returns their steps.
 func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 	in.Operations = nil
-	sets, pods := map[string]*v1alpha1.LiStatefulSet{}, map[string]*v1alpha1.StatefulPod{}
+	sets := map[string]*v1alpha1.LiStatefulSet{}
+	pods := map[string]*v1alpha1.StatefulPod{}
 	for s := range in.Sets {
 		set := &in.Sets[s]
-		blocks, own := ofSet(in.Indexes, set), ofSet(in.StatefulPods, set)
+		blocks := ownedBy(in.Indexes, set)
+		own := ownedBy(in.StatefulPods, set)
 		sets[set.Name] = set
 		for i := range own {
 			pods[own[i].Name] = &own[i]
@@ -165,7 +172,7 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 			}
 			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && maintenance.WaitsForNode(sets[op.Spec.Set], pods[i.Pod])
 			if op.Spec.Type == v1alpha1.Deployment {
-				step.Update = update(sets[op.Spec.Set], in.Templates, i.RevisionFrom, op.Spec.Target.Revision)
+				step.Update = describeUpdate(sets[op.Spec.Set], in.Templates, i.RevisionFrom, op.Spec.Target.Revision)
 			}
 			steps = append(steps, step)
 		}
@@ -173,7 +180,7 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 	return steps
 }
 
-func update(set *v1alpha1.LiStatefulSet, templates map[string]operation.Template, from, to string) *v1alpha1.InspectionUpdate {
+func describeUpdate(set *v1alpha1.LiStatefulSet, templates map[string]operation.Template, from, to string) *v1alpha1.InspectionUpdate {
 	u := &v1alpha1.InspectionUpdate{
 		RevisionFrom: from, ImagesFrom: templates[from].Images, ImagesTo: templates[to].Images, Rollback: operation.Rollback(set, templates, from, to),
 	}
@@ -183,8 +190,8 @@ func update(set *v1alpha1.LiStatefulSet, templates map[string]operation.Template
 	return u
 }
 
-// ofSet are the objects that the set owns.
-func ofSet[T any, P interface {
+// ownedBy returns the objects that the set controls.
+func ownedBy[T any, P interface {
 	*T
 	metav1.Object
 }](all []T, set *v1alpha1.LiStatefulSet) []T {
